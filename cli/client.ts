@@ -48,7 +48,7 @@ type Input = Waiting & {
 type Call = Input & { readonly method: string; readonly path: string }
 
 /** The progress of a call. */
-type Course = { last: ApiProblem | null }
+type CallState = { last: ApiProblem | null }
 
 /** Errors after which another node, or a later attempt, may succeed. */
 const RETRIED = new Set([
@@ -113,14 +113,14 @@ export class ControlClient {
    */
   call<C extends Described>(contract: C, input?: CallInput<C>): Promise<ResponseOf<C>> {
     const call = callOf(contract, input)
-    const course: Course = { last: null }
+    const course: CallState = { last: null }
     // `checked` has compared it with the contract.
     const work = () => this.#callInTurn(call, contract, course) as Promise<ResponseOf<C>>
     if (this.#progress === null) return work()
     return this.#progress.aside(() => courseText(course, call.waitingFor ?? this.url), work)
   }
 
-  async #callInTurn(call: Call, contract: Described, course: Course): Promise<unknown> {
+  async #callInTurn(call: Call, contract: Described, course: CallState): Promise<unknown> {
     const isRead = call.method === 'GET'
     const key = isRead ? {} : { 'idempotency-key': randomUUID(), 'raftway-author': author() }
     const headers = { accept: 'application/json', ...key, ...call.headers }
@@ -317,7 +317,7 @@ function mayRetry({ code }: ApiProblem, isLastUrl: boolean): boolean {
   return RETRIED.has(code) || (!isLastUrl && isOfOneNode)
 }
 
-function courseText({ last }: Course, what: string): string {
+function courseText({ last }: CallState, what: string): string {
   return last === null ? `waiting for ${what}` : `${last.message}; trying again`
 }
 

@@ -4,7 +4,7 @@ import { describeError, isRaftwayError, RaftwayError } from '../shared/errors.ts
 import type { Logger } from '../shared/logger.ts'
 import { readMemberCard, type MemberCard } from './cluster/member-card.ts'
 import { assertNothingLost } from './node/recovery/lost-entries.ts'
-import type { DiskRoom } from './ports.ts'
+import type { FreeSpace } from './ports.ts'
 import type { Retention } from './storage/history/retention.ts'
 import type { NodeStore } from './storage/node-store.ts'
 import { openStoreIn } from './storage/open-store.ts'
@@ -23,7 +23,7 @@ export async function openOrReplace(options: {
   readonly dataDir: string
   /** Whether a damaged store may be replaced. */
   readonly mayHeal: boolean
-  readonly space: DiskRoom
+  readonly space: FreeSpace
   readonly logger: Logger
   readonly retention?: Partial<Retention> | undefined
 }): Promise<OpenedStore> {

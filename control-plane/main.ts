@@ -20,7 +20,7 @@ import { writeMemberCard, type MemberCard } from './cluster/member-card.ts'
 import { Alarms } from '../shared/alarms.ts'
 import { beginBackups } from './backups.ts'
 import { openOrReplace, type OpenedStore } from './damage.ts'
-import { deniedPlaces } from './denied-places.ts'
+import { denyList } from './deny-list.ts'
 import { ControlPlaneProxy } from './node/control-plane-proxy.ts'
 import { Node } from './node/node.ts'
 import { PeerSwitch } from './node/membership/peer-switch.ts'
@@ -247,7 +247,7 @@ class ServerProcess {
         backupFailures: () => this.#backups?.failures ?? 0,
         disk: { space: this.#space, onSynced: (listener) => this.#store.onSynced(listener) },
         openId: this.#options.openId,
-        denied: deniedPlaces(this.#options, transport.address),
+        denied: denyList(this.#options, transport.address),
         access: apiAccessOf(this.#options),
         ...(security === null
           ? {}

@@ -6,8 +6,8 @@ import type { CounterName, GatewayReadings } from '../shared/protocols/reading-p
 import type { Progress } from '../shared/protocols/link-protocol.ts'
 import type { GatewayReport } from '../shared/protocols/watch-protocol.ts'
 import type { AskedOperation, OperationResult, Origin } from './ports/commands.ts'
-import type { BackupReport, OutgoingBackup, Room } from './ports/disk.ts'
-import type { FleetMemory } from './ports/fleet.ts'
+import type { BackupReport, OutgoingBackup, SpaceLevel } from './ports/disk.ts'
+import type { FleetEventState } from './ports/fleet.ts'
 import type { Identity, NodeAddress } from './ports/members.ts'
 import type { Auth } from './ports/peers.ts'
 import type { AppliedChange, StateReader } from './ports/state.ts'
@@ -94,7 +94,7 @@ export type MemberStatus = {
   /** Whether its API requires tokens; null if unknown. */
   readonly auth: Auth | null
   /** Its free space, as it last reported; null if there is no recent report. */
-  readonly disk: Room | null
+  readonly disk: SpaceLevel | null
   /** Whether its config equals this node's at the same revision; null if unknown. */
   readonly sameConfig: boolean | null
   /** Its automatic backups; null if it has none. */
@@ -135,7 +135,7 @@ export type GatewayStatus = {
 }
 
 /** The changes to a node's list of gateways since its last delta. */
-export type GatewayNews = {
+export type GatewayDelta = {
   /** Numbers the deltas of one process, starting at 1. A gap indicates lost deltas. */
   readonly sequence: number
   /** The sender has missed a delta, and requests the full lists of all nodes. */
@@ -156,9 +156,9 @@ export type GatewayChannel = {
   /** Sends the status of this node's gateways to the other nodes. The data is never written to the log. */
   publish(gateways: readonly GatewayStatus[]): void
   /** Sends changes of that list to the other nodes. */
-  publishNews(news: GatewayNews): void
+  publishDelta(news: GatewayDelta): void
   /** Called with the changes that another node published. */
-  onNews(listener: (node: string, news: GatewayNews) => void): () => void
+  onDelta(listener: (node: string, news: GatewayDelta) => void): () => void
   /** Sets the function that lists the gateways of this node for other nodes. */
   respondWith(read: () => readonly string[]): void
   /** Queries the other nodes for their connected gateways. Returns names by node, without nodes that do not respond. Never rejects. */
@@ -232,7 +232,7 @@ export type ControlPlane = {
    * Proposes the replicated state for fleet events. Returns false if this node cannot be sure that it is the leader. The proposal may
    * still be lost if leadership changes: `state.fleet` contains what was committed.
    */
-  rememberFleet(memory: FleetMemory | null): boolean
+  rememberFleet(memory: FleetEventState | null): boolean
   /** Runs work that fills the heap. While it runs, a pause of this node does not trigger an election. */
   whileBusy<T>(work: () => Promise<T>): Promise<T>
 }

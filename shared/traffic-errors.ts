@@ -1,4 +1,4 @@
-/** What a caller may rely on about an error. `docs/generator/cures.ts` lists the remedies. */
+/** What a caller may rely on about an error. `docs/generator/remedies.ts` lists the remedies. */
 export type ErrorSpec = {
   /** The HTTP status of the response. */
   readonly status: number

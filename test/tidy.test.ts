@@ -159,7 +159,7 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
 }
 
 /** The files of other processes that `cli/` may import. Everything behind them is off limits. */
-const DOORS = [
+const ENTRY_POINTS = [
   'control-plane/founding-token.ts',
   'control-plane/main.ts',
   'control-plane/offline.ts',
@@ -213,7 +213,7 @@ const PURE = [
   'gateway/upstream/target-state.ts',
 ]
 /** Folders within pure ones that may use I/O. */
-const REACHING = [
+const IO_ALLOWED = [
   'shared/definitions/certificate-checks.ts',
   'shared/documents/',
   'shared/net/',
@@ -241,8 +241,8 @@ const sources: readonly Source[] = listed
   .filter((path) => path !== '' && !/^(test|examples)\//.test(path) && !path.endsWith('.config.ts'))
   .map((path) => ({ path, text: readFileSync(join(ROOT, path), 'utf8') }))
 
-function roomOf(path: string): string | null {
-  const fitting = Object.keys(MAY_IMPORT).filter((room) => path.startsWith(room))
+function folderOf(path: string): string | null {
+  const fitting = Object.keys(MAY_IMPORT).filter((folder) => path.startsWith(folder))
   return fitting.toSorted((a, b) => b.length - a.length)[0] ?? null
 }
 
@@ -260,18 +260,20 @@ function importsOf({
 
 test('every source file belongs to a known folder', () => {
   expect(sources.length).toBeGreaterThan(50)
-  expect(sources.filter(({ path }) => roomOf(path) === null).map(({ path }) => path)).toEqual([])
+  expect(sources.filter(({ path }) => folderOf(path) === null).map(({ path }) => path)).toEqual([])
 })
 
 test('imports follow the dependency rule', () => {
   const broken: string[] = []
   for (const source of sources) {
-    const room = roomOf(source.path) ?? ''
+    const folder = folderOf(source.path) ?? ''
     for (const { target } of importsOf(source)) {
-      const to = roomOf(target) ?? 'nowhere'
+      const to = folderOf(target) ?? 'nowhere'
       const isAllowed =
-        to === room || target === 'extensions/list.ts' || (MAY_IMPORT[room]?.includes(to) ?? false)
-      if (!isAllowed) broken.push(`${source.path} (${room}) may not import ${target} (${to})`)
+        to === folder ||
+        target === 'extensions/list.ts' ||
+        (MAY_IMPORT[folder]?.includes(to) ?? false)
+      if (!isAllowed) broken.push(`${source.path} (${folder}) may not import ${target} (${to})`)
     }
   }
   expect(broken).toEqual([])
@@ -383,7 +385,7 @@ test('the control plane and the gateway never import each other, and the command
       const isIntrusion =
         source.path.startsWith('cli/') &&
         /^(control-plane|gateway)\//.test(target) &&
-        !DOORS.includes(target)
+        !ENTRY_POINTS.includes(target)
       if (isCrossing || isIntrusion) broken.push(`${source.path} → ${target}`)
     }
   }
@@ -406,8 +408,8 @@ test('inner folders of the control plane import only ports from its top folder',
 test('pure folders have no clock, no randomness and no I/O', () => {
   const broken: string[] = []
   for (const { path, text } of sources) {
-    const isIn = (room: string): boolean => path.startsWith(room)
-    if (!PURE.some(isIn) || REACHING.some(isIn)) continue
+    const isIn = (folder: string): boolean => path.startsWith(folder)
+    if (!PURE.some(isIn) || IO_ALLOWED.some(isIn)) continue
     const code = withoutComments(text)
     const impure = IMPURE.exec(code)?.[0]
     if (impure !== undefined) broken.push(`${path} uses ${impure}`)

@@ -8,7 +8,7 @@ import { EXIT } from '../../shared/command/exit-codes.ts'
 import { UsageError, offline } from '../../shared/command/failures.ts'
 import { printJson, OUTPUT_OPTION } from '../../shared/command/output.ts'
 import { CONFIRMATION, explainRecovery, isTyped, tellRecovery } from '../recovery.ts'
-import { ADMIN_TOKEN_OPTION, adminTokenTaker } from '../start/admin-token-file.ts'
+import { ADMIN_TOKEN_OPTION, adminTokenHandler } from '../start/admin-token-file.ts'
 import { configureHeap } from '../start/heap.ts'
 import { LOG_OPTION, processLogger } from '../start/log.ts'
 import { flagsOf, readFlags, refuseOptions } from '../start/option-values.ts'
@@ -55,7 +55,7 @@ const START = defineCommand({
       },
       logger,
       sealKeys: await readSealKeyOption(args['seal-key'], terminal.env),
-      announceToken: adminTokenTaker(args['admin-token-file'], terminal, logger),
+      announceToken: adminTokenHandler(args['admin-token-file'], terminal, logger),
     }
     const sealKeyFile = args['seal-key'] ?? terminal.env['RAFTWAY_SEAL_KEY_FILE']
     await warnOfReaders([sealKeyFile, joinToken, apiKey, openId?.clientSecret], logger)

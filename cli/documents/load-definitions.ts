@@ -15,9 +15,14 @@ import { EXIT } from '../../shared/command/exit-codes.ts'
 import { CommandFailure, InvalidInput, UsageError } from '../../shared/command/failures.ts'
 import { ALLOW_FILES_OPTION, AllowedFiles } from './allowed-files.ts'
 import { readInputs } from './read-inputs.ts'
-import { doubtsOf } from './doubts.ts'
+import { warningsOf } from './warnings.ts'
 import { parseWithFiles, type TextFiles } from './text-files.ts'
-import { forgottenVariables, readVariables, withVariableCure, withVariables } from './variables.ts'
+import {
+  forgottenVariables,
+  readVariables,
+  withVariableRemedy,
+  withVariables,
+} from './variables.ts'
 import { compileTable, type RoutingTable } from '../../shared/routing/table.ts'
 
 /** The arguments that allow definitions to read variables and files. */
@@ -56,7 +61,7 @@ export async function loadDefinitions(
   const loaded = own.flatMap((file) => file.loaded)
   const repeats = findRepeats(loaded)
   if (repeats.length > 0) throw new CommandFailure(EXIT.invalid, repeats.join('\n'))
-  sayDoubts(loaded, terminal)
+  printWarnings(loaded, terminal)
   return loaded
 }
 
@@ -82,20 +87,20 @@ async function loadFile(
     notes.push(...read.notes.map((note) => placed(note, candidate)))
     const faults = parsed.ok
       ? forgottenVariables(parsed.value)
-      : parsed.issues.map((issue) => withVariableCure(issue, value))
+      : parsed.issues.map((issue) => withVariableRemedy(issue, value))
     issues.push(...faults.map((issue) => placed(issue, candidate)))
     if (parsed.ok) loaded.push({ definition: parsed.value, place: candidate.place })
   }
   return { file: input.file, loaded, issues, notes }
 }
 
-function sayDoubts(
+function printWarnings(
   loaded: readonly PlacedDefinition[],
   terminal: Partial<Pick<Terminal, 'say'>>,
 ): void {
   let said = 0
   for (const { definition, place } of loaded) {
-    for (const { path, message } of doubtsOf(definition)) {
+    for (const { path, message } of warningsOf(definition)) {
       if (said++ < DOUBTS_MAX) terminal.say?.(`note: ${place(path)}: ${path}: ${message}`)
     }
   }

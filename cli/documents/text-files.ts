@@ -61,11 +61,11 @@ export async function parseWithFiles(
   }
 }
 
-type FilePlace = { readonly path: readonly string[]; readonly file: string }
+type FileReference = { readonly path: readonly string[]; readonly file: string }
 
 /** Returns the paths that have an issue and contain `{file: PATH}`. */
-function filesAt(value: unknown, issues: readonly Issue[]): readonly FilePlace[] {
-  const found = new Map<string, FilePlace>()
+function filesAt(value: unknown, issues: readonly Issue[]): readonly FileReference[] {
+  const found = new Map<string, FileReference>()
   for (const issue of issues) {
     const path = issue.path.split('.')
     const file = fileIn(path.reduce(memberOf, value))

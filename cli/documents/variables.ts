@@ -55,7 +55,7 @@ export function withVariables(value: unknown, variables: ReadonlyMap<string, str
  * Replaces an issue about a text with `${NAME}` by the real cause: the variable was not replaced. `value` is what the
  * path of the issue starts from.
  */
-export function withVariableCure(issue: Issue, value: unknown): Issue {
+export function withVariableRemedy(issue: Issue, value: unknown): Issue {
   let here = value
   for (const step of issue.path.split('.')) {
     if (here === null || typeof here !== 'object' || !Object.hasOwn(here, step)) break

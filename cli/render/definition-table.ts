@@ -68,7 +68,7 @@ const COLUMNS: Readonly<Partial<Record<Kind, readonly Column[]>>> = {
   ],
   Sink: [
     { head: 'TYPE', cell: ({ spec }) => sinkTypeOf(spec) },
-    { head: 'TO', cell: ({ spec }) => sinkPlaceOf(memberAt(spec, sinkTypeOf(spec))) },
+    { head: 'TO', cell: ({ spec }) => sinkDestinationOf(memberAt(spec, sinkTypeOf(spec))) },
     {
       head: 'APIS',
       cell: ({ spec }) => few(listAt(memberAt(spec, 'only'), 'apis').map(String)) || 'all',
@@ -138,7 +138,7 @@ function sinkTypeOf(spec: unknown): string {
   return Object.keys(spec ?? {}).find((name) => !SINK_FIELDS.includes(name)) ?? ''
 }
 
-function sinkPlaceOf(place: unknown): string {
+function sinkDestinationOf(place: unknown): string {
   const texts = ['url', 'endpoint', 'bucket', 'table', 'index', 'topic'].map((name) =>
     textAt(place, name),
   )

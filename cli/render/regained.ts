@@ -1,6 +1,9 @@
 import type { Regained } from '../../shared/api/config.ts'
 import type { ConsumerSpec } from '../../shared/definitions/consumers/consumer.ts'
-import { getsInAgain, getsInNoMore } from '../../shared/definitions/consumers/consumer-access.ts'
+import {
+  regainedCredentials,
+  lostCredentials,
+} from '../../shared/definitions/consumers/consumer-access.ts'
 import type { PlannedChange } from '../plan.ts'
 import { printable } from '../../shared/command/output.ts'
 
@@ -17,16 +20,16 @@ export function regainedText({ consumer = '', secret, ...credential }: Regained)
  * since.
  */
 export function letInBy(planned: PlannedChange): readonly Regained[] {
-  return namesBy(getsInAgain, planned)
+  return namesBy(regainedCredentials, planned)
 }
 
 /** Lists credentials that a change invalidates. The same file may remove a key that was created since. */
 export function shutOutBy(planned: PlannedChange): readonly Regained[] {
-  return namesBy(getsInNoMore, planned)
+  return namesBy(lostCredentials, planned)
 }
 
 function namesBy(
-  compare: typeof getsInAgain,
+  compare: typeof regainedCredentials,
   { change, kind, name, before, after }: PlannedChange,
 ): readonly Regained[] {
   if (kind !== 'Consumer' || change !== 'changed') return []

@@ -16,7 +16,7 @@ export const ADMIN_TOKEN_OPTION = {
  * Returns the handler for the first admin token of a new cluster. The token is shown only once, so it is printed if the file cannot be
  * written.
  */
-export function adminTokenTaker(
+export function adminTokenHandler(
   file: string | undefined,
   terminal: Pick<Terminal, 'out'>,
   logger: Pick<Logger, 'info' | 'warn'>,

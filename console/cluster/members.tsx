@@ -11,12 +11,14 @@ import { call, useApi } from '../shell/api.ts'
 import { useMay } from '../shell/session.tsx'
 import { Alarms } from './alarms.tsx'
 
-type Asked = { readonly what: 'lead' | 'remove'; readonly name: string } | { readonly what: 'add' }
+type PendingAction =
+  | { readonly what: 'lead' | 'remove'; readonly name: string }
+  | { readonly what: 'add' }
 
 /** The nodes with their role and lag, and actions to transfer leadership, add nodes and remove them. */
 export function Members() {
   const { data, error, reload } = useApi<Cluster>('v1/cluster', { on: ['cluster', '*'] })
-  const [asked, setAsked] = useState<Asked | null>(null)
+  const [asked, setAsked] = useState<PendingAction | null>(null)
   const mayOperate = useMay('operate')
   if (data === null) return <Waiting error={error} />
   const close = (): void => {
@@ -77,7 +79,7 @@ function Health({ voters, lost }: { readonly voters: number; readonly lost: numb
 
 function columnsOf(
   cluster: Cluster,
-  ask: ((asked: Asked) => void) | null,
+  ask: ((asked: PendingAction) => void) | null,
 ): readonly Column<Member>[] {
   const commit = Math.max(...cluster.members.map(({ matchIndex }) => matchIndex))
   const columns: Column<Member>[] = [

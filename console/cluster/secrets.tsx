@@ -12,7 +12,7 @@ import { useMay } from '../shell/session.tsx'
 
 type Secret = DefinitionResponse<SecretSpec>
 
-type Asked =
+type PendingAction =
   | { readonly what: 'write'; readonly secret: Secret | null }
   | { readonly what: 'delete'; readonly name: string }
 
@@ -21,7 +21,7 @@ export function Secrets() {
   const { data, error } = useApi<DefinitionPage<SecretSpec>>('v1/secrets?limit=1000', {
     on: ['Secret'],
   })
-  const [asked, setAsked] = useState<Asked | null>(null)
+  const [asked, setAsked] = useState<PendingAction | null>(null)
   const mayWrite = useMay('write')
   if (data === null) return <Waiting error={error} />
   const close = (): void => setAsked(null)

@@ -11,7 +11,7 @@ import { StateBadge } from './consumer-list.tsx'
 import { changeCredential, keyText, stateOf, type MadeKey } from './consumer.ts'
 import { NewSecret } from './new-secret.tsx'
 
-type Asked = { readonly action: 'make' | 'rotate' | 'revoke'; readonly key: string }
+type PendingAction = { readonly action: 'make' | 'rotate' | 'revoke'; readonly key: string }
 
 /** The API keys of a Consumer, which can be created, rotated and revoked. */
 export function Keys({
@@ -22,7 +22,7 @@ export function Keys({
   readonly keys: readonly ApiKey[]
 }) {
   const mayWrite = useMay('write')
-  const [asked, setAsked] = useState<Asked | null>(null)
+  const [asked, setAsked] = useState<PendingAction | null>(null)
   const [made, setMade] = useState<MadeKey | null>(null)
   const props = { consumer, onMade: setMade, onClose: () => setAsked(null) }
   return (
@@ -70,7 +70,7 @@ export function Keys({
   )
 }
 
-function columns(ask: (asked: Asked) => void): readonly Column<ApiKey>[] {
+function columns(ask: (asked: PendingAction) => void): readonly Column<ApiKey>[] {
   return [
     { id: 'name', title: 'Name', cell: ({ name }) => name, sort: ({ name }) => name },
     { id: 'key', title: 'Key', cell: (key) => <code>{keyText(key)}</code>, isWide: true },

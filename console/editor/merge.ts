@@ -1,8 +1,8 @@
 import { canonicalJson } from '../../shared/text/canonical-json.ts'
-import { isMembers, type Path } from './schema/schema.ts'
+import { isJsonObject, type Path } from './schema/schema.ts'
 
 /** A path that two users changed differently. A value is undefined where it is absent. */
-export type Clash = {
+export type Conflict = {
   readonly path: Path
   readonly before: unknown
   readonly mine: unknown
@@ -12,7 +12,7 @@ export type Clash = {
 export type Merge = {
   /** Both users' changes. In a conflict mine wins, unless theirs was chosen. */
   readonly value: unknown
-  readonly clashes: readonly Clash[]
+  readonly clashes: readonly Conflict[]
 }
 
 /** Three versions of a value: the common base, and each user's edit. */
@@ -24,18 +24,18 @@ export type Versions = {
 
 /** Merges the changes of two users. `theirs`: dotted paths of the conflicts where the other user's change wins. */
 export function mergeChanges(versions: Versions, theirs: readonly string[] = []): Merge {
-  const clashes: Clash[] = []
+  const clashes: Conflict[] = []
   return { value: mergeAt(versions, [], { clashes, theirs }), clashes }
 }
 
-type Choices = { readonly clashes: Clash[]; readonly theirs: readonly string[] }
+type Choices = { readonly clashes: Conflict[]; readonly theirs: readonly string[] }
 
 function mergeAt(versions: Versions, path: Path, choices: Choices): unknown {
   const { before, mine, theirs } = versions
   if (isSame(mine, theirs) || isSame(theirs, before)) return mine
   if (isSame(mine, before)) return theirs
-  if (isMembers(mine) && isMembers(theirs)) {
-    const base = isMembers(before) ? before : {}
+  if (isJsonObject(mine) && isJsonObject(theirs)) {
+    const base = isJsonObject(before) ? before : {}
     const names = new Set([...Object.keys(mine), ...Object.keys(theirs)])
     const members = [...names].map((name) => {
       const inner = { before: base[name], mine: mine[name], theirs: theirs[name] }

@@ -3,7 +3,7 @@ import type { Kind } from '../../shared/definitions/kinds.ts'
 import { isSame, userPart, type Comparable } from '../../shared/text/comparable.ts'
 import { definitionYaml } from '../../shared/text/definition-yaml.ts'
 import { draftOf, keepDraft } from './drafts.ts'
-import { isMembers } from './schema/schema.ts'
+import { isJsonObject } from './schema/schema.ts'
 import type { Stored } from './save/write.ts'
 import { readDraft, type Draft } from './text/draft.ts'
 import { rewriteText } from './text/edit-text.ts'
@@ -47,7 +47,7 @@ export function useDraft({ kind, name, first, current }: DraftOptions): EditedDr
     return kept === null ? fresh() : { stored: kept.stored, draft: readDraft(kept.text) }
   })
   const { draft, stored } = state
-  const given = isMembers(draft.value) ? draft.value : {}
+  const given = isJsonObject(draft.value) ? draft.value : {}
   const ownName = typeof given['name'] === 'string' ? given['name'] : ''
   const value = userPart({ ...given, kind, name: name ?? ownName })
   const isChanged = draft.faults.length > 0 || stored === null || !isSame(stored, value)

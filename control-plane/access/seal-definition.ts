@@ -9,7 +9,7 @@ import {
   openSecret,
   sealSecret,
   type SealKeys,
-  type SecretPlace,
+  type SecretLocation,
 } from '../../shared/definitions/secrets/seal.ts'
 import {
   fingerprintOf,
@@ -72,7 +72,7 @@ export function sealDefinition(
     return value
   }
   const spec = mapSecrets(input.spec, secretPathsOf(input.kind), (given, path) => {
-    const place: SecretPlace = { kind: input.kind, name: input.name, path }
+    const place: SecretLocation = { kind: input.kind, name: input.name, path }
     const before = stored.get(path)
     const value = isRedacted(given)
       ? findStoredSecret(given.redacted, { keys, stored, place })
@@ -117,7 +117,7 @@ function findStoredSecret(
   }: {
     readonly keys: SealKeys
     readonly stored: ReadonlyMap<string, string>
-    readonly place: SecretPlace
+    readonly place: SecretLocation
   },
 ): unknown {
   for (const [path, sealed] of stored) {

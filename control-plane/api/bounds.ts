@@ -1,7 +1,7 @@
 import { API_BODY_BYTES_MAX } from '../../shared/limits.ts'
 
 /** Open connections without an authenticated request. Beyond this, the oldest one is closed. */
-const API_STRANGERS_MAX = 1_024
+const API_UNAUTHENTICATED_MAX = 1_024
 /** How long a stopping node asks its callers to connect elsewhere before it stops accepting connections. */
 const API_DRAIN_MS = 50
 const READ_BARRIER_MS_MAX = 5_000
@@ -41,7 +41,7 @@ export type ApiBounds = {
 
 export const DEFAULT_BOUNDS: ApiBounds = {
   bodyBytesMax: API_BODY_BYTES_MAX,
-  strangersMax: API_STRANGERS_MAX,
+  strangersMax: API_UNAUTHENTICATED_MAX,
   bookmarkMs: BOOKMARK_MS,
   watchersMax: WATCHERS_MAX,
   watcherQueueBytesMax: WATCHER_QUEUE_BYTES_MAX,

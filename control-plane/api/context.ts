@@ -5,7 +5,7 @@ import type { Logger } from '../../shared/logger.ts'
 import type { Clock } from '../clock.ts'
 import type { ApiBounds } from './bounds.ts'
 import type { ControlPlane, ScrubReport } from '../ports.ts'
-import type { BodyRooms } from './bodies/body-room.ts'
+import type { BodyBudgets } from './bodies/body-budget.ts'
 import type { CountExchange } from '../fleet/count-exchange.ts'
 import type { OpenIdClient } from './console/openid-client.ts'
 import type { Forwarder } from './cluster/forward.ts'
@@ -15,7 +15,7 @@ import type { GatewayRegistry } from '../fleet/gateway-registry.ts'
 import type { Metrics } from './metrics.ts'
 import type { ReadingService } from '../fleet/readings.ts'
 import type { RolloutBoard } from '../fleet/rollout.ts'
-import type { Strangers } from '../base/strangers.ts'
+import type { UnauthenticatedConnections } from '../base/unauthenticated-connections.ts'
 import type { UsageRelay } from './gateways/usage-relay.ts'
 import type { WatchHub } from './watch/watch-hub.ts'
 
@@ -29,8 +29,8 @@ export type ApiContext = {
   /** How long a call searches for a leader: two election timeouts, but at least a second. */
   readonly leaderWaitMs: number
   readonly authenticator: Authenticator
-  readonly bodies: BodyRooms
-  readonly strangers: Strangers
+  readonly bodies: BodyBudgets
+  readonly strangers: UnauthenticatedConnections
   /** Null without TLS. */
   readonly certificateService: CertificateService | null
   /** Keys for sealing secrets. If empty, secrets cannot be written. */

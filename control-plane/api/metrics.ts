@@ -1,5 +1,5 @@
 import { collectDefaultMetrics, Counter, Gauge, Histogram, Registry } from 'prom-client'
-import type { BackupReport, DiskRoom, Room, ScrubReport } from '../ports.ts'
+import type { BackupReport, FreeSpace, SpaceLevel, ScrubReport } from '../ports.ts'
 
 /** Values that `/metrics` reads on each scrape. */
 export type MetricsSource = {
@@ -26,7 +26,7 @@ export type MetricsSource = {
   readonly members: readonly {
     readonly name: string
     readonly healthy: boolean
-    readonly disk: Room | null
+    readonly disk: SpaceLevel | null
     readonly sameConfig: boolean | null
     readonly lastHeardMs: number | null
   }[]
@@ -34,7 +34,7 @@ export type MetricsSource = {
 
 /** The disk of a node's data. */
 export type DiskSource = {
-  readonly space: Pick<DiskRoom, 'freeBytes'> & { readonly reserveBytes: number }
+  readonly space: Pick<FreeSpace, 'freeBytes'> & { readonly reserveBytes: number }
   /** Calls `listener` with the milliseconds that each write to the log took until it was durable. */
   onSynced(listener: (ms: number) => void): void
 }

@@ -1,8 +1,8 @@
-import { openBodyRooms } from './bodies/body-room.ts'
+import { openBodyBudgets } from './bodies/body-budget.ts'
 import { createServer, type Server, type ServerOptions as HttpOptions } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { TargetGuard } from '../../shared/net/target-guard.ts'
-import { DENIED_NETWORKS, type DeniedPlaces } from '../../shared/addresses/denied-targets.ts'
+import { DENIED_NETWORKS, type DenyList } from '../../shared/addresses/denied-targets.ts'
 import type { Alarms } from '../../shared/alarms.ts'
 import { RaftwayError } from '../../shared/errors.ts'
 import { API_HEADERS_MS_MAX, API_LINGER_MS_MAX } from '../limits.ts'
@@ -10,7 +10,7 @@ import { ELECTION_MS_DEFAULT } from '../../shared/limits.ts'
 import type { SealKeys } from '../../shared/definitions/secrets/seal.ts'
 import type { Logger } from '../../shared/logger.ts'
 import type { Clock } from '../clock.ts'
-import type { ControlPlane, DiskRoom, OpenIdOptions, ScrubReport } from '../ports.ts'
+import type { ControlPlane, FreeSpace, OpenIdOptions, ScrubReport } from '../ports.ts'
 import { createApp, createFastCalls, createUpgradeListener } from './app.ts'
 import type { ApiContext, CertificateService } from './context.ts'
 import { DEFAULT_BOUNDS, type ApiBounds } from './bounds.ts'
@@ -33,7 +33,7 @@ import { ReadingService } from '../fleet/readings.ts'
 import { RolloutBoard } from '../fleet/rollout.ts'
 import { RenewalTable } from '../../shared/callers/renewal-table.ts'
 import { KeptList } from '../../shared/process/kept-list.ts'
-import { Strangers } from '../base/strangers.ts'
+import { UnauthenticatedConnections } from '../base/unauthenticated-connections.ts'
 import { otherWork } from '../../shared/process/turns.ts'
 import { ClientCertificates, createTlsServer, type ApiTls } from './tls.ts'
 import { UsageRelay } from './gateways/usage-relay.ts'
@@ -78,7 +78,7 @@ export type ApiOptions = {
   /** Keys for sealing secrets. Without them, definitions with secrets are refused. */
   readonly sealKeys?: SealKeys
   /** Targets that Webhooks must not call. The port of this API is added. */
-  readonly denied?: DeniedPlaces
+  readonly denied?: DenyList
   /** The results of scrubbing; null if it is off. */
   readonly scrub?: () => ScrubReport | null
   /** All options of the node, for extensions. */
@@ -86,7 +86,7 @@ export type ApiOptions = {
   /** Number of failed automatic backups. */
   readonly backupFailures?: () => number
   /** The disk of the node's data. Without it, its metrics are missing. */
-  readonly disk?: DiskSource & { readonly space: DiskRoom }
+  readonly disk?: DiskSource & { readonly space: FreeSpace }
   /** The OpenID provider for console logins. If omitted, users log in with tokens only. */
   readonly openId?: OpenIdOptions | null
 }
@@ -176,7 +176,7 @@ export async function startApi(options: ApiOptions): Promise<ApiServer> {
   }
 }
 
-type Room = {
+type ApiResources = {
   readonly api: ApiContext
   readonly certificates: ClientCertificates | null
   open(): Promise<void>
@@ -185,14 +185,14 @@ type Room = {
   close(): Promise<void>
 }
 
-function guardOf({ denied, logger }: ApiOptions, ownPorts: DeniedPlaces['ownPorts']): TargetGuard {
+function guardOf({ denied, logger }: ApiOptions, ownPorts: DenyList['ownPorts']): TargetGuard {
   const networks = denied?.networks ?? DENIED_NETWORKS
   return new TargetGuard({ networks, ownPorts }, (denial) => {
     logger.warn(denial, 'a definition specifies a forbidden target')
   })
 }
 
-function createRoom(options: ApiOptions, guard: TargetGuard): Room {
+function createRoom(options: ApiOptions, guard: TargetGuard): ApiResources {
   const { plane, clock, logger, version, tls, electionMs = ELECTION_MS_DEFAULT } = options
   const bounds = { ...DEFAULT_BOUNDS, ...options.bounds }
   let isStopping = false
@@ -220,8 +220,8 @@ function createRoom(options: ApiOptions, guard: TargetGuard): Room {
     bounds,
     leaderWaitMs,
     authenticator,
-    bodies: openBodyRooms(),
-    strangers: new Strangers(bounds.strangersMax),
+    bodies: openBodyBudgets(),
+    strangers: new UnauthenticatedConnections(bounds.strangersMax),
     certificateService: options.certificateService ?? null,
     sealKeys: options.sealKeys ?? [],
     hub,
@@ -327,7 +327,7 @@ async function closeAll({
 }: {
   readonly server: Server
   readonly fastPath: FastPath
-  readonly room: Room
+  readonly room: ApiResources
 }): Promise<void> {
   const closeIdle = (): void => {
     server.closeIdleConnections()

@@ -260,15 +260,15 @@ function assertCanApply({ plane, isDiskFull }: ApiContext): void {
 }
 
 type Named = { readonly kind?: string; readonly name?: string }
-type Members = Named & { readonly results?: readonly Named[] }
+type WriteBody = Named & { readonly results?: readonly Named[] }
 
 /** The leader runs the same code, so its response is an object too. */
-function membersOf({ body }: ResponseContent): Members {
+function membersOf({ body }: ResponseContent): WriteBody {
   return Buffer.isBuffer(body) ? JSON.parse(body.toString()) : body
 }
 
 /** The keys of the definitions that a response lists as written. */
-function writtenKeys(members: Members): readonly string[] {
+function writtenKeys(members: WriteBody): readonly string[] {
   return (members.results ?? [members]).flatMap(({ kind, name }) =>
     kind === undefined || name === undefined ? [] : definitionKey(kind, name),
   )

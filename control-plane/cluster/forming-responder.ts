@@ -75,7 +75,7 @@ export class FormingResponder {
   #view = NOTHING_SEEN
   /** Peer addresses of nodes that called, oldest first. They may be nodes that this one is looking for. */
   readonly #callers = new BoundedMap<string, true>(FORM_CONTACTS_MAX)
-  #onNews: () => void = () => {}
+  #onDelta: () => void = () => {}
 
   /** `self().id` must stay the same as long as the notes exist. */
   constructor(options: {
@@ -114,7 +114,7 @@ export class FormingResponder {
 
   /** Registers a callback for the next state change or new caller. Replaces the previous callback. */
   onUpdate(hear: () => void): void {
-    this.#onNews = hear
+    this.#onDelta = hear
   }
 
   /** Binds the node to its own proposal if it is free. Returns the resulting state, which may be another one. */
@@ -260,7 +260,7 @@ export class FormingResponder {
   #remember(peer: string): void {
     if (this.#callers.get(peer) === true) return
     this.#callers.set(peer, true)
-    this.#onNews()
+    this.#onDelta()
   }
 
   /**
@@ -293,7 +293,7 @@ export class FormingResponder {
       throw this.#failure
     }
     this.#state = next
-    this.#onNews()
+    this.#onDelta()
     return next
   }
 

@@ -2,7 +2,7 @@ import { GATEWAYS_MAX } from '../../shared/limits.ts'
 import type { GatewayStatus } from '../ports.ts'
 
 /** Several nodes report the same disconnect, each a little later. Only a report that is newer by more than this counts as an update. */
-const NEWS_MS = 10_000
+const UPDATE_MS_MIN = 10_000
 
 type Absent = { readonly status: GatewayStatus; readonly heardAt: number }
 
@@ -30,7 +30,7 @@ export class AbsentGateways {
   noteReported(status: GatewayStatus, heardAt: number): void {
     const known = this.#known.get(status.name)
     const isForgotten = status.gone === 'forgotten' && known?.status.gone !== 'forgotten'
-    if (known === undefined || isForgotten || heardAt - known.heardAt > NEWS_MS) {
+    if (known === undefined || isForgotten || heardAt - known.heardAt > UPDATE_MS_MIN) {
       this.note(status, heardAt)
     }
   }

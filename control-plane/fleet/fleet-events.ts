@@ -2,7 +2,7 @@ import { isDeepStrictEqual } from 'node:util'
 import { FLEET_EVENTS } from '../../shared/events.ts'
 import type { Clock } from '../clock.ts'
 import type { Definition } from '../../shared/definitions/kinds.ts'
-import type { ControlPlane, FleetMemory } from '../ports.ts'
+import type { ControlPlane, FleetEventState } from '../ports.ts'
 import { FleetObserver } from './fleet-observer.ts'
 import { FleetPoster, type PosterOptions } from './fleet-poster.ts'
 import type { GatewayRegistry } from './gateway-registry.ts'
@@ -96,8 +96,8 @@ export class FleetEvents {
     this.#proposal = { version: next.version, term, delivered }
   }
 
-  /** Whether a proposed `FleetMemory` may still be committed. Settles one that has been committed. */
-  #isProposing(memory: FleetMemory | null, term: number): boolean {
+  /** Whether a proposed `FleetEventState` may still be committed. Settles one that has been committed. */
+  #isProposing(memory: FleetEventState | null, term: number): boolean {
     const proposal = this.#proposal
     if (proposal === null) return false
     const isCommitted = (memory?.version ?? 0) >= proposal.version

@@ -5,7 +5,7 @@ import type { Logger } from '../../shared/logger.ts'
 import { sendWebhook, webhookRetryMs } from '../../shared/net/webhook.ts'
 import type { TargetGuard } from '../../shared/net/target-guard.ts'
 import type { Clock } from '../clock.ts'
-import type { ControlPlane, FleetEvent, FleetMemory, HistoryRecord } from '../ports.ts'
+import type { ControlPlane, FleetEvent, FleetEventState, HistoryRecord } from '../ports.ts'
 import { authorizationOf } from './webhook-secret.ts'
 import { idOf, type Delivered } from './next-memory.ts'
 
@@ -40,19 +40,19 @@ export class FleetPoster {
     this.#options = options
   }
 
-  /** What the Webhook has received since the `FleetMemory` was last replaced. */
+  /** What the Webhook has received since the `FleetEventState` was last replaced. */
   get delivered(): Delivered {
     return { ids: this.#ids, revision: this.#revision, dropped: this.#dropped }
   }
 
-  /** The `FleetMemory` now records the deliveries up to `then`. */
+  /** The `FleetEventState` now records the deliveries up to `then`. */
   settle(then: Delivered): void {
     this.#ids = new Set([...this.#ids].filter((id) => !then.ids.has(id)))
     this.#dropped -= then.dropped
   }
 
   /** Sends the Webhook's pending events, unless a call is in flight. */
-  wake(spec: WebhookSpec, memory: FleetMemory): void {
+  wake(spec: WebhookSpec, memory: FleetEventState): void {
     if (this.#isPosting || this.#options.clock.monotonic() < this.#retryAtMs) return
     const events = memory.waiting
       .filter(({ event, for: names }) => names.includes(this.#name) && !this.#ids.has(event.id))

@@ -1,12 +1,12 @@
 import type { Progress } from '../../shared/protocols/link-protocol.ts'
-import type { ControlPlane, GatewayNews, GatewayStatus } from '../ports.ts'
+import type { ControlPlane, GatewayDelta, GatewayStatus } from '../ports.ts'
 
 /** Shortest time between two publications of a node's gateways to the other nodes. */
 const GATEWAYS_PUBLISH_MS_MIN = 10
 
 /** The time between two notes grows with the number of gateways, in milliseconds for each. */
 const LIST_MS_EACH = 1 / 10
-const NEWS_MS_EACH = 1 / 100
+const UPDATE_MS_EACH = 1 / 100
 /** How long an unchanged report may be delayed until the next note. No caller waits for it. */
 const UNCHANGED_MS = 1_000
 
@@ -20,7 +20,7 @@ export type GossipSource = {
   entry(name: string): GatewayStatus | null
   onList(node: string, gateways: readonly GatewayStatus[]): void
   /** Returns false if the delta is based on a state that this node does not have. */
-  onNews(node: string, news: GatewayNews): boolean
+  onDelta(node: string, news: GatewayDelta): boolean
 }
 
 /**
@@ -48,7 +48,7 @@ export class GatewayGossip {
     this.#stops = [
       () => clearInterval(timer),
       gateways.onGateways((node, list) => source.onList(node, list)),
-      gateways.onNews((node, news) => this.#onNews(node, news)),
+      gateways.onDelta((node, news) => this.#onDelta(node, news)),
     ]
   }
 
@@ -72,7 +72,7 @@ export class GatewayGossip {
     this.#listAtMs = performance.now()
     this.#changed.clear()
     this.#progressed.clear()
-    this.#sendNews()
+    this.#sendDelta()
     this.#source.plane.gateways.publish(this.#source.list())
   }
 
@@ -81,17 +81,17 @@ export class GatewayGossip {
     if (this.#timer !== null) clearTimeout(this.#timer)
   }
 
-  #onNews(node: string, news: GatewayNews): void {
+  #onDelta(node: string, news: GatewayDelta): void {
     const isNext = this.#heard.get(node) === news.sequence - 1
     this.#heard.set(node, news.sequence)
-    const isUnderstood = this.#source.onNews(node, news)
+    const isUnderstood = this.#source.onDelta(node, news)
     this.#wantsLists ||= !isNext || !isUnderstood
     this.#isListDue ||= news.wantsLists
     if (this.#wantsLists || this.#isListDue) this.#sendSoon()
   }
 
   #sendSoon(): void {
-    if (this.#timer === null) this.#sendIn(this.#leftMs(this.#newsAtMs, NEWS_MS_EACH))
+    if (this.#timer === null) this.#sendIn(this.#leftMs(this.#newsAtMs, UPDATE_MS_EACH))
   }
 
   #sendIn(ms: number): void {
@@ -107,15 +107,15 @@ export class GatewayGossip {
   }
 
   #send(): void {
-    if (!this.#isListDue) return this.#sendNews()
+    if (!this.#isListDue) return this.#sendDelta()
     const leftMs = this.#leftMs(this.#listAtMs, LIST_MS_EACH)
     if (leftMs === 0) this.sendList()
     else this.#sendIn(leftMs)
   }
 
-  #sendNews(): void {
+  #sendDelta(): void {
     this.#newsAtMs = performance.now()
-    this.#source.plane.gateways.publishNews({
+    this.#source.plane.gateways.publishDelta({
       sequence: ++this.#sequence,
       wantsLists: this.#wantsLists,
       changed: [...this.#changed].flatMap((name) => this.#source.entry(name) ?? []),
@@ -127,7 +127,7 @@ export class GatewayGossip {
   }
 
   /** Groups adjacent gateways with the same progress. After a change, nearly all have the same progress. */
-  #progress(): GatewayNews['progressed'] {
+  #progress(): GatewayDelta['progressed'] {
     const groups: { readonly progress: Progress; readonly names: string[] }[] = []
     for (const [name, progress] of this.#progressed) {
       const last = groups.at(-1)

@@ -3,7 +3,7 @@ import { GATEWAY_FORGOTTEN_MS } from '../limits.ts'
 import { GATEWAYS_MAX, REPORT_MS } from '../../shared/limits.ts'
 import type { Logger } from '../../shared/logger.ts'
 import { isSameButProgress } from '../../shared/protocols/link-protocol.ts'
-import type { ControlPlane, GatewayNews, GatewayStatus } from '../ports.ts'
+import type { ControlPlane, GatewayDelta, GatewayStatus } from '../ports.ts'
 import { AbsentGateways } from './absent-gateways.ts'
 import { GatewayGossip } from './gateway-gossip.ts'
 
@@ -83,7 +83,7 @@ export class GatewayRegistry {
       list: () => this.#published(),
       entry: (name) => this.#entryOf(name, performance.now()),
       onList: (node, gateways) => this.#onList(node, gateways),
-      onNews: (node, news) => this.#onNews(node, news),
+      onDelta: (node, news) => this.#onDelta(node, news),
     })
     const refresh = setInterval(() => this.#refresh(), REPORT_MS)
     this.#stops = [
@@ -376,7 +376,7 @@ export class GatewayRegistry {
   }
 
   /** Returns false if this node lacks the list that the delta is based on. */
-  #onNews(node: string, { changed, progressed }: GatewayNews): boolean {
+  #onDelta(node: string, { changed, progressed }: GatewayDelta): boolean {
     const now = performance.now()
     const gateways = this.#nodes.get(node)?.gateways
     if (gateways === undefined) return false

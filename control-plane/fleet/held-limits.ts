@@ -42,7 +42,7 @@ type HeldCounter = {
 type ApiKey = NonNullable<NonNullable<ConsumerSpec['credentials']>['keys']>[number]
 
 /** A route of an API, as access rules and counters identify it. */
-type Place = { readonly api: string; readonly path: string; readonly id: string }
+type RouteLocation = { readonly api: string; readonly path: string; readonly id: string }
 
 /**
  * Finds every rate limit that applies to a Consumer: its own, those of its Plans, and those of routes it may call that
@@ -106,7 +106,7 @@ export class HeldLimits {
     return [...given, ...held.filter(({ from }) => from.type === 'api')]
   }
 
-  #add({ limit, bucket: usual, takenBy }: MergedLimit, place: Place): void {
+  #add({ limit, bucket: usual, takenBy }: MergedLimit, place: RouteLocation): void {
     const given = this.#entitled.limits.find((each) => each.limit === limit)
     if (limit.unlimited === true || !isNamed(limit.only, place) || this.#isExempt(limit)) return
     if (given === undefined && (!countsCallers(limit) || isTaken(takenBy, place))) return
@@ -130,7 +130,7 @@ export class HeldLimits {
     )
   }
 
-  #countersOf(limit: RateLimitSpec, place: Place | null): readonly HeldCounter[] | null {
+  #countersOf(limit: RateLimitSpec, place: RouteLocation | null): readonly HeldCounter[] | null {
     if (limit.unlimited === true) return null
     const parts = partsOf(limit)
     const { keys = [] } = this.#caller.spec.credentials ?? {}
@@ -144,7 +144,7 @@ export class HeldLimits {
   }
 
   /** Returns the text that gateways derive for the Consumer. Undefined if it depends on the request. */
-  #textOf(part: Part, place: Place | null, apiKey: ApiKey | null): string | undefined {
+  #textOf(part: Part, place: RouteLocation | null, apiKey: ApiKey | null): string | undefined {
     if (part === 'consumer') return this.#caller.name
     if (part === 'key') return typeof apiKey?.hash === 'string' ? apiKey.hash : undefined
     if (part === 'api') return place?.api
@@ -174,7 +174,7 @@ function countsCallers(limit: RateLimitSpec): boolean {
 }
 
 /** Whether the rules cover any request to the route. */
-function isNamed(rules: readonly AccessRule[] | undefined, { api, path }: Place): boolean {
+function isNamed(rules: readonly AccessRule[] | undefined, { api, path }: RouteLocation): boolean {
   return (
     rules === undefined ||
     rules.some((rule) => rule.api === api && (rule.routes?.includes(path) ?? true))
@@ -182,7 +182,7 @@ function isNamed(rules: readonly AccessRule[] | undefined, { api, path }: Place)
 }
 
 /** Whether a caller's limit replaces the route's limit for all requests to that route. */
-function isTaken(taking: RateLimitSpec | null, place: Place): boolean {
+function isTaken(taking: RateLimitSpec | null, place: RouteLocation): boolean {
   const rules = taking?.only?.filter(({ methods }) => methods === undefined)
   return rules !== undefined && isNamed(rules, place)
 }

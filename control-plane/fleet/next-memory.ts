@@ -1,5 +1,5 @@
 import type { FleetEventName } from '../../shared/events.ts'
-import type { FleetCondition, FleetMemory } from '../ports.ts'
+import type { FleetCondition, FleetEventState } from '../ports.ts'
 
 /** Maximum events queued for Webhooks. Beyond this, the oldest are dropped and counted. */
 export const FLEET_EVENTS_WAITING_MAX = 500
@@ -33,7 +33,7 @@ export type Seen<S extends string> = {
   readonly sinceMs: number
 }
 
-/** Deliveries to a Webhook that the `FleetMemory` does not record yet. */
+/** Deliveries to a Webhook that the `FleetEventState` does not record yet. */
 export type Delivered = {
   readonly ids: ReadonlySet<string>
   readonly revision: number
@@ -41,13 +41,13 @@ export type Delivered = {
   readonly dropped: number
 }
 
-/** Computes the next `FleetMemory`. If nothing has happened, the result differs only in its version. */
+/** Computes the next `FleetEventState`. If nothing has happened, the result differs only in its version. */
 export function nextMemory(
-  before: FleetMemory | null,
+  before: FleetEventState | null,
   view: FleetView,
   deliveredTo: (webhook: string) => Delivered,
-): FleetMemory {
-  const news = new News(view)
+): FleetEventState {
+  const news = new NewEvents(view)
   // Without an earlier state, only future changes are reported.
   if (before !== null && before.leader !== view.leader) {
     const { leader, term } = view
@@ -97,14 +97,14 @@ export function nextMemory(
   }
 }
 
-type Waiting = FleetMemory['waiting'][number]
+type Waiting = FleetEventState['waiting'][number]
 
 /** The id of an event, derived from the event and its cluster. */
 export function idOf(clusterId: string, event: FleetEventName, what: string): string {
   return `${clusterId.slice(0, 8)}/${event}/${what}`
 }
 
-class News {
+class NewEvents {
   readonly events: Waiting[] = []
   readonly #view: FleetView
 

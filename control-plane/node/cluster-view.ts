@@ -103,7 +103,7 @@ export class ClusterView {
           : this.#isHeard(member.id)),
       lastHeardMs: isSelf ? null : this.#options.transport.lastHeardMs(member.id),
       auth: this.#options.digests.authOf(member.id),
-      disk: this.#options.digests.roomOf(member.id),
+      disk: this.#options.digests.folderOf(member.id),
       sameConfig: this.#options.digests.isSame(member.id),
       backup: this.#options.digests.backupOf(member.id),
       alarms: this.#options.digests.alarmsOf(member.id),

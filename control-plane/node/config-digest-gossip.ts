@@ -2,7 +2,7 @@ import { z } from 'zod'
 import type { Alarm, Alarms } from '../../shared/alarms.ts'
 import { alarmsSchema } from '../../shared/protocols/watch-protocol.ts'
 import type { Clock } from '../clock.ts'
-import type { AppliedChange, Auth, BackupReport, DiskRoom, NodeId, Transport } from '../ports.ts'
+import type { AppliedChange, Auth, BackupReport, FreeSpace, NodeId, Transport } from '../ports.ts'
 import type { ReplicatedState } from '../state-machine/state.ts'
 
 /** Revisions whose config hash is remembered, so that members at different revisions can be compared. */
@@ -50,7 +50,7 @@ export type ConfigDigestGossipOptions = {
   readonly alarms?: Alarms
   /** This node's current state. A snapshot replaces the whole object. */
   readonly state: () => Pick<ReplicatedState, 'revision' | 'hash' | 'members'>
-  readonly space: DiskRoom
+  readonly space: FreeSpace
   readonly transport: Transport
   readonly clock: Clock
   readonly electionMs: number
@@ -151,7 +151,7 @@ export class ConfigDigestGossip {
   }
 
   /** Free space of a member according to its latest note; null if that note is old or missing. */
-  roomOf(id: NodeId): DigestNote['room'] | null {
+  folderOf(id: NodeId): DigestNote['room'] | null {
     if (id === this.#options.self.id) return this.#options.space.look()
     return this.#fresh(id)?.note.room ?? null
   }

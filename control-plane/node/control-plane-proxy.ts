@@ -5,7 +5,7 @@ import type {
   AppliedChange,
   ClusterStatus,
   ControlPlane,
-  FleetMemory,
+  FleetEventState,
   Identity,
   MembershipPort,
   NodeAddress,
@@ -155,7 +155,7 @@ export class ControlPlaneProxy implements ControlPlane {
     return this.#formed().membership
   }
 
-  rememberFleet(memory: FleetMemory | null): boolean {
+  rememberFleet(memory: FleetEventState | null): boolean {
     return this.#node?.rememberFleet(memory) ?? false
   }
 

@@ -1,7 +1,7 @@
 import { describeError, RaftwayError } from '../../shared/errors.ts'
 import type { Logger } from '../../shared/logger.ts'
 import type { Clock } from '../clock.ts'
-import type { DiskRoom, NodeId } from '../ports.ts'
+import type { FreeSpace, NodeId } from '../ports.ts'
 import { assertRoom } from '../storage/disk-space.ts'
 import type { Leadership } from './leadership.ts'
 
@@ -9,7 +9,7 @@ import type { Leadership } from './leadership.ts'
 const HANDOVER_CHECK_MS = 250
 
 export type DiskGuardOptions = {
-  readonly space: DiskRoom
+  readonly space: FreeSpace
   readonly clock: Clock
   readonly logger: Logger
   readonly electionMs: number

@@ -7,7 +7,7 @@ import {
   type GatewayReadings,
 } from '../../shared/protocols/reading-protocol.ts'
 import type {
-  GatewayNews,
+  GatewayDelta,
   GatewayStatus,
   NodeAddress,
   NodeId,
@@ -29,10 +29,10 @@ export type GatewayExchangeOptions = {
 /** Exchanges data about connected gateways between nodes. The data is not replicated through the log. */
 export class GatewayExchange {
   readonly #lists = new Listeners<[node: string, gateways: readonly GatewayStatus[]]>()
-  readonly #news = new Listeners<[node: string, news: GatewayNews]>()
+  readonly #news = new Listeners<[node: string, news: GatewayDelta]>()
   readonly #counts = new Listeners<[readonly Counted[]]>()
   readonly onGateways = this.#lists.add
-  readonly onNews = this.#news.add
+  readonly onDelta = this.#news.add
   readonly onCounts = this.#counts.add
   /** Null until the node belongs to a cluster. */
   #options: GatewayExchangeOptions | null = null
@@ -49,15 +49,15 @@ export class GatewayExchange {
     this.#tellOthers({ type: 'gateways', body: gateways })
   }
 
-  publishNews(news: GatewayNews): void {
+  publishDelta(news: GatewayDelta): void {
     this.#tellOthers({ type: 'gateway-news', body: news })
   }
 
-  /** Notes from cluster members are trusted to contain what `publishNews` sent. */
-  onNewsNote(from: NodeId, body: unknown): void {
+  /** Notes from cluster members are trusted to contain what `publishDelta` sent. */
+  onDeltaNote(from: NodeId, body: unknown): void {
     const name = this.#options?.members().get(from)?.name
     if (name === undefined) return
-    this.#news.emit(name, body as GatewayNews)
+    this.#news.emit(name, body as GatewayDelta)
   }
 
   publishCounts(counts: readonly Counted[]): void {

@@ -1,6 +1,6 @@
 import type { Logger } from '../../shared/logger.ts'
 import type { Clock } from '../clock.ts'
-import type { DiskRoom } from '../ports.ts'
+import type { FreeSpace } from '../ports.ts'
 import { compactionPoint } from '../storage/history/retention.ts'
 import type { NodeStore } from '../storage/node-store.ts'
 import type { Applier } from './applier.ts'
@@ -15,7 +15,7 @@ export const STORE_REST_MS = 5_000
 /** Runs in the background. Compacts the log and the history, drops unused usage counts, and frees memory while there are no writes. */
 export class Housekeeping {
   readonly #store: NodeStore
-  readonly #space: DiskRoom
+  readonly #space: FreeSpace
   readonly #applier: Applier
   readonly #historyTime: ConfirmedTime
   readonly #logger: Logger
@@ -26,7 +26,7 @@ export class Housekeeping {
 
   constructor(options: {
     readonly store: NodeStore
-    readonly space: DiskRoom
+    readonly space: FreeSpace
     readonly applier: Applier
     readonly usage: Pick<UsageService, 'dropUnused'>
     readonly clock: Clock

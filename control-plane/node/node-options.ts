@@ -6,7 +6,7 @@ import type {
   Auth,
   BackupReport,
   Command,
-  DiskRoom,
+  FreeSpace,
   Identity,
   NodeAddress,
   Transport,
@@ -31,7 +31,7 @@ export type NodeOptions = {
   readonly transport: Transport
   /** The exchange that the HTTP API already uses. Omitted without an API. */
   readonly gateways?: GatewayExchange
-  readonly space: DiskRoom
+  readonly space: FreeSpace
   readonly clock: Clock
   readonly logger: Logger
   /** Seed for election timeouts and read contexts. Must differ at every start. */

@@ -10,7 +10,7 @@ import type { Explanation, ExplainedRequest } from '../../shared/routing/types.t
 import type {
   ClusterAccess,
   ControlPlane,
-  FleetMemory,
+  FleetEventState,
   SnapshotView,
   HistoryRecord,
   Membership,
@@ -53,7 +53,7 @@ export class NodeState implements StateReader {
     return this.#applier.state.access
   }
 
-  get fleet(): FleetMemory | null {
+  get fleet(): FleetEventState | null {
     return this.#applier.state.fleet
   }
 

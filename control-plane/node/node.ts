@@ -4,7 +4,7 @@ import type {
   AppliedChange,
   ClusterStatus,
   ControlPlane,
-  FleetMemory,
+  FleetEventState,
   GatewayChannel,
   Identity,
   MembershipPort,
@@ -200,7 +200,7 @@ export class Node implements ControlPlane, PeerHandler {
     return store.openBackup({ clusterId, node: this.self.name, nowMs: clock.now() })
   }
 
-  rememberFleet(memory: FleetMemory | null): boolean {
+  rememberFleet(memory: FleetEventState | null): boolean {
     return this.#members.rememberFleet(memory)
   }
 
@@ -240,7 +240,7 @@ export class Node implements ControlPlane, PeerHandler {
     if (note.type === 'progress') this.#members.view.onProgressNote(note.body)
     if (note.type === 'standing') this.#members.digests.onNote(from, note.body)
     if (note.type === 'gateways') this.#members.gateways.onNote(from, note.body)
-    if (note.type === 'gateway-news') this.#members.gateways.onNewsNote(from, note.body)
+    if (note.type === 'gateway-news') this.#members.gateways.onDeltaNote(from, note.body)
     if (note.type === 'counts') this.#members.gateways.onCountsNote(note.body)
   }
 

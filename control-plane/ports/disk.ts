@@ -2,21 +2,21 @@ import type { Definition } from '../../shared/definitions/kinds.ts'
 import type { StoredDefinition } from '../base/stored-definition.ts'
 import type { ConfState, NodeId, SnapshotMeta } from '../raft/messages.ts'
 import type { ClusterAccess, WriteResult } from './commands.ts'
-import type { FleetMemory } from './fleet.ts'
+import type { FleetEventState } from './fleet.ts'
 import type { NodeAddress } from './members.ts'
 import type { HistoryRecord } from './state.ts'
 import type { KeptCount, UsageRecord, UsageSource } from './usage.ts'
 
 /** Free space level: `plenty` allows everything, `low` allows no new writes, and `none` allows no writes at all. */
-export type Room = 'plenty' | 'low' | 'none'
+export type SpaceLevel = 'plenty' | 'low' | 'none'
 
 /** The free space of a node's disk. */
-export type DiskRoom = {
+export type FreeSpace = {
   readonly freeBytes: number
   /** The current level. Cheap enough to call before every write. */
-  look(): Room
+  look(): SpaceLevel
   /** Called when the level changes. Returns a function that unregisters it. */
-  onRoom(listener: (room: Room) => void): () => void
+  onRoom(listener: (room: SpaceLevel) => void): () => void
 }
 
 /** The results of scrubbing since the process started. */
@@ -56,7 +56,7 @@ export type AppliedRecord =
   | { readonly type: 'access'; readonly access: ClusterAccess }
   /** The log uses features of this level from now on. */
   | { readonly type: 'feature-level'; readonly level: number }
-  | { readonly type: 'fleet'; readonly memory: FleetMemory | null }
+  | { readonly type: 'fleet'; readonly memory: FleetEventState | null }
   | UsageRecord
 
 export type IdempotencyRecord = {
@@ -84,7 +84,7 @@ export type RestoredState = {
   /** Null until a leader has created it. */
   readonly access: ClusterAccess | null
   /** Absent: none. */
-  readonly fleet?: FleetMemory | null
+  readonly fleet?: FleetEventState | null
   readonly idempotency: readonly (IdempotencyRecord & { readonly index: number })[]
   /** Definitions of all kinds, except Consumers that are in `consumers`. */
   readonly definitions: readonly Definition[]

@@ -18,7 +18,7 @@ export type FleetCondition<S extends string> = { readonly state: S; readonly sin
  * The fleet events that were sent to Webhooks, and those still pending. Replicated, so that the next leader continues where the last
  * one stopped.
  */
-export type FleetMemory = {
+export type FleetEventState = {
   /** Incremented with every change. */
   readonly version: number
   /** The last leader that was reported. */
@@ -40,5 +40,5 @@ export type FleetMemory = {
   >
 }
 
-/** An internal command that replaces the `FleetMemory`. It creates no revision. */
-export type FleetCommand = { readonly type: 'fleet'; readonly memory: FleetMemory | null }
+/** An internal command that replaces the `FleetEventState`. It creates no revision. */
+export type FleetCommand = { readonly type: 'fleet'; readonly memory: FleetEventState | null }

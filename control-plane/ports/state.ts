@@ -5,7 +5,7 @@ import type { StreamExplanation, StreamView } from '../../shared/routing/match/e
 import type { Explanation, ExplainedRequest } from '../../shared/routing/types.ts'
 import type { NodeId } from '../raft/messages.ts'
 import type { ClusterAccess, Origin } from './commands.ts'
-import type { FleetMemory } from './fleet.ts'
+import type { FleetEventState } from './fleet.ts'
 import type { Membership } from './members.ts'
 
 /** One revision in the history. */
@@ -64,7 +64,7 @@ export type StateReader = {
   /** Null until a leader has created it. */
   readonly access: ClusterAccess | null
   /** The fleet state reported to Webhooks; null if no Webhook subscribes to it. */
-  readonly fleet: FleetMemory | null
+  readonly fleet: FleetEventState | null
   /** The membership of any node, including this one. */
   membershipOf(id: NodeId): Membership
   get(kind: Kind, name: string): Definition | undefined

@@ -10,7 +10,7 @@ import type {
   AppliedChange,
   AppliedRecord,
   ClusterAccess,
-  FleetMemory,
+  FleetEventState,
   SnapshotView,
   HistoryRecord,
   Membership,
@@ -63,7 +63,7 @@ export class ReplicatedState {
   #revision: number
   #compactedRevision: number
   #access: ClusterAccess | null
-  #fleet: FleetMemory | null
+  #fleet: FleetEventState | null
   #featureLevel: number
   #table: RoutingTable
   /** The latest change of each definition that the table lacks, except those in `#compiling`. */
@@ -148,7 +148,7 @@ export class ReplicatedState {
   }
 
   /** The fleet state reported to Webhooks; null if no Webhook subscribes to it. */
-  get fleet(): FleetMemory | null {
+  get fleet(): FleetEventState | null {
     return this.#fleet
   }
 
@@ -301,7 +301,7 @@ export class ReplicatedState {
   }
 
   /** Replaces the fleet state reported to Webhooks. Returns the records for the disk. */
-  applyFleet(memory: FleetMemory | null): readonly AppliedRecord[] {
+  applyFleet(memory: FleetEventState | null): readonly AppliedRecord[] {
     this.#fleet = memory
     return [{ type: 'fleet', memory }]
   }

@@ -26,7 +26,7 @@ type Segment = { readonly bytes: Buffer; end: number; live: number }
  * The location of each text by id: its segment number times UNITS, plus its unit in the segment. 0: no text. Pages that a view uses
  * are copied before a change.
  */
-type Places = readonly Uint32Array[]
+type Locations = readonly Uint32Array[]
 
 /** Maps ids to bytes. `set` and `delete` cost the size of the text, and sometimes that of a segment. */
 export class TextStore {
@@ -166,9 +166,9 @@ export class TextStore {
 /** The content of a store at one moment. */
 export class TextView {
   readonly #segments: readonly (Segment | null)[]
-  readonly #places: Places
+  readonly #places: Locations
 
-  constructor(segments: readonly (Segment | null)[], places: Places) {
+  constructor(segments: readonly (Segment | null)[], places: Locations) {
     this.#segments = segments
     this.#places = places
   }

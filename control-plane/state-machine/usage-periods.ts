@@ -5,7 +5,7 @@ import type { PeriodUsage, QuotaUsage } from '../ports.ts'
 /** Periods that are kept in addition to the current one. A clock may jump this often before the right period is lost. */
 const PERIODS_KEPT = 3
 
-type Asked = Pick<UsageCount, 'startMs' | 'periodMs'>
+type RequestedPeriod = Pick<UsageCount, 'startMs' | 'periodMs'>
 
 /** A period with its usage so far. */
 export type Period = PeriodUsage & { readonly periodMs: number }
@@ -15,7 +15,7 @@ export type Period = PeriodUsage & { readonly periodMs: number }
  * period that was left can be resumed.
  */
 export function periodFor(
-  { startMs, periodMs }: Asked,
+  { startMs, periodMs }: RequestedPeriod,
   usage: QuotaUsage | undefined,
   atMs: number,
 ): Period {

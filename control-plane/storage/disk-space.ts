@@ -6,7 +6,7 @@ import type { Alarms } from '../../shared/alarms.ts'
 import { describeError, RaftwayError } from '../../shared/errors.ts'
 import type { Logger } from '../../shared/logger.ts'
 import type { Clock } from '../clock.ts'
-import type { DiskRoom, Room } from '../ports.ts'
+import type { FreeSpace, SpaceLevel } from '../ports.ts'
 import { Listeners } from '../../shared/listeners.ts'
 
 /** Maximum age of the free space measurement, and the measuring interval when there are no writes. */
@@ -36,13 +36,13 @@ function freeBytesOf(dir: string): number {
  * When the disk is nearly full, a ballast file of R / 2 is created. It is deleted when no space is left. So the database's background
  * work and a restart still have space, even if other programs fill the disk completely. The freed space does not count as free.
  */
-export class DiskSpace implements DiskRoom {
+export class DiskSpace implements FreeSpace {
   readonly #dir: string
   readonly #reserveBytes: number
   readonly #clock: Clock
   readonly #logger: Logger
   readonly #freeBytesOf: (dir: string) => number
-  readonly #listeners = new Listeners<[room: Room]>()
+  readonly #listeners = new Listeners<[room: SpaceLevel]>()
   readonly onRoom = this.#listeners.add
   readonly #stop: () => void
   #hasBallast: boolean
@@ -50,7 +50,7 @@ export class DiskSpace implements DiskRoom {
   #isSpent = false
   #ballasting: Promise<void> = Promise.resolve()
   #free = Number.POSITIVE_INFINITY
-  #room: Room = 'plenty'
+  #room: SpaceLevel = 'plenty'
   #lookedMs = Number.NEGATIVE_INFINITY
 
   private constructor(options: DiskSpaceOptions, hasBallast: boolean) {
@@ -89,7 +89,7 @@ export class DiskSpace implements DiskRoom {
   }
 
   /** The current level, at most DISK_LOOK_MS old. Reading it takes a few microseconds. */
-  look(): Room {
+  look(): SpaceLevel {
     const nowMs = this.#clock.monotonic()
     if (nowMs - this.#lookedMs < DISK_LOOK_MS) return this.#room
     this.#lookedMs = nowMs
@@ -99,7 +99,7 @@ export class DiskSpace implements DiskRoom {
       this.#logger.warn({ reason: describeError(error) }, 'the free space cannot be read')
       return this.#room
     }
-    this.#become(this.#roomOf(this.#free))
+    this.#become(this.#folderOf(this.#free))
     return this.#room
   }
 
@@ -109,7 +109,7 @@ export class DiskSpace implements DiskRoom {
     await this.#ballasting
   }
 
-  #roomOf(free: number): Room {
+  #folderOf(free: number): SpaceLevel {
     const bytes = this.#isSpent ? free - ballastBytes(this.#reserveBytes) : free
     if (bytes < this.#reserveBytes / 2) return 'none'
     if (bytes < this.#reserveBytes) return 'low'
@@ -118,7 +118,7 @@ export class DiskSpace implements DiskRoom {
     return this.#room !== 'plenty' && bytes < needed ? 'low' : 'plenty'
   }
 
-  #become(room: Room): void {
+  #become(room: SpaceLevel): void {
     if (room === 'none' && this.#hasBallast) this.#releaseBallast()
     if (room === this.#room) return
     const before = this.#room
@@ -191,15 +191,15 @@ function ballastBytes(reserveBytes: number): number {
 }
 
 /** Throws STORAGE_FULL unless the disk has plenty of space. For writes that can wait. */
-export function assertRoom(space: DiskRoom): void {
+export function assertRoom(space: FreeSpace): void {
   if (space.look() === 'plenty') return
   const detail = `the disk of this node has ${space.freeBytes} bytes left, less than its reserve`
   throw new RaftwayError('STORAGE_FULL', detail)
 }
 
 /** Raises the alarm `disk` while free space is below the reserve. */
-export function raiseWhileFull(space: DiskRoom, alarms: Alarms): void {
-  const update = (room: Room): void => {
+export function raiseWhileFull(space: FreeSpace, alarms: Alarms): void {
+  const update = (room: SpaceLevel): void => {
     if (room === 'plenty') return alarms.clear('disk')
     const effect = room === 'low' ? 'refuses writes as the leader' : 'stores and applies no changes'
     alarms.raise('disk', `free space is below --disk-reserve, so the node ${effect}`)

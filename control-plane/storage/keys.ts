@@ -110,7 +110,7 @@ export function historySuffix(revision: number, at: number): Buffer {
 }
 
 /** Revision and position in a history key. */
-export function historyPlaceOf(key: Buffer): { readonly revision: number; readonly at: number } {
+export function historyLocationOf(key: Buffer): { readonly revision: number; readonly at: number } {
   return {
     revision: Number(key.readBigUInt64BE(key.length - 12)),
     at: key.readUInt32BE(key.length - 4),

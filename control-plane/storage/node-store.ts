@@ -5,7 +5,7 @@ import type { Logger } from '../../shared/logger.ts'
 import type { Clock } from '../clock.ts'
 import type {
   AppliedBatch,
-  DiskRoom,
+  FreeSpace,
   Identity,
   IncomingSnapshot,
   NodeAddress,
@@ -55,7 +55,7 @@ export type StoreOptions = {
   /** The log files, which are outside the database. */
   readonly files: SegmentFiles
   /** Free space of the disk. Without it, space counts as unlimited. */
-  readonly space?: Pick<DiskRoom, 'look'> | undefined
+  readonly space?: Pick<FreeSpace, 'look'> | undefined
   /** Creates the id of a new node. Random, so that two nodes of a cluster never get the same one. */
   readonly makeNodeId: () => NodeId
   /** The running version. Tests may override it. */

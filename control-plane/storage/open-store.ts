@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto'
 import { mkdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Logger } from '../../shared/logger.ts'
-import type { DiskRoom } from '../ports.ts'
+import type { FreeSpace } from '../ports.ts'
 import { LevelDisk } from './level-disk.ts'
 import { NodeStore, type StoreOptions } from './node-store.ts'
 import { DEFAULT_RETENTION, type Retention } from './history/retention.ts'
@@ -27,7 +27,7 @@ const LOG_DIRECTORY = 'raft-log'
 export async function openStoreIn(
   dataDir: string,
   logger: Logger,
-  space?: Pick<DiskRoom, 'look'>,
+  space?: Pick<FreeSpace, 'look'>,
   retention?: Partial<Retention>,
 ): Promise<NodeStore> {
   const path = join(dataDir, 'db')

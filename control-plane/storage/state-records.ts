@@ -6,7 +6,7 @@ import type {
   AppliedRecord,
   ClusterAccess,
   CountName,
-  FleetMemory,
+  FleetEventState,
   HistoryRecord,
   IdempotencyRecord,
   KeptCount,
@@ -217,7 +217,7 @@ export async function loadState(disk: Disk, generation: number): Promise<Restore
     for (const { payload } of page) members.push(JSON.parse(payload.toString()) as NodeAddress)
   }
   const access = (await loadSystem(disk, generation, ACCESS_SUFFIX)) as ClusterAccess | null
-  const fleet = (await loadSystem(disk, generation, FLEET_SUFFIX)) as FleetMemory | null
+  const fleet = (await loadSystem(disk, generation, FLEET_SUFFIX)) as FleetEventState | null
   const removed = (await loadSystem(disk, generation, REMOVED_SUFFIX)) as NodeId[] | null
   const usage = await loadUsage(disk, generation)
   const membership = { members, removed: removed ?? [] }

@@ -1,6 +1,6 @@
 import { sleep, nextTurn, type Clock } from '../clock.ts'
 import { RaftwayError } from '../../shared/errors.ts'
-import type { AppliedBatch, AppliedRecord, DiskRoom, RestoredState } from '../ports.ts'
+import type { AppliedBatch, AppliedRecord, FreeSpace, RestoredState } from '../ports.ts'
 import type { ConfState } from '../raft/messages.ts'
 import type { Disk, Write } from './disk.ts'
 import { clearOtherGenerations } from './log/generations.ts'
@@ -55,7 +55,7 @@ type Gathered = {
 export class StateStore {
   readonly #disk: Disk
   readonly #clock: Pick<Clock, 'defer' | 'after'>
-  readonly #space: Pick<DiskRoom, 'look'> | undefined
+  readonly #space: Pick<FreeSpace, 'look'> | undefined
   #isClosing = false
   #generation: number
   #nextGeneration: number
@@ -72,7 +72,7 @@ export class StateStore {
   private constructor(options: {
     readonly disk: Disk
     readonly clock: Pick<Clock, 'defer' | 'after'>
-    readonly space: Pick<DiskRoom, 'look'> | undefined
+    readonly space: Pick<FreeSpace, 'look'> | undefined
     readonly generation: number
     readonly mark: AppliedMark
   }) {
@@ -91,7 +91,7 @@ export class StateStore {
   static async open(
     disk: Disk,
     clock: Pick<Clock, 'defer' | 'after'>,
-    space?: Pick<DiskRoom, 'look'>,
+    space?: Pick<FreeSpace, 'look'>,
   ): Promise<StateStore> {
     const generation = ((await getMeta(disk, GENERATION)) ?? FIRST_GENERATION) as number
     await clearOtherGenerations(disk, generation)

@@ -20,7 +20,7 @@ import {
 } from './wire.ts'
 
 /** Largest frame of a caller that has not proven that it belongs to the cluster. */
-export const PEER_STRANGER_BYTES_MAX = 256 * 1024
+export const PEER_UNVERIFIED_BYTES_MAX = 256 * 1024
 
 /** Takes over a connection synchronously when the handshake ends, so that no frame is lost between two owners. */
 export type Adopt = (connection: Connection, peer: PeerIdentity) => ConnectionOwner
@@ -137,7 +137,7 @@ export function receive(options: {
     connection.send(encodeWelcome(self()))
     // Unauthenticated peers may only send small frames.
     const isStranger = purpose === 'enrol' || (purpose === 'calls' && !from.isVerified)
-    connection.become(answer, isStranger ? PEER_STRANGER_BYTES_MAX : undefined)
+    connection.become(answer, isStranger ? PEER_UNVERIFIED_BYTES_MAX : undefined)
   }
   const connection = new Connection(stream, remote, {
     onFrame(frame) {

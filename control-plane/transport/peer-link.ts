@@ -175,8 +175,8 @@ export class PeerLink {
       this.#options.logger.warn({ ...fields, awayMs }, 'a member is unreachable')
       return
     }
-    const isNews = this.#failures === 1 && !isRaftwayError(error, 'NOT_FORMED')
-    this.#options.logger[isNews ? 'info' : 'debug'](fields, 'no connection to a member')
+    const isChanged = this.#failures === 1 && !isRaftwayError(error, 'NOT_FORMED')
+    this.#options.logger[isChanged ? 'info' : 'debug'](fields, 'no connection to a member')
   }
 
   #backOffMs(): number {

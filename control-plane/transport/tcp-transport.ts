@@ -21,7 +21,7 @@ import type { MessageOf } from '../raft/messages.ts'
 import { TCP_LINKS, type Link, type LinkListener, type LinkPort } from './links.ts'
 import { hostPortText } from '../../shared/process/options.ts'
 import { CallClient, type CallResponse } from './call-client.ts'
-import { CommitNews } from './commit-news.ts'
+import { CommitNotifier } from './commit-notifier.ts'
 import { unreachable, type Connection } from './connection.ts'
 import { dial, type Adopt } from './greeting.ts'
 import { Inbound } from './inbound.ts'
@@ -94,7 +94,7 @@ export class TcpTransport implements Transport {
   readonly #guests = new Map<NodeId, PeerLink>()
   readonly #heardMs = new Map<NodeId, number>()
   readonly #connections = new Set<Connection>()
-  readonly #news = new CommitNews(MACHINE_TIME, (message) => void this.#sendNow(message))
+  readonly #news = new CommitNotifier(MACHINE_TIME, (message) => void this.#sendNow(message))
   readonly #beat: NodeJS.Timeout
   #beatMs = performance.now()
 
@@ -177,9 +177,9 @@ export class TcpTransport implements Transport {
     for (const [id, learned] of this.#learned) {
       const now = wanted.get(id)
       const before = this.#members.get(id)
-      const isNews = now === undefined || before === undefined || !isSameAddress(now, before)
+      const isChanged = now === undefined || before === undefined || !isSameAddress(now, before)
       // While a member is connected, the address that it reports is newer than the log.
-      const isStale = isNews && !this.#inbound.hasLink(id)
+      const isStale = isChanged && !this.#inbound.hasLink(id)
       if (now === undefined || isSameAddress(now, learned) || isStale) this.#learned.delete(id)
     }
     this.#members = wanted

@@ -16,7 +16,7 @@ import {
 } from '../limits.ts'
 import type { Logger } from '../../shared/logger.ts'
 import type { Clock } from '../clock.ts'
-import { Strangers } from '../base/strangers.ts'
+import { UnauthenticatedConnections } from '../base/unauthenticated-connections.ts'
 import { takeTurn } from '../../shared/process/turns.ts'
 import {
   ignoreHere,
@@ -212,7 +212,7 @@ async function listenSecurely(
     minVersion: 'TLSv1.3',
     handshakeTimeout: PEER_HELLO_MS_MAX,
   })
-  const arriving = new Strangers(PEER_CONNECTIONS_MAX)
+  const arriving = new UnauthenticatedConnections(PEER_CONNECTIONS_MAX)
   const refused = refusalLogger(logger)
   server.on('secureConnection', (stream: TLSSocket) => {
     stream.on('error', ignoreHere)

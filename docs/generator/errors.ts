@@ -2,7 +2,7 @@ import { ERROR_CODES, type ErrorCode } from '../../shared/errors.ts'
 import type { ErrorSpec } from '../../shared/traffic-errors.ts'
 import { ACCESS_ERRORS, TRAFFIC_ERRORS } from '../../shared/traffic-errors.ts'
 import { TRAFFIC_MESSAGES } from '../../shared/traffic-messages.ts'
-import { CURES } from './cures.ts'
+import { REMEDIES } from './remedies.ts'
 import { code, page, table } from './markdown.ts'
 
 const GATEWAY_CODES = new Set(Object.keys({ ...TRAFFIC_ERRORS, ...ACCESS_ERRORS }))
@@ -37,7 +37,7 @@ function codeTable(codes: readonly (readonly [ErrorCode, ErrorSpec])[]): string 
     String(status),
     WHOSE[blame],
     AGAIN[retry],
-    `${title}. ${CURES[name]}`,
+    `${title}. ${REMEDIES[name]}`,
   ])
   return table(['code', 'status', 'fault', 'repeat', 'meaning, and what to do'], rows)
 }

@@ -8,11 +8,11 @@ import {
   type ImportedDefinition,
   type ImportOutput,
   type Loss,
-  type WithPlace,
+  type WithLocation,
 } from './source.ts'
 import { validate, type DefinitionIssue } from './validate.ts'
 
-type Route = RouteSpec & WithPlace
+type Route = RouteSpec & WithLocation
 type Api = ImportedDefinition & { readonly spec: ApiSpec }
 
 /** Validation reports a limited number of issues at once, and one repair may require another. */

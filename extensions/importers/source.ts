@@ -33,7 +33,7 @@ export type ImportInput = {
 }
 
 /** One definition as a person would write it. */
-export type ImportedDefinition = WithPlace & {
+export type ImportedDefinition = WithLocation & {
   readonly kind: string
   readonly name: string
   readonly labels?: Readonly<Record<string, string>>
@@ -84,4 +84,4 @@ export class ImportFault extends Error {
  */
 export const PLACE = Symbol('place')
 
-export type WithPlace = { readonly [PLACE]?: string | undefined }
+export type WithLocation = { readonly [PLACE]?: string | undefined }

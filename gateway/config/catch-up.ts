@@ -5,7 +5,7 @@ const FIRST_RESPONSE_MS_MAX = 1_000
 /** Total time that requests may wait for a missed config, until the gateway has caught up once. */
 const CATCH_UP_MS_MAX = 5_000
 
-export type CatchUpParts = {
+export type CatchUpDependencies = {
   /** Holds new requests back, or releases them. */
   hold(isHeld: boolean): void
   readonly logger: Logger
@@ -17,7 +17,7 @@ export type CatchUpParts = {
  * that never sends its newer config delays requests only once.
  */
 export class CatchUp {
-  readonly #parts: CatchUpParts
+  readonly #dependencies: CatchUpDependencies
   /** The revision that every worker serves. Null before the first one. */
   #served: number | null = null
   /** The missing config: at least this revision, and different from `from`. */
@@ -30,8 +30,8 @@ export class CatchUp {
   #leftMs = CATCH_UP_MS_MAX
   #countedAtMs = 0
 
-  constructor(parts: CatchUpParts) {
-    this.#parts = parts
+  constructor(dependencies: CatchUpDependencies) {
+    this.#dependencies = dependencies
   }
 
   /** The gateway starts, with the revision of a saved config or without one (null). */
@@ -87,7 +87,7 @@ export class CatchUp {
     const forMs = Math.min(this.#leftMs, longestMs)
     if (forMs <= 0) return this.#giveUp()
     if (this.#isListening) this.#timer = setTimeout(() => this.#giveUp(), forMs)
-    if (!this.#isHeld) this.#parts.hold(true)
+    if (!this.#isHeld) this.#dependencies.hold(true)
     this.#isHeld = true
   }
 
@@ -97,14 +97,14 @@ export class CatchUp {
     if (!wasHeld || this.#missing === null) return
     const fields = { revision: this.#served, newest: this.#missing.revision }
     const text = 'a node has a newer config, but has not sent it: serving the previous one'
-    this.#parts.logger.warn(fields, text)
+    this.#dependencies.logger.warn(fields, text)
   }
 
   #release(): void {
     if (!this.#isHeld) return
     this.#count()
     this.#isHeld = false
-    this.#parts.hold(false)
+    this.#dependencies.hold(false)
   }
 
   /** Stops the timer and subtracts the time that requests have waited. */

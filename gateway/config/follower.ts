@@ -9,7 +9,7 @@ import type { Delta, ConfigReplica } from './config-replica.ts'
 import { CatchUp } from './catch-up.ts'
 import type { ClusterGuard } from './cluster-guard.ts'
 import { ControlAccess } from '../control/control-access.ts'
-import { FirstWord } from '../control/first-word.ts'
+import { StartupWarning } from '../control/startup-warning.ts'
 import type { NodeLink } from '../control/node-link.ts'
 import { nodeOrder } from '../control/node-order.ts'
 import { ReadyNodeSearch } from '../control/ready-node-search.ts'
@@ -84,7 +84,7 @@ export class ConfigFollower {
   readonly #access: ControlAccess
   readonly #search: ReadyNodeSearch
   readonly #catchUp: CatchUp
-  #firstWord: FirstWord | null = null
+  #firstWord: StartupWarning | null = null
   #stream: WatchStream | null = null
   #timer: NodeJS.Timeout | null = null
   #at = 0
@@ -139,7 +139,7 @@ export class ConfigFollower {
 
   start(): void {
     const { logger } = this.#options
-    this.#firstWord = new FirstWord({
+    this.#firstWord = new StartupWarning({
       logger,
       hasConfig: () => this.#replica.revision !== null,
       why: () => {

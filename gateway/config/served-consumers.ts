@@ -3,7 +3,7 @@ import type { SealKeys } from '../../shared/definitions/secrets/seal.ts'
 import { QUARANTINED_MAX } from '../../shared/limits.ts'
 import type { Quarantined } from '../../shared/routing/types.ts'
 import type { ConsumerStore, ConsumerDelta } from '../callers/consumers/consumer-store.ts'
-import { whyClosed } from '../../shared/definitions/secrets/opened-secret.ts'
+import { openFailure } from '../../shared/definitions/secrets/opened-secret.ts'
 import { keyOf, nameOfKey } from '../base/definition-text.ts'
 
 /** Returns why a text cannot be used, or null. */
@@ -109,9 +109,9 @@ export class ServedConsumers {
     const { name, spec } = JSON.parse(this.#store.text(id)) as { name: string; spec: ConsumerSpec }
     const { hmac = [], keys = [], basic = [] } = spec.credentials ?? {}
     const reasons = [
-      ...hmac.map(({ secret }) => whyClosed(this.#sealKeys, 'secret', secret)),
-      ...keys.map((key) => whyClosed([], `hash of key ${key.name}`, key.hash)),
-      ...basic.map(({ username, hash }) => whyClosed([], `hash of password ${username}`, hash)),
+      ...hmac.map(({ secret }) => openFailure(this.#sealKeys, 'secret', secret)),
+      ...keys.map((key) => openFailure([], `hash of key ${key.name}`, key.hash)),
+      ...basic.map(({ username, hash }) => openFailure([], `hash of password ${username}`, hash)),
     ]
     const reason = reasons.find((each) => each !== null) ?? null
     if (reason !== null) this.#closed.set(id, { kind: 'Consumer', name, reason })

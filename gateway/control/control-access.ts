@@ -11,7 +11,7 @@ import { http } from '../base/node-http.ts'
 import { isValid, newKey, pairOf, readPairs, writePairs, type ClientPair } from './client-pair.ts'
 import { postJson } from './post-json.ts'
 
-export type AccessParts = {
+export type AccessDependencies = {
   readonly name: string
   readonly dataDir: string
   /** An API token or join token. Null for none. */
@@ -37,7 +37,7 @@ const RETRY_MS = 3_000
  * the token may have expired.
  */
 export class ControlAccess {
-  readonly #parts: AccessParts
+  readonly #dependencies: AccessDependencies
   readonly #fingerprint: string
   /** The join token. Null for none. */
   readonly #joinToken: TokenText | null
@@ -54,18 +54,18 @@ export class ControlAccess {
   /** A node refused the certificate. */
   #isRefused = false
 
-  constructor(parts: AccessParts) {
-    const token = parts.token === null ? null : parseToken(parts.token)
-    this.#parts = parts
-    this.#alarms = parts.alarms ?? new Alarms(parts.logger, Date.now)
-    this.#ca = parts.ca
+  constructor(dependencies: AccessDependencies) {
+    const token = dependencies.token === null ? null : parseToken(dependencies.token)
+    this.#dependencies = dependencies
+    this.#alarms = dependencies.alarms ?? new Alarms(dependencies.logger, Date.now)
+    this.#ca = dependencies.ca
     this.#fingerprint = token?.fingerprint ?? ''
     this.#joinToken = token?.letter === 'j' && this.#fingerprint !== '' ? token : null
   }
 
   /** The token for `Authorization: Bearer`. Null if the certificate is enough. */
   get token(): string | null {
-    return this.#joinToken !== null && this.#isReady ? null : this.#parts.token
+    return this.#joinToken !== null && this.#isReady ? null : this.#dependencies.token
   }
 
   /** Returns an agent for connections to a node. Each new one uses the current certificate. The caller must destroy it. */
@@ -86,7 +86,8 @@ export class ControlAccess {
       this.#ca = await fetchAuthority(origin, this.#fingerprint)
     }
     if (this.#joinToken === null) return
-    if (this.#pair === null) this.#pairs = await readPairs(this.#parts.dataDir, this.#parts.name)
+    if (this.#pair === null)
+      this.#pairs = await readPairs(this.#dependencies.dataDir, this.#dependencies.name)
     if (!this.#isEnrolled()) await this.#showToken(origin)
     this.#isReady = true
     this.#schedule(CERTIFICATE_CHECK_MS)
@@ -143,11 +144,11 @@ export class ControlAccess {
     this.#isShown = true
     try {
       // The certificate proves that this gateway may move its name from the old token to this one.
-      await this.#enrol(origin, { pair: standing, token: this.#parts.token })
+      await this.#enrol(origin, { pair: standing, token: this.#dependencies.token })
     } catch (error) {
       if (standing === null) throw error
       const reason = describeError(error)
-      this.#parts.logger.warn(
+      this.#dependencies.logger.warn(
         { reason },
         'no certificate was issued for the token: keeping the previous one',
       )
@@ -174,7 +175,7 @@ export class ControlAccess {
         // A valid certificate is enough for a renewal. The token may have expired.
         const by = isValid(pair, Date.now())
           ? { pair, token: null }
-          : { pair: null, token: this.#parts.token }
+          : { pair: null, token: this.#dependencies.token }
         await this.#enrol(this.#origin, by)
       }
       if (this.#isDue())
@@ -194,7 +195,7 @@ export class ControlAccess {
     origin: string,
     by: { readonly pair: ClientPair | null; readonly token: string | null },
   ): Promise<void> {
-    const { name, dataDir, logger } = this.#parts
+    const { name, dataDir, logger } = this.#dependencies
     const keys = newKey()
     const asked = { role: 'gateway' as const, name, nodeId: null, hosts: [] }
     const agent = this.#agentOf(() => by.pair, origin, { keepAlive: false })

@@ -19,7 +19,7 @@ const SPREADS_BETWEEN_ASKS = 4
 const RESPONSE_MS_MAX = 1_000
 
 /** The nodes to ask. `onFound` gets the index of the first ready one in `urls`. */
-export type ReadyNodeSearchParts = {
+export type ReadyNodeSearchDependencies = {
   readonly urls: readonly string[]
   agent(origin: string): Agent
   /** Number of gateways in the cluster. */
@@ -35,18 +35,18 @@ type Search = { readonly needsRoom: boolean; timer: NodeJS.Timeout }
 
 /** Looks for another node that follows the cluster, by `GET /readyz`. */
 export class ReadyNodeSearch {
-  readonly #parts: ReadyNodeSearchParts
+  readonly #dependencies: ReadyNodeSearchDependencies
   #search: Search | null = null
 
-  constructor(parts: ReadyNodeSearchParts) {
-    this.#parts = parts
+  constructor(dependencies: ReadyNodeSearchDependencies) {
+    this.#dependencies = dependencies
   }
 
   /** Polls the other nodes repeatedly, because the watched node no longer follows the cluster. `watched` is its index. */
   begin(watched: number): void {
     if (this.#search?.needsRoom === false) return
     this.end()
-    const spreadMs = reconnectSpreadMs(this.#parts.fleetSize())
+    const spreadMs = reconnectSpreadMs(this.#dependencies.fleetSize())
     const ask = (): void => {
       search.timer = setTimeout(
         ask,
@@ -74,7 +74,7 @@ export class ReadyNodeSearch {
 
   /** Queries one node, which needs no credentials. Calls `onReady` only if the node is ready. */
   ask(origin: string, onReady: (node: ReadyNode) => void): void {
-    const agent = this.#parts.agent(origin)
+    const agent = this.#dependencies.agent(origin)
     const request = controlRequest({
       origin,
       path: '/readyz',
@@ -102,18 +102,18 @@ export class ReadyNodeSearch {
   }
 
   #askOthers(watched: number, search: Search): void {
-    const { urls } = this.#parts
+    const { urls } = this.#dependencies
     const others = urls.map((_, at) => at).filter((at) => at !== watched)
     // One address may lead to several nodes, behind a load balancer.
     for (const at of others.length === 0 ? [watched] : others) this.#ask(at, search)
   }
 
   #ask(at: number, search: Search): void {
-    this.ask(this.#parts.urls[at] ?? '', ({ hasRoom, cluster }) => {
+    this.ask(this.#dependencies.urls[at] ?? '', ({ hasRoom, cluster }) => {
       if (this.#search !== search || (search.needsRoom && !hasRoom)) return
-      if (cluster !== null && !this.#parts.mayFollow(cluster)) return
+      if (cluster !== null && !this.#dependencies.mayFollow(cluster)) return
       this.end()
-      this.#parts.onFound(at)
+      this.#dependencies.onFound(at)
     })
   }
 }

@@ -12,8 +12,8 @@ import { CLOSE_LINE, lengthLine, statusLine } from '../../shared/http1/serialise
 import { WriteBatcher } from '../http/write-batcher.ts'
 import { messageReply, refusedRequest, replyLines } from '../http/reply.ts'
 import type { ClientFacts } from './client-facts.ts'
-import type { ConnectionParts } from './connection-parts.ts'
-import type { DirectReads, ReadTaker, SocketInput } from './direct-reads.ts'
+import type { ConnectionDependencies } from './connection-dependencies.ts'
+import type { DirectReads, ReadHandler, SocketInput } from './direct-reads.ts'
 import { withLastBytes } from './last-bytes.ts'
 import { CLIENT_LINGER_MS_MAX, LingeringClose } from './lingering-close.ts'
 import { Http1Exchange } from './http1-exchange.ts'
@@ -33,7 +33,7 @@ type Step = 'head' | 'serving' | 'gone'
 type ConnectionOwner = {
   readonly onClosed: (connection: ClientConnection) => void
   /** The client speaks HTTP/2. Hands over the socket. Null: the listener does not offer HTTP/2. */
-  readonly speakHttp2: ((input: SocketInput, connection: ClientConnection) => ReadTaker) | null
+  readonly speakHttp2: ((input: SocketInput, connection: ClientConnection) => ReadHandler) | null
 }
 
 const UNCLEAR = errorMessage('BAD_REQUEST')
@@ -50,7 +50,7 @@ export class ClientConnection {
   readonly localPort: number
   readonly tls: TlsFacts | null
   readonly hostCache: HostCache
-  readonly #parts: ConnectionParts & ConnectionOwner
+  readonly #dependencies: ConnectionDependencies & ConnectionOwner
   /** Null: the peer is not trusted to report client addresses. */
   readonly trusted: TrustedProxies | null
   /** The scheme that an absolute request target may have. */
@@ -82,24 +82,25 @@ export class ClientConnection {
   constructor(
     socket: Socket,
     client: ClientFacts,
-    parts: ConnectionParts & ConnectionOwner,
+    dependencies: ConnectionDependencies & ConnectionOwner,
     reads: DirectReads | null,
   ) {
     this.#socket = socket
-    this.#parts = parts
+    this.#dependencies = dependencies
     this.clientAddress = client.address
-    this.trusted = parts.trusted?.networks.hasText(client.address) === true ? parts.trusted : null
+    this.trusted =
+      dependencies.trusted?.networks.hasText(client.address) === true ? dependencies.trusted : null
     this.localAddress = socket.localAddress ?? ''
     this.localPort = socket.localPort ?? 0
     this.tls = client.tls
     this.hostCache = new HostCache(client.address)
     if (this.trusted !== null) this.#scheme = 'any'
     else this.#scheme = client.tls === null ? 'http' : 'https'
-    this.head = new RequestHead(parts.headBounds)
+    this.head = new RequestHead(dependencies.headBounds)
     this.#reader = new HeadReader(this.head)
     this.output = new WriteBatcher(socket, () => this.noteRoom(false))
-    this.#deadline = parts.deadlines.create(this)
-    this.#deadline.set(parts.bounds.headMs)
+    this.#deadline = dependencies.deadlines.create(this)
+    this.#deadline.set(dependencies.bounds.headMs)
     this.#reads = reads
     if (reads === null) socket.on('data', (bytes: Buffer) => this.#onData(bytes))
     else reads.taker = this
@@ -129,9 +130,9 @@ export class ClientConnection {
       mustClose ||
       (this.#isHalfClosed && this.#isAllTaken) ||
       !this.head.isPersistent ||
-      this.#requests >= this.#parts.bounds.requestsMax ||
-      this.#parts.keepAlive.isDraining
-    return this.#closes ? CLOSE_LINE : this.#parts.keepAlive.lines
+      this.#requests >= this.#dependencies.bounds.requestsMax ||
+      this.#dependencies.keepAlive.isDraining
+    return this.#closes ? CLOSE_LINE : this.#dependencies.keepAlive.lines
   }
 
   /** Whether so much of a refused body remains that reconnecting is cheaper for the client. */
@@ -178,7 +179,7 @@ export class ClientConnection {
     }
     this.#isBodyWanted = true
     this.#isBodyPaused = false
-    this.#deadline.set(Math.min(this.#parts.bounds.idleMs, CLIENT_LINGER_MS_MAX))
+    this.#deadline.set(Math.min(this.#dependencies.bounds.idleMs, CLIENT_LINGER_MS_MAX))
     if (!this.#isConsuming) this.#goOn()
   }
 
@@ -246,7 +247,7 @@ export class ClientConnection {
 
   /** Checks the first bytes for the HTTP/2 preface. False: they were kept or handed over. */
   #isHttp1(bytes: Buffer, end: number): boolean {
-    const { speakHttp2 } = this.#parts
+    const { speakHttp2 } = this.#dependencies
     const socket = this.#socket
     // RFC 9113 3.2: once TLS has negotiated HTTP/2, a wrong preface is an HTTP/2 error.
     const isAgreed = 'alpnProtocol' in socket && socket.alpnProtocol === 'h2'
@@ -299,7 +300,7 @@ export class ClientConnection {
     const wasPartial = this.#reader.isPartial
     const next = this.#reader.read(bytes, at, end)
     if (next === MORE) {
-      if (!wasPartial) this.#deadline.set(this.#parts.bounds.headMs)
+      if (!wasPartial) this.#deadline.set(this.#dependencies.bounds.headMs)
       return end
     }
     if (next === REFUSED) {
@@ -323,14 +324,14 @@ export class ClientConnection {
     this.#deadline.clear()
     const exchange = new Http1Exchange(this, target)
     this.#exchange = exchange
-    this.#parts.serve(exchange)
+    this.#dependencies.serve(exchange)
     return next
   }
 
   /** Starts the idle timeout for the client's body. */
   #awaitBody(): void {
-    this.#owed = this.#parts.bodyBytesMin
-    this.#deadline.set(this.#parts.bounds.idleMs)
+    this.#owed = this.#dependencies.bodyBytesMin
+    this.#deadline.set(this.#dependencies.bounds.idleMs)
   }
 
   #readBody(bytes: Buffer, from: number, end: number): number {
@@ -370,7 +371,7 @@ export class ClientConnection {
       return
     }
     this.#deadline.clear()
-    if (this.#isStalled) this.#deadline.set(this.#parts.bounds.idleMs)
+    if (this.#isStalled) this.#deadline.set(this.#dependencies.bounds.idleMs)
     handler.onBodyEnd(this.#body.trailers)
   }
 
@@ -383,7 +384,7 @@ export class ClientConnection {
     }
     this.#step = 'head'
     this.#reader.reset()
-    this.#deadline.set(this.#parts.keepAlive.ms)
+    this.#deadline.set(this.#dependencies.keepAlive.ms)
     if (!this.#isConsuming && (this.#held !== null || this.#socket.isPaused())) this.#goOn()
   }
 
@@ -392,19 +393,19 @@ export class ClientConnection {
     if (this.#step === 'gone') return
     this.#leave()
     this.#stopListening()
-    new LingeringClose(this.#socket, this.#parts).begin(this.#isHalfClosed)
+    new LingeringClose(this.#socket, this.#dependencies).begin(this.#isHalfClosed)
   }
 
   /** Responds to malformed input with an error, and closes: the bytes after it cannot be trusted. */
   #refuse(refusal: Refusal): void {
     const reply = messageReply(refusal)
-    const requestId = this.#parts.nextRequestId()
+    const requestId = this.#dependencies.nextRequestId()
     const lines = replyLines(reply, requestId)
     const { method, target } = this.head
     const read = { protocol: 'HTTP/1.1', method, target } as const
     // If only the body is malformed, the exchange reports the request.
     const isNew = this.#step === 'head'
-    this.#parts.onRefused(isNew ? refusedRequest(this, reply, { requestId, ...read }) : null)
+    this.#dependencies.onRefused(isNew ? refusedRequest(this, reply, { requestId, ...read }) : null)
     this.output.add(
       `${statusLine(reply.status)}${lengthLine(reply.body.length)}${lines}${CLOSE_LINE}\r\n`,
     )
@@ -426,7 +427,7 @@ export class ClientConnection {
   noteRoom(isFree: boolean): boolean {
     if (!isFree && !this.#isStalled) {
       this.#isStalled = true
-      this.#deadline.set(this.#parts.bounds.idleMs)
+      this.#deadline.set(this.#dependencies.bounds.idleMs)
     } else if (isFree && this.#isHalfClosed) {
       // While a response is being sent, writing detects a disconnected client.
       this.#deadline.set(CLIENT_HALF_CLOSED_MS)
@@ -438,7 +439,7 @@ export class ClientConnection {
     if (this.#isStalled) {
       this.#isStalled = false
       if (this.#isHalfClosed) this.#deadline.set(CLIENT_HALF_CLOSED_MS)
-      else if (this.#step === 'head') this.#deadline.set(this.#parts.keepAlive.ms)
+      else if (this.#step === 'head') this.#deadline.set(this.#dependencies.keepAlive.ms)
       else if (!this.#isBodyWanted || this.#isBodyPaused) this.#deadline.clear()
     }
     if (this.#step === 'head') this.#goOn()
@@ -468,7 +469,7 @@ export class ClientConnection {
   #onClose(): void {
     const exchange = this.#exchange
     this.#leave()
-    this.#parts.onClosed(this)
+    this.#dependencies.onClosed(this)
     exchange?.onGone()
   }
 

@@ -10,7 +10,7 @@ const READ_BYTES = 64 * 1024
 const READ_BUFFER = Buffer.allocUnsafeSlow(READ_BYTES)
 
 /** A read handler: consumes the first `size` bytes. The buffer is reused afterwards. */
-export type ReadTaker = { onBytes(bytes: Buffer, size: number): void }
+export type ReadHandler = { onBytes(bytes: Buffer, size: number): void }
 
 /** A socket and the way to read it. `reads` is null if the socket emits `data` events. */
 export type SocketInput = { readonly socket: Socket; readonly reads: DirectReads | null }
@@ -30,7 +30,7 @@ export class DirectReads {
    * Receives the bytes. Over TLS it may get some after `pause`: the rest of what was read already. Null: the socket
    * emits them like any stream.
    */
-  taker: ReadTaker | null = null
+  taker: ReadHandler | null = null
   readonly #socket: Socket
 
   /** Returns false to stop reading until the socket is resumed. */

@@ -9,7 +9,7 @@ type Look =
   | { readonly isDecided: false; readonly needed: number }
   | { readonly isDecided: true; readonly taken: number }
 
-type FirstBytesParts = {
+type FirstBytesDependencies = {
   readonly deadlines: Deadlines
   /** Time limit for the decision. */
   readonly withinMs: number
@@ -24,22 +24,22 @@ type FirstBytesParts = {
 /** Holds back the first bytes of a connection until the protocol is known. */
 export class FirstBytes {
   readonly #socket: Socket
-  readonly #parts: FirstBytesParts
+  readonly #dependencies: FirstBytesDependencies
   readonly #deadline: Deadline
   #bytes: Buffer = Buffer.alloc(0)
   #length = 0
   #needed = 1
 
-  constructor(socket: Socket, parts: FirstBytesParts) {
+  constructor(socket: Socket, dependencies: FirstBytesDependencies) {
     this.#socket = socket
-    this.#parts = parts
-    this.#deadline = parts.deadlines.create(this)
+    this.#dependencies = dependencies
+    this.#deadline = dependencies.deadlines.create(this)
   }
 
   /** Takes over the socket until `onDecided` or `onGivenUp`. Call it once. */
   start(): void {
     const socket = this.#socket
-    this.#deadline.set(this.#parts.withinMs)
+    this.#deadline.set(this.#dependencies.withinMs)
     socket.on('data', this.#onData)
     socket.on('end', this.#onGone)
     socket.on('close', this.#onGone)
@@ -56,14 +56,14 @@ export class FirstBytes {
     this.#keep(bytes)
     if (this.#length < this.#needed) return
     const kept = this.#bytes.subarray(0, this.#length)
-    const look = this.#parts.look(kept)
+    const look = this.#dependencies.look(kept)
     if (!look.isDecided) {
       this.#needed = look.needed
       return
     }
     this.#leave()
     if (look.taken < kept.length) this.#socket.unshift(kept.subarray(look.taken))
-    this.#parts.onDecided()
+    this.#dependencies.onDecided()
   }
 
   /** The buffer doubles when it grows. Otherwise a client that sends single bytes would cause quadratic work. */
@@ -84,7 +84,7 @@ export class FirstBytes {
     if (this.#length > 0 && !this.#socket.destroyed && reason === 'late') {
       this.#socket.unshift(this.#bytes.subarray(0, this.#length))
     }
-    this.#parts.onGivenUp(reason)
+    this.#dependencies.onGivenUp(reason)
   }
 
   #leave(): void {

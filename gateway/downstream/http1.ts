@@ -12,9 +12,9 @@ import type { TlsAcceptor } from './tls/tls-acceptor.ts'
 import { ClientConnection } from './client-connection.ts'
 import type { ClientFacts } from './client-facts.ts'
 import { DirectReads, type SocketInput } from './direct-reads.ts'
-import type { ConnectionParts, KeepAlive } from './connection-parts.ts'
+import type { ConnectionDependencies, KeepAlive } from './connection-dependencies.ts'
 import { Http2Connection } from './http2-connection.ts'
-import type { Http2Parts } from './http2-parts.ts'
+import type { Http2Dependencies } from './http2-dependencies.ts'
 import { ListeningPort, type ListenAddress } from './listening-port.ts'
 
 /** Clients are notified that their connections will close after 1/DRAIN_TELL_SHARE of that time. */
@@ -27,12 +27,12 @@ const KEEP_ALIVE_MARGIN_MS = 1_000
 const SOCKETS_A_PORT = 16
 
 /** The dependencies of a listener. */
-export type ListenerParts = {
+export type ListenerDependencies = {
   readonly serve: ServeExchange
   /** Returns an id for a request that never reached the pipeline. */
   readonly nextRequestId: () => string
   /** See ConnectionParts. */
-  readonly onRefused: ConnectionParts['onRefused']
+  readonly onRefused: ConnectionDependencies['onRefused']
   readonly deadlines: Deadlines
   /** For TLS. Null or missing: plain. */
   readonly tls?: TlsAcceptor | null
@@ -43,7 +43,7 @@ export type ListenerParts = {
   /** Called when a connection was closed immediately because there were too many. */
   readonly onTooMany: () => void
   /** Null: the listener speaks only HTTP/1.1. */
-  readonly http2: Http2Parts | null
+  readonly http2: Http2Dependencies | null
   /** Peers that may report a client's address. Default: none. */
   readonly trusted?: TrustedProxies | null
   /** Default `off`. */
@@ -59,7 +59,7 @@ export type DrainTimes = { readonly quietMs: number; readonly drainMs: number }
  */
 export class Http1Listener {
   readonly #port = new ListeningPort(SOCKETS_A_PORT, (socket) => this.#accept(socket))
-  readonly #parts: ConstructorParameters<typeof ClientConnection>[2]
+  readonly #dependencies: ConstructorParameters<typeof ClientConnection>[2]
   readonly #clients: ClientCount
   readonly #onTooMany: () => void
   readonly #tls: TlsAcceptor | null
@@ -74,29 +74,29 @@ export class Http1Listener {
   readonly #beginning = new Set<Socket>()
   readonly #keepAlive: KeepAlive
 
-  constructor(parts: ListenerParts) {
-    this.#clients = parts.clients
-    this.#onTooMany = parts.onTooMany
-    const { http2 } = parts
-    const { idleMs, bodyRateMin, keepAliveMs } = parts.bounds
+  constructor(dependencies: ListenerDependencies) {
+    this.#clients = dependencies.clients
+    this.#onTooMany = dependencies.onTooMany
+    const { http2 } = dependencies
+    const { idleMs, bodyRateMin, keepAliveMs } = dependencies.bounds
     // Clients start to count when the response arrives. So the gateway waits a little longer than it promised.
     const ms = keepAliveMs < 1_000 ? keepAliveMs : keepAliveMs + KEEP_ALIVE_MARGIN_MS
     this.#keepAlive = { isDraining: false, ms, lines: keepAliveLines(keepAliveMs) }
-    this.#parts = {
-      serve: parts.serve,
-      nextRequestId: parts.nextRequestId,
-      onRefused: parts.onRefused,
-      deadlines: parts.deadlines,
-      bounds: parts.bounds,
-      headBounds: headBounds(parts.bounds),
+    this.#dependencies = {
+      serve: dependencies.serve,
+      nextRequestId: dependencies.nextRequestId,
+      onRefused: dependencies.onRefused,
+      deadlines: dependencies.deadlines,
+      bounds: dependencies.bounds,
+      headBounds: headBounds(dependencies.bounds),
       bodyBytesMin: Math.max(1, Math.floor((bodyRateMin * idleMs) / 1_000)),
-      trusted: parts.trusted ?? null,
+      trusted: dependencies.trusted ?? null,
       keepAlive: this.#keepAlive,
       onClosed: (connection) => this.#onClosed(connection),
       speakHttp2: http2 && ((input, connection) => this.#speakHttp2(input, connection, http2)),
     }
-    this.#proxyProtocol = parts.proxyProtocol ?? 'off'
-    this.#tls = parts.tls ?? null
+    this.#proxyProtocol = dependencies.proxyProtocol ?? 'off'
+    this.#tls = dependencies.tls ?? null
     if (this.#tls !== null) this.#tls.certificates.offersHttp2 = http2 !== null
   }
 
@@ -157,15 +157,19 @@ export class Http1Listener {
   }
 
   /** Every connection starts as HTTP/1.1, plain or TLS, and counts once. HTTP/2 connections are handed over here. */
-  #speakHttp2(input: SocketInput, client: ClientConnection, http2: Http2Parts): Http2Connection {
-    const connection = new Http2Connection(input, client, this.#parts, http2)
+  #speakHttp2(
+    input: SocketInput,
+    client: ClientConnection,
+    http2: Http2Dependencies,
+  ): Http2Connection {
+    const connection = new Http2Connection(input, client, this.#dependencies, http2)
     this.#http2.set(client, connection)
     if (this.#keepAlive.isDraining) connection.endSoon()
     return connection
   }
 
   #accept(socket: Socket): void {
-    if (this.#clients.inAll >= this.#parts.bounds.connectionsMax) {
+    if (this.#clients.inAll >= this.#dependencies.bounds.connectionsMax) {
       this.#turnAway(socket)
       return
     }
@@ -173,7 +177,8 @@ export class Http1Listener {
     socket.once('close', this.#onSocketClosed)
     const address = addressOf(socket)
     if (this.#proxyProtocol === 'off') this.#begin(socket, address)
-    else if (this.#parts.trusted?.networks.hasText(address) === true) this.#read(socket, address)
+    else if (this.#dependencies.trusted?.networks.hasText(address) === true)
+      this.#read(socket, address)
     else if (this.#proxyProtocol === 'accept') this.#begin(socket, address)
     else this.#refuse(socket)
   }
@@ -183,7 +188,7 @@ export class Http1Listener {
     this.#beginning.add(socket)
     socket.on('error', () => {})
     takeProxyHeader(socket, {
-      deadlines: this.#parts.deadlines,
+      deadlines: this.#dependencies.deadlines,
       isOptional: this.#proxyProtocol === 'accept',
       onTaken: (endpoints) => {
         this.#beginning.delete(socket)
@@ -204,13 +209,13 @@ export class Http1Listener {
   /** Closes without a response: the peer is a proxy, which would not forward it. */
   #refuse(socket: Socket): void {
     this.#beginning.delete(socket)
-    this.#parts.onRefused(null)
+    this.#dependencies.onRefused(null)
     socket.destroy()
   }
 
   #begin(socket: Socket, address: string): void {
     const ofAddress = this.#perAddress.get(address) ?? 0
-    if (ofAddress >= this.#parts.bounds.connectionsPerAddressMax) {
+    if (ofAddress >= this.#dependencies.bounds.connectionsPerAddressMax) {
       this.#turnAway(socket)
       return
     }
@@ -233,7 +238,7 @@ export class Http1Listener {
 
   #serve(socket: Socket, client: ClientFacts): void {
     const reads = DirectReads.of(socket)
-    this.#connections.add(new ClientConnection(socket, client, this.#parts, reads))
+    this.#connections.add(new ClientConnection(socket, client, this.#dependencies, reads))
     socket.resume()
   }
 

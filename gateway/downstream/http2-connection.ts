@@ -9,10 +9,10 @@ import { UNREAD } from '../http/http2/unread.ts'
 import type { Deadline, Deadlines } from '../base/deadlines.ts'
 import { messageReply, refusedRequest, replyLines } from '../http/reply.ts'
 import type { ConnectionFacts } from './client-facts.ts'
-import type { ConnectionParts } from './connection-parts.ts'
+import type { ConnectionDependencies } from './connection-dependencies.ts'
 import type { SocketInput } from './direct-reads.ts'
 import { Http2Exchange } from './http2-exchange.ts'
-import type { Http2Parts } from './http2-parts.ts'
+import type { Http2Dependencies } from './http2-dependencies.ts'
 import { readHttp2Request, requestLineOf, type Http2Refusal } from './http2-request.ts'
 import { addLines } from '../http/http2/outgoing-fields.ts'
 import { free, FREED_BYTES_MIN } from './read-memory.ts'
@@ -36,8 +36,8 @@ export class Http2Connection implements EngineEvents {
   readonly deadlines: Deadlines
   readonly idleMs: number
   readonly bodyBytesMin: number
-  readonly #parts: ConnectionParts
-  readonly #http2: Http2Parts
+  readonly #dependencies: ConnectionDependencies
+  readonly #http2: Http2Dependencies
   readonly #socket: Socket
   readonly #frames: FrameSocket
   readonly #engine: Http2Engine
@@ -55,21 +55,21 @@ export class Http2Connection implements EngineEvents {
   constructor(
     { socket, reads }: SocketInput,
     client: ConnectionFacts,
-    parts: ConnectionParts,
-    http2: Http2Parts,
+    dependencies: ConnectionDependencies,
+    http2: Http2Dependencies,
   ) {
-    this.#parts = parts
+    this.#dependencies = dependencies
     this.#http2 = http2
     this.#socket = socket
     this.client = client
-    this.deadlines = parts.deadlines
-    this.idleMs = parts.bounds.idleMs
-    this.bodyBytesMin = parts.bodyBytesMin
-    this.#deadline = parts.deadlines.create(this)
-    this.#deadline.set(parts.bounds.headMs)
+    this.deadlines = dependencies.deadlines
+    this.idleMs = dependencies.bounds.idleMs
+    this.bodyBytesMin = dependencies.bodyBytesMin
+    this.#deadline = dependencies.deadlines.create(this)
+    this.#deadline.set(dependencies.bounds.headMs)
     // Twice the limit, so that a head slightly over it still gets a 431.
-    const headBytesMax = Math.max(HTTP2_HEAD_BYTES_MAX, 2 * parts.headBounds.headBytesMax)
-    const { now } = parts.deadlines
+    const headBytesMax = Math.max(HTTP2_HEAD_BYTES_MAX, 2 * dependencies.headBounds.headBytesMax)
+    const { now } = dependencies.deadlines
     const options = { role: 'server', headBytesMax, unread: UNREAD, now } as const
     this.#frames = new FrameSocket(socket, options, this)
     this.#engine = this.#frames.engine
@@ -154,9 +154,9 @@ export class Http2Connection implements EngineEvents {
     head: RawFields | null,
   ): void {
     const reply = messageReply(refusal)
-    const requestId = this.#parts.nextRequestId()
+    const requestId = this.#dependencies.nextRequestId()
     const line = head === null ? null : requestLineOf(head)
-    this.#parts.onRefused(line && refusedRequest(this.client, reply, { requestId, ...line }))
+    this.#dependencies.onRefused(line && refusedRequest(this.client, reply, { requestId, ...line }))
     const fields = [':status', String(reply.status), 'content-length', String(reply.body.length)]
     addLines(fields, replyLines(reply, requestId))
     // RFC 9113 8.1.1: a malformed request is a stream error, and a response may come first.
@@ -172,8 +172,13 @@ export class Http2Connection implements EngineEvents {
     this.#isAsked = false
     this.#deadline.set(this.idleMs)
     this.#requests += 1
-    if (this.#requests >= this.#parts.bounds.requestsMax) this.endSoon()
-    const request = readHttp2Request(head, isEnd, this.#parts.headBounds, this.client.hostCache)
+    if (this.#requests >= this.#dependencies.bounds.requestsMax) this.endSoon()
+    const request = readHttp2Request(
+      head,
+      isEnd,
+      this.#dependencies.headBounds,
+      this.client.hostCache,
+    )
     if ('refusal' in request) return this.refuse(stream, request, head)
     this.#arrived.push(new Http2Exchange(this, stream, request))
     // A body may follow in this read. It is passed on without a copy if its request is served first.
@@ -211,14 +216,14 @@ export class Http2Connection implements EngineEvents {
   #serveArrived(): void {
     for (const exchange of this.#arrived) {
       if (this.#engine.scheduler.unsentBytes > HTTP2_UNSENT_BYTES_MAX) exchange.decline()
-      if (!exchange.isOver) this.#parts.serve(exchange)
+      if (!exchange.isOver) this.#dependencies.serve(exchange)
     }
     this.#arrived.length = 0
   }
 
   /** No stream is open. */
   #rest(): void {
-    if (this.#step === 'open') this.#deadline.set(this.#parts.bounds.keepAliveMs)
+    if (this.#step === 'open') this.#deadline.set(this.#dependencies.bounds.keepAliveMs)
     else if (this.#step === 'closing') this.#end(this.idleMs)
     else if (this.#step === 'ending') {
       this.announceEnd()
@@ -247,7 +252,7 @@ export class Http2Connection implements EngineEvents {
     } else {
       this.#isAsked = true
       this.#engine.ping()
-      this.#deadline.set(this.#parts.bounds.headMs)
+      this.#deadline.set(this.#dependencies.bounds.headMs)
     }
   }
 }

@@ -7,7 +7,7 @@ import { FirstBytes } from './first-bytes.ts'
 /** How long a client may take to send its PROXY header. */
 const PROXY_HEADER_MS_MAX = 5_000
 
-export type ProxyIntakeParts = {
+export type ProxyIntakeDependencies = {
   readonly deadlines: Deadlines
   /** Whether a connection may start without a header. */
   readonly isOptional: boolean
@@ -18,10 +18,10 @@ export type ProxyIntakeParts = {
 }
 
 /** Reads the PROXY header at the start of a trusted proxy's connection. */
-export function takeProxyHeader(socket: Socket, parts: ProxyIntakeParts): void {
+export function takeProxyHeader(socket: Socket, dependencies: ProxyIntakeDependencies): void {
   let read: ProxyRead = { type: 'more', needed: 1 }
   const first = new FirstBytes(socket, {
-    deadlines: parts.deadlines,
+    deadlines: dependencies.deadlines,
     withinMs: PROXY_HEADER_MS_MAX,
     look: (bytes) => {
       read = readProxyHeader(bytes)
@@ -29,11 +29,11 @@ export function takeProxyHeader(socket: Socket, parts: ProxyIntakeParts): void {
       return { isDecided: true, taken: read.type === 'header' ? read.length : 0 }
     },
     onDecided: () => {
-      if (read.type === 'header') parts.onTaken(read.endpoints)
-      else if (read.type === 'absent' && parts.isOptional) parts.onTaken(null)
-      else parts.onRefused()
+      if (read.type === 'header') dependencies.onTaken(read.endpoints)
+      else if (read.type === 'absent' && dependencies.isOptional) dependencies.onTaken(null)
+      else dependencies.onRefused()
     },
-    onGivenUp: () => parts.onRefused(),
+    onGivenUp: () => dependencies.onRefused(),
   })
   first.start()
 }

@@ -1,7 +1,7 @@
 import { TRAILER_BYTES_MAX } from '../base/limits.ts'
 import { errorMessage } from '../../shared/traffic-messages.ts'
 import { CR, LF } from '../../shared/http1/bytes.ts'
-import { extensionPlace, type ExtensionPlace } from './chunk-extension.ts'
+import { extensionState, type ExtensionState } from './chunk-extension.ts'
 import { HeadReader, MORE, REFUSED, type HeadSink } from '../../shared/http1/head-reader.ts'
 import { type Refusal, TOO_LARGE, USUAL_BOUNDS } from '../../shared/http1/head-bounds.ts'
 import { Fields } from '../../shared/http1/fields.ts'
@@ -66,7 +66,7 @@ export class BodyReader {
   #digits = 0
   #lineBytes = 0
   /** Position of the parser within an extension. */
-  #place: ExtensionPlace = 'name-start'
+  #place: ExtensionState = 'name-start'
   #trailers: HeadReader | null = null
   #trailersHead: Trailers | null = null
 
@@ -186,7 +186,7 @@ export class BodyReader {
   #extension(byte: number): boolean {
     this.#lineBytes += 1
     if (this.#lineBytes > CHUNK_LINE_BYTES_MAX) return this.#refuse(LONG_LINE)
-    const place = extensionPlace(this.#place, byte)
+    const place = extensionState(this.#place, byte)
     if (place === null) return this.#refuse(BAD_LINE)
     this.#place = place
     if (place === 'end') this.#step = 'size-lf'

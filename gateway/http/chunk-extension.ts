@@ -2,7 +2,7 @@ import { unreachable } from '../../shared/assert.ts'
 import { CR, FIELD_TEXT, TOKEN } from '../../shared/http1/bytes.ts'
 
 /** Position of the parser within the extensions of a chunk. */
-export type ExtensionPlace =
+export type ExtensionState =
   | 'name-start'
   | 'name'
   | 'value-start'
@@ -16,7 +16,7 @@ export type ExtensionPlace =
  * Returns the position after this byte in `name`, `name=value` or `name="value"`, separated by `;`. Returns null if the
  * byte is not allowed. RFC 9112 7.1.1 lets recipients accept whitespace there, but we refuse it.
  */
-export function extensionPlace(place: ExtensionPlace, byte: number): ExtensionPlace | null {
+export function extensionState(place: ExtensionState, byte: number): ExtensionState | null {
   switch (place) {
     case 'name-start':
       return TOKEN[byte] === 1 ? 'name' : null
@@ -43,7 +43,7 @@ export function extensionPlace(place: ExtensionPlace, byte: number): ExtensionPl
   }
 }
 
-function behindExtension(byte: number): ExtensionPlace | null {
+function behindExtension(byte: number): ExtensionState | null {
   if (byte === CR) return 'end'
   return byte === 59 ? 'name-start' : null
 }

@@ -1,7 +1,7 @@
 import { backoffMs } from '../../shared/backoff.ts'
 import type { AffinityMemory } from '../base/affinity-key.ts'
 import { randomInt } from 'node:crypto'
-import type { DeniedPlaces } from '../../shared/addresses/denied-targets.ts'
+import type { DenyList } from '../../shared/addresses/denied-targets.ts'
 import type { SealKeys } from '../../shared/definitions/secrets/seal.ts'
 import { RaftwayError } from '../../shared/errors.ts'
 import type { Alarms } from '../../shared/alarms.ts'
@@ -49,7 +49,7 @@ const DRAIN_GRACE_MS = 3_000
 const WORKER_RESTART_MS_MIN = 50
 const WORKER_RESTART_MS_MAX = 5_000
 
-export type PoolParts = {
+export type PoolDependencies = {
   readonly workers: number
   readonly addresses: Addresses
   /** Keys that decrypt the secrets in definitions. */
@@ -78,7 +78,7 @@ export type PoolParts = {
   readonly events: Pick<Webhooks, 'add' | 'wanted'>
   readonly redis: RedisSettings | null
   readonly network: NetworkSettings
-  readonly denied: DeniedPlaces
+  readonly denied: DenyList
   readonly clients: ClientBounds
   readonly ownPorts: readonly number[]
   readonly drainMs: number
@@ -100,7 +100,7 @@ export type PoolParts = {
 export class WorkerPool {
   readonly metrics: MetricsMemory
   readonly #counters: CounterMemory
-  readonly #parts: PoolParts
+  readonly #parts: PoolDependencies
   #workers: number
   readonly #links = new Map<number, WorkerLink>()
   readonly #timers = new Set<NodeJS.Timeout>()
@@ -124,7 +124,7 @@ export class WorkerPool {
   } | null = null
   #whenGone: (() => void) | null = null
 
-  constructor(parts: PoolParts) {
+  constructor(parts: PoolDependencies) {
     this.#parts = parts
     this.#workers = parts.workers
     this.#ticketKeys = parts.addresses.https === null ? null : new TicketKeyMaker(TICKET_KEY_MS)

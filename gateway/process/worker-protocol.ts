@@ -1,4 +1,4 @@
-import type { DeniedPlaces } from '../../shared/addresses/denied-targets.ts'
+import type { DenyList } from '../../shared/addresses/denied-targets.ts'
 import type { CountsResponse } from '../../shared/protocols/count-protocol.ts'
 import type { Counted } from '../../shared/protocols/count-sum.ts'
 import type { SealKeys } from '../../shared/definitions/secrets/seal.ts'
@@ -42,7 +42,7 @@ export type WorkerStart = {
   /** Null: no tracing. */
   readonly traces: TraceSettings | null
   readonly network: NetworkSettings
-  readonly denied: DeniedPlaces
+  readonly denied: DenyList
   readonly clients: ClientBounds
   /** Keys that decrypt the secrets in definitions. */
   readonly sealKeys: SealKeys

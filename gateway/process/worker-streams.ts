@@ -12,7 +12,7 @@ import type { Applied, Ports, WorkerStart, SupervisorCalls } from './worker-prot
 import { StreamPorts } from '../downstream/streams/stream-ports.ts'
 
 /** The dependencies of a worker's Streams. */
-export type WorkerStreamsParts = {
+export type WorkerStreamsDependencies = {
   readonly start: WorkerStart
   readonly current: CurrentTable
   readonly upstreams: LiveUpstreams
@@ -27,7 +27,7 @@ export type WorkerStreamsParts = {
  * tried. So a client that waits for the step can rely on the ports, or is told why one is closed.
  */
 export class WorkerStreams {
-  readonly #parts: WorkerStreamsParts
+  readonly #dependencies: WorkerStreamsDependencies
   readonly #metrics: StreamMetrics
   readonly #ports: StreamPorts
   readonly #own: Set<number>
@@ -37,10 +37,10 @@ export class WorkerStreams {
   /** Definitions that are quarantined for other reasons. */
   #quarantined: readonly Quarantined[] = []
 
-  constructor(parts: WorkerStreamsParts) {
-    const { start, current, upstreams, guard, deadlines, records } = parts
+  constructor(dependencies: WorkerStreamsDependencies) {
+    const { start, current, upstreams, guard, deadlines, records } = dependencies
     const { network, metrics, index, drainMs } = start
-    this.#parts = parts
+    this.#dependencies = dependencies
     this.#metrics = new StreamMetrics(metrics, index)
     this.#own = new Set(start.ownPorts)
     this.#ports = new StreamPorts({
@@ -74,14 +74,14 @@ export class WorkerStreams {
 
   /** The routing table was swapped. */
   adopt(): void {
-    const { streams } = this.#parts.current.table
+    const { streams } = this.#dependencies.current.table
     this.#ports.adopt(streams)
-    this.#metrics.configChanged(this.#parts.deadlines.now(), (name) => streams.has(name))
+    this.#metrics.configChanged(this.#dependencies.deadlines.now(), (name) => streams.has(name))
   }
 
   /** Runs every SERIES_LOOK_MS. */
   lookAtSeries(): void {
-    const { streams } = this.#parts.current.table
+    const { streams } = this.#dependencies.current.table
     this.#metrics.look((name) => streams.has(name))
   }
 
@@ -103,7 +103,7 @@ export class WorkerStreams {
   }
 
   #tell(): void {
-    const { current, onApplied } = this.#parts
+    const { current, onApplied } = this.#dependencies
     const quarantined = [...this.#quarantined, ...this.#ports.quarantined].slice(0, QUARANTINED_MAX)
     const details = { routes: current.table.routeCount, quarantined }
     const step = this.#untold

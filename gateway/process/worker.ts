@@ -26,10 +26,10 @@ import type { LimitStore } from '../callers/limits/limit-store.ts'
 import { readCounters } from '../request/limits/readings.ts'
 import { ruleOf, SharedCounts } from '../callers/limits/shared-counts.ts'
 import { Shedding } from '../callers/limits/shedding.ts'
-import { Http1Listener, type ListenerParts } from '../downstream/http1.ts'
-import { http2PartsOf } from '../downstream/http2-parts.ts'
+import { Http1Listener, type ListenerDependencies } from '../downstream/http1.ts'
+import { http2DependenciesOf } from '../downstream/http2-dependencies.ts'
 import { ClientCount } from '../base/metrics/client-count.ts'
-import { lookTogether } from '../base/metrics/looks.ts'
+import { alignedInterval } from '../base/metrics/aligned-interval.ts'
 import { WorkerMetrics } from '../base/metrics/worker-metrics.ts'
 import { Pipeline } from '../request/pipeline.ts'
 import { trustedProxiesOf } from '../downstream/network-options.ts'
@@ -185,7 +185,7 @@ function recorderOf(metrics: WorkerMetrics, random: Random): Recorder {
 /** Starts the timers of a worker, and returns the functions with which the supervisor controls it. */
 function runWorker(parts: Parts): WorkerCalls {
   const reporting = setInterval(() => reportUsage(parts), USAGE_REPORT_MS)
-  lookTogether(SERIES_LOOK_MS, () => {
+  alignedInterval(SERIES_LOOK_MS, () => {
     parts.metrics.look(parts.current)
     parts.streams.lookAtSeries()
   })
@@ -276,7 +276,7 @@ function listenersOf(
   },
   deadlines: Deadlines,
 ): Listeners {
-  const parts: Omit<ListenerParts, 'http2'> = {
+  const parts: Omit<ListenerDependencies, 'http2'> = {
     serve,
     nextRequestId: () => requestIds.next(),
     onRefused: (refused) => {
@@ -290,7 +290,7 @@ function listenersOf(
     trusted: trustedProxiesOf(start.network),
     proxyProtocol: start.network.proxyProtocol,
   }
-  const http2 = http2PartsOf(start.network.http2, metrics)
+  const http2 = http2DependenciesOf(start.network.http2, metrics)
   const https = tls === null ? null : new Http1Listener({ ...parts, tls, http2: http2.https })
   return { http: new Http1Listener({ ...parts, http2: http2.http }), https }
 }

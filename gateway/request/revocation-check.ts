@@ -4,7 +4,7 @@ import type { Identity } from '../callers/consumers/identity.ts'
 import type { Plugins } from './phases/route-plugins.ts'
 import type { RequestContext } from './context.ts'
 
-type RevocationCheckParts = {
+type RevocationCheckDependencies = {
   readonly consumers: Consumers
   readonly plugins: Pick<Plugins, 'isRevoked'>
   /** Milliseconds since 1970. */
@@ -13,10 +13,10 @@ type RevocationCheckParts = {
 
 /** Checks whether the credentials of long requests are still valid. */
 export class RevocationCheck {
-  readonly #parts: RevocationCheckParts
+  readonly #dependencies: RevocationCheckDependencies
 
-  constructor(parts: RevocationCheckParts) {
-    this.#parts = parts
+  constructor(dependencies: RevocationCheckDependencies) {
+    this.#dependencies = dependencies
   }
 
   /** The callers of a request. Empty on routes without authentication. */
@@ -30,7 +30,7 @@ export class RevocationCheck {
     route: CompiledRoute | null,
     context: RequestContext,
   ): boolean {
-    const { plugins, consumers, epochMs } = this.#parts
+    const { plugins, consumers, epochMs } = this.#dependencies
     return callers.every(
       (caller) =>
         caller.isGood(consumers, epochMs()) &&

@@ -57,7 +57,7 @@ export type WatchTargets = (live: LiveUpstream) => () => void
 type OpenApi = (api: string) => UpstreamConnection
 
 /** The dependencies of a worker's live upstreams. */
-export type LiveParts = {
+export type LiveDependencies = {
   readonly random: Random
   /** Milliseconds of a monotonic clock. */
   readonly now: () => number
@@ -84,13 +84,13 @@ const BAD_RESPONSE_LOG_MS = 60_000
  */
 export class LiveUpstreams {
   readonly #connections: UpstreamConnections
-  readonly #parts: LiveParts
+  readonly #dependencies: LiveDependencies
   readonly #live = new Map<string, LiveUpstream>()
   #openApi: OpenApi | null = null
 
-  constructor(connections: UpstreamConnections, parts: LiveParts) {
+  constructor(connections: UpstreamConnections, dependencies: LiveDependencies) {
     this.#connections = connections
-    this.#parts = parts
+    this.#dependencies = dependencies
   }
 
   /** Sets the function that opens internal APIs, which upstreams may have in place of targets. Call it before the first request. */
@@ -158,11 +158,11 @@ export class LiveUpstreams {
   ): void {
     if (code !== 'UPSTREAM_BAD_RESPONSE' || from === null) return
     const { state, target } = from
-    const nowMs = this.#parts.now()
+    const nowMs = this.#dependencies.now()
     state.badResponse = { atMs: nowMs, reason }
     if (nowMs - state.badResponseLoggedAtMs < BAD_RESPONSE_LOG_MS) return
     state.badResponseLoggedAtMs = nowMs
-    this.#parts.onBadResponse?.({ upstream: compiled.key, target: target.origin, reason })
+    this.#dependencies.onBadResponse?.({ upstream: compiled.key, target: target.origin, reason })
   }
 
   /** Stops health checks and discovery. No more requests will come. */
@@ -183,14 +183,14 @@ export class LiveUpstreams {
       else byOrigin.set(target.origin, this.#liveTarget(compiled, target, old))
     }
     const targets = [...byOrigin.values()]
-    const { random, watchTargets } = this.#parts
+    const { random, watchTargets } = this.#dependencies
     const selector = new Selector(compiled, targets, random)
     const live: LiveUpstream = {
       compiled,
       targets,
       selector,
       breaker: breakerFor(compiled, old),
-      budget: budgetFor(compiled, old, this.#parts.now()),
+      budget: budgetFor(compiled, old, this.#dependencies.now()),
       byToken: new Map(
         compiled.sticky === null && compiled.plugin === null
           ? []
@@ -214,7 +214,7 @@ export class LiveUpstreams {
   ): LiveTarget {
     const before = old?.targets.find((live) => live.target.origin === target.origin)
     // Only a target that joins an upstream in use gets a slow start.
-    const upSinceMs = old === null ? LONG_AGO : this.#parts.now()
+    const upSinceMs = old === null ? LONG_AGO : this.#dependencies.now()
     return {
       target,
       connection: this.#open(target, compiled),
@@ -237,7 +237,7 @@ export class LiveUpstreams {
     if (options === null) return null
     const before = old?.discovery ?? null
     if (before !== null && sameJson(before.options, options)) return before
-    const begun = this.#parts.discover(options, () => this.#retarget(compiled.key, begun))
+    const begun = this.#dependencies.discover(options, () => this.#retarget(compiled.key, begun))
     return begun
   }
 

@@ -10,7 +10,7 @@ import { CACHED_IN_MEMORY_BYTES_MAX } from './limits.ts'
 import { compileCaller } from './caller.ts'
 import { manifest } from './manifest.ts'
 import type { declaration } from './options.ts'
-import { askedOf, type CacheRoute, RESULTS } from './lookup/asked.ts'
+import { lookupRequestOf, type CacheRoute, RESULTS } from './lookup/lookup-request.ts'
 import { pass } from './lookup/pass.ts'
 import { ownerOf } from './policy/storage.ts'
 import { digest } from './policy/variant.ts'
@@ -41,7 +41,7 @@ export const compile: CompilePlugin<typeof declaration> = (given, services, { ap
       if (context.outgoing.upgrade !== null || context.isGrpc || context.response.isLive)
         return false
       route ??= routeOf(effectsOf(context))
-      const asked = askedOf(route, context, forwarder)
+      const asked = lookupRequestOf(route, context, forwarder)
       if (isSignedForTarget(context)) RESULTS.set(context, { cache: 'pass', notStored: 'signed' })
       else if (lookup.serve(asked)) return true
       pass(asked, cache)

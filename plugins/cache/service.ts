@@ -1,6 +1,6 @@
 import { randomInt } from 'node:crypto'
 import type { MessagePort } from 'node:worker_threads'
-import { CacheFiles, clearFiles, filePlaceOf } from './store/cache-files.ts'
+import { CacheFiles, clearFiles, fileStorageOf } from './store/cache-files.ts'
 import {
   type CacheMemory,
   LOCK,
@@ -9,7 +9,7 @@ import {
   makeCacheMemory,
 } from './store/cache-memory.ts'
 import { PageLocks } from '../../shared/process/page-locks.ts'
-import { Passage } from './lookup/passage.ts'
+import { CacheLookup } from './lookup/cache-lookup.ts'
 import { WorkerCache } from './store/worker-cache.ts'
 import { defineService } from '../../gateway/plugin.ts'
 import { releaseClaims } from './store/fetch-claims.ts'
@@ -19,7 +19,7 @@ export const service = defineService({
   async inSupervisor({ dataDir, options, sendToWorker }) {
     await clearFiles(dataDir)
     const seed = [randomInt(2 ** 32), randomInt(2 ** 32)] as const
-    const files = filePlaceOf(dataDir, Number(options['cache-disk-mib']) * 2 ** 20)
+    const files = fileStorageOf(dataDir, Number(options['cache-disk-mib']) * 2 ** 20)
     const shared = makeCacheMemory(Number(options['cache-memory-mib']) * 2 ** 20, seed, files)
     const join = (worker: number, key: string, port: MessagePort): void => {
       if (!sendToWorker(worker, key, port)) port.close()
@@ -33,7 +33,7 @@ export const service = defineService({
       (...args) => void call('join', ...args),
       sharedClockMs,
     )
-    const lookup = new Passage(cache)
+    const lookup = new CacheLookup(cache)
     return {
       cache,
       lookup,

@@ -23,20 +23,20 @@ const POSTED: readonly Endpoint[] = [
 
 const READ: readonly Endpoint[] = [{ path: '/models', type: 'list' }]
 
-type Asked = {
+type CallHead = {
   readonly method: string
   readonly path: string
   header(name: string): string | undefined
 }
 
 /** Finds the endpoint by the end of the path. Null: the plugin cannot count such a call. */
-export function endpointOf({ method, path }: Asked): Endpoint | null {
+export function endpointOf({ method, path }: CallHead): Endpoint | null {
   const endpoints = method === 'POST' ? POSTED : method === 'GET' ? READ : []
   return endpoints.find((endpoint) => path.endsWith(endpoint.path)) ?? null
 }
 
 /** The format that the client expects. Both APIs have `/models`: for that path, the header that Anthropic's clients send decides. */
-export function formatOf(request: Asked): Format {
+export function formatOf(request: CallHead): Format {
   const endpoint = endpointOf(request)
   const isAnthropic =
     endpoint === null || endpoint.type === 'list'

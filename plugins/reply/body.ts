@@ -6,14 +6,14 @@ import { xmlFault } from '../../shared/text/xml-fault.ts'
 const REPLY_FILLED_CHARS_MAX = 1_024 * 1_024
 
 /** A variable in a body, and whether the text encloses it in quotes. */
-type Place = { readonly variable: Variable; readonly isQuoted: boolean }
+type Insertion = { readonly variable: Variable; readonly isQuoted: boolean }
 
 /** The parsed body of a reply. */
 export type Body = {
   /** The value of Content-Type. */
   readonly type: string
   readonly escaping: Escaping
-  readonly parts: readonly (string | Place)[]
+  readonly parts: readonly (string | Insertion)[]
 }
 
 type Headers = Readonly<Record<string, string>> | undefined

@@ -1,5 +1,5 @@
 import { deref } from '../../shared/openapi/document.ts'
-import { isObject, type Members } from '../../shared/text/json.ts'
+import { isObject, type JsonObject } from '../../shared/text/json.ts'
 
 /** Deeper parts of an example are omitted: a schema may contain itself. */
 const DEPTH_MAX = 16
@@ -11,18 +11,18 @@ const CHARS_EACH = 100
 const PARTS_MAX = 10_000
 
 /** Builds an example from the examples, defaults and constants in a schema. A part without any gets the simplest value of its type. */
-export function exampleOf(root: Members, schema: unknown): unknown {
+export function exampleOf(root: JsonObject, schema: unknown): unknown {
   return new ExampleMaker(root).make(schema, 0)
 }
 
 class ExampleMaker {
-  readonly #root: Members
+  readonly #root: JsonObject
   /** The schemas that enclose the current value, outermost first. */
-  readonly #around: Members[] = []
+  readonly #around: JsonObject[] = []
   #left = CHARS_MAX
   #parts = PARTS_MAX
 
-  constructor(root: Members) {
+  constructor(root: JsonObject) {
     this.#root = root
   }
 
@@ -50,7 +50,7 @@ class ExampleMaker {
   }
 
   /** Merges several schemas for one value. */
-  #whole(schema: Members, parts: readonly unknown[], depth: number): unknown {
+  #whole(schema: JsonObject, parts: readonly unknown[], depth: number): unknown {
     const { allOf: _, ...rest } = schema
     this.#parts -= parts.length
     const values = [...parts, rest].map((part) => this.make(part, depth + 1))
@@ -58,7 +58,7 @@ class ExampleMaker {
     return objects.length === 0 ? values[0] : Object.assign({}, ...objects)
   }
 
-  #ofType(schema: Members, depth: number): unknown {
+  #ofType(schema: JsonObject, depth: number): unknown {
     const { format, items, properties, type } = schema
     const [name] = Array.isArray(type) ? type.filter((each) => each !== 'null') : [type]
     if (name === 'array' || (name === undefined && items !== undefined)) {
@@ -92,7 +92,7 @@ const TEXTS: Readonly<Record<string, string>> = {
 }
 
 /** The value that a schema itself specifies. */
-function saidIn(schema: Members): unknown {
+function saidIn(schema: JsonObject): unknown {
   const { const: constant, default: usual, enum: values, example, examples } = schema
   const lists = [examples, values].map((list) => (Array.isArray(list) ? list[0] : undefined))
   return [example, lists[0], constant, usual, lists[1]].find((value) => value !== undefined)

@@ -1,6 +1,6 @@
 import { isEditable } from '../../shared/http1/gateway-fields.ts'
 import { deref } from '../../shared/openapi/document.ts'
-import { isObject, type Members } from '../../shared/text/json.ts'
+import { isObject, type JsonObject } from '../../shared/text/json.ts'
 import { isJsonType } from '../../shared/openapi/media-types.ts'
 import { exampleOf } from './example-of.ts'
 
@@ -18,8 +18,8 @@ export type ExampleResponse = {
 
 /** Returns an example response of an operation: the first success, unless the client wants another one. */
 export function exampleResponse(
-  root: Members,
-  operation: Members,
+  root: JsonObject,
+  operation: JsonObject,
   wanted: Wanted,
 ): ExampleResponse {
   const responses = deref(root, operation['responses']) ?? {}
@@ -77,7 +77,7 @@ function typeInRange(type: string): string {
 }
 
 /** The example of a header or of a body in one type. Without one, it is generated from the schema. */
-function exampleText(root: Members, holder: Members, name: string, isJson: boolean): string {
+function exampleText(root: JsonObject, holder: JsonObject, name: string, isJson: boolean): string {
   const examples = deref(root, holder['examples']) ?? {}
   const key = Object.hasOwn(examples, name) ? name : Object.keys(examples)[0]
   const chosen = key === undefined ? null : deref(root, examples[key])

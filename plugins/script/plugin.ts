@@ -27,7 +27,7 @@ export const compile: CompilePlugin<typeof declaration> = (
       if (fault !== null) return fault
       const changed = await script.call(context, ['request', 'requestHead'])
       if (changed.reply !== null) return changed.reply
-      script.courseOf(context).changes = changed.changes
+      script.stateOf(context).changes = changed.changes
       return undefined
     },
     requestHead(head, context) {
@@ -36,7 +36,7 @@ export const compile: CompilePlugin<typeof declaration> = (
         head.set('Accept-Encoding', 'identity')
         head.remove('Range', 'If-Range')
       }
-      const { changes, facts } = script.courseOf(context)
+      const { changes, facts } = script.stateOf(context)
       if (changes === null) return
       for (const change of changes.headers) editHead(head, change)
       context.outgoing.address = chosenAddress(changes, facts)
@@ -66,7 +66,7 @@ function bodyFilter(script: RouteScript, context: RequestContext): BodyFilter {
       if (changed.reply !== null) return changed.reply
       const { body, changes } = changed
       context.outgoing.lines = editLines(context.outgoing.lines, changes.headers, body)
-      const { facts } = script.courseOf(context)
+      const { facts } = script.stateOf(context)
       context.outgoing.path = withAddress(context.outgoing.path, chosenAddress(changes, facts))
       return body === null ? given : Buffer.from(body)
     },

@@ -22,7 +22,7 @@ const SCRIPT = { plugin: 'script', reply: FAILED }
 const BUSY = errorOf(manifest, 'SCRIPT_BUSY')
 
 /** Per-request state, kept between function calls. */
-type Course = {
+type ScriptState = {
   readonly facts: RequestFacts
   state: unknown
   /** Changes to the request for the target. Null: none. */
@@ -30,7 +30,7 @@ type Course = {
 }
 
 /** The arguments of the functions, in addition to the request. */
-type Given = {
+type CallArguments = {
   /** Absent until there is a response. */
   readonly response?: ResponseFacts
   /** The response body if there is a response, otherwise the request body. */
@@ -51,7 +51,7 @@ export class RouteScript {
   readonly #script: Script
   readonly #ready: Promise<void>
   readonly #secretNames: readonly string[]
-  readonly #courses = new RequestState<Course>()
+  readonly #states = new RequestState<ScriptState>()
 
   constructor(source: string, api: string, bodies: BodyRules, services: PluginServices) {
     this.bodies = bodies
@@ -69,13 +69,13 @@ export class RouteScript {
 
   /** Whether the request has reached the script. */
   hasBegun(context: RequestContext): boolean {
-    return this.#courses.get(context) !== undefined
+    return this.#states.get(context) !== undefined
   }
 
-  courseOf(context: RequestContext): Course {
+  stateOf(context: RequestContext): ScriptState {
     return (
-      this.#courses.get(context) ??
-      this.#courses.set(context, { facts: requestFacts(context), state: {}, changes: null })
+      this.#states.get(context) ??
+      this.#states.set(context, { facts: requestFacts(context), state: {}, changes: null })
     )
   }
 
@@ -89,11 +89,11 @@ export class RouteScript {
   async call(
     context: RequestContext,
     wanted: readonly ScriptFunction[],
-    { response, body }: Given = {},
+    { response, body }: CallArguments = {},
   ): Promise<Changed> {
     const names = wanted.filter((name) => this.has(name))
     if (names.length === 0) return UNCHANGED
-    const course = this.courseOf(context)
+    const course = this.stateOf(context)
     const id = assignRequestId(context)
     const input = {
       names,

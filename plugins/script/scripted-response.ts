@@ -15,7 +15,7 @@ type Head = { readonly status: number; readonly lines: string; readonly length: 
 
 type End = { readonly isFinal: boolean; readonly trailers: string | undefined }
 
-type Parts = {
+type Dependencies = {
   readonly script: RouteScript
   readonly context: RequestContext
   readonly owner: ResponseHandler
@@ -39,7 +39,7 @@ export class ScriptedResponse implements ResponseWriter {
   /** How the response ended while it was held. Null: it has not. */
   #end: End | null = null
 
-  constructor({ script, context, owner, out }: Parts) {
+  constructor({ script, context, owner, out }: Dependencies) {
     this.#script = script
     this.#context = context
     this.#owner = owner

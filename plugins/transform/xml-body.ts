@@ -6,9 +6,9 @@ const TRANSFORMED_DEPTH_MAX = 100
 /** Elements and attributes of an XML body, or fields of a form, that `transform` reads. @limit Other plugins */
 export const TRANSFORMED_ELEMENTS_MAX = 20_000
 
-type Members = Record<string, unknown>
+type JsonObject = Record<string, unknown>
 
-type Element = { readonly name: string; readonly members: Members; text: string }
+type Element = { readonly name: string; readonly members: JsonObject; text: string }
 
 /**
  * Parses an XML document to members by element name, as Tyk does: attributes begin with "-", and repeated elements are a list. Prefixes
@@ -55,7 +55,7 @@ export function parseXmlBody(text: string): unknown {
 }
 
 /** Has no prototype, so that no element name can reach one. */
-function emptyMembers(): Members {
+function emptyMembers(): JsonObject {
   return Object.create(null)
 }
 
@@ -63,7 +63,7 @@ function localName(name: string): string {
   return name.slice(name.indexOf(':') + 1)
 }
 
-function addMember(members: Members, { name, members: own, text }: Element): void {
+function addMember(members: JsonObject, { name, members: own, text }: Element): void {
   const trimmed = text.trim()
   const hasMembers = Object.keys(own).length > 0
   if (hasMembers && trimmed !== '') own[TEXT] = trimmed

@@ -1,10 +1,10 @@
 import { z } from 'zod'
-import { isObject, type Members } from '../../shared/text/json.ts'
+import { isObject, type JsonObject } from '../../shared/text/json.ts'
 import { declarePlugin } from '../../shared/plugins/declare.ts'
 import { createDocumentCheck } from './document-check.ts'
 import { requestDocument } from './openapi/request-document.ts'
 
-const jsonSchemaSchema = z.custom<Members>(isObject, 'must be a JSON Schema: an object')
+const jsonSchemaSchema = z.custom<JsonObject>(isObject, 'must be a JSON Schema: an object')
 
 const validateSchema = z
   .strictObject({

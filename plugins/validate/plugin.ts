@@ -125,7 +125,7 @@ function expectedBody(
   return { reader, refusal: null, media, coding, isRequired }
 }
 
-type Place = {
+type RouteContext = {
   readonly site: PluginSite
   readonly services: PluginServices
   readonly checksFormats: boolean
@@ -135,7 +135,7 @@ type Place = {
 async function checkBody(
   bytes: Buffer,
   { reader, refusal, media, coding, isRequired }: ExpectedBody,
-  place: Place,
+  place: RouteContext,
 ): Promise<Reply | undefined> {
   if (bytes.length === 0) return isRequired ? invalidReply(BODY_REQUIRED) : undefined
   if (refusal !== null) return refusal
@@ -174,7 +174,7 @@ function checkValue(value: unknown, { schema, itemSchema }: BodyMedia, run: Run)
 /** Runs a check, and returns its issues. One that takes too long is an issue, too. */
 function issuesOf(
   path: readonly string[],
-  { site, services, checksFormats }: Place,
+  { site, services, checksFormats }: RouteContext,
   check: (run: Run) => void,
 ): readonly Issue[] {
   const attempt = (hasDeadline: boolean): readonly Issue[] => {

@@ -41,7 +41,7 @@ export type OwnPort = {
 }
 
 /** The destinations that calls from definitions may not reach. Plain data, so that threads can share it by message. */
-export type DeniedPlaces = {
+export type DenyList = {
   readonly networks: readonly string[]
   /** Grows as ports open. */
   readonly ownPorts: readonly OwnPort[]
@@ -60,7 +60,7 @@ export class DeniedTargets {
   readonly #networks: Networks
   readonly #machine: Pick<Machine, 'networkInterfaces'>
 
-  constructor({ networks, ownPorts }: DeniedPlaces, machine: Pick<Machine, 'networkInterfaces'>) {
+  constructor({ networks, ownPorts }: DenyList, machine: Pick<Machine, 'networkInterfaces'>) {
     this.#ownPorts = ownPorts
     this.#networks = new Networks(networks)
     this.#machine = machine

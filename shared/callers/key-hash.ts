@@ -1,4 +1,4 @@
-import { asMadeUp } from '../made-up-keys.ts'
+import { asMadeUp } from '../client-chosen-keys.ts'
 
 /** Builds the key of a counter from its parts. */
 export type KeyParts = {
@@ -8,7 +8,7 @@ export type KeyParts = {
   /** Adds an integer of at most 32 bits. */
   number(value: number): void
   /** Marks the key as client-controlled: the client can choose a part of it, and so create any number of keys. */
-  madeUp(): void
+  clientChosen(): void
 }
 
 /**
@@ -18,12 +18,12 @@ export type KeyParts = {
 export class KeyHash implements KeyParts {
   #a = 0
   #b = 0
-  #isMadeUp = false
+  #isClientChosen = false
 
   start(a: number, b: number): void {
     this.#a = a
     this.#b = b
-    this.#isMadeUp = false
+    this.#isClientChosen = false
   }
 
   text(text: string): void {
@@ -48,13 +48,13 @@ export class KeyHash implements KeyParts {
     this.#b ^= this.#b >>> 16
   }
 
-  madeUp(): void {
-    this.#isMadeUp = true
+  clientChosen(): void {
+    this.#isClientChosen = true
   }
 
   get a(): number {
     const a = mixed(this.#a ^ (this.#b << 7))
-    return this.#isMadeUp ? asMadeUp(a, this.b) : a
+    return this.#isClientChosen ? asMadeUp(a, this.b) : a
   }
 
   get b(): number {

@@ -2,10 +2,10 @@ import { z } from 'zod'
 import type { Issue } from '../errors.ts'
 import { ISSUES_MAX } from '../limits.ts'
 import { suggest } from '../text/suggest.ts'
-import { placeOfField } from './field-places.ts'
+import { placeOfField } from './field-paths.ts'
 import { isSecretSchema, SECRET_MESSAGE, secretSchema } from './secrets/secret.ts'
 import { formWords, unwrap, wordsOf } from './wording.ts'
-import { type Members, isObject } from '../text/json.ts'
+import { type JsonObject, isObject } from '../text/json.ts'
 
 /** Above this many members and elements, zod does not check a value as a whole, because it records every fault. */
 const PARTS_MAX = 1_000
@@ -42,7 +42,7 @@ function countParts(value: unknown, large: Set<unknown>): number {
   let count = 1
   // `for … in` converts each array index to a string.
   if (Array.isArray(value)) for (const each of value) count += countParts(each, large)
-  else for (const name in value) count += countParts((value as Members)[name], large)
+  else for (const name in value) count += countParts((value as JsonObject)[name], large)
   if (count > PARTS_MAX) large.add(value)
   return count
 }
@@ -92,10 +92,10 @@ class Finder {
     if (this.issues.length === before) this.#ask(wholeOf(schema), value, at)
   }
 
-  #lookInObject(schema: z.ZodObject, value: Members, at: string): void {
+  #lookInObject(schema: z.ZodObject, value: JsonObject, at: string): void {
     const { shape } = schema
     const isStrict = schema.def.catchall?._zod.def.type === 'never'
-    const strange = isStrict ? strangeFields(value, shape) : NONE
+    const strange = isStrict ? unknownFields(value, shape) : NONE
     const misspelt = new Set(strange.values())
     for (const [name, member] of Object.entries(shape)) {
       // The field exists under a misspelt name.
@@ -124,7 +124,7 @@ class Finder {
     return `belongs in "${place === '' ? this.#root.replace(/^.*\./, '') : place}"`
   }
 
-  #lookInRecord(schema: z.ZodRecord, value: Members, at: string): void {
+  #lookInRecord(schema: z.ZodRecord, value: JsonObject, at: string): void {
     for (const name in value) {
       if (this.#isFull) return
       this.look(schema.keyType as z.ZodType, name, join(at, name))
@@ -169,7 +169,7 @@ class Finder {
 const NONE: ReadonlyMap<string, string | null> = new Map()
 
 /** Returns up to ISSUES_MAX unknown fields, each with the known field that was probably meant. */
-function strangeFields(value: Members, shape: Members): ReadonlyMap<string, string | null> {
+function unknownFields(value: JsonObject, shape: JsonObject): ReadonlyMap<string, string | null> {
   const strange = new Map<string, string | null>()
   for (const name in value) {
     if (strange.size >= ISSUES_MAX) break

@@ -5,7 +5,7 @@ import { DEFINITION_BYTES_MAX, ISSUES_MAX, NAME_CHARS_MAX } from '../limits.ts'
 import { runToEnd } from '../steps.ts'
 import { suggest, unknownField } from '../text/suggest.ts'
 import { labelsSchema, nameSchema } from './common.ts'
-import { placeOfField } from './field-places.ts'
+import { placeOfField } from './field-paths.ts'
 import { check, type Checked } from './issues.ts'
 import {
   KIND_NAMES,

@@ -8,7 +8,7 @@ const TOKEN_SCOPE_BYTES_MAX = 8 * 1_024
 const PLAIN_PATH = /^(\/(?!\.{1,2}(\/|$))[\p{L}\p{M}\p{N}._~!$&'()+=:@-]+)*\/?$/u
 
 /** A host as in `hosts` of an API, optionally with a path prefix. */
-const servedPlaceSchema = z.string().refine((text) => {
+const servedPathSchema = z.string().refine((text) => {
   const { host, path } = splitPlace(text)
   return hostSchema.safeParse(host).success && PLAIN_PATH.test(path)
 }, 'must be a host as in `hosts` of an API, optionally with a plain path, such as example.com/shop/: no scheme, port or escapes')
@@ -22,7 +22,7 @@ export const tokenScopeSchema = z
         'editor: it writes, sees and prunes only definitions with these labels. viewer: it sees only those.',
       ),
     hosts: z
-      .array(servedPlaceSchema)
+      .array(servedPathSchema)
       .min(1)
       .optional()
       .describe(

@@ -39,7 +39,7 @@ function typeWords(expected: string, schema: z.ZodType, value: unknown): string 
       : 'must be text'
   if (expected === 'boolean') return 'must be true or false'
   if (expected === 'int') return 'must be a whole number'
-  if (expected === 'number') return `must be a number${numberCure(value)}`
+  if (expected === 'number') return `must be a number${numberRemedy(value)}`
   // `enabled:true` is a single string in YAML.
   const isGlued = typeof value === 'string' && /^[\w-]+:[^\s/]/.test(value)
   return `must be ${formOf(schema)}${isGlued ? ': a space is missing after a colon' : ''}`
@@ -55,7 +55,7 @@ function hasDefaults(schema: z.ZodType): boolean {
   return unwrap(schema) instanceof z.ZodObject && schema.safeParse({}).success
 }
 
-function numberCure(value: unknown): string {
+function numberRemedy(value: unknown): string {
   if (typeof value !== 'string') return ''
   if (/^\d+$/.test(value)) return ': remove the quotation marks'
   return /^\d+ ?[a-z]{1,3}$/i.test(value) ? ': remove the unit' : ''

@@ -1,5 +1,5 @@
 import { LineCounter, parseAllDocuments, type Node } from 'yaml'
-import { locate } from '../text/yaml-places.ts'
+import { locate } from '../text/yaml-positions.ts'
 
 /** Finds the positions of values in a parsed text. */
 export type PositionMap = {

@@ -3,7 +3,7 @@ import { COLON, CR, FIELD_TEXT, LF, SPACE, TAB, TOKEN } from './bytes.ts'
 import { FIELD, fieldIdOf, type FieldId } from './field-names.ts'
 import type { Fields } from './fields.ts'
 import { TOO_LARGE, type Refusal } from './head-bounds.ts'
-import { readUntidyLine, type LinePlaces } from './untidy-line.ts'
+import { readUntidyLine, type LineOffsets } from './untidy-line.ts'
 
 /** The input ends before the end of the head, or of the part being read. */
 export const MORE = -1
@@ -213,7 +213,7 @@ export class HeadReader<Fault = never> {
     return this.#add(bytes, { nameEnd, valueStart, valueEnd }) ? at + 2 : REFUSED
   }
 
-  #add(bytes: Uint8Array, { nameEnd, valueStart, valueEnd }: LinePlaces): boolean {
+  #add(bytes: Uint8Array, { nameEnd, valueStart, valueEnd }: LineOffsets): boolean {
     const line = this.#line
     const id = fieldIdOf(bytes, line, nameEnd)
     if (id !== FIELD.OTHER && !this.#sink.field(id, bytes, valueStart, valueEnd)) return false

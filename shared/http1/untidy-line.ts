@@ -1,7 +1,7 @@
 import { COLON, CR, FIELD_TEXT, SPACE, TAB, TOKEN } from './bytes.ts'
 
 /** Positions within a field line. */
-export type LinePlaces = {
+export type LineOffsets = {
   readonly nameEnd: number
   readonly valueStart: number
   readonly valueEnd: number
@@ -18,7 +18,7 @@ export function readUntidyLine(
   bytes: Uint8Array,
   line: number,
   lf: number,
-): LinePlaces | 'empty' | null {
+): LineOffsets | 'empty' | null {
   const end = bytes[lf - 1] === CR && lf > line ? lf - 1 : lf
   if (end === line) return 'empty'
   let nameEnd = line

@@ -2,7 +2,7 @@ import { lookup } from 'node:dns'
 import { isIP, type LookupFunction } from 'node:net'
 import { networkInterfaces } from 'node:os'
 import { BoundedMap } from '../bounded-map.ts'
-import { DeniedTargets, type DeniedPlaces } from '../addresses/denied-targets.ts'
+import { DeniedTargets, type DenyList } from '../addresses/denied-targets.ts'
 import { RaftwayError } from '../errors.ts'
 import { allowedPath } from '../process/allowed-path.ts'
 
@@ -32,7 +32,7 @@ export class TargetGuard {
   >(DENIALS_KEPT_MAX)
 
   /** `onDenied` is called once for each target, and again after ten minutes if it is still requested. */
-  constructor(places: DeniedPlaces, onDenied: (denial: Denial) => void) {
+  constructor(places: DenyList, onDenied: (denial: Denial) => void) {
     this.#denied = new DeniedTargets(places, { networkInterfaces })
     this.#allowedFolders = places.allowedFolders ?? []
     this.#onDenied = onDenied
@@ -86,9 +86,9 @@ export class TargetGuard {
   #refusal(target: string, reason: string): RaftwayError {
     const before = this.#denials.get(target)
     const nowMs = performance.now()
-    const isNews = before === undefined || nowMs - before.toldAtMs >= TELL_AGAIN_MS
-    this.#denials.set(target, { reason, toldAtMs: isNews ? nowMs : before.toldAtMs })
-    if (isNews) this.#onDenied({ target, reason })
+    const isChanged = before === undefined || nowMs - before.toldAtMs >= TELL_AGAIN_MS
+    this.#denials.set(target, { reason, toldAtMs: isChanged ? nowMs : before.toldAtMs })
+    if (isChanged) this.#onDenied({ target, reason })
     return new RaftwayError('UPSTREAM_DENIED', reason)
   }
 }

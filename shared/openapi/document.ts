@@ -2,7 +2,7 @@ import type { Issue } from '../errors.ts'
 import { sizeOfJson } from '../text/json-size.ts'
 import { ISSUES_MAX, PATH_CHARS_MAX } from '../limits.ts'
 import { BadJson, parseJsonInSteps } from '../text/json-in-steps.ts'
-import { isObject, memberOf, resolvePointer, type Members } from '../text/json.ts'
+import { isObject, memberOf, resolvePointer, type JsonObject } from '../text/json.ts'
 import { compilePath, type PathTemplate } from './path-template.ts'
 
 /** Arrays and objects in an OpenAPI document. @limit Request validation */
@@ -16,7 +16,7 @@ const OPENAPI_PATHS_MAX = 2_500
 /** An OpenAPI document of version 3. Schemas, parameters and responses are still as they were written. */
 export type OpenApi = {
   readonly version: '3.0' | '3.1' | '3.2'
-  readonly root: Members
+  readonly root: JsonObject
   /** Whether schemas may have identifiers other than their locations: `$id` or `$anchor`. */
   readonly hasAnchors: boolean
   /** In the order of the document. */
@@ -31,9 +31,9 @@ export type Operation = {
   /** As the document writes it: `/pets/{id}`. */
   readonly path: string
   /** The operation itself: `parameters`, `requestBody`, `responses` … */
-  readonly value: Members
+  readonly value: JsonObject
   /** The object of its path, which may have `parameters` for all operations. */
-  readonly item: Members
+  readonly item: JsonObject
   /** Its location in the document, such as `paths./pets.get`. */
   readonly place: string
 }
@@ -99,7 +99,7 @@ function strangerWords(root: unknown): string {
   return 'is not an OpenAPI document: it must be an object'
 }
 
-function versionWords(root: Members): string {
+function versionWords(root: JsonObject): string {
   if (root['swagger'] !== undefined)
     return 'is missing: this is Swagger 2.0. Convert the document to OpenAPI 3 first'
   return root['openapi'] === undefined
@@ -109,7 +109,7 @@ function versionWords(root: Members): string {
 
 class DocumentReader {
   readonly #given: Pick<OpenApi, 'root' | 'version' | 'hasAnchors'>
-  readonly #root: Members
+  readonly #root: JsonObject
   readonly #issues: Issue[] = []
   readonly #operations: Operation[] = []
   readonly #served = new Map<string, ServedPath>()
@@ -151,7 +151,7 @@ class DocumentReader {
     return { ok: true, openApi }
   }
 
-  *#readItem(path: string, item: Members): Generator<undefined, void> {
+  *#readItem(path: string, item: JsonObject): Generator<undefined, void> {
     const place = `paths.${path}`
     for (const method of METHODS) this.#readOperation(item[method], { method, path, item, place })
     if (this.#given.version !== '3.2') return
@@ -263,7 +263,7 @@ function basePath(url: string, variables: unknown): string {
  * Returns an object of the document. Follows `$ref` within the document. Null if there is no object, or if the reference points
  * outside the document.
  */
-export function deref(root: Members, given: unknown): Members | null {
+export function deref(root: JsonObject, given: unknown): JsonObject | null {
   let value = given
   // A longer chain of references is treated as a cycle.
   for (let hops = 0; hops < 32; hops++) {

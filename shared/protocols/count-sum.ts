@@ -1,5 +1,5 @@
 import { LIMIT_MAX, LIMIT_WINDOW_MS_MAX } from '../limits.ts'
-import { isMadeUp } from '../made-up-keys.ts'
+import { isClientChosen } from '../client-chosen-keys.ts'
 
 /** Keys in one exchange of shared counts. */
 export const COUNTS_MAX = 10_000
@@ -38,7 +38,7 @@ export function isCounted(value: unknown): value is Counted {
 export class CountSum {
   readonly #counts = new Map<number, Counted>()
   /** How many of the keys come from text that clients choose: at most half of COUNTS_MAX. */
-  #madeUp = 0
+  #clientChosen = 0
 
   get size(): number {
     return this.#counts.size
@@ -49,9 +49,10 @@ export class CountSum {
     const key = keyOf(counted)
     const known = this.#counts.get(key)
     if (known === undefined) {
-      const isOne = isMadeUp(counted[0], counted[1])
-      if (this.#counts.size >= COUNTS_MAX || (isOne && this.#madeUp >= COUNTS_MAX / 2)) return false
-      if (isOne) this.#madeUp += 1
+      const isOne = isClientChosen(counted[0], counted[1])
+      if (this.#counts.size >= COUNTS_MAX || (isOne && this.#clientChosen >= COUNTS_MAX / 2))
+        return false
+      if (isOne) this.#clientChosen += 1
       this.#counts.set(key, [...counted])
     } else known[COUNT_AT] += counted[COUNT_AT]
     return true
@@ -65,7 +66,7 @@ export class CountSum {
     known[COUNT_AT] -= counted[COUNT_AT]
     if (known[COUNT_AT] > 0) return
     this.#counts.delete(key)
-    if (isMadeUp(counted[0], counted[1])) this.#madeUp -= 1
+    if (isClientChosen(counted[0], counted[1])) this.#clientChosen -= 1
   }
 
   /** Returns all counts as they are now. */
@@ -77,7 +78,7 @@ export class CountSum {
   take(): Counted[] {
     const counts = [...this.#counts.values()]
     this.#counts.clear()
-    this.#madeUp = 0
+    this.#clientChosen = 0
     return counts
   }
 }

@@ -1,4 +1,4 @@
-import type { Members } from './json.ts'
+import type { JsonObject } from './json.ts'
 
 /**
  * Returns a JSON value with sorted object keys, so that `JSON.stringify` of equal values gives equal text. The order survives parsing
@@ -8,7 +8,7 @@ import type { Members } from './json.ts'
  */
 export function canonical(value: unknown): unknown {
   if (value === null || typeof value !== 'object') return value
-  return Array.isArray(value) ? canonicalList(value) : canonicalObject(value as Members)
+  return Array.isArray(value) ? canonicalList(value) : canonicalObject(value as JsonObject)
 }
 
 function canonicalList(given: readonly unknown[]): readonly unknown[] {
@@ -22,7 +22,7 @@ function canonicalList(given: readonly unknown[]): readonly unknown[] {
   return copy ?? given
 }
 
-function canonicalObject(given: Members): Members {
+function canonicalObject(given: JsonObject): JsonObject {
   const keys = Object.keys(given)
   const isSorted = isInOrder(keys)
   if (!isSorted) keys.sort()

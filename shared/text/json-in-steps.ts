@@ -18,7 +18,7 @@ export class BadJson extends Error {
   }
 }
 
-type Members = Record<string, unknown>
+type JsonObject = Record<string, unknown>
 
 /**
  * A list or object that continues in the next piece: its current value, and the name of its last member (null for a
@@ -57,11 +57,11 @@ function append(unfinished: readonly Unfinished[], piece: unknown): string | nul
       more = items[0]
       continue
     }
-    const members = more as Members
+    const members = more as JsonObject
     for (const each in members) {
       if (each === name) continue
-      if (Object.hasOwn(value as Members, each)) return JSON.stringify(each)
-      setOwn(value as Members, each, members[each])
+      if (Object.hasOwn(value as JsonObject, each)) return JSON.stringify(each)
+      setOwn(value as JsonObject, each, members[each])
     }
     more = members[name]
   }
@@ -100,7 +100,7 @@ function countMembers(value: unknown): number {
     return count
   }
   // `for…in` is safe: objects from JSON inherit no members. `Object.keys` would create a list for each object.
-  for (const name in value) count += 1 + countMembers((value as Members)[name])
+  for (const name in value) count += 1 + countMembers((value as JsonObject)[name])
   return count
 }
 
@@ -163,7 +163,7 @@ class Cutter {
         return { value: here, name: null }
       }
       const name = String(JSON.parse(this.#text.slice(nameFrom, nameEnd)))
-      value = (here as Members)[name]
+      value = (here as JsonObject)[name]
       return { value: here, name }
     })
   }

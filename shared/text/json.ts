@@ -1,15 +1,15 @@
 /** A JSON object. */
-export type Members = Readonly<Record<string, unknown>>
+export type JsonObject = Readonly<Record<string, unknown>>
 
 /** Whether a value is an object, but not an array. */
-export function isObject(value: unknown): value is Members {
+export function isObject(value: unknown): value is JsonObject {
   return value !== null && typeof value === 'object' && !Array.isArray(value)
 }
 
 /** Returns an own member of an object or list. Undefined for anything else. */
 export function memberOf(value: unknown, name: string): unknown {
   if (value === null || typeof value !== 'object' || !Object.hasOwn(value, name)) return undefined
-  return (value as Members)[name]
+  return (value as JsonObject)[name]
 }
 
 /** Resolves a JSON Pointer in a URL fragment: `#/components/schemas/Pet` (RFC 6901 6). Undefined if it matches nothing. */
@@ -57,6 +57,6 @@ export function isJson(text: string): boolean {
 }
 
 /** Returns an object as it is, and an empty one for any other value, so that untrusted data can be destructured. */
-export function membersOf(value: unknown): Members {
+export function membersOf(value: unknown): JsonObject {
   return isObject(value) ? value : {}
 }

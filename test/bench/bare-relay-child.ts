@@ -3,7 +3,7 @@
 import { readFileSync } from 'node:fs'
 import { connect, createServer, type Socket } from 'node:net'
 import { createServer as createTlsServer } from 'node:tls'
-import { DirectReads, type ReadTaker } from '../../gateway/downstream/direct-reads.ts'
+import { DirectReads, type ReadHandler } from '../../gateway/downstream/direct-reads.ts'
 import { WriteBatcher } from '../../gateway/http/write-batcher.ts'
 
 const [port = '0', tlsPort = '0', url = ''] = process.argv.slice(2)
@@ -16,7 +16,7 @@ function relay(client: Socket): void {
 
 function carry(from: Socket, to: Socket): void {
   const output = new WriteBatcher(to, () => {})
-  const taker: ReadTaker = {
+  const taker: ReadHandler = {
     onBytes(bytes, size) {
       output.piece(bytes, 0, size, false)
       output.flush()

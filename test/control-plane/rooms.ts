@@ -1,21 +1,21 @@
-import type { DiskRoom, Room } from '../../control-plane/ports.ts'
+import type { FreeSpace, SpaceLevel } from '../../control-plane/ports.ts'
 
 /** Free disk space that a test sets. */
-export class TestRoom implements DiskRoom {
+export class TestDiskSpace implements FreeSpace {
   freeBytes = 2 ** 40
-  #room: Room = 'plenty'
-  readonly #listeners = new Set<(room: Room) => void>()
+  #room: SpaceLevel = 'plenty'
+  readonly #listeners = new Set<(room: SpaceLevel) => void>()
 
-  look(): Room {
+  look(): SpaceLevel {
     return this.#room
   }
 
-  onRoom(listener: (room: Room) => void): () => void {
+  onRoom(listener: (room: SpaceLevel) => void): () => void {
     this.#listeners.add(listener)
     return () => this.#listeners.delete(listener)
   }
 
-  become(room: Room): void {
+  become(room: SpaceLevel): void {
     this.#room = room
     for (const hear of this.#listeners) hear(room)
   }

@@ -192,10 +192,10 @@ export const NODE_MUTANTS: readonly Mutant[] = [
     name: 'entries-held-back-like-news',
     fatal:
       'what a leader sends waits, and is dropped when the next comes: nothing commits but by heartbeats',
-    file: 'control-plane/transport/commit-news.ts',
+    file: 'control-plane/transport/commit-notifier.ts',
     text: `message.entries.length > 0 || `,
     replacement: ``,
-    suites: ['test/control-plane/transport/commit-news.test.ts'],
+    suites: ['test/control-plane/transport/commit-notifier.test.ts'],
   },
   {
     name: 'two-consumers-with-one-key',
@@ -240,10 +240,10 @@ export const NODE_MUTANTS: readonly Mutant[] = [
   {
     name: 'place-compared-as-text',
     fatal: 'a team that may serve /shop/ takes the requests to /shopping',
-    file: 'control-plane/state-machine/served-places.ts',
+    file: 'control-plane/state-machine/served-paths.ts',
     text: `if (first.startsWith(\`\${beginning}/\`)) return true`,
     replacement: `if (first.startsWith(beginning)) return true`,
-    suites: ['test/control-plane/state-machine/served-places.test.ts'],
+    suites: ['test/control-plane/state-machine/served-paths.test.ts'],
   },
   {
     name: 'secret-of-another-team-named',

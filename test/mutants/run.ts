@@ -151,7 +151,7 @@ async function baselineFault(
 
 async function tryMutant(workspace: Workspace, mutant: Mutant): Promise<Row> {
   const begun = performance.now()
-  const heal = await workspace.infect(mutant)
+  const heal = await workspace.applyMutant(mutant)
   let isKilled = false
   let by = `nothing: ${mutant.fatal}`
   try {

@@ -57,7 +57,7 @@ export class Workspace {
   }
 
   /** Applies the mutant. Resolves with a function that reverts it. */
-  async infect({ file, text, replacement }: Mutant): Promise<() => Promise<void>> {
+  async applyMutant({ file, text, replacement }: Mutant): Promise<() => Promise<void>> {
     const path = join(this.path, file)
     const original = await readFile(path, 'utf8')
     // Passed as a function, because a replacement may contain `$`.

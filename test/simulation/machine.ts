@@ -19,7 +19,7 @@ import { Life, MachineTime, type Pace } from './life.ts'
 import type { Network } from './network.ts'
 import { NodeApi } from './node-api.ts'
 import { LogPlatter } from './log-platter.ts'
-import { Platter } from './platter.ts'
+import { DiskContent } from './platter.ts'
 import { VirtualSpace } from './virtual-space.ts'
 import type { Timeline } from './timeline.ts'
 import { VirtualDisk, type DiskStep, type DiskWeather, type DiskWitness } from './virtual-disk.ts'
@@ -86,7 +86,7 @@ export class Machine {
   readonly name: string
   readonly id: NodeId
   readonly time: MachineTime
-  readonly platter = new Platter()
+  readonly platter = new DiskContent()
   readonly log = new LogPlatter()
   readonly space = new VirtualSpace()
   readonly diskWeather: DiskWeather = { syncMsMax: 1, isFull: false, pageItemsMax: 8 }

@@ -1,7 +1,7 @@
 import type { AppliedChange, Message } from '../../control-plane/ports.ts'
 import type { Node } from '../../control-plane/node/node.ts'
 import type { ConfState, EntryId, HardState, NodeId } from '../../control-plane/raft/messages.ts'
-import type { RecordPlace } from '../../control-plane/storage/log/log-record.ts'
+import type { RecordLocation } from '../../control-plane/storage/log/log-record.ts'
 import { definitionKey, type DefinitionChange } from '../../shared/changes.ts'
 import { readChange } from '../../control-plane/base/stored-definition.ts'
 import type { Definition } from '../../shared/definitions/kinds.ts'
@@ -181,7 +181,7 @@ export class Oracle {
     for (const mark of marks) this.#onMark(machine, shadow, mark)
   }
 
-  onLogWritten(machine: Machine, place: RecordPlace): void {
+  onLogWritten(machine: Machine, place: RecordLocation): void {
     const shadow = this.shadowOf(machine)
     const before = shadow.written.hardState
     const entries = shadow.writeLog(machine.log.written(place.segment), place)

@@ -16,7 +16,7 @@ function textOf(key: Buffer): string {
  * The content of a machine's disk, with the guarantees of LevelDB: batches are atomic and ordered. A crash of the
  * process loses no written data. A power failure loses any number of the last unsynced batches.
  */
-export class Platter {
+export class DiskContent {
   #keys: string[] = []
   #values: Buffer[] = []
   /** The arrays are in use by a reader, so the next write copies them. */

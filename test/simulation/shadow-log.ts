@@ -1,7 +1,7 @@
 import { crc32 } from 'node:zlib'
 import type { ConfState, EntryId, HardState } from '../../control-plane/raft/messages.ts'
 import type { Write } from '../../control-plane/storage/disk.ts'
-import { decodeRecord, type RecordPlace } from '../../control-plane/storage/log/log-record.ts'
+import { decodeRecord, type RecordLocation } from '../../control-plane/storage/log/log-record.ts'
 import type { LogStart } from '../../control-plane/storage/log/log-store.ts'
 import type { Machine } from './machine.ts'
 
@@ -148,7 +148,7 @@ export class Shadow {
   }
 
   /** A segment with this content was written. Returns the entries of a new record. */
-  writeLog(content: Buffer, { segment, at }: RecordPlace): readonly Placed[] {
+  writeLog(content: Buffer, { segment, at }: RecordLocation): readonly Placed[] {
     const step = recordAt(content, { segment, at })?.step
     if (step === undefined) return []
     this.written.take(step)
@@ -180,7 +180,7 @@ type RecordStep = Extract<Step, { type: 'record' }>
 
 function recordAt(
   content: Buffer,
-  place: RecordPlace,
+  place: RecordLocation,
 ): { readonly step: RecordStep; readonly end: number } | null {
   const found = decodeRecord(content, place)
   if (found === null) return null

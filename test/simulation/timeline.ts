@@ -1,7 +1,7 @@
 import { createHash, type Hash } from 'node:crypto'
 
 /** An event at a moment of the simulation. */
-type Happening = {
+type ScheduledEvent = {
   readonly atMs: number
   /** Events at the same moment happen in the order in which they were scheduled. */
   readonly sequence: number
@@ -18,7 +18,7 @@ const STEPS_PER_REAL_TURN = 512
  * scheduled events decide a run.
  */
 export class Timeline {
-  readonly #heap: Happening[] = []
+  readonly #heap: ScheduledEvent[] = []
   readonly #trace: Hash = createHash('sha256')
   readonly #onLine: ((line: string) => void) | null
   #nowMs = 0
@@ -85,7 +85,7 @@ export class Timeline {
     await realTurn()
   }
 
-  #push(happening: Happening): void {
+  #push(happening: ScheduledEvent): void {
     const heap = this.#heap
     let at = heap.length
     heap.push(happening)
@@ -118,7 +118,7 @@ export class Timeline {
   }
 }
 
-function isBefore(a: Happening, b: Happening): boolean {
+function isBefore(a: ScheduledEvent, b: ScheduledEvent): boolean {
   return a.atMs < b.atMs || (a.atMs === b.atMs && a.sequence < b.sequence)
 }
 

@@ -10,7 +10,7 @@ import { assert } from '../../shared/assert.ts'
 import { RaftwayError } from '../../shared/errors.ts'
 import type { Random } from '../../shared/random.ts'
 import type { Life } from './life.ts'
-import { placesOf, type Content, type Platter } from './platter.ts'
+import { placesOf, type Content, type DiskContent } from './platter.ts'
 
 /** The steps of a write at which a machine may crash. */
 export const DISK_STEPS = ['before write', 'written', 'synced', 'before done'] as const
@@ -42,7 +42,7 @@ export type DiskWitness = {
 
 type Options = {
   readonly life: Life
-  readonly platter: Platter
+  readonly platter: DiskContent
   readonly weather: DiskWeather
   readonly witness: DiskWitness
   readonly random: Random

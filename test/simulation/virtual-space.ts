@@ -1,24 +1,24 @@
-import type { DiskRoom, Room } from '../../control-plane/ports.ts'
+import type { FreeSpace, SpaceLevel } from '../../control-plane/ports.ts'
 
 /** The free disk space that a machine sees. The weather changes it. */
-export class VirtualSpace implements DiskRoom {
-  #room: Room = 'plenty'
-  readonly #listeners = new Set<(room: Room) => void>()
+export class VirtualSpace implements FreeSpace {
+  #room: SpaceLevel = 'plenty'
+  readonly #listeners = new Set<(room: SpaceLevel) => void>()
 
   get freeBytes(): number {
     return { plenty: 1_000_000, low: 1_000, none: 0 }[this.#room]
   }
 
-  look(): Room {
+  look(): SpaceLevel {
     return this.#room
   }
 
-  onRoom(listener: (room: Room) => void): () => void {
+  onRoom(listener: (room: SpaceLevel) => void): () => void {
     this.#listeners.add(listener)
     return () => this.#listeners.delete(listener)
   }
 
-  become(room: Room): void {
+  become(room: SpaceLevel): void {
     if (room === this.#room) return
     this.#room = room
     for (const hear of this.#listeners) hear(room)

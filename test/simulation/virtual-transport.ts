@@ -9,7 +9,7 @@ import type {
   Transport,
 } from '../../control-plane/ports.ts'
 import type { MessageOf } from '../../control-plane/raft/messages.ts'
-import { CommitNews } from '../../control-plane/transport/commit-news.ts'
+import { CommitNotifier } from '../../control-plane/transport/commit-notifier.ts'
 import { decodeMessage, encodeMessage } from '../../control-plane/transport/message-codec.ts'
 import { isRaftwayError, RaftwayError } from '../../shared/errors.ts'
 import { PEER_ATTEMPTS_BY_LOG } from '../../control-plane/transport/tcp-transport.ts'
@@ -61,11 +61,11 @@ export class VirtualTransport implements Transport {
   readonly #speakers = new Map<NodeId, NodeAddress>()
   readonly #failures = new Map<NodeId, number>()
 
-  readonly #news: CommitNews
+  readonly #news: CommitNotifier
 
   constructor(options: TransportParts) {
     this.#options = options
-    this.#news = new CommitNews(options.life, (message) => void this.#sendNow(message))
+    this.#news = new CommitNotifier(options.life, (message) => void this.#sendNow(message))
   }
 
   send(message: Message): boolean {
@@ -166,8 +166,8 @@ export class VirtualTransport implements Transport {
     for (const [id, learned] of this.#learned) {
       const now = wanted.get(id)
       const before = this.#members.get(id)
-      const isNews = now === undefined || before === undefined || !isSame(now, before)
-      const isStale = isNews && !this.#isHeard(id)
+      const isChanged = now === undefined || before === undefined || !isSame(now, before)
+      const isStale = isChanged && !this.#isHeard(id)
       if (now === undefined || isSame(now, learned) || isStale) this.#learned.delete(id)
     }
     // Nodes that still contact this one get responses, because this node may be the one that is behind.

@@ -1,4 +1,4 @@
-import { formsOf, isMembers, type Schema } from '../schema/schema.ts'
+import { formsOf, isJsonObject, type Schema } from '../schema/schema.ts'
 import { shapeOf } from '../schema/shape.ts'
 import { useForm } from './form-context.ts'
 import { ValueField } from './value-field.tsx'
@@ -16,7 +16,7 @@ export type DefinitionFormProps = {
 export function DefinitionForm({ schema, value, isNew }: DefinitionFormProps) {
   const { schemas } = useForm()
   const { name, labels, spec } = schema.properties ?? {}
-  const members = isMembers(value) ? value : {}
+  const members = isJsonObject(value) ? value : {}
   const [form] = spec === undefined ? [] : formsOf(schemas, spec)
   if (form === undefined || name === undefined || labels === undefined) return null
   const isFixed = shapeOf(name).type === 'constant'

@@ -1,5 +1,5 @@
 import { useState } from 'preact/hooks'
-import { isMembers, type Path } from '../schema/schema.ts'
+import { isJsonObject, type Path } from '../schema/schema.ts'
 import { firstValue, type FormField } from '../schema/shape.ts'
 import { AddDialog } from './add-dialog.tsx'
 import { useForm } from './form-context.ts'
@@ -21,7 +21,7 @@ export type FieldsFormProps = {
 export function FieldsForm({ label, path, fields, value }: FieldsFormProps) {
   const { schemas, edit, Value } = useForm()
   const [isAdding, setAdding] = useState(false)
-  const members = isMembers(value) ? value : {}
+  const members = isJsonObject(value) ? value : {}
   const order = fields.map(({ name }) => name)
   const always = ALWAYS[String(path.findLast((step) => typeof step === 'string'))] ?? []
   const isShown = ({ name, isRequired }: FormField): boolean =>

@@ -1,5 +1,5 @@
 import { useState } from 'preact/hooks'
-import { isMembers, type Path, type Schema } from '../schema/schema.ts'
+import { isJsonObject, type Path, type Schema } from '../schema/schema.ts'
 import { firstValue } from '../schema/shape.ts'
 import { useForm } from './form-context.ts'
 
@@ -14,7 +14,7 @@ export type MapFormProps = {
 export function MapForm({ label, path, member, value }: MapFormProps) {
   const { schemas, edit, Value } = useForm()
   const [name, setName] = useState('')
-  const members = isMembers(value) ? value : {}
+  const members = isJsonObject(value) ? value : {}
   const isNew = name.trim() !== '' && members[name.trim()] === undefined
   const add = (): void => {
     if (!isNew) return

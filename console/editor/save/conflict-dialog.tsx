@@ -6,7 +6,7 @@ import { DefinitionDiff } from '../../components/diff.tsx'
 import { Dialog } from '../../components/dialog.tsx'
 import { Waiting } from '../../components/notice.tsx'
 import { useApi } from '../../shell/api.ts'
-import { mergeChanges, type Clash } from '../merge.ts'
+import { mergeChanges, type Conflict } from '../merge.ts'
 import type { Stored } from './write.ts'
 
 export type ConflictDialogProps = {
@@ -86,7 +86,7 @@ export function ConflictDialog({ kind, stored, mine, onMerged, onClose }: Confli
 }
 
 type ClashChoiceProps = {
-  readonly clash: Clash
+  readonly clash: Conflict
   readonly place: string
   readonly chosen: 'mine' | 'theirs'
   readonly choose: (next: 'mine' | 'theirs') => void

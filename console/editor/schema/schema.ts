@@ -57,22 +57,22 @@ function fit(form: Schema, value: unknown): number {
     return form.enum.includes(value) ? 3 : typeof value === 'string' ? 1 : 0
   if (form.type === undefined) return 1
   if (form.type === 'array') return Array.isArray(value) ? 2 : 0
-  if (form.type === 'object') return isMembers(value) ? 2 + knownShare(form, value) : 0
+  if (form.type === 'object') return isJsonObject(value) ? 2 + knownShare(form, value) : 0
   if (form.type === 'number' || form.type === 'integer') return typeof value === 'number' ? 2 : 0
   return typeof value === form.type ? 2 : 0
 }
 
-function knownShare({ properties = {}, required = [] }: Schema, value: Members): number {
+function knownShare({ properties = {}, required = [] }: Schema, value: JsonObject): number {
   const names = Object.keys(value)
   const known = names.filter((name) => Object.hasOwn(properties, name)).length
   const missing = required.filter((name) => value[name] === undefined).length
   return (known + 1) / (names.length + missing + 1)
 }
 
-export type Members = Readonly<Record<string, unknown>>
+export type JsonObject = Readonly<Record<string, unknown>>
 
 /** Whether a value is an object and not an array. */
-export function isMembers(value: unknown): value is Members {
+export function isJsonObject(value: unknown): value is JsonObject {
   return typeof value === 'object' && value !== null && !Array.isArray(value)
 }
 
@@ -108,7 +108,7 @@ function memberOf(form: Schema, step: string | number): Schema | null {
 
 function memberValue(value: unknown, step: string | number): unknown {
   if (Array.isArray(value)) return (value as readonly unknown[])[Number(step)]
-  return isMembers(value) ? value[step] : undefined
+  return isJsonObject(value) ? value[step] : undefined
 }
 
 /** Returns the value at a path, or undefined. */

@@ -3,7 +3,7 @@ import type { Kind } from '../../../shared/definitions/kinds.ts'
 import {
   formsAt,
   formsOf,
-  isMembers,
+  isJsonObject,
   valueAt,
   type Path,
   type Schema,
@@ -53,7 +53,7 @@ export function suggest(
   const field = { schemas, indent, isNamed, isInBraces: place.isInBraces }
   if (place.isKey) {
     const there = valueAt(value, place.path)
-    const taken = isMembers(there) ? Object.keys(there) : []
+    const taken = isJsonObject(there) ? Object.keys(there) : []
     return { from, items: fieldsOf(forms, { ...field, taken }), names: null }
   }
   // A word alone on its line may become a field: `spec:` and the cursor below it.
@@ -62,10 +62,10 @@ export function suggest(
   return { from, items: [...fields, ...valuesOf(forms)], names: referenceAt(place.path, forms) }
 }
 
-type Place = { readonly path: Path; readonly isKey: boolean; readonly isInBraces: boolean }
+type CursorPosition = { readonly path: Path; readonly isKey: boolean; readonly isInBraces: boolean }
 
-function findCursor(document: ReturnType<typeof parseText>): Place | null {
-  let place: Place | null = null
+function findCursor(document: ReturnType<typeof parseText>): CursorPosition | null {
+  let place: CursorPosition | null = null
   visit(document, {
     Scalar(key, node, ancestors) {
       if (node.value !== CURSOR) return undefined

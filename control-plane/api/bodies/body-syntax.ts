@@ -36,10 +36,10 @@ async function jsonOf(yaml: string): Promise<string> {
   throw 'faults' in read ? malformed(read.faults) : refused(read.refusal)
 }
 
-type Place = { readonly line: number; readonly column: number }
-type Fault = Place & { readonly message: string }
+type Position = { readonly line: number; readonly column: number }
+type Fault = Position & { readonly message: string }
 
-function placeIn(text: string, at: number): Place {
+function placeIn(text: string, at: number): Position {
   let line = 1
   let begin = 0
   for (let end = text.indexOf('\n'); end !== -1 && end < at; end = text.indexOf('\n', begin)) {

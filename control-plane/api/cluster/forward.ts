@@ -84,7 +84,7 @@ type Attempt =
   | { readonly type: 'no-leader'; readonly reason: string }
 
 /** Pending repeatable calls to one leader. They are aborted together. */
-type Under = {
+type PendingCalls = {
   readonly leader: Pick<NodeAddress, 'id' | 'api'>
   readonly abort: AbortController
   calls: number
@@ -106,7 +106,7 @@ export type ForwarderOptions = {
 /** Forwards calls to the leader, and retries them if the leader changes. */
 export class Forwarder {
   readonly #options: ForwarderOptions
-  readonly #inFlight = new Set<Under>()
+  readonly #inFlight = new Set<PendingCalls>()
   /** Stops the checks for a new leader, which run while calls are pending. */
   #endLeaderCheck: (() => void) | null = null
 
@@ -219,7 +219,7 @@ export class Forwarder {
     }
   }
 
-  #under({ id, api }: NodeAddress): Under {
+  #under({ id, api }: NodeAddress): PendingCalls {
     for (const known of this.#inFlight) {
       if (known.leader.id === id && known.leader.api === api) return known
     }

@@ -1,6 +1,9 @@
 import { isDeepStrictEqual } from 'node:util'
 import type { CONFIG, Regained } from '../../../shared/api/config.ts'
-import { getsInAgain, getsInNoMore } from '../../../shared/definitions/consumers/consumer-access.ts'
+import {
+  regainedCredentials,
+  lostCredentials,
+} from '../../../shared/definitions/consumers/consumer-access.ts'
 import type { Definition } from '../../../shared/definitions/kinds.ts'
 import { withOpenSecrets } from '../../access/seal-definition.ts'
 import type { WriteResponse } from '../../ports.ts'
@@ -82,7 +85,7 @@ function add(api: ApiContext, { access, shutOut }: AccessChange, { before, after
   access.push(...regainedFrom(api, before, after))
   if (before?.kind !== 'Consumer' || before.revision === after?.revision) return
   const spec = after?.kind === 'Consumer' ? after.spec : null
-  const names = getsInNoMore(before.spec, spec, api.clock.now())
+  const names = lostCredentials(before.spec, spec, api.clock.now())
   shutOut.push(...names.map((name) => ({ consumer: before.name, ...name })))
 }
 
@@ -101,6 +104,6 @@ function regainedFrom(
     return isDeepStrictEqual(value, then.spec.value) ? [] : [{ secret: then.name }]
   }
   const spec = current?.kind === 'Consumer' ? current.spec : null
-  const names = getsInAgain(spec, then.spec, clock.now())
+  const names = regainedCredentials(spec, then.spec, clock.now())
   return names.map((name) => ({ consumer: then.name, ...name }))
 }

@@ -5,7 +5,7 @@ import { isForwarded } from '../cluster/forward.ts'
 import { FastConnection } from './connection.ts'
 import type { FastRequest } from './request.ts'
 import type { FastResponse } from './response.ts'
-import type { Strangers } from '../../base/strangers.ts'
+import type { UnauthenticatedConnections } from '../../base/unauthenticated-connections.ts'
 import { takeTurn } from '../../../shared/process/turns.ts'
 
 /** Pipelined requests of one connection. A client that sends more is disconnected. */
@@ -18,7 +18,7 @@ export type FastPathOptions = {
   readonly server: Server
   /** Whether an HTTPS server also accepts plain HTTP. */
   readonly allowsPlainHttp?: boolean
-  readonly strangers: Strangers
+  readonly strangers: UnauthenticatedConnections
   readonly bodyBytesMax: number
   readonly takes: (request: FastRequest) => boolean
   readonly serve: (request: FastRequest, response: FastResponse) => void

@@ -1,6 +1,6 @@
 import type { RaftwayError } from '../../../shared/errors.ts'
 import { MEMBER_CALL_MS_MAX } from '../../limits.ts'
-import type { Auth, FleetCommand, FleetMemory, NodeAddress, NodeId } from '../../ports.ts'
+import type { Auth, FleetCommand, FleetEventState, NodeAddress, NodeId } from '../../ports.ts'
 import type { RawNode } from '../../raft/raw-node.ts'
 import { encodeCommand } from '../../state-machine/command.ts'
 import { membersOf, type Applier } from '../applier.ts'
@@ -128,8 +128,8 @@ export class Members {
       : 'the state is catching up with the leader'
   }
 
-  /** Proposes the fleet state that is reported to Webhooks. Returns false if this node may not have the latest `FleetMemory`. */
-  rememberFleet(memory: FleetMemory | null): boolean {
+  /** Proposes the fleet state that is reported to Webhooks. Returns false if this node may not have the latest `FleetEventState`. */
+  rememberFleet(memory: FleetEventState | null): boolean {
     const { raw, applier, wake } = this.#options
     // Only after applying an entry of its own term does a leader know all earlier ones (Raft thesis 6.4).
     if (raw.role !== 'leader' || applier.term !== raw.term) return false

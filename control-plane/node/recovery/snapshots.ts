@@ -1,7 +1,7 @@
 import { isRaftwayError, levelOfFailure, RaftwayError } from '../../../shared/errors.ts'
 import type { Logger } from '../../../shared/logger.ts'
 import type {
-  DiskRoom,
+  FreeSpace,
   HardState,
   IncomingSnapshot,
   NodeId,
@@ -29,7 +29,7 @@ export class Snapshots {
   readonly #transport: Transport
   readonly #logger: Logger
   readonly #wake: () => void
-  readonly #space: DiskRoom
+  readonly #space: FreeSpace
   readonly #onFatal: (error: unknown) => void
   readonly #id: NodeId
   readonly #sending = new Set<NodeId>()
@@ -44,7 +44,7 @@ export class Snapshots {
     readonly transport: Transport
     readonly logger: Logger
     readonly wake: () => void
-    readonly space: DiskRoom
+    readonly space: FreeSpace
     readonly onFatal: (error: unknown) => void
   }) {
     this.#raw = options.raw

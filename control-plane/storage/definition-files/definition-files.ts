@@ -7,7 +7,7 @@ import { RaftwayError } from '../../../shared/errors.ts'
 import { Alarms } from '../../../shared/alarms.ts'
 import { describeError } from '../../../shared/errors.ts'
 import type { Logger } from '../../../shared/logger.ts'
-import type { ControlPlane, SnapshotView, DiskRoom } from '../../ports.ts'
+import type { ControlPlane, SnapshotView, FreeSpace } from '../../ports.ts'
 import {
   changedFiles,
   CHANGES_A_TURN,
@@ -55,7 +55,7 @@ export class DefinitionFiles {
   readonly #dir: string
   readonly #logger: Logger
   readonly #alarms: Alarms
-  readonly #space: DiskRoom
+  readonly #space: FreeSpace
   /** The changes from `#shown` to `#wanted`: the latest per definition. */
   #pending = new Map<string, DefinitionChange<StoredDefinition>>()
   /** Changes that were not sorted yet. A large change has already blocked the event loop long enough. */
@@ -85,7 +85,7 @@ export class DefinitionFiles {
   constructor(
     dir: string,
     logger: Logger,
-    space: DiskRoom,
+    space: FreeSpace,
     options: FilesBounds & { readonly alarms?: Alarms } = {},
   ) {
     this.#alarms = options.alarms ?? new Alarms(logger, Date.now)

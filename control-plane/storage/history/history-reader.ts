@@ -8,7 +8,7 @@ import {
   readHistoryOf,
   readOldest,
   type HistoryFilter,
-  type HistoryPlace,
+  type HistoryLocation,
 } from './history.ts'
 import { SECTION, sectionRange } from '../keys.ts'
 import type { RevisionAge } from './retention.ts'
@@ -71,7 +71,7 @@ export class HistoryReader {
   }
 
   /** Reads from a snapshot, so that history that is compacted or replaced in the meantime stays readable. */
-  async #inHistory<T>(read: (place: HistoryPlace) => Promise<T>): Promise<T> {
+  async #inHistory<T>(read: (place: HistoryLocation) => Promise<T>): Promise<T> {
     await this.#state.settled()
     await this.#disk.settled()
     const { mark, generation } = this.#state

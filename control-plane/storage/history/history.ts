@@ -5,11 +5,11 @@ import type { HistoryChange, HistoryRecord } from '../../ports.ts'
 import { byKindAndName } from '../../state-machine/overlay.ts'
 import type { Disk, DiskSnapshot } from '../disk.ts'
 import { historyHead, historyPart, type HistoryHead, type HistoryPart } from './history-values.ts'
-import { historyPlaceOf, historyRange, suffixOf } from '../keys.ts'
+import { historyLocationOf, historyRange, suffixOf } from '../keys.ts'
 import { unseal } from '../seal.ts'
 
 /** Where to read history: revisions compacted < revision ≤ newest, in one generation of the state. */
-export type HistoryPlace = {
+export type HistoryLocation = {
   readonly disk: Disk
   /** All reads use this snapshot, even if history is compacted or replaced in the meantime. */
   readonly snapshot: DiskSnapshot
@@ -31,7 +31,7 @@ export type HistoryFilter = {
  * STORAGE_CORRUPT if one is missing.
  */
 export async function readHistory(
-  place: HistoryPlace,
+  place: HistoryLocation,
   range: { readonly after: number; readonly upTo: number; readonly limit: number },
 ): Promise<HistoryRecord[]> {
   if (range.after < place.compactedRevision) throw compacted(range.after, place)
@@ -49,7 +49,7 @@ export async function readHistory(
 
 /** At most `limit` revisions, newest first. Optionally only those that changed a kind or a definition. */
 export async function readHistoryOf(
-  place: HistoryPlace,
+  place: HistoryLocation,
   filter: HistoryFilter,
 ): Promise<HistoryRecord[]> {
   const { kind, name, limit } = filter
@@ -74,7 +74,7 @@ export async function readHistoryOf(
  * revision. The cost depends on the changes since then. Rejects with REVISION_COMPACTED or REVISION_NOT_FOUND.
  */
 export async function readConfigAt(
-  place: HistoryPlace,
+  place: HistoryLocation,
   revision: number,
   current: { readonly revision: number; readonly definitions: readonly Definition[] },
 ): Promise<Definition[]> {
@@ -104,7 +104,7 @@ export async function readConfigAt(
 
 /** The times of the oldest available revisions, ascending, at most `limit`, up to `upTo`. */
 export async function readOldest(
-  place: HistoryPlace,
+  place: HistoryLocation,
   { upTo, limit }: { readonly upTo: number; readonly limit: number },
 ): Promise<{ readonly revision: number; readonly atMs: number }[]> {
   const oldest: { readonly revision: number; readonly atMs: number }[] = []
@@ -115,7 +115,7 @@ export async function readOldest(
     { snapshot },
   )) {
     for (const [key, sealed] of page) {
-      if (historyPlaceOf(key).at > 0) continue
+      if (historyLocationOf(key).at > 0) continue
       const { revision, atMs } = historyHead(unsealed(key, sealed, disk.path))
       if (oldest.push({ revision, atMs }) >= limit) return oldest
     }
@@ -124,7 +124,7 @@ export async function readOldest(
 }
 
 async function* ascending(
-  place: HistoryPlace,
+  place: HistoryLocation,
   low: number,
   high: number,
 ): AsyncGenerator<HistoryRecord> {
@@ -143,7 +143,7 @@ async function* ascending(
 
 /** In reverse order, the last changes of a revision come first, and its head comes last. */
 async function* descending(
-  place: HistoryPlace,
+  place: HistoryLocation,
   high: number,
   low = place.compactedRevision + 1,
 ): AsyncGenerator<HistoryRecord> {
@@ -161,7 +161,7 @@ async function* descending(
 }
 
 async function* parts(
-  { disk, snapshot, generation }: HistoryPlace,
+  { disk, snapshot, generation }: HistoryLocation,
   low: number,
   high: number,
   reverse: boolean,
@@ -171,14 +171,14 @@ async function* parts(
     reverse,
   })) {
     for (const [key, sealed] of page) {
-      const { revision, at } = historyPlaceOf(key)
+      const { revision, at } = historyLocationOf(key)
       yield { revision, part: historyPart(at, unsealed(key, sealed, disk.path).toString()) }
     }
   }
 }
 
 function unsealed(key: Buffer, sealed: Buffer, path: string): Buffer {
-  const { revision } = historyPlaceOf(key)
+  const { revision } = historyLocationOf(key)
   return unseal(suffixOf(key), sealed, `revision ${revision} of the history in ${path}`)
 }
 
@@ -188,12 +188,12 @@ function recordOf(head: HistoryHead, changes: readonly HistoryChange[]): History
   return { revision, atMs, ...who, message, changes }
 }
 
-function compacted(revision: number, { compactedRevision }: HistoryPlace): RaftwayError {
+function compacted(revision: number, { compactedRevision }: HistoryLocation): RaftwayError {
   const detail = `history up to revision ${compactedRevision} is no longer kept, revision ${revision} was requested`
   return new RaftwayError('REVISION_COMPACTED', detail, { extra: { compactedRevision } })
 }
 
-function gap(revision: number, { disk }: HistoryPlace): RaftwayError {
+function gap(revision: number, { disk }: HistoryLocation): RaftwayError {
   return new RaftwayError(
     'STORAGE_CORRUPT',
     `revision ${revision} is incomplete in the history in ${disk.path}`,

@@ -18,7 +18,7 @@ export type LogRecord = {
 }
 
 /** The position of a record. The head's checksum includes it, so a record at the wrong position is invalid. */
-export type RecordPlace = { readonly segment: number; readonly at: number }
+export type RecordLocation = { readonly segment: number; readonly at: number }
 
 /** A decoded record, and the position after it. */
 export type FoundRecord = { readonly record: LogRecord; readonly end: number }
@@ -42,7 +42,7 @@ export function recordBytes(entries: readonly Entry[]): number {
   return aligned(bytes)
 }
 
-export function encodeRecord({ hardState, entries }: LogRecord, place: RecordPlace): Buffer {
+export function encodeRecord({ hardState, entries }: LogRecord, place: RecordLocation): Buffer {
   const bytes = Buffer.alloc(recordBytes(entries))
   let at = HEAD_BYTES
   for (const value of [hardState.term, hardState.vote, hardState.commit, entries[0]?.index ?? 0]) {
@@ -67,8 +67,8 @@ export function encodeRecord({ hardState, entries }: LogRecord, place: RecordPla
 /** The position of each entry's data in a record. */
 export function dataPlaces(
   entries: readonly Entry[],
-  { segment, at }: RecordPlace,
-): readonly RecordPlace[] {
+  { segment, at }: RecordLocation,
+): readonly RecordLocation[] {
   let end = at + HEAD_BYTES + BODY_HEAD_BYTES
   return entries.map(({ data }) => {
     const place = { segment, at: end + ENTRY_HEAD_BYTES }
@@ -78,7 +78,7 @@ export function dataPlaces(
 }
 
 /** Decodes the record at a position of its segment. Returns null if there is none, or if it is incomplete. */
-export function decodeRecord(segment: Buffer, place: RecordPlace): FoundRecord | null {
+export function decodeRecord(segment: Buffer, place: RecordLocation): FoundRecord | null {
   const end = bodyEnd(segment, place)
   if (end === null || !isBodyWhole(segment, place.at, end)) return null
   let at = place.at + HEAD_BYTES
@@ -112,7 +112,7 @@ export type Tail = 'empty' | 'torn' | 'damaged'
  * Classifies the data after the last complete record, from `place` on. A crash during a write leaves unwritten sectors
  * and no complete record after them. Such a record was never acknowledged. Everything else is damage.
  */
-export function tailAt(segment: Buffer, place: RecordPlace): Tail {
+export function tailAt(segment: Buffer, place: RecordLocation): Tail {
   const { at } = place
   if (isEmpty(segment, at, segment.length)) return 'empty'
   const end = bodyEnd(segment, place)
@@ -122,14 +122,14 @@ export function tailAt(segment: Buffer, place: RecordPlace): Tail {
 }
 
 /** End of the record's body, or null if there is no valid head at this position. */
-function bodyEnd(segment: Buffer, place: RecordPlace): number | null {
+function bodyEnd(segment: Buffer, place: RecordLocation): number | null {
   const { at } = place
   if (at + HEAD_BYTES > segment.length || segment.readUInt32BE(at) !== MARK) return null
   if (segment.readUInt32BE(at + 12) !== headChecksum(segment, at, place)) return null
   return at + HEAD_BYTES + segment.readUInt32BE(at + 4)
 }
 
-function headChecksum(bytes: Buffer, at: number, place: RecordPlace): number {
+function headChecksum(bytes: Buffer, at: number, place: RecordLocation): number {
   return crc32(bytes.subarray(at, at + 12), crc32(`${place.segment}/${place.at}`))
 }
 
@@ -148,7 +148,7 @@ function hasUnwrittenSector(segment: Buffer, at: number, end: number): boolean {
   return false
 }
 
-function hasRecordBehind(segment: Buffer, place: RecordPlace): boolean {
+function hasRecordBehind(segment: Buffer, place: RecordLocation): boolean {
   for (let at = place.at + RECORD_ALIGNMENT; at < segment.length; at += RECORD_ALIGNMENT) {
     const end = bodyEnd(segment, { ...place, at })
     if (end !== null && isBodyWhole(segment, at, end)) return true

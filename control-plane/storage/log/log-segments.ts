@@ -6,7 +6,7 @@ import {
   recordBytes,
   tailAt,
   type LogRecord,
-  type RecordPlace,
+  type RecordLocation,
 } from './log-record.ts'
 import type { SegmentFile, SegmentFiles } from './segment-files.ts'
 import type { Pace } from '../table-check.ts'
@@ -19,7 +19,7 @@ export type SegmentOptions = {
   readonly hasRoom: () => boolean
 }
 
-type OnRecord = (record: LogRecord, place: RecordPlace) => void
+type OnRecord = (record: LogRecord, place: RecordLocation) => void
 
 /** A segment with records. */
 type Begun = {
@@ -101,15 +101,16 @@ export class LogSegments {
    * Writes one record durably, and returns its position. Only one call may run at a time. After STORAGE_FAILED, the
    * process must end.
    */
-  append(record: LogRecord): Promise<RecordPlace> {
+  append(record: LogRecord): Promise<RecordLocation> {
     const last = this.#begun.at(-1)
     const end = (last?.end ?? 0) + recordBytes(record.entries)
-    if (last === undefined || end > this.#options.segmentBytes) return this.appendAnew(record)
+    if (last === undefined || end > this.#options.segmentBytes)
+      return this.appendToNewSegment(record)
     return this.#write(record, last)
   }
 
   /** Like `append`, at the start of a new segment. */
-  async appendAnew(record: LogRecord): Promise<RecordPlace> {
+  async appendToNewSegment(record: LogRecord): Promise<RecordLocation> {
     const begun = { file: await this.#orFail(() => this.#takeNext()), end: 0, lastIndex: 0 }
     const place = await this.#write(record, begun)
     // Must come after the write: earlier segments may be deleted once this one contains the hard state.
@@ -118,7 +119,7 @@ export class LogSegments {
   }
 
   /** Reads bytes synchronously. Throws if they cannot be read. */
-  readNow({ segment, at }: RecordPlace, bytes: number): Buffer {
+  readNow({ segment, at }: RecordLocation, bytes: number): Buffer {
     const begun = this.#begun.find(({ file }) => file.number === segment)
     assert(begun !== undefined, 'what is retained lies in a segment that counts')
     return begun.file.readNow(at, bytes)
@@ -172,7 +173,7 @@ export class LogSegments {
     await next?.close()
   }
 
-  async #write(record: LogRecord, to: Begun): Promise<RecordPlace> {
+  async #write(record: LogRecord, to: Begun): Promise<RecordLocation> {
     const { file, end } = to
     const place = { segment: file.number, at: end }
     const bytes = encodeRecord(record, place)

@@ -27,7 +27,7 @@ export type LogStart = {
 }
 
 /** The database and the files of a log. */
-export type LogPlace = {
+export type LogLocation = {
   readonly disk: Disk
   readonly files: SegmentFiles
   readonly options: SegmentOptions & { readonly recentMax: number }
@@ -61,7 +61,7 @@ export class LogStore {
    * state are inconsistent.
    */
   static async open(
-    { disk, files, options, logger }: LogPlace,
+    { disk, files, options, logger }: LogLocation,
     mark: AppliedMark,
   ): Promise<LogStore> {
     const put = (start: LogStart): Write => putMeta(START, start)
@@ -143,7 +143,7 @@ export class LogStore {
       if (typeof entries === 'string')
         throw corrupt(this.#disk, `the entries after ${applied} are ${entries}`)
       const { hardState } = memory.initialState()
-      const place = await this.#segments.appendAnew({ hardState, entries })
+      const place = await this.#segments.appendToNewSegment({ hardState, entries })
       memory.append(entries, place)
       await this.#beginAfter(() => [applied, place.segment])
     })

@@ -3,12 +3,12 @@ import { assert } from '../../../shared/assert.ts'
 import { makeEntry, NO_CONF_STATE, ZERO_ID } from '../../raft/entry.ts'
 import type { LogStorage } from '../../raft/log/log-storage.ts'
 import type { ConfState, Entry, EntryId, HardState, SnapshotMeta } from '../../raft/messages.ts'
-import { dataPlaces, type RecordPlace } from './log-record.ts'
+import { dataPlaces, type RecordLocation } from './log-record.ts'
 
 /** The options of a retained log. */
 export type RetainedLogOptions = {
   /** Reads bytes of a segment synchronously. Throws if that fails. */
-  readonly read: (place: RecordPlace, bytes: number) => Buffer
+  readonly read: (place: RecordLocation, bytes: number) => Buffer
   /** Called when a durable entry cannot be read any more. */
   readonly onDamage: (detail: string) => void
   /** Number of latest entries in memory. */
@@ -18,7 +18,7 @@ export type RetainedLogOptions = {
 /** The metadata of an entry that is kept in memory. */
 type KnownEntry = Pick<Entry, 'term' | 'type'> & {
   /** Location, size and checksum of its data. */
-  readonly place: RecordPlace
+  readonly place: RecordLocation
   readonly bytes: number
   readonly checksum: number
 }
@@ -102,7 +102,7 @@ export class RetainedLog implements LogStorage {
    * Adds the entries of the record at `place`. They replace the log from the first of them on. Skips compacted entries.
    * A gap violates an assertion.
    */
-  append(entries: readonly Entry[], place: RecordPlace): void {
+  append(entries: readonly Entry[], place: RecordLocation): void {
     const first = entries[0]
     if (first === undefined) return
     assert(first.index <= this.lastIndex() + 1, 'a log has no gaps')

@@ -7,8 +7,8 @@ import type { StoreOptions } from '../store/protocol.ts'
 import { openStoreClient, type StoreClient } from '../store/store-client.ts'
 import { NodeCalls, type NodeCallsOptions } from '../../../control-plane/api/cluster/node-calls.ts'
 import type { ApiContext } from '../../../control-plane/api/context.ts'
-import { ApiBeginnings } from './api-beginnings.ts'
-import { Doubts } from './doubts.ts'
+import { ApiDeletions } from './api-deletions.ts'
+import { BatchDeduplication } from './batch-deduplication.ts'
 import { Forgetting } from './forgetting.ts'
 
 /** How long another node may take for a query. Then it counts as missing. */
@@ -54,9 +54,9 @@ class Traffic {
   /** Number of exports in progress. */
   exports = 0
   /** Null: this node keeps no records. */
-  readonly doubts: Doubts | null
+  readonly doubts: BatchDeduplication | null
   readonly #store: StoreClient | null
-  readonly #beginnings: ApiBeginnings | null
+  readonly #beginnings: ApiDeletions | null
   readonly #logger: Logger
   readonly #self: string
 
@@ -68,11 +68,12 @@ class Traffic {
     this.#store = analytics === null ? null : openStoreClient(analytics, options)
     this.nodes = new NodeCalls(options)
     const store = this.#store
-    this.doubts = store === null ? null : new Doubts({ store, nodes: this.nodes, clock })
+    this.doubts =
+      store === null ? null : new BatchDeduplication({ store, nodes: this.nodes, clock })
     const file = dir === null ? null : join(dir, 'to-forget.json')
     this.forgetting = new Forgetting({ nodes: this.nodes, clock, logger, file })
     this.#beginnings =
-      dir === null ? null : new ApiBeginnings({ ...options, file: join(dir, 'ended-apis.json') })
+      dir === null ? null : new ApiDeletions({ ...options, file: join(dir, 'ended-apis.json') })
   }
 
   async open(): Promise<void> {

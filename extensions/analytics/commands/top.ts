@@ -56,9 +56,13 @@ export const TOP_COMMANDS = [
 type Page = { readonly by: string; readonly filter: readonly string[] | undefined }
 
 /** The space available for a page. */
-type Room = { readonly rows: number; readonly width: number | null; readonly hasColour: boolean }
+type ScreenSize = {
+  readonly rows: number
+  readonly width: number | null
+  readonly hasColour: boolean
+}
 
-function plainScreen({ hasColour }: Terminal): Room {
+function plainScreen({ hasColour }: Terminal): ScreenSize {
   return { rows: PLAIN_ROWS, width: null, hasColour }
 }
 
@@ -90,7 +94,7 @@ async function follow(
 async function readPage(
   client: ControlClient,
   { by, filter }: Page,
-  { rows, width, hasColour }: Room,
+  { rows, width, hasColour }: ScreenSize,
 ): Promise<string> {
   const query = { ...selectionQuery({ since: `${SPAN_SECONDS}s`, until: undefined, filter }) }
   const ask = (more: Readonly<Record<string, string | number>>): Promise<Totals> =>

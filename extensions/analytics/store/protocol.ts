@@ -42,7 +42,7 @@ export type Doubt = {
   readonly nodes: readonly string[]
 }
 
-export type DoubtfulBatch = Doubt & { readonly id: string }
+export type UnconfirmedBatch = Doubt & { readonly id: string }
 
 /** What a store keeps, and what it has done since its process started. */
 export type StoreReport = {

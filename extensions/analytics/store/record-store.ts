@@ -13,7 +13,7 @@ import { describeError, isRaftwayError } from '../../../shared/errors.ts'
 import { Archive, inTransaction } from './archive.ts'
 import { BatchWriter } from './batch-writer.ts'
 import { exportRecords } from './export-records.ts'
-import type { DoubtfulBatch, IncomingBatch, StoreOptions, StoreReport } from './protocol.ts'
+import type { UnconfirmedBatch, IncomingBatch, StoreOptions, StoreReport } from './protocol.ts'
 import { selectRecords } from './select-records.ts'
 import { selectTotals } from './select-totals.ts'
 import type {
@@ -168,7 +168,7 @@ export class RecordStore {
   }
 
   /** The batches that other nodes may have as well. */
-  doubts(): Promise<readonly DoubtfulBatch[]> {
+  doubts(): Promise<readonly UnconfirmedBatch[]> {
     return this.#read(async () => {
       const found = await this.#reader.runAndReadAll('SELECT id, gateway, nodes FROM doubts')
       return found.getRows().map(([id, gateway, nodes]) => ({

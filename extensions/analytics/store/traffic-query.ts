@@ -70,12 +70,12 @@ export type TotalsQuery = Selection & {
 }
 
 /** Where a page of records ends: the next one begins with older records. */
-type RecordPlace = { readonly timeMs: number; readonly requestId: string }
+type RecordCursor = { readonly timeMs: number; readonly requestId: string }
 
 /** Asks for single records, newest first. */
 export type RecordsQuery = Selection & {
   readonly limit: number
-  readonly before: RecordPlace | null
+  readonly before: RecordCursor | null
 }
 
 /** Asks for a file with all records of a selection. `partial` is a form for other nodes. */

@@ -1,4 +1,4 @@
-import type { Members } from '../../../shared/text/json.ts'
+import type { JsonObject } from '../../../shared/text/json.ts'
 import { xmlFault } from '../../../shared/text/xml-fault.ts'
 import type { ApiErrors } from '../../../shared/definitions/api-errors.ts'
 import type { ErrorCode } from '../../../shared/errors.ts'
@@ -7,7 +7,7 @@ import { says, type Settings } from './settings.ts'
 
 /** API Umbrella's errors: the matching Raftway codes, and the default responses. */
 const ERRORS: Readonly<
-  Record<string, { readonly codes: readonly ErrorCode[]; readonly usual: Members }>
+  Record<string, { readonly codes: readonly ErrorCode[]; readonly usual: JsonObject }>
 > = {
   not_found: {
     codes: ['NOT_FOUND'],
@@ -86,7 +86,7 @@ export function errorsOf(
   keepErrors: boolean,
 ): { readonly errors: ApiErrors; readonly lost: readonly string[] } {
   const lost: string[] = []
-  const given = (settings.error_data ?? {}) as Readonly<Record<string, Members | undefined>>
+  const given = (settings.error_data ?? {}) as Readonly<Record<string, JsonObject | undefined>>
   const common = textsOf(given['common'])
   const known = new Set([...ERROR_VARIABLES, ...Object.keys(common)])
   const checked = (place: string, text: string, escaping: Escaping): string | undefined => {
@@ -127,7 +127,7 @@ function isFormat(name: string): name is 'json' | 'xml' | 'csv' | 'html' {
   return ['json', 'xml', 'csv', 'html'].includes(name)
 }
 
-function textsOf(members: Members | null | undefined): Readonly<Record<string, string>> {
+function textsOf(members: JsonObject | null | undefined): Readonly<Record<string, string>> {
   const texts = Object.entries(members ?? {}).flatMap(([name, value]): [string, string][] =>
     typeof value === 'string' && value !== '' ? [[name, value]] : [],
   )

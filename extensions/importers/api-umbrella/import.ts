@@ -27,7 +27,7 @@ import { errorsOf } from './errors.ts'
 import { certificatesOf, withHostOptions } from './host-options.ts'
 import { withHostRewrites } from './host-redirects.ts'
 import { hostOf, placesOf, servedHosts, takesHost, type Entry } from './hosts.ts'
-import { keyPlacesOf, timeoutsOf } from './options.ts'
+import { keyLocationsOf, timeoutsOf } from './options.ts'
 import type { PluginParts } from './plugins.ts'
 import { DEFAULT_SETTINGS, inherit } from './settings.ts'
 import { consumersOf } from './users.ts'
@@ -39,7 +39,7 @@ export function importApiUmbrella(input: ImportInput): ImportOutput {
   const names = new Names()
   const secrets = new Secrets()
   const parts: PluginParts = {
-    keyPlaces: keyPlacesOf(original, remarks),
+    keyLocations: keyLocationsOf(original, remarks),
     secretFor: (value) => secrets.nameFor(value),
   }
   const context: Context = { original, input, names, parts, remarks, ...placedOf(original) }

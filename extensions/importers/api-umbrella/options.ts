@@ -1,7 +1,7 @@
 import type { Remarks } from '../parts/remarks.ts'
 import type { UpstreamSpec } from '../../../shared/definitions/upstreams/upstream.ts'
 import type { Original } from './documents.ts'
-import type { KeyPlaces } from './plugins.ts'
+import type { KeyLocations } from './plugins.ts'
 
 /** Seconds that API Umbrella waits for a target. */
 const CONNECT_SECONDS = 30
@@ -16,7 +16,7 @@ export function timeoutsOf({ options }: Original): UpstreamSpec['timeouts'] {
 }
 
 /** Where clients may send a key. */
-export function keyPlacesOf({ options }: Original, remarks: Remarks): KeyPlaces {
+export function keyLocationsOf({ options }: Original, remarks: Remarks): KeyLocations {
   const given = options.findLast(({ value }) => value.gatekeeper?.api_key_methods)
   const methods = given?.value.gatekeeper?.api_key_methods ?? [
     'header',

@@ -7,11 +7,11 @@ import type { Settings } from './settings.ts'
 export type Plugins = Readonly<Record<string, unknown>>
 
 /** Where requests may carry a key: members of `key-auth`. */
-export type KeyPlaces = NonNullable<PluginSet['key-auth']>
+export type KeyLocations = NonNullable<PluginSet['key-auth']>
 
 /** Settings shared by all backends. */
 export type PluginParts = {
-  readonly keyPlaces: KeyPlaces
+  readonly keyLocations: KeyLocations
   /** Stores credentials for a target as a Secret, and returns its name. */
   readonly secretFor: (value: string) => string
 }
@@ -20,7 +20,7 @@ export type PluginParts = {
 export function pluginsOf(
   { needsKey, ...protection }: Protection,
   settings: Settings,
-  { keyPlaces, secretFor }: PluginParts,
+  { keyLocations, secretFor }: PluginParts,
 ): Plugins {
   const { roles, networks, referers, limits } = protection
   const basic = settings.http_basic_auth ?? ''
@@ -33,7 +33,7 @@ export function pluginsOf(
     'ip-allow': networks && { networks: [...networks] },
     'referer-allow': referers && { referers: [...referers] },
     'key-auth': {
-      ...keyPlaces,
+      ...keyLocations,
       ...emailVerified(protection),
       ...(passesKey(settings) ? { keep: true } : {}),
     },
@@ -67,7 +67,7 @@ function requireHttps({
 
 function emailVerified({
   verifiedFromMs,
-}: Pick<Protection, 'verifiedFromMs'>): Pick<KeyPlaces, 'emailVerified'> {
+}: Pick<Protection, 'verifiedFromMs'>): Pick<KeyLocations, 'emailVerified'> {
   if (verifiedFromMs === Infinity) return {}
   return {
     emailVerified: verifiedFromMs === -Infinity ? true : { from: momentText(verifiedFromMs) },

@@ -1,4 +1,4 @@
-import type { Members } from '../../../shared/text/json.ts'
+import type { JsonObject } from '../../../shared/text/json.ts'
 import { z } from 'zod'
 import type { ConsumerSpec } from '../../../shared/definitions/consumers/consumer.ts'
 import { check } from '../../../shared/definitions/issues.ts'
@@ -41,9 +41,9 @@ type User = z.infer<typeof userSchema>
  * those of APIs, as in API Umbrella. An unlimited user gets the Plan `unlimited`.
  */
 export function umbrellaUser(
-  shown: Members,
+  shown: JsonObject,
 ):
-  | { readonly members: Members; readonly leftOut: readonly Issue[] }
+  | { readonly members: JsonObject; readonly leftOut: readonly Issue[] }
   | { readonly issues: readonly Issue[] } {
   const checked = check(userSchema, shown['user'] ?? shown)
   if (!checked.ok) return { issues: checked.issues }
@@ -105,7 +105,7 @@ function ownLimits({ settings, throttle_by_ip: isByAddress }: User): ConsumerSpe
   return limits.map((limit) => (isByAddress === true ? { ...limit, by: 'ip' } : limit))
 }
 
-function metadataOf(user: User): Members {
+function metadataOf(user: User): JsonObject {
   const own = Object.entries(user.metadata ?? {}).map(([name, value]): [string, string] => [
     name,
     typeof value === 'string' ? value : JSON.stringify(value),
@@ -121,7 +121,7 @@ function metadataOf(user: User): Members {
 }
 
 /** Omits members without a value. */
-function given(members: Members): Members {
+function given(members: JsonObject): JsonObject {
   return Object.fromEntries(
     Object.entries(members).filter(([, value]) => value !== undefined && value !== null),
   )

@@ -1,7 +1,7 @@
 import type { ApiSpec, RouteSpec } from '../../../shared/definitions/api.ts'
 import type { DefinitionInput } from '../../../shared/definitions/kinds.ts'
 import type { PatternSpec } from '../../../shared/definitions/pattern.ts'
-import { isObject, type Members } from '../../../shared/text/json.ts'
+import { isObject, type JsonObject } from '../../../shared/text/json.ts'
 import { pathFor } from './regex-example.ts'
 
 /** A read-only request to send to both gateways. */
@@ -65,7 +65,7 @@ function takenInTurn<T>(lists: readonly (readonly T[])[]): readonly T[] {
   ).flat()
 }
 
-function requestsForApi(api: string, spec: ApiSpec, defaults: Members): Planned {
+function requestsForApi(api: string, spec: ApiSpec, defaults: JsonObject): Planned {
   const host = hostOf(spec)
   const uncompared: Uncompared[] = []
   const found = spec.routes.flatMap((route): readonly (readonly [CheckRequest, RouteSpec])[] => {
@@ -145,7 +145,7 @@ function examples(
 }
 
 /** The same request with an invalid credential. Null: the route requires none that can be faked. */
-function wrongCredentials(plugins: Members, request: CheckRequest): CheckRequest | null {
+function wrongCredentials(plugins: JsonObject, request: CheckRequest): CheckRequest | null {
   const withHeader = (name: string, value: string): CheckRequest => ({
     ...request,
     headers: { ...request.headers, [name]: value },

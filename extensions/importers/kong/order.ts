@@ -1,15 +1,15 @@
 import { compileRegex } from '../../../shared/routing/compile/regex.ts'
 import { below, parseExpression, type Expression } from '../parts/expression.ts'
-import { literalOf, placesOf, takesWhole, type KongPath, type Place } from './paths.ts'
+import { literalOf, placesOf, takesWhole, type KongPath, type RoutePath } from './paths.ts'
 import type { RoutePlan } from './routes.ts'
 
 /** One path of a route on one host, as our routing table will have it. */
 export type Entry = {
   readonly plan: RoutePlan
   readonly own: KongPath
-  readonly place: Place
+  readonly place: RoutePath
   /** The position of the source route. Only copies are placed elsewhere. */
-  readonly origin: Place
+  readonly origin: RoutePath
   /** The literal prefix of all its paths. */
   readonly literal: string
   readonly host: string
@@ -85,7 +85,7 @@ export function orderedEntries(
   )
 }
 
-function regexOf({ text }: KongPath): Place {
+function regexOf({ text }: KongPath): RoutePath {
   return { path: `^${text}`, match: 'regex' }
 }
 
@@ -94,7 +94,7 @@ function placesBehind(
   path: Path,
   better: readonly Path[],
   onClosed: Conflicts['onClosed'],
-): readonly Place[] {
+): readonly RoutePath[] {
   const { plan, own } = path
   const places = placesOf(own, plan.rule) ?? []
   const [template] = places
@@ -124,12 +124,12 @@ function checkedCopy(copy: Entry, other: Entry, onClosed: Conflicts['onClosed'])
   return { ...copy, plan: { ...plan, draft: { ...plan.draft, closedBy: ORDER } } }
 }
 
-function expressionOf({ path }: Place): Expression {
+function expressionOf({ path }: RoutePath): Expression {
   return parseExpression(path.replace(/^\^\(\?i\)/, '(?i)^'), false)
 }
 
 /** Whether an expression may match a request for a template path. */
-function mayMeet({ plan, own, literal }: Path, path: Path, template: Place): boolean {
+function mayMeet({ plan, own, literal }: Path, path: Path, template: RoutePath): boolean {
   // A longer literal prefix wins anyway.
   if (!path.literal.startsWith(literal)) return false
   if (bothMethods(plan.methods, path.plan.methods) === null) return false
@@ -141,7 +141,7 @@ function mayMeet({ plan, own, literal }: Path, path: Path, template: Place): boo
   return ours.length === theirs.length && ours.every(fits)
 }
 
-function ownEntries(path: Path, places: readonly Place[]): readonly Entry[] {
+function ownEntries(path: Path, places: readonly RoutePath[]): readonly Entry[] {
   const { plan, own } = path
   const { hosts, methods, headers } = plan
   return places.flatMap((place) => {
@@ -175,7 +175,7 @@ function copiesOver(path: Path, own: readonly Entry[], other: Entry): readonly E
 }
 
 /** Returns the positions where an entry wins over another one with the same or a longer literal prefix. */
-function placesFor({ own, place, literal, plan }: Entry, other: Entry): readonly Place[] {
+function placesFor({ own, place, literal, plan }: Entry, other: Entry): readonly RoutePath[] {
   const isBeside = other.literal === literal
   if (own.isExact || (isBeside && other.place.match === 'text-prefix')) return [place]
   if (!own.isExpression) {
@@ -189,7 +189,7 @@ function placesFor({ own, place, literal, plan }: Entry, other: Entry): readonly
 }
 
 /** Returns a place for the paths of an expression that begin like another place. None if there are no such paths. */
-function narrowedTo(place: Place, other: Place): readonly Place[] {
+function narrowedTo(place: RoutePath, other: RoutePath): readonly RoutePath[] {
   if (other.match === 'exact') {
     const compiled = compileRegex(place.path)
     return compiled.ok && compiled.regex.test(other.path) ? [other] : []

@@ -14,7 +14,7 @@ export type KongPath = {
 }
 
 /** A path in the form that our routes use. */
-export type Place = {
+export type RoutePath = {
   readonly path: string
   readonly match: NonNullable<RouteSpec['match']>
 }
@@ -49,7 +49,7 @@ export function readPath(text: string, isBefore3: boolean): KongPath {
  * Returns the positions that match the same requests as a Kong path, which is a string prefix. Null: it is an expression that RE2 does
  * not support.
  */
-export function placesOf(path: KongPath, rule: PathRule): readonly Place[] | null {
+export function placesOf(path: KongPath, rule: PathRule): readonly RoutePath[] | null {
   const { text, isExact, isExpression } = path
   if (isExpression) {
     const template = templateOf(path)
@@ -77,7 +77,7 @@ export function placesOf(path: KongPath, rule: PathRule): readonly Place[] | nul
 }
 
 /** Returns the literal text that all paths of a place begin with. */
-export function literalOf({ path, match }: Place): string {
+export function literalOf({ path, match }: RoutePath): string {
   if (match === 'regex') return literalPrefix(path) ?? literalBefore(path.replace(/^\^/, ''))
   if (match === 'template') return path.split('{', 1)[0] ?? ''
   return match === 'prefix' ? path.replace(/\/$/, '') : path
@@ -93,14 +93,14 @@ export function literalBefore(expression: string): string {
 }
 
 /** Whether the expression of a place matches up to the end of the path. */
-export function takesWhole({ path, match }: Place): boolean {
+export function takesWhole({ path, match }: RoutePath): boolean {
   return match === 'template' || (match === 'regex' && path.endsWith('$'))
 }
 
 /** Returns how a Kong route rewrites requests to a position, which may be below the route's own position, `origin`. */
 export function rewriteOf(
   own: KongPath,
-  { place, origin }: { readonly place: Place; readonly origin: Place },
+  { place, origin }: { readonly place: RoutePath; readonly origin: RoutePath },
   { base, hasFinalSlash, isStripped }: PathRule,
 ): Rewrite | undefined {
   const { path, match } = place
@@ -127,7 +127,7 @@ export function rewriteOf(
 export function rewriteTo(
   uri: NonNullable<RouteDraft['uri']>,
   own: KongPath,
-  { match }: Place,
+  { match }: RoutePath,
 ): Rewrite | null {
   const text = uri.text.startsWith('/') ? uri.text : `/${uri.text}`
   if (match === 'template') {

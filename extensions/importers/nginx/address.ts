@@ -1,5 +1,5 @@
 import type { RouteSpec } from '../../../shared/definitions/api.ts'
-import { Untold } from './conditions.ts'
+import { Unsupported } from './conditions.ts'
 import type { Expression } from '../parts/expression.ts'
 import { templateOf } from './headers.ts'
 import { textOf, type Known, type Value } from './values.ts'
@@ -39,7 +39,7 @@ export function rewriteOf(
         const text = /^(?:http|arg)_/.test(variable)
           ? templateOf([part], known)
           : textOf([part], known)
-        if (text === null) throw new Untold(place, `needs $${variable} in an address`)
+        if (text === null) throw new Unsupported(place, `needs $${variable} in an address`)
         return text
       })
       .join('')
@@ -47,7 +47,8 @@ export function rewriteOf(
   const last = path.at(-1)
   if (typeof last === 'object' && OWN_PATH.test(last.variable)) {
     const to = `${write(path.slice(0, -1))}/${parameters}`
-    if (/\$\d/.test(to)) throw new Untold(place, `needs $${last.variable} together with a group`)
+    if (/\$\d/.test(to))
+      throw new Unsupported(place, `needs $${last.variable} together with a group`)
     const rewrite = {
       ...(to !== '/' && { regex: '^/', to }),
       ...(!keepsQuery && last.variable !== 'request_uri' && { query: { remove: ['*'] } }),
@@ -125,7 +126,7 @@ export function redirectToAddress(origin: string, address: Address, site: Site):
   const isOwnPath = front !== '' && rest === '' && OWN_PATH.test(writtenValue(others).slice(1))
   const path = rest === '' ? (isOwnPath ? others : address.path) : [rest, ...others]
   if (writtenValue([...path, ...address.query]).includes('#'))
-    throw new Untold(site.place, 'redirects to a fragment that depends on the request')
+    throw new Unsupported(site.place, 'redirects to a fragment that depends on the request')
   const rewrite = rewriteOf({ ...address, path }, site.known, site.place)
   if (rewrite === undefined && front === '' && originOf(origin, site) === 'https')
     return { type: 'https' }
@@ -141,7 +142,7 @@ export function beginning([first]: Value): string {
 function namedHost({ known: { host, isUnknownHost, serverName }, place }: Site): string {
   if (host !== null) return host
   if (isUnknownHost && /^[a-z\d][a-z\d.-]*$/i.test(serverName)) return serverName
-  throw new Untold(
+  throw new Unsupported(
     place,
     'builds a redirect from any host that the client calls. List the hosts in server_name',
   )
@@ -173,7 +174,7 @@ function originOf(origin: string, site: Site): string {
   const variables = known.isUnknownHost ? /\$(?:http_)?host\b|^\$\d$/g : /\$(?:http_)?host\b/g
   const named = authority.replaceAll(variables, () => namedHost(site))
   if (named.includes('$'))
-    throw new Untold(place, `leads to a host that depends on the request: ${authority}`)
+    throw new Unsupported(place, `leads to a host that depends on the request: ${authority}`)
   return `${isTls ? 'https' : 'http'}://${named}`
 }
 

@@ -1,7 +1,7 @@
 import type { PluginSet } from '../../../shared/plugins/schema.ts'
 import type { RouteSpec } from '../../../shared/definitions/api.ts'
 import type { Names } from '../parts/names.ts'
-import { PLACE, type WithPlace } from '../source.ts'
+import { PLACE, type WithLocation } from '../source.ts'
 import { same } from './conditions.ts'
 import type { Piece } from './content.ts'
 import { covers, type HostKey } from './read/listeners.ts'
@@ -19,7 +19,7 @@ export type DraftApi = {
 }
 
 export type DraftRoute = Omit<RouteSpec, 'upstream' | 'plugins'> &
-  WithPlace & {
+  WithLocation & {
     readonly plugins?: PluginSet
     readonly upstream?: NamedUpstream
   }
@@ -132,7 +132,7 @@ class Parts {
   }
 }
 
-type Place = {
+type ApiContext = {
   readonly names: Names
   readonly parts: Parts
   readonly others: readonly HostKey[]
@@ -142,7 +142,7 @@ type Place = {
 function apisFor(
   { keys, site }: Group,
   name: string,
-  { names, parts, others, isInner }: Place,
+  { names, parts, others, isInner }: ApiContext,
 ): readonly DraftApi[] {
   const { body, isHttpsOnly, plain } = site
   const isAny = keys.some(({ type }) => type === 'any')

@@ -2,7 +2,7 @@ import type { PluginSet } from '../../../shared/plugins/schema.ts'
 import type { CertificateSpec } from '../../../shared/definitions/certificate.ts'
 import type { Names } from '../parts/names.ts'
 import { PLACE, type ImportedDefinition } from '../source.ts'
-import { Untold } from './conditions.ts'
+import { Unsupported } from './conditions.ts'
 import { ANY, defaultOf, type HostKey, type ServerBlock } from './read/listeners.ts'
 import type { Remarks } from '../parts/remarks.ts'
 import { closest, type Scope } from './read/scope.ts'
@@ -98,7 +98,7 @@ export function certificateCheck(
 ): PluginSet {
   const authorities = clientsOf({ scope }, read)?.authorities
   if (authorities === undefined)
-    throw new Untold(
+    throw new Unsupported(
       place,
       'requires a client certificate, but ssl_client_certificate cannot be read',
     )

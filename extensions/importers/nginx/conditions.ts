@@ -24,7 +24,7 @@ export type Case<T> = { readonly conditions: Conditions; readonly value: T }
 export type Choose = (question: string, options: readonly Conditions[]) => number
 
 /** Something that Raftway cannot express. `place` is the location of the directive. */
-export class Untold extends Error {
+export class Unsupported extends Error {
   override readonly name = 'Untold'
   readonly place: string
 
@@ -65,7 +65,7 @@ export function casesOf<T>(place: string, decide: (choose: Choose) => T): readon
     if (last === undefined) return withoutIdle(cases)
     answers = [...asked.slice(0, -1).map(({ answer }) => answer), last.answer + 1]
   }
-  throw new Untold(place, `has more than ${CASES_MAX} combinations of conditions`)
+  throw new Unsupported(place, `has more than ${CASES_MAX} combinations of conditions`)
 }
 
 /** Drops cases that have the same result as the last one. */
@@ -90,7 +90,7 @@ export function both(a: Conditions, b: Conditions, place: string): Conditions | 
   const query = merged(a.query, b.query, place)
   if (headers === null || query === null) return null
   if (a.path !== undefined && b.path !== undefined && a.path.source !== b.path.source) {
-    throw new Untold(place, 'compares the path with several expressions')
+    throw new Unsupported(place, 'compares the path with several expressions')
   }
   const path = a.path ?? b.path
   return {
@@ -112,7 +112,7 @@ function merged(
     const known = all[name]
     const narrow = known === undefined ? pattern : narrower(known, pattern)
     if (narrow === null) return null
-    if (narrow === undefined) throw new Untold(place, `compares ${name} in several ways`)
+    if (narrow === undefined) throw new Unsupported(place, `compares ${name} in several ways`)
     all[name] = narrow
   }
   return all

@@ -2,9 +2,9 @@ import type { PluginSet } from '../../../shared/plugins/schema.ts'
 import type { RouteSpec } from '../../../shared/definitions/api.ts'
 import { unreachable } from '../../../shared/assert.ts'
 import { refusal } from '../parts/refusal.ts'
-import type { WithPlace } from '../source.ts'
+import type { WithLocation } from '../source.ts'
 import { redirectTo, redirectToAddress, writtenValue, type Address } from './address.ts'
-import { Untold } from './conditions.ts'
+import { Unsupported } from './conditions.ts'
 import { meaningOf } from './read/directives.ts'
 import { responseHeaders, savings, templateOf } from './headers.ts'
 import type { Placed } from './paths/placement.ts'
@@ -18,7 +18,7 @@ import type { Run, Value } from './values.ts'
 import { isJson } from '../../../shared/text/json.ts'
 
 /** What a route does with its requests. */
-export type Piece = WithPlace & {
+export type Piece = WithLocation & {
   readonly rewrite?: RouteSpec['rewrite']
   readonly plugins?: PluginSet
   readonly upstream?: NamedUpstream
@@ -119,11 +119,11 @@ function returnedPiece(
     isRedirect && text !== null ? redirectTo(text, captured, { known: run.known, place }) : null
   if (to?.type === 'https') return { special: 'https' }
   if (to !== null) return reply({ redirect: to.redirect, status }, scope, run, server, to.rewrite)
-  if (isRedirect) throw new Untold(place, 'redirects to an empty address')
+  if (isRedirect) throw new Unsupported(place, 'redirects to an empty address')
   // nginx closes the connection without a response.
   if (status === 444) return reply({ status: 404 }, scope, run, server)
   if (status < 200 || status > 599)
-    throw new Untold(place, `has the status ${status}, which no reply may have`)
+    throw new Unsupported(place, `has the status ${status}, which no reply may have`)
   return reply({ status, ...bodyOf(text, status, scope, run, place) }, scope, run, server)
 }
 
@@ -148,7 +148,7 @@ function bodyOf(
   const type = given?.args[1] ?? setting(scope, 'default_type') ?? 'text/plain'
   const body = templateOf(text, run.known)
   if (body === null)
-    throw new Untold(place, 'has a variable in its text that Raftway does not support')
+    throw new Unsupported(place, 'has a variable in its text that Raftway does not support')
   const isJsonType = /[/+]json\b/.test(type)
   const isBroken = isJsonType && !isJson(body)
   const start = body.trimStart()
@@ -220,7 +220,7 @@ function methodOf(scope: Scope): string | null {
   for (const part of ['headers', 'body']) {
     const [passed] = closest(scope, `proxy_pass_request_${part}`)
     if (passed?.args[0] === 'off')
-      throw new Untold(
+      throw new Unsupported(
         passed.place,
         `hides the ${part} of requests from targets, which no route can do`,
       )
@@ -229,7 +229,7 @@ function methodOf(scope: Scope): string | null {
   const method = given?.args[0] ?? '$request_method'
   if (given === undefined || method === '$request_method') return null
   if (/^(?!(?:CONNECT|HEAD|TRACE)$)[A-Z]+$/.test(method)) return method
-  throw new Untold(given.place, `sends the method ${method}, which no route can do`)
+  throw new Unsupported(given.place, `sends the method ${method}, which no route can do`)
 }
 
 /** Returns the first unsupported directive that may have restricted access. */
@@ -293,7 +293,7 @@ function filesPiece(
     }
   }
   if (tried !== undefined && ofLocation(scope, (name) => HANDLERS.test(name)) !== undefined)
-    throw new Untold(
+    throw new Unsupported(
       tried.place,
       'lets only requests for existing files reach the target, and Raftway does not check for files',
     )

@@ -1,5 +1,5 @@
 import type { UpstreamSpec } from '../../../shared/definitions/upstreams/upstream.ts'
-import { Untold } from './conditions.ts'
+import { Unsupported } from './conditions.ts'
 import type { Directive } from './read/parse.ts'
 import type { Remarks } from '../parts/remarks.ts'
 import { closest, type Scope } from './read/scope.ts'
@@ -49,7 +49,7 @@ export function cookiesOf(
       .map((each) => each.trim().toLowerCase())
       .filter((each) => each !== '')) {
       if (word.includes('$'))
-        throw new Untold(place, `has the cookie flag ${word}. Write it without a variable`)
+        throw new Unsupported(place, `has the cookie flag ${word}. Write it without a variable`)
       const flag = FLAGS.get(word)
       if (flag === undefined) remarks.lost(place, `cookies do not get ${word}`)
       const isLaxer =

@@ -2,7 +2,7 @@ import { STATUS_CODES } from 'node:http'
 import type { HeadersOptions } from '../../../plugins/headers/options.ts'
 import type { PluginSet } from '../../../shared/plugins/schema.ts'
 import { isEditable } from '../parts/editable.ts'
-import { Untold } from './conditions.ts'
+import { Unsupported } from './conditions.ts'
 import type { Remarks } from '../parts/remarks.ts'
 import { bytes, closest, milliseconds, setting, type Scope } from './read/scope.ts'
 import { expand, textOf, type Known, type Run, type Value } from './values.ts'
@@ -144,7 +144,7 @@ export function responseHeaders(
     if (template === '' || !isEditable(name) || without.includes(name.toLowerCase())) continue
     if (template === null) {
       const remark = `clients no longer get ${name}, because Raftway cannot compute ${text}`
-      if (PROTECTIVE.test(name)) throw new Untold(place, `${remark}. Write a fixed value`)
+      if (PROTECTIVE.test(name)) throw new Unsupported(place, `${remark}. Write a fixed value`)
       if (FOR_STATISTICS.test(text)) remarks.note(`${place}: ${remark}`)
       else remarks.lost(place, remark)
       continue
@@ -181,7 +181,7 @@ function responseValue(text: string, run: Run, place: string): string | null {
   try {
     return templateOf(expand(text, run, place), run.known)
   } catch (error) {
-    if (error instanceof Untold) return null
+    if (error instanceof Unsupported) return null
     throw error
   }
 }

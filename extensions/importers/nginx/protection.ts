@@ -1,6 +1,6 @@
 import type { PluginSet } from '../../../shared/plugins/schema.ts'
 import { allowedName } from '../parts/names.ts'
-import { same, Untold } from './conditions.ts'
+import { same, Unsupported } from './conditions.ts'
 import { accessOf } from './read/networks.ts'
 import type { Directive } from './read/parse.ts'
 import type { Remarks } from '../parts/remarks.ts'
@@ -36,7 +36,8 @@ export type Context = {
 export function protectionOf(scope: Scope, context: Context): PluginSet | 'nobody' {
   const rules = closest(scope, 'allow', 'deny')
   const access = accessOf(rules)
-  if (access === null) throw new Untold(rules[0]?.place ?? '', 'has an address that cannot be read')
+  if (access === null)
+    throw new Unsupported(rules[0]?.place ?? '', 'has an address that cannot be read')
   const satisfy = closest(scope, 'satisfy').at(-1)
   if (access.type === 'nobody' && satisfy?.args[0] !== 'any') return 'nobody'
   const login = loginOf(scope, context)
@@ -59,7 +60,7 @@ export function protectionOf(scope: Scope, context: Context): PluginSet | 'nobod
 export function bothProtections(first: PluginSet, second: PluginSet, place: string): PluginSet {
   const [allowed, others] = [first['ip-allow'], second['ip-allow']]
   if (allowed !== undefined && others !== undefined && !same(allowed, others)) {
-    throw new Untold(place, 'leads to a location with another list of allowed addresses')
+    throw new Unsupported(place, 'leads to a location with another list of allowed addresses')
   }
   const denied = [first, second].flatMap((plugins) => plugins['ip-deny']?.networks ?? [])
   // nginx counts a request in the first location that has limits.
@@ -138,7 +139,10 @@ function rates(scope: Scope, { zones, remarks }: Context): readonly Limit[] {
     const zone = zones.get(name)
     const [, count = '', unit] = /^(\d+)r\/([sm])$/.exec(zone?.rate ?? '') ?? []
     if (zone === undefined || zone.by === null || count === '') {
-      throw new Untold(zone?.place ?? place, `counts by a key that Raftway limits do not support`)
+      throw new Unsupported(
+        zone?.place ?? place,
+        `counts by a key that Raftway limits do not support`,
+      )
     }
     if (zone.hasExceptions) remarks.changed(zone.place, EVERYBODY)
     if (burst > 0 && !args.includes('nodelay')) {
@@ -164,7 +168,10 @@ function connections(scope: Scope, { zones, remarks }: Context): readonly Limit[
   return closest(scope, 'limit_conn').map(({ args: [name = '', count = ''], place }) => {
     const zone = zones.get(name)
     if (zone === undefined || zone.by === null || !/^\d+$/.test(count)) {
-      throw new Untold(zone?.place ?? place, 'counts by a key that Raftway limits do not support')
+      throw new Unsupported(
+        zone?.place ?? place,
+        'counts by a key that Raftway limits do not support',
+      )
     }
     if (zone.hasExceptions) remarks.changed(zone.place, EVERYBODY)
     return {

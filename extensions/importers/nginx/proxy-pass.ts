@@ -1,7 +1,7 @@
 import type { RouteSpec } from '../../../shared/definitions/api.ts'
 import { PLACE } from '../source.ts'
 import { addressIn, beginning, rewriteOf, writtenValue, type Address } from './address.ts'
-import { Untold } from './conditions.ts'
+import { Unsupported } from './conditions.ts'
 import type { ForTarget } from './headers.ts'
 import type { Directive } from './read/parse.ts'
 import type { Remarks } from '../parts/remarks.ts'
@@ -33,7 +33,7 @@ export function proxied(
 ): Proxied {
   const { scheme, host, path } = targetOf(expand(url, run, place), decision.captured, run, place)
   if (isRewritten && url.includes('$request_uri'))
-    throw new Untold(place, 'needs the address from before a rewrite')
+    throw new Unsupported(place, 'needs the address from before a rewrite')
   const isVariable = url.includes('$')
   const rewrite = pathFor({ path, isVariable, place }, decision, region, run)
   const prefix =
@@ -66,7 +66,7 @@ function targetOf(
   const isPath = isGroup ? hasSlash : /^(?:request_uri|uri|document_uri)$/.test(variable)
   refuseUnset(writtenValue(value), place)
   if (host === '' || (whole === null && path === '' && !isPath)) {
-    throw new Untold(place, 'has a target that depends on the request')
+    throw new Unsupported(place, 'has a target that depends on the request')
   }
   const fixed = path === '' ? [] : [path]
   return { scheme, host, path: whole === null ? [...fixed, ...value.slice(1)] : fixed }
@@ -89,7 +89,7 @@ function pathFor(
     return rewriteOf(address, run.known, place)
   }
   if (address !== null && isOwn && /\$uri\b/.test(written))
-    throw new Untold(place, 'changes a path that was rewritten before')
+    throw new Unsupported(place, 'changes a path that was rewritten before')
   if (path.length === 0) return undefined
   // The address stays as it is.
   if (/^\$(?:request_uri|uri(?:\$is_args\$args)?)$/.test(written)) return undefined

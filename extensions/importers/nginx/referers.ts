@@ -1,5 +1,5 @@
 import { quoteRegex } from '../../../shared/routing/compile/regex.ts'
-import { Untold } from './conditions.ts'
+import { Unsupported } from './conditions.ts'
 import { parseExpression } from '../parts/expression.ts'
 import { closest, type Scope } from './read/scope.ts'
 import type { Run } from './values.ts'
@@ -40,7 +40,10 @@ function patternOf(name: string, place: string): string {
     const isAnchored = source.startsWith('^')
     const rest = isAnchored ? source.slice(1) : source
     if (!isExact || /(?<!\[)\^/.test(rest) || (isAnchored && rest.includes('|')))
-      throw new Untold(place, `has the expression ${name}, which no route can use. List the hosts`)
+      throw new Unsupported(
+        place,
+        `has the expression ${name}, which no route can use. List the hosts`,
+      )
     return `${isAnchored ? '' : '.*'}(?i:${rest})`
   }
   const [, start = '', host = '', end, path] = /^(\*\.|\.)?([^/]*?)(\.\*)?(\/.*)?$/.exec(name) ?? []

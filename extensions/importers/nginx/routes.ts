@@ -2,7 +2,7 @@ import { quoteRegex } from '../../../shared/routing/compile/regex.ts'
 import { PLACE } from '../source.ts'
 import { beginning, rewriteOf, wholePath, type Address } from './address.ts'
 import { certificateCheck } from './certificates.ts'
-import { casesOf, same, Untold, type Case } from './conditions.ts'
+import { casesOf, same, Unsupported, type Case } from './conditions.ts'
 import { closed, pieceOf, type Piece, type Search, type Server } from './content.ts'
 import {
   expressionsFor,
@@ -83,7 +83,8 @@ export class ServerRoutes {
 
   /** The routes for a new address. */
   #after(address: Address, run: Run, at: string): readonly Placed<Piece>[] {
-    if (this.#depth >= NESTED_MAX) throw new Untold(at, 'leads to an endless chain of locations')
+    if (this.#depth >= NESTED_MAX)
+      throw new Unsupported(at, 'leads to an endless chain of locations')
     const outer = this.#inherited
     this.#inherited = new Map(run.variables)
     forgetGroups(this.#inherited)
@@ -257,7 +258,7 @@ export class ServerRoutes {
   }
 
   #lost(error: unknown): Piece {
-    if (!(error instanceof Untold)) throw error
+    if (!(error instanceof Unsupported)) throw error
     this.#shared.remarks.lost(error.place, error.message)
     return { ...closed('a part of this path'), [PLACE]: error.place }
   }
@@ -271,7 +272,7 @@ export class ServerRoutes {
       at: string,
     ): Piece => {
       if (location === undefined || ++searches > SEARCHES_MAX) {
-        throw new Untold(at, 'leads to no location, or into a loop')
+        throw new Unsupported(at, 'leads to no location, or into a loop')
       }
       return this.#serve(location, { region, address }, run, this.#server(search))
     }

@@ -1,5 +1,5 @@
 import { beginning, splitOrigin, type Address } from './address.ts'
-import { Untold } from './conditions.ts'
+import { Unsupported } from './conditions.ts'
 import { below, parseExpression, type Expression } from '../parts/expression.ts'
 import type { Directive } from './read/parse.ts'
 import { partOf, type Scope } from './read/scope.ts'
@@ -127,7 +127,7 @@ function returned({ args, place }: Directive, { address, captured, run, scope }:
   const isStatus = /^\d+$/.test(first)
   const body = isStatus ? text : first
   if (address !== null && /\$\{?(?:(?:document_)?uri|args|query_string)\b/.test(body ?? ''))
-    throw new Untold(
+    throw new Unsupported(
       place,
       'uses an address that was rewritten before. Redirect with the rewrite itself',
     )
@@ -161,7 +161,7 @@ function rewritten({ args, place }: Directive, state: State): Ended | null {
   const isRedirect =
     /^(?:https?|\$scheme):\/\//.test(to) || flag === 'redirect' || flag === 'permanent'
   if (before !== null && /\$(?:document_)?uri\b/.test(to)) {
-    throw new Untold(place, 'rewrites a path that was rewritten before')
+    throw new Unsupported(place, 'rewrites a path that was rewritten before')
   }
   const written = isRedirect && !isKnown ? withOwnPath(source, to) : to
   const target = isKnown ? filledIn(written, expression, state, place) : written
@@ -225,7 +225,7 @@ function filledIn(to: string, expression: Expression, state: State, place: strin
         : null
       : textOf(address.path, run.known)
   if (path === null) {
-    if (/\$\d/.test(to)) throw new Untold(place, 'rewrites a path that was rewritten before')
+    if (/\$\d/.test(to)) throw new Unsupported(place, 'rewrites a path that was rewritten before')
     return to
   }
   const groups = scriptPattern(expression, place).exec(path) ?? []
@@ -234,12 +234,13 @@ function filledIn(to: string, expression: Expression, state: State, place: strin
 
 /** Whether an expression matches the current path. Branches if that depends on the request. */
 function takes(expression: Expression, { address, region, run }: State, place: string): boolean {
-  if (!expression.isExact) throw new Untold(place, 'has an expression that RE2 does not support')
+  if (!expression.isExact)
+    throw new Unsupported(place, 'has an expression that RE2 does not support')
   if (address !== null) {
     const path = textOf(address.path, run.known)
     if (path !== null) return scriptPattern(expression, place).test(path)
     const found = below(expression, beginning(address.path)).takes
-    if (found === 'some') throw new Untold(place, 'compares a path that was rewritten before')
+    if (found === 'some') throw new Unsupported(place, 'compares a path that was rewritten before')
     return found === 'all'
   }
   if (region.type === 'exact') return scriptPattern(expression, place).test(region.text)
@@ -280,7 +281,7 @@ function isMet({ args, block, place }: Directive, state: State): boolean {
   const isNot = operator.startsWith('!')
   if (operator === '=' || operator === '!=') {
     const wanted = textOf(expand(text, run, place), run.known)
-    if (wanted === null) throw new Untold(place, 'compares two values of a request')
+    if (wanted === null) throw new Unsupported(place, 'compares two values of a request')
     return isEqual(value, { type: 'is', text: wanted, ignoresCase: false }, run, place) !== isNot
   }
   const expression = parseExpression(text, operator.endsWith('*'))

@@ -1,4 +1,4 @@
-import { same, Untold, type Case } from './conditions.ts'
+import { same, Unsupported, type Case } from './conditions.ts'
 import { closed, type Piece } from './content.ts'
 import {
   ANY,
@@ -351,7 +351,7 @@ function bodyFor(server: ServerRoutes, remarks: Remarks): Body {
       ? nested
       : place('', withFixedPrefix(fronts.map(inlined), '').map(asItem), () => true)
   } catch (error) {
-    if (!(error instanceof Untold)) throw error
+    if (!(error instanceof Unsupported)) throw error
     remarks.lost(error.place, error.message)
     return [{ spot: { path: '/' }, value: closed('the conditions of this server') }]
   }

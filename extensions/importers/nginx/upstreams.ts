@@ -1,6 +1,6 @@
 import type { UpstreamSpec } from '../../../shared/definitions/upstreams/upstream.ts'
-import type { WithPlace } from '../source.ts'
-import { Untold } from './conditions.ts'
+import type { WithLocation } from '../source.ts'
+import { Unsupported } from './conditions.ts'
 import { cookiesOf, type ReplacedPrefix } from './cookies.ts'
 import { hostNamedLike, requestHeaders, type ForTarget } from './headers.ts'
 import type { Context } from './protection.ts'
@@ -10,7 +10,7 @@ import { closest, milliseconds, setting, type Scope } from './read/scope.ts'
 import type { Run } from './values.ts'
 
 /** A route's upstream, and the name that it gets if several routes share it. */
-export type NamedUpstream = WithPlace & { readonly name: string; readonly spec: UpstreamSpec }
+export type NamedUpstream = WithLocation & { readonly name: string; readonly spec: UpstreamSpec }
 
 /** The address in `proxy_pass` or `grpc_pass`, without its path. */
 export type Origin = { readonly scheme: string; readonly host: string; readonly place: string }
@@ -41,7 +41,10 @@ export function upstreamFor(
   const url = isTls ? 'https' : 'http'
   const block = blocks.get(host)
   if (host.startsWith('unix:'))
-    throw new Untold(place, 'specifies a Unix socket, which Raftway does not support as a target')
+    throw new Unsupported(
+      place,
+      'specifies a Unix socket, which Raftway does not support as a target',
+    )
   const { host: named, request } = requestHeaders(scope, run, remarks)
   const pool =
     block === undefined ? { targets: [{ url: `${url}://${host}` }] } : poolOf(block, url, remarks)
@@ -110,7 +113,8 @@ function sayIntercepted(scope: Scope, remarks: Remarks): void {
 /** Throws Untold if an address still has a placeholder of a template, such as `${APP_HOST}`. */
 export function refuseUnset(address: string, place: string): void {
   const name = /\$\{?([A-Z][A-Z\d_]*)\b/.exec(address)?.[1]
-  if (name !== undefined) throw new Untold(place, `needs $${name}. Set it, and add --env ${name}`)
+  if (name !== undefined)
+    throw new Unsupported(place, `needs $${name}. Set it, and add --env ${name}`)
 }
 
 function tlsOf(
@@ -149,7 +153,7 @@ function authoritiesOf(scope: Scope, read: Context['read']): UpstreamSpec['tls']
     return {}
   const authorities = read(path)
   if (authorities === undefined)
-    throw new Untold(
+    throw new Unsupported(
       file.place,
       `${path} cannot be read, so targets cannot be verified. Allow it with --allow-files`,
     )
@@ -183,10 +187,13 @@ function poolOf(
       remarks.note(`${at}: ${args[0]} is left out: Raftway has no backup targets`)
     }
   }
-  if (used.length === 0) throw new Untold(place, `has no server that accepts requests`)
+  if (used.length === 0) throw new Unsupported(place, `has no server that accepts requests`)
   const targets = used.map(({ args: [address = '', ...options], place: at }) => {
     if (address.startsWith('unix:'))
-      throw new Untold(at, 'specifies a Unix socket, which Raftway does not support as a target')
+      throw new Unsupported(
+        at,
+        'specifies a Unix socket, which Raftway does not support as a target',
+      )
     refuseUnset(address, at)
     const weight = Number(parameter(options, 'weight') ?? 1)
     const hasPort = /:\d+$/.test(address)

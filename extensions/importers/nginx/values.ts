@@ -1,5 +1,5 @@
 import { quoteRegex } from '../../../shared/routing/compile/regex.ts'
-import { Untold, type Choose, type Conditions } from './conditions.ts'
+import { Unsupported, type Choose, type Conditions } from './conditions.ts'
 import { asRegExp, parseExpression, type Expression } from '../parts/expression.ts'
 import { wordsOf } from '../parts/regex-language.ts'
 import type { Directive } from './read/parse.ts'
@@ -129,7 +129,7 @@ function valueOf(variable: string, run: Run, place: string): Value {
   const map = run.maps.get(variable)
   if (map === undefined) return run.declared.has(variable) ? [] : [{ variable }]
   if (map.isIncomplete)
-    throw new Untold(map.place, 'includes a missing file, so its value is unknown')
+    throw new Unsupported(map.place, 'includes a missing file, so its value is unknown')
   // Only WebSocket needs it, and Raftway handles that automatically.
   if (map.source === '$http_upgrade') return [{ variable: 'http_connection' }]
   const source = expand(map.source, run, place)
@@ -196,14 +196,17 @@ export function isEqual(value: Value, test: Test, run: Run, place: string): bool
   if (text !== null) return passes(text, test, place)
   const [part, ...others] = value
   if (part === undefined || typeof part === 'string' || others.length > 0) {
-    throw new Untold(place, `compares a text with several variables`)
+    throw new Unsupported(place, `compares a text with several variables`)
   }
   const isHost = part.variable === 'host' || part.variable === 'http_host'
   if (isHost && test.type === 'is' && run.known.otherHosts.includes(test.text.toLowerCase()))
     return false
   const kind = part.variable.replace(/^document_/, '').replace(/^arg_.*/, 'arg')
   if ([...run.stale].some((stale) => stale === kind))
-    throw new Untold(place, `compares $${part.variable} after a rewrite, which no route can do`)
+    throw new Unsupported(
+      place,
+      `compares $${part.variable} after a rewrite, which no route can do`,
+    )
   const fitting = conditionsFor(part.variable, test, place)
   const question = JSON.stringify([part.variable, test])
   // For Raftway, HEAD is a GET without the body. nginx tells them apart.
@@ -226,14 +229,14 @@ function passes(text: string, test: Test, place: string): boolean {
 /** The expression for matching strings that are known at import time. */
 export function scriptPattern(expression: Expression, place: string): RegExp {
   const pattern = asRegExp(expression)
-  if (pattern === null) throw new Untold(place, 'has an expression that RE2 does not support')
+  if (pattern === null) throw new Unsupported(place, 'has an expression that RE2 does not support')
   return pattern
 }
 
 /** The conditions under which a request's variable passes the test. Matching any one of them is enough. */
 function conditionsFor(variable: string, test: Test, place: string): readonly Conditions[] {
   if (test.type === 'matches' && !test.expression.isExact) {
-    throw new Untold(place, 'has an expression that RE2 does not support')
+    throw new Unsupported(place, 'has an expression that RE2 does not support')
   }
   if (variable === 'request_method') return [{ methods: methodsFor(test) }]
   const [, kind = '', name = ''] = /^(http|arg|cookie)_(\w+)$/.exec(variable) ?? []
@@ -257,7 +260,7 @@ function conditionsFor(variable: string, test: Test, place: string): readonly Co
   }
   if (variable === 'request_uri' && test.type === 'matches' && isAboutPath(test.expression))
     return [{ path: test.expression }]
-  throw new Untold(place, `compares $${variable}, which no route can do`)
+  throw new Unsupported(place, `compares $${variable}, which no route can do`)
 }
 
 /** Whether an expression only matches the beginning of an address, and cannot reach its query: `^/(admin|staff)/`. */

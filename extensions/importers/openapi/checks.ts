@@ -1,4 +1,4 @@
-import { isObject, type Members } from '../../../shared/text/json.ts'
+import { isObject, type JsonObject } from '../../../shared/text/json.ts'
 import { listOf } from './servers.ts'
 
 /** A security scheme that the old gateway checked. */
@@ -89,7 +89,7 @@ function unique<T>(values: readonly T[]): readonly T[] {
 }
 
 /** Null: the plugin supports only one parameter and one cookie. */
-function keyOptions(keys: readonly Extract<Scheme, { type: 'key' }>[]): Members | null {
+function keyOptions(keys: readonly Extract<Scheme, { type: 'key' }>[]): JsonObject | null {
   const namesIn = (place: string): readonly string[] =>
     keys.flatMap((key) => (key.in === place ? [key.name] : []))
   const [headers, queries, cookies] = ['header', 'query', 'cookie'].map(namesIn)
@@ -105,7 +105,7 @@ function keyOptions(keys: readonly Extract<Scheme, { type: 'key' }>[]): Members 
 }
 
 /** Null: the plugin looks for all tokens in the same places. */
-function tokenOptions(tokens: readonly Token[]): Members | null {
+function tokenOptions(tokens: readonly Token[]): JsonObject | null {
   const [first, ...others] = tokens
   if (first === undefined) return {}
   const places = JSON.stringify(first.places)

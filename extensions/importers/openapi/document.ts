@@ -1,6 +1,6 @@
 import { LineCounter, parseDocument } from 'yaml'
 import { describeError } from '../../../shared/errors.ts'
-import { isObject, memberOf, resolvePointer, type Members } from '../../../shared/text/json.ts'
+import { isObject, memberOf, resolvePointer, type JsonObject } from '../../../shared/text/json.ts'
 import { withoutSource, yamlFaults } from '../../../shared/text/yaml-message.ts'
 import { ImportFault, type ImportInput } from '../source.ts'
 
@@ -9,7 +9,7 @@ export type ApiDocument = {
   /** The name of its file, or its URL. */
   readonly name: string
   readonly version: '2.0' | '3.0' | '3.1' | '3.2'
-  readonly root: Members
+  readonly root: JsonObject
   /** Prefixes a location with the file name if there are several files. */
   readonly placeOf: (place: string) => string
 }
@@ -20,8 +20,8 @@ export type Operation = {
   readonly path: string
   /** As clients send it. Null: all methods that no other operation has. */
   readonly method: string | null
-  readonly value: Members
-  readonly item: Members
+  readonly value: JsonObject
+  readonly item: JsonObject
   /** `paths./pets/{id}.get`. */
   readonly place: string
   /** The path cannot be read, so its protection is unknown. */
@@ -77,7 +77,7 @@ export function documentsIn(files: ImportInput['files']): readonly ApiDocument[]
   return documents
 }
 
-function versionOf(root: Members, placeOf: ApiDocument['placeOf']): ApiDocument['version'] {
+function versionOf(root: JsonObject, placeOf: ApiDocument['placeOf']): ApiDocument['version'] {
   if ('x-tyk-api-gateway' in root) {
     const cure = 'is a Tyk definition: use `raftway import tyk`'
     throw new ImportFault(placeOf('x-tyk-api-gateway'), cure)
@@ -96,7 +96,7 @@ export function followed(
   value: unknown,
   { name, root }: Pick<ApiDocument, 'name' | 'root'>,
   input: Pick<ImportInput, 'read' | 'document'>,
-): Members | null {
+): JsonObject | null {
   let here: { name: string; root: unknown } = { name, root }
   let found = value
   for (let hops = 0; hops < REFERENCES_MAX; hops++) {
@@ -129,7 +129,7 @@ function fileAt(
 export function schemeAt(
   { root, version, placeOf }: ApiDocument,
   name: string,
-): { readonly scheme: Members; readonly place: string } {
+): { readonly scheme: JsonObject; readonly place: string } {
   const isOld = version === '2.0'
   const list = isOld ? 'securityDefinitions' : 'components.securitySchemes'
   const schemes = isOld ? root[list] : memberOf(root['components'], 'securitySchemes')
@@ -140,7 +140,7 @@ export function schemeAt(
 /** Returns the operations below a path, in the order of the document. `item` is the object of the path. */
 export function operationsOf(
   path: string,
-  item: Members,
+  item: JsonObject,
   { placeOf, version }: ApiDocument,
 ): readonly Operation[] {
   const place = `paths.${path}`

@@ -4,7 +4,7 @@ import type { Fault } from './checks.ts'
 import type { ApiDocument, Operation } from './document.ts'
 import { routePath } from './route-path.ts'
 import type { Reading, Served } from './served.ts'
-import { isObject, type Members } from '../../../shared/text/json.ts'
+import { isObject, type JsonObject } from '../../../shared/text/json.ts'
 import { listOf, otherServers, serverOf } from './servers.ts'
 
 /** Reads a document that describes an API. The API authenticates its own callers, so their credentials are forwarded. */
@@ -31,7 +31,7 @@ export function readPlain(
 /** Documents from which decK generates a Kong configuration. Its plugins may reject requests. */
 function kongPlugins({ root, placeOf }: ApiDocument, operation: Operation): readonly Fault[] {
   const { item, path, place, value } = operation
-  const holders: readonly [Members, string][] = [
+  const holders: readonly [JsonObject, string][] = [
     [root, placeOf('')],
     [item, placeOf(`paths.${path}.`)],
     [value, `${place}.`],

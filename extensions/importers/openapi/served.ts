@@ -1,4 +1,4 @@
-import type { Members } from '../../../shared/text/json.ts'
+import type { JsonObject } from '../../../shared/text/json.ts'
 import type { Fault, Plugins } from './checks.ts'
 import type { RoutePath } from './route-path.ts'
 
@@ -9,7 +9,7 @@ export type Served = {
   readonly method: string | null
   /** Null: the target is unknown. */
   readonly upstream: object | null
-  readonly rewrite?: Members | undefined
+  readonly rewrite?: JsonObject | undefined
   readonly plugins: Plugins
   /** Why requests get 503. */
   readonly refusedFor?: string | undefined
@@ -28,7 +28,7 @@ export type Reading = {
 }
 
 /** Puts a path in front of the path of a route, for the target. */
-export function withFront(front: string, { path, match }: RoutePath): Members | undefined {
+export function withFront(front: string, { path, match }: RoutePath): JsonObject | undefined {
   if (front === '') return undefined
   if (match === 'regex') return { regex: '^', to: front }
   // Only the text before the first parameter is replaced.

@@ -1,4 +1,4 @@
-import { isObject, memberOf, type Members } from '../../../shared/text/json.ts'
+import { isObject, memberOf, type JsonObject } from '../../../shared/text/json.ts'
 import type { ImportInput } from '../source.ts'
 import { addressOf, withoutFinalSlash, type Address } from './address.ts'
 import type { ApiDocument, Operation } from './document.ts'
@@ -23,7 +23,7 @@ export function serverOf(
 ): Server {
   const { root, version } = document
   if (version === '2.0') return resolved(givenByHost(document, operation.value), document, options)
-  const holders: readonly [Members, string][] = [
+  const holders: readonly [JsonObject, string][] = [
     [operation.value, `${operation.place}.servers`],
     [operation.item, document.placeOf(`paths.${operation.path}.servers`)],
     [root, document.placeOf('servers')],
@@ -59,7 +59,7 @@ export function pathOfServer({ root, version }: ApiDocument): string {
 }
 
 /** The address of 2.0: `schemes`, `host` and `basePath`. */
-function givenByHost({ root, placeOf }: ApiDocument, operation: Members): Given {
+function givenByHost({ root, placeOf }: ApiDocument, operation: JsonObject): Given {
   const basePath = textOf(root['basePath'])
   const path = basePath === '' || basePath.startsWith('/') ? basePath : `/${basePath}`
   const host = textOf(root['host'])
@@ -121,6 +121,6 @@ export function textOf(value: unknown): string {
   return typeof value === 'string' || typeof value === 'number' ? `${value}` : ''
 }
 
-export function membersOf(value: unknown): Members {
+export function membersOf(value: unknown): JsonObject {
   return isObject(value) ? value : {}
 }

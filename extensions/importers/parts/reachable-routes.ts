@@ -4,10 +4,10 @@ import type { RouteEntry } from '../../../shared/routing/match/route-entry.ts'
 import { takesAllOf } from '../../../shared/routing/match/routes.ts'
 import { runToEnd } from '../../../shared/steps.ts'
 
-type Spot = Pick<RouteSpec, 'path' | 'match' | 'methods' | 'headers' | 'query' | 'priority'>
+type RouteMatch = Pick<RouteSpec, 'path' | 'match' | 'methods' | 'headers' | 'query' | 'priority'>
 
 /** Drops routes that another route of the same API shadows. Other gateways allow such rules, but nodes reject them. */
-export function reachableRoutes<Route extends Spot>(routes: readonly Route[]): Route[] {
+export function reachableRoutes<Route extends RouteMatch>(routes: readonly Route[]): Route[] {
   const spots = routes.map(({ path, match, methods, headers, query, priority }) => ({
     path,
     match,

@@ -22,8 +22,8 @@ export class Field {
     let value = this.value
     const path = [...this.#path]
     for (const wanted of names) {
-      const name = isMembers(value) ? nameIn(value, wanted) : undefined
-      value = isMembers(value) && name !== undefined ? value[name] : undefined
+      const name = isJsonObject(value) ? nameIn(value, wanted) : undefined
+      value = isJsonObject(value) && name !== undefined ? value[name] : undefined
       path.push(name ?? wanted)
     }
     return new Field(value, this.#file, path)
@@ -53,7 +53,7 @@ export class Field {
 
   get members(): readonly (readonly [string, Field])[] {
     const { value } = this
-    if (!isMembers(value) || Array.isArray(value)) return []
+    if (!isJsonObject(value) || Array.isArray(value)) return []
     return Object.keys(value).map((name) => [name, this.at(name)])
   }
 
@@ -63,18 +63,18 @@ export class Field {
   }
 }
 
-type Members = Readonly<Record<string | number, unknown>>
+type JsonObject = Readonly<Record<string | number, unknown>>
 
-function isMembers(value: unknown): value is Members {
+function isJsonObject(value: unknown): value is JsonObject {
   return value !== null && typeof value === 'object'
 }
 
-function nameIn(value: Members, wanted: string | number): string | number | undefined {
+function nameIn(value: JsonObject, wanted: string | number): string | number | undefined {
   if (Object.hasOwn(value, wanted)) return wanted
   return Object.keys(value).find((name) => name.toLowerCase() === String(wanted).toLowerCase())
 }
 
 function saysNothing(value: unknown): boolean {
-  if (isMembers(value)) return Object.values(value).every(saysNothing)
+  if (isJsonObject(value)) return Object.values(value).every(saysNothing)
   return value === undefined || value === null || value === false || value === 0 || value === ''
 }

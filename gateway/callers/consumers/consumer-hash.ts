@@ -1,5 +1,5 @@
 /** The field of a definition by which a Consumer is found. */
-export type ShownAs = 'name' | 'hash' | 'username' | 'keyId' | 'fingerprint' | 'subject'
+export type LookupField = 'name' | 'hash' | 'username' | 'keyId' | 'fingerprint' | 'subject'
 
 /** Start of every Consumer's JSON text, up to the name. */
 const HEAD = Buffer.from('{"kind":"Consumer","name":"')
@@ -12,7 +12,14 @@ const KEY_DIGITS = 64
 
 type Member = { readonly length: number; readonly first: number; readonly last: number }
 
-const SHOWN: readonly ShownAs[] = ['name', 'hash', 'username', 'keyId', 'fingerprint', 'subject']
+const SHOWN: readonly LookupField[] = [
+  'name',
+  'hash',
+  'username',
+  'keyId',
+  'fingerprint',
+  'subject',
+]
 /** Placeholder for a redacted hash or secret in a displayed definition. It is not searchable. */
 const REDACTED = SHOWN.length
 const MEMBERS: readonly Member[] = [...SHOWN, 'redacted'].map((name) => ({
@@ -70,7 +77,7 @@ export function hashesIn(
 }
 
 /** Returns the hash that `hashesIn` writes for a value. */
-export function hashOfShown(shown: ShownAs, value: string, seed: number): number {
+export function hashOfShown(shown: LookupField, value: string, seed: number): number {
   const start = seed + SHOWN.indexOf(shown)
   // JSON escapes these characters, or UTF-8 needs several bytes for them.
   if (shown !== 'hash' && !/^[\x20\x21\x23-\x5b\x5d-\x7e]*$/.test(value)) {

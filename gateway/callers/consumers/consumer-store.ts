@@ -16,7 +16,7 @@ import {
   UNTIL,
   type ConsumerMemory,
 } from './consumer-memory.ts'
-import { PlaceAllocator } from './place-allocator.ts'
+import { BlockAllocator } from './block-allocator.ts'
 import { ConsumerSearch, ConsumerIndex, type ConsumerSlots } from './consumer-index.ts'
 import { packedBytesMax, packText, unpackBytes } from '../../../shared/callers/consumer-text.ts'
 
@@ -49,7 +49,7 @@ export class ConsumerStore {
   readonly memory: ConsumerMemory = makeConsumerMemory(randomInt(2 ** 31))
   readonly #table = new ConsumerIndex()
   readonly #search = new ConsumerSearch()
-  readonly #places = new PlaceAllocator(this.memory.records.maxByteLength)
+  readonly #places = new BlockAllocator(this.memory.records.maxByteLength)
   #records = recordsOf(this.memory)
   /** Id → place of the record. */
   #placeOf = new Uint32Array(64)

@@ -1,4 +1,4 @@
-import { hashOfShown, type ShownAs } from './consumer-hash.ts'
+import { hashOfShown, type LookupField } from './consumer-hash.ts'
 import {
   BYTES,
   FROM,
@@ -43,7 +43,7 @@ export class ConsumerView {
    * Returns the place of the first record that may have this value, or 0. In rare cases the hash of another value is
    * the same. So compare the value, and continue with `next`.
    */
-  first(shown: ShownAs, value: string): number {
+  first(shown: LookupField, value: string): number {
     if (this.#slots === null) return 0
     this.#search.start(this.#slots, hashOfShown(shown, value, this.#memory.seed))
     return this.next()

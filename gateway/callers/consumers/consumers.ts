@@ -2,10 +2,10 @@ import { BoundedMap } from '../../../shared/bounded-map.ts'
 import { API_KEY_CHARS_MAX } from '../../../shared/limits.ts'
 import { hashApiKey } from '../../../shared/definitions/consumers/api-key.ts'
 import type { ConsumerSpec } from '../../../shared/definitions/consumers/consumer.ts'
-import type { SecretPlace } from '../../../shared/definitions/secrets/seal.ts'
+import type { SecretLocation } from '../../../shared/definitions/secrets/seal.ts'
 import { certificateName } from '../../../shared/callers/quota-count.ts'
 import { consumerOf, momentOf, type Consumer } from './consumer.ts'
-import type { ShownAs } from './consumer-hash.ts'
+import type { LookupField } from './consumer-hash.ts'
 import type { ConsumerMemory } from './consumer-memory.ts'
 import type { ConsumerSlots } from './consumer-index.ts'
 import { ConsumerView } from './consumer-view.ts'
@@ -40,7 +40,7 @@ export type HmacSecret = {
   readonly keyId: string
   /** As in the definition: sealed if the cluster has a seal key. */
   readonly secret: unknown
-  readonly place: SecretPlace
+  readonly place: SecretLocation
 }
 
 /** A parsed Consumer with all its credentials. */
@@ -186,7 +186,7 @@ export class Consumers {
 
   /** Returns the first result of `pick` for the Consumers that may have this value. */
   #find<T>(
-    shown: ShownAs,
+    shown: LookupField,
     value: string,
     pick: (unpacked: Unpacked) => T | null | undefined,
   ): T | null {

@@ -26,9 +26,9 @@ const PAGE_BYTES = 4 * LOCK_WORDS + 8 * COUNTERS_PER_PAGE * (1 + NUMBERS_PER_COU
 export const WORDS_PER_PAGE = PAGE_BYTES / 4
 /** Milliseconds since 1970. Until then no counter of the page expires. An index into numbers, like NUMBERS_AT. */
 export const FULL_AT = 1
-export const FULL_FOR_MADE_UP_AT = 2
+export const FULL_FOR_CLIENT_CHOSEN_AT = 2
 /** Client-chosen keys may only use the first half of each page. They can never fill the other half. */
-export const MADE_UP_PER_PAGE = COUNTERS_PER_PAGE / 2
+export const CLIENT_CHOSEN_PER_PAGE = COUNTERS_PER_PAGE / 2
 export const KEY_A_AT = LOCK_WORDS
 export const KEY_B_AT = KEY_A_AT + COUNTERS_PER_PAGE
 export const NUMBERS_PER_PAGE = PAGE_BYTES / 8

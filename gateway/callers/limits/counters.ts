@@ -1,13 +1,13 @@
-import { isMadeUp } from '../../../shared/made-up-keys.ts'
+import { isClientChosen } from '../../../shared/client-chosen-keys.ts'
 import {
   HOLDS_PER_WORKER_MAX,
   COUNTERS_PER_PAGE,
   FULL_AT,
-  FULL_FOR_MADE_UP_AT,
+  FULL_FOR_CLIENT_CHOSEN_AT,
   holdsOf,
   KEY_A_AT,
   KEY_B_AT,
-  MADE_UP_PER_PAGE,
+  CLIENT_CHOSEN_PER_PAGE,
   NUMBERS_AT,
   NUMBERS_PER_PAGE,
   WORDS_PER_PAGE,
@@ -60,7 +60,7 @@ const NO_RULE: Rule = { algorithm: 'fixed-window', limit: 0, windowMs: 1, burst:
 /**
  * Exact counters that all workers of a gateway share. A request's charges are checked together, and counted only if none is refused.
  * Both happen under the locks of their pages. The key selects the page. A page full of active counters accepts no new ones.
- * Client-chosen keys (`isMadeUp`) can fill only half of each page.
+ * Client-chosen keys (`isClientChosen`) can fill only half of each page.
  */
 export class Counters {
   readonly #words: Int32Array
@@ -140,7 +140,7 @@ export class Counters {
     charge.a = a === 0 ? 1 : a
     charge.b = b
     charge.page = (b >>> 6) & (this.#pages - 1)
-    charge.reach = isMadeUp(charge.a, b) ? MADE_UP_PER_PAGE : COUNTERS_PER_PAGE
+    charge.reach = isClientChosen(charge.a, b) ? CLIENT_CHOSEN_PER_PAGE : COUNTERS_PER_PAGE
     charge.hold = -1
   }
 
@@ -417,11 +417,11 @@ function giveBack(locks: PageLocks, numbers: Float64Array, counter: number): boo
 
 /** Returns the `i`th slot for a key in its page, from 0. The half that all keys may use comes first. */
 function placeOf(b: number, i: number): number {
-  return (i & MADE_UP_PER_PAGE) | ((b + i) & (MADE_UP_PER_PAGE - 1))
+  return (i & CLIENT_CHOSEN_PER_PAGE) | ((b + i) & (CLIENT_CHOSEN_PER_PAGE - 1))
 }
 
 function fullAt({ page, reach }: Charge): number {
-  return page * NUMBERS_PER_PAGE + (reach < COUNTERS_PER_PAGE ? FULL_FOR_MADE_UP_AT : FULL_AT)
+  return page * NUMBERS_PER_PAGE + (reach < COUNTERS_PER_PAGE ? FULL_FOR_CLIENT_CHOSEN_AT : FULL_AT)
 }
 
 function numberAt(page: number, place: number): number {

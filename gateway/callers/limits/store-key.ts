@@ -26,7 +26,7 @@ export class StoreKey implements KeyParts {
     this.#text += `,${value}`
   }
 
-  madeUp(): void {
+  clientChosen(): void {
     // An external store has capacity for all keys.
   }
 

@@ -69,7 +69,7 @@ export class UsageBook {
   #watchedNext = 0
   readonly #handed: Handed[] = []
   /** Callbacks that wait for totals, with the batch that requests them. */
-  readonly #curious = new Map<() => void, number>()
+  readonly #awaitingTotals = new Map<() => void, number>()
   #batch = 0
 
   /** `seed` prevents names that are chosen to collide. */
@@ -170,8 +170,8 @@ export class UsageBook {
     for (const { owner, quota } of owned) {
       this.#watch(this.entry(owner, quota, nowMs), owner).askedAtMs = -Infinity
     }
-    this.#curious.set(heard, this.#batch + 1)
-    return () => this.#curious.delete(heard)
+    this.#awaitingTotals.set(heard, this.#batch + 1)
+    return () => this.#awaitingTotals.delete(heard)
   }
 
   /** Applies the cluster's totals. They include all batches up to `through`. */
@@ -192,7 +192,7 @@ export class UsageBook {
       }
       table.set(at, KNOWN, used)
     }
-    for (const [heard, batch] of this.#curious) if (batch <= through) heard()
+    for (const [heard, batch] of this.#awaitingTotals) if (batch <= through) heard()
   }
 
   #watch(at: number, owner: QuotaOwner): Watched {

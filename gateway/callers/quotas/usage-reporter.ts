@@ -23,7 +23,7 @@ const USAGE_RETRY_MS_MAX = 2_000
 const RESPONSE_BYTES_MAX = 4 * 1024 * 1024
 
 /** A worker that receives the totals of its reported use. */
-export type UsageTeller = { learnUsage(totals: readonly UsageColumn[], through: number): void }
+export type UsageReceiver = { learnUsage(totals: readonly UsageColumn[], through: number): void }
 
 /** Use of one quota in one period, by Consumer. */
 type Sums = Pick<UsageColumn, 'quota' | 'startMs' | 'periodMs'> & {
@@ -34,7 +34,7 @@ type Sums = Pick<UsageColumn, 'quota' | 'startMs' | 'periodMs'> & {
 type Gathered = {
   readonly sums: Map<string, Sums>
   /** The last included batch of each worker. */
-  readonly through: Map<UsageTeller, number>
+  readonly through: Map<UsageReceiver, number>
 }
 
 /**
@@ -47,7 +47,7 @@ export class UsageReporter {
   readonly #file: KeptList<UsageReport>
   readonly #logger: Logger
   readonly #source = randomBytes(12).toString('base64url')
-  readonly #workers = new Set<UsageTeller>()
+  readonly #workers = new Set<UsageReceiver>()
   #sequence = 0
   #gathered: Gathered = { sums: new Map(), through: new Map() }
   /** Numbered reports that are not confirmed yet, oldest first. */
@@ -86,7 +86,7 @@ export class UsageReporter {
   }
 
   /** Adds what a worker has counted since its last batch. */
-  add(worker: UsageTeller, batch: number, columns: readonly UsageColumn[]): void {
+  add(worker: UsageReceiver, batch: number, columns: readonly UsageColumn[]): void {
     this.#workers.add(worker)
     for (const column of columns) {
       const { used } = this.#sumsOf(column)
@@ -107,7 +107,7 @@ export class UsageReporter {
   }
 
   /** Forgets a worker that ended. Its counts stay. */
-  forget(worker: UsageTeller): void {
+  forget(worker: UsageReceiver): void {
     this.#workers.delete(worker)
   }
 

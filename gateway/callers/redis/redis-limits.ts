@@ -1,5 +1,5 @@
 import type { LimitStore, StoreDecision, StoreCharge } from '../limits/limit-store.ts'
-import { RedisLink, type LinkParts } from './redis-link.ts'
+import { RedisLink, type LinkDependencies } from './redis-link.ts'
 import type { RedisSettings } from './redis-settings.ts'
 import { DECIDE, RENEW } from './scripts.ts'
 
@@ -9,7 +9,7 @@ const STORE_OPEN_MS_MAX = 1_000
 const LEASE_MS = 15_000
 const LEASES_AT_ONCE_MAX = 1_000
 
-type RedisLimitsParts = {
+type RedisLimitsDependencies = {
   readonly link: Pick<RedisLink, 'run' | 'remove' | 'close'>
   /** Unique prefix of this worker's leases. */
   readonly owner: string
@@ -21,7 +21,7 @@ type RedisLimitsParts = {
 /** Opens limits that Redis counts by its own clock, over a separate connection. Waits briefly for the connection. */
 export async function openRedisLimits(
   settings: RedisSettings,
-  { owner, ...parts }: Pick<RedisLimitsParts, 'owner'> & LinkParts,
+  { owner, ...parts }: Pick<RedisLimitsDependencies, 'owner'> & LinkDependencies,
 ): Promise<RedisLimits> {
   const link = new RedisLink(settings, parts)
   await link.opened(STORE_OPEN_MS_MAX)
@@ -33,14 +33,14 @@ export async function openRedisLimits(
  * The leases of a dead gateway therefore expire automatically.
  */
 export class RedisLimits implements LimitStore {
-  readonly #parts: RedisLimitsParts
+  readonly #parts: RedisLimitsDependencies
   readonly #leaseMs: number
   /** Lease ids and the keys of their counters. */
   readonly #leases = new Map<string, string>()
   readonly #renewing: NodeJS.Timeout
   #nextLease = 0
 
-  constructor(parts: RedisLimitsParts) {
+  constructor(parts: RedisLimitsDependencies) {
     this.#parts = parts
     this.#leaseMs = parts.leaseMs ?? LEASE_MS
     this.#renewing = setInterval(() => void this.#renew(), this.#leaseMs / 3)

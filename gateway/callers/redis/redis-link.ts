@@ -13,7 +13,7 @@ const STORE_RETRY_MS_MAX = 2_000
 /** After this time without errors, Redis counts as available again. */
 const STORE_STEADY_MS = 1_000
 
-export type LinkParts = {
+export type LinkDependencies = {
   readonly random: Random
   /** Called with the reason when Redis becomes unavailable, and with null when it works again. Only called on changes. */
   readonly onTrouble: (reason: string | null) => void
@@ -27,7 +27,7 @@ const LATE = Symbol('late')
  */
 export class RedisLink {
   readonly #redis: Redis
-  readonly #parts: LinkParts
+  readonly #dependencies: LinkDependencies
   readonly #answerMs: number
   /** Runs for a while after each error. */
   #steady: NodeJS.Timeout | null = null
@@ -35,8 +35,8 @@ export class RedisLink {
   #asked: ((answer: typeof LATE) => void)[] | null = null
   #isClosed = false
 
-  constructor(settings: RedisSettings, parts: LinkParts) {
-    this.#parts = parts
+  constructor(settings: RedisSettings, dependencies: LinkDependencies) {
+    this.#dependencies = dependencies
     const { host, port, username, password, db, isTls, answerMs } = settings
     this.#answerMs = answerMs
     this.#redis = new Redis({
@@ -145,7 +145,7 @@ export class RedisLink {
       this.#steady.refresh()
       return
     }
-    this.#parts.onTrouble(reason)
+    this.#dependencies.onTrouble(reason)
     this.#steady = setTimeout(() => this.#look(), STORE_STEADY_MS)
     this.#steady.unref()
   }
@@ -156,11 +156,11 @@ export class RedisLink {
       return
     }
     this.#steady = null
-    this.#parts.onTrouble(null)
+    this.#dependencies.onTrouble(null)
   }
 
   #retryMs(times: number): number {
     const most = backoffMs(times, STORE_RETRY_MS_MIN, STORE_RETRY_MS_MAX)
-    return Math.floor(withJitter(most, this.#parts.random.fraction()))
+    return Math.floor(withJitter(most, this.#dependencies.random.fraction()))
   }
 }

@@ -17,7 +17,7 @@ import type { LiveTarget, LiveUpstream, LiveUpstreams } from '../../upstream/liv
 import { callBegan, callEnded } from '../../upstream/target-state.ts'
 
 /** The dependencies that all stream connections of a worker share. */
-export type StreamConnectionParts = {
+export type StreamConnectionDependencies = {
   readonly deadlines: Deadlines
   readonly upstreams: LiveUpstreams
   readonly guard: TargetGuard
@@ -43,7 +43,7 @@ export type TakenConnection = {
  */
 export class StreamConnection implements SpliceOwner {
   readonly #taken: TakenConnection
-  readonly #parts: StreamConnectionParts
+  readonly #dependencies: StreamConnectionDependencies
   readonly #onOver: (connection: StreamConnection) => void
   #live: LiveUpstream
   readonly #deadline: Deadline
@@ -66,15 +66,15 @@ export class StreamConnection implements SpliceOwner {
 
   constructor(
     taken: TakenConnection,
-    parts: StreamConnectionParts,
+    dependencies: StreamConnectionDependencies,
     onOver: (connection: StreamConnection) => void,
   ) {
     this.#taken = taken
-    this.#parts = parts
+    this.#dependencies = dependencies
     this.#onOver = onOver
-    this.#live = parts.upstreams.acquire(taken.upstream)
-    this.#deadline = parts.deadlines.create(this)
-    this.#startedAtMs = parts.deadlines.now()
+    this.#live = dependencies.upstreams.acquire(taken.upstream)
+    this.#deadline = dependencies.deadlines.create(this)
+    this.#startedAtMs = dependencies.deadlines.now()
     this.#lastMovedMs = this.#startedAtMs
   }
 
@@ -84,7 +84,7 @@ export class StreamConnection implements SpliceOwner {
 
   start(): void {
     const { socket } = this.#taken
-    this.#parts.metrics.began(this.name)
+    this.#dependencies.metrics.began(this.name)
     // Detects a client that disconnects while the gateway connects to a target. A splice has its own listeners.
     socket.once('close', () => {
       if (this.#splice === null) this.#end()
@@ -118,7 +118,7 @@ export class StreamConnection implements SpliceOwner {
     } else if (this.#splice === null) {
       this.#attemptFailed('UPSTREAM_TIMEOUT')
     } else {
-      const silentMs = this.#parts.deadlines.now() - this.#lastMovedMs
+      const silentMs = this.#dependencies.deadlines.now() - this.#lastMovedMs
       const { idleMs } = this.#taken.stream
       if (silentMs >= idleMs) this.#close()
       else this.#deadline.set(idleMs - silentMs)
@@ -126,10 +126,10 @@ export class StreamConnection implements SpliceOwner {
   }
 
   onCarried(from: 'client' | 'target', size: number): void {
-    this.#lastMovedMs = this.#parts.deadlines.now()
+    this.#lastMovedMs = this.#dependencies.deadlines.now()
     if (from === 'client') this.#receivedBytes += size
     else this.#sentBytes += size
-    this.#parts.metrics.carried(this.name, from, size)
+    this.#dependencies.metrics.carried(this.name, from, size)
   }
 
   onSpliceClosed(): void {
@@ -138,7 +138,7 @@ export class StreamConnection implements SpliceOwner {
 
   #attempt(): void {
     const { endpoints, upstream } = this.#taken
-    const nowMs = this.#parts.deadlines.now()
+    const nowMs = this.#dependencies.deadlines.now()
     const target = this.#live.selector.choose(endpoints.source.address, this.#tried, nowMs)
     if (target === null) {
       const { discovery } = this.#live
@@ -167,7 +167,7 @@ export class StreamConnection implements SpliceOwner {
   #dial({ host, port }: CompiledTarget): Socket | null {
     try {
       const options = { host, port, noDelay: true, keepAlive: true, allowHalfOpen: true }
-      return connect({ ...options, ...this.#parts.guard.dialOptions(host, port) })
+      return connect({ ...options, ...this.#dependencies.guard.dialOptions(host, port) })
     } catch (error) {
       this.#attemptFailed(failureOf(error).code)
       return null
@@ -178,25 +178,25 @@ export class StreamConnection implements SpliceOwner {
     if (this.#ending === null) this.#deadline.set(this.#taken.upstream.connectMs)
     this.#stopWaiting = discovery.whenKnown(() => {
       this.#stopWaiting = null
-      this.#live = this.#parts.upstreams.renew(this.#live)
+      this.#live = this.#dependencies.upstreams.renew(this.#live)
       this.#attempt()
     })
   }
 
   #attemptFailed(code: ErrorCode): void {
     const target = this.#target
-    this.#parts.metrics.failed(this.name, code)
+    this.#dependencies.metrics.failed(this.name, code)
     this.#dialled?.destroy()
     this.#dialled = null
     this.#target = null
     if (target !== null) {
       callEnded(target.state)
-      this.#live.selector.failed(target, this.#parts.deadlines.now())
+      this.#live.selector.failed(target, this.#dependencies.deadlines.now())
       this.#tried.push(target)
     }
     const { retries } = this.#taken.upstream
     const mayGoOn = this.#tried.length <= retries && this.#ending === null
-    if (mayGoOn && (this.#live.budget?.take(this.#parts.deadlines.now()) ?? true)) {
+    if (mayGoOn && (this.#live.budget?.take(this.#dependencies.deadlines.now()) ?? true)) {
       this.#attempt()
     } else {
       this.#code = code
@@ -212,7 +212,7 @@ export class StreamConnection implements SpliceOwner {
     if (stream.proxyProtocol !== 'none') {
       socket.write(writeProxyHeader(stream.proxyProtocol, endpoints))
     }
-    this.#lastMovedMs = this.#parts.deadlines.now()
+    this.#lastMovedMs = this.#dependencies.deadlines.now()
     if (this.#ending === null) this.#deadline.set(stream.idleMs)
     this.#splice = new Splice(client, socket, this)
     this.#splice.start()
@@ -220,7 +220,7 @@ export class StreamConnection implements SpliceOwner {
 
   /** Fails the connection without calling a target. */
   #fail(code: ErrorCode): void {
-    this.#parts.metrics.failed(this.name, code)
+    this.#dependencies.metrics.failed(this.name, code)
     this.#code = code
     this.#settle('bad')
     this.#close()
@@ -228,7 +228,7 @@ export class StreamConnection implements SpliceOwner {
 
   #settle(outcome: 'good' | 'bad' | 'none'): void {
     if (this.#permit === REFUSED) return
-    this.#live.breaker?.settle(this.#permit, outcome, this.#parts.deadlines.now())
+    this.#live.breaker?.settle(this.#permit, outcome, this.#dependencies.deadlines.now())
     this.#permit = REFUSED
   }
 
@@ -252,15 +252,15 @@ export class StreamConnection implements SpliceOwner {
     if (this.#splice === null) this.#dialled?.destroy()
     this.#dialled = null
     if (target !== null) callEnded(target.state)
-    this.#parts.upstreams.release(this.#live)
-    this.#parts.metrics.ended(this.name)
+    this.#dependencies.upstreams.release(this.#live)
+    this.#dependencies.metrics.ended(this.name)
     this.#record(target)
     this.#onOver(this)
   }
 
   #record(target: LiveTarget | null): void {
     const { stream, endpoints, serverName } = this.#taken
-    this.#parts.record?.(
+    this.#dependencies.record?.(
       {
         client: endpoints.source.address,
         stream: stream.name,
@@ -273,7 +273,7 @@ export class StreamConnection implements SpliceOwner {
         receivedBytes: this.#receivedBytes,
         sentBytes: this.#sentBytes,
       },
-      this.#parts.deadlines.now() - this.#startedAtMs,
+      this.#dependencies.deadlines.now() - this.#startedAtMs,
     )
   }
 }

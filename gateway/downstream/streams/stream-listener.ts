@@ -25,7 +25,7 @@ export type Arrival = {
 }
 
 /** The dependencies of a port. */
-export type StreamListenerParts = {
+export type StreamListenerDependencies = {
   readonly deadlines: Deadlines
   /** Peers whose PROXY headers are trusted. Null: none. */
   readonly trusted: Networks | null
@@ -48,13 +48,13 @@ const UNRECOGNIZED_NAME = Uint8Array.of(21, 3, 3, 0, 2, 2, 112)
 /** One TCP port and its Streams. Finds the Stream for each connection. */
 export class StreamListener {
   readonly #listening = new ListeningPort(SOCKETS_A_PORT, (socket) => this.#accept(socket))
-  readonly #parts: StreamListenerParts
+  readonly #dependencies: StreamListenerDependencies
   #port: StreamPort
   #isOpen = false
 
-  constructor(port: StreamPort, parts: StreamListenerParts) {
+  constructor(port: StreamPort, dependencies: StreamListenerDependencies) {
     this.#port = port
-    this.#parts = parts
+    this.#dependencies = dependencies
   }
 
   /** Whether the port accepts connections. */
@@ -82,8 +82,8 @@ export class StreamListener {
 
   #accept(socket: Socket): void {
     socket.on('error', () => {})
-    if (!this.#parts.hasRoom()) {
-      this.#parts.onRefused('OVERLOADED')
+    if (!this.#dependencies.hasRoom()) {
+      this.#dependencies.onRefused('OVERLOADED')
       socket.destroy()
       return
     }
@@ -92,13 +92,13 @@ export class StreamListener {
       this.#look(socket, endpoints)
       return
     }
-    if (this.#parts.trusted?.hasText(endpoints.source.address) !== true) {
+    if (this.#dependencies.trusted?.hasText(endpoints.source.address) !== true) {
       this.#refuse(socket, 'FORBIDDEN')
       return
     }
-    const done = this.#parts.onBeginning(socket)
+    const done = this.#dependencies.onBeginning(socket)
     takeProxyHeader(socket, {
-      deadlines: this.#parts.deadlines,
+      deadlines: this.#dependencies.deadlines,
       isOptional: false,
       onTaken: (told) => {
         done()
@@ -118,9 +118,9 @@ export class StreamListener {
       return
     }
     let read: HelloRead = { type: 'other' }
-    const done = this.#parts.onBeginning(socket)
+    const done = this.#dependencies.onBeginning(socket)
     const first = new FirstBytes(socket, {
-      deadlines: this.#parts.deadlines,
+      deadlines: this.#dependencies.deadlines,
       withinMs: CLIENT_HELLO_MS_MAX,
       look: (bytes) => {
         read = readClientHello(bytes)
@@ -158,16 +158,16 @@ export class StreamListener {
     const { socket, endpoints, serverName, isTls } = asked
     const stream = matchStream(this.#port, serverName)
     if (stream !== null) {
-      this.#parts.onArrival({ socket, stream, endpoints, serverName })
+      this.#dependencies.onArrival({ socket, stream, endpoints, serverName })
       return
     }
-    this.#parts.onRefused('NOT_FOUND')
+    this.#dependencies.onRefused('NOT_FOUND')
     if (isTls) socket.end(UNRECOGNIZED_NAME)
     socket.destroySoon()
   }
 
   #refuse(socket: Socket, code: ErrorCode): void {
-    this.#parts.onRefused(code)
+    this.#dependencies.onRefused(code)
     socket.destroy()
   }
 }

@@ -5,13 +5,13 @@ import { streamPort, type CompiledStream } from '../../../shared/routing/streams
 import type { CompiledUpstream, Quarantined } from '../../../shared/routing/types.ts'
 import type { Networks } from '../../../shared/addresses/networks.ts'
 import { whyNotOpen, type PortRules } from './port-rules.ts'
-import { StreamConnection, type StreamConnectionParts } from './stream-connection.ts'
+import { StreamConnection, type StreamConnectionDependencies } from './stream-connection.ts'
 import { StreamListener, type Arrival } from './stream-listener.ts'
 
 /** How often to retry ports that could not be opened. */
 const STREAM_RETRY_MS = 1_000
 
-export type StreamPortsParts = StreamConnectionParts & {
+export type StreamPortsDependencies = StreamConnectionDependencies & {
   readonly host: string
   readonly rules: PortRules
   readonly trusted: Networks | null
@@ -31,7 +31,7 @@ type Streams = ReadonlyMap<string, CompiledStream>
  * open port stays in use.
  */
 export class StreamPorts {
-  readonly #parts: StreamPortsParts
+  readonly #dependencies: StreamPortsDependencies
   #streams: Streams = new Map()
   /** By name: the version of each Stream that accepts connections now. */
   readonly #serving = new Map<string, CompiledStream>()
@@ -46,8 +46,8 @@ export class StreamPorts {
   #retry: NodeJS.Timeout | null = null
   #whenEmpty: (() => void) | null = null
 
-  constructor(parts: StreamPortsParts) {
-    this.#parts = parts
+  constructor(dependencies: StreamPortsDependencies) {
+    this.#dependencies = dependencies
   }
 
   /** Opens the ports. `isShared`: other workers open the same ones. */
@@ -62,7 +62,8 @@ export class StreamPorts {
     this.#streams = streams
     for (const [name, connections] of this.#connections) {
       if (streams.has(name)) continue
-      for (const connection of connections) connection.drain(this.#parts.drainMs, 'ROUTE_REMOVED')
+      for (const connection of connections)
+        connection.drain(this.#dependencies.drainMs, 'ROUTE_REMOVED')
     }
     this.#reconcile()
   }
@@ -74,7 +75,7 @@ export class StreamPorts {
 
   /** Streams whose port is not open, with the reason. */
   get quarantined(): readonly Quarantined[] {
-    const { rules } = this.#parts
+    const { rules } = this.#dependencies
     return [...this.#streams.values()].flatMap(({ name, port }) => {
       const reason = whyNotOpen(port, rules) ?? this.#failures.get(port)
       return reason === undefined ? [] : [{ kind: 'Stream', name, reason }]
@@ -83,7 +84,7 @@ export class StreamPorts {
 
   /** Stops accepting, and resolves when every connection is closed. They have `drainMs` for that. */
   async drain(): Promise<void> {
-    const { drainMs } = this.#parts
+    const { drainMs } = this.#dependencies
     this.#isShared = null
     if (this.#retry !== null) clearTimeout(this.#retry)
     const closed = Promise.all([...this.#listeners.values()].map((listener) => listener.close()))
@@ -102,7 +103,7 @@ export class StreamPorts {
     if (this.#isShared === null) return
     const wanted = new Set<number>()
     for (const { port } of this.#streams.values()) {
-      if (whyNotOpen(port, this.#parts.rules) === null) wanted.add(port)
+      if (whyNotOpen(port, this.#dependencies.rules) === null) wanted.add(port)
     }
     for (const port of this.#failures.keys()) if (!wanted.has(port)) this.#failures.delete(port)
     this.#settleForms()
@@ -142,7 +143,7 @@ export class StreamPorts {
   }
 
   #openPort(port: number): void {
-    const { deadlines, trusted, metrics, host } = this.#parts
+    const { deadlines, trusted, metrics, host } = this.#dependencies
     const listener = new StreamListener(streamPort(port, []), {
       deadlines,
       trusted,
@@ -168,20 +169,20 @@ export class StreamPorts {
     }
     this.#failures.delete(port)
     this.#reconcile()
-    this.#parts.onSettled()
+    this.#dependencies.onSettled()
   }
 
   #onFailed(port: number, listener: StreamListener, error: unknown): void {
     if (this.#listeners.get(port) !== listener) return
     this.#listeners.delete(port)
     const reason = `port ${port} cannot be opened: ${describeError(error)}`
-    const isNews = this.#failures.get(port) !== reason
+    const isChanged = this.#failures.get(port) !== reason
     this.#failures.set(port, reason)
     this.#retry ??= setTimeout(() => {
       this.#retry = null
       this.#reconcile()
     }, STREAM_RETRY_MS).unref()
-    if (isNews) this.#parts.onSettled()
+    if (isChanged) this.#dependencies.onSettled()
   }
 
   #close(port: number, listener: StreamListener): void {
@@ -190,7 +191,7 @@ export class StreamPorts {
   }
 
   #take({ socket, stream, endpoints, serverName }: Arrival): void {
-    const { metrics, upstreamOf } = this.#parts
+    const { metrics, upstreamOf } = this.#dependencies
     const upstream = upstreamOf(stream.upstreamKey)
     const ofStream = this.#connections.get(stream.name) ?? new Set()
     if (upstream === undefined || ofStream.size >= stream.connectionsMax) {
@@ -199,11 +200,13 @@ export class StreamPorts {
       return
     }
     const taken = { socket, stream, upstream, endpoints, serverName }
-    const connection = new StreamConnection(taken, this.#parts, () => this.#onOver(connection))
+    const connection = new StreamConnection(taken, this.#dependencies, () =>
+      this.#onOver(connection),
+    )
     this.#connections.set(stream.name, ofStream.add(connection))
     this.#count += 1
     connection.start()
-    if (this.#whenEmpty !== null) connection.drain(this.#parts.drainMs, 'GATEWAY_STOPPING')
+    if (this.#whenEmpty !== null) connection.drain(this.#dependencies.drainMs, 'GATEWAY_STOPPING')
   }
 
   #onOver(connection: StreamConnection): void {

@@ -13,14 +13,14 @@ const FAST = { params: { [constants.ZSTD_c_compressionLevel]: 1 } }
 /** Spare capacity for the block that closes a batch. */
 const ROOM_BYTES = 512 * 1_024
 
-type BatchMakerParts = {
+type BatchMakerDependencies = {
   readonly onBatch: (batch: Batch) => void
   readonly onLost: (records: number) => void
 }
 
 /** Combines the blocks of all workers into batches. */
 export class BatchMaker {
-  readonly #parts: BatchMakerParts
+  readonly #dependencies: BatchMakerDependencies
   readonly #prefix = randomBytes(12).toString('base64url')
   #number = 0
   #plain: Buffer = Buffer.alloc(0)
@@ -30,8 +30,8 @@ export class BatchMaker {
   /** Batches are compressed in order. */
   #tail: Promise<void> = Promise.resolve()
 
-  constructor(parts: BatchMakerParts) {
-    this.#parts = parts
+  constructor(dependencies: BatchMakerDependencies) {
+    this.#dependencies = dependencies
   }
 
   /** Copies a block. */
@@ -72,8 +72,8 @@ export class BatchMaker {
     // Reuse the buffer, unless a larger one has been allocated since.
     const whole = Buffer.from(plain.buffer)
     if (this.#length === 0 && this.#plain.length < whole.length) this.#plain = whole
-    if (bytes === null) this.#parts.onLost(records)
-    else this.#parts.onBatch({ id, records, bytes, sentTo: [] })
+    if (bytes === null) this.#dependencies.onLost(records)
+    else this.#dependencies.onBatch({ id, records, bytes, sentTo: [] })
   }
 
   #grow(more: number): void {

@@ -20,7 +20,7 @@ const ANALYTICS_RETRY_MS = 2_000
 /** Stored records are split into files of this size, which are deleted whole. */
 const RECORDS_SEGMENT_BYTES = 4 * 1024 * 1024
 
-type DeliveriesParts = {
+type DeliveriesDependencies = {
   /** Name of the gateway. */
   readonly name: string
   readonly dataDir: string
@@ -43,7 +43,7 @@ const NODES_ALARM = 'records'
  * no option for it.
  */
 export class Deliveries {
-  readonly #parts: DeliveriesParts
+  readonly #dependencies: DeliveriesDependencies
   readonly #space: DiskSpace
   readonly #maker: BatchMaker
   readonly #directory: string
@@ -60,10 +60,10 @@ export class Deliveries {
   /** Records that were lost before any delivery. */
   #dropped = 0
 
-  constructor(parts: DeliveriesParts) {
-    this.#parts = parts
-    this.#space = new DiskSpace(parts.diskBytes)
-    this.#directory = join(parts.dataDir, 'records')
+  constructor(dependencies: DeliveriesDependencies) {
+    this.#dependencies = dependencies
+    this.#space = new DiskSpace(dependencies.diskBytes)
+    this.#directory = join(dependencies.dataDir, 'records')
     this.#maker = new BatchMaker({
       onBatch: (batch) => this.#deliver(batch),
       onLost: (records) => (this.#dropped += records),
@@ -76,7 +76,7 @@ export class Deliveries {
 
   /** Resumes with the records that the previous process stored. */
   async open(access: ControlAccess): Promise<void> {
-    const { name, controlUrls } = this.#parts
+    const { name, controlUrls } = this.#dependencies
     const urls = nodeOrder(name, controlUrls)
     this.#sender = new NodeSender({ name, urls, access, onOff: () => this.#ask() })
     // The folder exists while nodes store analytics, so a gateway that starts without reaching them keeps recording.
@@ -89,14 +89,14 @@ export class Deliveries {
     const delivery = this.#newDelivery(name, alarm, sender, gather)
     this.#others.set(name, delivery)
     void delivery.open(this.#deleting)
-    this.#parts.onWanted(this.#isWanted)
+    this.#dependencies.onWanted(this.#isWanted)
   }
 
   /** Deletes a destination and its pending records. */
   disconnect(name: string): void {
     const delivery = this.#others.get(name)
     this.#others.delete(name)
-    this.#parts.onWanted(this.#isWanted)
+    this.#dependencies.onWanted(this.#isWanted)
     this.#deleting = Promise.all([this.#deleting, delivery?.discard()])
   }
 
@@ -176,19 +176,22 @@ export class Deliveries {
     if (this.#nodes !== null) return
     this.#nodes = this.#newDelivery(NODES, NODES_ALARM, sender)
     await this.#nodes.open()
-    this.#parts.onWanted(this.#isWanted)
+    this.#dependencies.onWanted(this.#isWanted)
   }
 
   /** The pending records are no longer needed. */
   async #stopNodes(): Promise<void> {
     const nodes = this.#nodes
     this.#nodes = null
-    this.#parts.onWanted(this.#isWanted)
+    this.#dependencies.onWanted(this.#isWanted)
     if (nodes === null) return
     const deleted = nodes.status.pending
     await nodes.discard()
     await rm(join(this.#directory, NODES), { recursive: true, force: true }).catch(() => {})
-    this.#parts.logger.warn({ deleted }, 'the nodes keep no analytics: records are no longer sent')
+    this.#dependencies.logger.warn(
+      { deleted },
+      'the nodes keep no analytics: records are no longer sent',
+    )
   }
 
   #newDelivery(name: string, alarm: string, sender: BatchSender, gather?: () => Gather): Delivery {
@@ -199,8 +202,8 @@ export class Deliveries {
       space: this.#space,
       segmentBytes: RECORDS_SEGMENT_BYTES,
       ...(gather === undefined ? {} : { gather }),
-      logger: this.#parts.logger,
-      alarm: new DeliveryAlarm(this.#parts.alarms, alarm),
+      logger: this.#dependencies.logger,
+      alarm: new DeliveryAlarm(this.#dependencies.alarms, alarm),
     })
   }
 }

@@ -23,7 +23,7 @@ const SLOW_FAILURE_MS = 15_000
 /** How long the oldest segment may be unreadable before it is dropped, so that the others can be delivered. */
 const UNREADABLE_MS_MAX = 5 * 60_000
 
-type DeliveryParts = {
+type DeliveryDependencies = {
   /** The destination's name in the log: `nodes`, or a Sink. */
   readonly name: string
   readonly sender: BatchSender
@@ -57,7 +57,7 @@ type Waiting = { batch: Batch; readonly sinceMs: number }
  * keeps up. If an attempt fails or takes DELIVERY_MEMORY_MS_MAX, they are written to disk and survive a restart. Callers never wait.
  */
 export class Delivery {
-  readonly #parts: DeliveryParts
+  readonly #dependencies: DeliveryDependencies
   readonly #spool: Spool
   /** Newer than everything on disk. */
   #memory: Waiting[] = []
@@ -79,9 +79,9 @@ export class Delivery {
   #unreadableSinceMs: number | null = null
   #loggedAtMs = Number.NEGATIVE_INFINITY
 
-  constructor(parts: DeliveryParts) {
-    this.#parts = parts
-    const { directory, space, segmentBytes } = parts
+  constructor(dependencies: DeliveryDependencies) {
+    this.#dependencies = dependencies
+    const { directory, space, segmentBytes } = dependencies
     const onDropped = (records: number, reason: string): void => this.#drop(records, reason)
     this.#spool = new Spool({ directory, space, segmentBytes, onDropped })
   }
@@ -115,19 +115,22 @@ export class Delivery {
       await this.#spool.open()
       if (!this.#spool.isEmpty) this.#gatheringSinceMs = Number.NEGATIVE_INFINITY
     } catch (error) {
-      const fields = { to: this.#parts.name, reason: describeError(error) }
-      this.#parts.logger.error(fields, 'stored access records cannot be read until the next start')
+      const fields = { to: this.#dependencies.name, reason: describeError(error) }
+      this.#dependencies.logger.error(
+        fields,
+        'stored access records cannot be read until the next start',
+      )
     }
   }
 
   /** Queues a batch for delivery. */
   add(given: Batch): void {
-    const { sender } = this.#parts
+    const { sender } = this.#dependencies
     const batch = sender.narrow === undefined ? given : sender.narrow(given)
     if (batch === null) return
     this.#memory.push({ batch, sinceMs: performance.now() })
     this.#gatheringSinceMs ??= performance.now()
-    if (this.status.pending >= (this.#parts.gather?.().records ?? 1)) this.#onGathered()
+    if (this.status.pending >= (this.#dependencies.gather?.().records ?? 1)) this.#onGathered()
     const [oldest] = this.#memory
     const isLate = performance.now() - (oldest?.sinceMs ?? 0) > DELIVERY_MEMORY_MS_MAX
     if (isLate || !this.#spool.isEmpty || this.#isFull()) void this.#store()
@@ -144,14 +147,14 @@ export class Delivery {
     clearTimeout(timer)
     await this.#store()
     await this.#spool.close().catch(() => {})
-    await this.#parts.sender.close()
+    await this.#dependencies.sender.close()
     const lost = this.#memory.reduce((sum, { batch }) => sum + batch.records, 0)
     if (lost > 0) this.#drop(lost, 'the gateway is stopping, and they cannot be stored')
   }
 
   /** Stops, and deletes the stored batches. */
   async discard(): Promise<void> {
-    this.#parts.alarm.close()
+    this.#dependencies.alarm.close()
     this.#memory = []
     this.#ending.abort()
     await this.close()
@@ -177,7 +180,7 @@ export class Delivery {
       await this.#gathered()
       const batches = await this.#next()
       // A backlog on disk can wait for the next process. Batches that were only being gathered there are sent if the destination responds.
-      const isWaiting = this.#parts.gather === undefined || this.#failures > 0
+      const isWaiting = this.#dependencies.gather === undefined || this.#failures > 0
       const isSafe = this.#isClosing && !this.#spool.isEmpty && isWaiting
       if (batches === null || isSafe || this.#ending.signal.aborted) return
       if (batches !== 'unreadable' && (await this.#send(batches))) continue
@@ -189,7 +192,7 @@ export class Delivery {
 
   /** Resolves when enough records are pending, or the oldest has waited long enough. */
   async #gathered(): Promise<void> {
-    const gather = this.#parts.gather?.()
+    const gather = this.#dependencies.gather?.()
     const sinceMs = this.#gatheringSinceMs
     if (gather === undefined || sinceMs === null || this.#failures > 0 || this.#isClosing) return
     const restMs = sinceMs + gather.ms - performance.now()
@@ -207,7 +210,7 @@ export class Delivery {
     try {
       const stored = await this.#spool.peek(this.#limit)
       this.#unreadableSinceMs = null
-      this.#parts.alarm.set('read', null)
+      this.#dependencies.alarm.set('read', null)
       if (stored !== null) return stored
     } catch (error) {
       await this.#noteUnreadable(describeError(error))
@@ -228,7 +231,7 @@ export class Delivery {
 
   /** The cause may be temporary, such as running out of file descriptors. */
   async #noteUnreadable(reason: string): Promise<void> {
-    this.#parts.alarm.set('read', `Records on the disk cannot be read: ${reason}.`)
+    this.#dependencies.alarm.set('read', `Records on the disk cannot be read: ${reason}.`)
     this.#unreadableSinceMs ??= performance.now()
     if (performance.now() - this.#unreadableSinceMs < UNREADABLE_MS_MAX) return
     this.#unreadableSinceMs = null
@@ -236,7 +239,7 @@ export class Delivery {
   }
 
   get #limit(): GroupLimit {
-    const gather = this.#parts.gather?.()
+    const gather = this.#dependencies.gather?.()
     if (gather === undefined) return { batches: 1, records: 1 }
     return { batches: this.#together ?? Infinity, records: gather.records }
   }
@@ -255,7 +258,7 @@ export class Delivery {
         this.#drop(count, reason)
       }
       const attempt = { signal, noteSentTo, noteRefused }
-      await orAborted(this.#parts.sender.send(batches, attempt), signal)
+      await orAborted(this.#dependencies.sender.send(batches, attempt), signal)
       this.#delivered += records - refused
       await this.#remove(batches)
       // A few bad records are not the destination's fault.
@@ -274,7 +277,7 @@ export class Delivery {
       const isSlow = performance.now() - startMs > SLOW_FAILURE_MS
       if ((isSlow || this.#failures >= FAILURES_FOR_ALARM) && !this.#isClosing) {
         const reason = `Records cannot be delivered, and are queued on the gateway: ${withoutBody(this.#error)}.`
-        this.#parts.alarm.set('send', reason)
+        this.#dependencies.alarm.set('send', reason)
       }
       return false
     }
@@ -324,10 +327,10 @@ export class Delivery {
         if (!isStored) this.#drop(first.batch.records, 'the disk space is used up')
         this.#memory.shift()
       }
-      this.#parts.alarm.set('write', null)
+      this.#dependencies.alarm.set('write', null)
     } catch (error) {
       const reason = `Waiting records cannot be written to the disk, and may be lost: ${describeError(error)}.`
-      this.#parts.alarm.set('write', reason)
+      this.#dependencies.alarm.set('write', reason)
       while (this.#isFull()) {
         const lost = this.#memory.shift()
         this.#drop(lost?.batch.records ?? 0, 'they cannot be stored')
@@ -337,7 +340,7 @@ export class Delivery {
 
   /** The destination has processed the batches. `refusal` is its reason if it rejected most records. */
   #responded(refusal: string | null): void {
-    const { alarm, sender } = this.#parts
+    const { alarm, sender } = this.#dependencies
     this.#failures = 0
     this.#error = null
     const lost = refusal === null ? null : `Records are rejected and lost: ${withoutBody(refusal)}.`
@@ -353,7 +356,7 @@ export class Delivery {
     const now = performance.now()
     if (now - this.#loggedAtMs < DELIVERY_LOG_MS) return
     this.#loggedAtMs = now
-    const { name, logger } = this.#parts
+    const { name, logger } = this.#dependencies
     logger.warn({ to: name, reason, dropped: this.#dropped }, 'access records are lost')
   }
 

@@ -13,7 +13,7 @@ type NodeResponse = { readonly status: number; readonly text: string }
 
 const REFUSAL_CHARS_MAX = 4_096
 
-type NodeSenderParts = {
+type NodeSenderDependencies = {
   /** Name of the gateway. */
   readonly name: string
   /** The nodes, in this gateway's order. */
@@ -29,7 +29,7 @@ type NodeSenderParts = {
  */
 export class NodeSender implements BatchSender {
   readonly #path: string
-  readonly #parts: NodeSenderParts
+  readonly #dependencies: NodeSenderDependencies
   readonly #agents = new Map<string, Agent>()
   /** Names of nodes, by origin. */
   readonly #names = new Map<string, string>()
@@ -37,9 +37,9 @@ export class NodeSender implements BatchSender {
   /** Number of failed attempts. It selects the next node. */
   #failures = 0
 
-  constructor(parts: NodeSenderParts) {
-    this.#parts = parts
-    this.#path = `/v1/gateways/${encodeURIComponent(parts.name)}/records`
+  constructor(dependencies: NodeSenderDependencies) {
+    this.#dependencies = dependencies
+    this.#path = `/v1/gateways/${encodeURIComponent(dependencies.name)}/records`
   }
 
   /** Sets the node to try first. */
@@ -77,7 +77,7 @@ export class NodeSender implements BatchSender {
         throw new Error(refusal)
       }
     }
-    this.#parts.onOff()
+    this.#dependencies.onOff()
     throw new Error('no node keeps analytics')
   }
 
@@ -96,7 +96,7 @@ export class NodeSender implements BatchSender {
 
   /** Nodes for which this gateway has credentials. */
   #origins(): readonly string[] {
-    const { urls, access } = this.#parts
+    const { urls, access } = this.#dependencies
     const all = this.#watched === null ? urls : [...new Set([this.#watched, ...urls])]
     return all.filter((origin) => !access.needsPreparing(origin))
   }
@@ -139,7 +139,7 @@ export class NodeSender implements BatchSender {
         'Raftway-Batch': id,
         ...(sentTo.length === 0 ? {} : { 'Raftway-Batch-Sent-To': sentTo.join(',') }),
       },
-      token: this.#parts.access.token,
+      token: this.#dependencies.access.token,
       agent: this.#agentOf(origin),
       silenceMs: DELIVERY_RESPONSE_MS_MAX,
     })
@@ -170,7 +170,7 @@ export class NodeSender implements BatchSender {
   #agentOf(origin: string): Agent {
     const known = this.#agents.get(origin)
     if (known !== undefined) return known
-    const agent = this.#parts.access.agent(origin, { keepAlive: true, maxSockets: 1 })
+    const agent = this.#dependencies.access.agent(origin, { keepAlive: true, maxSockets: 1 })
     this.#agents.set(origin, agent)
     return agent
   }

@@ -19,7 +19,7 @@ type Segment = { readonly number: number; at: number; bytes: number; records: nu
 
 type Next = { batches: Batches; readonly length: number; readonly records: number }
 
-type SpoolParts = {
+type SpoolDependencies = {
   readonly directory: string
   readonly space: DiskSpace
   /** Segments are deleted whole, so this is also the unit of data loss. */
@@ -48,7 +48,7 @@ type Delivered = {
  * written batch is missing. Calls must not overlap, but `bytes` and `dropOldest` may be used at any time.
  */
 export class Spool {
-  readonly #parts: SpoolParts
+  readonly #dependencies: SpoolDependencies
   #segments: Segment[] = []
   /** The newest segment, if this process has created it. */
   #file: FileHandle | null = null
@@ -58,8 +58,8 @@ export class Spool {
   #number = 0
   #isAppending = false
 
-  constructor(parts: SpoolParts) {
-    this.#parts = parts
+  constructor(dependencies: SpoolDependencies) {
+    this.#dependencies = dependencies
   }
 
   /** Size of all files. */
@@ -78,7 +78,7 @@ export class Spool {
 
   /** Finds the batches of the previous process. Throws the system's error. */
   async open(): Promise<void> {
-    const { directory, space } = this.#parts
+    const { directory, space } = this.#dependencies
     space.join(this)
     const names = await readdir(directory).catch(() => [])
     const numbers = names.map((name) => Number(SEGMENT.exec(name)?.[1] ?? Number.NaN))
@@ -98,7 +98,7 @@ export class Spool {
   /** Adds a batch. False if there is no space. Throws the system's error. */
   async append(batch: Batch): Promise<boolean> {
     const entry = encodeEntry(batch)
-    if (!(await this.#parts.space.makeRoom(entry.length))) return false
+    if (!(await this.#dependencies.space.makeRoom(entry.length))) return false
     this.#isAppending = true
     try {
       const segment = await this.#write(entry)
@@ -142,7 +142,7 @@ export class Spool {
     if (segment !== this.#segments[0]) return
     const intactAt = nextIntact(rest, 1)
     const records = Math.max(0, segment.records - countRecords(rest.subarray(intactAt)))
-    this.#parts.onDropped(records, `${this.#pathOf(segment.number)} is damaged`)
+    this.#dependencies.onDropped(records, `${this.#pathOf(segment.number)} is damaged`)
     const length = intactAt < rest.length ? intactAt : segment.bytes - segment.at
     await this.#advance(segment, { length, records })
   }
@@ -180,13 +180,13 @@ export class Spool {
     if (segment === undefined || (this.#isAppending && this.#segments.length === 1)) return false
     this.#next = null
     this.#sentTo = []
-    this.#parts.onDropped(segment.records, reason)
+    this.#dependencies.onDropped(segment.records, reason)
     await this.#delete(segment)
     return true
   }
 
   async close(): Promise<void> {
-    this.#parts.space.leave(this)
+    this.#dependencies.space.leave(this)
     const file = this.#file
     this.#file = null
     await file?.close()
@@ -197,7 +197,7 @@ export class Spool {
     await this.close()
     this.#segments = []
     this.#next = null
-    await rm(this.#parts.directory, { recursive: true, force: true })
+    await rm(this.#dependencies.directory, { recursive: true, force: true })
   }
 
   /** Adds the batches after the first one, as long as they are present and intact. */
@@ -255,12 +255,16 @@ export class Spool {
 
   async #newest(): Promise<{ readonly file: FileHandle; readonly segment: Segment }> {
     const segment = this.#segments.at(-1)
-    if (this.#file !== null && segment !== undefined && segment.bytes < this.#parts.segmentBytes) {
+    if (
+      this.#file !== null &&
+      segment !== undefined &&
+      segment.bytes < this.#dependencies.segmentBytes
+    ) {
       return { file: this.#file, segment }
     }
     await this.#file?.close()
     this.#file = null
-    await makeDirectory(this.#parts.directory, 0o700)
+    await makeDirectory(this.#dependencies.directory, 0o700)
     this.#number += 1
     const file = await open(this.#pathOf(this.#number), 'w', 0o600)
     const created = { number: this.#number, at: 0, bytes: 0, records: 0 }
@@ -314,20 +318,20 @@ export class Spool {
   }
 
   #pathOf(number: number): string {
-    return join(this.#parts.directory, `${String(number).padStart(10, '0')}.batches`)
+    return join(this.#dependencies.directory, `${String(number).padStart(10, '0')}.batches`)
   }
 
   async #writeDelivered(): Promise<void> {
     const [segment] = this.#segments
     if (segment === undefined) return
     const delivered = { segment: segment.number, at: segment.at, sentTo: this.#sentTo }
-    const path = join(this.#parts.directory, DELIVERED)
+    const path = join(this.#dependencies.directory, DELIVERED)
     await replaceFile(path, JSON.stringify({ ...delivered, checksum: checksumOf(delivered) }))
   }
 
   async #readDelivered(): Promise<Delivered | null> {
     try {
-      const text = await readFile(join(this.#parts.directory, DELIVERED), 'utf8')
+      const text = await readFile(join(this.#dependencies.directory, DELIVERED), 'utf8')
       // The checksum proves that this is what we wrote.
       const delivered = JSON.parse(text) as Delivered & { readonly checksum: unknown }
       return delivered.checksum === checksumOf(delivered) ? delivered : null

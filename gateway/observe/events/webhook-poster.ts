@@ -21,7 +21,7 @@ export type GatewayEvent = RequestEvent | TargetEvent | CertificateEvent | Count
 
 type SentEvent = GatewayEvent & { readonly at: string }
 
-type PosterParts = {
+type PosterDependencies = {
   readonly gateway: string
   readonly name: string
   readonly secrets: Pick<Secrets, 'getFor'>
@@ -36,16 +36,16 @@ type PosterParts = {
 export class WebhookPoster {
   /** The current definition. */
   spec: WebhookSpec
-  readonly #parts: PosterParts
+  readonly #dependencies: PosterDependencies
   #waiting = new Map<string, SentEvent>()
   #dropped = 0
   #others = 0
   #posting: Promise<void> | null = null
   readonly #stopped = new AbortController()
 
-  constructor(spec: WebhookSpec, parts: PosterParts) {
+  constructor(spec: WebhookSpec, dependencies: PosterDependencies) {
     this.spec = spec
-    this.#parts = parts
+    this.#dependencies = dependencies
   }
 
   /** Adds an event if the Webhook subscribes to it. */
@@ -94,7 +94,7 @@ export class WebhookPoster {
       const dropped = this.#dropped
       this.#waiting = new Map()
       this.#dropped = 0
-      const { gateway, name, guard, logger } = this.#parts
+      const { gateway, name, guard, logger } = this.#dependencies
       const call = (): WebhookCall => this.#callWith({ gateway, webhook: name, events, dropped })
       try {
         await sendWebhook(guard, call, (ms) => this.#pause(ms))
@@ -109,7 +109,7 @@ export class WebhookPoster {
     const { authorization, url } = this.spec
     if (authorization === undefined) return { url, authorization: null, body }
     const { secret } = authorization
-    const value = this.#parts.secrets.getFor(secret, url)
+    const value = this.#dependencies.secrets.getFor(secret, url)
     if (value !== null) return { url, authorization: value === '' ? null : value, body }
     throw new Error(`the Secret "${secret}" cannot be used here, or is not for this host`)
   }

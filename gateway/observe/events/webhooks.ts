@@ -22,7 +22,7 @@ const SECRET = '{"kind":"Secret",'
 
 type EventName = WebhookSpec['events'][number]
 
-type WebhooksParts = {
+type WebhooksDependencies = {
   /** Name of the gateway. */
   readonly gateway: string
   /** Null if any worker does not respond. */
@@ -37,7 +37,7 @@ type WebhooksParts = {
 export class Webhooks {
   /** For the workers. */
   readonly wanted = makeWantedEvents()
-  readonly #parts: WebhooksParts
+  readonly #dependencies: WebhooksDependencies
   readonly #posters = new Map<string, WebhookPoster>()
   readonly #certificates = new CertificateEvents()
   readonly #secrets: Secrets
@@ -46,9 +46,9 @@ export class Webhooks {
   #looking: NodeJS.Timeout | null = null
   #isLooking = false
 
-  constructor(parts: WebhooksParts) {
-    this.#parts = parts
-    this.#secrets = new Secrets(parts.sealKeys)
+  constructor(dependencies: WebhooksDependencies) {
+    this.#dependencies = dependencies
+    this.#secrets = new Secrets(dependencies.sealKeys)
   }
 
   /** Extracts Webhooks, Certificates and Secrets from changed definitions. */
@@ -77,9 +77,9 @@ export class Webhooks {
       const { name, spec } = JSON.parse(text) as { name: string; spec: WebhookSpec }
       const known = this.#posters.get(name)
       if (known === undefined) {
-        const { gateway, guard, logger } = this.#parts
-        const parts = { gateway, name, secrets: this.#secrets, guard, logger }
-        this.#posters.set(name, new WebhookPoster(spec, parts))
+        const { gateway, guard, logger } = this.#dependencies
+        const dependencies = { gateway, name, secrets: this.#secrets, guard, logger }
+        this.#posters.set(name, new WebhookPoster(spec, dependencies))
       } else known.spec = spec
     }
     this.#secrets.adopt(secrets, deletes)
@@ -125,7 +125,7 @@ export class Webhooks {
     if (this.#isLooking) return
     this.#isLooking = true
     // If one worker does not respond, skip this round. Its upstreams would seem to have disappeared.
-    const upstreams = asksForTargets(this.#events) ? await this.#parts.askTargets() : null
+    const upstreams = asksForTargets(this.#events) ? await this.#dependencies.askTargets() : null
     this.#isLooking = false
     const events = [
       ...(upstreams === null ? [] : this.#targets.look(upstreams)),

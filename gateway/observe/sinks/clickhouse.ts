@@ -1,15 +1,18 @@
-import type { ClickhousePlace } from '../../../shared/definitions/sinks/places.ts'
+import type { ClickhouseDestination } from '../../../shared/definitions/sinks/destination-schemas.ts'
 import { describeError } from '../../../shared/errors.ts'
 import { RECORD_FIELDS, type FieldType } from '../../../shared/records/access-record.ts'
 import { compressed } from './http.ts'
 import { SinkClient } from './http-client.ts'
-import type { PlaceParts } from './open-sink.ts'
+import type { DriverDependencies } from './open-sink.ts'
 import { authorizationFor } from './secrets-of-sink.ts'
-import { idOfAll, type SinkPlace, type SinkRecord } from './sink.ts'
+import { idOfAll, type SinkDriver, type SinkRecord } from './sink.ts'
 import { fieldsOf, TableColumns } from './table-columns.ts'
 
 /** A ClickHouse table, over the HTTP interface. Each part is one insert with a deduplication token, so retries add no duplicates. */
-export function openClickhouse(place: ClickhousePlace, { guard, secrets }: PlaceParts): SinkPlace {
+export function openClickhouse(
+  place: ClickhouseDestination,
+  { guard, secrets }: DriverDependencies,
+): SinkDriver {
   const { createTable = false, table, tls, url } = place
   const client = new SinkClient(url, tls, guard)
   const query = async (

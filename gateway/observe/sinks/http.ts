@@ -1,16 +1,19 @@
 import { promisify } from 'node:util'
 import { constants, gzip, zstdCompress } from 'node:zlib'
-import type { HttpPlace } from '../../../shared/definitions/sinks/places.ts'
+import type { HttpDestination } from '../../../shared/definitions/sinks/destination-schemas.ts'
 import { SinkClient } from './http-client.ts'
-import type { PlaceParts } from './open-sink.ts'
+import type { DriverDependencies } from './open-sink.ts'
 import { authorizationFor } from './secrets-of-sink.ts'
-import { idOfAll, type SinkPlace, type SinkRecord } from './sink.ts'
+import { idOfAll, type SinkDriver, type SinkRecord } from './sink.ts'
 
 const gzipped = promisify(gzip)
 const zstdCompressed = promisify(zstdCompress)
 
 /** Any HTTP server. Each part is one POST request with JSON lines. */
-export function openHttp(place: HttpPlace, { guard, secrets }: PlaceParts): SinkPlace {
+export function openHttp(
+  place: HttpDestination,
+  { guard, secrets }: DriverDependencies,
+): SinkDriver {
   const { compression = 'none', url } = place
   const client = new SinkClient(url, place.tls, guard)
   return {

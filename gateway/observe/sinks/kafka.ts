@@ -8,15 +8,15 @@ import {
   type SASLOptions,
 } from '@platformatic/kafka'
 import { destinationsOf } from '../../../shared/definitions/sinks/destinations.ts'
-import type { KafkaPlace } from '../../../shared/definitions/sinks/places.ts'
+import type { KafkaDestination } from '../../../shared/definitions/sinks/destination-schemas.ts'
 import { SINK_CONNECT_MS_MAX } from '../../base/limits.ts'
 import { describeError } from '../../../shared/errors.ts'
 import type { TargetGuard } from '../../../shared/net/target-guard.ts'
 import { guardSocket } from './guarded-socket.ts'
 import { SINK_RESPONSE_MS_MAX, tlsSourceOf } from './http-client.ts'
-import type { PlaceParts } from './open-sink.ts'
+import type { DriverDependencies } from './open-sink.ts'
 import { secretFor } from './secrets-of-sink.ts'
-import { RecordsRefused, type SinkPlace, type SinkRecord } from './sink.ts'
+import { RecordsRefused, type SinkDriver, type SinkRecord } from './sink.ts'
 
 /** Errors caused by the records. After the first two, smaller batches may succeed. */
 const OF_RECORDS = [
@@ -35,7 +35,10 @@ const MECHANISMS = {
 type Message = { readonly topic: string; readonly key?: Buffer; readonly value: Buffer }
 
 /** A Kafka topic. All in-sync replicas acknowledge each part. */
-export function openKafka(place: KafkaPlace, { gateway, guard, secrets }: PlaceParts): SinkPlace {
+export function openKafka(
+  place: KafkaDestination,
+  { gateway, guard, secrets }: DriverDependencies,
+): SinkDriver {
   const { brokers, compression = 'zstd', key, password, tls, topic } = place
   const scheme = tls === false ? 'http' : 'https'
   watchConnections()
@@ -84,7 +87,10 @@ export function openKafka(place: KafkaPlace, { gateway, guard, secrets }: PlaceP
   }
 }
 
-function loginOf(place: KafkaPlace, secrets: PlaceParts['secrets']): SASLOptions | null {
+function loginOf(
+  place: KafkaDestination,
+  secrets: DriverDependencies['secrets'],
+): SASLOptions | null {
   const { mechanism = 'scram-sha-512', password, username } = place
   if (username === undefined) return null
   const current = (): string => {

@@ -1,10 +1,10 @@
 import type { SinkSpec } from '../../../shared/definitions/sinks/sink.ts'
 import type { TargetGuard } from '../../../shared/net/target-guard.ts'
 import type { BatchSender } from '../delivery/batch.ts'
-import { CarefulSender } from './careful-sender.ts'
+import { BisectingSender } from './bisecting-sender.ts'
 import { SecretsOfSink, type SinkSecrets } from './secrets-of-sink.ts'
 import { selectRecords, type LabelsOf } from './select-records.ts'
-import type { SinkPlace } from './sink.ts'
+import type { SinkDriver } from './sink.ts'
 
 const SINK_BATCH_RECORDS_DEFAULT = 5_000
 const SINK_BATCH_BYTES_DEFAULT = 4 * 1024 * 1024
@@ -15,7 +15,7 @@ const SINK_FILE_BYTES_DEFAULT = 16 * 1024 * 1024
 const SINK_FILE_SECONDS_DEFAULT = 300
 
 /** Dependencies of every driver. */
-export type PlaceParts = {
+export type DriverDependencies = {
   /** Checks every connection. */
   readonly guard: TargetGuard
   /** Read for each connection or call, so that changed Secrets apply immediately. */
@@ -24,7 +24,7 @@ export type PlaceParts = {
   readonly gateway: string
 }
 
-type OpenSinkOptions = PlaceParts & { readonly labelsOf: LabelsOf }
+type OpenSinkOptions = DriverDependencies & { readonly labelsOf: LabelsOf }
 
 /**
  * Opens the sender of a Sink. It connects with the first batch. Rejects if the library for the type is not installed.
@@ -41,7 +41,7 @@ export async function openSink(spec: SinkSpec, options: OpenSinkOptions): Promis
         error.message = secrets.redact(error.message)
       throw error
     })
-  return new CarefulSender({
+  return new BisectingSender({
     place,
     select: (batch) => selectRecords(batch, spec, options.labelsOf),
     recordsMax: records,
@@ -65,19 +65,20 @@ export function batchBounds({ batch = {}, s3 }: SinkSpec): {
 }
 
 /** Loads a driver on first use. Some need an optional dependency that may not be installed. */
-async function openPlace(spec: SinkSpec, parts: PlaceParts): Promise<SinkPlace> {
+async function openPlace(spec: SinkSpec, dependencies: DriverDependencies): Promise<SinkDriver> {
   const { clickhouse, http, kafka, opensearch, otlp, postgres, s3, syslog } = spec
-  if (http !== undefined) return (await import('./http.ts')).openHttp(http, parts)
-  if (kafka !== undefined) return (await import('./kafka.ts')).openKafka(kafka, parts)
-  if (postgres !== undefined) return (await import('./postgres.ts')).openPostgres(postgres, parts)
-  if (s3 !== undefined) return (await import('./s3.ts')).openS3(s3, parts)
-  if (syslog !== undefined) return (await import('./syslog.ts')).openSyslog(syslog, parts)
-  if (otlp !== undefined) return (await import('./otlp.ts')).openOtlp(otlp, parts)
+  if (http !== undefined) return (await import('./http.ts')).openHttp(http, dependencies)
+  if (kafka !== undefined) return (await import('./kafka.ts')).openKafka(kafka, dependencies)
+  if (postgres !== undefined)
+    return (await import('./postgres.ts')).openPostgres(postgres, dependencies)
+  if (s3 !== undefined) return (await import('./s3.ts')).openS3(s3, dependencies)
+  if (syslog !== undefined) return (await import('./syslog.ts')).openSyslog(syslog, dependencies)
+  if (otlp !== undefined) return (await import('./otlp.ts')).openOtlp(otlp, dependencies)
   if (clickhouse !== undefined) {
-    return (await import('./clickhouse.ts')).openClickhouse(clickhouse, parts)
+    return (await import('./clickhouse.ts')).openClickhouse(clickhouse, dependencies)
   }
   if (opensearch !== undefined) {
-    return (await import('./opensearch.ts')).openOpensearch(opensearch, parts)
+    return (await import('./opensearch.ts')).openOpensearch(opensearch, dependencies)
   }
   throw new Error('this version does not support the type of the Sink')
 }

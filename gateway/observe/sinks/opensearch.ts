@@ -1,9 +1,9 @@
-import type { OpensearchPlace } from '../../../shared/definitions/sinks/places.ts'
+import type { OpensearchDestination } from '../../../shared/definitions/sinks/destination-schemas.ts'
 import { compressed } from './http.ts'
 import { SinkClient } from './http-client.ts'
-import type { PlaceParts } from './open-sink.ts'
+import type { DriverDependencies } from './open-sink.ts'
 import { authorizationFor } from './secrets-of-sink.ts'
-import { SentInPart, type SinkPlace, type SinkRecord } from './sink.ts'
+import { PartialFailure, type SinkDriver, type SinkRecord } from './sink.ts'
 
 /** The fields that we read from a `_bulk` response. The items are in request order. */
 type BulkResponse = {
@@ -21,7 +21,10 @@ const ONLY = 'errors,items.*.status,items.*.error.type,items.*.error.reason'
 const KNOWN = 409
 
 /** An OpenSearch or Elasticsearch index or data stream. Each document has an id, so retries add no duplicates. */
-export function openOpensearch(place: OpensearchPlace, { guard, secrets }: PlaceParts): SinkPlace {
+export function openOpensearch(
+  place: OpensearchDestination,
+  { guard, secrets }: DriverDependencies,
+): SinkDriver {
   const { index, tls, url } = place
   const client = new SinkClient(url, tls, guard)
   const bulk = `${url.replace(/\/$/, '')}/_bulk?filter_path=${ONLY}`
@@ -70,5 +73,5 @@ function judge({ errors, items = [] }: BulkResponse, records: readonly SinkRecor
     if (status === 429 || status >= 500) left.push(record)
     else refused += 1
   }
-  if (reason !== '') throw new SentInPart(reason, { left, refused })
+  if (reason !== '') throw new PartialFailure(reason, { left, refused })
 }

@@ -1,11 +1,11 @@
-import type { OtlpPlace } from '../../../shared/definitions/sinks/places.ts'
+import type { OtlpDestination } from '../../../shared/definitions/sinks/destination-schemas.ts'
 import { FIELDS_BY_NAME } from '../../../shared/records/access-record.ts'
 import { VERSION } from '../../../shared/version.ts'
 import { compressed } from './http.ts'
 import { SinkClient } from './http-client.ts'
-import type { PlaceParts } from './open-sink.ts'
+import type { DriverDependencies } from './open-sink.ts'
 import { authorizationFor } from './secrets-of-sink.ts'
-import { SentInPart, type SinkPlace, type SinkRecord } from './sink.ts'
+import { PartialFailure, type SinkDriver, type SinkRecord } from './sink.ts'
 
 const INFO = { severityNumber: 9, severityText: 'INFO' }
 const ERROR = { severityNumber: 17, severityText: 'ERROR' }
@@ -26,7 +26,10 @@ type ExportResponse = {
 }
 
 /** An OpenTelemetry collector: a log record for each record, as JSON over HTTP. */
-export function openOtlp(place: OtlpPlace, { gateway, guard, secrets }: PlaceParts): SinkPlace {
+export function openOtlp(
+  place: OtlpDestination,
+  { gateway, guard, secrets }: DriverDependencies,
+): SinkDriver {
   const { tls, url } = place
   const client = new SinkClient(url, tls, guard)
   const attributes = [
@@ -49,7 +52,7 @@ export function openOtlp(place: OtlpPlace, { gateway, guard, secrets }: PlacePar
       const response = (text === '' ? {} : JSON.parse(text)) as ExportResponse
       const refused = Number(response.partialSuccess?.rejectedLogRecords ?? 0)
       const reason = response.partialSuccess?.errorMessage ?? 'refused'
-      if (refused > 0) throw new SentInPart(reason, { left: [], refused })
+      if (refused > 0) throw new PartialFailure(reason, { left: [], refused })
     },
     close: () => client.close(),
   }

@@ -1,14 +1,14 @@
 import { Socket } from 'node:net'
 import { Client, DatabaseError } from 'pg'
-import type { PostgresPlace } from '../../../shared/definitions/sinks/places.ts'
+import type { PostgresDestination } from '../../../shared/definitions/sinks/destination-schemas.ts'
 import { describeError } from '../../../shared/errors.ts'
 import { SINK_CONNECT_MS_MAX } from '../../base/limits.ts'
 import { RECORD_FIELDS, type FieldType } from '../../../shared/records/access-record.ts'
 import { guardSocket } from './guarded-socket.ts'
 import { SINK_RESPONSE_MS_MAX, tlsSourceOf } from './http-client.ts'
-import type { PlaceParts } from './open-sink.ts'
+import type { DriverDependencies } from './open-sink.ts'
 import { secretFor } from './secrets-of-sink.ts'
-import { RecordsRefused, type SinkPlace, type SinkRecord } from './sink.ts'
+import { RecordsRefused, type SinkDriver, type SinkRecord } from './sink.ts'
 import { fieldsOf, TableColumns } from './table-columns.ts'
 
 const PORT = 5432
@@ -36,7 +36,10 @@ const COLUMNS_SQL =
 const LOCK_SQL = "SET LOCAL lock_timeout = '2s'"
 
 /** A PostgreSQL table. Each row has an id, so retries add no duplicates. */
-export function openPostgres(place: PostgresPlace, parts: PlaceParts): SinkPlace {
+export function openPostgres(
+  place: PostgresDestination,
+  dependencies: DriverDependencies,
+): SinkDriver {
   const { createTable = false, table } = place
   let client: Client | null = null
   const drop = async (): Promise<void> => {
@@ -45,7 +48,7 @@ export function openPostgres(place: PostgresPlace, parts: PlaceParts): SinkPlace
     await old?.end().catch(() => {})
   }
   const connected = async (): Promise<Client> =>
-    (client ??= await connect(place, parts, () => (client = null)))
+    (client ??= await connect(place, dependencies, () => (client = null)))
   const columns = new TableColumns({
     name: table,
     read: async () => readColumns(await connected(), place),
@@ -79,8 +82,8 @@ export function openPostgres(place: PostgresPlace, parts: PlaceParts): SinkPlace
 }
 
 async function connect(
-  { password, tls, url }: PostgresPlace,
-  { gateway, guard, secrets }: PlaceParts,
+  { password, tls, url }: PostgresDestination,
+  { gateway, guard, secrets }: DriverDependencies,
   onEnd: () => void,
 ): Promise<Client> {
   const { hostname, pathname, port, username } = new URL(url)
@@ -139,7 +142,7 @@ function columnOf(field: string): string {
 /** Returns the names of the columns. Creates the table first if it is missing and the Sink may do so. */
 async function readColumns(
   client: Client,
-  { createTable = false, table }: PostgresPlace,
+  { createTable = false, table }: PostgresDestination,
 ): Promise<readonly string[]> {
   const { rows } = await client.query<{ attname: string }>(COLUMNS_SQL, [table])
   if (rows.length > 0) return rows.map(({ attname }) => attname)

@@ -1,26 +1,26 @@
 import { Agent as HttpAgent } from 'node:http'
 import { Agent as HttpsAgent } from 'node:https'
 import { PutObjectCommand, S3Client } from '@aws-sdk/client-s3'
-import type { S3Place } from '../../../shared/definitions/sinks/places.ts'
+import type { S3Destination } from '../../../shared/definitions/sinks/destination-schemas.ts'
 import { SINK_CONNECT_MS_MAX } from '../../base/limits.ts'
 import { SINK_RESPONSE_MS_MAX, tlsSourceOf } from './http-client.ts'
 import { timeOf } from './opensearch.ts'
-import type { PlaceParts } from './open-sink.ts'
+import type { DriverDependencies } from './open-sink.ts'
 import { parquetOf } from './parquet.ts'
-import { idOfAll, type SinkPlace, type SinkRecord } from './sink.ts'
+import { idOfAll, type SinkDriver, type SinkRecord } from './sink.ts'
 
 /** An S3 bucket. Each part becomes one Parquet file per hour of records. A retry overwrites the same files. */
-export function openS3(place: S3Place, parts: PlaceParts): SinkPlace {
+export function openS3(place: S3Destination, dependencies: DriverDependencies): SinkDriver {
   const { bucket, prefix = '' } = place
   let client: S3Client | null = null
   return {
     async send(records: readonly SinkRecord[], signal: AbortSignal): Promise<void> {
-      client ??= clientOf(place, parts)
+      client ??= clientOf(place, dependencies)
       const limit = AbortSignal.any([signal, AbortSignal.timeout(2 * SINK_RESPONSE_MS_MAX)])
       for (const [hour, ofHour] of byHour(records)) {
         const body = await parquetOf(ofHour.map(({ text }) => `${text}\n`).join(''))
         const folder = `dt=${hour.slice(0, 10)}/hour=${hour.slice(11)}`
-        const key = `${prefix}${folder}/${parts.gateway}-${idOfAll(ofHour)}.parquet`
+        const key = `${prefix}${folder}/${dependencies.gateway}-${idOfAll(ofHour)}.parquet`
         const file = {
           Bucket: bucket,
           Key: key,
@@ -35,7 +35,7 @@ export function openS3(place: S3Place, parts: PlaceParts): SinkPlace {
 }
 
 /** Creates a client that connects only to addresses that the guard allows. Throws UPSTREAM_DENIED for a denied address. */
-function clientOf(place: S3Place, { guard, secrets }: PlaceParts): S3Client {
+function clientOf(place: S3Destination, { guard, secrets }: DriverDependencies): S3Client {
   const { accessKeyId, endpoint, region, secretAccessKey, tls } = place
   const { hostname, port, protocol } = new URL(endpoint ?? `https://s3.${region}.amazonaws.com`)
   const dial = guard.dialOptions(hostname, Number(port) || (protocol === 'http:' ? 80 : 443))
@@ -69,7 +69,7 @@ type Credentials = {
 function credentialsOf(
   accessKeyId: string,
   name: string | undefined,
-  secrets: PlaceParts['secrets'],
+  secrets: DriverDependencies['secrets'],
 ): Promise<Credentials> {
   // The key only signs requests. It is never sent.
   const secret = name === undefined ? null : secrets.get(name)

@@ -7,7 +7,7 @@ export type SinkRecord = {
 }
 
 /** A driver: implements the protocol of one type of destination. */
-export type SinkPlace = {
+export type SinkDriver = {
   /**
    * Sends at least one record. Resolves when the destination has confirmed all of them. Throws RecordsRefused if it rejects them
    * permanently, SentInPart if it reports a result per record, and any other error if it accepted none or the outcome is unknown.
@@ -23,7 +23,7 @@ export type SinkPlace = {
 export class RecordsRefused extends Error {}
 
 /** The destination accepted only some of the records. */
-export class SentInPart extends Error {
+export class PartialFailure extends Error {
   /** Records that can be retried. */
   readonly left: readonly SinkRecord[]
   /** Number of permanently rejected records. */

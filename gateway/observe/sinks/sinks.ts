@@ -9,7 +9,7 @@ import { SinkDestination } from './sink-destination.ts'
 const SINK = '{"kind":"Sink",'
 const SECRET = '{"kind":"Secret",'
 
-type SinksParts = {
+type SinksDependencies = {
   /** Name of the gateway. */
   readonly gateway: string
   readonly deliveries: Pick<Deliveries, 'connect' | 'disconnect' | 'forgetOthers'>
@@ -22,15 +22,15 @@ type SinksParts = {
 
 /** The Sinks of a config. Each receives the access records of this gateway, and has its own folder on disk. */
 export class Sinks {
-  readonly #parts: SinksParts
+  readonly #dependencies: SinksDependencies
   readonly #secrets: Secrets
   readonly #labels = new Map<string, { readonly text: string; readonly labels: Labels }>()
   readonly #destinations = new Map<string, SinkDestination>()
   #isFirst = true
 
-  constructor(parts: SinksParts) {
-    this.#parts = parts
-    this.#secrets = new Secrets(parts.sealKeys)
+  constructor(dependencies: SinksDependencies) {
+    this.#dependencies = dependencies
+    this.#secrets = new Secrets(dependencies.sealKeys)
   }
 
   /** Extracts Sinks and Secrets from changed definitions. The first call has all definitions. */
@@ -43,7 +43,7 @@ export class Sinks {
       if (text.startsWith(SINK)) this.#put(JSON.parse(text) as { name: string; spec: SinkSpec })
     }
     this.#secrets.adopt(secrets, deletes)
-    if (this.#isFirst) void this.#parts.deliveries.forgetOthers()
+    if (this.#isFirst) void this.#dependencies.deliveries.forgetOthers()
     this.#isFirst = false
   }
 
@@ -53,20 +53,20 @@ export class Sinks {
       known.change(spec)
       return
     }
-    const { deliveries, gateway, guard } = this.#parts
+    const { deliveries, gateway, guard } = this.#dependencies
     const labelsOf = (api: string): Labels => this.#labelsOf(api)
-    const parts = { gateway, guard, secrets: this.#secrets, labelsOf }
-    const destination = new SinkDestination(spec, parts)
+    const dependencies = { gateway, guard, secrets: this.#secrets, labelsOf }
+    const destination = new SinkDestination(spec, dependencies)
     this.#destinations.set(name, destination)
     deliveries.connect(nameOf(name), `Sink/${name}`, destination, () => destination.gather)
   }
 
   #remove(name: string): void {
-    if (this.#destinations.delete(name)) this.#parts.deliveries.disconnect(nameOf(name))
+    if (this.#destinations.delete(name)) this.#dependencies.deliveries.disconnect(nameOf(name))
   }
 
   #labelsOf(api: string): Labels {
-    const text = this.#parts.textOf(keyOf({ kind: 'Api', name: api }))
+    const text = this.#dependencies.textOf(keyOf({ kind: 'Api', name: api }))
     if (text === undefined) return undefined
     const known = this.#labels.get(api)
     if (known?.text === text) return known.labels

@@ -3,11 +3,11 @@ import { lookup } from 'node:dns/promises'
 import { connect, type Socket } from 'node:net'
 import { connect as connectTls } from 'node:tls'
 import { closedOnError } from '../../../shared/net/closed-on-error.ts'
-import type { SyslogPlace } from '../../../shared/definitions/sinks/places.ts'
+import type { SyslogDestination } from '../../../shared/definitions/sinks/destination-schemas.ts'
 import { SINK_RESPONSE_MS_MAX, tlsSourceOf } from './http-client.ts'
 import { timeOf } from './opensearch.ts'
-import type { PlaceParts } from './open-sink.ts'
-import type { SinkPlace, SinkRecord } from './sink.ts'
+import type { DriverDependencies } from './open-sink.ts'
+import type { SinkDriver, SinkRecord } from './sink.ts'
 
 /** rsyslog truncates longer messages. */
 const MESSAGE_BYTES_MAX = 7_999
@@ -18,7 +18,7 @@ const SEVERITY = 6
 const TEXT_CHARS = [1_024, 512, 256, 128, 64, 32]
 
 /** A syslog server: one RFC 5424 message per record, with JSON as its text. */
-export function openSyslog(place: SyslogPlace, parts: PlaceParts): SinkPlace {
+export function openSyslog(place: SyslogDestination, parts: DriverDependencies): SinkDriver {
   const { facility = FACILITY_DEFAULT, url } = place
   const [, protocol = '', hostname = '', port = ''] = /^(\w+):\/\/(.+):(\d+)$/.exec(url) ?? []
   const server = { host: hostname.replace(/^\[(.*)\]$/, '$1'), port: Number(port) }
@@ -76,7 +76,7 @@ function deliver(socket: Socket, bytes: Buffer, signal: AbortSignal): Promise<vo
 async function sendDatagrams(
   messages: readonly Buffer[],
   { host, port }: Server,
-  guard: PlaceParts['guard'],
+  guard: DriverDependencies['guard'],
 ): Promise<void> {
   const { address, family } = await lookup(host)
   guard.dialOptions(address, port)

@@ -14,7 +14,7 @@ import { GatheredBody } from '../phases/gathered-body.ts'
 const FAILED = errorReply('INTERNAL')
 
 /** `out`: where the filtered response goes. */
-type Parts = {
+type Dependencies = {
   readonly context: RequestContext
   readonly out: ResponseWriter
   readonly owner: ResponseHandler
@@ -47,12 +47,12 @@ export function responseWriter(
   }
   const filters = [...(first === null ? [] : [first]), ...(responseFilters(context) ?? [])]
   if (filters.length > 0) {
-    const parts = { context, out, owner: last }
+    const dependencies = { context, out, owner: last }
     const streamed = filters.filter(isStreamed)
     out =
       streamed.length === filters.length
-        ? new StreamedResponse(streamed, parts)
-        : new WholeResponse(filters, parts)
+        ? new StreamedResponse(streamed, dependencies)
+        : new WholeResponse(filters, dependencies)
   }
   if (out === last) return context.exchange
   LAST_WRITERS.set(out, last)
@@ -160,56 +160,56 @@ class LastWriter implements ResponseWriter, ResponseHandler {
 }
 
 class StreamedResponse implements ResponseWriter {
-  readonly #parts: Parts
+  readonly #dependencies: Dependencies
   readonly #chain: FilterChain
   readonly #keepsLength: boolean
   /** The filters have seen the end of the body. */
   #isEnded = false
 
-  constructor(filters: readonly StreamedBody[], parts: Parts) {
-    this.#parts = parts
+  constructor(filters: readonly StreamedBody[], dependencies: Dependencies) {
+    this.#dependencies = dependencies
     this.#keepsLength = keepLength(filters)
-    this.#chain = new FilterChain(filters, (...piece) => parts.out.write(...piece))
+    this.#chain = new FilterChain(filters, (...piece) => dependencies.out.write(...piece))
   }
 
   start(status: number, lines: string, length: number | null): void {
-    this.#parts.out.start(status, lines, this.#keepsLength ? length : null)
+    this.#dependencies.out.start(status, lines, this.#keepsLength ? length : null)
   }
 
   write(bytes: Buffer, from: number, to: number): boolean {
     const mayContinue = this.#chain.write(bytes, from, to)
-    if (this.#chain.refusal !== null) this.#parts.owner.onRefused(this.#chain.refusal, true)
+    if (this.#chain.refusal !== null) this.#dependencies.owner.onRefused(this.#chain.refusal, true)
     return mayContinue
   }
 
   flush(): void {
-    this.#parts.out.flush()
+    this.#dependencies.out.flush()
   }
 
   endResponse(trailers: string): void {
     this.#isEnded = true
-    if (this.#chain.end()) this.#parts.out.endResponse(trailers)
+    if (this.#chain.end()) this.#dependencies.out.endResponse(trailers)
     else this.abort()
   }
 
   end(trailers?: string): void {
-    if (this.#isEnded || this.#chain.end()) this.#parts.out.end(trailers)
+    if (this.#isEnded || this.#chain.end()) this.#dependencies.out.end(trailers)
     else this.abort()
   }
 
   abort(): void {
-    this.#parts.context.code ??= this.#chain.refusal?.code ?? null
-    this.#parts.out.abort()
+    this.#dependencies.context.code ??= this.#chain.refusal?.code ?? null
+    this.#dependencies.out.abort()
   }
 
   withdraw(): boolean {
-    return this.#parts.out.withdraw?.() === true
+    return this.#dependencies.out.withdraw?.() === true
   }
 }
 
 /** Gathers the body, and sends the response when it is complete. */
 class WholeResponse implements ResponseWriter {
-  readonly #parts: Parts
+  readonly #dependencies: Dependencies
   readonly #body: GatheredBody
   #head: { readonly status: number; readonly lines: string } = { status: 0, lines: '' }
   /** Null until the body is complete. */
@@ -217,8 +217,8 @@ class WholeResponse implements ResponseWriter {
   /** The client may still send the request body. */
   #isUploading = false
 
-  constructor(filters: readonly BodyFilter[], parts: Parts) {
-    this.#parts = parts
+  constructor(filters: readonly BodyFilter[], dependencies: Dependencies) {
+    this.#dependencies = dependencies
     this.#body = new GatheredBody(filters)
   }
 
@@ -229,7 +229,10 @@ class WholeResponse implements ResponseWriter {
   write(bytes: Buffer, from: number, to: number): boolean {
     if (this.#body.add(bytes, from, to)) return true
     const { bytesMax, tooLarge } = this.#body.strictest
-    this.#parts.owner.onRefused(tooLarge ?? errorReply('RESPONSE_TOO_LARGE', { bytesMax }), false)
+    this.#dependencies.owner.onRefused(
+      tooLarge ?? errorReply('RESPONSE_TOO_LARGE', { bytesMax }),
+      false,
+    )
     return true
   }
 
@@ -246,11 +249,11 @@ class WholeResponse implements ResponseWriter {
   end(trailers = ''): void {
     this.#isUploading = false
     if (this.#sending === null) this.#sending = this.#send(trailers)
-    else void this.#sending.then(() => this.#parts.out.end())
+    else void this.#sending.then(() => this.#dependencies.out.end())
   }
 
   abort(): void {
-    this.#parts.out.abort()
+    this.#dependencies.out.abort()
   }
 
   withdraw(): boolean {
@@ -258,7 +261,7 @@ class WholeResponse implements ResponseWriter {
   }
 
   async #send(trailers: string): Promise<void> {
-    const { context, out } = this.#parts
+    const { context, out } = this.#dependencies
     const body = await this.#body.filtered().catch(() => FAILED)
     const sent = Buffer.isBuffer(body) ? { ...this.#head, body } : refused(context, body)
     out.start(sent.status, sent.lines, sent.body.length)

@@ -104,7 +104,7 @@ function translateAddress(address: string, context: RequestContext): string {
     // The target received the client's host, and redirects to https on it.
     if (bare === bareAuthority(exchange.authority, false)) return `https://${authority}${target}`
     // It redirects the client to the same URL over https. Translating that to http would loop forever.
-    if (isSamePlace(target, context)) return httpsUrl(exchange, null)
+    if (isSameUrl(target, context)) return httpsUrl(exchange, null)
   }
   return `${originOf(context)}${target}`
 }
@@ -119,7 +119,7 @@ function originOf({ exchange }: RequestContext): string {
   return `${exchange.isTls ? 'https' : 'http'}://${exchange.authority}`
 }
 
-function isSamePlace(target: string, { exchange }: RequestContext): boolean {
+function isSameUrl(target: string, { exchange }: RequestContext): boolean {
   const { hasQuery, method, path, query } = exchange
   const isRead = method === 'GET' || method === 'HEAD'
   return isRead && target.replace(/#.*$/, '') === `${path}${hasQuery ? `?${query}` : ''}`

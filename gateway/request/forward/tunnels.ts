@@ -59,7 +59,7 @@ export class Tunnels {
   }
 }
 
-type TunnelParts = {
+type TunnelDependencies = {
   readonly deadlines: Deadlines
   readonly onClosed: () => void
 }
@@ -67,15 +67,15 @@ type TunnelParts = {
 class Tunnel implements SpliceOwner, RouteHolder {
   readonly #splice: Splice
   readonly #context: RequestContext
-  readonly #parts: TunnelParts
+  readonly #dependencies: TunnelDependencies
   readonly #deadline: Deadline
   #activeAtMs: number
 
-  constructor({ client, target, context }: TunnelEnds, parts: TunnelParts) {
+  constructor({ client, target, context }: TunnelEnds, dependencies: TunnelDependencies) {
     this.#context = context
-    this.#parts = parts
-    this.#activeAtMs = parts.deadlines.now()
-    this.#deadline = parts.deadlines.create(this)
+    this.#dependencies = dependencies
+    this.#activeAtMs = dependencies.deadlines.now()
+    this.#deadline = dependencies.deadlines.create(this)
     this.#deadline.set(TUNNEL_CHECK_MS)
     this.#splice = new Splice(client, target, this)
     this.#splice.start()
@@ -87,20 +87,20 @@ class Tunnel implements SpliceOwner, RouteHolder {
   }
 
   onDeadline(): void {
-    const idleMs = this.#parts.deadlines.now() - this.#activeAtMs
+    const idleMs = this.#dependencies.deadlines.now() - this.#activeAtMs
     if (idleMs > TUNNEL_IDLE_MS_MAX) this.#splice.close()
     else this.#deadline.set(TUNNEL_CHECK_MS)
   }
 
   onCarried(from: 'client' | 'target', size: number): void {
-    this.#activeAtMs = this.#parts.deadlines.now()
+    this.#activeAtMs = this.#dependencies.deadlines.now()
     if (from === 'client') this.#context.outgoing.bytes += size
     else this.#context.response.bytes += size
   }
 
   onSpliceClosed(): void {
     this.#deadline.remove()
-    this.#parts.onClosed()
+    this.#dependencies.onClosed()
   }
 }
 

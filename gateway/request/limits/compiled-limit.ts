@@ -35,7 +35,7 @@ export type CompiledLimit = {
 }
 
 /** Where a limit counts. `bucket` is the default for limits that specify none. */
-export type LimitPlace = {
+export type LimitNamespace = {
   readonly bucket: string
   /** Separates counters with scope `worker` from those of other workers. */
   readonly worker: number
@@ -45,7 +45,7 @@ export type LimitPlace = {
 }
 
 /** Compiles a limit of a definition. Returns null if it is unlimited. */
-export function compileLimit(spec: RateLimitSpec, place: LimitPlace): CompiledLimit | null {
+export function compileLimit(spec: RateLimitSpec, place: LimitNamespace): CompiledLimit | null {
   if (spec.unlimited === true) return null
   const rule = ruleOf(spec)
   const scope = spec.scope ?? 'gateway'
@@ -71,7 +71,7 @@ export function compileLimit(spec: RateLimitSpec, place: LimitPlace): CompiledLi
 /** Finds a counter by name, without a request. Returns its rule and the function that hashes its key. */
 export function namedCounter(
   { limit, bucket, key }: CounterName,
-  place: Omit<LimitPlace, 'bucket'>,
+  place: Omit<LimitNamespace, 'bucket'>,
 ): { readonly rule: Rule; readonly hashKey: (parts: KeyParts) => void } {
   const rule = ruleOf(limit)
   const [a, b] = beginningOf(limit, rule, { ...place, bucket })
@@ -138,13 +138,13 @@ function hasherOf(
   const parts = by.map(partOf)
   const skips = spec.absent === 'skip'
   const isByModel = by.includes('model')
-  const isMadeUp = by.some(
+  const isClientChosen = by.some(
     (part) => part === 'ip' || part === 'model' || (typeof part === 'object' && 'header' in part),
   )
   return (context, key) => {
     if (isByModel && (context.metering?.name ?? null) === null) return false
     key.start(a, b)
-    if (isMadeUp) key.madeUp()
+    if (isClientChosen) key.clientChosen()
     for (const part of parts) {
       const text = part(context)
       if (text !== null) {
@@ -155,14 +155,18 @@ function hasherOf(
       // Separates a missing part from a value that reads the same.
       key.number(-1)
       key.text(addressText(context))
-      key.madeUp()
+      key.clientChosen()
     }
     return true
   }
 }
 
 /** Returns the hash prefix that all counters of a limit share. */
-function beginningOf(spec: CountedLimit, rule: Rule, place: LimitPlace): readonly [number, number] {
+function beginningOf(
+  spec: CountedLimit,
+  rule: Rule,
+  place: LimitNamespace,
+): readonly [number, number] {
   const hash = new KeyHash()
   hash.start(...(spec.scope === 'cluster' ? place.sharedSeed : place.seed))
   hash.text(place.bucket)

@@ -1,19 +1,19 @@
 import type { RateLimitSpec } from '../../../shared/definitions/consumers/rate-limit.ts'
 import { mergeLimits, type GivenLimits } from '../../../shared/callers/merge-limits.ts'
 import type { Entitlements } from '../../callers/consumers/grants.ts'
-import { compileLimit, type CompiledLimit, type LimitPlace } from './compiled-limit.ts'
+import { compileLimit, type CompiledLimit, type LimitNamespace } from './compiled-limit.ts'
 import { isFor } from './limit-scope.ts'
 
 /** The limits of a route, merged with those of the client. */
 export class MergedLimits {
   readonly #own: readonly RateLimitSpec[]
-  readonly #place: LimitPlace
+  readonly #place: LimitNamespace
   readonly #withoutCaller: readonly CompiledLimit[]
   readonly #ofCallers = new WeakMap<Entitlements, readonly CompiledLimit[]>()
   /** Compiled limits by definition. Most come from Plans, so many clients share the same objects. */
   readonly #compiled = new WeakMap<RateLimitSpec, CompiledLimit>()
 
-  constructor(own: readonly RateLimitSpec[], place: LimitPlace) {
+  constructor(own: readonly RateLimitSpec[], place: LimitNamespace) {
     this.#own = own
     this.#place = place
     this.#withoutCaller = this.#merge(NOTHING)

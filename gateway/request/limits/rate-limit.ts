@@ -1,6 +1,6 @@
 import { isForCall } from '../../../shared/callers/model-counts.ts'
 import type { RateLimitSpec } from '../../../shared/definitions/consumers/rate-limit.ts'
-import { placeOf } from './limit-place.ts'
+import { placeOf } from './limit-namespace.ts'
 import type { PluginServices } from '../phases/plugin.ts'
 import { countByGroups } from './client-groups.ts'
 import { KeyHash } from '../../../shared/callers/key-hash.ts'
@@ -25,9 +25,9 @@ type RateLimitOptions = {
 }
 
 /** Limits the rate of requests: 429 OVER_RATE_LIMIT. */
-export function rateLimit(options: RateLimitOptions, parts: PluginServices): Check {
-  const { counters, steadyMs, limitStore: store, metrics, sharedCounts } = parts
-  const limits = new MergedLimits(options.limits ?? [], placeOf(options.bucket, parts))
+export function rateLimit(options: RateLimitOptions, dependencies: PluginServices): Check {
+  const { counters, steadyMs, limitStore: store, metrics, sharedCounts } = dependencies
+  const limits = new MergedLimits(options.limits ?? [], placeOf(options.bucket, dependencies))
   const fields = limitFields(options.headers)
   const isOldForm = options.headers === 'x-ratelimit' || options.headers === 'both'
   const hash = new KeyHash()
@@ -86,7 +86,8 @@ export function rateLimit(options: RateLimitOptions, parts: PluginServices): Che
     if (states.length === 0 && stored === null) return undefined
     if (isOldForm) context.response.dropped = OLD_FIELDS
     const refusing = states.length === 0 ? -1 : decide(context)
-    if (context.metering !== null && refusing < 0) countTokensLater(context, states, stored, parts)
+    if (context.metering !== null && refusing < 0)
+      countTokensLater(context, states, stored, dependencies)
     // If a local limit refuses, the store need not be asked.
     if (store !== null && stored !== null && refusing < 0) {
       const here = states.map(({ limit }) => limit)

@@ -5,7 +5,7 @@ import { KeyHash } from '../../../shared/callers/key-hash.ts'
 import type { LimitStore } from '../../callers/limits/limit-store.ts'
 import { StoreKey, STORE_SEED } from '../../callers/limits/store-key.ts'
 
-type ReadingParts = {
+type ReadingDependencies = {
   readonly counters: Counters
   /** How many workers count in the same memory. */
   readonly workers: number
@@ -19,20 +19,20 @@ type ReadingParts = {
 /** Reads counters by name, for status requests. Counts nothing, and never rejects. */
 export async function readCounters(
   names: readonly CounterName[],
-  parts: ReadingParts,
+  dependencies: ReadingDependencies,
 ): Promise<readonly Readings[]> {
-  const { limitStore } = parts
+  const { limitStore } = dependencies
   const all: Readings[] = []
   for (const name of names) {
     const isStored = limitStore !== null && name.limit.scope === 'cluster'
     // Sequentially: many concurrent queries would delay the store's decisions for requests.
-    all.push(isStored ? await readStored(name, limitStore) : readHere(name, parts))
+    all.push(isStored ? await readStored(name, limitStore) : readHere(name, dependencies))
   }
   return all
 }
 
-function readHere(name: CounterName, parts: ReadingParts): Readings {
-  const { counters, workers, sharedSeed, steadyMs } = parts
+function readHere(name: CounterName, dependencies: ReadingDependencies): Readings {
+  const { counters, workers, sharedSeed, steadyMs } = dependencies
   const hash = new KeyHash()
   const readings: Readings = []
   for (let worker = 0; worker < (name.limit.scope === 'worker' ? workers : 1); worker++) {

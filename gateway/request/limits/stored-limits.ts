@@ -10,7 +10,7 @@ import { keepHold, overReply } from './over-limit.ts'
 /** A request's limit that is counted in an external store. */
 export type StoredLimit = StoreCharge & { readonly limit: CompiledLimit }
 
-type StoredParts = {
+type StoredDependencies = {
   readonly store: LimitStore
   readonly counters: Counters
   readonly metrics: WorkerMetrics
@@ -27,7 +27,7 @@ export async function askStore(
   context: RequestContext,
   limitsHere: readonly CompiledLimit[],
   stored: readonly StoredLimit[],
-  { store, counters, metrics, fields, steadyMs }: StoredParts,
+  { store, counters, metrics, fields, steadyMs }: StoredDependencies,
 ): Promise<Reply | undefined> {
   const here = limitsHere.length === 0 ? [] : counters.counted()
   const countedAtMs = steadyMs()

@@ -112,7 +112,7 @@ export class Attempts {
   #charge(address: string): void {
     this.#hash.start(this.#begin[0], this.#begin[1])
     this.#hash.text(networkText(address))
-    this.#hash.madeUp()
+    this.#hash.clientChosen()
     this.#counters.clear()
     this.#counters.charge(this.#rule, 1, this.#hash, true)
   }

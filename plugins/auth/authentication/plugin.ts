@@ -49,14 +49,14 @@ export const compile: CompilePlugin<typeof declaration> = (options, services, si
 function authentication(
   options: AuthenticationOptions,
   { authenticators, plugins }: PluginSite,
-  parts: PluginServices,
+  dependencies: PluginServices,
 ): Check {
-  const { admit, strip, refuse, lockout } = admission(options, parts)
+  const { admit, strip, refuse, lockout } = admission(options, dependencies)
   const needsAll = options.require === 'all'
   const missingOf = missingReplies(authenticators)
   const differenceOf = comparePeople(options.agreeOn, { trustEmail: trustsEmail(plugins) })
   const validityByName: Validity = (identity) =>
-    validityFor(identity, parts.consumers.byName(identity.consumer?.name ?? ''))
+    validityFor(identity, dependencies.consumers.byName(identity.consumer?.name ?? ''))
 
   function nobody(context: RequestContext): StageResult {
     const isOptional = options.require === 'none' || authenticators.length === 0
@@ -66,7 +66,7 @@ function authentication(
     }
     strip(context)
     if (options.anonymous !== undefined) {
-      const consumer = parts.consumers.byName(options.anonymous)
+      const consumer = dependencies.consumers.byName(options.anonymous)
       if (consumer === null) return NO_ANONYMOUS
       return admit(context, anonymousIdentity(consumer, validityByName))
     }
@@ -122,7 +122,7 @@ function authentication(
   const fields = authenticators.flatMap((each) => each.fields)
   return (context) => {
     context.access.fields = fields
-    const known = knownBefore(context, parts.current.table.defaults)
+    const known = knownBefore(context, dependencies.current.table.defaults)
     return known === null ? ask(context, 0, NOBODY) : admit(context, known)
   }
 }
@@ -154,10 +154,13 @@ type Admission = {
   readonly strip: (context: RequestContext) => void
 }
 
-function admission({ attempts, headers }: AuthenticationOptions, parts: PluginServices): Admission {
+function admission(
+  { attempts, headers }: AuthenticationOptions,
+  dependencies: PluginServices,
+): Admission {
   const fields = identityFields(headers)
-  const { steadyMs, metrics } = parts
-  const { counters } = parts.service(service)
+  const { steadyMs, metrics } = dependencies
+  const { counters } = dependencies.service(service)
   const onFull = (): void => metrics.noRoom('attempts', 1)
   const guard =
     attempts === false
@@ -173,7 +176,7 @@ function admission({ attempts, headers }: AuthenticationOptions, parts: PluginSe
       const isAttempt = access.isGuessable && reply.status === 401
       const waitMs = isAttempt ? (guard?.failed(exchange.clientAddress) ?? 0) : 0
       if (waitMs === 0) return reply
-      noteProxy(exchange, parts)
+      noteProxy(exchange, dependencies)
       return withRetryAfter(TOO_MANY_ATTEMPTS, waitMs)
     },
     strip: fields.strip,
@@ -184,13 +187,13 @@ function admission({ attempts, headers }: AuthenticationOptions, parts: PluginSe
         ? (guard?.succeeded(identity, context.exchange.clientAddress) ?? 0)
         : 0
       if (waitMs > 0) return withRetryAfter(TOO_MANY_ATTEMPTS, waitMs)
-      const refusal = consumer === null ? undefined : refusalOf(consumer, context, parts)
+      const refusal = consumer === null ? undefined : refusalOf(consumer, context, dependencies)
       if (refusal !== undefined) return refusal
       const { route, exchange } = context
-      const entitlements = identity.entitlements(parts.current.table.plans)
+      const entitlements = identity.entitlements(dependencies.current.table.plans)
       const { method } = exchange
       if (route !== null && !mayCall(entitlements, route, method)) return NOT_IN_PLAN
-      const ambiguous = refuseAmbiguousPath(context, parts, (other, chosen) =>
+      const ambiguous = refuseAmbiguousPath(context, dependencies, (other, chosen) =>
         isStricterFor(entitlements, { other, chosen }, method),
       )
       if (ambiguous !== undefined) return ambiguous

@@ -72,12 +72,12 @@ function signedBody(digest: BodyDigest): StreamedBody {
  * Authenticates clients by a signature of the request (RFC 9421, draft-cavage-http-signatures-12) with a Consumer's
  * secret.
  */
-function hmac(options: HmacOptions, parts: PluginServices, digests: Digests): Authenticator {
+function hmac(options: HmacOptions, dependencies: PluginServices, digests: Digests): Authenticator {
   const { forms = ['rfc9421', 'draft-cavage'], dateHeader } = options
   const date = dateHeader === undefined ? null : dateHeader.toLowerCase()
   const isNew = forms.includes('rfc9421')
   const isOld = forms.includes('draft-cavage')
-  const judge = judgement(options, parts, digests)
+  const judge = judgement(options, dependencies, digests)
 
   function authenticate(context: RequestContext): Authenticated {
     const { exchange } = context
@@ -98,29 +98,31 @@ function hmac(options: HmacOptions, parts: PluginServices, digests: Digests): Au
 
 type Judge = (context: RequestContext, given: readonly GivenSignature[]) => Authenticated
 
-function judgement(options: HmacOptions, parts: PluginServices, digests: Digests): Judge {
+function judgement(options: HmacOptions, dependencies: PluginServices, digests: Digests): Judge {
   const { components = ['@method', '@path', '@query'], skewSeconds = 60 } = options
   const maxAgeSeconds = options.maxAgeSeconds ?? 300
   const algorithms: readonly string[] = options.algorithms ?? Object.keys(HASHES)
   /** From the earliest accepted time to the latest, both included. */
   const forMs = (skewSeconds + maxAgeSeconds + 1) * 1_000
-  const secrets = new OpenSecrets(parts)
+  const secrets = new OpenSecrets(dependencies)
 
   /** Returns the refusal if a valid signature is too old, too new or already used. */
   function freshness({ created, expires, keyId, nonce }: GivenSignature): Reply | null {
-    const now = parts.epochMs() / 1_000
+    const now = dependencies.epochMs() / 1_000
     if (created === null) return UNDATED
     if (created > now + skewSeconds || created < now - maxAgeSeconds) return STALE
     if (expires !== null && expires <= now) return STALE
     if (nonce === null) return options.nonce === 'required' ? NO_NONCE : null
-    const taken = parts.service(service).take(keyId, nonce, { forMs, nowMs: parts.steadyMs() })
+    const taken = dependencies
+      .service(service)
+      .take(keyId, nonce, { forMs, nowMs: dependencies.steadyMs() })
     if (taken === 'full') return NO_ROOM
     return taken === 'used' ? REPLAYED : null
   }
 
   return (context, given) => {
-    const known = given.find(({ keyId }) => parts.consumers.byHmacKey(keyId) !== null)
-    const credential = known === undefined ? null : parts.consumers.byHmacKey(known.keyId)
+    const known = given.find(({ keyId }) => dependencies.consumers.byHmacKey(keyId) !== null)
+    const credential = known === undefined ? null : dependencies.consumers.byHmacKey(known.keyId)
     if (known === undefined || credential === null) return WRONG
     const secret = secrets.of(credential)
     if (secret === null) return SEALED
@@ -163,11 +165,11 @@ function bodyOf(
 
 /** Decrypts the secrets of Consumers on first use. */
 class OpenSecrets {
-  readonly #parts: PluginServices
+  readonly #dependencies: PluginServices
   readonly #opened = new WeakMap<HmacSecret, string | null>()
 
-  constructor(parts: PluginServices) {
-    this.#parts = parts
+  constructor(dependencies: PluginServices) {
+    this.#dependencies = dependencies
   }
 
   /** Returns null if the secret cannot be decrypted. */
@@ -181,7 +183,7 @@ class OpenSecrets {
 
   #open({ place, secret }: HmacSecret): string | null {
     try {
-      return openedText(this.#parts.sealKeys, place, secret)
+      return openedText(this.#dependencies.sealKeys, place, secret)
     } catch {
       return null
     }

@@ -14,7 +14,7 @@ import {
   remoteSecondsSchema,
   remoteTimeoutSchema,
   skewSchema,
-  tokenPlaces,
+  tokenLocations,
   tokenPurpose,
 } from '../tokens/options.ts'
 import { declarePlugin } from '../../../shared/plugins/declare.ts'
@@ -109,7 +109,7 @@ const keySchema = z.union([
 /** Authenticates clients by a token that an issuer has signed (RFC 7519). */
 const jwtSchema = z
   .strictObject({
-    ...tokenPlaces,
+    ...tokenLocations,
     keys: z
       .array(keySchema)
       .min(1)

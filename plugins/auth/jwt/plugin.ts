@@ -7,11 +7,11 @@ import {
   type Reply,
   type RequestContext,
 } from '../../../gateway/plugin.ts'
-import { TOKEN_REPLIES, tokenPlaces } from '../tokens/bearer.ts'
+import { TOKEN_REPLIES, tokenLocations } from '../tokens/bearer.ts'
 import type { Claims } from '../../../shared/callers/claims.ts'
 import { secondsOf } from '../tokens/claim-values.ts'
 import { KnownTokens, tokenHash } from '../tokens/known-tokens.ts'
-import { identifier, type TokenParts } from '../tokens/token-identity.ts'
+import { identifier, type TokenDependencies } from '../tokens/token-identity.ts'
 import { isAccessToken, mayPresent } from '../tokens/token-purpose.ts'
 import { keySources } from '../tokens/token-sources.ts'
 import type { TokenRules } from '../tokens/verify-token.ts'
@@ -20,7 +20,7 @@ import type { TokenRules } from '../tokens/verify-token.ts'
 const KNOWN_TOKEN_MS_MAX = 300_000
 
 /** Which tokens this plugin handles. */
-type TokenTaste = {
+type TokenFilter = {
   /** Leave tokens that are not JWTs to another plugin. */
   readonly leavesOpaque: boolean
 }
@@ -33,12 +33,12 @@ export const compile: CompilePlugin<typeof declaration> = (options, services, { 
 /** Authenticates clients by a token that an issuer has signed. */
 export function jwt(
   options: JwtOptions,
-  parts: TokenParts,
-  { leavesOpaque }: TokenTaste,
+  dependencies: TokenDependencies,
+  { leavesOpaque }: TokenFilter,
 ): Authenticator {
-  const { consumers, secrets, epochMs } = parts
-  const places = tokenPlaces(options)
-  const sources = keySources(options, parts)
+  const { consumers, secrets, epochMs } = dependencies
+  const places = tokenLocations(options)
+  const sources = keySources(options, dependencies)
   const documents = sources.flatMap(({ document }) => (document === null ? [] : [document]))
   const known = new KnownTokens(identifier(options, consumers), consumers)
   const revoked = new Set(options.revoked)
@@ -101,7 +101,7 @@ export function jwt(
 
   function admitted(context: RequestContext, result: Identity | Reply): Identity | Reply {
     if (!(result instanceof Identity)) return result
-    if (!mayPresent(result.claims, context, options, parts.tls)) return TOKEN_REPLIES.bound
+    if (!mayPresent(result.claims, context, options, dependencies.tls)) return TOKEN_REPLIES.bound
     places.strip(context)
     return result
   }

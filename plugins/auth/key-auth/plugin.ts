@@ -88,7 +88,7 @@ function verifiedFrom(verified: KeyAuthOptions['emailVerified'] = false): number
 }
 
 /** Where requests may carry a key. */
-type Places = {
+type KeyLocations = {
   /** Lower-case names, in the order in which they are checked. */
   readonly fields: readonly string[]
   /** Null: none. */
@@ -97,7 +97,7 @@ type Places = {
   readonly isBasic: boolean
 }
 
-function placesOf({ header = 'X-Api-Key', query, cookie, basic }: KeyAuthOptions): Places {
+function placesOf({ header = 'X-Api-Key', query, cookie, basic }: KeyAuthOptions): KeyLocations {
   const names = header === false ? [] : [header].flat()
   return {
     fields: names.map((name) => name.toLowerCase()),
@@ -107,7 +107,7 @@ function placesOf({ header = 'X-Api-Key', query, cookie, basic }: KeyAuthOptions
   }
 }
 
-function keyIn(exchange: Exchange, { fields, query, cookie }: Places): Sent | null {
+function keyIn(exchange: Exchange, { fields, query, cookie }: KeyLocations): Sent | null {
   for (const field of fields) {
     const value = exchange.header(field)
     const key = value === undefined ? '' : keyOf(field, value)
@@ -145,14 +145,14 @@ function keyOf(field: string, value: string): string {
 }
 
 /** Removes the key from the request for the target. Other fields stay, since they may be meant for the target. */
-function strip(context: RequestContext, { query, cookie }: Places, sent: Sent | null): void {
+function strip(context: RequestContext, { query, cookie }: KeyLocations, sent: Sent | null): void {
   if (sent?.place === 'header') dropFields(context, [sent.name])
   if (query !== null) dropParameter(context, query)
   if (cookie !== null) dropCookies(context, (name) => name === cookie)
 }
 
 /** The 401 replies. git and skopeo send credentials only after a Basic challenge. */
-function refusalsOf({ isBasic }: Places, api: string) {
+function refusalsOf({ isBasic }: KeyLocations, api: string) {
   const basic = isBasic ? `WWW-Authenticate: Basic realm="${api}", charset="UTF-8"\r\n` : ''
   const challenged = (reply: Reply): Reply => ({
     ...reply,

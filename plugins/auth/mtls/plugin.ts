@@ -34,7 +34,7 @@ const EXPIRED = errorReply('CREDENTIALS_INVALID.expired-certificate')
 const MALFORMED = errorReply('CREDENTIALS_INVALID.malformed-certificate')
 
 /** The owner of a certificate. Valid until a Consumer changes. */
-type Belonging = { readonly version: number; readonly identity: Identity | null }
+type CertificateOwner = { readonly version: number; readonly identity: Identity | null }
 
 export const compile: CompilePlugin<typeof declaration> = (options, services) => ({
   authenticator: mtls(options, services),
@@ -46,7 +46,7 @@ function mtls(options: MtlsOptions, { consumers, epochMs, tls }: PluginServices)
     options.authorities === undefined ? null : new Authorities(options.authorities)
   const told = options.proxies === undefined ? null : proxyHeader(options.proxies)
   const ruled = compileRules(options.rules ?? [])
-  const belongings = new WeakMap<ClientCertificate, Belonging>()
+  const belongings = new WeakMap<ClientCertificate, CertificateOwner>()
   const ofConnections = new WeakMap<object, ClientCertificate>()
 
   function shown(context: RequestContext): ClientCertificate | 'none' | 'malformed' {

@@ -7,7 +7,7 @@ import {
   remoteSecondsSchema,
   remoteTimeoutSchema,
   skewSchema,
-  tokenPlaces,
+  tokenLocations,
   tokenPurpose,
 } from '../tokens/options.ts'
 import { remoteUrlSchema, secretNameSchema } from '../../../shared/definitions/common.ts'
@@ -15,7 +15,7 @@ import { declarePlugin } from '../../../shared/plugins/declare.ts'
 
 /** Authenticates clients by a token that an authorization server validates (RFC 7662). */
 const oauth2IntrospectionSchema = z.strictObject({
-  ...tokenPlaces,
+  ...tokenLocations,
   url: remoteUrlSchema.describe('The introspection endpoint.'),
   clientId: z
     .string()

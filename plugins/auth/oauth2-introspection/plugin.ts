@@ -11,11 +11,11 @@ import {
   type RequestContext,
 } from '../../../gateway/plugin.ts'
 import type { TargetGuard } from '../../../shared/net/target-guard.ts'
-import { TOKEN_REPLIES, tokenPlaces, type TokenPlaces } from '../tokens/bearer.ts'
+import { TOKEN_REPLIES, tokenLocations, type TokenLocations } from '../tokens/bearer.ts'
 import type { Claims } from '../../../shared/callers/claims.ts'
 import { fitsClaim, secondsOf } from '../tokens/claim-values.ts'
 import { KnownTokens, tokenHash } from '../tokens/known-tokens.ts'
-import { identifier, type TokenParts } from '../tokens/token-identity.ts'
+import { identifier, type TokenDependencies } from '../tokens/token-identity.ts'
 import { isAccessToken, mayPresent } from '../tokens/token-purpose.ts'
 
 /** Concurrent introspection calls of one plugin. Further requests get 503. @limit Authentication */
@@ -36,9 +36,9 @@ export const compile: CompilePlugin<typeof declaration> = (options, services) =>
  */
 function oauth2Introspection(
   options: Oauth2IntrospectionOptions,
-  parts: TokenParts,
+  dependencies: TokenDependencies,
 ): Authenticator {
-  const introspection = new Introspection(options, parts)
+  const introspection = new Introspection(options, dependencies)
   return {
     authenticate: (context) => introspection.authenticate(context),
     fields: introspection.fields,
@@ -53,8 +53,8 @@ type Lookup = { readonly token: string; readonly hashed: string; readonly secret
 
 class Introspection {
   readonly #options: Oauth2IntrospectionOptions
-  readonly #parts: TokenParts
-  readonly #places: TokenPlaces
+  readonly #dependencies: TokenDependencies
+  readonly #places: TokenLocations
   /** See Authenticator. */
   readonly fields: readonly string[]
   readonly #known: KnownTokens
@@ -66,21 +66,21 @@ class Introspection {
   #version = -1
   #lastMs = 0
 
-  constructor(options: Oauth2IntrospectionOptions, parts: TokenParts) {
+  constructor(options: Oauth2IntrospectionOptions, dependencies: TokenDependencies) {
     this.#options = options
-    this.#parts = parts
-    this.#places = tokenPlaces(options)
+    this.#dependencies = dependencies
+    this.#places = tokenLocations(options)
     this.fields = this.#places.fields
-    const identify = identifier(options, parts.consumers)
-    this.#known = new KnownTokens(identify, parts.consumers)
-    this.#stale = new KnownTokens(identify, parts.consumers)
+    const identify = identifier(options, dependencies.consumers)
+    this.#known = new KnownTokens(identify, dependencies.consumers)
+    this.#stale = new KnownTokens(identify, dependencies.consumers)
   }
 
   authenticate(context: RequestContext): Identity | Reply | null | Promise<Identity | Reply> {
     const token = this.#places.find(context.exchange)
     if (token === null) return null
     if (token === '') return TOKEN_REPLIES.invalid
-    const { secrets, epochMs } = this.#parts
+    const { secrets, epochMs } = this.#dependencies
     const nowMs = epochMs()
     // Entries cached while the clock was ahead would stay too long.
     const isSetBack = nowMs < this.#lastMs - SET_BACK_MS_MAX
@@ -100,7 +100,7 @@ class Introspection {
 
   async #inspect(context: RequestContext, lookup: Lookup): Promise<Identity | Reply> {
     const claims = await this.#askOnce(lookup)
-    const nowMs = this.#parts.epochMs()
+    const nowMs = this.#dependencies.epochMs()
     const { hashed } = lookup
     if (claims === null) {
       const before = this.#stale.find(hashed, nowMs)
@@ -134,7 +134,7 @@ class Introspection {
     const before = this.#underWay.get(hashed)
     if (before !== undefined) return before
     if (this.#underWay.size >= INTROSPECTIONS_UNDER_WAY_MAX) return Promise.resolve(null)
-    const response = ask(this.#options, lookup, this.#parts.guard).finally(() =>
+    const response = ask(this.#options, lookup, this.#dependencies.guard).finally(() =>
       this.#underWay.delete(hashed),
     )
     this.#underWay.set(hashed, response)
@@ -164,7 +164,7 @@ class Introspection {
 
   #admitted(context: RequestContext, result: Identity | Reply): Identity | Reply {
     if (!(result instanceof Identity)) return result
-    if (!mayPresent(result.claims, context, this.#options, this.#parts.tls))
+    if (!mayPresent(result.claims, context, this.#options, this.#dependencies.tls))
       return TOKEN_REPLIES.bound
     this.#places.strip(context)
     return result

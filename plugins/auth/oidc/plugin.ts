@@ -29,7 +29,7 @@ import {
 import { ProviderClient } from './provider.ts'
 import { renewOnce, validMsOf, type RenewalOutcome } from './renewal.ts'
 import { claimsOf, sessionKey, sessionOf, type Session } from './session.ts'
-import { identifier, type TokenParts } from '../tokens/token-identity.ts'
+import { identifier, type TokenDependencies } from '../tokens/token-identity.ts'
 import { service } from './service.ts'
 
 /** Time that a user has to complete an `oidc` login. @limit Authentication */
@@ -64,7 +64,9 @@ type Renewal = {
   untilMs: number
 }
 
-type OidcParts = TokenParts & Pick<PluginServices, 'steadyMs'> & ReturnType<typeof service.inWorker>
+type OidcDependencies = TokenDependencies &
+  Pick<PluginServices, 'steadyMs'> &
+  ReturnType<typeof service.inWorker>
 
 export const compile: CompilePlugin<typeof declaration> = (options, services, { plugins }) => {
   const { require, anonymous } = plugins.authentication ?? {}
@@ -77,22 +79,22 @@ export const compile: CompilePlugin<typeof declaration> = (options, services, { 
 /** Authenticates users by a session in an encrypted cookie. Users without one are sent to log in. */
 function oidc(
   options: OidcOptions,
-  parts: OidcParts,
+  dependencies: OidcDependencies,
   /** False: anonymous requests are allowed, so users are not sent to log in. */
   { isNeeded }: { readonly isNeeded: boolean },
 ): Authenticator {
-  const relying = new RelyingParty(options, parts, isNeeded)
+  const relying = new RelyingParty(options, dependencies, isNeeded)
   return {
     authenticate: (context) => relying.authenticate(context),
     fields: ['cookie'],
     missing: LOGIN_REQUIRED,
-    isRevoked: ({ claims }) => isEndedSession(claims, parts.endedSessions),
+    isRevoked: ({ claims }) => isEndedSession(claims, dependencies.endedSessions),
   }
 }
 
 class RelyingParty {
   readonly #options: OidcOptions
-  readonly #parts: OidcParts
+  readonly #dependencies: OidcDependencies
   readonly #isNeeded: boolean
   readonly #cookie: string
   readonly #client: ProviderClient
@@ -107,15 +109,18 @@ class RelyingParty {
   /** The context that cookies are sealed with. */
   readonly #context: string
 
-  constructor(options: OidcOptions, parts: OidcParts, isNeeded: boolean) {
+  constructor(options: OidcOptions, dependencies: OidcDependencies, isNeeded: boolean) {
     this.#options = options
-    this.#parts = parts
+    this.#dependencies = dependencies
     this.#isNeeded = isNeeded
     this.#cookie = options.cookie ?? 'raftway-session'
     this.#context = JSON.stringify([options.issuer, options.clientId, this.#cookie])
-    this.#client = new ProviderClient(options, parts)
-    this.#known = new KnownTokens(identifier(options, parts.consumers), parts.consumers)
-    parts.endedSessions.follow()
+    this.#client = new ProviderClient(options, dependencies)
+    this.#known = new KnownTokens(
+      identifier(options, dependencies.consumers),
+      dependencies.consumers,
+    )
+    dependencies.endedSessions.follow()
   }
 
   authenticate(
@@ -130,19 +135,19 @@ class RelyingParty {
     const text = readCookies(exchange.header('cookie'), this.#cookie)
     if (text === null) return this.#withoutSession(context, seal)
     const hashed = tokenHash(text)
-    const { version } = this.#parts.endedSessions
+    const { version } = this.#dependencies.endedSessions
     if (version !== this.#endedVersion) {
       this.#endedVersion = version
       this.#known.clear()
     }
-    const found = this.#known.find(hashed, this.#parts.epochMs())
+    const found = this.#known.find(hashed, this.#dependencies.epochMs())
     if (found !== null) return this.#admitted(context, found)
     return this.#open(context, seal, { text, hashed })
   }
 
   /** Null while the Secret that encrypts the cookies cannot be used. */
   #currentSeal(): CookieSeal | null {
-    const { secrets } = this.#parts
+    const { secrets } = this.#dependencies
     if (this.#version === secrets.version) return this.#seal
     this.#version = secrets.version
     this.#known.clear()
@@ -163,7 +168,7 @@ class RelyingParty {
   ): Identity | Reply | null | Promise<Identity | Reply | null> {
     // Only this plugin can have encrypted it, so the type is safe.
     const session = seal.open('session', text) as Session | null
-    const nowMs = this.#parts.epochMs()
+    const nowMs = this.#dependencies.epochMs()
     if (session === null || session.endsAtMs <= nowMs || this.#isEnded(session)) {
       return this.#withoutSession(context, seal)
     }
@@ -175,7 +180,7 @@ class RelyingParty {
 
   /** Whether a logout has ended the session, in this browser or in another copy of the cookie. */
   #isEnded(session: Session): boolean {
-    return this.#parts.endedSessions.has(sessionKey(session, this.#context))
+    return this.#dependencies.endedSessions.has(sessionKey(session, this.#context))
   }
 
   #keep(hashed: string, session: Session, chars: number): Identity | Reply {
@@ -197,7 +202,7 @@ class RelyingParty {
     { session, hashed }: { readonly session: Session; readonly hashed: string },
   ): Promise<Identity | Reply | null> {
     const outcome = await this.#renewal(session, hashed, seal).outcome
-    const nowMs = this.#parts.epochMs()
+    const nowMs = this.#dependencies.epochMs()
     // The user may have logged out during the call.
     if (outcome === 'refused' || this.#isEnded(session)) {
       context.response.lines += clearCookies(
@@ -223,14 +228,14 @@ class RelyingParty {
   }
 
   #renewal(session: Session, hashed: string, seal: CookieSeal): Renewal {
-    const nowMs = this.#parts.steadyMs()
+    const nowMs = this.#dependencies.steadyMs()
     const before = this.#renewals.get(hashed)
     if (before !== undefined && before.untilMs > nowMs) return before
-    const { epochMs, renewals } = this.#parts
+    const { epochMs, renewals } = this.#dependencies
     const renewal: Renewal = {
       outcome: renewOnce(session, { client: this.#client, seal, epochMs, renewals }).then(
         (outcome) => {
-          renewal.untilMs = this.#parts.steadyMs() + validMsOf(outcome)
+          renewal.untilMs = this.#dependencies.steadyMs() + validMsOf(outcome)
           return outcome
         },
       ),
@@ -258,7 +263,7 @@ class RelyingParty {
       nonce,
       verifier,
       path: [wanted, exchange.path].find(({ length }) => length <= LOGIN_PATH_CHARS_MAX) ?? '/',
-      untilMs: this.#parts.epochMs() + LOGIN_SECONDS_MAX * 1_000,
+      untilMs: this.#dependencies.epochMs() + LOGIN_SECONDS_MAX * 1_000,
     }
     const url = new URL(provider.authorizationEndpoint)
     const parameters = {
@@ -301,7 +306,8 @@ class RelyingParty {
       setCookie(name, '', { ...options, seconds: 0 }) +
       (long === null ? '' : clearCookies(cookies, this.#loginCookie('url'), options))
     const failed = { ...LOGIN_FAILED, lines: LOGIN_FAILED.lines + gone }
-    if (login.untilMs <= this.#parts.epochMs() || code === undefined || code === '') return failed
+    if (login.untilMs <= this.#dependencies.epochMs() || code === undefined || code === '')
+      return failed
     // RFC 9207 2.4: refuse a code of another provider.
     if (issuer !== undefined && issuer !== this.#options.issuer) return failed
     const granted = await this.#client.grant({
@@ -317,7 +323,7 @@ class RelyingParty {
       state: state.slice(0, 8),
       path: path.length > SESSION_PATH_CHARS_MAX ? null : path,
     }
-    const session = sessionOf(granted, origin, this.#options, this.#parts.epochMs())
+    const session = sessionOf(granted, origin, this.#options, this.#dependencies.epochMs())
     if (typeof session === 'string')
       return { refused: failed, unavailable: TOKEN_REPLIES.unavailable, 'too-large': TOO_LARGE }[
         session
@@ -336,7 +342,7 @@ class RelyingParty {
     { state, login }: { readonly state: string; readonly login: Login | null },
   ): Reply | null {
     const session = this.#sessionIn(exchange, seal)
-    const nowMs = this.#parts.epochMs()
+    const nowMs = this.#dependencies.epochMs()
     if (session === null || session.endsAtMs <= nowMs || this.#isEnded(session)) return null
     const isOrigin = state.startsWith(session.login.state)
     if (!isOrigin && login !== null && login.untilMs > nowMs) return null
@@ -359,7 +365,10 @@ class RelyingParty {
     const session = this.#sessionIn(exchange, seal)
     if (session !== null) {
       const ended = { ...sessionKey(session, this.#context), untilMs: session.endsAtMs }
-      this.#parts.endedSessions.end(ended, Math.min(this.#parts.epochMs(), this.#parts.steadyMs()))
+      this.#dependencies.endedSessions.end(
+        ended,
+        Math.min(this.#dependencies.epochMs(), this.#dependencies.steadyMs()),
+      )
     }
     const { afterLogout = '/', clientId } = this.#options
     const after = afterLogout.startsWith('/') ? this.#base(exchange) + afterLogout : afterLogout
@@ -393,7 +402,7 @@ class RelyingParty {
   }
 
   #sessionLines(exchange: Exchange, text: string, { endsAtMs }: Session): string {
-    const seconds = Math.max(1, Math.ceil((endsAtMs - this.#parts.epochMs()) / 1_000))
+    const seconds = Math.max(1, Math.ceil((endsAtMs - this.#dependencies.epochMs()) / 1_000))
     // Every session fits: see `fitsInCookies`.
     return setCookies(this.#cookie, text, { ...this.#cookieOptions(exchange), seconds }) ?? ''
   }

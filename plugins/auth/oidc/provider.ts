@@ -21,7 +21,7 @@ import {
 } from '../tokens/discovery.ts'
 import { RemoteDocument } from '../tokens/remote-document.ts'
 import { remoteSource } from '../tokens/token-sources.ts'
-import type { TokenParts } from '../tokens/token-identity.ts'
+import type { TokenDependencies } from '../tokens/token-identity.ts'
 
 export const PROVIDER_CACHE_MS = 3_600_000
 const PROVIDER_STALE_MS = 86_400_000
@@ -60,15 +60,15 @@ export class ProviderClient {
   /** For each call to the provider. */
   readonly timeoutMs: number
   readonly #options: OidcOptions
-  readonly #parts: TokenParts
+  readonly #dependencies: TokenDependencies
   readonly #transport: OAuthTransport
   readonly #document: RemoteDocument<Provider>
 
-  constructor(options: OidcOptions, parts: TokenParts) {
+  constructor(options: OidcOptions, dependencies: TokenDependencies) {
     this.#options = options
-    this.#parts = parts
+    this.#dependencies = dependencies
     this.timeoutMs = options.timeoutMs ?? 5_000
-    this.#transport = transportOf(parts.guard, this.timeoutMs, options.ca)
+    this.#transport = transportOf(dependencies.guard, this.timeoutMs, options.ca)
     this.#document = new RemoteDocument({
       options: {
         url: metadataUrl(options.issuer),
@@ -78,7 +78,7 @@ export class ProviderClient {
       },
       load: ({ url }) => this.#load(url),
       isSame: (a, b) => JSON.stringify(a) === JSON.stringify(b),
-      epochMs: parts.epochMs,
+      epochMs: dependencies.epochMs,
     })
   }
 
@@ -125,7 +125,10 @@ export class ProviderClient {
       status === 200 ? await this.#verify(text.trim(), provider, { needsExpiry: false }) : 'refused'
     if (signed !== 'refused') return signed
     const fields = { plugin: 'oidc', url, status, cure: 'userInfo: false' }
-    this.#parts.warn(fields, 'UserInfo returns no claims, so only those of the ID token are used')
+    this.#dependencies.warn(
+      fields,
+      'UserInfo returns no claims, so only those of the ID token are used',
+    )
     return null
   }
 
@@ -134,7 +137,7 @@ export class ProviderClient {
       return providerOf(metadataIn(await getJson(url, this.#transport), this.#options.issuer))
     } catch (error) {
       const fields = { plugin: 'oidc', url, reason: describeError(error) }
-      this.#parts.warn(fields, 'the metadata of the provider cannot be loaded')
+      this.#dependencies.warn(fields, 'the metadata of the provider cannot be loaded')
       throw error
     }
   }
@@ -146,7 +149,9 @@ export class ProviderClient {
 
   #secretFor(url: string): string | null {
     const { clientSecret } = this.#options
-    return clientSecret === undefined ? null : this.#parts.secrets.getFor(clientSecret.secret, url)
+    return clientSecret === undefined
+      ? null
+      : this.#dependencies.secrets.getFor(clientSecret.secret, url)
   }
 
   async #post(
@@ -181,13 +186,13 @@ export class ProviderClient {
   ): Promise<Claims | 'refused' | 'unavailable'> {
     const { ca, clientId, issuer, skewSeconds = SKEW_SECONDS_DEFAULT } = this.#options
     const times = { cacheMs: KEYS_CACHE_MS, staleMs: PROVIDER_STALE_MS, timeoutMs: this.timeoutMs }
-    const source = remoteSource(remoteKeys({ url: keysUrl, ca, ...times }, this.#parts), {
+    const source = remoteSource(remoteKeys({ url: keysUrl, ca, ...times }, this.#dependencies), {
       issuers: [issuer],
       audiences: null,
     })
     const { verifyToken } = await import('../tokens/verify-token.ts')
     const verified = await verifyToken(token, [source], {
-      nowMs: this.#parts.epochMs(),
+      nowMs: this.#dependencies.epochMs(),
       rules: {
         algorithms: null,
         audiences: [clientId],

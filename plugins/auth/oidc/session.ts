@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto'
 import type { EndedSession } from '../../../shared/callers/ended-sessions.ts'
-import { isMadeUp } from '../../../shared/made-up-keys.ts'
+import { isClientChosen } from '../../../shared/client-chosen-keys.ts'
 import { fitsInCookies } from './cookies.ts'
 import type { OidcOptions } from './options.ts'
 import type { Claims } from '../../../shared/callers/claims.ts'
@@ -38,7 +38,7 @@ export function sessionKey(
   const digest = createHash('sha256').update(text).digest()
   const [a, b] = [digest.readInt32LE(0), digest.readInt32LE(4)]
   // Must not look like a client-chosen key.
-  return { a: isMadeUp(a, b) ? a ^ 1 : a, b }
+  return { a: isClientChosen(a, b) ? a ^ 1 : a, b }
 }
 
 const SESSION_SECONDS_DEFAULT = 28_800

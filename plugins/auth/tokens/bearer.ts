@@ -1,4 +1,4 @@
-import type { TokenPlaceOptions } from './options.ts'
+import type { TokenLocationOptions } from './options.ts'
 import { queryValues } from '../../../shared/routing/match/query-parameters.ts'
 import { cookieValue } from '../../../shared/text/cookies.ts'
 import { errorMessage, type ErrorMessage } from '../../../shared/traffic-messages.ts'
@@ -54,7 +54,7 @@ function isScope(text: string): boolean {
 }
 
 /** Where requests may carry a token. */
-export type TokenPlaces = {
+export type TokenLocations = {
   /**
    * Returns the token of a request, or null without one. A token that is too long becomes empty, which is never valid.
    */
@@ -66,7 +66,12 @@ export type TokenPlaces = {
 }
 
 /** Returns the token places for the options of a plugin. */
-export function tokenPlaces({ header, query, cookie, keep }: TokenPlaceOptions): TokenPlaces {
+export function tokenLocations({
+  header,
+  query,
+  cookie,
+  keep,
+}: TokenLocationOptions): TokenLocations {
   const name = header === false ? null : (header ?? 'Authorization').toLowerCase()
   // Authorization may carry another kind of credential, which has a space after its scheme.
   const isBare = (field: string): boolean =>

@@ -10,7 +10,7 @@ import {
 } from './discovery.ts'
 import { RemoteDocument, type DocumentOptions } from './remote-document.ts'
 import { areSameKeys, keysOfSet, type TokenKey } from './token-keys.ts'
-import type { TokenParts } from './token-identity.ts'
+import type { TokenDependencies } from './token-identity.ts'
 
 const REMOTE_DOCUMENTS_MAX = 1_000
 
@@ -26,34 +26,45 @@ type KeySetOptions = DocumentOptions & {
 }
 
 /** Key sets of each worker, shared by all definitions with the same options. They survive config changes. */
-const SETS = new WeakMap<TokenParts, BoundedMap<string, KeySet>>()
+const SETS = new WeakMap<TokenDependencies, BoundedMap<string, KeySet>>()
 
 /** Returns the public keys of the JWK set at a URL (RFC 7517 5). */
-export function remoteKeys(options: KeySetOptions, parts: TokenParts): KeySet {
-  let sets = SETS.get(parts)
+export function remoteKeys(options: KeySetOptions, dependencies: TokenDependencies): KeySet {
+  let sets = SETS.get(dependencies)
   if (sets === undefined) {
     sets = new BoundedMap(REMOTE_DOCUMENTS_MAX)
-    SETS.set(parts, sets)
+    SETS.set(dependencies, sets)
   }
   const key = JSON.stringify(options)
   const known = sets.get(key)
   if (known !== undefined) return known
   const load = (): Promise<readonly TokenKey[]> =>
-    loadKeys(options, parts).catch((error: unknown) => {
-      parts.warn({ url: options.url, reason: describeError(error) }, 'keys cannot be fetched')
+    loadKeys(options, dependencies).catch((error: unknown) => {
+      dependencies.warn(
+        { url: options.url, reason: describeError(error) },
+        'keys cannot be fetched',
+      )
       throw error
     })
-  const set = new RemoteDocument({ options, load, isSame: areSameKeys, epochMs: parts.epochMs })
+  const set = new RemoteDocument({
+    options,
+    load,
+    isSame: areSameKeys,
+    epochMs: dependencies.epochMs,
+  })
   return sets.set(key, set)
 }
 
-async function loadKeys(options: KeySetOptions, parts: TokenParts): Promise<readonly TokenKey[]> {
+async function loadKeys(
+  options: KeySetOptions,
+  dependencies: TokenDependencies,
+): Promise<readonly TokenKey[]> {
   let { url } = options
   if (options.isIssuer === true)
-    url = urlIn(metadataIn(await get(metadataUrl(url), options, parts), url), 'jwks_uri')
+    url = urlIn(metadataIn(await get(metadataUrl(url), options, dependencies), url), 'jwks_uri')
   // Kubernetes responds with 406 unless the first type is accepted (RFC 7517 8.5).
   const accept = 'application/jwk-set+json, application/json'
-  const { status, body } = await get(url, { ...options, accept }, parts)
+  const { status, body } = await get(url, { ...options, accept }, dependencies)
   if (status !== 200) throw new Error(`status ${status}`)
   return keysOfSet(body)
 }
@@ -66,7 +77,7 @@ async function get(
     secret,
     timeoutMs,
   }: KeySetOptions & { readonly accept?: string },
-  { guard, secrets }: TokenParts,
+  { guard, secrets }: TokenDependencies,
 ): Promise<RemoteResponse> {
   const transport = transportOf(guard, timeoutMs, ca)
   if (secret === undefined) return getJson(url, transport, { accept })

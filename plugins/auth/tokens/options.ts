@@ -23,7 +23,7 @@ export const remoteTimeoutSchema = z.int().min(10).max(REMOTE_TIMEOUT_MS_MAX)
 export const remoteSecondsSchema = z.int().min(0).max(REMOTE_CACHE_SECONDS_MAX)
 
 /** Where a request carries its token. Gateways check in this order: header, query, cookie. */
-export const tokenPlaces = {
+export const tokenLocations = {
   header: z
     .union([headerNameSchema, z.literal(false)])
     .optional()
@@ -171,8 +171,8 @@ export const skewSchema = z
 
 const claimUseSchema = z.strictObject(claimUse)
 const purposeSchema = z.strictObject(tokenPurpose)
-const placesSchema = z.strictObject(tokenPlaces)
+const placesSchema = z.strictObject(tokenLocations)
 
 export type ClaimUseOptions = z.infer<typeof claimUseSchema>
 export type TokenPurposeOptions = z.infer<typeof purposeSchema>
-export type TokenPlaceOptions = z.infer<typeof placesSchema>
+export type TokenLocationOptions = z.infer<typeof placesSchema>

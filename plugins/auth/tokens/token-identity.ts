@@ -13,7 +13,7 @@ import { claimAt, KEY_OWNER, type Claims } from '../../../shared/callers/claims.
 import { fitsClaim, verifiedClaimAt, wordsOf } from './claim-values.ts'
 
 /** The dependencies of plugins that authenticate by token. */
-export type TokenParts = Pick<
+export type TokenDependencies = Pick<
   PluginServices,
   'consumers' | 'secrets' | 'guard' | 'epochMs' | 'warn'
 > &

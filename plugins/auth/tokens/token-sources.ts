@@ -3,7 +3,7 @@ import { SHARED_KEY_BYTES_MIN } from '../../../shared/limits.ts'
 import { remoteKeys } from './jwks.ts'
 import type { RemoteDocument } from './remote-document.ts'
 import { keyOfJwk, keyOfPem, keyOfSecret, type TokenKey } from './token-keys.ts'
-import type { TokenParts } from './token-identity.ts'
+import type { TokenDependencies } from './token-identity.ts'
 
 /**
  * Keys, or why there are none. `unavailable`: they cannot be loaded now. `unusable`: their Secret is missing or empty.
@@ -40,7 +40,7 @@ const HOUR_SECONDS = 3_600
 /** Returns the key sources of the options, in their order. */
 export function keySources(
   { keys, issuers }: Pick<JwtOptions, 'keys' | 'issuers'>,
-  parts: TokenParts,
+  dependencies: TokenDependencies,
 ): readonly KeySource[] {
   const specs: readonly KeySpec[] = keys ?? issuers?.map((issuer) => ({ issuer })) ?? []
   return specs.map((spec) => {
@@ -50,13 +50,13 @@ export function keySources(
       claims: spec.claims,
       consumer: spec.consumer,
     }
-    if ('secret' in spec) return sharedSource(spec, of, parts)
+    if ('secret' in spec) return sharedSource(spec, of, dependencies)
     if (!('pem' in spec) && !('jwk' in spec)) {
       const { jwks, ca, token, cacheSeconds = 600, staleSeconds = 24 * HOUR_SECONDS } = spec
       const { issuer = '', timeoutMs = 5_000 } = spec
       const times = { cacheMs: cacheSeconds * 1_000, staleMs: staleSeconds * 1_000, timeoutMs }
       const from = { url: jwks ?? issuer, isIssuer: jwks === undefined, ca, secret: token?.secret }
-      return remoteSource(remoteKeys({ ...from, ...times }, parts), of)
+      return remoteSource(remoteKeys({ ...from, ...times }, dependencies), of)
     }
     const key = 'pem' in spec ? keyOfPem(spec.pem, spec.kid) : keyOfJwk(spec.jwk)
     const known = key === null ? [] : [key]
@@ -81,7 +81,7 @@ export function remoteSource(
 function sharedSource(
   { secret, encoding = 'utf8', kid }: Extract<KeySpec, { secret: string }>,
   of: TokensOf,
-  { secrets, warn }: TokenParts,
+  { secrets, warn }: TokenDependencies,
 ): KeySource {
   let version = -1
   let found: FoundKeys = 'unusable'

@@ -4,7 +4,7 @@ import { CACHED_IN_MEMORY_BYTES_MAX } from '../limits.ts'
 /** A stored body: in memory, or the number of its file. */
 export type KeptBody = readonly Buffer[] | number
 
-type KeeperParts = {
+type KeeperOptions = {
   /** Null: there is no disk space for the cache. */
   readonly files: CacheFiles | null
   readonly bytesMax: number
@@ -16,15 +16,15 @@ type KeeperParts = {
 
 /** Collects a response body as it arrives, to store it when it is complete: in memory, or in a file above a certain size. */
 export class BodyKeeper {
-  readonly #parts: KeeperParts
+  readonly #options: KeeperOptions
   #pieces: Buffer[] = []
   #bytes = 0
   #writer: FileWriter | null = null
   #state: 'memory' | 'file' | 'lost' = 'memory'
   #isFull = false
 
-  constructor(parts: KeeperParts) {
-    this.#parts = parts
+  constructor(options: KeeperOptions) {
+    this.#options = options
   }
 
   /** `lost`: the body is too large, or cannot be written to disk. */
@@ -34,7 +34,7 @@ export class BodyKeeper {
 
   /** If false, a lost body could not be written to disk. */
   get isTooLarge(): boolean {
-    return this.#bytes > this.#parts.bytesMax
+    return this.#bytes > this.#options.bytesMax
   }
 
   /** The file that receives the body, and how much of it is readable. Null: the body is in memory, or lost. */
@@ -78,7 +78,7 @@ export class BodyKeeper {
   }
 
   #moveToFile(): void {
-    const { files, length } = this.#parts
+    const { files, length } = this.#options
     const pieces = this.#pieces
     this.#pieces = []
     this.#writer = files?.create(length) ?? null
@@ -96,6 +96,6 @@ export class BodyKeeper {
   #release(): void {
     if (!this.#isFull) return
     this.#isFull = false
-    this.#parts.onDrain()
+    this.#options.onDrain()
   }
 }

@@ -3,7 +3,7 @@ import type { Follower } from './follower.ts'
 
 const READ_BYTES = 131_072
 
-type CatchUpParts = {
+type CatchUpDependencies = {
   readonly path: string
   readonly follower: Pick<Follower, 'onData'>
   /** Length of the prefix that exists only in the file. */
@@ -18,23 +18,23 @@ type CatchUpParts = {
 
 /** Sends the start of a body to a late follower, from a file that is still being written. */
 export class CatchUp {
-  readonly #parts: CatchUpParts
+  readonly #dependencies: CatchUpDependencies
   #file = -1
   #at = 0
   #isReading = false
   #isOver = false
 
-  constructor(parts: CatchUpParts) {
-    this.#parts = parts
-    open(parts.path, (error, file) => {
+  constructor(dependencies: CatchUpDependencies) {
+    this.#dependencies = dependencies
+    open(dependencies.path, (error, file) => {
       if (error === null) this.#file = file
       if (this.#isOver) this.#close()
       else if (error === null) {
-        parts.onOpen()
+        dependencies.onOpen()
         this.resume()
       } else {
         this.#isOver = true
-        parts.onFail(false)
+        dependencies.onFail(false)
       }
     })
   }
@@ -42,10 +42,10 @@ export class CatchUp {
   /** The follower can accept more data. */
   resume(): void {
     if (this.#isOver || this.#isReading || this.#file < 0) return
-    const length = Math.min(READ_BYTES, this.#parts.limit() - this.#at)
+    const length = Math.min(READ_BYTES, this.#dependencies.limit() - this.#at)
     if (length === 0) {
       this.stop()
-      this.#parts.onDone()
+      this.#dependencies.onDone()
       return
     }
     this.#isReading = true
@@ -55,7 +55,7 @@ export class CatchUp {
       else if (error === null && count > 0) this.#give(bytes, count)
       else {
         this.stop()
-        this.#parts.onFail(true)
+        this.#dependencies.onFail(true)
       }
     })
   }
@@ -69,7 +69,7 @@ export class CatchUp {
 
   #give(bytes: Buffer, count: number): void {
     this.#at += count
-    if (this.#parts.follower.onData(bytes, 0, count)) this.resume()
+    if (this.#dependencies.follower.onData(bytes, 0, count)) this.resume()
   }
 
   #close(): void {

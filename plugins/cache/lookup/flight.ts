@@ -2,7 +2,7 @@ import type { FetchedHead, FetchHandler, Fetching, Reply } from '../../../gatewa
 import { mayAnswerOnError } from '../policy/reuse.ts'
 import { validationLines } from '../policy/validation.ts'
 import { readerOf } from '../policy/field-lines.ts'
-import type { Asked } from './asked.ts'
+import type { LookupRequest } from './lookup-request.ts'
 import type { BodyKeeper, KeptBody } from './body-keeper.ts'
 import { CatchUp } from './catch-up.ts'
 import type { FirstFollower, Follower } from './follower.ts'
@@ -37,7 +37,7 @@ type Following = { next: number; isBehind: boolean; late: CatchUp | null }
  * the head shows that the response is private, the others immediately send their own requests.
  */
 export class Flight implements FetchHandler {
-  readonly asked: Asked
+  readonly lookup: LookupRequest
   /** The key by which identical requests find this flight. */
   readonly key: string
   /** A stored response that may still be valid. */
@@ -66,11 +66,11 @@ export class Flight implements FetchHandler {
   #trailers: string | null = null
 
   constructor(
-    asked: Asked,
+    lookup: LookupRequest,
     known: Pick<Flight, 'key' | 'stale' | 'number' | 'purge'>,
     owner: FlightOwner,
   ) {
-    this.asked = asked
+    this.lookup = lookup
     this.key = known.key
     this.stale = known.stale
     this.number = known.number
@@ -81,7 +81,7 @@ export class Flight implements FetchHandler {
 
   /** Sends the request to the target. Without a first follower, the response is only stored. */
   start(first: FirstFollower | null): void {
-    const { context, forwarder } = this.asked
+    const { context, forwarder } = this.lookup
     this.#first = first
     if (first === null) this.#isWanted = true
     else this.#followers.set(first, { next: 0, isBehind: false, late: null })
@@ -224,7 +224,7 @@ export class Flight implements FetchHandler {
     const { stale } = this
     if (
       stale !== null &&
-      mayAnswerOnError(stale.rules, this.asked.route.options, this.#owner.nowMs())
+      mayAnswerOnError(stale.rules, this.lookup.route.options, this.#owner.nowMs())
     ) {
       this.#answerFromStore({ type: 'stale', head: stale })
       return
@@ -355,7 +355,7 @@ export class Flight implements FetchHandler {
   #noteTarget(): void {
     const from = this.#fetch?.context
     if (this.#first === null || from === undefined) return
-    const { context } = this.asked
+    const { context } = this.lookup
     Object.assign(context.attempt, from.attempt)
     context.code = from.code
   }

@@ -13,7 +13,7 @@ import { isErrorStatus, mayAnswerOnError } from '../policy/reuse.ts'
 import { mayStore } from '../policy/storage.ts'
 import type { FieldReader, StorageDecision, TargetResponse } from '../policy/types.ts'
 import { isValidated, updatedLines } from '../policy/validation.ts'
-import type { Asked } from './asked.ts'
+import type { LookupRequest } from './lookup-request.ts'
 import type { Reason, StoredHead } from './stored-entry.ts'
 
 /** How a response is handled. */
@@ -42,8 +42,8 @@ export type Judged =
   | { readonly type: 'unclear' }
 
 /** The request that was sent, and when. */
-type Question = {
-  readonly asked: Asked
+type SentRequest = {
+  readonly lookup: LookupRequest
   readonly stale: StoredHead | null
   readonly askedAtMs: number
   readonly purge: number
@@ -56,10 +56,10 @@ const OF_ONE_CLIENT = ['age', 'x-request-id', ...CONSUMED]
 const RULES = ['cache-control', 'expires', 'vary', ...CONSUMED, 'cdn-cache-control']
 
 /** Decides how to handle a response once its head has arrived. */
-export function judge(question: Question, fetched: FetchedHead, nowMs: number): Judged {
-  const { asked, stale, askedAtMs } = question
+export function judge(question: SentRequest, fetched: FetchedHead, nowMs: number): Judged {
+  const { lookup, stale, askedAtMs } = question
   const { status, fields } = fetched
-  const { options } = asked.route
+  const { options } = lookup.route
   const get: FieldReader = (name) => fields.get(name)
   const response = {
     status,
@@ -79,15 +79,15 @@ export function judge(question: Question, fetched: FetchedHead, nowMs: number): 
   if (status === 304) return { type: 'unclear' }
   const lines = rewriteResponse(fields, httpDate)
   const ownLines = without(lines, OF_ONE_CLIENT) + fetched.stickyLine
-  const decision = decide(asked, response)
+  const decision = decide(lookup, response)
   // The next cache needs the age of a response that this one does not store.
   const passed = { type: 'own', status, lines: ownLines + only(lines, ['age']) } as const
   if (status === 426) {
-    const upgrade = requiredUpgrade(fields, asked.context.exchange.protocol)
+    const upgrade = requiredUpgrade(fields, lookup.context.exchange.protocol)
     return { ...passed, lines: passed.lines + upgrade, reason: 'status' }
   }
   if (decision.type === 'pass') return { ...passed, reason: decision.reason }
-  const reason = reasonOfBody(asked, fetched)
+  const reason = reasonOfBody(lookup, fetched)
   if (reason !== null) return { ...passed, reason }
   const { rules, dropped } = decision
   return {
@@ -98,7 +98,10 @@ export function judge(question: Question, fetched: FetchedHead, nowMs: number): 
 }
 
 /** An internal API may have used credentials that were not checked here. In that case only public responses are stored. */
-function decide({ context, request, route }: Asked, response: TargetResponse): StorageDecision {
+function decide(
+  { context, request, route }: LookupRequest,
+  response: TargetResponse,
+): StorageDecision {
   const decision = mayStore(request, response, route.options)
   const isForAll = decision.type === 'store' && decision.rules.owner === null
   if (decision.type === 'pass' || isForAll || !context.response.isPersonal) return decision
@@ -106,8 +109,11 @@ function decide({ context, request, route }: Asked, response: TargetResponse): S
 }
 
 /** Why a response with this body cannot be stored, or null if it can. */
-function reasonOfBody(asked: Asked, { status, fields, length }: FetchedHead): Reason | null {
-  if (length !== null) return length > bodyBytesMax(asked) ? 'too-large' : null
+function reasonOfBody(
+  lookup: LookupRequest,
+  { status, fields, length }: FetchedHead,
+): Reason | null {
+  if (length !== null) return length > bodyBytesMax(lookup) ? 'too-large' : null
   const isHttp1 = fields.text.startsWith('HTTP/')
   const hasEnd = !isHttp1 || status === 204 || fields.get('transfer-encoding') !== undefined
   // The body ends when the connection closes, which also happens when the target crashes.
@@ -115,14 +121,14 @@ function reasonOfBody(asked: Asked, { status, fields, length }: FetchedHead): Re
 }
 
 /** The largest body that is stored for a request. */
-function bodyBytesMax({ route }: Asked): number {
+function bodyBytesMax({ route }: LookupRequest): number {
   return route.options.bodyBytesMax
 }
 
 /** Updates the stored response from a 304 (RFC 9111 3.2). Fields that the 304 omits stay unchanged. */
 function refreshed(
   stale: StoredHead,
-  question: Question,
+  question: SentRequest,
   response: TargetResponse,
   { fields }: FetchedHead,
 ): Extract<Judged, { type: 'validated' }> {
@@ -139,8 +145,8 @@ function refreshed(
   const lines = without(updated, own)
   const get = reading(lines)
   const { status } = stale
-  const { asked } = question
-  const decision = decide(asked, { ...response, status, get })
+  const { lookup } = question
+  const decision = decide(lookup, { ...response, status, get })
   const hasRules = RULES.some((name) => response.get(name) !== undefined)
   const aged = { ...stale.rules, bornAtMs: bornAt(response) }
   const rules = hasRules && decision.type === 'store' ? decision.rules : aged
@@ -150,7 +156,7 @@ function refreshed(
 }
 
 function headOf(
-  { askedAtMs, purge }: Question,
+  { askedAtMs, purge }: SentRequest,
   { get, ...head }: Pick<StoredHead, 'status' | 'rules' | 'lines'> & { readonly get: FieldReader },
 ): StoredHead {
   const tags = (get('cache-tag') ?? '').split(/[\s,]+/).filter((tag) => tag !== '')

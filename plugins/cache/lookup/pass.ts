@@ -1,13 +1,16 @@
 import type { WorkerCache } from '../store/worker-cache.ts'
 import { CONSUMED } from '../policy/directives.ts'
 import { outdatedUrls } from '../policy/invalidation.ts'
-import { type Asked, RESULTS } from './asked.ts'
+import { type LookupRequest, RESULTS } from './lookup-request.ts'
 
 /**
  * Forwards a request without the cache. Fields meant for this cache are removed from the response. An unsafe request invalidates the
  * stored responses for its URL.
  */
-export function pass({ context, forwarder, request, route, url }: Asked, cache: WorkerCache): void {
+export function pass(
+  { context, forwarder, request, route, url }: LookupRequest,
+  cache: WorkerCache,
+): void {
   const { method, hasBody } = request
   if (RESULTS.get(context) === undefined) {
     RESULTS.set(context, { cache: 'pass', notStored: hasBody ? 'request-body' : 'method' })

@@ -2,7 +2,7 @@ import { BoundedMap } from '../../../shared/bounded-map.ts'
 import type { WorkerCache } from '../store/worker-cache.ts'
 import { ownerOf } from '../policy/storage.ts'
 import { variantOf } from '../policy/variant.ts'
-import type { Asked } from './asked.ts'
+import type { LookupRequest } from './lookup-request.ts'
 import type { KeptBody } from './body-keeper.ts'
 import {
   entryText,
@@ -55,31 +55,31 @@ export class Responses {
   }
 
   /** Finds the stored response for a request. Its body stays in the store until `release`, which must follow in the same turn. */
-  find(asked: Asked, nowMs: number): Found {
-    const { key } = asked
-    const known = this.#read(key, asked.url)
+  find(lookup: LookupRequest, nowMs: number): Found {
+    const { key } = lookup
+    const known = this.#read(key, lookup.url)
     if (known === null) return { key, head: null, number: 0, reason: null }
     const { entry, number } = known
     if (entry.type === 'response') {
-      return { key, number, head: this.#isDead(known, entry, asked) ? null : entry, reason: null }
+      return { key, number, head: this.#isDead(known, entry, lookup) ? null : entry, reason: null }
     }
     if (entry.type === 'not-stored') {
       return { key, number, head: null, reason: entry.untilMs > nowMs ? entry.reason : null }
     }
-    const own = variantKey(asked, entry, number)
-    const variant = this.#read(own, asked.url)
+    const own = variantKey(lookup, entry, number)
+    const variant = this.#read(own, lookup.url)
     if (variant?.entry.type === 'not-stored') {
       const reason = variant.entry.untilMs > nowMs ? variant.entry.reason : null
       return { key: own, number: variant.number, head: null, reason }
     }
     if (variant?.entry.type !== 'response') return { key: own, head: null, number: 0, reason: null }
-    const head = this.#isDead(variant, variant.entry, asked) ? null : variant.entry
+    const head = this.#isDead(variant, variant.entry, lookup) ? null : variant.entry
     return { key: own, number: variant.number, head, reason: null }
   }
 
   /** Why responses to similar requests were recently not stored, even though others for the URL may be. Null: no known reason. */
-  refusalFor(asked: Asked, key: string, nowMs: number): Reason | null {
-    const entry = this.#read(likeKey(asked, key), asked.url)?.entry
+  refusalFor(lookup: LookupRequest, key: string, nowMs: number): Reason | null {
+    const entry = this.#read(likeKey(lookup, key), lookup.url)?.entry
     this.release()
     return entry?.type === 'not-stored' && entry.untilMs > nowMs ? entry.reason : null
   }
@@ -89,9 +89,9 @@ export class Responses {
   }
 
   /** Stores a response. Its key may differ from the one in `Found`, because the response specifies what it varies by. */
-  put(asked: Asked, head: StoredHead, body: KeptBody): void {
+  put(lookup: LookupRequest, head: StoredHead, body: KeptBody): void {
     const { files, store } = this.#cache
-    const isStored = store.put(this.keyFor(asked, head), { text: entryText(head), body })
+    const isStored = store.put(this.keyFor(lookup, head), { text: entryText(head), body })
     if (!isStored && typeof body === 'number') files?.drop(body)
   }
 
@@ -99,25 +99,25 @@ export class Responses {
    * Returns the key for a response, and records what it varies by for other requests to the URL. Fields from earlier responses still
    * count, because an error often has no Vary.
    */
-  keyFor(asked: Asked, { rules }: StoredHead): string {
-    const { key, url } = asked
+  keyFor(lookup: LookupRequest, { rules }: StoredHead): string {
+    const { key, url } = lookup
     const known = this.#read(key, url)
     this.release()
     const standing = known?.entry.type === 'variants' ? known.entry : null
     const names = `${standing?.vary ?? ''},${rules.vary}`.split(',').filter((name) => name !== '')
     const vary = [...new Set(names)].toSorted().join(',')
     // A public response replaces those of individual callers. An anonymous one does not.
-    const isOwned = rules.owner !== null && rules.owner !== asked.route.nobody
+    const isOwned = rules.owner !== null && rules.owner !== lookup.route.nobody
     const hasOwner = isOwned || (rules.owner !== null && standing?.hasOwner === true)
     if (vary === '' && !hasOwner) return key
     if (standing?.vary === vary && standing.hasOwner === hasOwner) {
-      return variantKey(asked, standing, known?.number ?? 0)
+      return variantKey(lookup, standing, known?.number ?? 0)
     }
     const marker = { type: 'variants', vary, hasOwner } as const
     this.#cache.store.put(key, { text: entryText(marker), body: [] })
     const number = this.#cache.store.find(key)
     this.release()
-    return variantKey(asked, marker, number)
+    return variantKey(lookup, marker, number)
   }
 
   /**
@@ -125,7 +125,7 @@ export class Responses {
    * this only applies to similar requests: one client must not disable the cache for others.
    */
   refuse(
-    asked: Asked,
+    lookup: LookupRequest,
     {
       key,
       reason,
@@ -133,11 +133,11 @@ export class Responses {
     }: { readonly key: string; readonly reason: Reason; readonly isOwn: boolean },
     untilMs: number,
   ): void {
-    const standing = this.#read(key, asked.url)?.entry.type
+    const standing = this.#read(key, lookup.url)?.entry.type
     this.release()
     const isOfOthers = standing === 'variants' || (standing === 'response' && !isOwn)
     const isShared = !isOfOthers && !OF_REQUEST.has(reason)
-    this.#cache.store.put(isShared ? key : likeKey(asked, key), {
+    this.#cache.store.put(isShared ? key : likeKey(lookup, key), {
       text: entryText({ type: 'not-stored', untilMs, reason }),
       body: [],
     })
@@ -155,19 +155,19 @@ export class Responses {
   }
 
   /** Whether the response was requested before a purge that matches it, or before its URL was invalidated. */
-  isOutdated({ route, url }: Asked, { askedAtMs, purge, tags }: StoredHead): boolean {
+  isOutdated({ route, url }: LookupRequest, { askedAtMs, purge, tags }: StoredHead): boolean {
     const { outdated, purges } = this.#cache
     if (outdated.sinceMs(outdated.placeOf(url)) >= askedAtMs) return true
     return purges.newest > purge && purges.covers({ api: route.api, url, tags }, purge)
   }
 
   /** The same check for an entry. Each purge is evaluated once. */
-  #isDead(known: Known, head: StoredHead, asked: Asked): boolean {
+  #isDead(known: Known, head: StoredHead, lookup: LookupRequest): boolean {
     const { outdated, purges } = this.#cache
     if (outdated.sinceMs(known.place) >= head.askedAtMs) return true
     const { newest } = purges
     if (newest <= head.purge || newest === known.livesAt) return false
-    if (this.isOutdated(asked, head)) return true
+    if (this.isOutdated(lookup, head)) return true
     known.livesAt = newest
     return false
   }
@@ -175,7 +175,7 @@ export class Responses {
 
 /** The key of one variant of a URL. `number` identifies the entry that lists the Vary fields, so a new entry starts new variants. */
 function variantKey(
-  { key, request, route }: Asked,
+  { key, request, route }: LookupRequest,
   { vary, hasOwner }: { readonly vary: string; readonly hasOwner: boolean },
   number: number,
 ): string {
@@ -185,7 +185,7 @@ function variantKey(
 }
 
 /** The key for similar requests: the same credentials, and the same presence of a cookie. */
-function likeKey({ request, route }: Asked, key: string): string {
+function likeKey({ request, route }: LookupRequest, key: string): string {
   const cookie = request.get('cookie') === undefined ? '' : ' cookie'
   return `${key}\n\n${ownerOf(request, route.options)}${cookie}`
 }

@@ -7,12 +7,12 @@ import {
   type ResponseHandler,
   type ResponseWriter,
 } from '../../../gateway/plugin.ts'
-import type { Asked } from './asked.ts'
+import type { LookupRequest } from './lookup-request.ts'
 
 /** How much of a file is read at a time. */
 const READ_BYTES = 131_072
 
-type FileParts = {
+type FileSenderOptions = {
   readonly path: string
   /** The size that the file had when it was stored, in bytes. */
   readonly length: number
@@ -27,20 +27,20 @@ type FileParts = {
 
 /** Sends a body from a file. */
 export class FileSender implements ResponseHandler {
-  readonly #asked: Asked
-  readonly #parts: FileParts
+  readonly #lookup: LookupRequest
+  readonly #options: FileSenderOptions
   readonly #file: ReadStream
   #response: ResponseWriter | null = null
   #left: number
   #isOver = false
 
-  private constructor(asked: Asked, parts: FileParts) {
-    const { context, forwarder } = asked
-    this.#asked = asked
-    this.#parts = parts
-    this.#left = parts.to - parts.from
+  private constructor(lookup: LookupRequest, options: FileSenderOptions) {
+    const { context, forwarder } = lookup
+    this.#lookup = lookup
+    this.#options = options
+    this.#left = options.to - options.from
     forwarder.hold(context, this)
-    const { from: start, to, path } = parts
+    const { from: start, to, path } = options
     this.#file = createReadStream(path, { start, end: to - 1, highWaterMark: READ_BYTES })
     this.#file.on('open', (file) =>
       fstat(file, (error, found) => this.#onSize(error === null ? found.size : null)),
@@ -50,12 +50,12 @@ export class FileSender implements ResponseHandler {
   }
 
   /** Sends the body, and ends the request. */
-  static send(asked: Asked, parts: FileParts): FileSender {
-    return new FileSender(asked, parts)
+  static send(lookup: LookupRequest, options: FileSenderOptions): FileSender {
+    return new FileSender(lookup, options)
   }
 
   get #context(): RequestContext {
-    return this.#asked.context
+    return this.#lookup.context
   }
 
   onDrain(): void {
@@ -65,20 +65,20 @@ export class FileSender implements ResponseHandler {
   onAbort(): void {
     if (!this.#end()) return
     this.#context.status = 0
-    this.#asked.forwarder.ended(this.#context)
+    this.#lookup.forwarder.ended(this.#context)
   }
 
   onCutOff(code: CutOff): void {
     if (!this.#end()) return
     this.#context.code = code
-    if (this.#response === null) this.#asked.forwarder.reply(this.#context, replyFor({ code }))
+    if (this.#response === null) this.#lookup.forwarder.reply(this.#context, replyFor({ code }))
     else this.#breakOff()
   }
 
   onRefused(reply: Reply, isStarted: boolean): void {
     if (!this.#end()) return
     if (isStarted) this.#breakOff(reply.code)
-    else this.#asked.forwarder.reply(this.#context, reply)
+    else this.#lookup.forwarder.reply(this.#context, reply)
   }
 
   onBodyData(): boolean {
@@ -95,8 +95,8 @@ export class FileSender implements ResponseHandler {
 
   #onSize(bytes: number | null): void {
     if (this.#isOver) return
-    if (bytes !== this.#parts.length) return this.#onError()
-    this.#response = this.#parts.begin(this)
+    if (bytes !== this.#options.length) return this.#onError()
+    this.#response = this.#options.begin(this)
     this.#file.on('data', (piece) => this.#onData(piece as Buffer))
   }
 
@@ -113,19 +113,19 @@ export class FileSender implements ResponseHandler {
       this.#breakOff()
       return
     }
-    this.#asked.forwarder.ended(this.#context, this.#response)
+    this.#lookup.forwarder.ended(this.#context, this.#response)
     this.#response?.end()
   }
 
   #onError(): void {
     if (!this.#end()) return
-    if (this.#response === null) this.#parts.onGone()
+    if (this.#response === null) this.#options.onGone()
     else this.#breakOff()
   }
 
   #breakOff(code: Reply['code'] = 'INTERNAL'): void {
     this.#context.code ??= code
-    this.#asked.forwarder.ended(this.#context)
+    this.#lookup.forwarder.ended(this.#context)
     this.#context.exchange.abort()
   }
 
@@ -134,7 +134,7 @@ export class FileSender implements ResponseHandler {
     if (this.#isOver) return false
     this.#isOver = true
     this.#file.destroy()
-    this.#asked.forwarder.release(this)
+    this.#lookup.forwarder.release(this)
     return true
   }
 }

@@ -9,7 +9,7 @@ import {
 import { answerFor, notModifiedLines } from '../policy/conditions.ts'
 import { readerOf } from '../policy/field-lines.ts'
 import { ageSeconds } from '../policy/reuse.ts'
-import type { Asked } from './asked.ts'
+import type { LookupRequest } from './lookup-request.ts'
 import type { Outcome } from './follower.ts'
 import { FileSender } from './send-file.ts'
 import type { Body } from './stored-body.ts'
@@ -31,12 +31,17 @@ type Sending = {
 }
 
 /** Serves a stored response, applying the request's conditions and range. */
-export function sendStored(asked: Asked, head: StoredHead, body: Body, how: Sending): void {
-  const { context, forwarder } = asked
+export function sendStored(
+  lookup: LookupRequest,
+  head: StoredHead,
+  body: Body,
+  how: Sending,
+): void {
+  const { context, forwarder } = lookup
   const { rules } = head
   const isValidated = how.outcome === 'validated' || rules.withheld === ''
   const given = isValidated ? head.lines : without(head.lines, rules.withheld.split(','))
-  const part = partFor(asked, head, given, 'file' in body ? body.length : body.to - body.from)
+  const part = partFor(lookup, head, given, 'file' in body ? body.length : body.to - body.from)
   const { from, status, to } = part
   const begin = (owner: ResponseHandler): ResponseWriter => {
     const about = `Age: ${ageSeconds(rules, how.nowMs)}\r\n${STATUS_LINES[how.outcome]}`
@@ -52,7 +57,7 @@ export function sendStored(asked: Asked, head: StoredHead, body: Body, how: Send
   if (hasBody && 'file' in body) {
     how.release()
     const onGone = (): void => how.onGone(body.file)
-    FileSender.send(asked, { path: body.path, length: body.length, from, to, begin, onGone })
+    FileSender.send(lookup, { path: body.path, length: body.length, from, to, begin, onGone })
     return
   }
   if (hasBody) context.response.bytes += to - from
@@ -77,7 +82,7 @@ type Part = {
 }
 
 function partFor(
-  { isPlain, request }: Asked,
+  { isPlain, request }: LookupRequest,
   { lines: stored, rules, status }: StoredHead,
   lines: string,
   bodyBytes: number,

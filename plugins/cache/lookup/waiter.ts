@@ -8,7 +8,7 @@ import {
 import { answerFor } from '../policy/conditions.ts'
 import { readerOf } from '../policy/field-lines.ts'
 import { ageSeconds, isFor } from '../policy/reuse.ts'
-import { type Asked, RESULTS } from './asked.ts'
+import { type LookupRequest, RESULTS } from './lookup-request.ts'
 import type { FirstFollower, Follower, Outcome, OwnHead } from './follower.ts'
 import { sendStored } from './send-stored.ts'
 import type { Body } from './stored-body.ts'
@@ -22,13 +22,13 @@ export type Source = {
   resume(follower: Follower): void
 }
 
-type WaiterParts = {
+type WaiterDependencies = {
   /** On the cache's clock. */
   readonly nowMs: () => number
   /** The response does not match this request: repeat the lookup. */
-  readonly again: (asked: Asked) => void
+  readonly again: (lookup: LookupRequest) => void
   /** Forwards this request separately. */
-  readonly alone: (asked: Asked) => void
+  readonly alone: (lookup: LookupRequest) => void
 }
 
 const BROKEN_OFF = replyFor({ code: 'UPSTREAM_BAD_RESPONSE' })
@@ -38,16 +38,16 @@ const PASS_LINE = 'Cache-Status: raftway; fwd=miss\r\n'
 
 /** A client that waits for a response that may be shared. */
 export class Waiter implements ResponseHandler, FirstFollower {
-  readonly #asked: Asked
-  readonly #parts: WaiterParts
+  readonly #lookup: LookupRequest
+  readonly #dependencies: WaiterDependencies
   #source: Source | null = null
   #response: ResponseWriter | null = null
   #isOver = false
 
-  constructor(asked: Asked, parts: WaiterParts) {
-    const { context, forwarder } = asked
-    this.#asked = asked
-    this.#parts = parts
+  constructor(lookup: LookupRequest, dependencies: WaiterDependencies) {
+    const { context, forwarder } = lookup
+    this.#lookup = lookup
+    this.#dependencies = dependencies
     forwarder.hold(context, this)
   }
 
@@ -57,14 +57,14 @@ export class Waiter implements ResponseHandler, FirstFollower {
   }
 
   onInterim(status: number, lines: string): void {
-    const { exchange, upstream } = this.#asked.context
+    const { exchange, upstream } = this.#lookup.context
     // Some HTTP/1.1 clients mistake it for the final response.
     if (exchange.protocol === 'HTTP/2' || upstream?.earlyHints === 'all')
       exchange.inform(status, lines)
   }
 
   onHead(head: StoredHead, length: number | null, ownLines?: string): void {
-    const { context, request, route } = this.#asked
+    const { context, request, route } = this.#lookup
     const { rules, status, lines } = head
     if (!isFor(rules, request, route.options)) {
       this.#source?.leave(this, false)
@@ -79,14 +79,14 @@ export class Waiter implements ResponseHandler, FirstFollower {
       const none = { bytes: Buffer.alloc(0), from: 0, to: 0 }
       const how = {
         outcome: 'hit',
-        nowMs: this.#parts.nowMs(),
+        nowMs: this.#dependencies.nowMs(),
         release: () => {},
         onGone: () => {},
       } as const
-      sendStored(this.#asked, head, none, how)
+      sendStored(this.#lookup, head, none, how)
       return
     }
-    const age = ageSeconds(rules, this.#parts.nowMs())
+    const age = ageSeconds(rules, this.#dependencies.nowMs())
     const ageLine = age === 0 ? '' : `Age: ${age}\r\n`
     const isFirst = ownLines !== undefined
     RESULTS.set(context, { cache: isFirst ? 'miss' : 'joined', notStored: null })
@@ -94,12 +94,12 @@ export class Waiter implements ResponseHandler, FirstFollower {
   }
 
   onOwnHead({ status, lines, reason }: OwnHead, length: number | null): void {
-    RESULTS.set(this.#asked.context, { cache: 'pass', notStored: reason })
+    RESULTS.set(this.#lookup.context, { cache: 'pass', notStored: reason })
     this.#begin(status, lines + PASS_LINE, length)
   }
 
   onData(bytes: Buffer, from: number, to: number): boolean {
-    this.#asked.context.response.bytes += to - from
+    this.#lookup.context.response.bytes += to - from
     return this.#response?.write(bytes, from, to) ?? true
   }
 
@@ -110,46 +110,46 @@ export class Waiter implements ResponseHandler, FirstFollower {
   onEnd(trailers: string): void {
     if (this.#isOver) return
     this.#end()
-    this.#asked.forwarder.ended(this.#asked.context, this.#response)
-    this.#response?.end(trailersFor(this.#asked, trailers))
+    this.#lookup.forwarder.ended(this.#lookup.context, this.#response)
+    this.#response?.end(trailersFor(this.#lookup, trailers))
   }
 
   onStored(head: StoredHead, body: Body, outcome: Outcome): void {
-    const { request, route } = this.#asked
+    const { request, route } = this.#lookup
     // The target validated the response only for the client whose request was sent.
     if (!isFor(head.rules, request, route.options)) {
       this.again()
       return
     }
     this.#end()
-    const onGone = (): void => this.#parts.alone(this.#asked)
-    const how = { outcome, nowMs: this.#parts.nowMs(), release: () => {}, onGone }
-    sendStored(this.#asked, head, body, how)
+    const onGone = (): void => this.#dependencies.alone(this.#lookup)
+    const how = { outcome, nowMs: this.#dependencies.nowMs(), release: () => {}, onGone }
+    sendStored(this.#lookup, head, body, how)
   }
 
   onReply(reply: Reply): void {
     this.#end()
-    this.#asked.forwarder.reply(this.#asked.context, reply)
+    this.#lookup.forwarder.reply(this.#lookup.context, reply)
   }
 
   onBreak(reply = BROKEN_OFF): void {
     if (this.#response?.withdraw?.() === true) return this.onReply(reply)
     this.#end()
-    this.#asked.context.code ??= reply.code
-    this.#asked.forwarder.ended(this.#asked.context)
-    const { exchange } = this.#asked.context
+    this.#lookup.context.code ??= reply.code
+    this.#lookup.forwarder.ended(this.#lookup.context)
+    const { exchange } = this.#lookup.context
     ;(this.#response ?? exchange).abort()
   }
 
   onAlone(): void {
     this.#end()
-    this.#parts.alone(this.#asked)
+    this.#dependencies.alone(this.#lookup)
   }
 
   /** The awaited response is unavailable, or does not match this request. */
   again(): void {
     this.#end()
-    this.#parts.again(this.#asked)
+    this.#dependencies.again(this.#lookup)
   }
 
   onRefused(reply: Reply, isStarted: boolean): void {
@@ -178,20 +178,20 @@ export class Waiter implements ResponseHandler, FirstFollower {
   onAbort(): void {
     if (this.#isOver) return
     this.#leave(false)
-    this.#asked.context.status = 0
-    this.#asked.forwarder.ended(this.#asked.context)
+    this.#lookup.context.status = 0
+    this.#lookup.forwarder.ended(this.#lookup.context)
   }
 
   onCutOff(code: CutOff): void {
     if (this.#isOver) return
     this.#leave(false)
-    this.#asked.context.code = code
+    this.#lookup.context.code = code
     if (this.#response === null) this.onReply(replyFor({ code }))
     else this.onBreak(replyFor({ code }))
   }
 
   #begin(status: number, lines: string, length: number | null): void {
-    const { context, forwarder } = this.#asked
+    const { context, forwarder } = this.#lookup
     const head = { status, lines, length, hasAddresses: true, get: readerOf(lines) }
     this.#response = forwarder.start(context, this, head)
   }
@@ -203,12 +203,12 @@ export class Waiter implements ResponseHandler, FirstFollower {
 
   #end(): void {
     this.#isOver = true
-    this.#asked.forwarder.release(this)
+    this.#lookup.forwarder.release(this)
   }
 }
 
 /** HTTP/1.1 clients receive trailers only if they request them (RFC 9110 6.5.1). */
-function trailersFor({ context }: Asked, trailers: string): string {
+function trailersFor({ context }: LookupRequest, trailers: string): string {
   const { exchange } = context
   const takes = exchange.protocol === 'HTTP/2' || /\btrailers\b/i.test(exchange.header('te') ?? '')
   return takes ? trailers : ''

@@ -24,7 +24,7 @@ export type Directives = {
 }
 
 /** Directive → argument; true: it has none. */
-type Members = ReadonlyMap<string, string | true>
+type DirectiveMap = ReadonlyMap<string, string | true>
 
 /**
  * The targeted fields that apply here, in order of precedence (RFC 9213 2.2). The gateway consumes its own, and forwards the other to
@@ -61,7 +61,7 @@ export function clientSays(get: FieldReader, directive: string): boolean {
   return text !== undefined && members(text).has(directive)
 }
 
-function read(given: Members): Directives {
+function read(given: DirectiveMap): Directives {
   const noCache = namesOf(given.get('no-cache'))
   const isPrivate = namesOf(given.get('private'))
   return {
@@ -97,7 +97,7 @@ const TOKEN = /^[!#$%&'*+.^_`|~0-9A-Za-z-]+/
  * Parses Cache-Control. If a directive is repeated, the first one applies (RFC 9111 4.2.1). Restrictions accumulate, so the stricter
  * one wins.
  */
-function members(text: string): Members {
+function members(text: string): DirectiveMap {
   const found = new Map<string, string | true>()
   for (const element of listElements(text)) {
     const parsed = ELEMENT.exec(element)
@@ -122,7 +122,7 @@ function unquoted(text: string): string {
  * Parses a targeted field strictly (RFC 9213 2.1). Null: it is missing, empty or malformed, and is ignored. A directive whose value
  * has the wrong type is skipped.
  */
-function targetedMembers(text: string | undefined): Members | null {
+function targetedMembers(text: string | undefined): DirectiveMap | null {
   if (text === undefined || text.trim() === '') return null
   let dictionary: Dictionary
   try {
@@ -148,7 +148,7 @@ const IN_SECONDS = new Set(['max-age', 's-maxage', 'stale-if-error', 'stale-whil
  * Parses Surrogate-Control (W3C Edge Architecture Specification 1.0). `max-age=60+30` allows a stale copy to be served for 30 s.
  * Directives for another surrogate (`max-age=60;other`) are ignored.
  */
-function surrogateMembers(text: string | undefined): Members | null {
+function surrogateMembers(text: string | undefined): DirectiveMap | null {
   if (text === undefined) return null
   const elements = listElements(text).flatMap((element) => {
     const [directive = '', address = 'raftway'] = element.split(';').map((part) => part.trim())

@@ -1,7 +1,7 @@
 import { createWriteStream, mkdirSync, unlink, type WriteStream } from 'node:fs'
 import { rm } from 'node:fs/promises'
 import { join } from 'node:path'
-import { LAST_FILE, type CacheMemory, type FilePlace } from './cache-memory.ts'
+import { LAST_FILE, type CacheMemory, type FileStorage } from './cache-memory.ts'
 
 /** Maximum number of files. */
 const FILES_MAX = 65_536
@@ -24,7 +24,7 @@ const STORED = -1
 const FOLDER = 'cache'
 
 /** Null: bodies are never stored in files. */
-export function filePlaceOf(dataDir: string, bytesMax: number): FilePlace | null {
+export function fileStorageOf(dataDir: string, bytesMax: number): FileStorage | null {
   if (bytesMax === 0) return null
   const table = new SharedArrayBuffer(24 * FILES_MAX)
   return { directory: join(dataDir, FOLDER), bytesMax, table }
@@ -37,7 +37,7 @@ export async function clearFiles(dataDir: string): Promise<void> {
 
 /** The cache files, which all workers share. File numbers are never reused. If a file is missing, its response counts as not stored. */
 export class CacheFiles {
-  readonly #place: FilePlace
+  readonly #place: FileStorage
   readonly #worker: number
   readonly #nowMs: () => number
   readonly #bytes: Float64Array
@@ -51,7 +51,7 @@ export class CacheFiles {
 
   constructor(
     { control }: Pick<CacheMemory, 'control'>,
-    files: FilePlace,
+    files: FileStorage,
     { worker, nowMs }: { readonly worker: number; readonly nowMs: () => number },
   ) {
     this.#place = files

@@ -1,7 +1,7 @@
 import { WORKERS_MAX } from '../../../shared/limits.ts'
 
 /** The location of bodies that are too large for memory. */
-export type FilePlace = {
+export type FileStorage = {
   readonly directory: string
   /** Maximum total size of all files. */
   readonly bytesMax: number
@@ -25,7 +25,7 @@ export type CacheMemory = {
   /** See `OutdatedUrls`. */
   readonly outdated: SharedArrayBuffer
   /** Null: large bodies are not stored. */
-  readonly files: FilePlace | null
+  readonly files: FileStorage | null
   /** Secret hash seed, so that clients cannot choose URLs that collide. */
   readonly seed: readonly [number, number]
 }
@@ -75,7 +75,7 @@ const BYTES_PER_SLOT = 256
 export function makeCacheMemory(
   bytes: number,
   seed: readonly [number, number],
-  files: FilePlace | null = null,
+  files: FileStorage | null = null,
 ): CacheMemory {
   const buckets = 2 ** Math.ceil(Math.log2(bytes / (BYTES_PER_SLOT * SLOTS_PER_BUCKET)))
   const memory = {

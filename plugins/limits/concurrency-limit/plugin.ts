@@ -82,7 +82,7 @@ function keyOf(
   return { a: hash.a, b: hash.b }
 }
 
-type QueueParts = {
+type QueueDependencies = {
   readonly rule: Rule
   readonly key: { readonly a: number; readonly b: number }
   readonly counters: Counters
@@ -93,13 +93,13 @@ type QueueParts = {
 
 /** The queue of one upstream, route or API. */
 class Queue {
-  readonly #parts: QueueParts
+  readonly #dependencies: QueueDependencies
   readonly #waiting: Waiting[] = []
   /** Cancels the next check for slots that other workers have released. */
   #stopLooking: (() => void) | null = null
 
-  constructor(parts: QueueParts) {
-    this.#parts = parts
+  constructor(dependencies: QueueDependencies) {
+    this.#dependencies = dependencies
   }
 
   get isEmpty(): boolean {
@@ -112,7 +112,7 @@ class Queue {
 
   /** Holds a slot until the request ends. Returns false if none is free. */
   take(context: RequestContext): boolean {
-    const { rule, key, counters, steadyMs, onUncounted } = this.#parts
+    const { rule, key, counters, steadyMs, onUncounted } = this.#dependencies
     counters.clear()
     counters.charge(rule, 1, key, true)
     if (counters.decide(steadyMs()) >= 0) return false
@@ -130,7 +130,7 @@ class Queue {
 
   wait(context: RequestContext, waitMs: number): Promise<Reply | undefined> {
     const { promise, resolve } = Promise.withResolvers<Reply | undefined>()
-    const stopTimer = this.#parts.after(waitMs, () => this.#leave(waiting, OVERLOADED))
+    const stopTimer = this.#dependencies.after(waitMs, () => this.#leave(waiting, OVERLOADED))
     const waiting: Waiting = { context, resolve, stopTimer }
     this.#waiting.push(waiting)
     // A cancelled request leaves the queue.
@@ -159,7 +159,7 @@ class Queue {
 
   /** Polls for free slots: other workers do not report when a request ends. */
   #look(): void {
-    this.#stopLooking ??= this.#parts.after(CONCURRENT_LOOK_MS, () => {
+    this.#stopLooking ??= this.#dependencies.after(CONCURRENT_LOOK_MS, () => {
       this.#stopLooking = null
       this.#goOn()
       if (!this.isEmpty) this.#look()

@@ -36,8 +36,8 @@ export const compile: CompilePlugin<typeof declaration> = (_options, services, s
  * Responds instead of the target: the client's limits and quotas on this route, and what is left of them. Counts
  * nothing.
  */
-function usage({ api, bucket, plugins: set }: PluginSite, parts: PluginServices): Check {
-  const standings = limitStandings(set, bucket, parts)
+function usage({ api, bucket, plugins: set }: PluginSite, dependencies: PluginServices): Check {
+  const standings = limitStandings(set, bucket, dependencies)
   const quotasOf = mergedQuotas(set.quota?.quotas ?? [], api)
 
   async function quotasLeft(context: RequestContext): Promise<readonly object[]> {
@@ -48,8 +48,8 @@ function usage({ api, bucket, plugins: set }: PluginSite, parts: PluginServices)
     const owned = quotasOf(entitlements)
       .filter((merged) => holds(merged, context))
       .map((merged) => ({ quota: merged.spec, owner: ownerOf(merged, consumer, identity) }))
-    if (owned.length > 0) await told(owned, parts)
-    return owned.map((each) => quotaItem(each, parts))
+    if (owned.length > 0) await told(owned, dependencies)
+    return owned.map((each) => quotaItem(each, dependencies))
   }
 
   return async (context) => {
@@ -64,9 +64,13 @@ type LimitStandings = (
 ) => Promise<readonly { readonly limit: CompiledLimit; readonly standing: Standing }[]>
 
 /** Returns the state of all limits that apply to a request. */
-function limitStandings(set: PluginSet, bucket: string, parts: PluginServices): LimitStandings {
-  const { counters, steadyMs, limitStore: store } = parts
-  const limits = new MergedLimits(set['rate-limit']?.limits ?? [], placeOf(bucket, parts))
+function limitStandings(
+  set: PluginSet,
+  bucket: string,
+  dependencies: PluginServices,
+): LimitStandings {
+  const { counters, steadyMs, limitStore: store } = dependencies
+  const limits = new MergedLimits(set['rate-limit']?.limits ?? [], placeOf(bucket, dependencies))
   const hash = new KeyHash()
   const storeKey = new StoreKey()
 

@@ -125,7 +125,7 @@ export class Sandbox {
   }
 
   /** Whether `renew` must be called before the next run. */
-  get isWorn(): boolean {
+  get needsRenewal(): boolean {
     return this.#isBroken || this.#instance.memoryBytes > WORN_BYTES
   }
 

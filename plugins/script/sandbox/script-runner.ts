@@ -25,7 +25,7 @@ type CompileResult =
   | { readonly type: 'unusable'; readonly reason: string }
 
 /** The dependencies of a runner. */
-type RunnerParts = {
+type RunnerDependencies = {
   /** Never rejects: failures are returned as results. */
   readonly fetch: (request: ScriptRequest) => Promise<Fetched>
   readonly log: (line: Extract<FromScripts, { type: 'log' }>) => void
@@ -72,7 +72,7 @@ const FILE = import.meta.url.endsWith('.ts') ? './script-thread.ts' : './script-
  * and a new thread takes over all other calls.
  */
 export class ScriptRunner {
-  readonly #parts: RunnerParts
+  readonly #dependencies: RunnerDependencies
   readonly #slower: ScriptRunner | null
   readonly #state = new Int32Array(new SharedArrayBuffer(8))
   #thread: Worker | null = null
@@ -86,8 +86,8 @@ export class ScriptRunner {
   #seen: { readonly runs: number; readonly cpuMs: number } | null = null
   #isClosed = false
 
-  constructor(parts: RunnerParts, slower: ScriptRunner | null = null) {
-    this.#parts = parts
+  constructor(dependencies: RunnerDependencies, slower: ScriptRunner | null = null) {
+    this.#dependencies = dependencies
     this.#slower = slower
   }
 
@@ -192,7 +192,7 @@ export class ScriptRunner {
         this.#compiling.delete(message.script)
         break
       case 'log':
-        this.#parts.log(message)
+        this.#dependencies.log(message)
         break
       case 'fetch':
         this.#fetch(message.call, message)
@@ -227,7 +227,7 @@ export class ScriptRunner {
     const queue = this.#queues.get(given.script)
     queue?.asked.delete(pending)
     if (queue !== undefined) this.#ask(queue)
-    const response = fetched.get(request.id) ?? this.#parts.fetch(request)
+    const response = fetched.get(request.id) ?? this.#dependencies.fetch(request)
     fetched.set(request.id, response)
     // Never rejects.
     void this.#giveResponse(call, pending, response)
@@ -272,7 +272,7 @@ export class ScriptRunner {
     // Its queued messages belong to calls that are sent again below.
     this.#outbox = []
     void thread.terminate()
-    this.#parts.warn({ reason }, 'a script thread was replaced')
+    this.#dependencies.warn({ reason }, 'a script thread was replaced')
     for (const [script, compiling] of this.#compiling) {
       compiling.losses += 1
       if (-script === culprit || compiling.losses >= LOSSES_MAX) {

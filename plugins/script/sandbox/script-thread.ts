@@ -57,8 +57,8 @@ async function work(): Promise<void> {
   isBusy = true
   for (let message = queue.shift(); message !== undefined; message = queue.shift()) {
     handle(message)
-    if (queue.length === 0 || sandbox.isWorn) flush()
-    if (sandbox.isWorn) await sandbox.renew()
+    if (queue.length === 0 || sandbox.needsRenewal) flush()
+    if (sandbox.needsRenewal) await sandbox.renew()
   }
   isBusy = false
 }

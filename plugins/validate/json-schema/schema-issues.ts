@@ -1,6 +1,6 @@
 import type { Issue } from '../../../shared/errors.ts'
 import { ISSUES_MAX } from '../../../shared/limits.ts'
-import { isObject, type Members } from '../../../shared/text/json.ts'
+import { isObject, type JsonObject } from '../../../shared/text/json.ts'
 import { suggest } from '../../../shared/text/suggest.ts'
 import type { PatternSet } from './pattern.ts'
 import { jsonSchema, KEYWORD_NAMES, reachableSchemas, type SchemaNode } from './schema.ts'
@@ -14,7 +14,7 @@ const LEVELS_MAX = 200
 
 /** Finds the mistakes in a standalone JSON Schema, including misspelt keywords. Yields after each subschema. */
 export function* jsonSchemaIssues(
-  schema: Members,
+  schema: JsonObject,
   patterns?: PatternSet,
 ): Generator<undefined, readonly Issue[]> {
   const message =

@@ -1,6 +1,6 @@
 import { assert } from '../../../shared/assert.ts'
 import type { Issue } from '../../../shared/errors.ts'
-import { isObject, memberOf, resolvePointer, type Members } from '../../../shared/text/json.ts'
+import { isObject, memberOf, resolvePointer, type JsonObject } from '../../../shared/text/json.ts'
 import { DIALECT_WORDS, dialectOf, DRAFT_2020, type Dialect } from './dialect.ts'
 import { PatternSet } from './pattern.ts'
 import type { Run } from './run.ts'
@@ -28,7 +28,7 @@ type SchemaLocation = {
 }
 
 /** Returns the root of a standalone JSON Schema. */
-export function jsonSchema(schema: Members, patterns = new PatternSet()): SchemaNode {
+export function jsonSchema(schema: JsonObject, patterns = new PatternSet()): SchemaNode {
   const options = { dialect: DRAFT_2020, isOfRequests: false, patterns }
   return new SchemaSet(schema, [schema], options).node(schema, [])
 }
@@ -159,11 +159,11 @@ export class SchemaSet {
     if (schema === null || typeof schema !== 'object' || this.hasTooManyAnchors) return
     const resource = isObject(schema) ? this.#indexOne(schema, outer) : outer
     for (const name in schema) {
-      if (name !== 'enum' && name !== 'const') this.#index((schema as Members)[name], resource)
+      if (name !== 'enum' && name !== 'const') this.#index((schema as JsonObject)[name], resource)
     }
   }
 
-  #indexOne(schema: Members, outer: unknown): unknown {
+  #indexOne(schema: JsonObject, outer: unknown): unknown {
     const { $id: id, $anchor: anchor, $dynamicAnchor: dynamic } = schema
     let resource = outer
     if (typeof id === 'string' && !id.startsWith('#')) {
@@ -408,7 +408,7 @@ const required: Parser = (given, keyword) => {
 /** Before 2019-09, `dependentRequired` and `dependentSchemas` were one keyword. */
 const dependencies: Parser = (given, keyword) => {
   if (!isObject(given)) return keyword.issue('must be an object')
-  const those = (isWanted: (value: unknown) => boolean): Members =>
+  const those = (isWanted: (value: unknown) => boolean): JsonObject =>
     Object.fromEntries(Object.entries(given).filter(([, value]) => isWanted(value)))
   keyword.parsed.keywords.set('dependentNames', nameLists(those(Array.isArray), keyword) ?? {})
   const schemas = those((value) => !Array.isArray(value))

@@ -3,7 +3,7 @@ import type { SchemaNode, SchemaSet } from '../json-schema/schema.ts'
 import { typesOf, valueOfTexts, type Texts } from '../json-schema/text-values.ts'
 import { deepTexts, stepsAfter } from './deep-object.ts'
 import { deref, type OpenApi, type Operation } from '../../../shared/openapi/document.ts'
-import { tryParseJson, isObject, memberOf, type Members } from '../../../shared/text/json.ts'
+import { tryParseJson, isObject, memberOf, type JsonObject } from '../../../shared/text/json.ts'
 import {
   decodeText,
   readPathValue,
@@ -77,7 +77,7 @@ export function parametersOf(
   return [...found.values()]
 }
 
-function compileParameter(given: Members, place: string, schemas: SchemaSet): Parameter | null {
+function compileParameter(given: JsonObject, place: string, schemas: SchemaSet): Parameter | null {
   const { name, in: room, content } = given
   const placeOfIssues = ROOMS.get(room)
   if (typeof name !== 'string' || placeOfIssues === undefined) return null
@@ -118,7 +118,7 @@ function compileParameter(given: Members, place: string, schemas: SchemaSet): Pa
   }
 }
 
-function styleOf({ style, explode }: Members, room: string): Style {
+function styleOf({ style, explode }: JsonObject, room: string): Style {
   const usual = room === 'query' || room === 'cookie' ? 'form' : 'simple'
   const name = typeof style === 'string' ? style : usual
   return { style: name, isExploded: typeof explode === 'boolean' ? explode : name === 'form' }

@@ -1,6 +1,6 @@
 import type { SchemaNode, SchemaSet } from '../json-schema/schema.ts'
 import { deref, type OpenApi, type Operation } from '../../../shared/openapi/document.ts'
-import { isObject, memberOf, type Members } from '../../../shared/text/json.ts'
+import { isObject, memberOf, type JsonObject } from '../../../shared/text/json.ts'
 import { parseMediaType } from '../../../shared/openapi/media-types.ts'
 
 /** The bodies that an operation accepts. */
@@ -17,10 +17,10 @@ export type BodyMedia = {
   /** OpenAPI 3.2: for each item of a stream, such as a line of JSON Lines. */
   readonly itemSchema: SchemaNode | null
   /** How the properties of a form are written. */
-  readonly encoding: Members
+  readonly encoding: JsonObject
 }
 
-const NOTHING: Members = {}
+const NOTHING: JsonObject = {}
 
 /** Returns the bodies that an operation accepts. Null if it describes none. */
 export function requestBodyOf(

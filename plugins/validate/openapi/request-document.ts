@@ -7,7 +7,7 @@ import {
   memberOf,
   resolvePointer,
   stepsOf,
-  type Members,
+  type JsonObject,
 } from '../../../shared/text/json.ts'
 
 /** The kinds of objects that describe requests. `data` is copied as it is. */
@@ -93,7 +93,7 @@ const DEPENDS_ON_LOCATION =
 const SHARED_CHARS_MIN = 60
 
 /** Stores repeated schemas of properties once. `texts` has the JSON of each stripped one. Stripe repeats thousands. */
-function withSharedSchemas(root: unknown, texts: ReadonlyMap<unknown, string>): Members {
+function withSharedSchemas(root: unknown, texts: ReadonlyMap<unknown, string>): JsonObject {
   const uses = Map.groupBy(texts.values(), (text) => text)
   const indexes = new Map<string, number>()
   const shared: unknown[] = []
@@ -109,7 +109,7 @@ function withSharedSchemas(root: unknown, texts: ReadonlyMap<unknown, string>): 
     if (!indexes.has(text)) indexes.set(text, shared.push(copy) - 1)
     return { $ref: `#/x-shared/${indexes.get(text)}` }
   })
-  return { ...(document as Members), 'x-shared': shared }
+  return { ...(document as JsonObject), 'x-shared': shared }
 }
 
 /** Pointers to all schemas in `components`. A reference may identify one by its `$id` or anchor. */
@@ -174,7 +174,10 @@ function stripped(value: unknown, kind: Kind, walk: Walk): unknown {
 }
 
 /** Omits the members for which `map` returns undefined. */
-function mapMembers(value: Members, map: (member: unknown, name: string) => unknown): Members {
+function mapMembers(
+  value: JsonObject,
+  map: (member: unknown, name: string) => unknown,
+): JsonObject {
   const entries = Object.entries(value).map(([name, member]) => [name, map(member, name)] as const)
   return Object.fromEntries(entries.filter(([, member]) => member !== undefined))
 }

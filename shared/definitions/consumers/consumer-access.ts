@@ -76,7 +76,7 @@ export type CredentialName = {
  * Lists the credentials that `after` admits and `before` did not, or that last longer now. Null: the Consumer does not
  * exist.
  */
-export function getsInAgain(
+export function regainedCredentials(
   before: ConsumerSpec | null,
   after: ConsumerSpec | null,
   nowMs: number,
@@ -90,7 +90,7 @@ export function getsInAgain(
 /**
  * Lists the credentials that `before` admitted and `after` does not. If the whole Consumer is refused, the list contains only the Consumer.
  */
-export function getsInNoMore(
+export function lostCredentials(
   before: ConsumerSpec | null,
   after: ConsumerSpec | null,
   nowMs: number,

@@ -21,7 +21,7 @@ export type SealKey = {
 export type SealKeys = readonly SealKey[]
 
 /** The field that holds a secret. A sealed value opens only in its own field: a copy elsewhere is useless. */
-export type SecretPlace = { readonly kind: string; readonly name: string; readonly path: string }
+export type SecretLocation = { readonly kind: string; readonly name: string; readonly path: string }
 
 export type KeysRead =
   | { readonly ok: true; readonly keys: SealKeys }
@@ -65,7 +65,7 @@ export function readSealKeys(text: string): KeysRead {
  *
  * The nonce is derived from all three (as in SIV modes, RFC 5297), so two different values never share one.
  */
-export function sealSecret(key: SealKey, place: SecretPlace, value: string): string {
+export function sealSecret(key: SealKey, place: SecretLocation, value: string): string {
   const nonce = createHmac('sha256', key.nonce)
     .update(contextOf(place))
     .update('\0')
@@ -79,7 +79,7 @@ export function sealSecret(key: SealKey, place: SecretPlace, value: string): str
 }
 
 /** Opens a text that `sealSecret` created. */
-export function openSecret(keys: SealKeys, place: SecretPlace, sealed: string): Opened {
+export function openSecret(keys: SealKeys, place: SecretLocation, sealed: string): Opened {
   const keyId = keyIdOf(sealed)
   const key = keys.find(({ id }) => id === keyId)
   if (key === undefined) return { ok: false, reason: 'no-key', keyId }
@@ -119,6 +119,6 @@ export function sealKeyOf(bytes: Buffer): SealKey {
   return { id: id.slice(0, 16), encryption: derive('encryption'), nonce: derive('nonce') }
 }
 
-function contextOf({ kind, name, path }: SecretPlace): string {
+function contextOf({ kind, name, path }: SecretLocation): string {
   return ['raftway secret', kind, name, path].join('\0')
 }

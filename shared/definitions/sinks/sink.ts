@@ -1,7 +1,7 @@
 import { z } from 'zod'
 import { DESCRIPTION_CHARS_MAX } from '../../limits.ts'
 import { labelsSchema, nameSchema } from '../common.ts'
-import { RECORD_FIELD_NAMES, SINK_PLACES } from './places.ts'
+import { RECORD_FIELD_NAMES, SINK_DESTINATIONS } from './destination-schemas.ts'
 
 /** APIs, labels and statuses that a Sink can select records by. */
 const SINK_APIS_MAX = 1_000
@@ -52,12 +52,12 @@ const batchSchema = z.strictObject({
     .describe('How long a gateway collects records. Default 2; for s3 300.'),
 })
 
-const TYPES = Object.keys(SINK_PLACES) as readonly SinkType[] // The keys of a constant object.
+const TYPES = Object.keys(SINK_DESTINATIONS) as readonly SinkType[] // The keys of a constant object.
 
 /** The spec of a Sink: it receives the access records of gateways. */
 export const sinkSpecSchema = z
   .strictObject({
-    ...SINK_PLACES,
+    ...SINK_DESTINATIONS,
     only: selectionSchema
       .optional()
       .describe('Which records are sent: those that match every field here. Omitted: all.'),
@@ -77,6 +77,6 @@ export const sinkSpecSchema = z
     `must have exactly one of ${TYPES.map((type) => `\`${type}\``).join(', ')}`,
   )
 
-type SinkType = keyof typeof SINK_PLACES
+type SinkType = keyof typeof SINK_DESTINATIONS
 export type SinkSpec = z.infer<typeof sinkSpecSchema>
 export type SinkSelection = z.infer<typeof selectionSchema>

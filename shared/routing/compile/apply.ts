@@ -103,7 +103,7 @@ export function* applyInSteps(
   issues.push(...issuesOfStreams(draft.table, streams))
   issues.push(...neededUpstreams(draft.table, latest))
   issues.push(...issuesOfCalls(draft.table, latest))
-  issues.push(...(yield* unreachableRoutes(draft.table.hosts, draft.inCompany)))
+  issues.push(...(yield* unreachableRoutes(draft.table.hosts, draft.sharingPath)))
   if (issues.length > 0) return { ok: false, issues }
   return { ok: true, table: draft.finish(), upstreamsChanged: draft.upstreamsChanged }
 }

@@ -6,12 +6,12 @@ import { definitionKey } from '../../changes.ts'
 import { REGEX_SIZE_PER_API_MAX } from '../../limits.ts'
 import { checkModelLimits, needsUpstream, upstreamsOfPlugins } from './plugin-rules.ts'
 import { checkPlugins, ownPluginsOfApi, ownPluginsOfRoute } from './compile-plugins.ts'
-import { compileRoute, type ApiSettings, type RoutePlace } from './compile-route.ts'
+import { compileRoute, type ApiSettings, type RouteContext } from './compile-route.ts'
 import type { CompiledUpstream, CompileIssue, OwnPlugins, Report } from '../types.ts'
 import { ANY_HOST, internalHost, parseHost, type HostPattern } from '../match/hosts.ts'
 import { sizeOfRegex, sizeOfRegexesIn } from './regex-size.ts'
 import type { RouteEntry } from '../match/route-entry.ts'
-import { keyAt, placesOf } from './upstream-places.ts'
+import { keyAt, placesOf } from './upstream-locations.ts'
 import { sameJson } from '../same-json.ts'
 import { NOT_FOR_APIS, tcpTargetAt } from './tcp-targets.ts'
 
@@ -220,7 +220,7 @@ const PLAIN_TRAITS: ApiSettings['traits'] = new Map()
 /** Returns the entry of the previous version if it is the same. */
 function reused(
   route: RouteSpec,
-  { api, at, upstreamKey, ownPlugins }: RoutePlace,
+  { api, at, upstreamKey, ownPlugins }: RouteContext,
   before: CompiledApi | undefined,
 ): RouteEntry | null {
   const old = before?.routes[at]

@@ -14,7 +14,7 @@ const EJECT_PERCENT_DEFAULT = 50
 const PANIC_PERCENT_DEFAULT = 10
 
 /** Shared by all upstreams without health options. */
-const UNJUDGED: CompiledHealth = {
+const NO_HEALTH_CHECKS: CompiledHealth = {
   active: null,
   passive: null,
   panicPercent: PANIC_PERCENT_DEFAULT,
@@ -22,11 +22,14 @@ const UNJUDGED: CompiledHealth = {
 }
 
 /** The fields of an upstream that its health checks need. */
-type Spoken = Pick<UpstreamSpec, 'hostHeader' | 'tls' | 'protocol' | 'proxyProtocol'>
+type HealthCheckFields = Pick<UpstreamSpec, 'hostHeader' | 'tls' | 'protocol' | 'proxyProtocol'>
 
 /** Returns health options with their defaults. */
-export function compileHealth(spec: HealthSpec | undefined, upstream: Spoken): CompiledHealth {
-  if (spec === undefined) return UNJUDGED
+export function compileHealth(
+  spec: HealthSpec | undefined,
+  upstream: HealthCheckFields,
+): CompiledHealth {
+  if (spec === undefined) return NO_HEALTH_CHECKS
   return {
     active: spec.active === undefined ? null : compileActive(spec.active, upstream),
     passive: spec.passive === undefined ? null : compilePassive(spec.passive),
@@ -37,7 +40,7 @@ export function compileHealth(spec: HealthSpec | undefined, upstream: Spoken): C
 
 function compileActive(
   spec: NonNullable<HealthSpec['active']>,
-  { hostHeader, tls, protocol, proxyProtocol }: Spoken,
+  { hostHeader, tls, protocol, proxyProtocol }: HealthCheckFields,
 ): ActiveCheck {
   return {
     type: spec.type ?? 'http',

@@ -9,7 +9,7 @@ import { compileRewrite } from '../rewrite/compile-rewrite.ts'
 import { asTargetText, withoutTrailingSlash } from './rewrite.ts'
 import { RouteEntry, type RouteTraits } from '../match/route-entry.ts'
 import { parseTemplate } from './template.ts'
-import { keyAt, placesOf } from './upstream-places.ts'
+import { keyAt, placesOf } from './upstream-locations.ts'
 
 /** Distinct settings that routes of an API share in memory. */
 const SHARED_TRAITS_MAX = 256
@@ -28,7 +28,7 @@ export type ApiSettings = {
   readonly traits: Map<string, RouteTraits>
 }
 
-export type RoutePlace = {
+export type RouteContext = {
   readonly api: ApiSettings
   /** Index in the API's routes. */
   readonly at: number
@@ -39,7 +39,7 @@ export type RoutePlace = {
 /** Compiles a route. Returns null if it has reported issues. */
 export function compileRoute(
   spec: RouteSpec,
-  { api, at, upstreamKey, ownPlugins }: RoutePlace,
+  { api, at, upstreamKey, ownPlugins }: RouteContext,
   report: Report,
 ): RouteEntry | null {
   const compiledPath = compilePath(spec, report)
@@ -75,7 +75,7 @@ function compileTraits(
     api,
     at,
     compiledPath,
-  }: Pick<RoutePlace, 'api' | 'at'> & { readonly compiledPath: CompiledPath | null },
+  }: Pick<RouteContext, 'api' | 'at'> & { readonly compiledPath: CompiledPath | null },
   report: Report,
 ): RouteTraits | null {
   const headers = compilePredicates(spec.headers, 'headers', report)

@@ -132,7 +132,7 @@ export class TableDraft {
   readonly #edit: Edit = newEdit()
   readonly #changedKeys: string[] = []
   readonly #watchedKeys: string[] = []
-  readonly #inCompany: PlacedRoute[] = []
+  readonly #sharingPath: PlacedRoute[] = []
   readonly #table: Mutable<RoutingTable>
   /** Null until a Stream changes. */
   #streams: Map<string, CompiledStream> | null = null
@@ -164,8 +164,8 @@ export class TableDraft {
   }
 
   /** Added routes that share their path with others. Only these can be unreachable, or make others unreachable. */
-  get inCompany(): readonly PlacedRoute[] {
-    return this.#inCompany
+  get sharingPath(): readonly PlacedRoute[] {
+    return this.#sharingPath
   }
 
   /** Replaces an API, or removes it if `after` is null. Parts that both versions share are not touched. */
@@ -273,8 +273,8 @@ export class TableDraft {
 
   #moveOnHost(host: HostPattern, gone: readonly RouteEntry[], come: readonly RouteEntry[]): void {
     if (gone.length + come.length === 0) return
-    const onCompany = (route: RouteEntry): void => {
-      this.#inCompany.push({ route, host })
+    const onSharedPath = (route: RouteEntry): void => {
+      this.#sharingPath.push({ route, host })
     }
     const change = (paths: PathIndex): PathIndex => {
       let here = paths
@@ -285,7 +285,7 @@ export class TableDraft {
       }
       // Remove first: a route's old and new version would have the same position.
       for (const route of gone) here = removeRoute(here, route, this.#edit)
-      for (const route of come) here = insertRoute(here, route, this.#edit, onCompany)
+      for (const route of come) here = insertRoute(here, route, this.#edit, onSharedPath)
       return here
     }
     this.#table.hosts = updateHost(this.#table.hosts, host, change, this.#edit)

@@ -15,7 +15,7 @@ const REWRITE_STEPS_MAX = 300_000
 const REWRITTEN_PATH_CHARS_MIN = 500
 
 /** A part of a text: `[start, end]`. */
-export type Place = readonly [number, number]
+export type Range = readonly [number, number]
 
 /** A regular expression from a definition, in RE2 syntax. Matching takes linear time for every text. */
 export type Regex = {
@@ -35,7 +35,7 @@ export type Regex = {
   /** Returns the end of the first match, or -1. */
   endOfMatch(text: string): number
   /** Returns start and end of the first match and of each group; -1 for a group that did not participate. Null: no match. */
-  placesOfMatch(text: string): readonly Place[] | null
+  placesOfMatch(text: string): readonly Range[] | null
 }
 
 // Opcodes of re2js's compiled program, from its `Inst` and `Utils`.
@@ -79,7 +79,7 @@ export function compileRegex(
       placesOfMatch(text) {
         const matcher = compiled.matcher(text)
         if (!matcher.find()) return null
-        return Array.from({ length: matcher.groupCount() + 1 }, (_, group): Place => [
+        return Array.from({ length: matcher.groupCount() + 1 }, (_, group): Range => [
           matcher.start(group),
           matcher.end(group),
         ])

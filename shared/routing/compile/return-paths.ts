@@ -37,7 +37,7 @@ function issuesOfPlugin(
   const optionsAt = (route: RouteEntry) =>
     optionsOf(pluginsOf(defaults, route), plugin) as Record<string, string> | undefined
   const faultOf = (path: string, option: string, options: object): string | null => {
-    const taker = takerOf(path, routes)
+    const taker = routeFor(path, routes)
     if (taker === undefined) return 'matches no route of this API'
     const other = optionsAt(taker)
     if (other === undefined) return `matches route ${taker.at}, which has no ${plugin}`
@@ -73,7 +73,7 @@ function issuesOfPlugin(
 }
 
 /** Returns the route of an Api that serves a GET of this path. */
-function takerOf(path: string, routes: readonly RouteEntry[]): RouteEntry | undefined {
+function routeFor(path: string, routes: readonly RouteEntry[]): RouteEntry | undefined {
   const walk = walkOf({ method: 'GET', host: '', path, query: '', header: () => undefined })
   return routes.toSorted(compareRoutes).find((route) => {
     const at = endOfLiterals(route, walk.path)

@@ -1,6 +1,6 @@
 import { BoundedMap } from '../../bounded-map.ts'
 import { normalPath, placeInPath } from '../match/normal-path.ts'
-import { compileRegex, groupsPathMax, quoteRegex, type Place } from './regex.ts'
+import { compileRegex, groupsPathMax, quoteRegex, type Range } from './regex.ts'
 import { asTargetText } from './rewrite.ts'
 
 /**
@@ -100,7 +100,7 @@ function expressionOf(pieces: readonly Piece[]): string {
 /** Finds the parameters of a template in the normalized path of a request that matches it. */
 type Reader = {
   readonly names: readonly string[]
-  readonly placesIn: (path: string) => readonly Place[]
+  readonly placesIn: (path: string) => readonly Range[]
 }
 
 const READERS_MAX = 1_000
@@ -128,7 +128,7 @@ export function pathValue(template: string, path: string, name: string): string 
 }
 
 /** Returns a part of the normalized path as the client sent it. */
-export function partOfPath(path: string, [start, end]: Place): string {
+export function partOfPath(path: string, [start, end]: Range): string {
   return path.slice(placeInPath(path, start), placeInPath(path, end))
 }
 
@@ -165,8 +165,8 @@ function makeReader(template: string): Reader {
 }
 
 /** For templates whose parameters are whole segments. */
-function placesBySegment(pieces: readonly Piece[], path: string): readonly Place[] {
-  const places: Place[] = []
+function placesBySegment(pieces: readonly Piece[], path: string): readonly Range[] {
+  const places: Range[] = []
   let at = 0
   for (const { type, text } of pieces) {
     if (type === 'text') {

@@ -3,7 +3,7 @@ import { endOfLiterals, endOfSegment, hashOfRange } from '../bytes.ts'
 import { find } from '../hash-map.ts'
 import { levelsOf, type HostIndex } from './host-index.ts'
 import type { Walk } from './match.ts'
-import { routesAt, type PathIndex, type Place } from './path-index.ts'
+import { routesAt, type PathIndex, type Slot } from './path-index.ts'
 import type { RouteEntry } from './route-entry.ts'
 import { compareRoutes } from './routes.ts'
 
@@ -50,7 +50,7 @@ function* routesAlong(index: PathIndex, walk: Walk, start: number): Generator<Ro
 /** Each UTF-16 code unit becomes at most three bytes. */
 const TEXT_BYTES_MAX = 3 * PATH_CHARS_MAX
 
-function* routesFrom(place: Place | undefined, walk: Walk, at: number): Generator<RouteEntry> {
+function* routesFrom(place: Slot | undefined, walk: Walk, at: number): Generator<RouteEntry> {
   if (place === undefined) return
   yield* routesAt(place)
   const end = endOfSegment(walk.path, at)

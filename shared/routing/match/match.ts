@@ -10,7 +10,7 @@ import {
 import { find } from '../hash-map.ts'
 import { levelsOf, type HostIndex } from './host-index.ts'
 import { normalPath } from './normal-path.ts'
-import type { PathIndex, PathNode, Place } from './path-index.ts'
+import type { PathIndex, PathNode, Slot } from './path-index.ts'
 import type { RouteEntry } from './route-entry.ts'
 import { acceptsRequest, compareRoutes } from './routes.ts'
 import type { RequestView } from '../types.ts'
@@ -173,7 +173,7 @@ function isBeyond(first: RouteEntry, start: number, at: number): boolean {
 }
 
 /** Returns the first in order among `best` and the routes of a slot. A parameter would begin at `at`. */
-function bestAt(place: Place, walk: Walk, at: number, best: RouteEntry | null): RouteEntry | null {
+function bestAt(place: Slot, walk: Walk, at: number, best: RouteEntry | null): RouteEntry | null {
   if (place.end !== 'several') return better(place, walk, best)
   let first = best
   for (const route of place.routes) {

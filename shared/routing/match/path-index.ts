@@ -19,10 +19,10 @@ export type PathNode = {
    *
    * Holds all exact paths, prefixes of whole segments, and templates whose parameters are whole segments.
    */
-  bounded: HashMap<Place>
+  bounded: HashMap<Slot>
   boundedSizes: Sizes
   /** By the hash of a text that may end within a segment. */
-  loose: HashMap<Place>
+  loose: HashMap<Slot>
   looseSizes: Sizes
 }
 
@@ -30,9 +30,9 @@ export type PathNode = {
 type Sizes = { readonly values: number[]; readonly routes: number[] }
 
 /** The entry for a text: nearly always one route. Texts with the same hash share a slot. */
-export type Place = RouteEntry | PlaceEntry
+export type Slot = RouteEntry | SlotEntry
 
-type PlaceEntry = {
+type SlotEntry = {
   readonly end: 'several'
   readonly edit: Edit
   /** Routes whose last text ends here, in the order of `compareRoutes`. */
@@ -44,22 +44,22 @@ type PlaceEntry = {
 type Change = {
   readonly route: RouteEntry
   readonly edit: Edit
-  readonly onCompany: (route: RouteEntry) => void
+  readonly onSharedPath: (route: RouteEntry) => void
 }
 
-/** Returns the index with a new route added. `onCompany` is called if other routes share its slot. Only such routes can be unreachable. */
+/** Returns the index with a new route added. `onSharedPath` is called if other routes share its slot. Only such routes can be unreachable. */
 export function insertRoute(
   index: PathIndex,
   route: RouteEntry,
   edit: Edit,
-  onCompany: (route: RouteEntry) => void,
+  onSharedPath: (route: RouteEntry) => void,
 ): PathIndex {
-  return insertAt(index, { route, edit, onCompany }, 0)
+  return insertAt(index, { route, edit, onSharedPath }, 0)
 }
 
 /** Returns the index without the given route object. */
 export function removeRoute(index: PathIndex, route: RouteEntry, edit: Edit): PathIndex {
-  return removeAt(index, { route, edit, onCompany: () => undefined }, 0)
+  return removeAt(index, { route, edit, onSharedPath: () => undefined }, 0)
 }
 
 /**
@@ -118,7 +118,7 @@ export function* routesIn(index: PathIndex): Generator<RouteEntry> {
 }
 
 /** Returns the routes whose last text ends at a slot, in order. */
-export function routesAt(place: Place): readonly RouteEntry[] {
+export function routesAt(place: Slot): readonly RouteEntry[] {
   return place.end === 'several' ? place.routes : [place]
 }
 
@@ -131,26 +131,26 @@ function insertAt(index: PathIndex, change: Change, level: number): PathIndex {
 
 function withRoute(node: PathNode, change: Change, level: number): PathNode {
   const text = textAt(change.route, level)
-  const insert = (before: Place | undefined): Place => insertInPlace(before, change, level)
+  const insert = (before: Slot | undefined): Slot => insertInPlace(before, change, level)
   node[text.map] = update(node[text.map], { hash: text.hash, isMeant: null }, insert, change.edit)
   count(node[text.sizes], text.bytes, 1)
   return node
 }
 
-function insertInPlace(before: Place | undefined, change: Change, level: number): Place {
+function insertInPlace(before: Slot | undefined, change: Change, level: number): Slot {
   if (before === undefined) return change.route
-  if (before.end === 'several') return addToPlace(ownedPlace(before, change.edit), change, level)
-  const entry: PlaceEntry = { end: 'several', edit: change.edit, routes: [], wild: null }
-  return addToPlace(addToPlace(entry, { ...change, route: before }, level), change, level)
+  if (before.end === 'several') return addToSlot(ownedPlace(before, change.edit), change, level)
+  const entry: SlotEntry = { end: 'several', edit: change.edit, routes: [], wild: null }
+  return addToSlot(addToSlot(entry, { ...change, route: before }, level), change, level)
 }
 
-function addToPlace(entry: PlaceEntry, change: Change, level: number): PlaceEntry {
+function addToSlot(entry: SlotEntry, change: Change, level: number): SlotEntry {
   const { route } = change
   if (!isLast(route, level)) {
     entry.wild = insertAt(entry.wild, change, level + 1)
     return entry
   }
-  if (entry.routes.length > 0) change.onCompany(route)
+  if (entry.routes.length > 0) change.onSharedPath(route)
   entry.routes.splice(placeIn(entry.routes, route), 0, route)
   return entry
 }
@@ -159,8 +159,8 @@ function removeAt(index: PathIndex, change: Change, level: number): PathIndex {
   if (index === null || index === change.route) return null
   if (index.end !== 'several') return index
   const text = textAt(change.route, level)
-  const remove = (before: Place | undefined): Place | undefined =>
-    before === undefined ? undefined : removeFromPlace(before, change, level)
+  const remove = (before: Slot | undefined): Slot | undefined =>
+    before === undefined ? undefined : removeFromSlot(before, change, level)
   const places = update(index[text.map], { hash: text.hash, isMeant: null }, remove, change.edit)
   const node = ownedNode(index, change.edit)
   node[text.map] = places
@@ -168,7 +168,7 @@ function removeAt(index: PathIndex, change: Change, level: number): PathIndex {
   return tidiedNode(node)
 }
 
-function removeFromPlace(before: Place, change: Change, level: number): Place | undefined {
+function removeFromSlot(before: Slot, change: Change, level: number): Slot | undefined {
   const { route } = change
   if (before.end !== 'several') return before === route ? undefined : before
   const entry = ownedPlace(before, change.edit)
@@ -222,7 +222,7 @@ function count({ values, routes }: Sizes, bytes: number, more: 1 | -1): void {
   routes.splice(at, 1)
 }
 
-function ownedPlace(entry: PlaceEntry, edit: Edit): PlaceEntry {
+function ownedPlace(entry: SlotEntry, edit: Edit): SlotEntry {
   return entry.edit === edit ? entry : { ...entry, edit, routes: entry.routes.slice() }
 }
 
@@ -230,7 +230,7 @@ function isLast(route: RouteEntry, level: number): boolean {
   return level === route.further.length
 }
 
-type TextPlace = {
+type TextSlot = {
   readonly map: 'bounded' | 'loose'
   readonly sizes: 'boundedSizes' | 'looseSizes'
   readonly hash: number
@@ -240,7 +240,7 @@ type TextPlace = {
 const scratch = new ByteScratch()
 
 /** Returns the map and hash under which a text of a route is stored. */
-function textAt(route: RouteEntry, level: number): TextPlace {
+function textAt(route: RouteEntry, level: number): TextSlot {
   const text = level === 0 ? route.text : (route.further[level - 1] ?? '')
   scratch.load(text)
   const { length } = scratch

@@ -8,7 +8,7 @@ import {
   type WritePart,
 } from './address.ts'
 import { editQuery, pairOf, type Pair, type QueryEdits } from './query-edits.ts'
-import type { Place, Regex } from '../compile/regex.ts'
+import type { Range, Regex } from '../compile/regex.ts'
 import type { PathRewrite } from '../compile/rewrite.ts'
 import { decodedPart, partOfPath, rawPathValue } from '../compile/template.ts'
 
@@ -88,4 +88,4 @@ function newAddress(
 }
 
 /** For a group that did not participate in the match. */
-const NOWHERE: Place = [0, 0]
+const NOWHERE: Range = [0, 0]

@@ -2,7 +2,7 @@ import { mkdtemp, readFile, rm, stat } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
-import { adminTokenTaker } from '../../../cli/start/admin-token-file.ts'
+import { adminTokenHandler } from '../../../cli/start/admin-token-file.ts'
 import { SILENT } from '../../../shared/logger.ts'
 
 let folder = ''
@@ -18,7 +18,7 @@ afterEach(async () => {
 function taken(file: string | undefined): string {
   let printed = ''
   const terminal = { out: (text: string) => void (printed += text) }
-  adminTokenTaker(file, terminal, SILENT)('rwt_x')
+  adminTokenHandler(file, terminal, SILENT)('rwt_x')
   return printed
 }
 

@@ -30,11 +30,11 @@ async function* follow(token: string): AsyncGenerator<Line> {
   for await (const chunk of body.setEncoding('utf8')) {
     const lines = `${text}${String(chunk)}`.split('\n')
     text = lines.pop() ?? ''
-    yield* lines.map((line) => JSON.parse(line) as Line).filter(isNews)
+    yield* lines.map((line) => JSON.parse(line) as Line).filter(isChanged)
   }
 }
 
-const isNews = ({ type, changes = [], isAll = false }: Line): boolean =>
+const isChanged = ({ type, changes = [], isAll = false }: Line): boolean =>
   type !== 'changed' || isAll || changes.length > 0
 
 const next = async (lines: AsyncGenerator<Line>): Promise<Line | undefined> =>

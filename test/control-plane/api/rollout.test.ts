@@ -199,7 +199,7 @@ test('the number of remembered gateways is bounded, and the longest silent one i
 })
 
 test('a thousand simultaneous reports cause one publication', async () => {
-  const published = vi.spyOn(station(0).node.gateways, 'publishNews')
+  const published = vi.spyOn(station(0).node.gateways, 'publishDelta')
   for (let i = 0; i < 1_000; i++) station(0).gateways.report(`g${i}`, reportOf(1))
   await vi.advanceTimersByTimeAsync(5)
   expect(published).toHaveBeenCalledTimes(1)

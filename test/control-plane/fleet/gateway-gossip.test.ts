@@ -44,7 +44,7 @@ afterEach(() => {
 test('after a change, a node sends the revision once and the names, and no list', async () => {
   const notes: unknown[] = []
   nodes[1].gateways.onGateways((_, list) => notes.push(list))
-  nodes[1].gateways.onNews((_, { changed, progressed }) => notes.push([changed, progressed]))
+  nodes[1].gateways.onDelta((_, { changed, progressed }) => notes.push([changed, progressed]))
   for (const name of NAMES) near.report(name, reportOf(2))
   await settle()
   const progress = { revision: 2, hash: reportOf(2).hash, routes: 2 }
@@ -54,7 +54,7 @@ test('after a change, a node sends the revision once and the names, and no list'
 
 test('regular reports without a change share one message per second', async () => {
   let notes = 0
-  nodes[1].gateways.onNews(() => notes++)
+  nodes[1].gateways.onDelta(() => notes++)
   for (const name of NAMES) {
     near.report(name, reportOf(1))
     await vi.advanceTimersByTimeAsync(10)

@@ -25,7 +25,7 @@ export function linkedExchanges(): readonly [LinkedExchange, LinkedExchange] {
       const copy: unknown = JSON.parse(JSON.stringify(body))
       const { gateways } = other()
       setImmediate(() =>
-        type === 'gateways' ? gateways.onNote(self.id, copy) : gateways.onNewsNote(self.id, copy),
+        type === 'gateways' ? gateways.onNote(self.id, copy) : gateways.onDeltaNote(self.id, copy),
       )
       return true
     }

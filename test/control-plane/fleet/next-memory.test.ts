@@ -7,7 +7,7 @@ import {
   type Delivered,
   type FleetView,
 } from '../../../control-plane/fleet/next-memory.ts'
-import type { FleetMemory } from '../../../control-plane/ports.ts'
+import type { FleetEventState } from '../../../control-plane/ports.ts'
 import { FLEET_EVENTS } from '../../../shared/events.ts'
 
 const AT = Date.parse('2026-12-24T18:00:00.000Z')
@@ -25,7 +25,7 @@ const QUIET: FleetView = {
 const NOTHING = (): Delivered => ({ ids: new Set(), revision: 0, dropped: 0 })
 const BASE = nextMemory(null, QUIET, NOTHING)
 
-function eventsOf({ waiting }: FleetMemory) {
+function eventsOf({ waiting }: FleetEventState) {
   return waiting.map(({ event }) => event)
 }
 

@@ -18,7 +18,7 @@ import {
 } from '../../../control-plane/storage/log/segment-files.ts'
 import { SYSTEM_CLOCK } from '../../../control-plane/system-clock.ts'
 import { TcpTransport } from '../../../control-plane/transport/tcp-transport.ts'
-import { TestRoom } from '../rooms.ts'
+import { TestDiskSpace } from '../rooms.ts'
 import { OWN_RELEASE, type Release } from '../../../shared/features.ts'
 import { SILENT } from '../../../shared/logger.ts'
 import { freePort } from '../../free-port.ts'
@@ -32,7 +32,7 @@ export class TestNode {
   node: Node
   store: NodeStore
   transport: TcpTransport
-  readonly space: TestRoom
+  readonly space: TestDiskSpace
   fatal: unknown = null
   /** The policy of later started nodes for silent members. */
   static removeDead: DeadMemberRule | null = null
@@ -42,7 +42,7 @@ export class TestNode {
     name: string
     node: Node
     store: NodeStore
-    space: TestRoom
+    space: TestDiskSpace
     transport: TcpTransport
   }) {
     this.dir = options.dir
@@ -78,7 +78,7 @@ export class TestNode {
       logger: SILENT,
     })
     self = { ...self, peer: transport.address }
-    return { dir, name: folder, self, store, space: new TestRoom(), transport, peers }
+    return { dir, name: folder, self, store, space: new TestDiskSpace(), transport, peers }
   }
 
   static begin(
@@ -151,7 +151,7 @@ export type Prepared = {
   readonly name: string
   readonly self: NodeAddress
   readonly store: NodeStore
-  readonly space: TestRoom
+  readonly space: TestDiskSpace
   readonly transport: TcpTransport
   readonly peers: PeerSwitch
 }

@@ -24,7 +24,7 @@ import {
 /**
  * How a caller authenticates: with a token, with a certificate, or by a forwarded caller that claims to be an admin.
  */
-type Guise = {
+type CallerCredentials = {
   readonly token?: string
   readonly pair?: Pair
   readonly speaksForAdmin?: true
@@ -57,7 +57,7 @@ async function callsOf({
   pair,
   speaksForAdmin,
   headers: more,
-}: Guise): Promise<readonly string[]> {
+}: CallerCredentials): Promise<readonly string[]> {
   const { ca, node } = cluster
   const agent = new Agent({ connect: { ca, ...pair }, connections: 16 })
   agents.push(agent)

@@ -17,7 +17,7 @@ import {
 } from '../tls/certificates.ts'
 import { TestNodes, until, type TestNode } from './nodes.ts'
 import { CallClient } from '../../../control-plane/transport/call-client.ts'
-import { PEER_STRANGER_BYTES_MAX, dial } from '../../../control-plane/transport/greeting.ts'
+import { PEER_UNVERIFIED_BYTES_MAX, dial } from '../../../control-plane/transport/greeting.ts'
 import { pinnedLinks } from '../../../control-plane/transport/tls-links.ts'
 import { SYSTEM_CLOCK } from '../../../control-plane/system-clock.ts'
 import { LineLogger } from '../../nodes/line-logger.ts'
@@ -281,7 +281,7 @@ describe('a node without a certificate that knows the fingerprint of the authori
     const links = linksOf({ credentials: new TestCredentials(authority, await aPair(authority)) })
     const a = await nodes.open(1, { links, onEnrol: () => Promise.resolve('taken') })
     const calls = caller(authority.fingerprint)
-    const large = { type: 'join', body: 'x'.repeat(PEER_STRANGER_BYTES_MAX) }
+    const large = { type: 'join', body: 'x'.repeat(PEER_UNVERIFIED_BYTES_MAX) }
     await expect(calls.call(a.transport.address, large, 5_000)).rejects.toThrow(/closed|ECONNRESET/)
     calls.close(closing)
   })

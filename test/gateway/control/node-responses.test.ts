@@ -13,7 +13,10 @@ import {
 } from '../../../gateway/control/node-responses.ts'
 import { columnsOf, totalsOf } from '../../../gateway/callers/quotas/usage-columns.ts'
 import { KeptList } from '../../../shared/process/kept-list.ts'
-import { UsageReporter, type UsageTeller } from '../../../gateway/callers/quotas/usage-reporter.ts'
+import {
+  UsageReporter,
+  type UsageReceiver,
+} from '../../../gateway/callers/quotas/usage-reporter.ts'
 import { SILENT } from '../../../shared/logger.ts'
 import type { UsageReport } from '../../../shared/protocols/usage-protocol.ts'
 import { startTarget, type TestTarget } from '../support/target.ts'
@@ -97,7 +100,7 @@ test('usage is sent until a node responds, and only a valid response counts', as
   const reporter = new UsageReporter({ name: 'gw', access: () => access, file, logger: SILENT })
   const learnt: unknown[] = []
   reporter.follow(node.url)
-  const worker: UsageTeller = {
+  const worker: UsageReceiver = {
     learnUsage: (totals, through) => learnt.push([totalsOf(totals), through]),
   }
   reporter.add(worker, 7, columnsOf([{ ...TOTAL, used: 1, periodMs: 1_000 }]))

@@ -29,10 +29,13 @@ import type { Shedding } from '../../../gateway/callers/limits/shedding.ts'
 import {
   Http1Listener,
   type DrainTimes,
-  type ListenerParts,
+  type ListenerDependencies,
 } from '../../../gateway/downstream/http1.ts'
 import { TICKET_KEY_MS } from '../../../gateway/process/worker-pool.ts'
-import { http2PartsOf, type Http2Mode } from '../../../gateway/downstream/http2-parts.ts'
+import {
+  http2DependenciesOf,
+  type Http2Mode,
+} from '../../../gateway/downstream/http2-dependencies.ts'
 import { slotsOf, type MetricsMemory } from '../../../gateway/base/metrics/slots.ts'
 import { ClientCount } from '../../../gateway/base/metrics/client-count.ts'
 import { makeMetrics, WorkerMetrics } from '../../../gateway/base/metrics/worker-metrics.ts'
@@ -106,11 +109,12 @@ export async function startOneWorker(
 }
 
 /** Listener options that a test may set. */
-type Patience = Partial<ClientBounds> & Pick<ListenerParts, 'trusted' | 'proxyProtocol'>
+type ListenerOptions = Partial<ClientBounds> &
+  Pick<ListenerDependencies, 'trusted' | 'proxyProtocol'>
 
 /** The same with another timeout for silent clients. */
 export async function startImpatientWorker(
-  patience: Patience & {
+  patience: ListenerOptions & {
     readonly routeDrainMs?: number
     readonly records?: RecordSettings
     readonly traces?: TraceSettings
@@ -279,7 +283,7 @@ export async function startImpatientWorker(
     trusted: trusted ?? null,
     proxyProtocol: proxyProtocol ?? 'off',
   }
-  const http2 = http2PartsOf(http2Mode, metrics)
+  const http2 = http2DependenciesOf(http2Mode, metrics)
   const listener = new Http1Listener({ ...listenerParts, http2: http2.http })
   const https =
     tls === null ? null : new Http1Listener({ ...listenerParts, tls, http2: http2.https })

@@ -7,7 +7,7 @@ import { newSigner, token, type Signer } from './tokens.ts'
 type Asked = { readonly nonce: string; readonly challenge: string; readonly redirectUri: string }
 
 /** Settings that a test may change at any time. */
-type Habits = {
+type ProviderSettings = {
   /** Response status by path. Default 200. */
   status: Record<string, number>
   /** Claims that are added to the ID token, or replace others. */
@@ -29,7 +29,7 @@ type Habits = {
 export type OpenIdProvider = {
   readonly issuer: string
   readonly target: TestTarget
-  readonly habits: Habits
+  readonly habits: ProviderSettings
   /** Bodies received by the token endpoint. */
   readonly grants: readonly URLSearchParams[]
   /** Whether a refresh token is valid. */
@@ -43,7 +43,7 @@ export const CLIENT_ID = 'shop client'
 export const CLIENT_SECRET = 'a:secret with + and %'
 
 export async function startOpenIdProvider(): Promise<OpenIdProvider> {
-  const habits: Habits = {
+  const habits: ProviderSettings = {
     status: {},
     claims: {},
     userInfo: {},

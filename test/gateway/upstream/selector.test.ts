@@ -6,7 +6,12 @@ import { Selector } from '../../../gateway/upstream/selector.ts'
 import { callBegan, callEnded } from '../../../gateway/upstream/target-state.ts'
 import { candidate, candidates, type Named } from './candidates.ts'
 
-const UNJUDGED: CompiledHealth = { active: null, passive: null, panicPercent: 10, slowStartMs: 0 }
+const NO_HEALTH_CHECKS: CompiledHealth = {
+  active: null,
+  passive: null,
+  panicPercent: 10,
+  slowStartMs: 0,
+}
 const PASSIVE = { failuresInRow: 3, ejectMs: 1_000, ejectMsMax: 4_000, ejectPercentMax: 50 }
 
 function selector(
@@ -14,7 +19,11 @@ function selector(
   health: Partial<CompiledHealth> = {},
   balance: Balance = 'round-robin',
 ): Selector<Named> {
-  return new Selector({ balance, health: { ...UNJUDGED, ...health } }, targets, new Random(1))
+  return new Selector(
+    { balance, health: { ...NO_HEALTH_CHECKS, ...health } },
+    targets,
+    new Random(1),
+  )
 }
 
 function names(it: Selector<Named>, choices: number, nowMs: number): string[] {

@@ -3,7 +3,7 @@ import { RaftwayError } from '../../../../shared/errors.ts'
 import { BackupCheck } from '../backup-contents.ts'
 import { openS3, type OpenedS3 } from '../s3-client.ts'
 import { readS3Address } from '../s3-address.ts'
-import type { BackupPlace } from './backup-place.ts'
+import type { BackupDestination } from './backup-destination.ts'
 
 /** Every part but the last must be at least 5 MiB. An upload has at most 10,000 parts. */
 const PART_BYTES = 16 * 1024 * 1024
@@ -15,7 +15,7 @@ const ABORT_MS_MAX = 2_000
  * Backups in an S3 bucket. Endpoint, region and credentials come from the standard AWS environment variables. Loads the client on the
  * first call. Throws INVALID_REQUEST for a bad address.
  */
-export function backupBucket(text: string): BackupPlace {
+export function backupBucket(text: string): BackupDestination {
   const address = readS3Address(text)
   const { bucket: Bucket, key } = address
   const prefix = key === '' ? '' : `${key}/`

@@ -1,10 +1,10 @@
 import { mkdir, readdir, rm, stat } from 'node:fs/promises'
 import { join, resolve } from 'node:path'
-import type { DiskRoom } from '../../../ports.ts'
+import type { FreeSpace } from '../../../ports.ts'
 import { assertRoom } from '../../disk-space.ts'
 import { BackupCheck } from '../backup-contents.ts'
 import { saveBackup } from '../save-backup.ts'
-import type { BackupPlace } from './backup-place.ts'
+import type { BackupDestination } from './backup-destination.ts'
 
 /**
  * Backups in a folder. Creates it if necessary, readable by its owner only. A folder on the disk of the node's data never uses the
@@ -12,8 +12,8 @@ import type { BackupPlace } from './backup-place.ts'
  */
 export function backupFolder(
   path: string,
-  node: { readonly dataDir: string; readonly space: DiskRoom },
-): BackupPlace {
+  node: { readonly dataDir: string; readonly space: FreeSpace },
+): BackupDestination {
   const folder = resolve(path)
   return {
     name: folder,
@@ -34,7 +34,7 @@ export function backupFolder(
 /** Throws STORAGE_FULL as soon as the disk has less than its reserve. */
 async function* whileRoom(
   pieces: AsyncIterable<Uint8Array>,
-  space: DiskRoom,
+  space: FreeSpace,
 ): AsyncGenerator<Uint8Array> {
   for await (const piece of pieces) {
     assertRoom(space)

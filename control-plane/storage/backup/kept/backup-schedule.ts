@@ -6,7 +6,7 @@ import type { Clock } from '../../../clock.ts'
 import type { BackupReport, ControlPlane, OutgoingBackup } from '../../../ports.ts'
 import { unfinishedBackup } from '../save-backup.ts'
 import { backupName, readBackupName, type BackupOwner, type KeptBackup } from './backup-name.ts'
-import type { BackupPlace } from './backup-place.ts'
+import type { BackupDestination } from './backup-destination.ts'
 
 const CHECK_MS = 1_000
 /** A failed backup is retried after this time, or earlier if backups are made more often. */
@@ -17,7 +17,7 @@ export type BackupScheduleOptions = {
     ControlPlane,
     'identity' | 'self' | 'isLeader' | 'notReadyReason' | 'openBackup' | 'status'
   >
-  readonly place: BackupPlace
+  readonly place: BackupDestination
   readonly everyMs: number
   /** Number of backups to keep. */
   readonly keep: number

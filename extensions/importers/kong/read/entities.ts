@@ -1,4 +1,4 @@
-import { isObject, type Members } from '../../../../shared/text/json.ts'
+import { isObject, type JsonObject } from '../../../../shared/text/json.ts'
 import { parse } from 'yaml'
 import { describeError } from '../../../../shared/errors.ts'
 import { ImportFault, type ImportInput } from '../../source.ts'
@@ -15,7 +15,7 @@ export type KongUpstream = Item
 export type KongPlugin = Item & {
   readonly name: string
   /** With the shared options of decK. */
-  readonly config: Members
+  readonly config: JsonObject
   /** Where it applies. All null: everywhere. */
   readonly service: KongService | null
   readonly route: KongRoute | null
@@ -84,7 +84,7 @@ export function readKong({ files, isFolder, env }: ImportInput, remarks: Remarks
 
 const NOT_OF_KONG = 'is not a Kong configuration: expected `_format_version` or a list `services`'
 
-function isOfKong(value: unknown): value is Members {
+function isOfKong(value: unknown): value is JsonObject {
   if (!isObject(value)) return false
   const isEntities = (list: string): boolean => Array.isArray(value[list])
   return Object.hasOwn(value, '_format_version') || [...ENTITIES, ...CREDENTIALS].some(isEntities)
@@ -101,8 +101,8 @@ function parseFile(name: string, text: string): unknown {
 class Reader {
   readonly #documents: readonly (Item & { readonly isDeck: boolean })[]
   readonly #remarks: Remarks
-  readonly #shared: Members
-  readonly #defaults: Members
+  readonly #shared: JsonObject
+  readonly #defaults: JsonObject
   readonly #plugins: KongPlugin[] = []
   readonly #indexes = new Map<readonly Item[], ReadonlyMap<unknown, Item>>()
 

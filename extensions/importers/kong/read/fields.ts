@@ -1,8 +1,8 @@
-import { isObject, type Members } from '../../../../shared/text/json.ts'
+import { isObject, type JsonObject } from '../../../../shared/text/json.ts'
 import { missingIn } from './placeholders.ts'
 
 /** A part of the source config with its location. */
-export type Item = { readonly place: string; readonly value: Members }
+export type Item = { readonly place: string; readonly value: JsonObject }
 
 /**
  * Reads the fields of a part of the source config, and tracks which were read. Null counts as absent, as in Kong. Unread fields are
@@ -10,7 +10,7 @@ export type Item = { readonly place: string; readonly value: Members }
  */
 export class Fields {
   readonly place: string
-  readonly #value: Members
+  readonly #value: JsonObject
   readonly #known = new Set<string>()
   readonly #missing: Set<string>
 
@@ -101,7 +101,7 @@ export class Fields {
 }
 
 /** Returns a field as a text. Empty if it is absent. */
-export function textAt(value: Members, name: string): string {
+export function textAt(value: JsonObject, name: string): string {
   const text = value[name]
   return typeof text === 'string' || typeof text === 'number' ? String(text) : ''
 }

@@ -1,27 +1,27 @@
 import type { RouteSpec } from '../../../../shared/definitions/api.ts'
 import { quoteRegex } from '../../../../shared/routing/compile/regex.ts'
-import { both, same, Untold, weightOf, type Conditions } from '../conditions.ts'
+import { both, same, Unsupported, weightOf, type Conditions } from '../conditions.ts'
 import { asRegExp, below, literalPrefix, type Expression } from '../../parts/expression.ts'
 
 // nginx uses the first matching expression. In Raftway the route with the longest literal prefix wins, then expressions before
 // prefixes, then the number of conditions, then `priority`. These functions express nginx's order in those terms.
 
 /** The conditions of a route, other than its path. */
-type Asked = Omit<Conditions, 'path'>
+type RouteConditions = Omit<Conditions, 'path'>
 
 /** One item of a list in which the first match wins. */
 export type Item<T> = {
   /** Null: every path. */
   readonly path: Expression | null
-  readonly conditions: Asked
+  readonly conditions: RouteConditions
   readonly value: T
   readonly place: string
 }
 
 /** The matching fields of a route, without its behavior. */
-type Spot = Pick<RouteSpec, 'path' | 'match' | 'methods' | 'headers' | 'query' | 'priority'>
+type RouteMatch = Pick<RouteSpec, 'path' | 'match' | 'methods' | 'headers' | 'query' | 'priority'>
 
-export type Placed<T> = { readonly spot: Spot; readonly value: T }
+export type Placed<T> = { readonly spot: RouteMatch; readonly value: T }
 
 type Entry<T> = {
   readonly index: number
@@ -58,7 +58,7 @@ export function place<T>(
   // A route with a longer literal would win over earlier items, so those are repeated there. New groups are visited as well.
   for (const [longer, group] of groups) {
     if (groups.size > GROUPS_MAX)
-      throw new Untold(items[0]?.place ?? '', 'has too many expressions')
+      throw new Unsupported(items[0]?.place ?? '', 'has too many expressions')
     if (longer === text) continue
     const last = Math.max(...group.map(({ index }) => index))
     for (let index = 0; index < last; index++) add(index, longer)
@@ -116,13 +116,13 @@ function placeGroup<T>(text: string, group: readonly Entry<T>[]): readonly Place
   ]
 }
 
-function prefixSpot(text: string): Pick<Spot, 'path' | 'match'> {
+function prefixSpot(text: string): Pick<RouteMatch, 'path' | 'match'> {
   return text === '' ? { path: '/' } : { path: text, match: 'text-prefix' }
 }
 
 type Arranged<T> = {
   readonly entry: Entry<T>
-  readonly conditions: Asked
+  readonly conditions: RouteConditions
   readonly priority: { readonly priority?: number }
 }
 
@@ -148,7 +148,7 @@ function arranged<T>(entries: readonly Entry<T>[]): readonly Arranged<T>[] {
       break
     }
     if (list.length > ARRANGED_MAX)
-      throw new Untold(entries[0]?.item.place ?? '', 'has too many conditions')
+      throw new Unsupported(entries[0]?.item.place ?? '', 'has too many conditions')
   }
   return list.map(({ entry, conditions }, at) => {
     const rivals = list.slice(at + 1).filter((other) => isRival(conditions, other.conditions))

@@ -1,4 +1,4 @@
-import type { Members } from '../../../../shared/text/json.ts'
+import type { JsonObject } from '../../../../shared/text/json.ts'
 import type { ImportInput } from '../../source.ts'
 import { upstreamOf } from '../address.ts'
 import { checksOf, type Fault, type Plugins } from '../checks.ts'
@@ -30,7 +30,7 @@ const KNOWN: ReadonlySet<string> = new Set(
 )
 
 /** Whether a document configures Amazon's API Gateway. */
-export function isForAmazon(root: Members, operations: readonly Operation[]): boolean {
+export function isForAmazon(root: JsonObject, operations: readonly Operation[]): boolean {
   return [root, ...operations.map(({ value }) => value)]
     .flatMap((holder) => Object.keys(holder))
     .some((name) => name.startsWith(PREFIX))
@@ -78,7 +78,10 @@ export function readAmazon(
   return { served: operations.flatMap(served), plugins: corsOf(root), losses, notes: [] }
 }
 
-function strangeExtensions(holder: Members, placeOf: (name: string) => string): readonly Fault[] {
+function strangeExtensions(
+  holder: JsonObject,
+  placeOf: (name: string) => string,
+): readonly Fault[] {
   return Object.keys(holder)
     .filter((name) => name.startsWith(PREFIX) && !KNOWN.has(name))
     .map((name) => ({
@@ -87,7 +90,7 @@ function strangeExtensions(holder: Members, placeOf: (name: string) => string): 
     }))
 }
 
-function corsOf(root: Members): Plugins {
+function corsOf(root: JsonObject): Plugins {
   const cors = membersOf(root[`${PREFIX}cors`])
   const list = (name: string): readonly string[] => listOf(cors[name]).map(String)
   const origins = list('allowOrigins')

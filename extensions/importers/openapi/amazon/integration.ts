@@ -1,4 +1,4 @@
-import type { Members } from '../../../../shared/text/json.ts'
+import type { JsonObject } from '../../../../shared/text/json.ts'
 import { addressOf, type Address } from '../address.ts'
 import type { Fault } from '../checks.ts'
 import type { RoutePath } from '../route-path.ts'
@@ -6,7 +6,7 @@ import { membersOf, textOf } from '../servers.ts'
 
 type Integration = {
   readonly address: Address
-  readonly rewrite: Members
+  readonly rewrite: JsonObject
   readonly timeoutMs: number
 }
 
@@ -14,7 +14,7 @@ const TIMEOUT_MS = 29_000
 
 /** Returns the target URL of an operation, with its path parameters, or the reason why there is none. `own` is the operation's method. */
 export function integrationOf(
-  given: Members,
+  given: JsonObject,
   path: RoutePath,
   own: string | null,
   place: string,
@@ -62,7 +62,7 @@ export function integrationOf(
 }
 
 /** The names of parameters in the URL, with those in the path of the route. Null: other parts of requests change, too. */
-function parametersOf(mapping: Members, { parameters }: RoutePath): Map<string, string> | null {
+function parametersOf(mapping: JsonObject, { parameters }: RoutePath): Map<string, string> | null {
   const own = new Map(parameters.map(({ name, as }) => [name, as]))
   const found = new Map(own)
   for (const [to, from] of Object.entries(mapping)) {

@@ -1,4 +1,4 @@
-import { memberOf, type Members } from '../../../../shared/text/json.ts'
+import { memberOf, type JsonObject } from '../../../../shared/text/json.ts'
 import type { ImportInput } from '../../source.ts'
 import { addressOf, upstreamOf, type Address } from '../address.ts'
 import type { Fault } from '../checks.ts'
@@ -89,7 +89,10 @@ export function withWildcards(path: string): string {
 }
 
 /** The path for the target. With a constant address, parameters of the path go into the query. */
-export function rewriteFor({ address, isConstant }: Backend, path: RoutePath): Members | undefined {
+export function rewriteFor(
+  { address, isConstant }: Backend,
+  path: RoutePath,
+): JsonObject | undefined {
   if (!isConstant) return withFront(address.path, path)
   const to = `${address.wholePath}${address.query === '' ? '' : `?${address.query}`}`
   const named = path.parameters.filter(({ name }) => name !== WILDCARD)

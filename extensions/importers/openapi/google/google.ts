@@ -1,4 +1,4 @@
-import { memberOf, type Members } from '../../../../shared/text/json.ts'
+import { memberOf, type JsonObject } from '../../../../shared/text/json.ts'
 import type { ImportInput } from '../../source.ts'
 import { checksOf, type Fault, type Plugins } from '../checks.ts'
 import type { ApiDocument, Operation } from '../document.ts'
@@ -30,7 +30,7 @@ const KNOWN = new Set([
 ])
 
 /** Whether a document configures Google's API gateway or Endpoints. */
-export function isForGoogle(root: Members, operations: readonly Operation[]): boolean {
+export function isForGoogle(root: JsonObject, operations: readonly Operation[]): boolean {
   const schemes = {
     ...membersOf(root['securityDefinitions']),
     ...membersOf(membersOf(root['components'])['securitySchemes']),
@@ -41,7 +41,7 @@ export function isForGoogle(root: Members, operations: readonly Operation[]): bo
     .some((name) => name.startsWith('x-google-'))
 }
 
-type Asked = { readonly operation: Operation; readonly path: RoutePath }
+type RoutedOperation = { readonly operation: Operation; readonly path: RoutePath }
 
 /** Reads a document of Google's gateway, which checks keys and tokens, and specifies the targets. */
 export function readGoogle(
@@ -89,7 +89,7 @@ export function readGoogle(
     return { ...at, upstream: upstreamOfBackend(backend), rewrite, plugins }
   }
 
-  const asked = operations.flatMap((operation): Asked[] => {
+  const asked = operations.flatMap((operation): RoutedOperation[] => {
     const path = routePath(base, withWildcards(operation.path))
     return path === null ? [] : [{ operation, path }]
   })
@@ -113,7 +113,10 @@ export function readGoogle(
   }
 }
 
-function unknownExtensions(holder: Members, placeOf: (name: string) => string): readonly Fault[] {
+function unknownExtensions(
+  holder: JsonObject,
+  placeOf: (name: string) => string,
+): readonly Fault[] {
   return Object.keys(holder)
     .filter((name) => name.startsWith('x-google-') && !KNOWN.has(name))
     .map((name) => ({ place: placeOf(name), text: 'has no counterpart here' }))
@@ -137,8 +140,8 @@ function allowsCors({ root }: ApiDocument): boolean {
 }
 
 /** The first operation of each path that has none for OPTIONS. */
-function unanswered(asked: readonly Asked[]): readonly Asked[] {
-  const paths = new Map<string, Asked>()
+function unanswered(asked: readonly RoutedOperation[]): readonly RoutedOperation[] {
+  const paths = new Map<string, RoutedOperation>()
   for (const each of asked) if (!paths.has(each.path.shape)) paths.set(each.path.shape, each)
   for (const { operation, path } of asked) {
     if (operation.method === 'OPTIONS') paths.delete(path.shape)

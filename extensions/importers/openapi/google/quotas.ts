@@ -1,4 +1,4 @@
-import { isObject, type Members } from '../../../../shared/text/json.ts'
+import { isObject, type JsonObject } from '../../../../shared/text/json.ts'
 import { allowedName } from '../../parts/names.ts'
 import type { ApiDocument, Operation } from '../document.ts'
 import { listOf, membersOf, textOf } from '../servers.ts'
@@ -10,9 +10,9 @@ export function quotasOf(
   { root }: ApiDocument,
   operations: readonly Operation[],
   api: string,
-): (operation: Operation) => Members | null {
+): (operation: Operation) => JsonObject | null {
   const limits = limitsOf(root)
-  const costsOf = ({ value }: Pick<Operation, 'value'>): Members => {
+  const costsOf = ({ value }: Pick<Operation, 'value'>): JsonObject => {
     const quota = membersOf(value['x-google-quota'] ?? root['x-google-quota'])
     return membersOf(quota['metricCosts'] ?? quota)
   }
@@ -31,7 +31,7 @@ export function quotasOf(
   }
 }
 
-function limitsOf(root: Members): readonly Limit[] {
+function limitsOf(root: JsonObject): readonly Limit[] {
   const old = membersOf(membersOf(root['x-google-management'])['quota'])['limits']
   const now = membersOf(membersOf(root['x-google-api-management'])['quota'])['limits']
   const named = Object.entries(membersOf(now)).map(([name, limit]) => ({

@@ -1,11 +1,11 @@
-import { memberOf, type Members } from '../../../../shared/text/json.ts'
+import { memberOf, type JsonObject } from '../../../../shared/text/json.ts'
 import type { ImportInput } from '../../source.ts'
 import type { Scheme } from '../checks.ts'
 import { schemeAt, type ApiDocument } from '../document.ts'
 import { listOf, membersOf, textOf } from '../servers.ts'
 
 /** Where Google's gateway looks for a token by default. Our plugin always reads `Authorization`. */
-const USUAL_PLACES = { query: 'access_token' }
+const USUAL_LOCATIONS = { query: 'access_token' }
 
 /** Returns what a security scheme required at Google's gateway. */
 export function googleScheme(document: ApiDocument, input: ImportInput, name: string): Scheme {
@@ -47,7 +47,7 @@ type TokenFields = {
 }
 
 /** Each OpenAPI version has different names for these fields. */
-function tokenFields(scheme: Members): TokenFields {
+function tokenFields(scheme: JsonObject): TokenFields {
   const auth = scheme['x-google-auth']
   if (auth !== undefined) {
     const { issuer, jwksUri: jwks, audiences, jwtLocations: locations } = membersOf(auth)
@@ -86,7 +86,7 @@ function audiencesOf(given: unknown, { root, version }: ApiDocument): readonly s
 function placesOf(
   locations: readonly unknown[],
 ): { readonly header?: string | false; readonly query?: string } | null {
-  if (locations.length === 0) return USUAL_PLACES
+  if (locations.length === 0) return USUAL_LOCATIONS
   const headers = new Set<string>()
   const queries = new Set<string>()
   for (const location of locations.map(membersOf)) {

@@ -6,7 +6,7 @@ import type { Field } from '../field.ts'
 import type { Login, Plugins, TokenPolicies } from '../model.ts'
 
 /** Where requests carry their credential. An empty string: not in that location. */
-export type Places = {
+export type Locations = {
   readonly header: string
   readonly query: string
   readonly cookie: string
@@ -15,7 +15,7 @@ export type Places = {
 }
 
 /** Returns the login by API key. */
-export function keyLogin({ header, query, cookie, keep }: Places): Login {
+export function keyLogin({ header, query, cookie, keep }: Locations): Login {
   const plugins: Plugins = {
     'key-auth': {
       ...(header === ''
@@ -73,7 +73,7 @@ const HMAC_ALGORITHMS = ['hmac-sha256', 'hmac-sha384', 'hmac-sha512'] as const
 type Jwt = Exclude<Plugins['jwt'], false | undefined>
 type TokenKey = NonNullable<Jwt['keys']>[number]
 
-function tokenPlaces({ header, query, cookie, keep }: Places): Partial<Jwt> {
+function tokenLocations({ header, query, cookie, keep }: Locations): Partial<Jwt> {
   return {
     // Tyk also accepts tokens without "Bearer".
     header: header !== '' && header,
@@ -92,7 +92,7 @@ export type Provider = {
 /** Returns the login by tokens of OpenID providers. A string explains why there is none. */
 export function openIdLogin(
   providers: readonly Provider[],
-  places: Places,
+  places: Locations,
   context: Context,
 ): Login | string {
   const keys: TokenKey[] = []
@@ -126,7 +126,7 @@ export function openIdLogin(
   )
   if (keys.length === 0 || named.ids.length === 0) return 'a login without providers or clients'
   const jwt: Jwt = {
-    ...tokenPlaces(places),
+    ...tokenLocations(places),
     keys,
     issuers: providers.map(({ issuer }) => issuer.text),
     // Tyk's clients send ID tokens.
@@ -182,7 +182,7 @@ export type GivenJwt = {
 export function jwtLogin(
   given: GivenJwt,
   api: string,
-  { places, context }: { readonly places: Places; readonly context: Context },
+  { places, context }: { readonly places: Locations; readonly context: Context },
 ): Login | string {
   const keys = tokenKeys(given, api, context)
   if (typeof keys === 'string') return keys
@@ -201,7 +201,7 @@ export function jwtLogin(
   const byDefault = usual.plans['']
   if (named.ids.length === 0 && byDefault === undefined) return 'a login by tokens without a policy'
   const jwt: Jwt = {
-    ...tokenPlaces(places),
+    ...tokenLocations(places),
     keys,
     ...given.checks,
     scopes: {

@@ -1,4 +1,4 @@
-import { tryParseJson, isObject, type Members } from '../../../../shared/text/json.ts'
+import { tryParseJson, isObject, type JsonObject } from '../../../../shared/text/json.ts'
 import type { Context } from '../context.ts'
 import { secondsOf } from '../common-plugins.ts'
 import {
@@ -17,10 +17,10 @@ import { EndpointPath, type PathReading } from '../routes/endpoint-path.ts'
 import type { Field } from '../field.ts'
 import { headerEdits } from '../headers.ts'
 import type { Effect, Endpoint } from '../model.ts'
-import { rewriteEffect, type GivenTrigger, type RewritePlace } from '../routes/url-rewrite.ts'
+import { rewriteEffect, type GivenTrigger, type RewriteContext } from '../routes/url-rewrite.ts'
 
 /** What endpoints need to know of their API. */
-export type EndpointPlace = RewritePlace & {
+export type EndpointContext = RewriteContext & {
   readonly reading: PathReading
   readonly context: Context
   /** How long responses are stored. 0: there is no cache. */
@@ -34,7 +34,7 @@ export type EndpointPlace = RewritePlace & {
 }
 
 /** Creates the effect of an entry, or returns null if it has none. */
-type Reader = (entry: Field, place: EndpointPlace) => Effect | null
+type Reader = (entry: Field, place: EndpointContext) => Effect | null
 
 /** Lists whose entries change requests and responses. */
 const LISTS: Readonly<Record<string, Reader>> = {
@@ -100,7 +100,7 @@ const LISTS: Readonly<Record<string, Reader>> = {
   internal: () => ({ type: 'block', cause: 'internal' }),
 }
 
-function lostBodies(entry: Field, { context }: EndpointPlace): Effect {
+function lostBodies(entry: Field, { context }: EndpointContext): Effect {
   return lostEffect(
     entry,
     'this body transformation has no counterpart: see the plugin transform',
@@ -112,7 +112,7 @@ function lostBodies(entry: Field, { context }: EndpointPlace): Effect {
 const ACCESS_LISTS = { ignored: 'open', black_list: 'block', white_list: 'allow' } as const
 
 /** Returns the endpoints of a version. */
-export function classicEndpoints(version: Field, place: EndpointPlace): readonly Endpoint[] {
+export function classicEndpoints(version: Field, place: EndpointContext): readonly Endpoint[] {
   const isExtended = version.at('use_extended_paths').isOn
   const lists = version.at(isExtended ? 'extended_paths' : 'paths')
   const { reading, listenPath, context } = place
@@ -187,7 +187,7 @@ function headersEffect(
 function bodyEffect(
   part: 'request' | 'response',
   entry: Field,
-  { context }: EndpointPlace,
+  { context }: EndpointContext,
 ): Effect | null {
   const data = entry.at('template_data')
   const source = data.at('template_source').text
@@ -206,7 +206,7 @@ export function noteProcessor({ place }: Field, { remarks }: Context): null {
 }
 
 /** Converts a draft 4 schema, which most definitions use, to current JSON Schema. */
-function newerSchema({ $schema: _version, ...schema }: Members): Members {
+function newerSchema({ $schema: _version, ...schema }: JsonObject): JsonObject {
   const newer = (value: unknown): unknown => {
     if (Array.isArray(value)) return value.map(newer)
     return isObject(value) ? newerSchema(value) : value

@@ -7,7 +7,7 @@ import {
   keyLogin,
   openIdLogin,
   WITHOUT_USERS,
-  type Places,
+  type Locations,
 } from '../callers/logins.ts'
 import type { Login } from '../model.ts'
 
@@ -91,7 +91,7 @@ function configOf(type: string, field: Field): Field {
   return own.isEmpty ? field.at('auth') : own
 }
 
-function placesOf(type: string, field: Field): Places {
+function placesOf(type: string, field: Field): Locations {
   const config = configOf(type, field)
   const header = config.at('auth_header_name').text || 'Authorization'
   const query = config.at('param_name').text

@@ -1,5 +1,5 @@
 import { addressLists, cacheFor, corsOf, isLimit, limitOf } from '../common-plugins.ts'
-import { classicEndpoints, noteProcessor, type EndpointPlace } from './classic-endpoints.ts'
+import { classicEndpoints, noteProcessor, type EndpointContext } from './classic-endpoints.ts'
 import { unknownFields } from './classic-fields.ts'
 import { classicLogin } from './classic-login.ts'
 import { certificatePlugins } from '../callers/certificates.ts'
@@ -45,7 +45,7 @@ export function classicApi(field: Field, context: Context): TykApi {
     reading: context.settings.reading,
   }
   const cache = field.at('cache_options')
-  const place: VersionPlace = {
+  const place: VersionContext = {
     definition: field,
     refusals,
     traits: targetTraits(proxy),
@@ -68,7 +68,7 @@ export function classicApi(field: Field, context: Context): TykApi {
 export const NOWHERE: Target = { upstream: {}, path: '' }
 export const NO_LOGIN: Login = { type: 'none' }
 
-type VersionPlace = EndpointPlace & {
+type VersionContext = EndpointContext & {
   readonly traits: Pick<GivenTargets, 'keepsHost' | 'isUnverified'>
   /** Grows when a version has something that may have restricted access. */
   readonly refusals: string[]
@@ -240,7 +240,7 @@ function commonPlugins(field: Field, login: Login | string, { remarks }: Context
 
 function versionsOf(
   field: Field,
-  place: VersionPlace,
+  place: VersionContext,
 ): { readonly versions: readonly TykVersion[]; readonly choice: VersionChoice | null } {
   const data = field.at('version_data')
   const all = data.at('versions').members
@@ -269,7 +269,7 @@ function versionsOf(
   return { versions: ending, choice }
 }
 
-function versionOf(name: string, version: Field, place: VersionPlace): TykVersion {
+function versionOf(name: string, version: Field, place: VersionContext): TykVersion {
   const { context } = place
   const override = version.at('override_target')
   const urls = [{ url: override.text, weight: 1 }]
@@ -305,7 +305,7 @@ function versionOf(name: string, version: Field, place: VersionPlace): TykVersio
 }
 
 /** Returns the edits of all responses: those of the version, and those in the options of the processor. */
-function responseEdits(version: Field, place: VersionPlace): ReturnType<typeof headerEdits> {
+function responseEdits(version: Field, place: VersionContext): ReturnType<typeof headerEdits> {
   const isOn = !version.at('global_response_headers_disabled').isOn
   const options = place.processors.get('header_injector')?.at('options')
   const own = [

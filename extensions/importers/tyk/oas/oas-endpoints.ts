@@ -13,14 +13,14 @@ import {
   validateEffect,
 } from '../effects.ts'
 import { EndpointPath } from '../routes/endpoint-path.ts'
-import type { EndpointPlace } from '../classic/classic-endpoints.ts'
+import type { EndpointContext } from '../classic/classic-endpoints.ts'
 import type { Field } from '../field.ts'
 import { headerEdits } from '../headers.ts'
 import type { Effect, Endpoint } from '../model.ts'
 import { documentFor, validateOptions, type Operation } from './oas-validate.ts'
 import { rewriteEffect, type GivenTrigger } from '../routes/url-rewrite.ts'
 
-type Reader = (entry: Field, place: EndpointPlace, operation: Operation) => Effect | null
+type Reader = (entry: Field, place: EndpointContext, operation: Operation) => Effect | null
 
 const READERS: Readonly<Record<string, Reader>> = {
   ignoreAuthentication: () => ({ type: 'open' }),
@@ -79,7 +79,7 @@ export type Refused = (field: Field, what: string) => void
 /** Returns the endpoints of a document. */
 export function oasEndpoints(
   definition: Field,
-  place: EndpointPlace,
+  place: EndpointContext,
   refuse: Refused,
 ): readonly Endpoint[] {
   const operations = definition.at('x-tyk-api-gateway', 'middleware', 'operations')
@@ -149,7 +149,7 @@ function oasBody(part: 'request' | 'response', field: Field, context: Context): 
 function mockEffect(
   entry: Field,
   operation: Operation,
-  { context, listenPath }: EndpointPlace,
+  { context, listenPath }: EndpointContext,
 ): Effect {
   const examples = entry.at('fromOASExamples')
   const given = examples.at('enabled').isOn ? exampleOf(examples, operation) : null

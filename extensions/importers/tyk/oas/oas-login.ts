@@ -7,7 +7,7 @@ import {
   keyLogin,
   openIdLogin,
   WITHOUT_USERS,
-  type Places,
+  type Locations,
 } from '../callers/logins.ts'
 import type { Login } from '../model.ts'
 
@@ -122,7 +122,7 @@ function oasJwt(scheme: Field): Parameters<typeof jwtLogin>[0] {
 }
 
 /** Only enabled locations are used. If there are none, the document specifies where the key is. */
-function placesOf(scheme: Field, component: Field | null, keep: boolean): Places {
+function placesOf(scheme: Field, component: Field | null, keep: boolean): Locations {
   const fallback = component?.at('name').text || 'Authorization'
   const placeIn = (part: 'header' | 'query' | 'cookie'): string => {
     const place = scheme.at(part)

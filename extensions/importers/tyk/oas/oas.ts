@@ -1,6 +1,6 @@
 import { addressLists, cacheFor, corsOf, isLimit, limitOf, secondsOf } from '../common-plugins.ts'
 import { endOf, NO_LOGIN, NOWHERE, reportedTarget } from '../classic/classic.ts'
-import type { EndpointPlace } from '../classic/classic-endpoints.ts'
+import type { EndpointContext } from '../classic/classic-endpoints.ts'
 import { certificatePlugins } from '../callers/certificates.ts'
 import type { Context } from '../context.ts'
 import { sizeEffect } from '../effects.ts'
@@ -44,7 +44,7 @@ export function oasApi(field: Field, context: Context, base: Field = field): Tyk
   const cache = global.at('cache')
   const { reading } = context.settings
   const ignoresCase = reading.ignoresCase || global.at('ignoreCase', 'enabled').isOn
-  const place: EndpointPlace = {
+  const place: EndpointContext = {
     listenPath,
     strips: listen.at('strip').isOn,
     targetPath: found.path,

@@ -32,7 +32,7 @@ export type GivenTrigger = {
 }
 
 /** How the API forwards paths. */
-export type RewritePlace = {
+export type RewriteContext = {
   readonly definition: Field
   readonly listenPath: string
   readonly strips: boolean
@@ -42,7 +42,7 @@ export type RewritePlace = {
 /** Returns the effect of a rewrite. One without an equivalent closes the endpoint: Tyk never sent its paths to the target. */
 export function rewriteEffect(
   { endpoint, pattern: given, to, triggers }: GivenRewrite,
-  place: RewritePlace,
+  place: RewriteContext,
   context: Context,
 ): Effect | null {
   const pattern = anchored(given, endpoint, place.listenPath)
@@ -79,7 +79,7 @@ function withConditions(
 function oneRewrite(
   pattern: string,
   to: Field,
-  { place, context }: { readonly place: RewritePlace; readonly context: Context },
+  { place, context }: { readonly place: RewriteContext; readonly context: Context },
 ): UrlRewrite | null {
   const [path = '', query] = pattern.split(/\\\?/, 2)
   // The new address replaces all of the old one, so the expression must match all of it.
@@ -163,7 +163,7 @@ type Address = {
 }
 
 /** Reads `tyk://API/PATH`. Tyk removes the parameters that control the loop. */
-function loopOf(to: string, { definition }: RewritePlace, { loops }: Context): Address | null {
+function loopOf(to: string, { definition }: RewriteContext, { loops }: Context): Address | null {
   const [front = '', query = ''] = to.split('?', 2)
   const found = loops.resolve(front, definition)
   if (found === null) return null
@@ -179,7 +179,7 @@ function loopOf(to: string, { definition }: RewritePlace, { loops }: Context): A
   }
 }
 
-function addressOf(to: string, { listenPath, strips, targetPath }: RewritePlace): Address | null {
+function addressOf(to: string, { listenPath, strips, targetPath }: RewriteContext): Address | null {
   const [, origin, rest = ''] = /^(https?:\/\/[^/?$]+)(.*)$/.exec(to) ?? []
   if (origin !== undefined) {
     const upstream = {

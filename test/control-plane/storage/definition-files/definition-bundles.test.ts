@@ -12,7 +12,7 @@ import {
 } from '../../../../control-plane/storage/definition-files/definition-files.ts'
 import { DefinitionsDirectory } from '../../../../gateway/config/definitions-dir.ts'
 import { SILENT } from '../../../../shared/logger.ts'
-import { TestRoom } from '../../rooms.ts'
+import { TestDiskSpace } from '../../rooms.ts'
 import { put, upstream, write } from '../../state-machine/samples.ts'
 import { temporaryDirectory } from '../samples.ts'
 
@@ -39,7 +39,7 @@ function follow(): void {
     },
     onReset: () => () => {},
   }
-  files = new DefinitionFiles(dir, SILENT, new TestRoom(), { ownFilesMax: OWN_FILES_MAX })
+  files = new DefinitionFiles(dir, SILENT, new TestDiskSpace(), { ownFilesMax: OWN_FILES_MAX })
   files.follow(plane)
 }
 

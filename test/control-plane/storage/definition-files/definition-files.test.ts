@@ -9,7 +9,7 @@ import {
   type Followed,
 } from '../../../../control-plane/storage/definition-files/definition-files.ts'
 import { SILENT, type Logger } from '../../../../shared/logger.ts'
-import { TestRoom } from '../../rooms.ts'
+import { TestDiskSpace } from '../../rooms.ts'
 import { api, del, put, upstream, write } from '../../state-machine/samples.ts'
 import { temporaryDirectory } from '../samples.ts'
 
@@ -51,7 +51,7 @@ beforeEach(async () => {
 })
 
 function follow(logger: Logger = SILENT): DefinitionFiles {
-  const files = new DefinitionFiles(dir, logger, new TestRoom())
+  const files = new DefinitionFiles(dir, logger, new TestDiskSpace())
   files.follow(plane)
   return files
 }
@@ -138,7 +138,7 @@ test('closing writes pending files, and nothing afterwards', async () => {
 })
 
 test('thousands of pending files do not delay the stop, and the next start writes them', async () => {
-  const files = new DefinitionFiles(dir, SILENT, new TestRoom(), { closeMs: 0 })
+  const files = new DefinitionFiles(dir, SILENT, new TestDiskSpace(), { closeMs: 0 })
   files.follow(plane)
   await files.flushed(0)
   plane.apply(...Array.from({ length: 1_000 }, (_, i) => put(upstream(`u${i}`))))

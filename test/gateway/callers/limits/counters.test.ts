@@ -7,14 +7,14 @@ import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import {
   COUNTERS_PER_PAGE,
-  MADE_UP_PER_PAGE,
+  CLIENT_CHOSEN_PER_PAGE,
   makeCounterMemory,
   type CounterMemory,
 } from '../../../../gateway/callers/limits/counter-memory.ts'
 import { Counters, PAGE_FULL, releaseWorker } from '../../../../gateway/callers/limits/counters.ts'
 import { KeyHash } from '../../../../shared/callers/key-hash.ts'
 import type { Rule } from '../../../../gateway/callers/limits/rules.ts'
-import { isMadeUp } from '../../../../shared/made-up-keys.ts'
+import { isClientChosen } from '../../../../shared/client-chosen-keys.ts'
 
 const NOW = 1_000_000_000
 
@@ -162,7 +162,7 @@ describe('counter capacity', () => {
 describe('client-chosen keys', () => {
   function askMadeUp(table: Counters, text: string, nowMs = NOW): number {
     const key = keyOf(text)
-    key.madeUp()
+    key.clientChosen()
     table.clear()
     table.charge(rule(1), 1, key, true)
     return table.decide(nowMs)
@@ -179,7 +179,9 @@ describe('client-chosen keys', () => {
     const table = flooded()
     expect(askMadeUp(table, 'another')).toBe(PAGE_FULL)
     expect(table.hasNoRoom(0)).toBe(true)
-    const known = Array.from({ length: MADE_UP_PER_PAGE }, (_, i) => ({ [`key ${i}`]: rule(1) }))
+    const known = Array.from({ length: CLIENT_CHOSEN_PER_PAGE }, (_, i) => ({
+      [`key ${i}`]: rule(1),
+    }))
     for (const charges of known) expect([ask(table, charges), table.uncounted]).toEqual([-1, 0])
     for (const charges of known) expect(ask(table, charges)).toBe(0)
     // The keys that already got a counter still count too.
@@ -189,7 +191,7 @@ describe('client-chosen keys', () => {
   test('count nothing of a request while their capacity is exhausted', () => {
     const table = flooded()
     const key = keyOf('another')
-    key.madeUp()
+    key.clientChosen()
     const both = (): number => {
       table.clear()
       table.charge(rule(1), 1, keyOf('known'), true)
@@ -216,9 +218,9 @@ describe('client-chosen keys', () => {
     const values = Array.from({ length: 20_000 }, (_, i) => `value ${i}`)
     const hashes = values.map((text) => {
       const key = keyOf(text)
-      const isTaken = isMadeUp(key.a, key.b)
-      key.madeUp()
-      return { isTaken, isTold: isMadeUp(key.a, key.b), text: `${key.a} ${key.b}` }
+      const isTaken = isClientChosen(key.a, key.b)
+      key.clientChosen()
+      return { isTaken, isTold: isClientChosen(key.a, key.b), text: `${key.a} ${key.b}` }
     })
     expect(hashes.filter(({ isTold }) => !isTold)).toEqual([])
     expect(hashes.filter(({ isTaken }) => isTaken).length).toBeLessThan(5)

@@ -2,7 +2,7 @@
 // `--http2` switches the protocol off. Method: hand-written frames to a real gateway with a real target.
 import { connect } from 'node:tls'
 import { afterEach, expect, test } from 'vitest'
-import type { Http2Mode } from '../../../../gateway/downstream/http2-parts.ts'
+import type { Http2Mode } from '../../../../gateway/downstream/http2-dependencies.ts'
 import { SLOT } from '../../../../gateway/base/metrics/slots.ts'
 import { ERROR, PREFACE } from '../../../../gateway/http/http2/frames.ts'
 import { api, targets } from '../../support/definitions.ts'

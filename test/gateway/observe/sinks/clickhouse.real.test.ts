@@ -1,7 +1,7 @@
 // Goal: ClickHouse has each record once. Method: its real engine, queried over HTTP.
 // @module-tag smoke
 import { afterEach, expect, test, type TestContext } from 'vitest'
-import type { ClickhousePlace } from '../../../../shared/definitions/sinks/places.ts'
+import type { ClickhouseDestination } from '../../../../shared/definitions/sinks/destination-schemas.ts'
 import { sharedServer } from '../../../servers/shared-server.ts'
 import { batchOf, manyRecords, openTestSink, type TestSender } from './support.ts'
 
@@ -14,7 +14,7 @@ afterEach(async () => {
 
 async function open(
   context: TestContext,
-  place: Pick<ClickhousePlace, 'table' | 'createTable'>,
+  place: Pick<ClickhouseDestination, 'table' | 'createTable'>,
 ): Promise<TestSender> {
   const { password = '', url = '', user } = server.of(context)
   const clickhouse = { url, username: user, password: { secret: 'ch' }, ...place }

@@ -3,7 +3,7 @@
 import { execFile } from 'node:child_process'
 import { promisify } from 'node:util'
 import { expect, test, type TestContext } from 'vitest'
-import type { KafkaPlace } from '../../../../shared/definitions/sinks/places.ts'
+import type { KafkaDestination } from '../../../../shared/definitions/sinks/destination-schemas.ts'
 import { QUICK_JAVA } from '../../../install/recipe.ts'
 import { sharedServer } from '../../../servers/shared-server.ts'
 import { batchOf, openTestSink, type LineRecord, type TestSender } from './support.ts'
@@ -57,7 +57,7 @@ async function read(context: TestContext, topic: string, count: number): Promise
     })
 }
 
-async function open(context: TestContext, place: Partial<KafkaPlace>): Promise<TestSender> {
+async function open(context: TestContext, place: Partial<KafkaDestination>): Promise<TestSender> {
   const { url = '' } = server.of(context)
   const kafka = { brokers: [url], topic: 'access', tls: false as const, ...place }
   return openTestSink({ kafka })

@@ -2,7 +2,7 @@
 // @module-tag smoke
 import { Client } from 'pg'
 import { afterEach, expect, test, type TestContext } from 'vitest'
-import type { PostgresPlace } from '../../../../shared/definitions/sinks/places.ts'
+import type { PostgresDestination } from '../../../../shared/definitions/sinks/destination-schemas.ts'
 import { sharedServer } from '../../../servers/shared-server.ts'
 import { batchOf, manyRecords, openTestSink, type TestSender } from './support.ts'
 
@@ -15,7 +15,7 @@ afterEach(async () => {
 
 type Bench = {
   readonly database: Client
-  readonly open: (place: Partial<PostgresPlace>) => Promise<TestSender>
+  readonly open: (place: Partial<PostgresDestination>) => Promise<TestSender>
   /** One column of the table, in the order of the paths. */
   readonly column: (table: string, name: string) => Promise<readonly unknown[]>
 }

@@ -2,7 +2,11 @@ import { mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
-import { CacheFiles, clearFiles, filePlaceOf } from '../../../../plugins/cache/store/cache-files.ts'
+import {
+  CacheFiles,
+  clearFiles,
+  fileStorageOf,
+} from '../../../../plugins/cache/store/cache-files.ts'
 import { makeCacheMemory } from '../../../../plugins/cache/store/cache-memory.ts'
 import { until } from '../../../gateway/support/until.ts'
 import { normalizedMs } from '../../../processor-time.ts'
@@ -23,7 +27,7 @@ afterEach(async () => {
 /** The files of two workers, with a limit of 3 MiB. */
 function bench() {
   let nowMs = 0
-  const files = filePlaceOf(dataDir, 3 * MIB)!
+  const files = fileStorageOf(dataDir, 3 * MIB)!
   const memory = makeCacheMemory(MIB, [1, 2], files)
   const ofWorker = (worker: number) =>
     new CacheFiles(memory, files, { worker, nowMs: () => ++nowMs })

@@ -2,8 +2,8 @@ import { expect, test } from 'vitest'
 import {
   API_BODY_BYTES_PER_SECOND_MIN,
   API_BODY_GRACE_MS,
-  BodyRoom,
-} from '../../../../control-plane/api/bodies/body-room.ts'
+  BodyBudget,
+} from '../../../../control-plane/api/bodies/body-budget.ts'
 import { isRaftwayError } from '../../../../shared/errors.ts'
 
 const KIB = 1024
@@ -18,7 +18,7 @@ function codeOf(body: { readonly whole: Promise<Buffer> }): Promise<string> {
 test.each([100, null])(
   'chunks are joined into one body, with a known length: %s',
   async (length) => {
-    const body = new BodyRoom(KIB).open(length)
+    const body = new BodyBudget(KIB).open(length)
     for (let at = 0; at < 100; at++) body.add(Buffer.from([at]))
     body.end()
     expect([...(await body.whole)]).toEqual(Array.from({ length: 100 }, (_, at) => at))
@@ -26,7 +26,7 @@ test.each([100, null])(
 )
 
 test('all bodies share one budget, and released bodies free their share', async () => {
-  const room = new BodyRoom(3 * KIB)
+  const room = new BodyBudget(3 * KIB)
   const first = room.open(2 * KIB)
   first.add(Buffer.alloc(2 * KIB))
   first.end()
@@ -41,7 +41,7 @@ test('all bodies share one budget, and released bodies free their share', async 
 })
 
 test('when the budget is exhausted, the slowest sender is rejected', async () => {
-  const room = new BodyRoom(10 * KIB)
+  const room = new BodyBudget(10 * KIB)
   const [slow, quick] = [room.open(null), room.open(null)]
   slow.add(Buffer.alloc(KIB))
   quick.add(Buffer.alloc(8 * KIB))
@@ -58,7 +58,7 @@ test('when the budget is exhausted, the slowest sender is rejected', async () =>
 })
 
 test('a body has a time limit, which is extended while data arrives fast enough', async () => {
-  const room = new BodyRoom(10 * 1024 * KIB)
+  const room = new BodyBudget(10 * 1024 * KIB)
   const dripping = room.open(null)
   const steady = room.open(null)
   dripping.add(Buffer.alloc(KIB))

@@ -15,7 +15,7 @@ const NOTHING = Buffer.alloc(0)
 /**
  * The body budget: memory for request bodies, from their first byte until the response. When it is exhausted, the slowest body is dropped.
  */
-export class BodyRoom {
+export class BodyBudget {
   readonly #bytesMax: number
   #bytes = 0
   readonly #arriving = new Set<IncomingBody>()
@@ -166,16 +166,16 @@ function tooSlow(): RaftwayError {
 }
 
 /** Separate body budgets for authenticated and unauthenticated callers, so that the latter cannot starve the former. */
-export type BodyRooms = {
-  readonly known: BodyRoom
-  readonly local: BodyRoom
+export type BodyBudgets = {
+  readonly known: BodyBudget
+  readonly local: BodyBudget
   /** Called about once a second. */
   sweep(nowMs: number): void
 }
 
-export function openBodyRooms(): BodyRooms {
-  const known = new BodyRoom(API_BODIES_BYTES_MAX)
-  const local = new BodyRoom(API_LOCAL_BODIES_BYTES_MAX)
+export function openBodyBudgets(): BodyBudgets {
+  const known = new BodyBudget(API_BODIES_BYTES_MAX)
+  const local = new BodyBudget(API_LOCAL_BODIES_BYTES_MAX)
   return {
     known,
     local,

@@ -20,7 +20,7 @@ export type ApiBeginningsOptions = {
 type End = { readonly name: string; readonly atMs: number }
 
 /** Remembers when APIs were deleted. A new API of the same name may belong to someone else, who must not see the records of the old one. */
-export class ApiBeginnings {
+export class ApiDeletions {
   readonly #ends = new Map<string, number>()
   readonly #kept: KeptList<End>
   readonly #stops: readonly (() => void)[]

@@ -7,9 +7,9 @@ import { unwrap } from './wording.ts'
  */
 const DEPTH_MAX = 2
 
-type Places = ReadonlyMap<string, string>
+type FieldPaths = ReadonlyMap<string, string>
 
-const known = new WeakMap<z.ZodType, Places>()
+const known = new WeakMap<z.ZodType, FieldPaths>()
 
 /**
  * Finds where a schema has a field: `routes` for the `path` of an API, or an empty string at the top level. Returns null if the field
@@ -21,7 +21,7 @@ export function placeOfField(schema: z.ZodType, name: string): string | null {
   return places.get(name) ?? null
 }
 
-function placesIn(root: z.ZodType): Places {
+function placesIn(root: z.ZodType): FieldPaths {
   const places = new Map<string, string>()
   let level: readonly { readonly schema: z.ZodType; readonly at: string }[] = [
     { schema: root, at: '' },

@@ -1,5 +1,5 @@
 import type { Attempt, Batch, Batches, BatchSender } from '../delivery/batch.ts'
-import { RecordsRefused, SentInPart, type SinkPlace, type SinkRecord } from './sink.ts'
+import { RecordsRefused, PartialFailure, type SinkDriver, type SinkRecord } from './sink.ts'
 
 /** Attempts when the destination rejects every record. The destination itself may be misconfigured. */
 const REFUSED_WHOLE_MAX = 5
@@ -9,7 +9,7 @@ const REFUSED_FIRST_MAX = 20
 const CALLS_MAX = 500
 
 type CarefulOptions = {
-  readonly place: SinkPlace
+  readonly place: SinkDriver
   /** Returns the records of a batch to send. */
   readonly select: (batch: Batch) => Iterable<SinkRecord>
   /** Maximum per call. */
@@ -47,7 +47,7 @@ type Rest = {
  * Sends batches so that a bad record cannot block the others. A rejected part is bisected until the bad records are found. They are
  * counted and skipped.
  */
-export class CarefulSender implements BatchSender {
+export class BisectingSender implements BatchSender {
   readonly #options: CarefulOptions
   #rest: Rest | null = null
 
@@ -102,7 +102,7 @@ export class CarefulSender implements BatchSender {
       return null
     } catch (error) {
       if (error instanceof RecordsRefused) return error.message
-      if (!(error instanceof SentInPart)) throw error
+      if (!(error instanceof PartialFailure)) throw error
       const { left, message, refused } = error
       if (refused > 0) rest.refusals.push({ records: refused, reason: message })
       if (left.length + refused < part.length) rest.isAnyTaken = true

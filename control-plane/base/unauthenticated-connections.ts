@@ -10,7 +10,7 @@ type RemoteSocket = {
  * Connections without an authenticated request. If there are too many, the oldest one is closed. Authenticated
  * connections no longer count, so a thousand gateways behind one address do not displace each other.
  */
-export class Strangers {
+export class UnauthenticatedConnections {
   readonly #max: number
   /** By remote address and port, oldest first. */
   readonly #byRemote = new Map<string, Socket>()

@@ -12,7 +12,7 @@ const VARIABLE = /\$\{([A-Z][A-Z0-9_]*)\}/
  * Finds text that is valid but probably a mistake: `${HOST}` that nothing replaces, paths in the syntax of other
  * gateways, tolerated flaws of OpenAPI documents, and certificates that clients would reject.
  */
-export function doubtsOf(definition: DefinitionInput): readonly Issue[] {
+export function warningsOf(definition: DefinitionInput): readonly Issue[] {
   const doubts: Issue[] = []
   const documents = documentsIn(definition.spec, []).filter(({ isSchema }) => !isSchema)
   // `--env` does not apply to files, and descriptions often contain shell commands.
@@ -26,13 +26,13 @@ export function doubtsOf(definition: DefinitionInput): readonly Issue[] {
     doubts.push(...certificateWarnings(definition.spec, Date.now()))
   if (definition.kind !== 'Api') return doubts
   for (const [at, { path, match = 'prefix' }] of definition.spec.routes.entries()) {
-    const message = match === 'regex' ? null : pathDoubt(path, match)
+    const message = match === 'regex' ? null : pathWarning(path, match)
     if (message !== null) doubts.push({ path: `spec.routes.${at}.path`, message })
   }
   return doubts
 }
 
-function pathDoubt(path: string, match: string): string | null {
+function pathWarning(path: string, match: string): string | null {
   if (/\/:[A-Za-z_]\w*/.test(path) && !path.includes('{'))
     return '":" is matched literally: write a parameter as {name}'
   if (/\.\*|\\[dws]|\[.-./.test(path))

@@ -189,7 +189,7 @@ const otlpSchema = z.strictObject({
 })
 
 /** The options of each type of Sink, by its name. */
-export const SINK_PLACES = {
+export const SINK_DESTINATIONS = {
   http: httpSchema.optional().describe('Any HTTP server: JSON lines in POST requests.'),
   kafka: kafkaSchema.optional().describe('A topic: a message for each record.'),
   clickhouse: clickhouseSchema.optional().describe('A ClickHouse table.'),
@@ -200,14 +200,14 @@ export const SINK_PLACES = {
   otlp: otlpSchema.optional().describe('OpenTelemetry: a log record for each record.'),
 }
 
-export type HttpPlace = z.infer<typeof httpSchema>
-export type KafkaPlace = z.infer<typeof kafkaSchema>
-export type ClickhousePlace = z.infer<typeof clickhouseSchema>
-export type OpensearchPlace = z.infer<typeof opensearchSchema>
-export type PostgresPlace = z.infer<typeof postgresSchema>
-export type S3Place = z.infer<typeof s3Schema>
-export type SyslogPlace = z.infer<typeof syslogSchema>
-export type OtlpPlace = z.infer<typeof otlpSchema>
+export type HttpDestination = z.infer<typeof httpSchema>
+export type KafkaDestination = z.infer<typeof kafkaSchema>
+export type ClickhouseDestination = z.infer<typeof clickhouseSchema>
+export type OpensearchDestination = z.infer<typeof opensearchSchema>
+export type PostgresDestination = z.infer<typeof postgresSchema>
+export type S3Destination = z.infer<typeof s3Schema>
+export type SyslogDestination = z.infer<typeof syslogSchema>
+export type OtlpDestination = z.infer<typeof otlpSchema>
 
 function isPostgresUrl(text: string): boolean {
   const url = URL.parse(text)

@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest'
-import { deniedPlaces } from '../../control-plane/denied-places.ts'
+import { denyList } from '../../control-plane/deny-list.ts'
 import { checkServerOptions } from '../../control-plane/options.ts'
 import { DENIED_NETWORKS } from '../../shared/addresses/denied-targets.ts'
 import { SILENT } from '../../shared/logger.ts'
 
-function placesOf(denyTargets: readonly string[]): ReturnType<typeof deniedPlaces> | null {
+function placesOf(denyTargets: readonly string[]): ReturnType<typeof denyList> | null {
   const checked = checkServerOptions({
     name: 'n1',
     dataDir: 'x',
@@ -17,7 +17,7 @@ function placesOf(denyTargets: readonly string[]): ReturnType<typeof deniedPlace
     denyTargets: [...denyTargets],
     logger: SILENT,
   })
-  return checked.ok ? deniedPlaces(checked.options, '[::1]:7401') : null
+  return checked.ok ? denyList(checked.options, '[::1]:7401') : null
 }
 
 test('a node denies requests to its own peer port, and the networks in its options instead of the defaults', () => {

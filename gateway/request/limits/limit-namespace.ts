@@ -1,12 +1,12 @@
 import type { PluginServices } from '../phases/plugin.ts'
-import type { LimitPlace } from './compiled-limit.ts'
+import type { LimitNamespace } from './compiled-limit.ts'
 import { STORE_SEED } from '../../callers/limits/store-key.ts'
 
 /** Returns where limits count, including those that all gateways share. */
 export function placeOf(
   bucket: string,
   { counters, limitStore, sharedCounts }: PluginServices,
-): LimitPlace {
+): LimitNamespace {
   const sharedSeed = limitStore === null ? sharedCounts.seed : STORE_SEED
   return { bucket, worker: counters.worker, seed: counters.seed, sharedSeed }
 }

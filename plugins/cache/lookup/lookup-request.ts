@@ -27,7 +27,7 @@ export type CacheRoute = {
 }
 
 /** A cache request: one that may be served from a stored response. */
-export type Asked = {
+export type LookupRequest = {
   readonly context: RequestContext
   readonly forwarder: Forwarder
   readonly route: CacheRoute
@@ -47,7 +47,11 @@ export const RESULTS = new RequestState<{
   readonly notStored: (typeof manifest.metrics.notStored.labels.reason)[number] | null
 }>()
 
-export function askedOf(route: CacheRoute, context: RequestContext, forwarder: Forwarder): Asked {
+export function lookupRequestOf(
+  route: CacheRoute,
+  context: RequestContext,
+  forwarder: Forwarder,
+): LookupRequest {
   const url = urlOf(context)
   const isBare = isPlain(context)
   return {
@@ -63,7 +67,7 @@ export function askedOf(route: CacheRoute, context: RequestContext, forwarder: F
 }
 
 /** Fields that affect whether and how a stored response is used. Most requests for cached responses have none of them. */
-const TELLING = [
+const DECIDING_FIELDS = [
   'authorization',
   'cache-control',
   'cookie',
@@ -74,12 +78,12 @@ const TELLING = [
   'if-unmodified-since',
   'range',
 ]
-const IN_LINES = new RegExp(`^(?:${TELLING.join('|')}):`, 'im')
+const IN_LINES = new RegExp(`^(?:${DECIDING_FIELDS.join('|')}):`, 'im')
 
 /** Whether the request to the target has none of these fields. */
 function isPlain({ exchange, outgoing: { added } }: RequestContext): boolean {
   const { fields } = exchange
-  for (let at = 0; at < fields.count; at++) if (fields.isNamed(at, TELLING)) return false
+  for (let at = 0; at < fields.count; at++) if (fields.isNamed(at, DECIDING_FIELDS)) return false
   return added === '' || !IN_LINES.test(added)
 }
 
@@ -93,7 +97,7 @@ function requestOf(route: CacheRoute, context: RequestContext, isBare: boolean):
     hasBody: context.exchange.bodyLength !== 0,
     caller: route.callerOf(context),
     isAuthorizedByGateway: !isBare && isOfGateway(read('authorization'), context),
-    get: isBare ? (name) => (TELLING.includes(name) ? undefined : read(name)) : read,
+    get: isBare ? (name) => (DECIDING_FIELDS.includes(name) ? undefined : read(name)) : read,
   }
 }
 

@@ -7,7 +7,7 @@ import { PLACE_BYTES } from './consumer-memory.ts'
 const EXACT_UNITS_MAX = 64
 
 /** Allocates places in the shared memory, in units of PLACE_BYTES. A freed place is reused for the same size. */
-export class PlaceAllocator {
+export class BlockAllocator {
   readonly #free = new Map<number, number[]>()
   readonly #unitsMax: number
   /** Place 0 is never used. */

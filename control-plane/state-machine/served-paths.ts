@@ -7,19 +7,19 @@ import { compilePath, type CompiledPath } from '../../shared/routing/compile/com
 import { parseHost, type HostPattern } from '../../shared/routing/match/hosts.ts'
 
 /** Hosts and path prefixes that a token may serve. */
-export type ServedPlaces = {
-  readonly places: readonly Place[]
+export type ServedPaths = {
+  readonly places: readonly ServedPath[]
   /** The first entries as written, for messages. */
   readonly text: string
 }
 
 /** `beginning`: path prefix without a trailing slash; empty for the whole host. */
-type Place = { readonly host: HostPattern; readonly beginning: string }
+type ServedPath = { readonly host: HostPattern; readonly beginning: string }
 
 const HOSTS_NAMED_MAX = 5
 
 /** Parses the `hosts` of a token's scope. */
-export function readPlaces(hosts: readonly string[]): ServedPlaces {
+export function readPlaces(hosts: readonly string[]): ServedPaths {
   const places = hosts.map((text) => {
     const { host, path } = splitPlace(text)
     // Compiled like a route's path, so that equal paths give equal text.
@@ -32,7 +32,7 @@ export function readPlaces(hosts: readonly string[]): ServedPlaces {
 }
 
 /** The parts of a definition that are outside these locations. Omits a part only if it is certainly within them. */
-export function outsideOf(definition: DefinitionInput, served: ServedPlaces): readonly Issue[] {
+export function outsideOf(definition: DefinitionInput, served: ServedPaths): readonly Issue[] {
   switch (definition.kind) {
     case 'Api':
       return outsideOfApi(definition.spec, served)
@@ -55,10 +55,7 @@ export function outsideOf(definition: DefinitionInput, served: ServedPlaces): re
   }
 }
 
-function outsideOfApi(
-  { hosts, internal, routes }: ApiSpec,
-  served: ServedPlaces,
-): readonly Issue[] {
+function outsideOfApi({ hosts, internal, routes }: ApiSpec, served: ServedPaths): readonly Issue[] {
   if (internal === true) return []
   if (hosts === undefined) return [required('spec.hosts', served)]
   const issues: Issue[] = []
@@ -89,7 +86,7 @@ function outsideOfApi(
 }
 
 /** Path prefixes that may be served on every host that `host` matches. */
-function beginningsOn(host: string, { places }: ServedPlaces): readonly string[] {
+function beginningsOn(host: string, { places }: ServedPaths): readonly string[] {
   const pattern = parseHost(host)
   return places.flatMap((place) => (covers(place.host, pattern) ? [place.beginning] : []))
 }
@@ -108,7 +105,7 @@ function isBelow({ texts: [first, ...further], end }: CompiledPath, beginning: s
 }
 
 /** Issues of a definition that serves a whole host, if the token may serve only some of its paths. */
-function wholeHost(path: string, host: string, served: ServedPlaces): readonly Issue[] {
+function wholeHost(path: string, host: string, served: ServedPaths): readonly Issue[] {
   const beginnings = beginningsOn(host, served)
   if (beginnings.includes('')) return []
   if (beginnings.length === 0) return [otherHost(path, host, served)]
@@ -116,11 +113,11 @@ function wholeHost(path: string, host: string, served: ServedPlaces): readonly I
   return [{ path, message }]
 }
 
-function otherHost(path: string, host: string, { text }: ServedPlaces): Issue {
+function otherHost(path: string, host: string, { text }: ServedPaths): Issue {
   return { path, message: `specifies ${host}, but this token may serve only ${text}` }
 }
 
-function required(path: string, { text }: ServedPlaces): Issue {
+function required(path: string, { text }: ServedPaths): Issue {
   return {
     path,
     message: `must list hosts: otherwise it applies to all hosts, and this token may serve only ${text}`,

@@ -3,7 +3,7 @@ import type { UpstreamSpec } from '../../definitions/upstreams/upstream.ts'
 import { definitionKey } from '../../changes.ts'
 
 /** A location where a route defines or references an upstream. */
-export type UpstreamPlace = {
+export type UpstreamLocation = {
   /** Path below the route. */
   readonly path: string
   /** Appended to the key of the route, to form the key of an inline upstream. */
@@ -12,7 +12,7 @@ export type UpstreamPlace = {
 }
 
 /** Lists the upstreams of a route: its own, the branches of its split, and its mirror. */
-export function placesOf({ upstream, split, mirror }: RouteSpec): readonly UpstreamPlace[] {
+export function placesOf({ upstream, split, mirror }: RouteSpec): readonly UpstreamLocation[] {
   // Most routes have at most one.
   const own = upstream === undefined ? NOWHERE : [{ path: 'upstream', suffix: '', upstream }]
   if (split === undefined && mirror === undefined) return own
@@ -28,12 +28,12 @@ export function placesOf({ upstream, split, mirror }: RouteSpec): readonly Upstr
   return [...own, ...branches, ...copies]
 }
 
-const NOWHERE: readonly UpstreamPlace[] = []
+const NOWHERE: readonly UpstreamLocation[] = []
 
 /** Returns the key of the upstream at a location of a route. */
 export function keyAt(
   route: { readonly api: string; readonly at: number },
-  place: UpstreamPlace,
+  place: UpstreamLocation,
 ): string {
   const { suffix, upstream } = place
   return typeof upstream === 'string'

@@ -4,7 +4,7 @@ import { expect, onTestFinished, test } from 'vitest'
 import { LevelDisk } from '../../../control-plane/storage/level-disk.ts'
 import { StateStore } from '../../../control-plane/storage/state-store.ts'
 import { ManualClock } from '../manual-clock.ts'
-import { TestRoom } from '../rooms.ts'
+import { TestDiskSpace } from '../rooms.ts'
 import { CONF_STATE } from './sample-entries.ts'
 import { temporaryDirectory } from './samples.ts'
 
@@ -14,7 +14,7 @@ const LONG_MS = 1_000
 async function open() {
   const disk = await LevelDisk.open(await temporaryDirectory())
   onTestFinished(() => disk.close())
-  const [clock, room] = [new ManualClock(), new TestRoom()]
+  const [clock, room] = [new ManualClock(), new TestDiskSpace()]
   const store = await StateStore.open(disk, clock, room)
   const applied = { appliedTerm: 1, confState: CONF_STATE, records: [] }
   await store.apply({ ...applied, appliedIndex: 1 }, () => {})

@@ -1,7 +1,7 @@
 import type { BackupContents } from '../backup-contents.ts'
 
 /** A backup destination: a folder or a bucket. Calls reject when their signal is aborted, or after a long stall. */
-export type BackupPlace = {
+export type BackupDestination = {
   /** The display name, such as `/var/backups` or `s3://bucket/prefix`. */
   readonly name: string
   /** Whether one copy is enough for the whole cluster. Then only the leader writes. */

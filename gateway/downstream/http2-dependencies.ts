@@ -5,7 +5,7 @@ import type { Counter, CounterSink } from '../base/metrics/counters.ts'
 export type Http2Mode = 'on' | 'off' | 'http-only' | 'https-only'
 
 /** The dependencies that a worker's HTTP/2 client connections share. */
-export type Http2Parts = {
+export type Http2Dependencies = {
   /** Called when a bound ends a stream or a connection. */
   readonly onAbuse: (abuse: Abuse) => void
 }
@@ -22,15 +22,15 @@ const ABUSE_COUNTERS: Readonly<Record<Abuse, Counter>> = {
 }
 
 /** Returns the dependencies for both listeners of a worker. Null: that listener speaks only HTTP/1.1. */
-export function http2PartsOf(
+export function http2DependenciesOf(
   mode: Http2Mode,
   counts: CounterSink,
-): { readonly http: Http2Parts | null; readonly https: Http2Parts | null } {
-  const parts: Http2Parts = {
+): { readonly http: Http2Dependencies | null; readonly https: Http2Dependencies | null } {
+  const dependencies: Http2Dependencies = {
     onAbuse: (abuse) => counts.count(ABUSE_COUNTERS[abuse]),
   }
   return {
-    http: mode === 'on' || mode === 'http-only' ? parts : null,
-    https: mode === 'on' || mode === 'https-only' ? parts : null,
+    http: mode === 'on' || mode === 'http-only' ? dependencies : null,
+    https: mode === 'on' || mode === 'https-only' ? dependencies : null,
   }
 }

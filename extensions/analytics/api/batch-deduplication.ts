@@ -13,7 +13,7 @@ const RETRY_MS = 15_000
 
 const claimSchema = z.object({ has: z.boolean() })
 
-export type DoubtsOptions = {
+export type DeduplicationOptions = {
   readonly store: StoreClient
   readonly nodes: NodeCalls
   readonly clock: Clock
@@ -23,12 +23,12 @@ export type DoubtsOptions = {
  * Deduplicates a batch that a gateway sent to several nodes. That happens when a node did not respond, but may have stored the batch
  * anyway. The later node queries the earlier ones. A node that reports not having the batch will never accept it.
  */
-export class Doubts {
-  readonly #options: DoubtsOptions
+export class BatchDeduplication {
+  readonly #options: DeduplicationOptions
   readonly #stop: () => void
   #isAsking = false
 
-  constructor(options: DoubtsOptions) {
+  constructor(options: DeduplicationOptions) {
     this.#options = options
     this.#stop = options.clock.every(RETRY_MS, () => void this.#askAgain())
   }

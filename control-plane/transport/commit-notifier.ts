@@ -2,9 +2,9 @@ import type { Clock } from '../clock.ts'
 import type { Message, NodeId } from '../raft/messages.ts'
 
 /** How long a new commit index is delayed so that it can be sent with entries. */
-export const COMMIT_NEWS_HELD_MS = 2
+export const COMMIT_NOTICE_HELD_MS = 2
 /** For this long after a forwarded write, the commit index is not delayed. */
-export const COMMIT_NEWS_HURRY_MS = 200
+export const COMMIT_NOTICE_HURRY_MS = 200
 
 /**
  * Delays commit notifications, because the next entries usually carry the same commit index. A leader sends every new commit index to
@@ -13,7 +13,7 @@ export const COMMIT_NEWS_HURRY_MS = 200
  *
  * Losing them is safe: Raft tolerates lost messages, and heartbeats carry the commit index too.
  */
-export class CommitNews {
+export class CommitNotifier {
   readonly #clock: Pick<Clock, 'monotonic' | 'after'>
   readonly #send: (message: Message) => void
   /** The latest message per member. */
@@ -40,13 +40,13 @@ export class CommitNews {
     }
     if (message.entries.length > 0 || this.#clock.monotonic() < this.#expediteUntilMs) return false
     this.#held.set(message.to, message)
-    this.#endTimer ??= this.#clock.after(COMMIT_NEWS_HELD_MS, () => this.#flush())
+    this.#endTimer ??= this.#clock.after(COMMIT_NOTICE_HELD_MS, () => this.#flush())
     return true
   }
 
   /** A caller waits for a commit at a member: stops delaying for a while. */
   expediteCommits(): void {
-    this.#expediteUntilMs = this.#clock.monotonic() + COMMIT_NEWS_HURRY_MS
+    this.#expediteUntilMs = this.#clock.monotonic() + COMMIT_NOTICE_HURRY_MS
     if (this.#held.size > 0) this.#flush()
   }
 

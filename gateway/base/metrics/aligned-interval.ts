@@ -5,7 +5,7 @@ const NOT_EARLY_MS = 10
  * Calls `look` at every full `everyMs` of the clock, so that all workers do it at the same moment. Otherwise a sum over
  * workers would briefly lack the share of one.
  */
-export function lookTogether(everyMs: number, look: () => void): void {
+export function alignedInterval(everyMs: number, look: () => void): void {
   const wait = (): void => {
     const untilNextMs = everyMs - (Date.now() % everyMs)
     setTimeout(() => {

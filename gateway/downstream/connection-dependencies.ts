@@ -15,7 +15,7 @@ export type KeepAlive = {
 }
 
 /** The dependencies that the connections of one listener share. */
-export type ConnectionParts = {
+export type ConnectionDependencies = {
   readonly serve: ServeExchange
   /** Returns an id for a request that never reached the pipeline. */
   readonly nextRequestId: () => string

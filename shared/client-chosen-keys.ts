@@ -5,7 +5,7 @@
  * The mark is in the key itself: 16 of its bits are derived from the others. Every process can therefore detect it, wherever the count
  * came from. One ordinary key in 65,536 also appears marked.
  */
-export function isMadeUp(a: number, b: number): boolean {
+export function isClientChosen(a: number, b: number): boolean {
   return (a & LOW) === markOf(a, b)
 }
 

@@ -1,7 +1,7 @@
 import type { ErrorCode } from '../../shared/errors.ts'
 
 /** What to do about each error, for the reference. */
-export const CURES: Readonly<Record<ErrorCode, string>> = {
+export const REMEDIES: Readonly<Record<ErrorCode, string>> = {
   MALFORMED_BODY:
     'Check the line and column in `detail`; the body is neither valid JSON nor valid YAML.',
   INVALID_REQUEST: 'Check `issues`: a query parameter, header or body member is invalid.',

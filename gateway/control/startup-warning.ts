@@ -3,7 +3,7 @@ import type { Logger } from '../../shared/logger.ts'
 const TOLD_AFTER_MS = 3_000
 
 /** State of the attempts to get a config. */
-export type FirstWordParts = {
+export type StartupWarningDependencies = {
   readonly logger: Logger
   /** The last address that was tried, and why there is no config. */
   why(): { readonly url: string; readonly reason: string }
@@ -12,13 +12,13 @@ export type FirstWordParts = {
 }
 
 /** The startup warning: logged if no node has responded since the start. Each reason is logged once. */
-export class FirstWord {
-  readonly #parts: FirstWordParts
+export class StartupWarning {
+  readonly #dependencies: StartupWarningDependencies
   readonly #timer: NodeJS.Timeout
   readonly #told = new Set<string>()
 
-  constructor(parts: FirstWordParts) {
-    this.#parts = parts
+  constructor(dependencies: StartupWarningDependencies) {
+    this.#dependencies = dependencies
     this.#timer = setInterval(() => this.#tell(), TOLD_AFTER_MS)
     this.#timer.unref()
   }
@@ -29,13 +29,13 @@ export class FirstWord {
   }
 
   #tell(): void {
-    const parts = this.#parts
-    const fields = parts.why()
+    const dependencies = this.#dependencies
+    const fields = dependencies.why()
     if (this.#told.has(fields.reason)) return
     this.#told.add(fields.reason)
-    const text = parts.hasConfig()
+    const text = dependencies.hasConfig()
       ? 'no node has sent a config yet; serving the previous one'
       : 'no config has been received yet: every request gets 503'
-    parts.logger.warn(fields, text)
+    dependencies.logger.warn(fields, text)
   }
 }

@@ -7,7 +7,7 @@ import { hasDemands, meetsDemands } from '../policy/conditions.ts'
 import { clientSays } from '../policy/directives.ts'
 import { readerOf } from '../policy/field-lines.ts'
 import { isFor, mayLookUp, reuse, wantsOnlyStored } from '../policy/reuse.ts'
-import { type Asked, RESULTS } from './asked.ts'
+import { type LookupRequest, RESULTS } from './lookup-request.ts'
 import { BodyKeeper, type KeptBody } from './body-keeper.ts'
 import { Flight, type FlightOwner } from './flight.ts'
 import { pass } from './pass.ts'
@@ -26,7 +26,7 @@ const NOT_CACHED = errorOf(manifest, 'NOT_CACHED')
 const TRIES_MAX = 3
 
 /** One worker's cache lookup: serves from the store, or coalesces identical requests into one request to the target. */
-export class Passage implements FlightOwner {
+export class CacheLookup implements FlightOwner {
   readonly #cache: WorkerCache
   readonly #responses: Responses
   /** This worker's fetches in flight, by key. */
@@ -52,39 +52,39 @@ export class Passage implements FlightOwner {
   }
 
   /** Serves a request. False: it must be forwarded separately. */
-  serve(asked: Asked): boolean {
-    const { request, route } = asked
-    if (!mayLookUp(request, route.options)) return this.#pass(asked, 'method')
+  serve(lookup: LookupRequest): boolean {
+    const { request, route } = lookup
+    if (!mayLookUp(request, route.options)) return this.#pass(lookup, 'method')
     const nowMs = this.nowMs()
-    const found = this.#look(asked, nowMs)
-    if (found.head !== null && this.#answer(asked, found, found.head, nowMs)) return true
+    const found = this.#look(lookup, nowMs)
+    if (found.head !== null && this.#answer(lookup, found, found.head, nowMs)) return true
     this.#responses.release()
-    if (!asked.isPlain && wantsOnlyStored(request)) {
-      asked.forwarder.reply(asked.context, NOT_CACHED)
+    if (!lookup.isPlain && wantsOnlyStored(request)) {
+      lookup.forwarder.reply(lookup.context, NOT_CACHED)
       return true
     }
-    if (found.reason !== null) return this.#pass(asked, found.reason)
+    if (found.reason !== null) return this.#pass(lookup, found.reason)
     // The head of a stream may arrive only with its first event, and other clients must not wait for that.
-    if (isStreamType(request.get('accept'))) return this.#pass(asked, 'event-stream')
-    if (request.method === 'HEAD') return this.#pass(asked, 'method')
+    if (isStreamType(request.get('accept'))) return this.#pass(lookup, 'event-stream')
+    if (request.method === 'HEAD') return this.#pass(lookup, 'method')
     // Partial responses are not stored, and the full response may be large.
     if (found.head === null && request.get('range') !== undefined)
-      return this.#pass(asked, 'partial')
-    if (hasDemands(request)) return this.#pass(asked, 'condition')
-    if (clientSays(request.get, 'no-store')) return this.#pass(asked, 'request-no-store')
-    const refusal = this.#responses.refusalFor(asked, found.key, nowMs)
-    if (refusal !== null) return this.#pass(asked, refusal)
+      return this.#pass(lookup, 'partial')
+    if (hasDemands(request)) return this.#pass(lookup, 'condition')
+    if (clientSays(request.get, 'no-store')) return this.#pass(lookup, 'request-no-store')
+    const refusal = this.#responses.refusalFor(lookup, found.key, nowMs)
+    if (refusal !== null) return this.#pass(lookup, refusal)
     const isOwn = found.head !== null && isFor(found.head.rules, request, route.options)
     // A response stored for other requests does not predict the response to this one.
-    return this.#wait(asked, isOwn ? found : { ...found, head: null })
+    return this.#wait(lookup, isOwn ? found : { ...found, head: null })
   }
 
   nowMs(): number {
     return this.#cache.nowMs()
   }
 
-  bodyOf({ asked, number }: Flight): Body | null {
-    const found = this.#look(asked, this.nowMs())
+  bodyOf({ lookup, number }: Flight): Body | null {
+    const found = this.#look(lookup, this.nowMs())
     const body = found.head !== null && found.number === number ? this.#body() : null
     // Copy the body, because other workers may overwrite the store.
     const own = body !== null && 'bytes' in body ? ownBytes(body) : body
@@ -92,21 +92,21 @@ export class Passage implements FlightOwner {
     return own
   }
 
-  keeperOf({ asked }: Flight, length: number | null, onDrain: () => void): BodyKeeper {
-    const { bodyBytesMax: bytesMax } = asked.route.options
+  keeperOf({ lookup }: Flight, length: number | null, onDrain: () => void): BodyKeeper {
+    const { bodyBytesMax: bytesMax } = lookup.route.options
     return new BodyKeeper({ files: this.#cache.files, bytesMax, length, onDrain })
   }
 
-  store({ asked }: Flight, head: StoredHead, body: KeptBody): void {
-    if (!this.#responses.isOutdated(asked, head)) this.#responses.put(asked, head, body)
+  store({ lookup }: Flight, head: StoredHead, body: KeptBody): void {
+    if (!this.#responses.isOutdated(lookup, head)) this.#responses.put(lookup, head, body)
     else if (typeof body === 'number') this.#cache.files?.drop(body)
   }
 
   refuse(flight: Flight, reason: Reason): void {
     if (this.#isOutdated(flight)) return
-    const { asked, key, stale } = flight
+    const { lookup, key, stale } = flight
     const refusal = { key, reason, isOwn: stale !== null }
-    this.#responses.refuse(asked, refusal, this.nowMs() + NOT_STORED_MS)
+    this.#responses.refuse(lookup, refusal, this.nowMs() + NOT_STORED_MS)
   }
 
   close(flight: Flight): void {
@@ -116,12 +116,12 @@ export class Passage implements FlightOwner {
   }
 
   /** Finds the stored response for a request. Removes an entry whose file was evicted. */
-  #look(asked: Asked, nowMs: number): Found {
-    const found = this.#responses.find(asked, nowMs)
+  #look(lookup: LookupRequest, nowMs: number): Found {
+    const found = this.#responses.find(lookup, nowMs)
     if (found.head === null || this.#body() !== null) return found
     this.#responses.release()
     this.#cache.store.remove(found.key)
-    return this.#responses.find(asked, nowMs)
+    return this.#responses.find(lookup, nowMs)
   }
 
   /** The body of the response that was found. Null: its file was evicted. */
@@ -133,19 +133,19 @@ export class Passage implements FlightOwner {
     return length === null || files === null ? null : { file, length, path: files.pathOf(file) }
   }
 
-  #pass({ context }: Asked, reason: Reason): boolean {
+  #pass({ context }: LookupRequest, reason: Reason): boolean {
     RESULTS.set(context, { cache: 'pass', notStored: reason })
     return false
   }
 
   /** Serves from the store, if the response is usable. */
-  #answer(asked: Asked, found: Found, head: StoredHead, nowMs: number): boolean {
-    const { context, request, route } = asked
+  #answer(lookup: LookupRequest, found: Found, head: StoredHead, nowMs: number): boolean {
+    const { context, request, route } = lookup
     const use = reuse(head.rules, request, route.options, nowMs)
     if (use !== 'fresh' && use !== 'stale') return false
     const body = this.#body()
     if (body === null) return false
-    if (!asked.isPlain) {
+    if (!lookup.isPlain) {
       const get = readerOf(head.lines)
       const bodyBytes = 'file' in body ? body.length : body.to - body.from
       const stored = { rules: head.rules, status: head.status, get, bodyBytes }
@@ -156,56 +156,56 @@ export class Passage implements FlightOwner {
     const release = (): void => {
       this.#responses.release()
       // Before the response ends: the connection's next request replaces this one.
-      if (use === 'stale') this.#refresh(asked, found)
+      if (use === 'stale') this.#refresh(lookup, found)
     }
     const onGone = (file: number): void => {
       this.#cache.files?.drop(file)
-      this.#forward(asked)
+      this.#forward(lookup)
     }
-    sendStored(asked, head, body, { outcome, nowMs, release, onGone })
+    sendStored(lookup, head, body, { outcome, nowMs, release, onGone })
     return true
   }
 
   /** Revalidates a stale response in the background. */
-  #refresh(asked: Asked, found: Found): void {
+  #refresh(lookup: LookupRequest, found: Found): void {
     const owner = this.#flights.has(found.key) ? -1 : this.#cache.claims.take(found.key)
-    if (owner === this.#cache.worker) this.#fly(asked, found).start(null)
+    if (owner === this.#cache.worker) this.#fly(lookup, found).start(null)
   }
 
   /** Waits for a response together with all identical requests. False: forward the request. */
-  #wait(asked: Asked, found: Found): boolean {
+  #wait(lookup: LookupRequest, found: Found): boolean {
     const { claims, worker } = this.#cache
     const flight = this.#flights.get(found.key)
     if (flight !== undefined && !this.#isOutdated(flight)) {
-      const waiter = this.#waiter(asked)
+      const waiter = this.#waiter(lookup)
       waiter.waitFor(flight)
       flight.join(waiter)
       return true
     }
     const owner = claims.take(found.key)
     if (owner >= 0 && owner !== worker) {
-      const waiter = this.#waiter(asked)
+      const waiter = this.#waiter(lookup)
       const port = this.#cache.join(owner, found.key)
       waiter.waitFor(new RemoteSource(port, waiter, () => waiter.again()))
       return true
     }
     // The worker that had the claim may just have stored the response.
-    const { number } = this.#responses.find(asked, this.nowMs())
+    const { number } = this.#responses.find(lookup, this.nowMs())
     this.#responses.release()
-    if (number !== found.number && this.#mayTryAgain(asked)) {
+    if (number !== found.number && this.#mayTryAgain(lookup)) {
       if (flight === undefined) claims.release(found.key)
-      return this.serve(asked)
+      return this.serve(lookup)
     }
-    const waiter = this.#waiter(asked)
-    const own = this.#fly(asked, found)
+    const waiter = this.#waiter(lookup)
+    const own = this.#fly(lookup, found)
     waiter.waitFor(own)
     own.start(waiter)
     return true
   }
 
-  #fly(asked: Asked, { key, head, number }: Found): Flight {
+  #fly(lookup: LookupRequest, { key, head, number }: Found): Flight {
     const flight = new Flight(
-      asked,
+      lookup,
       { key, number, stale: head, purge: this.#cache.purges.newest },
       this,
     )
@@ -213,9 +213,9 @@ export class Passage implements FlightOwner {
     return flight
   }
 
-  #waiter(asked: Asked): Waiter {
-    const alone = (each: Asked): void => this.#forward(each)
-    return new Waiter(asked, {
+  #waiter(lookup: LookupRequest): Waiter {
+    const alone = (each: LookupRequest): void => this.#forward(each)
+    return new Waiter(lookup, {
       nowMs: () => this.nowMs(),
       again: (each) => {
         if (!this.#mayTryAgain(each) || !this.serve(each)) alone(each)
@@ -225,24 +225,24 @@ export class Passage implements FlightOwner {
   }
 
   /** Forwards one request separately, after a lookup or a shared fetch could not serve it. */
-  #forward(asked: Asked): void {
-    const { context, forwarder } = asked
+  #forward(lookup: LookupRequest): void {
+    const { context, forwarder } = lookup
     if (RESULTS.get(context)?.cache !== 'pass')
       RESULTS.set(context, { cache: 'pass', notStored: null })
-    pass(asked, this.#cache)
+    pass(lookup, this.#cache)
     forwarder.forward(context)
   }
 
   /** Retries are limited, because another request may win every race. */
-  #mayTryAgain(asked: Asked): boolean {
-    asked.tries += 1
-    return asked.tries <= TRIES_MAX
+  #mayTryAgain(lookup: LookupRequest): boolean {
+    lookup.tries += 1
+    return lookup.tries <= TRIES_MAX
   }
 
   /** Whether a purge or invalidation happened since the request was sent. If so, the response is only for earlier requests. */
-  #isOutdated({ askedAtMs, asked, purge }: Flight): boolean {
+  #isOutdated({ askedAtMs, lookup, purge }: Flight): boolean {
     const { outdated, purges } = this.#cache
-    return purges.newest > purge || outdated.sinceMs(outdated.placeOf(asked.url)) >= askedAtMs
+    return purges.newest > purge || outdated.sinceMs(outdated.placeOf(lookup.url)) >= askedAtMs
   }
 }
 

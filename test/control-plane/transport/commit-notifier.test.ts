@@ -1,21 +1,21 @@
 import { beforeEach, expect, test } from 'vitest'
 import type { Message } from '../../../control-plane/raft/messages.ts'
 import {
-  COMMIT_NEWS_HELD_MS,
-  COMMIT_NEWS_HURRY_MS,
-  CommitNews,
-} from '../../../control-plane/transport/commit-news.ts'
+  COMMIT_NOTICE_HELD_MS,
+  COMMIT_NOTICE_HURRY_MS,
+  CommitNotifier,
+} from '../../../control-plane/transport/commit-notifier.ts'
 import { makeEntry } from '../../../control-plane/raft/entry.ts'
 import { ManualClock } from '../manual-clock.ts'
 
 let clock: ManualClock
 let sent: Message[]
-let news: CommitNews
+let news: CommitNotifier
 
 beforeEach(() => {
   clock = new ManualClock()
   sent = []
-  news = new CommitNews(clock, (message) => sent.push(message))
+  news = new CommitNotifier(clock, (message) => sent.push(message))
 })
 
 function append(to: number, commit: number, entries = 0): Message {
@@ -36,7 +36,7 @@ test('a commit index is sent with the next entries, if they come soon', () => {
 
 test('without entries it is sent a moment later, only the newest one for each member', () => {
   for (const message of [append(2, 5), append(3, 5), append(2, 6)]) news.holds(message)
-  clock.pass(COMMIT_NEWS_HELD_MS)
+  clock.pass(COMMIT_NOTICE_HELD_MS)
   expect(sent.toSorted((a, b) => a.to - b.to)).toEqual([append(2, 6), append(3, 5)])
 })
 
@@ -52,6 +52,6 @@ test('while a client waits at a member it is sent immediately, together with hel
   news.expediteCommits()
   expect(sent).toEqual([append(2, 5)])
   expect(news.holds(append(2, 6))).toBe(false)
-  clock.pass(COMMIT_NEWS_HURRY_MS + 1)
+  clock.pass(COMMIT_NOTICE_HURRY_MS + 1)
   expect(news.holds(append(2, 7))).toBe(true)
 })

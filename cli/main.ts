@@ -1,8 +1,59 @@
-import { followParent } from './parent.ts'
+import { readFileSync } from 'node:fs'
 import { runCommandLine } from './run.ts'
 import { ownTerminal } from './terminal.ts'
+
+/** npm's lifecycle events that mean npm runs this command directly. */
+const RUN_BY_NPM = new Set(['npx', 'start'])
+
+/** How often to check that npm still runs. */
+const LOOK_MS = 200
 
 followParent()
 // Everything that a command writes may hold secrets: data, keys, logs. So files are private by default.
 process.umask(process.umask() | 0o077)
 process.exitCode = await runCommandLine(process.argv.slice(2), ownTerminal())
+
+/**
+ * Ends this process when the process that started it ends, so that stopping or killing the outer one is enough.
+ *
+ * The launcher and `raftway dev` request this with RAFTWAY_PARENT=ipc. When their IPC channel closes, they are gone.
+ *
+ * npm (`npx raftway`, `npm start`) runs a shell that runs this process. A signal to npm ends only that shell, so a lost
+ * shell counts as SIGTERM. If npm is gone while the shell remains, npm was killed.
+ */
+function followParent(): void {
+  if (process.env['RAFTWAY_PARENT'] === 'ipc' && process.channel !== undefined) {
+    process.on('disconnect', () => process.exit(1))
+    // The listener must not keep a finished command alive.
+    process.channel.unref()
+  } else if (RUN_BY_NPM.has(process.env['npm_lifecycle_event'] ?? '')) {
+    followNpm()
+  }
+  delete process.env['RAFTWAY_PARENT']
+}
+
+function followNpm(): void {
+  const shell = process.ppid
+  const npm = parentOf(shell)
+  const timer = setInterval(() => {
+    if (process.ppid !== shell) {
+      clearInterval(timer)
+      process.kill(process.pid, 'SIGTERM')
+    } else if (npm !== null && parentOf(shell) !== npm) {
+      process.kill(process.pid, 'SIGKILL')
+    }
+  }, LOOK_MS)
+  timer.unref()
+}
+
+/** Returns the parent of another process, or null without /proc. */
+function parentOf(pid: number): number | null {
+  try {
+    const stat = readFileSync(`/proc/${pid}/stat`, 'utf8')
+    // The format is `PID (NAME) STATE PPID`. NAME may contain spaces and brackets.
+    const [, parent] = stat.slice(stat.lastIndexOf(')') + 2).split(' ')
+    return Number(parent)
+  } catch {
+    return null
+  }
+}

@@ -1,11 +1,10 @@
 import { describeError, isRaftwayError } from '../shared/errors.ts'
-import { groupsOf, loadCommands, helpPath, type CommandTree } from './parse/command-tree.ts'
+import { groupsOf, helpPath, loadCommands, type CommandTree } from './parse/command-tree.ts'
 import type { Command, Terminal } from '../shared/command/command.ts'
 import { EXIT, exitCodeOf, type ExitCode } from '../shared/command/exit-codes.ts'
 import { ApiProblem, CommandFailure, InvalidInput, UsageError } from '../shared/command/failures.ts'
 import { usePlugins } from './parse/plugins-option.ts'
 import { readPlainLine } from './parse/plain-line.ts'
-import { closedPort } from './closed-port.ts'
 import { exitCodeOfEnd } from './start/run-until-stopped.ts'
 import { VERSION } from '../shared/version.ts'
 
@@ -86,4 +85,29 @@ function placed(issue: {
   readonly message: string
 }): string {
   return [issue.place, issue.path, issue.message].filter((part) => part !== '').join(': ')
+}
+
+/** Remedies for a port that cannot be opened, by system error code. */
+const REMEDIES: Readonly<Record<string, string>> = {
+  EADDRINUSE: 'another process is using it. Stop that process, or choose another port',
+  EADDRNOTAVAIL: 'this machine does not have this address. Listen on one of its own, or on 0.0.0.0',
+  EACCES: 'permission denied. Choose a port above 1023, or give the process CAP_NET_BIND_SERVICE',
+}
+
+/**
+ * Explains why a port cannot be opened, with the remedy. Returns null for all other errors. In a gateway, the system's error is the
+ * cause of the gateway's own.
+ */
+export function closedPort(error: unknown): string | null {
+  const system = error instanceof Error && error.cause instanceof Error ? error.cause : error
+  if (!(system instanceof Error) || !('code' in system)) return null
+  if (!('syscall' in system) || system.syscall !== 'listen') return null
+  const cure = REMEDIES[String(system.code)]
+  if (cure === undefined) return null
+  const place =
+    'port' in system && 'address' in system
+      ? `${String(system.address)}:${String(system.port)}`
+      : ''
+  const what = place === '' || system !== error ? describeError(error) : `cannot listen on ${place}`
+  return `${what}: ${cure}`
 }

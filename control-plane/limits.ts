@@ -1,5 +1,7 @@
 // Limits that several files in this part use.
 
+import { API_BODY_BYTES_MAX } from '../shared/limits.ts'
+
 /** Body size of any other admin call. @limit Cluster and admin API */
 export const API_CALL_BODY_BYTES_MAX = 3 * 1024 * 1024
 export const API_HEADERS_MS_MAX = 10_000
@@ -32,3 +34,6 @@ export const TRANSFER_MS_MAX = 2_000
 export const MEMBER_CALL_MS_MAX = 5_000
 /** How long a disconnected gateway is remembered. `--forget-gateways-after` changes it. */
 export const GATEWAY_FORGOTTEN_MS = 3_600_000
+/** Largest log entry: the largest body, and the command around it. */
+export const ENTRY_BYTES_MAX = API_BODY_BYTES_MAX + 64 * 1024
+export const ELECTION_MS_DEFAULT = 300

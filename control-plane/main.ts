@@ -5,7 +5,6 @@ import { setTimeout as pause } from 'node:timers/promises'
 import type { SealKeys } from '../shared/definitions/secrets/seal.ts'
 import { describeError, RaftwayError } from '../shared/errors.ts'
 import { OWN_RELEASE } from '../shared/features.ts'
-import { TRANSFER_MS_MAX } from './limits.ts'
 import type { Logger } from '../shared/logger.ts'
 import { makeOwnDirectory } from '../shared/process/own-directory.ts'
 import { Random } from '../shared/random.ts'
@@ -14,22 +13,32 @@ import { VERSION } from '../shared/version.ts'
 import { DEFAULT_BOUNDS, type ApiBounds } from './api/bounds.ts'
 import { startApi, type ApiServer } from './api/server.ts'
 import { Admission } from './cluster/admission.ts'
-import { formOrJoin, FormingResponder } from './cluster/forming.ts'
+import { FormingResponder, formOrJoin } from './cluster/forming.ts'
 import { expandJoin } from './cluster/join-list.ts'
 import { writeMemberCard, type MemberCard } from './cluster/member-card.ts'
 import { Alarms } from '../shared/alarms.ts'
-import { beginBackups } from './backups.ts'
-import { openOrReplace, type OpenedStore } from './damage.ts'
-import { denyList } from './deny-list.ts'
 import { ControlPlaneProxy } from './node/control-plane-proxy.ts'
 import { Node } from './node/node.ts'
 import { PeerSwitch } from './node/membership/peer-switch.ts'
 import { assertNotRemoved, isRemoved } from './node/membership/removal.ts'
+import { BackupSchedule } from './storage/backup/kept/backup-schedule.ts'
+import { DefinitionFiles } from './storage/definition-files/definition-files.ts'
+import { DiskSpace, raiseWhileFull } from './storage/disk-space.ts'
+import type { NodeStore } from './storage/node-store.ts'
+import type { Scrub } from './storage/scrub.ts'
+import { tcpLinks } from './transport/links.ts'
+import { TcpTransport } from './transport/tcp-transport.ts'
+import { deniedNetworks, type DenyList } from '../shared/addresses/denied-targets.ts'
+import { backupBucket } from './storage/backup/kept/backup-bucket.ts'
+import { backupFolder } from './storage/backup/kept/backup-folder.ts'
+import { isS3Address } from './storage/backup/s3-address.ts'
+import { TRANSFER_MS_MAX } from './limits.ts'
+import { openOrReplace, type OpenedStore } from './damage.ts'
 import {
-  checkServerOptions,
-  NODE_OPTIONS,
   apiAccessOf,
+  checkServerOptions,
   needsTokens,
+  NODE_OPTIONS,
   usesTls,
   type CheckedServerOptions,
   type ServerOptions,
@@ -38,15 +47,8 @@ import type { Auth, ControlPlane, Identity, Lookup, NodeAddress, PeerNote } from
 import { setAside, wasRemoved } from './rejoin.ts'
 import type { Security } from './security.ts'
 import { beginScrub } from './scrubbing.ts'
-import type { BackupSchedule } from './storage/backup/kept/backup-schedule.ts'
-import { DefinitionFiles } from './storage/definition-files/definition-files.ts'
-import { DiskSpace, raiseWhileFull } from './storage/disk-space.ts'
-import type { NodeStore } from './storage/node-store.ts'
-import type { Scrub } from './storage/scrub.ts'
 import { systemLookup } from './system-lookup.ts'
 import { SYSTEM_CLOCK } from './system-clock.ts'
-import { tcpLinks } from './transport/links.ts'
-import { TcpTransport } from './transport/tcp-transport.ts'
 
 export type { ServerOptions } from './options.ts'
 
@@ -456,4 +458,38 @@ class ServerProcess {
     await this.#store.close()
     await this.#space.close()
   }
+}
+
+/**
+ * Addresses that Webhooks may not call, in addition to the node's API. `peer`: the actual `HOST:PORT` of the peer port.
+ */
+export function denyList(options: CheckedServerOptions, peer: string): DenyList {
+  const port = Number(peer.slice(peer.lastIndexOf(':') + 1))
+  const links = { host: options.peer.host, port, name: 'the peer port of this node' }
+  return { networks: deniedNetworks(options.denyTargets), ownPorts: [links] }
+}
+
+/** Starts scheduled backups. Returns null without `backupTo`. */
+function beginBackups({
+  options,
+  space,
+  plane,
+  logger,
+}: {
+  readonly options: {
+    readonly dataDir: string
+    readonly backupTo: string | null
+    readonly backupEveryMs: number
+    readonly backupKeep: number
+  }
+  readonly space: DiskSpace
+  readonly plane: ControlPlane
+  readonly logger: Logger
+}): BackupSchedule | null {
+  const { backupTo, backupEveryMs: everyMs, backupKeep: keep, dataDir } = options
+  if (backupTo === null) return null
+  const place = isS3Address(backupTo)
+    ? backupBucket(backupTo)
+    : backupFolder(backupTo, { dataDir, space })
+  return new BackupSchedule({ plane, place, everyMs, keep, clock: SYSTEM_CLOCK, logger })
 }

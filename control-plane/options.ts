@@ -4,12 +4,8 @@ import { isHostPattern } from '../shared/addresses/own-hosts.ts'
 import { NAME_PATTERN } from '../shared/definitions/common.ts'
 import type { SealKeys } from '../shared/definitions/secrets/seal.ts'
 import type { Issue } from '../shared/errors.ts'
-import {
-  ELECTION_MS_DEFAULT,
-  HEARTBEAT_MS_DEFAULT,
-  OWN_HOSTS_MAX,
-  TICK_MS_DEFAULT,
-} from '../shared/limits.ts'
+import { ELECTION_MS_DEFAULT, GATEWAY_FORGOTTEN_MS, MEMBERS_MAX } from './limits.ts'
+import { OWN_HOSTS_MAX } from '../shared/limits.ts'
 import type { Logger } from '../shared/logger.ts'
 import {
   brokenRules,
@@ -24,10 +20,12 @@ import {
   type SettingsOf,
 } from '../shared/process/options.ts'
 import type { ApiBounds } from './api/bounds.ts'
-import { GATEWAY_FORGOTTEN_MS, MEMBERS_MAX } from './limits.ts'
 import type { OpenIdOptions } from './ports.ts'
 import { isS3Address, parseS3Address } from './storage/backup/s3-address.ts'
 import type { Retention } from './storage/history/retention.ts'
+
+export const TICK_MS_DEFAULT = 20
+export const HEARTBEAT_MS_DEFAULT = 60
 
 /** A join list entry that is resolved through SRV records: `srv+NAME`, or a service name that starts with `_`. */
 const SERVICE = /^(srv\+[^:\s/]+|_[^:\s/]+)$/

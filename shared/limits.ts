@@ -20,10 +20,7 @@ export const REGEX_CHARS_MAX = 512
 /** Total size of the regular expressions of one API. @limit Routing */
 export const REGEX_SIZE_PER_API_MAX = 100_000
 export const PREDICATE_CHARS_MAX = 1_024
-/**
- * Size of `rewrite.regex`, measured like REGEX_SIZE_MAX. Capturing groups takes twenty times as long as matching.
- * @limit Routing
- */
+/** Size of `rewrite.regex`, measured like REGEX_SIZE_MAX. Capturing groups takes twenty times as long as matching. @limit Routing */
 export const REWRITE_REGEX_SIZE_MAX = 300
 /** Targets of one upstream. @limit Upstreams */
 export const TARGETS_PER_UPSTREAM_MAX = 1_000
@@ -70,7 +67,6 @@ export const CLOCK_SKEW_MS_MAX = 60_000
 export const SKEW_SECONDS_DEFAULT = 30
 /** Quotas in one usage report of a gateway. */
 export const USAGE_COUNTS_MAX = 5_000
-export const ALERT_TRIES_MAX = 4
 /** How often gateways and nodes exchange the counts of shared limits. */
 export const COUNTS_MS = 100
 /** A gateway that does not request counts for this long stops receiving them. */
@@ -83,8 +79,6 @@ export const COUNTERS_READ_MAX = 1_000
 export const READINGS_MS_MAX = 1_000
 /** Length of an API key. Longer keys are rejected without a lookup. @limit Authentication */
 export const API_KEY_CHARS_MAX = 512
-/** Longest password. @limit Authentication */
-export const PASSWORD_CHARS_MAX = 1_024
 /** Nodes or gateways that can enrol with one counted token. Its definition lists all of them. */
 export const TOKEN_USES_MAX = 1_000
 /** Longest token. Longer ones are refused without a lookup. */
@@ -106,11 +100,6 @@ export const ISSUES_MAX = 100
 /** Longest timeout of `?wait=applied`. @limit Cluster and admin API */
 export const WAIT_APPLIED_MS_MAX = 120_000
 export const BODY_DEPTH_MAX = 100
-/** Largest log entry: the largest body, and the command around it. */
-export const ENTRY_BYTES_MAX = API_BODY_BYTES_MAX + 64 * 1024
-export const TICK_MS_DEFAULT = 20
-export const HEARTBEAT_MS_DEFAULT = 60
-export const ELECTION_MS_DEFAULT = 300
 export const WATCH_LINE_BYTES_MAX = 64 * 1024 * 1024
 /** How long a member may be unavailable before we warn. A planned restart is shorter. */
 export const AWAY_MS_MAX = 30_000
@@ -136,7 +125,6 @@ export const EDITED_HEADERS_MAX = 100
 /** Highest `bodyBytesMax` of `script` and `transform`. @limit Other plugins */
 export const READ_BODY_BYTES_MAX = 4 * 1_024 * 1_024
 export const CORS_AGE_SECONDS_MAX = 86_400
-export const SIGNED_COMPONENTS_MAX = 64
 export const SIGNATURE_AGE_SECONDS_MAX = 86_400
 export const EVENTS_WAITING_MAX = 1_000
 export const REPORT_MS = 5_000
@@ -172,8 +160,6 @@ export const RECORD_TEXT_CHARS_MAX = 2_048
 export const RECORDS_PER_BATCH_MAX = 100_000
 /** Open Stream connections of one worker. @limit Clients */
 export const STREAM_CONNECTIONS_MAX = 16_384
-/** Trusted networks of one gateway. */
-export const TRUSTED_NETWORKS_MAX = 256
 /** Host names accepted on a port without credentials. */
 export const OWN_HOSTS_MAX = 256
 /** Largest value for the body limit of a route. */
@@ -192,5 +178,3 @@ export const SESSION_OVERLAP_MS = 60_000
 export const RENEWAL_MS_MAX = 120_000
 /** The encrypted result of one renewal, and all results of the last minute. Beyond that, users log in again. */
 export const RENEWAL_RESULT_CHARS_MAX = 16_384
-/** Logged-out sessions that are remembered. The oldest are evicted first. @limit Authentication */
-export const ENDED_SESSIONS_MAX = 100_000

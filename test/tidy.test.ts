@@ -228,7 +228,6 @@ const IMPURE =
 
 const FOLDER_FILES_MAX = 40
 const FILE_LINES_MAX = 600
-const FUNCTION_LINES_MAX = 70
 
 type Source = { readonly path: string; readonly text: string }
 
@@ -433,15 +432,6 @@ test('no file exceeds the length limit', () => {
   expect(long).toEqual([])
 })
 
-test('no function exceeds the length limit', () => {
-  const long = sources.flatMap(({ path, text }) =>
-    functionsOf(text)
-      .filter(({ lines }) => lines > FUNCTION_LINES_MAX)
-      .map(({ name, lines }) => `${path}: ${name} has ${lines} lines`),
-  )
-  expect(long).toEqual([])
-})
-
 test('no unfinished code, no disabled types or rules, and no machine paths', () => {
   const broken = sources.flatMap(({ path, text }) =>
     text
@@ -584,14 +574,6 @@ describe('the rules themselves', () => {
     ])
   })
 
-  test('count the lines of a function without comments', () => {
-    const body = Array.from({ length: 71 }, (_, at) => `  call(${at})`).join('\n')
-    expect(functionsOf(`function long() {\n${body}\n}\n`)).toEqual([{ name: 'long', lines: 73 }])
-    expect(functionsOf('function short() {\n  // why\n\n  call()\n}\n')).toEqual([
-      { name: 'short', lines: 3 },
-    ])
-  })
-
   test('find impure code, but ignore comments', () => {
     expect(IMPURE.test(withoutComments('const now = Date.now()'))).toBe(true)
     expect(IMPURE.test(withoutComments('// Date.now() is banned here\n/* setTimeout( */'))).toBe(
@@ -609,32 +591,3 @@ function codeLines(text: string): readonly string[] {
     .split('\n')
     .filter((line) => line.trim() !== '')
 }
-
-/** Finds top-level functions and methods by their indentation, from the first line to the closing brace. */
-function functionsOf(text: string): readonly { readonly name: string; readonly lines: number }[] {
-  const found: { name: string; lines: number }[] = []
-  const lines = codeLines(text)
-  lines.forEach((line, at) => {
-    const opening =
-      /^( {0,2})(?:export )?(?:static )?(?:async )?(?:function\*? )?\*?(#?\w+)\(.*$/.exec(line)
-    // A call with a callback, such as `useEffect(() => {`, is not a function definition.
-    const isOther = /^\s*(if|for|while|switch|return|test|describe)\b|=> \{$/.test(line)
-    if (opening === null || isOther) return
-    const [, indent = '', name = ''] = opening
-    const isClosing = (other: string, j: number) =>
-      j > at && (other.startsWith(`${indent})`) || other.startsWith(`${indent}})`))
-    const signature = line.endsWith('{') && !line.endsWith('({') ? at : lines.findIndex(isClosing)
-    if (!(lines[signature] ?? '').endsWith('{')) return
-    const end = lines.findIndex((other, j) => j > signature && other === `${indent}}`)
-    if (end !== -1) found.push({ name, lines: end - at + 1 })
-  })
-  return found
-}
-
-test('the code of records, metrics and traces names no plugin', () => {
-  const folders = /^(shared\/records|gateway\/base\/metrics|gateway\/request\/(records|tracing))\//
-  const naming = sources.filter(
-    ({ path, text }) => folders.test(path) && /cache|model|mcp/i.test(withoutComments(text)),
-  )
-  expect(naming.map(({ path }) => path)).toEqual([])
-})

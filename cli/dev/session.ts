@@ -1,7 +1,10 @@
 import { randomBytes } from 'node:crypto'
-import { mkdir, writeFile } from 'node:fs/promises'
+import { mkdir, readdir, readFile, writeFile } from 'node:fs/promises'
 import { join, resolve } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
+import { createServer } from 'node:http'
+import { fileURLToPath } from 'node:url'
+import { z } from 'zod'
 import { CLUSTER } from '../../shared/api/cluster.ts'
 import { CONFIG } from '../../shared/api/config.ts'
 import { httpRequest } from '../../shared/net/http-client.ts'
@@ -11,11 +14,11 @@ import type { Terminal } from '../../shared/command/command.ts'
 import { loadDefinitions } from '../documents/load-definitions.ts'
 import { EXIT } from '../../shared/command/exit-codes.ts'
 import { ApiProblem, CommandFailure } from '../../shared/command/failures.ts'
+import { tryParseJson } from '../../shared/text/json.ts'
 import { DevChild } from './child.ts'
 import type { DevPlan } from './plan.ts'
-import { startSampleTarget, placeSamples } from './sample-target.ts'
 import { controlUrls, type DevState } from './summary.ts'
-import { commandPrefix, shellWords } from './words.ts'
+import { commandPrefix, packageRoot, pathFrom, shellWords } from './words.ts'
 
 /** `devOptions`: the options that an extension sets on the nodes of `raftway dev`. */
 const EXTENSIONS: readonly {
@@ -213,4 +216,102 @@ function flags(options: Readonly<Record<string, string>>): readonly string[] {
 async function answersOk(url: string): Promise<boolean> {
   const response = await httpRequest({ url, guard: null, timeoutMs: 1_000 }).catch(() => null)
   return response?.status === 200
+}
+
+/** Maximum number of request body bytes that the response echoes. */
+const BODY_SHOWN_BYTES = 1_024
+
+/**
+ * Starts a target that responds to every request with what it received, as JSON: method, path, headers, and the start
+ * of the body. It answers small calls of Chat Completions as a model would. Throws the system's error if the port is taken.
+ */
+async function startSampleTarget(port: number): Promise<{ stop(): Promise<void> }> {
+  const server = createServer((request, response) => {
+    const shown: Buffer[] = []
+    let bytes = 0
+    request.on('data', (chunk: Buffer) => {
+      if (bytes < BODY_SHOWN_BYTES) shown.push(chunk.subarray(0, BODY_SHOWN_BYTES - bytes))
+      bytes += chunk.length
+    })
+    request.on('end', () => {
+      const { method, url, headers } = request
+      const begun = Buffer.concat(shown).toString('utf8')
+      const answer = url?.endsWith('/chat/completions') === true ? sampleAnswer(begun) : null
+      if (answer !== null) {
+        response.setHeader('content-type', answer.type).end(answer.text)
+        return
+      }
+      const body = bytes === 0 ? {} : { body: begun, bodyBytes: bytes }
+      const text = `${JSON.stringify({ target: `127.0.0.1:${port}`, method, path: url, headers, ...body }, null, 2)}\n`
+      response.setHeader('content-type', 'application/json')
+      response.end(text)
+    })
+  })
+  await new Promise<void>((resolve, reject) => {
+    server.once('error', reject)
+    server.listen(port, '127.0.0.1', () => resolve())
+  })
+  return {
+    stop: () =>
+      new Promise((resolve) => {
+        server.close(() => resolve())
+        server.closeAllConnections()
+      }),
+  }
+}
+
+/** The port of the target in the examples. */
+const EXAMPLES_PORT = 9000
+
+/**
+ * Returns a folder with examples that use the running target, relative to `cwd`. These are the package's own examples if the target
+ * has its usual port and they are below `cwd`. Otherwise they are copies in `dataDir`.
+ */
+async function placeSamples(dataDir: string, target: number, cwd: string): Promise<string> {
+  const source = fileURLToPath(new URL('examples', packageRoot()))
+  const near = pathFrom(cwd, source)
+  const isBelow = near !== source && !near.includes('node_modules')
+  if (target === EXAMPLES_PORT && isBelow) return near
+  const copies = join(dataDir, 'examples')
+  await mkdir(copies, { recursive: true })
+  for (const entry of await readdir(source, { withFileTypes: true })) {
+    // Plugins are not definitions.
+    if (!entry.isFile()) continue
+    const { name } = entry
+    const text = await readFile(join(source, name), 'utf8')
+    await writeFile(join(copies, name), text.replaceAll(`:${EXAMPLES_PORT}`, `:${target}`))
+  }
+  return pathFrom(cwd, resolve(cwd, copies))
+}
+
+const WORDS = ['Hello ', 'from ', 'the ', 'sample ', 'target.']
+
+const callSchema = z.object({
+  model: z.string(),
+  stream: z.boolean().nullish(),
+  stream_options: z.object({ include_usage: z.boolean().optional() }).nullish(),
+})
+
+/** Responds to an OpenAI Chat Completions call with a fixed text, for the guide "Model APIs". Null: the body is not such a call. */
+function sampleAnswer(body: string): { readonly type: string; readonly text: string } | null {
+  const call = callSchema.safeParse(tryParseJson(body)).data
+  if (call === undefined) return null
+  const head = { id: 'chatcmpl-sample', created: 0, model: call.model }
+  const [input, output] = [Math.ceil(body.length / 4), WORDS.length]
+  const usage = { prompt_tokens: input, completion_tokens: output, total_tokens: input + output }
+  if (call.stream !== true) {
+    const message = { role: 'assistant', content: WORDS.join('') }
+    const choices = [{ index: 0, message, finish_reason: 'stop' }]
+    const answer = { ...head, object: 'chat.completion', choices, usage }
+    return { type: 'application/json', text: `${JSON.stringify(answer)}\n` }
+  }
+  const chunks = [
+    ...WORDS.map((content) => ({
+      choices: [{ index: 0, delta: { role: 'assistant', content }, finish_reason: null }],
+    })),
+    { choices: [{ index: 0, delta: {}, finish_reason: 'stop' }] },
+    ...(call.stream_options?.include_usage === true ? [{ choices: [], usage }] : []),
+  ].map((chunk) => JSON.stringify({ ...head, object: 'chat.completion.chunk', ...chunk }))
+  const text = [...chunks, '[DONE]'].map((data) => `data: ${data}\n\n`).join('')
+  return { type: 'text/event-stream', text }
 }

@@ -1,29 +1,37 @@
-import { resolve } from 'node:path'
-import type { InputText } from '../../shared/documents/read-files.ts'
+import { dirname, resolve } from 'node:path'
+import { readText, UnreadableInput, type InputText } from '../../shared/documents/read-files.ts'
 import { PLUGINS_OPTION } from '../parse/plugins-option.ts'
 import {
   findRepeats,
+  placeIssues,
   type PlacedDefinition,
   type PlacedIssue,
-  placeIssues,
 } from '../../shared/documents/placed-definitions.ts'
 import { splitText, type Candidate } from '../../shared/documents/split-text.ts'
-import { withRevision } from '../../shared/definitions/parse.ts'
+import { parseDefinition, withRevision } from '../../shared/definitions/parse.ts'
 import type { Issue } from '../../shared/errors.ts'
-import type { Terminal, OptionSpecs } from '../../shared/command/command.ts'
+import type { OptionSpecs, Terminal } from '../../shared/command/command.ts'
 import { EXIT } from '../../shared/command/exit-codes.ts'
 import { CommandFailure, InvalidInput, UsageError } from '../../shared/command/failures.ts'
+import { compileTable, type RoutingTable } from '../../shared/routing/table.ts'
+import type { DefinitionInput } from '../../shared/definitions/kinds.ts'
+import { certificateWarnings } from '../../shared/definitions/certificate-checks.ts'
+import { documentIssues } from '../../shared/definitions/document-issues.ts'
+import { documentsIn } from '../../shared/openapi/documents.ts'
+import { withPart } from '../../shared/openapi/foreign-documents.ts'
+import { withJsonDocuments } from '../../shared/openapi/json-text.ts'
+import { memberOf } from '../../shared/text/json.ts'
 import { ALLOW_FILES_OPTION, AllowedFiles } from './allowed-files.ts'
 import { readInputs } from './read-inputs.ts'
-import { warningsOf } from './warnings.ts'
-import { parseWithFiles, type TextFiles } from './text-files.ts'
 import {
   forgottenVariables,
   readVariables,
   withVariableRemedy,
   withVariables,
 } from './variables.ts'
-import { compileTable, type RoutingTable } from '../../shared/routing/table.ts'
+
+/** The files that definitions may name, and the absolute paths of those that they have named. */
+type TextFiles = { readonly allowed: AllowedFiles; readonly used: Set<string> }
 
 /** The arguments that allow definitions to read variables and files. */
 export type FileArguments = {
@@ -141,4 +149,122 @@ export const FILE_OPTION = {
 export function requireFiles(files: readonly string[] | undefined): readonly string[] {
   if (files !== undefined && files.length > 0) return files
   throw new UsageError('specify a file with -f PATH, or -f - for standard input')
+}
+
+/** Names of environment variables. Web pages and scripts use `${name}` for their own purposes. */
+const VARIABLE = /\$\{([A-Z][A-Z0-9_]*)\}/
+
+/**
+ * Finds text that is valid but probably a mistake: `${HOST}` that nothing replaces, paths in the syntax of other
+ * gateways, tolerated flaws of OpenAPI documents, and certificates that clients would reject.
+ */
+function warningsOf(definition: DefinitionInput): readonly Issue[] {
+  const doubts: Issue[] = []
+  const documents = documentsIn(definition.spec, []).filter(({ isSchema }) => !isSchema)
+  // `--env` does not apply to files, and descriptions often contain shell commands.
+  const rest = documents.reduce<unknown>(
+    (spec, { path }) => withPart(spec, path, ''),
+    definition.spec,
+  )
+  findVariables(rest, 'spec', doubts)
+  if (documents.length > 0) Array.from(documentIssues(definition.spec, 'spec', doubts))
+  if (definition.kind === 'Certificate')
+    doubts.push(...certificateWarnings(definition.spec, Date.now()))
+  if (definition.kind !== 'Api') return doubts
+  for (const [at, { path, match = 'prefix' }] of definition.spec.routes.entries()) {
+    const message = match === 'regex' ? null : pathWarning(path, match)
+    if (message !== null) doubts.push({ path: `spec.routes.${at}.path`, message })
+  }
+  return doubts
+}
+
+function pathWarning(path: string, match: string): string | null {
+  if (/\/:[A-Za-z_]\w*/.test(path) && !path.includes('{'))
+    return '":" is matched literally: write a parameter as {name}'
+  if (/\.\*|\\[dws]|\[.-./.test(path))
+    return 'is not treated as a regular expression without `match: regex`'
+  if (path.endsWith('*') && match === 'prefix')
+    return '"*" is matched literally: a prefix already matches everything below it'
+  return null
+}
+
+function findVariables(value: unknown, path: string, doubts: Issue[]): void {
+  if (typeof value === 'string') {
+    const name = VARIABLE.exec(value)?.[1]
+    if (name !== undefined)
+      doubts.push({ path, message: `\${${name}} is not substituted: --env ${name} replaces it` })
+  } else if (value !== null && typeof value === 'object') {
+    for (const [name, each] of Object.entries(value)) findVariables(each, `${path}.${name}`, doubts)
+  }
+}
+
+type Parsed = ReturnType<typeof parseDefinition>
+
+/** A parsed definition, and the value that it was parsed from, with the texts of its files. */
+type WithFiles = {
+  readonly parsed: Parsed
+  readonly value: unknown
+  readonly notes: readonly Issue[]
+}
+
+/**
+ * Parses a definition from `source`, a file or `<stdin>`. Where a definition needs a text, `{file: PATH}` stands for the text of that
+ * file, without the line break at its end. The path is relative to `source`. Adds the absolute path of each file to `used`.
+ *
+ * The parser reports where a string is expected. So this works for every kind and plugin, and an object that only looks like a file
+ * stays as it is.
+ */
+async function parseWithFiles(
+  given: unknown,
+  source: string,
+  { allowed, used }: TextFiles,
+): Promise<WithFiles> {
+  let value = given
+  const failed: Issue[] = []
+  const notes = new Map<string, Issue>()
+  // Each round replaces at least one object by a text, so the loop ends.
+  for (;;) {
+    const read = withJsonDocuments(value)
+    value = read.value
+    failed.push(...read.issues)
+    for (const note of read.notes) if (!notes.has(note.path)) notes.set(note.path, note)
+    const parsed = parseDefinition(value)
+    if (failed.length > 0)
+      return { parsed: { ok: false, issues: failed }, value, notes: [...notes.values()] }
+    const places = parsed.ok ? [] : filesAt(value, parsed.issues)
+    if (places.length === 0) return { parsed, value, notes: [...notes.values()] }
+    for (const { path, file } of places) {
+      const from = resolve(source === '<stdin>' ? '.' : dirname(source), file)
+      used.add(from)
+      try {
+        allowed.check(from)
+        const { text } = await readText(from)
+        // Editors end a file with a line break, which would be part of a secret.
+        value = withPart(value, path, text.replace(/\r?\n$/, ''))
+      } catch (error) {
+        if (!(error instanceof UnreadableInput)) throw error
+        failed.push({ path: path.join('.'), message: error.message })
+      }
+    }
+  }
+}
+
+type FileReference = { readonly path: readonly string[]; readonly file: string }
+
+/** Returns the paths that have an issue and contain `{file: PATH}`. */
+function filesAt(value: unknown, issues: readonly Issue[]): readonly FileReference[] {
+  const found = new Map<string, FileReference>()
+  for (const issue of issues) {
+    const path = issue.path.split('.')
+    const file = fileIn(path.reduce(memberOf, value))
+    if (file !== null) found.set(path.join('.'), { path, file })
+  }
+  return [...found.values()]
+}
+
+function fileIn(value: unknown): string | null {
+  if (value === null || typeof value !== 'object' || Object.keys(value).join() !== 'file')
+    return null
+  const file = memberOf(value, 'file')
+  return typeof file === 'string' ? file : null
 }

@@ -1,9 +1,9 @@
 import { flushCompileCache } from 'node:module'
+import { execFile } from 'node:child_process'
 import { describeError, ERROR_CODES, isRaftwayError } from '../../shared/errors.ts'
 import type { Logger } from '../../shared/logger.ts'
 import type { Terminal } from '../../shared/command/command.ts'
 import { EXIT, exitCodeOf, type ExitCode } from '../../shared/command/exit-codes.ts'
-import { notifyReady } from './notify-ready.ts'
 
 /** A server that runs until it is stopped, or exits on its own with a reason. */
 export type Running = {
@@ -59,4 +59,16 @@ export function exitCodeOfEnd(reason: unknown): ExitCode {
   if (!isRaftwayError(reason, 'MEMBER_REMOVED', 'JOIN_REFUSED', 'TOKEN_USED_UP', 'FORBIDDEN'))
     return EXIT.error
   return exitCodeOf({ code: reason.code, status: ERROR_CODES[reason.code].status })
+}
+
+/**
+ * Notifies the service manager that this process is ready, if it expects that (systemd's `Type=notify`). Node has no Unix datagram
+ * sockets, so `systemd-notify` sends the message. If that program is missing, the service manager would keep waiting, so the reason is
+ * logged.
+ */
+function notifyReady(env: Terminal['env'], logger: Pick<Logger, 'error'>): void {
+  if ((env['NOTIFY_SOCKET'] ?? '') === '') return
+  execFile('systemd-notify', ['--ready'], (error) => {
+    if (error !== null) logger.error({ error: describeError(error) }, 'cannot notify systemd')
+  })
 }

@@ -1,7 +1,8 @@
 import type { ComponentChildren } from 'preact'
+import { useState } from 'preact/hooks'
 import type { DefinitionResponse } from '../../shared/api/common.ts'
 import type { History } from '../../shared/api/config.ts'
-import type { RouteSpec, ApiSpec } from '../../shared/definitions/api.ts'
+import type { ApiSpec, RouteSpec } from '../../shared/definitions/api.ts'
 import { formatShare, formatShort } from '../components/format.ts'
 import { Table, type Column } from '../components/table.tsx'
 import { Ago } from '../components/time.tsx'
@@ -9,11 +10,17 @@ import { useApi } from '../shell/api.ts'
 import { useDefinitions } from '../shell/definitions.ts'
 import { Panels, useTraffic } from '../shell/extensions.tsx'
 import { href } from '../shell/router.ts'
+import type { Gateway, GatewayList } from '../../shared/api/gateways.ts'
+import { Copy } from '../components/copy.tsx'
+import { userPart } from '../../shared/text/comparable.ts'
+import { toast } from '../components/toast.tsx'
+import { ReviewDialog } from '../editor/save/review-dialog.tsx'
+import { savedText } from '../editor/save/rollout-notice.tsx'
+import { useMay } from '../shell/session.tsx'
+import { Notice } from '../components/notice.tsx'
 import { AccessBadge } from './api-list.tsx'
 import { accessOf, addressText, otherTargetText, upstreamText } from './api-summary.ts'
-import { CurlLine } from './curl-line.tsx'
-import { ApiProblems } from './api-problems.tsx'
-import { ProtectButton } from './protect.tsx'
+import { curlText } from './curl-text.ts'
 
 type DefaultsSpec = { readonly plugins?: Readonly<Record<string, unknown>> }
 
@@ -171,4 +178,113 @@ function Changes({ name }: { readonly name: string }) {
       </ul>
     </section>
   )
+}
+
+/** A command that calls an API through a gateway, ready to copy. */
+function CurlLine({ spec }: { readonly spec: ApiSpec }) {
+  const { data, error } = useApi<GatewayList>('v1/gateways')
+  if (data === null && error === null) return null
+  const gateway = data?.items.find(({ connected, http }) => connected && http !== null)
+  return (
+    <Copy
+      label="Command that calls the API"
+      text={curlText(spec, gateway?.http ?? 'GATEWAY:8080')}
+    />
+  )
+}
+
+/** A button that makes an API require a key. */
+function ProtectButton({ api }: { readonly api: DefinitionResponse<ApiSpec> }) {
+  const mayWrite = useMay('write')
+  /** The API as it was when the dialog opened. */
+  const [stored, setStored] = useState<DefinitionResponse<ApiSpec> | null>(null)
+  if (!mayWrite) return null
+  const end = (text: string): void => {
+    setStored(null)
+    toast(text)
+  }
+  return (
+    <>
+      <button type="button" onClick={() => setStored(api)}>
+        Protect it
+      </button>
+      {stored === null ? null : (
+        <ReviewDialog
+          stored={stored}
+          value={{ ...userPart(stored), spec: withKeys(stored.spec) }}
+          why="Require API keys"
+          onSaved={(written) => end(savedText(written))}
+          onConflict={() => end('Someone else changed this API. Nothing was saved: try again.')}
+          onClose={() => setStored(null)}
+        >
+          <p>
+            Requests without a valid API key get 401 from now on. Keys belong to Consumers. A key is
+            sent in the header X-Api-Key.
+          </p>
+        </ReviewDialog>
+      )}
+    </>
+  )
+}
+
+function withKeys(spec: DefinitionResponse<ApiSpec>['spec']): DefinitionResponse<ApiSpec>['spec'] {
+  return { ...spec, plugins: { ...spec.plugins, 'key-auth': {} } }
+}
+
+/** Warns if gateways refuse an API, or send no requests to some of its targets. */
+function ApiProblems({ api }: { readonly api: DefinitionResponse<ApiSpec> }) {
+  const { data } = useApi<GatewayList>('v1/gateways', { everyMs: 5_000 })
+  const gateways = data?.items.filter(({ connected }) => connected) ?? []
+  const refused = gateways
+    .flatMap(({ quarantined }) => quarantined)
+    .find(({ kind, name }) => kind === 'Api' && name === api.name)
+  return (
+    <>
+      {refused === undefined ? null : (
+        <Notice type="error">Gateways reject this API: {refused.reason}</Notice>
+      )}
+      <FailingTargets api={api} gateways={gateways} />
+    </>
+  )
+}
+
+type TargetsProps = {
+  readonly api: DefinitionResponse<ApiSpec>
+  readonly gateways: readonly Gateway[]
+}
+
+function FailingTargets({ api, gateways }: TargetsProps) {
+  const failing = Map.groupBy(
+    gateways.flatMap((gateway) => gateway.failing.filter(({ upstream }) => isOf(api, upstream))),
+    ({ url }) => url,
+  )
+  if (failing.size === 0) return null
+  return (
+    <Notice type="error">
+      <p>
+        {failing.size === 1 ? 'A target gets' : `${failing.size} targets get`} no requests, because
+        of failures:
+      </p>
+      <ul>
+        {[...failing].map(([url, found]) => (
+          <li key={url}>
+            <code>{url}</code>: {found[0]?.reason}
+            {gateways.length > 1 ? ` (on ${found.length} of ${gateways.length} gateways)` : ''}
+          </li>
+        ))}
+      </ul>
+    </Notice>
+  )
+}
+
+/** `upstream` is `Upstream/pets`, or `Api/petstore` and `Api/petstore/1` for targets that the API itself names. */
+function isOf({ name, spec }: DefinitionResponse<ApiSpec>, upstream: string): boolean {
+  const [kind, owner] = upstream.split('/')
+  return kind === 'Api' ? owner === name : kind === 'Upstream' && namesOf(spec).has(owner ?? '')
+}
+
+function namesOf({ upstream, routes }: ApiSpec): ReadonlySet<string> {
+  const branches = routes.flatMap(({ split }) => split?.branches ?? [])
+  const all = [upstream, ...[...routes, ...branches].map((each) => each.upstream)]
+  return new Set(all.filter((each) => typeof each === 'string'))
 }

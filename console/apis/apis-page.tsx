@@ -1,11 +1,22 @@
+import { useState } from 'preact/hooks'
 import type { PageProps } from '../shell/extensions.tsx'
-import { href } from '../shell/router.ts'
+import { go, href, setQuery } from '../shell/router.ts'
+import type { DefinitionResponse } from '../../shared/api/common.ts'
+import type { ApiSpec } from '../../shared/definitions/api.ts'
+import { Waiting } from '../components/notice.tsx'
+import { Tabs } from '../components/tabs.tsx'
+import { DeleteButton } from '../definitions/delete-button.tsx'
+import { Gone } from '../definitions/gone.tsx'
+import { LazyEditor } from '../editor/lazy-editor.tsx'
+import { useApi } from '../shell/api.ts'
+import type { RouteExplanation } from '../../shared/api/config.ts'
+import { Field, SelectField, TextField } from '../components/field.tsx'
 import { AddApi } from './add-api.tsx'
 import { ApiList } from './api-list.tsx'
-import { ApiView } from './api-view.tsx'
 import './apis.css'
-import { ExplainForm } from './explain-form.tsx'
 import { ADD, TEST } from './paths.ts'
+import { ApiOverview } from './api-overview.tsx'
+import { Decision } from './decision.tsx'
 
 /** `#/apis`: the list. `#/apis/NAME/PART`: one API. */
 export function ApisPage({ path, query }: PageProps) {
@@ -24,4 +35,143 @@ export function ApisPage({ path, query }: PageProps) {
     )
   }
   return <ApiView key={name} {...{ name, part, query }} />
+}
+
+type ApiViewProps = {
+  readonly name: string
+  readonly part: string
+  readonly query: Readonly<Record<string, string>>
+}
+
+const PARTS = [
+  { id: '', title: 'Overview' },
+  { id: 'edit', title: 'Edit' },
+  { id: 'explain', title: 'Test a request' },
+] as const
+
+/** Everything about one API. */
+function ApiView({ name, part, query }: ApiViewProps) {
+  const { data, error } = useApi<DefinitionResponse<ApiSpec>>(
+    `v1/apis/${encodeURIComponent(name)}`,
+    { on: ['Api'] },
+  )
+  const isGone = error?.status === 404
+  return (
+    <>
+      <nav aria-label="Breadcrumb" class="place">
+        <a href={href(['apis'])}>APIs</a>
+      </nav>
+      <div class="title">
+        <h1 tabIndex={-1}>{name}</h1>
+        {data === null || isGone ? null : (
+          <DeleteButton kind="Api" name={name} onDeleted={() => go(['apis'])}>
+            Gateways stop serving it immediately. Its callers get 404.
+          </DeleteButton>
+        )}
+      </div>
+      {isGone ? (
+        <Gone kind="Api" name={name} />
+      ) : (
+        <>
+          <Tabs
+            label="Sections of the API"
+            tabs={PARTS.map(({ id, title }) => ({
+              title,
+              href: href(['apis', name, ...(id === '' ? [] : [id])]),
+              isCurrent: id === part,
+            }))}
+          />
+          {data === null ? <Waiting error={error} /> : <Part {...{ api: data, part, query }} />}
+        </>
+      )}
+    </>
+  )
+}
+
+type PartProps = {
+  readonly api: DefinitionResponse<ApiSpec>
+  readonly part: string
+  readonly query: Readonly<Record<string, string>>
+}
+
+function Part({ api, part, query }: PartProps) {
+  if (part === 'edit') {
+    return <LazyEditor kind="Api" name={api.name} onSaved={() => go(['apis', api.name])} />
+  }
+  if (part === 'explain') return <ExplainForm query={query} example={exampleUrl(api.spec)} />
+  return <ApiOverview api={api} />
+}
+
+function exampleUrl({ hosts = [], routes }: ApiSpec): string {
+  const host = hosts[0] === undefined ? '' : `http://${hosts[0].replace(/^\*?\./, 'www.')}`
+  return host + (routes[0]?.path ?? '/')
+}
+
+const METHODS = ['GET', 'POST', 'PUT', 'PATCH', 'DELETE', 'HEAD', 'OPTIONS']
+
+type ExplainFormProps = {
+  readonly query: Readonly<Record<string, string>>
+  /** The initial value of the URL field. */
+  readonly example: string
+}
+
+/** Queries which route matches a request, and why. The page URL holds the query, so it can be shared. */
+function ExplainForm({ query, example }: ExplainFormProps) {
+  const asked = {
+    method: query['method'] ?? 'GET',
+    url: query['url'] ?? '',
+    header: query['header'] ?? '',
+  }
+  const [method, setMethod] = useState(asked.method)
+  const [url, setUrl] = useState(asked.url === '' ? example : asked.url)
+  const [header, setHeader] = useState(asked.header)
+  const parameters = new URLSearchParams({ method: asked.method, url: asked.url })
+  for (const line of asked.header.split('\n')) {
+    if (line.trim() !== '') parameters.append('header', line)
+  }
+  const path = asked.url === '' ? null : `v1/explain?${parameters.toString()}`
+  const { data, error } = useApi<RouteExplanation>(path, { on: ['*'] })
+  const ask = (event: Event): void => {
+    event.preventDefault()
+    setQuery({ method, url, header })
+  }
+  return (
+    <>
+      <form class="panel explain" onSubmit={ask}>
+        <SelectField
+          label="Method"
+          value={method}
+          onInput={setMethod}
+          choices={METHODS.map((each) => ({ value: each, title: each }))}
+        />
+        <TextField
+          label="Address"
+          hint="As a client calls it, with host and query."
+          value={url}
+          onInput={setUrl}
+          isRequired
+        />
+        <Field label="Headers" hint="One per line. Only needed for routes that match on headers.">
+          {(input) => (
+            <textarea
+              {...input}
+              rows={2}
+              placeholder="X-Canary: yes"
+              value={header}
+              spellcheck={false}
+              onInput={({ currentTarget }) => setHeader(currentTarget.value)}
+            />
+          )}
+        </Field>
+        <button type="submit" class="primary">
+          Show the decision
+        </button>
+      </form>
+      {path === null ? null : data === null || error !== null ? (
+        <Waiting error={error} />
+      ) : (
+        <Decision explained={data} />
+      )}
+    </>
+  )
 }

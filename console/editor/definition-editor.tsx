@@ -1,22 +1,30 @@
-import { useEffect, useState } from 'preact/hooks'
+import { useEffect, useLayoutEffect, useState } from 'preact/hooks'
+import type { FunctionComponent } from 'preact'
 import type { WrittenMany } from '../../shared/api/common.ts'
-import type { Comparable } from '../../shared/text/comparable.ts'
+import { isSame, userPart, type Comparable } from '../../shared/text/comparable.ts'
 import { KINDS, type Kind } from '../../shared/definitions/kinds.ts'
 import { Notice, Problem, Waiting } from '../components/notice.tsx'
 import { toast } from '../components/toast.tsx'
-import { useApi } from '../shell/api.ts'
+import { useApi, type Issue } from '../shell/api.ts'
 import { useMay } from '../shell/session.tsx'
-import { EditorViews } from './editor-views.tsx'
-import './editor.css'
 import { loadSchemas } from './schema/load-schemas.ts'
-import type { Schemas } from './schema/schema.ts'
+import { isJsonObject, type Schemas } from './schema/schema.ts'
 import { firstValue } from './schema/shape.ts'
 import { ConflictDialog } from './save/conflict-dialog.tsx'
 import { ReviewDialog } from './save/review-dialog.tsx'
 import { savedText } from './save/rollout-notice.tsx'
 import { useIssues } from './save/use-issues.ts'
 import type { Stored } from './save/write.ts'
-import { useDraft } from './use-draft.ts'
+import { setQuery, useRoute } from '../shell/router.ts'
+import { DefinitionForm } from './form/definition-form.tsx'
+import { ValueField } from './form/value-field.tsx'
+import { FormProvider } from './form/form-context.ts'
+import { readDraft, type Draft } from './text/draft.ts'
+import { editText, rewriteText } from './text/edit-text.ts'
+import type { YamlViewProps } from './yaml/yaml-view.tsx'
+import { definitionYaml } from '../../shared/text/definition-yaml.ts'
+import { holdPage } from '../shell/unsaved.ts'
+import './editor.css'
 
 export type DefinitionEditorProps = {
   readonly kind: Kind
@@ -150,4 +158,165 @@ function FaultCount({ count }: { readonly count: number }) {
       {count === 0 ? '' : count === 1 ? '1 issue to fix' : `${count} issues to fix`}
     </p>
   )
+}
+
+type EditorViewsProps = {
+  readonly kind: Kind
+  readonly isNew: boolean
+  readonly schemas: Schemas
+  readonly draft: Draft
+  readonly issues: readonly Issue[]
+  readonly onChange: (text: string) => void
+}
+
+/** The same definition as a form and as YAML. The URL selects which one is shown. */
+function EditorViews(props: EditorViewsProps) {
+  const isYaml = useRoute().query['as'] === 'yaml'
+  return (
+    <>
+      <div class="view-choice" role="group" aria-label="Edit as">
+        <button type="button" aria-pressed={!isYaml} onClick={() => setQuery({ as: null })}>
+          Form
+        </button>
+        <button type="button" aria-pressed={isYaml} onClick={() => setQuery({ as: 'yaml' })}>
+          YAML
+        </button>
+      </div>
+      {isYaml ? <YamlPart {...props} /> : <FormPart {...props} />}
+    </>
+  )
+}
+
+function FormPart({ kind, isNew, schemas, draft, issues, onChange }: EditorViewsProps) {
+  const schema = schemas[`${kind}Input`]
+  if (schema === undefined) return <Notice type="error">The node has no schema for {kind}.</Notice>
+  if (draft.faults.length > 0) {
+    return (
+      <Notice type="warning">
+        The YAML has an error, so the form cannot be shown.{' '}
+        <button type="button" class="plain" onClick={() => setQuery({ as: 'yaml' })}>
+          Go to the error
+        </button>
+      </Notice>
+    )
+  }
+  const actions = {
+    schemas,
+    issues,
+    Value: ValueField,
+    edit: (edit: Parameters<typeof editText>[1]) => onChange(editText(draft.text, edit)),
+  }
+  return (
+    <FormProvider value={actions}>
+      <DefinitionForm {...{ schema, isNew }} value={draft.value} />
+    </FormProvider>
+  )
+}
+
+/** CodeMirror is large, so it is loaded on demand. */
+function YamlPart(props: EditorViewsProps) {
+  const [view, setView] = useState<{ readonly Content: FunctionComponent<YamlViewProps> } | null>(
+    null,
+  )
+  const [error, setError] = useState<unknown>(null)
+  useEffect(() => {
+    import('./yaml/yaml-view.tsx').then(({ YamlView }) => setView({ Content: YamlView }), setError)
+  }, [])
+  return view === null ? <Waiting error={error} /> : <view.Content {...props} />
+}
+
+type DraftOptions = {
+  readonly kind: Kind
+  /** Null: a new definition. */
+  readonly name: string | null
+  /** The initial definition. */
+  readonly first: Comparable
+  /** The node's current version, which may be newer than the one being edited. */
+  readonly current: Stored | null
+}
+
+/** A definition while someone edits it. */
+type EditedDraft = {
+  readonly draft: Draft
+  /** The version that was edited. Null: there is none yet. */
+  readonly stored: Stored | null
+  /** The parsed text, to the extent that it is a definition. The node validates it. */
+  readonly value: Comparable
+  readonly isChanged: boolean
+  /** The user has typed something. Until then, a new definition shows no errors. */
+  readonly isTyped: boolean
+  /** Someone else saved a newer version. */
+  readonly isOutdated: boolean
+  readonly change: (text: string) => void
+  readonly discard: () => void
+  /** Adopts a merged value, based on the newest version. */
+  readonly merge: (value: unknown, stored: Stored | null) => void
+  /** Discards the draft after a save. */
+  readonly forget: () => void
+}
+
+/** Keeps what someone types until it is saved or discarded, even while another page is shown. */
+function useDraft({ kind, name, first, current }: DraftOptions): EditedDraft {
+  const key = `${kind}/${name ?? ''}`
+  const fresh = (): State => ({ stored: current, draft: readDraft(definitionYaml(first)) })
+  const [state, setState] = useState((): State => {
+    const kept = draftOf(key)
+    return kept === null ? fresh() : { stored: kept.stored, draft: readDraft(kept.text) }
+  })
+  const { draft, stored } = state
+  const given = isJsonObject(draft.value) ? draft.value : {}
+  const ownName = typeof given['name'] === 'string' ? given['name'] : ''
+  const value = userPart({ ...given, kind, name: name ?? ownName })
+  const isChanged = draft.faults.length > 0 || stored === null || !isSame(stored, value)
+  const isOutdated = current !== null && current.revision !== stored?.revision
+  const isTyped = isChanged && (stored !== null || draft.text !== definitionYaml(first))
+  // Before the next event, which may be another letter or a click that leaves the page.
+  useLayoutEffect(() => {
+    keepDraft(key, isTyped ? { text: draft.text, stored } : null)
+  }, [key, draft.text, stored, isTyped])
+  useLayoutEffect(() => {
+    // Nothing was typed yet: the newest version is the one to edit.
+    if (isOutdated && !isChanged) setState(fresh())
+  }, [isOutdated, isChanged])
+  return {
+    draft,
+    stored,
+    value,
+    isChanged,
+    isTyped,
+    isOutdated,
+    change: (text) => setState({ stored, draft: readDraft(text, draft.value) }),
+    discard: () => setState(fresh()),
+    merge: (merged, next) =>
+      setState({ stored: next, draft: readDraft(rewriteText(draft.text, merged), merged) }),
+    forget: () => keepDraft(key, null),
+  }
+}
+
+type State = { readonly stored: Stored | null; readonly draft: Draft }
+
+/** Edits that have not been saved. */
+type UnsavedDraft = {
+  readonly text: string
+  /** The definition that was edited. Null: a new one. */
+  readonly stored: Stored | null
+}
+
+/** Unsaved drafts by kind and name. They outlive a visit to another page. */
+const drafts = new Map<string, UnsavedDraft>()
+let release: (() => void) | null = null
+
+function draftOf(key: string): UnsavedDraft | null {
+  return drafts.get(key) ?? null
+}
+
+/** Null: saved or discarded. */
+function keepDraft(key: string, draft: UnsavedDraft | null): void {
+  if (draft === null) drafts.delete(key)
+  else drafts.set(key, draft)
+  if (drafts.size > 0) release ??= holdPage()
+  else {
+    release?.()
+    release = null
+  }
 }

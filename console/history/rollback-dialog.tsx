@@ -1,4 +1,4 @@
-import { useState } from 'preact/hooks'
+import { useEffect, useState } from 'preact/hooks'
 import type { WrittenMany } from '../../shared/api/common.ts'
 import { Dialog } from '../components/dialog.tsx'
 import { TextField } from '../components/field.tsx'
@@ -7,7 +7,6 @@ import { toast } from '../components/toast.tsx'
 import { call } from '../shell/api.ts'
 import { go } from '../shell/router.ts'
 import { DifferenceList } from './differences.tsx'
-import { useDryRun } from './use-dry-run.ts'
 
 /** How long the dialog waits for gateways, in milliseconds. */
 const WAIT_MS = 15_000
@@ -108,4 +107,30 @@ function Behind({ done }: { readonly done: WrittenMany }) {
       </ul>
     </Notice>
   )
+}
+
+/** Asks what a rollback would change, without doing it. */
+function useDryRun(revision: number): {
+  readonly data: WrittenMany | null
+  readonly error: unknown
+} {
+  const [state, setState] = useState<{ data: WrittenMany | null; error: unknown }>({
+    data: null,
+    error: null,
+  })
+  useEffect(() => {
+    const abort = new AbortController()
+    const ask = async (): Promise<void> => {
+      try {
+        const options = { json: { revision }, signal: abort.signal }
+        const data = await call<WrittenMany>('POST v1/rollback?dryRun=true', options)
+        setState({ data, error: null })
+      } catch (error) {
+        if (!abort.signal.aborted) setState({ data: null, error })
+      }
+    }
+    void ask()
+    return () => abort.abort()
+  }, [revision])
+  return state
 }

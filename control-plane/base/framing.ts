@@ -1,7 +1,7 @@
 import { crc32 } from 'node:zlib'
 import { assert } from '../../shared/assert.ts'
 import { RaftwayError } from '../../shared/errors.ts'
-import { ENTRY_BYTES_MAX } from '../../shared/limits.ts'
+import { ENTRY_BYTES_MAX } from '../limits.ts'
 
 /** Largest frame between nodes: the largest entry, and the message around it. */
 export const FRAME_BYTES_MAX = ENTRY_BYTES_MAX + 1 * 1024 * 1024

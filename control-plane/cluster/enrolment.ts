@@ -9,8 +9,8 @@ import { HOST_CHARS_MAX, NAME_CHARS_MAX } from '../../shared/limits.ts'
 import type { Logger } from '../../shared/logger.ts'
 import type { TokenUse } from '../../shared/callers/token-uses.ts'
 import type { ControlPlane } from '../ports.ts'
+import { useOfToken } from '../access/token-uses.ts'
 import type { Credentials } from './credentials.ts'
-import { countUse } from './token-uses.ts'
 
 /** Names and addresses in one certificate. */
 const CERTIFICATE_HOSTS_MAX = 32
@@ -182,4 +182,20 @@ type Asker = {
     readonly role: string
   }
   readonly enrolledWith?: TokenMark | null
+}
+
+/**
+ * Records that a node or gateway enrolled with a token. Runs on the leader; repeated uses with the same key count once.
+ * Returns the reference to the token for the certificate. Throws FORBIDDEN, TOKEN_USED_UP, and the errors of `write`.
+ */
+async function countUse(
+  plane: Pick<ControlPlane, 'identity' | 'state' | 'write'>,
+  token: string,
+  use: TokenUse,
+): Promise<TokenMark> {
+  await plane.write(useOfToken(token, use))
+  const used = plane.state.get('Token', token)
+  if (used?.kind !== 'Token') throw new RaftwayError('FORBIDDEN', 'the token no longer exists')
+  const clusterId = plane.identity?.clusterId ?? ''
+  return { name: token, hash: used.spec.hash, clusterId, revision: used.revision }
 }

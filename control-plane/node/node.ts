@@ -14,31 +14,33 @@ import type {
   PeerIdentity,
   PeerNote,
   RestoredState,
-  WriteResponse,
   WriteRequest,
+  WriteResponse,
 } from '../ports.ts'
 import type { Entry, Message, MessageOf, NodeId } from '../raft/messages.ts'
 import { isLocalMessage, RawNode, type SoftState } from '../raft/raw-node.ts'
+import { Healing } from './recovery/healing.ts'
+import { lostEntries, noteLostEntries } from './recovery/lost-entries.ts'
+import { Members } from './membership/members.ts'
+import { noteRemoval } from './membership/removal.ts'
+import { Snapshots } from './recovery/snapshots.ts'
+import { Listeners } from '../../shared/listeners.ts'
+import { nextTurn, type Clock } from '../clock.ts'
+import { ROUTES_AT_ONCE } from '../state-machine/state.ts'
 import { Applier, type ApplierHooks } from './applier.ts'
 import { keepBootstrapped } from './bootstrap.ts'
 import { ConsensusLoop, type LoopHooks } from './consensus-loop.ts'
 import { coreOptions } from './core-options.ts'
-import { Healing } from './recovery/healing.ts'
 import { Housekeeping } from './housekeeping.ts'
-import { lostEntries, noteLostEntries } from './recovery/lost-entries.ts'
 import { Leadership } from './leadership.ts'
-import { Members } from './membership/members.ts'
 import type { NodeOptions } from './node-options.ts'
 import { NodeState } from './node-state.ts'
 import { Proposals } from './proposals.ts'
 import { Reads } from './reads.ts'
-import { noteRemoval } from './membership/removal.ts'
-import { Snapshots } from './recovery/snapshots.ts'
-import { TableCompiler } from './table-compiler.ts'
 import { Ticker } from './ticker.ts'
 import { UsageService } from './usage-service.ts'
 import { Waiters } from './waiters.ts'
-import { Listeners } from '../../shared/listeners.ts'
+import { inSlices } from './slices.ts'
 
 const SNAPSHOT_CHECK_MS = 100
 
@@ -448,5 +450,59 @@ export class Node implements ControlPlane, PeerHandler {
 
   #assertRunning(): void {
     if (this.#isStopping) throw new RaftwayError('STOPPING', 'this node is stopping')
+  }
+}
+
+/**
+ * How long changes are collected. Several changes of one definition are then compiled once. Compiling after half a
+ * second took an eighth of a follower's time per write.
+ */
+const GATHER_MS = 5_000
+/** Compile earlier if this many definitions wait. The first write of a new leader waits for them, about 40 ms. */
+const GATHERED_MAX = 4_096
+
+/**
+ * Updates the routing table of a node that does not plan writes. Runs in the background, so that a large transaction
+ * does not block the node. Readers of the table always get a complete one.
+ */
+class TableCompiler {
+  readonly #clock: Clock
+  readonly #applier: Applier
+  readonly #onError: (error: unknown) => void
+  #isRunning = false
+  /** Cancels the wait for more changes; null if nothing waits. */
+  #cancel: (() => void) | null = null
+
+  constructor(
+    { clock, applier }: { readonly clock: Clock; readonly applier: Applier },
+    onError: (error: unknown) => void,
+  ) {
+    this.#clock = clock
+    this.#applier = applier
+    this.#onError = onError
+  }
+
+  /** Call it when there may be changes to compile. */
+  wake(): void {
+    if (this.#isRunning) return
+    this.#cancel ??= this.#clock.after(GATHER_MS, () => this.#run())
+    if (this.#applier.state.uncompiledCount >= GATHERED_MAX) this.#run()
+  }
+
+  #run(): void {
+    this.#cancel?.()
+    this.#cancel = null
+    this.#isRunning = true
+    // The turn that applied a large write has already run long enough.
+    nextTurn(this.#clock)
+      .then(() => inSlices(this.#clock, this.#compile()))
+      .catch(this.#onError)
+      .finally(() => {
+        this.#isRunning = false
+      })
+  }
+
+  *#compile(): Generator<undefined, void> {
+    while (this.#applier.state.compileSome(ROUTES_AT_ONCE) > 0) yield
   }
 }

@@ -9,9 +9,8 @@ import { applyChanges, applyInSteps, type RoutingTable } from '../../shared/rout
 import type { CompileIssue } from '../../shared/routing/types.ts'
 import { runToEnd } from '../../shared/steps.ts'
 import type { OperationResult, StoredChange, WriteCommand, WriteRequest } from '../ports.ts'
-import { CredentialReservations } from './credential-reservations.ts'
 import { operationText } from './command.ts'
-import { clashesOf } from './credentials.ts'
+import { clashesOf, credentialChangesOf } from './credentials.ts'
 import { expandAction, type Expanded } from './expand.ts'
 import { levelInSteps } from './feature-level.ts'
 import { keyReused } from './idempotency.ts'
@@ -367,4 +366,43 @@ function placedIssues(issues: readonly CompileIssue[], { paths }: Expanded): rea
     const place = paths.get(definitionKey(kind, name)) ?? definitionKey(kind, name)
     return { path: path === '' ? place : `${place}.${path}`, message }
   })
+}
+
+type Reservation = {
+  /** Null: the credential was released. */
+  readonly name: string | null
+  /** The write that made the change. The latest one wins. */
+  readonly owner: object
+}
+
+/** The owners of credentials after all pending writes are applied. Adding and removing a write costs O(changes). */
+class CredentialReservations {
+  readonly #state: Pick<ReplicatedState, 'ownerOf'>
+  readonly #reservations = new Map<string, Reservation>()
+
+  constructor(state: Pick<ReplicatedState, 'ownerOf'>) {
+    this.#state = state
+  }
+
+  ownerOf(digest: string): string | null {
+    const reservation = this.#reservations.get(digest)
+    return reservation === undefined ? this.#state.ownerOf(digest) : reservation.name
+  }
+
+  /** Records the credentials that `owner` changes. */
+  put(changes: readonly StoredChange[], owner: object): void {
+    for (const { digest, to } of credentialChangesOf(changes))
+      this.#reservations.set(digest, { name: to, owner })
+  }
+
+  /** Removes the changes of `owner`, unless a later write replaced them. The applied state contains them now. */
+  settle(changes: readonly StoredChange[], owner: object): void {
+    for (const { digest } of credentialChangesOf(changes)) {
+      if (this.#reservations.get(digest)?.owner === owner) this.#reservations.delete(digest)
+    }
+  }
+
+  clear(): void {
+    this.#reservations.clear()
+  }
 }

@@ -2,14 +2,14 @@ import { randomInt } from 'node:crypto'
 import { assert } from '../../shared/assert.ts'
 import { RaftwayError } from '../../shared/errors.ts'
 import { isSameRelease } from '../../shared/features.ts'
-import { FRAME_HEAD_BYTES, sealFrame } from '../base/framing.ts'
+import { encodeFrame, FRAME_HEAD_BYTES, sealFrame } from '../base/framing.ts'
 import type { Logger } from '../../shared/logger.ts'
 import { Random } from '../../shared/random.ts'
 import type {
+  Membership,
   Message,
   NodeAddress,
   NodeId,
-  Membership,
   OutgoingSnapshot,
   PeerHandler,
   PeerIdentity,
@@ -18,17 +18,25 @@ import type {
 } from '../ports.ts'
 import type { Clock } from '../clock.ts'
 import type { MessageOf } from '../raft/messages.ts'
-import { TCP_LINKS, type Link, type LinkListener, type LinkPort } from './links.ts'
 import { hostPortText } from '../../shared/process/options.ts'
+import { TCP_LINKS, type Link, type LinkListener, type LinkPort } from './links.ts'
 import { CallClient, type CallResponse } from './call-client.ts'
 import { CommitNotifier } from './commit-notifier.ts'
-import { unreachable, type Connection } from './connection.ts'
+import { unreachable, type Connection, type ConnectionOwner } from './connection.ts'
 import { dial, type Adopt } from './greeting.ts'
 import { Inbound } from './inbound.ts'
 import { encodeMessage } from './message-codec.ts'
 import { PeerLink } from './peer-link.ts'
-import { streamSnapshot } from './snapshot-sender.ts'
-import { encodeJson, FRAME, PROTOCOLS, type Protocols, type Purpose } from './wire.ts'
+import {
+  decodeError,
+  encodeJson,
+  FRAME,
+  PROTOCOLS,
+  toRaftwayError,
+  type Protocols,
+  type Purpose,
+} from './wire.ts'
+import { malformed } from './bytes.ts'
 
 /** Attempts to reach a member at the address in the log, before its own announced address is tried. */
 export const PEER_ATTEMPTS_BY_LOG = 4
@@ -362,4 +370,63 @@ function isSameAddress(a: NodeAddress, b: NodeAddress): boolean {
   return (
     a.name === b.name && a.api === b.api && a.peer === b.peer && isSameRelease(a.release, b.release)
   )
+}
+
+const NOTHING = new Uint8Array(0)
+
+/**
+ * Sends a snapshot over its own connection. Resolves when the peer has received and staged all of it. Reads the
+ * snapshot only as fast as the network sends. Rejects if the connection breaks, the peer refuses, or reading the
+ * snapshot fails. The caller closes the snapshot.
+ */
+async function streamSnapshot(options: {
+  readonly message: MessageOf<'snap'>
+  readonly snapshot: OutgoingSnapshot
+  /** Opens a connection for a snapshot; see `dial`. */
+  readonly dial: (adopt: Adopt) => Promise<void>
+}): Promise<void> {
+  const { message, snapshot, dial } = options
+  const opened = Promise.withResolvers<Connection>()
+  const outcome = Promise.withResolvers<void>()
+  // The outcome may reject while chunks are still being written. Those writes then fail for the same reason.
+  outcome.promise.catch(() => {})
+  await dial((connection) => {
+    opened.resolve(connection)
+    return awaitOutcome(connection, outcome)
+  })
+  const connection = await opened.promise
+  try {
+    await writeSnapshot(connection, message, snapshot)
+    await outcome.promise
+  } finally {
+    connection.close(unreachable(connection.remote, 'the snapshot transfer has ended'))
+  }
+}
+
+async function writeSnapshot(
+  connection: Connection,
+  message: MessageOf<'snap'>,
+  snapshot: OutgoingSnapshot,
+): Promise<void> {
+  const first = encodeMessage(message, FRAME_HEAD_BYTES)
+  sealFrame(FRAME.message, first)
+  await connection.sendAndDrain(first)
+  for await (const chunk of snapshot.chunks()) {
+    await connection.sendAndDrain(encodeFrame(FRAME.chunk, chunk))
+  }
+  await connection.sendAndDrain(encodeFrame(FRAME.end, NOTHING))
+}
+
+function awaitOutcome(
+  connection: Connection,
+  outcome: PromiseWithResolvers<void>,
+): ConnectionOwner {
+  return {
+    onFrame({ type, payload }) {
+      if (type === FRAME.done) return outcome.resolve()
+      if (type !== FRAME.error) throw malformed(`frame ${type} in response to a snapshot`)
+      connection.close(toRaftwayError(decodeError(payload)))
+    },
+    onClose: (reason) => outcome.reject(reason),
+  }
 }

@@ -1,11 +1,23 @@
+import { stringify } from 'yaml'
+import { z } from 'zod'
+import { RECORD_FIELDS } from '../../shared/records/access-record.ts'
+import { kindSchema } from '../../shared/definitions/spec-schemas.ts'
+import { KIND_NAMES, KINDS, type Kind, type KindSpec } from '../../shared/definitions/kinds.ts'
+import { fieldsOf, formsOf, schemaAt, typeOf, type Schema } from '../../cli/render/schema-fields.ts'
+import { ERROR_CODES, type ErrorCode } from '../../shared/errors.ts'
+import { ACCESS_ERRORS, TRAFFIC_ERRORS, type ErrorSpec } from '../../shared/traffic-errors.ts'
+import { TRAFFIC_MESSAGES } from '../../shared/traffic-messages.ts'
+import type { PluginDeclaration } from '../../shared/plugins/declare.ts'
+import { DECLARATIONS } from '../../shared/plugins/declared.ts'
+import { MANIFESTS } from '../../shared/plugins/manifests.ts'
 import { commandPages, commandTable } from './commands.ts'
-import { definitionPages, kindTable } from './definitions.ts'
-import { errorsPage } from './errors.ts'
 import { limitsPage } from './limits.ts'
-import { page } from './markdown.ts'
+import { anchor, block, code, page, table } from './markdown.ts'
 import { metricsPage } from './metrics.ts'
-import { pluginPages, pluginTable } from './plugins.ts'
-import { recordsPage } from './records.ts'
+import { REMEDIES } from './remedies.ts'
+
+/** Returns the link for a part of a schema that has its own page. */
+type Elsewhere = (schema: Schema, path: string) => string | null
 
 /** Every page of the reference as the sources have it now: its path below `docs/reference/`, and its text. */
 export async function referencePages(): Promise<ReadonlyMap<string, string>> {
@@ -44,4 +56,310 @@ function indexPage(): string {
     'Options that most of them accept: [common options](commands/common-options.md).',
     commandTable(),
   )
+}
+
+/** The fields in the order in which gateways write them. */
+function recordsPage(): string {
+  const rows = RECORD_FIELDS.filter(({ name }) => name !== 'stream').map(
+    ({ name, description }) => [code(name), description],
+  )
+  return page(
+    '# Access records',
+    'A gateway writes one JSON object per line. Every record has all fields, in this order. [Metrics, logs and traces](../guides/observe.md#access-records) explains how to enable them.',
+    table(['field', 'description'], rows),
+    'Records for [analytics](../guides/observe.md#records-for-analytics) have one more field, `stream`. It names the Stream of a finished TCP connection, and is null for a request. Such a record has the protocol `TCP`, the status 0, and the Stream with its port as `route`.',
+    'A template for `--access-log-format` accepts each of them as `{name}`. It also accepts `{clfTime}`, `{requestLine}` and `{header.NAME}`.',
+  )
+}
+
+const NAMES = '1 to 63 of a-z, 0-9, "." and "-".'
+const LABELS = '`labels`: up to 64 pairs of text, to select definitions by (`-l team=shop`).'
+
+/** A page for each kind of definition, by file name. */
+function definitionPages(): ReadonlyMap<string, string> {
+  return new Map(KIND_NAMES.map((kind) => [`definitions/${fileOf(kind)}`, kindPage(kind)]))
+}
+
+/** The list of kinds, as the index has it. */
+function kindTable(): string {
+  const rows = KIND_NAMES.map((kind) => [
+    `[${kind}](definitions/${fileOf(kind)})`,
+    KINDS[kind].summary,
+  ])
+  return table(['kind', 'description'], rows)
+}
+
+function fileOf(kind: Kind): string {
+  return `${kind.toLowerCase()}.md`
+}
+
+function kindPage(kind: Kind): string {
+  const { summary, plural, onlyName }: KindSpec = KINDS[kind]
+  const definition: object = kindSchema(kind)
+  const spec = schemaAt(definition, 'spec')
+  const example = EXAMPLES[kind]
+  return page(
+    `# ${kind}`,
+    summary,
+    example === undefined ? '' : block('yaml', stringify({ kind, ...example })),
+    `Read: ${code(`raftway get ${plural}`)}. HTTP API: ${code(`/v1/${plural}/{name}`)}.`,
+    `${code('name')}: ${onlyName === undefined ? NAMES : `always ${code(onlyName)}.`} ${LABELS} Fields in bold are required.`,
+    fieldTables(spec, 'spec', elsewhereOf(kind)),
+  )
+}
+
+/** Plugins have pages of their own, and so has an Upstream that is written inline. */
+function elsewhereOf(kind: Kind): Elsewhere {
+  return (_schema, path) => {
+    if (path.endsWith('.plugins')) return '../README.md#plugins'
+    if (kind !== 'Upstream' && /\.upstream(\[\])?$/.test(path)) return 'upstream.md#spec'
+    return null
+  }
+}
+
+const GATEWAY_CODES = new Set(Object.keys({ ...TRAFFIC_ERRORS, ...ACCESS_ERRORS }))
+
+const WHOSE = { client: 'caller', upstream: 'target', raftway: 'Raftway' } as const
+const AGAIN = { never: 'no', same: 'yes, later', elsewhere: 'yes, on another node' } as const
+
+/** Every code with its remedy, and every message that gateways send to clients. */
+function errorsPage(): string {
+  const codes = Object.entries(ERROR_CODES) as [ErrorCode, ErrorSpec][]
+  const ofGateways = codes.filter(([name]) => GATEWAY_CODES.has(name))
+  return page(
+    '# Errors',
+    'Every error has a stable `code`. Programs match on the code, never on the text.',
+    '**Fault** shows who must change something. **Repeat** shows whether the same request may be retried.',
+    '- [Errors of gateways](#errors-of-gateways)\n- [Messages of gateways](#messages-of-gateways)\n- [Errors of nodes and commands](#errors-of-nodes-and-commands)',
+    '## Errors of gateways',
+    'A gateway responds with `{"error":{"code","message"}}`. An API can choose another format and other messages: see [Routing](../guides/route-traffic.md#custom-error-responses).',
+    codeTable(ofGateways),
+    '## Messages of gateways',
+    'The messages that clients receive. `{…}` is a placeholder for a value.',
+    messageTable(),
+    '## Errors of nodes and commands',
+    'A node responds with `application/problem+json` with `type`, `title`, `status`, `detail`, `code` and `issues`. `issues` lists each problem with its path.',
+    codeTable(codes.filter(([name]) => !GATEWAY_CODES.has(name))),
+  )
+}
+
+function codeTable(codes: readonly (readonly [ErrorCode, ErrorSpec])[]): string {
+  const rows = codes.map(([name, { status, blame, retry, title }]) => [
+    code(name),
+    String(status),
+    WHOSE[blame],
+    AGAIN[retry],
+    `${title}. ${REMEDIES[name]}`,
+  ])
+  return table(['code', 'status', 'fault', 'repeat', 'meaning, and what to do'], rows)
+}
+
+function messageTable(): string {
+  const names = new Proxy({}, { get: (_, name) => `{${String(name)}}` })
+  const rows = Object.entries(TRAFFIC_MESSAGES).map(([name, text]) => [
+    code(name.split('.')[0] ?? name),
+    typeof text === 'string' ? text : text(names as never),
+  ])
+  return table(['code', 'message'], rows)
+}
+
+const ALL: readonly PluginDeclaration[] = Object.values(DECLARATIONS)
+
+/** `pluginsOfRoute` merges their options, header by header and role by role. */
+const MERGED = ['headers', 'roles']
+
+/** A page for each plugin, by file name. */
+function pluginPages(): ReadonlyMap<string, string> {
+  return new Map(ALL.map((plugin) => [`plugins/${plugin.name}.md`, pluginPage(plugin)]))
+}
+
+/** The plugins in execution order, for the index. */
+function pluginTable(): string {
+  const rows = ALL.map(({ name, summary }) => [`[${name}](plugins/${name}.md)`, summary])
+  return table(['plugin', 'description'], rows)
+}
+
+function pluginPage(plugin: PluginDeclaration): string {
+  const { name, summary, example, options } = plugin
+  const schema: object = z.toJSONSchema(options, { io: 'input', unrepresentable: 'any' })
+  const ofRoute = MERGED.includes(name)
+    ? 'The options of a route are merged with those of its API.'
+    : 'The options of a route replace those of its API.'
+  const hasOptions = fieldsOf(schema).size > 0
+  return page(
+    `# ${name}`,
+    summary,
+    block('yaml', stringify({ plugins: { [name]: example } })),
+    `Set it in \`plugins\` of an API or a route. ${ofRoute} \`false\` disables the plugin.`,
+    hasOptions ? fieldTables(schema, 'options', () => null) : 'It has no options.',
+    errorsOf(plugin),
+  )
+}
+
+function errorsOf({ name, codes = [] }: PluginDeclaration): string {
+  const errors = MANIFESTS.get(name)?.errors ?? {}
+  const rows = [
+    ...codes.map((each) => [code(each), String(ERROR_CODES[each].status), ERROR_CODES[each].title]),
+    ...Object.entries(errors).map(([own, { status, message }]) => [
+      code(own),
+      String(status),
+      message,
+    ]),
+  ]
+  if (rows.length === 0) return ''
+  const more =
+    codes.length === 0
+      ? ''
+      : 'For the remedies for gateway error codes, see [Errors](../errors.md).'
+  return `## Errors\n\n${table(['code', 'status', 'meaning'], rows)}\n${more}`
+}
+
+type Example = { readonly name: string; readonly spec: object }
+
+/** One small definition of a kind, for its page. A test parses them. */
+export const EXAMPLES: Readonly<Partial<Record<Kind, Example>>> = {
+  Upstream: {
+    name: 'pets',
+    spec: { targets: [{ url: 'http://10.0.0.7:9000' }, { url: 'http://10.0.0.8:9000' }] },
+  },
+  Defaults: {
+    name: 'default',
+    spec: {
+      plugins: {
+        'key-auth': {},
+        headers: { response: { set: { 'X-Frame-Options': 'DENY' } } },
+      },
+    },
+  },
+  Api: {
+    name: 'petstore',
+    spec: {
+      hosts: ['api.example.com'],
+      routes: [{ path: '/pets' }],
+      upstream: 'pets',
+      plugins: { 'key-auth': {} },
+    },
+  },
+  Stream: {
+    name: 'postgres',
+    spec: { port: 5432, upstream: { targets: [{ url: 'tcp://10.0.0.9:5432' }] } },
+  },
+  Plan: {
+    name: 'gold',
+    spec: { quotas: [{ name: 'monthly', limit: 100_000, period: 'month' }] },
+  },
+  Consumer: { name: 'billing', spec: { plans: ['gold'] } },
+  Secret: { name: 'on-call', spec: { value: 'Bearer …' } },
+  Certificate: {
+    name: 'api-example',
+    spec: { hosts: ['api.example.com'], certificate: 'PEM', key: 'PEM' },
+  },
+  Webhook: {
+    name: 'on-call',
+    spec: { url: 'https://hooks.example.com/raftway', events: ['target-down'] },
+  },
+  Sink: {
+    name: 'events',
+    spec: {
+      kafka: { brokers: ['kafka-1:9093', 'kafka-2:9093'], topic: 'access' },
+      only: { statuses: ['5xx'] },
+      without: ['client', 'userAgent'],
+    },
+  },
+  Token: {
+    name: 'ci',
+    spec: {
+      role: 'editor',
+      hash: '6e340b9cffb37a989ca544e6bb780a2c78901d3fb33738768511a30617afa01d',
+    },
+  },
+  Revocation: { name: 'lost-laptop', spec: { token: 'ci', reason: 'laptop lost' } },
+  Purge: {
+    name: 'recent',
+    spec: { forgotten: 0, purges: [{ at: 1_767_225_600_000, api: 'shop', tag: 'product-7' }] },
+  },
+}
+
+type Section = { readonly path: string; readonly schema: Schema }
+
+/** Tables of all fields below `path`: one for the schema itself, and one for each object in it. Identical objects are shown once. */
+function fieldTables(schema: Schema, path: string, elsewhere: Elsewhere): string {
+  const shown = new Map<string, string>()
+  const open: Section[] = [{ path, schema }]
+  const parts: string[] = []
+  for (let next = open.shift(); next !== undefined; next = open.shift()) {
+    shown.set(fingerprint(next.schema), next.path)
+    const inside: Section[] = []
+    const rows = [...fieldsOf(next.schema)].map(([name, field]) => {
+      const inner = { path: `${next.path}.${name}${suffixOf(field.schema)}`, schema: field.schema }
+      return [
+        field.isRequired ? `**${code(name)}**` : code(name),
+        typeCell(inner, inside),
+        field.schema.description ?? '',
+      ]
+    })
+    parts.push(`## ${next.path}\n\n${table(['field', 'type', 'description'], rows)}`)
+    open.unshift(...inside)
+  }
+  return parts.join('\n')
+
+  /** The type of a field, with a link to its own fields. Adds them to `inside` unless they are on the page already. */
+  function typeCell({ path: inner, schema: field }: Section, inside: Section[]): string {
+    const type = plainType(field)
+    const link = elsewhere(field, inner)
+    if (link !== null) return `[${type}](${link})`
+    const part = memberOf(field)
+    if (fieldsOf(part).size === 0) return type
+    const same = [...open, ...inside].find(
+      (other) => fingerprint(other.schema) === fingerprint(part),
+    )
+    const known = shown.get(fingerprint(part)) ?? same?.path
+    if (known === undefined) inside.push({ path: inner, schema: part })
+    return `[${type}](#${anchor(known ?? inner)})`
+  }
+}
+
+/** What a map holds, or the schema itself. */
+function memberOf(schema: Schema): Schema {
+  if (fieldsOf(schema).size > 0) return schema
+  const map = formsOf(schema).find(({ additionalProperties: more }) => typeof more === 'object')
+  return typeof map?.additionalProperties === 'object' ? map.additionalProperties : schema
+}
+
+function suffixOf(schema: Schema): string {
+  if (formsOf(schema).some(({ type }) => type === 'array')) return '[]'
+  return fieldsOf(schema).size === 0 && fieldsOf(memberOf(schema)).size > 0 ? '.NAME' : ''
+}
+
+/** Identifies an object by its fields, ignoring its own description. */
+function fingerprint(schema: Schema): string {
+  return JSON.stringify([...fieldsOf(schema)])
+}
+
+const TYPE_CHARS_MAX = 90
+
+/** The type, with its bounds if they are meaningful. */
+function plainType(schema: Schema): string {
+  const type = typeOf(schema).replaceAll(' | ', ' or ')
+  const short = type.length > TYPE_CHARS_MAX ? `${type.slice(0, TYPE_CHARS_MAX - 1)}…` : type
+  return `${short}${boundsOf(schema)}`
+}
+
+function boundsOf({ minimum, maximum, maxLength, maxItems }: Schema): string {
+  if (maxItems !== undefined) return `, at most ${count(maxItems)}`
+  if (maxLength !== undefined) return `, at most ${count(maxLength)} characters`
+  const least = isBound(minimum) ? count(minimum) : null
+  const most = isBound(maximum) ? count(maximum) : null
+  if (least !== null && most !== null) return `, ${least} to ${most}`
+  if (least !== null) return `, at least ${least}`
+  return most === null ? '' : `, at most ${most}`
+}
+
+/** JavaScript's own numeric limits are not documented as bounds. */
+function isBound(value: number | undefined): value is number {
+  return value !== undefined && Math.abs(value) < Number.MAX_SAFE_INTEGER
+}
+
+function count(value: number): string {
+  return value.toLocaleString('en-US')
 }

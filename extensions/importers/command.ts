@@ -1,7 +1,11 @@
+import { existsSync, globSync, readFileSync, statSync } from 'node:fs'
+import { stat } from 'node:fs/promises'
+import { basename, dirname, relative, resolve, sep } from 'node:path'
+import { parse } from 'yaml'
 import { definitionContracts } from '../../shared/api/definitions.ts'
 import type { Definition } from '../../shared/definitions/kinds.ts'
 import { replaceFile } from '../../shared/process/files.ts'
-import { CONTROL_OPTION, callOnce, type ClientArguments } from '../../cli/client-options.ts'
+import { callOnce, CONTROL_OPTION, type ClientArguments } from '../../cli/client-options.ts'
 import { defineCommand, type Terminal } from '../../shared/command/command.ts'
 import { EXIT } from '../../shared/command/exit-codes.ts'
 import {
@@ -11,23 +15,57 @@ import {
   offline,
   UsageError,
 } from '../../shared/command/failures.ts'
-import { ALLOW_FILES_OPTION } from '../../cli/documents/allowed-files.ts'
+import { ALLOW_FILES_OPTION, AllowedFiles } from '../../cli/documents/allowed-files.ts'
 import type { FileArguments } from '../../cli/documents/load-definitions.ts'
 import { listedVariables } from '../../cli/documents/variables.ts'
-import { readOriginal } from './read-original.ts'
+import { checkAgainst, oldGateway } from './check/report.ts'
+import { counted, OUTPUT_OPTION, printJson } from '../../shared/command/output.ts'
+import {
+  findFiles,
+  INPUT_BYTES_MAX,
+  readText,
+  UnreadableInput,
+} from '../../shared/documents/read-files.ts'
+import { describeError } from '../../shared/errors.ts'
+import { httpRequest } from '../../shared/net/http-client.ts'
 import { repairRefused } from './repair.ts'
 import {
   ImportFault,
   type ImportedDefinition,
-  type ImportOutput,
   type ImportInput,
+  type ImportOutput,
+  type ImportSource,
 } from './source.ts'
-import { SOURCES } from './sources.ts'
 import { validate } from './validate.ts'
-import { importWithDocuments } from './with-documents.ts'
 import { importedYaml } from './yaml.ts'
-import { checkAgainst, oldGateway } from './check/report.ts'
-import { counted, printJson, OUTPUT_OPTION } from '../../shared/command/output.ts'
+
+const DOCUMENTS_MAX = 50
+const DOCUMENT_BYTES_MAX = 16 * 2 ** 20
+const DOCUMENT_TIMEOUT_MS = 10_000
+
+/** The gateways and formats that `raftway import` reads. Each loads on demand. */
+const SOURCES: Readonly<Record<string, SourceEntry>> = {
+  'api-umbrella': {
+    files: /\.(ya?ml|json)$/i,
+    load: async () => (await import('./api-umbrella/import.ts')).importApiUmbrella,
+  },
+  tyk: {
+    files: /(?:\.json|(?:^|\/)tyk[^/]*\.conf)$/i,
+    load: async () => (await import('./tyk/import.ts')).importTyk,
+  },
+  openapi: {
+    files: /\.(ya?ml|json)$/i,
+    load: async () => (await import('./openapi/import.ts')).importOpenapi,
+  },
+  kong: {
+    files: /\.(ya?ml|json)$/i,
+    load: async () => (await import('./kong/import.ts')).importKong,
+  },
+  nginx: {
+    files: /\.conf(?:\.template)?$/i,
+    load: async () => (await import('./nginx/import.ts')).importNginx,
+  },
+}
 
 /** `raftway import`: turns the configuration of another gateway into definitions. */
 export const IMPORT_COMMANDS = [
@@ -196,4 +234,136 @@ async function writeOut(
 ): Promise<void> {
   await offline(() => replaceFile(path, text))
   terminal.say(`${path}: ${counted(count, 'definition')}`)
+}
+
+type SourceEntry = {
+  /** Names of files that are read if PATH is a folder. */
+  readonly files: RegExp
+  readonly load: () => Promise<ImportSource>
+}
+
+/**
+ * Reads the files at a path or URL. `names` selects the files in a folder. `onDenied` receives the reason why a referenced file is not
+ * read. Throws UsageError.
+ */
+async function readOriginal(
+  path: string,
+  names: RegExp,
+  {
+    allowFiles,
+    onDenied,
+  }: {
+    readonly allowFiles: string | undefined
+    readonly onDenied: (reason: string) => void
+  },
+): Promise<Pick<ImportInput, 'files' | 'isFolder' | 'read' | 'find' | 'hasFolder'>> {
+  if (/^https?:\/\//.test(path)) {
+    const text = await fetchBounded(path).catch((error: unknown) => {
+      throw new UsageError(`cannot read ${path}: ${String(error)}`)
+    })
+    return { files: [{ name: path, text }], read: () => undefined }
+  }
+  try {
+    const isFolder = await stat(path).then(
+      (found) => found.isDirectory(),
+      () => false,
+    )
+    const folder = isFolder ? path : dirname(path)
+    const allowed = new AllowedFiles([path], allowFiles)
+    const isAllowed = (name: string): boolean => {
+      const file = resolve(folder, name)
+      try {
+        allowed.check(file)
+        return true
+      } catch (error) {
+        // Importers try several places for one file.
+        if (existsSync(file)) onDenied(describeError(error))
+        return false
+      }
+    }
+    const files = []
+    for (const file of await findFiles(path, names)) {
+      if (isFolder) allowed.check(file)
+      const { text } = await readText(file)
+      const name = isFolder ? relative(folder, file).split(sep).join('/') : basename(file)
+      files.push({ name, text })
+    }
+    if (files.length === 0) throw new UsageError(`${path} contains no file to import`)
+    return {
+      files,
+      isFolder,
+      read: (name) => (isAllowed(name) ? readBeside(folder, name) : undefined),
+      find: (pattern) => globSync(pattern, { cwd: folder }).toSorted(),
+      // The folder of the same name on this machine may belong to another installation.
+      hasFolder: (name) => existsSync(resolve(folder, name)) && isAllowed(name),
+    }
+  } catch (error) {
+    throw error instanceof UnreadableInput ? new UsageError(error.message) : error
+  }
+}
+
+function readBeside(folder: string, name: string): string | undefined {
+  const path = resolve(folder, name)
+  try {
+    const found = statSync(path)
+    return found.isFile() && found.size <= INPUT_BYTES_MAX ? readFileSync(path, 'utf8') : undefined
+  } catch {
+    return undefined
+  }
+}
+
+/** Fetches the text of a document. Rejects if it is unavailable. */
+type FetchText = (url: string) => Promise<string>
+
+/** Runs an importer until it has every document from the network that it asks for. A document that is unavailable becomes a note. */
+async function importWithDocuments(
+  source: ImportSource,
+  input: Omit<ImportInput, 'document'>,
+  fetchText: FetchText = fetchBounded,
+): Promise<ImportOutput> {
+  const documents = new Map<string, unknown>()
+  const failures: string[] = []
+  for (;;) {
+    const wanted = new Set<string>()
+    const document = (url: string): unknown => {
+      if (!documents.has(url)) wanted.add(url)
+      return documents.get(url)
+    }
+    const output = source({ ...input, document })
+    if (wanted.size === 0) return { ...output, notes: [...failures, ...output.notes] }
+    for (const url of wanted) {
+      documents.set(url, undefined)
+      if (documents.size > DOCUMENTS_MAX) {
+        failures.push(`${url} was not read: an import reads at most ${DOCUMENTS_MAX} documents`)
+        continue
+      }
+      try {
+        documents.set(url, parseDocument(await fetchText(url)))
+      } catch (error) {
+        failures.push(`cannot read ${url}: ${describeError(error)}`)
+      }
+    }
+  }
+}
+
+function parseDocument(text: string): unknown {
+  try {
+    return JSON.parse(text)
+  } catch {
+    return parse(text)
+  }
+}
+
+/** Fetches a document over HTTP. Rejects after 10 seconds, on a status other than 2xx, or above 16 MiB. */
+async function fetchBounded(url: string): Promise<string> {
+  const { status, text } = await httpRequest({
+    url,
+    guard: null,
+    headers: { accept: '*/*', 'user-agent': 'raftway-import' },
+    followsRedirects: true,
+    timeoutMs: DOCUMENT_TIMEOUT_MS,
+    responseBytesMax: DOCUMENT_BYTES_MAX,
+  })
+  if (status >= 300) throw new Error(`status ${status}`)
+  return text
 }

@@ -11,6 +11,7 @@ import { RequestHead } from '../../shared/http1/request-head.ts'
 import { CLOSE_LINE, lengthLine, statusLine } from '../../shared/http1/serialise.ts'
 import { WriteBatcher } from '../http/write-batcher.ts'
 import { messageReply, refusedRequest, replyLines } from '../http/reply.ts'
+import { PREFACE } from '../http/http2/frames.ts'
 import type { ClientFacts } from './client-facts.ts'
 import type { ConnectionDependencies } from './connection-dependencies.ts'
 import type { DirectReads, ReadHandler, SocketInput } from './direct-reads.ts'
@@ -18,7 +19,6 @@ import { withLastBytes } from './last-bytes.ts'
 import { CLIENT_LINGER_MS_MAX, LingeringClose } from './lingering-close.ts'
 import { Http1Exchange } from './http1-exchange.ts'
 import { HostCache } from './host-cache.ts'
-import { prefaceIn } from './preface.ts'
 import { free, FREED_BYTES_MIN } from './read-memory.ts'
 import { readTargetFor, type Scheme } from './request-target.ts'
 import type { TrustedProxies } from './trusted-proxies.ts'
@@ -489,4 +489,11 @@ export class ClientConnection {
     this.#held = null
     this.#deadline.remove()
   }
+}
+
+/** Whether the first `end` bytes of a connection are the HTTP/2 preface. `part`: too few bytes to tell. */
+function prefaceIn(bytes: Buffer, end: number): 'none' | 'part' | 'whole' {
+  const length = Math.min(end, PREFACE.length)
+  if (PREFACE.compare(bytes, 0, length, 0, length) !== 0) return 'none'
+  return length === PREFACE.length ? 'whole' : 'part'
 }

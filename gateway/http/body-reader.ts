@@ -1,10 +1,21 @@
 import { TRAILER_BYTES_MAX } from '../base/limits.ts'
 import { errorMessage } from '../../shared/traffic-messages.ts'
-import { CR, LF } from '../../shared/http1/bytes.ts'
-import { extensionState, type ExtensionState } from './chunk-extension.ts'
+import { CR, FIELD_TEXT, LF, TOKEN } from '../../shared/http1/bytes.ts'
 import { HeadReader, MORE, REFUSED, type HeadSink } from '../../shared/http1/head-reader.ts'
-import { type Refusal, TOO_LARGE, USUAL_BOUNDS } from '../../shared/http1/head-bounds.ts'
+import { TOO_LARGE, USUAL_BOUNDS, type Refusal } from '../../shared/http1/head-bounds.ts'
 import { Fields } from '../../shared/http1/fields.ts'
+import { unreachable } from '../../shared/assert.ts'
+
+/** Position of the parser within the extensions of a chunk. */
+type ExtensionState =
+  | 'name-start'
+  | 'name'
+  | 'value-start'
+  | 'value'
+  | 'quoted'
+  | 'escaped'
+  | 'quoted-end'
+  | 'end'
 
 /** Hexadecimal digits of a chunk size, including leading zeros. 12 digits allow 256 TiB. */
 const CHUNK_SIZE_DIGITS_MAX = 12
@@ -263,4 +274,40 @@ export class Trailers implements HeadSink {
   finish(): boolean {
     return true
   }
+}
+
+/**
+ * Returns the position after this byte in `name`, `name=value` or `name="value"`, separated by `;`. Returns null if the
+ * byte is not allowed. RFC 9112 7.1.1 lets recipients accept whitespace there, but we refuse it.
+ */
+function extensionState(place: ExtensionState, byte: number): ExtensionState | null {
+  switch (place) {
+    case 'name-start':
+      return TOKEN[byte] === 1 ? 'name' : null
+    case 'name':
+      if (byte === 61) return 'value-start'
+      return TOKEN[byte] === 1 ? 'name' : behindExtension(byte)
+    case 'value-start':
+      if (byte === 34) return 'quoted'
+      return TOKEN[byte] === 1 ? 'value' : null
+    case 'value':
+      return TOKEN[byte] === 1 ? 'value' : behindExtension(byte)
+    case 'quoted':
+      if (byte === 34) return 'quoted-end'
+      if (byte === 92) return 'escaped'
+      return FIELD_TEXT[byte] === 1 ? 'quoted' : null
+    case 'escaped':
+      return FIELD_TEXT[byte] === 1 ? 'quoted' : null
+    case 'quoted-end':
+      return behindExtension(byte)
+    case 'end':
+      return null
+    default:
+      return unreachable(place)
+  }
+}
+
+function behindExtension(byte: number): ExtensionState | null {
+  if (byte === CR) return 'end'
+  return byte === 59 ? 'name-start' : null
 }

@@ -16,9 +16,9 @@ import { type Remote, connectThread } from '../base/rpc.ts'
 /** The pool's handlers for a worker. */
 export type LinkHandler = Omit<SupervisorCalls, 'applied'> & {
   /** `isNewStep` is false if only the details of the applied step have changed. */
-  onApplied(details: WorkerDetails, isNewStep: boolean): void
+  readonly onApplied: (details: WorkerDetails, isNewStep: boolean) => void
   /** The thread has ended, for any reason. No call follows. */
-  onGone(reason: string): void
+  readonly onGone: (reason: string) => void
 }
 
 /** A config change whose texts may be UTF-8 lines in shared memory. */

@@ -1,6 +1,7 @@
+import { randomInt } from 'node:crypto'
+import { createServer } from 'node:net'
 import { backoffMs } from '../../shared/backoff.ts'
 import type { AffinityMemory } from '../base/affinity-key.ts'
-import { randomInt } from 'node:crypto'
 import type { DenyList } from '../../shared/addresses/denied-targets.ts'
 import type { SealKeys } from '../../shared/definitions/secrets/seal.ts'
 import { RaftwayError } from '../../shared/errors.ts'
@@ -24,15 +25,15 @@ import { RedisTroubles } from '../callers/redis/redis-troubles.ts'
 import type { Deliveries } from '../observe/delivery/deliveries.ts'
 import type { RecordFile } from '../observe/record-file.ts'
 import type { BlockSettings, RecordSettings } from '../request/records/settings.ts'
-import { canSharePorts, checkPortIsFree } from './shared-port.ts'
 import { TicketKeyMaker } from '../downstream/tls/ticket-keys.ts'
 import { mergeReports, type UpstreamReport } from '../upstream/report.ts'
 import type { TraceSettings } from '../request/tracing/settings.ts'
+import { READINGS_MS_MAX } from '../../shared/limits.ts'
+import { moved } from '../base/rpc.ts'
 import { WorkerLink, type LinkHandler, type WholePart } from './worker-link.ts'
 import type { Addresses, Applied, Ports, WorkerDetails } from './worker-protocol.ts'
-import { READINGS_MS_MAX } from '../../shared/limits.ts'
 import type { SupervisorServices } from './supervisor-services.ts'
-import { moved } from '../base/rpc.ts'
+import type { Address } from './options.ts'
 
 /** How long the status port waits for a worker's report on its targets. */
 const TARGETS_ASK_MS_MAX = 1_000
@@ -439,4 +440,37 @@ function within<T>(call: Promise<T>, timeoutMs: number): Promise<T | null> {
     const timer = setTimeout(resolve, timeoutMs, null)
     void call.then(resolve, () => resolve(null)).finally(() => clearTimeout(timer))
   })
+}
+
+/** Whether several threads can listen on one port. Linux and some BSDs support this, macOS and Windows do not. */
+async function canSharePorts(host: string): Promise<boolean> {
+  return tryListen({ host, port: 0, reusePort: true }).then(
+    () => true,
+    () => false,
+  )
+}
+
+/**
+ * Throws the system's error if another process uses the port. Workers could not detect that: a shared port can also be
+ * shared with other processes of the same user, such as a second gateway.
+ */
+async function checkPortIsFree(address: Address): Promise<void> {
+  try {
+    await tryListen({ ...address, reusePort: false })
+  } catch (error) {
+    const { host, port } = address
+    throw new RaftwayError('INTERNAL', `cannot listen on ${host}:${port}`, { cause: error })
+  }
+}
+
+async function tryListen(options: {
+  readonly host: string
+  readonly port: number
+  readonly reusePort: boolean
+}): Promise<void> {
+  const { promise, resolve, reject } = Promise.withResolvers<void>()
+  const server = createServer()
+  server.once('error', reject)
+  server.listen(options, () => server.close(() => resolve()))
+  await promise
 }

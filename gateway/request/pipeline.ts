@@ -1,22 +1,23 @@
-import type { Exchange } from '../http/exchange.ts'
-import { errorReply, NOT_FOUND, type Reply, type StageResult } from '../http/reply.ts'
-import { RequestContext, type Forwarder } from './context.ts'
-import type { RequestServices } from './services.ts'
-import { requestIdOf } from './request-id.ts'
+import type { CutOff, Exchange, ExchangeHandler } from '../http/exchange.ts'
+import { errorReply, MISDIRECTED, NOT_FOUND, type Reply, type StageResult } from '../http/reply.ts'
 import { hasInternalApi } from '../../shared/routing/table.ts'
 import { apiConnection, type ServeCall } from './forward/api-call.ts'
-import { accessStage, respondStage } from './access.ts'
-import { removeConsoleCookies } from './console-cookie.ts'
 import { Forwarding } from './forward/forward.ts'
 import { forwarderOf } from './forward/forwarder.ts'
 import { gatherStage } from './phases/gather.ts'
+import { replyFor } from './forward/upstream-replies.ts'
+import type { Fields } from '../../shared/http1/fields.ts'
+import { CONSOLE_COOKIE_PREFIX } from '../../shared/protocols/console-session.ts'
+import { withoutCookies } from '../../shared/text/cookies.ts'
+import { RequestContext, type Forwarder } from './context.ts'
+import type { RequestServices } from './services.ts'
+import { requestIdOf } from './request-id.ts'
+import { accessStage, respondStage } from './access.ts'
 import { matchStage } from './match.ts'
 import { record } from './record.ts'
 import { rewriteStage } from './rewrite.ts'
-import { secureStage } from './secure.ts'
 import { checkTarget } from './target-address.ts'
-import { replyFor } from './forward/upstream-replies.ts'
-import { PendingExchange } from './pending-exchange.ts'
+import { httpsRedirect } from './https-redirect.ts'
 
 /** The stages before forwarding, in order. A stage returns a reply to end the request, or `undefined` to continue. */
 const STAGES: readonly ((context: RequestContext, services: RequestServices) => StageResult)[] = [
@@ -134,5 +135,75 @@ export class Pipeline {
   #requestIdOf(context: RequestContext): string {
     if (context.requestId !== null) return context.requestId
     return requestIdOf(context.exchange, this.#services.requestIds)
+  }
+}
+
+/**
+ * Removes the cookies of the console from a request, before any route, plugin or target sees it. Browsers send cookies
+ * to every port of a host, so a gateway gets them if it shares a host name with a node.
+ */
+function removeConsoleCookies(fields: Fields): void {
+  if (fields.get('cookie')?.includes(CONSOLE_COOKIE_PREFIX) !== true) return
+  fields.rewrite((value, i) => {
+    if (fields.nameAt(i).toLowerCase() !== 'cookie') return value
+    return withoutCookies(value, (cookie) => cookie.startsWith(CONSOLE_COOKIE_PREFIX)) || null
+  })
+}
+
+/**
+ * Redirects plain HTTP to https where the route needs TLS. Refuses requests to a host with client certificates if the TLS
+ * handshake did not ask for one: 421 MISDIRECTED_REQUEST (RFC 9110 15.5.20).
+ */
+function secureStage(context: RequestContext, { tls }: RequestServices): StageResult {
+  const { calledBy, exchange, route } = context
+  if (!exchange.isTls && route?.traits.isHttpsOnly === true && exchange.host !== '') {
+    return httpsRedirect(exchange, tls?.port ?? null)
+  }
+  if (tls === null || calledBy !== null || !tls.certificates.requiresClient(exchange.host))
+    return undefined
+  return tls.certificates.clientOf(exchange) === null ? MISDIRECTED : undefined
+}
+
+/** Notified when the client has disconnected, or when the request must end now. */
+type PendingExchangeOwner = Pick<ExchangeHandler, 'onAbort' | 'onCutOff'>
+
+/** Handles an exchange while a stage waits. Reads the body only if a plugin needs it whole. */
+class PendingExchange implements ExchangeHandler {
+  readonly #context: RequestContext
+  readonly #owner: PendingExchangeOwner
+  #isOver = false
+
+  constructor(context: RequestContext, owner: PendingExchangeOwner) {
+    this.#context = context
+    this.#owner = owner
+  }
+
+  /** The request has ended, so the stage's result is not needed. */
+  get isOver(): boolean {
+    return this.#isOver
+  }
+
+  /** The body flows only while it is buffered. */
+  onBodyData(bytes: Buffer, from: number, to: number): boolean {
+    return this.#context.internal.gathering?.onBodyData(bytes, from, to) ?? false
+  }
+
+  onBodyEnd(trailers: Fields | null): void {
+    this.#context.internal.gathering?.onBodyEnd(trailers)
+  }
+
+  onBodyPause(): void {}
+
+  onDrain(): void {}
+
+  onAbort(): void {
+    this.#isOver = true
+    this.#owner.onAbort()
+  }
+
+  onCutOff(code: CutOff): void {
+    if (this.#isOver) return
+    this.#isOver = true
+    this.#owner.onCutOff(code)
   }
 }

@@ -1,15 +1,41 @@
+import type { Transform } from 'node:stream'
+import {
+  brotliCompressSync,
+  constants,
+  createBrotliCompress,
+  createBrotliDecompress,
+  createGunzip,
+  createGzip,
+  createInflate,
+  createZstdCompress,
+  createZstdDecompress,
+  gzipSync,
+  zstdCompressSync,
+  type BrotliOptions,
+  type ZlibOptions,
+  type ZstdOptions,
+} from 'node:zlib'
 import {
   isSignedForTarget,
   type CompilePlugin,
   type HeadEdits,
+  type Reply,
   type RequestContext,
+  type ResponseWriter,
 } from '../../gateway/plugin.ts'
-import { targetTags } from './entity-tags.ts'
-import { accepts, parseAcceptEncoding } from './accept-encoding.ts'
-import { compressedReply } from './compressed-reply.ts'
-import { CompressedResponse } from './compressed-response.ts'
-import type { declaration } from './options.ts'
 import { typeMatcher } from '../../shared/text/type-patterns.ts'
+import { targetTags } from './entity-tags.ts'
+import { accepts, parseAcceptEncoding, type Coding } from './accept-encoding.ts'
+import type { declaration } from './options.ts'
+import { CodedBody, type BodyWriter, type ResponseParts } from './coded-body.ts'
+import {
+  changedTrailers,
+  planResponse,
+  type Packed,
+  type PlanFacts,
+  type PlanRules,
+  type ResponsePlan,
+} from './response-plan.ts'
 
 const BYTES_MIN = 1_000
 const TYPES: readonly string[] = [
@@ -73,4 +99,176 @@ function restore(
 function compressibleTypes(types = TYPES): (contentType: string) => boolean {
   const isListed = typeMatcher(types)
   return (type) => isListed(type) && !/^application\/grpc/i.test(type)
+}
+
+/** Complete bodies up to this size are compressed synchronously. Larger ones are streamed through the thread pool. */
+const COMPRESSED_AT_ONCE_BYTES_MAX = 16 * 1_024
+
+/**
+ * Compresses a response for its client, or decompresses it if the client does not accept the target's coding. A small body is
+ * buffered: compressing it in one call costs less than a stream, and the client gets its length. A body that arrives in pieces is
+ * streamed.
+ */
+class CompressedResponse implements ResponseWriter {
+  readonly #context: RequestContext
+  readonly #parts: ResponseParts
+  readonly #rules: PlanRules
+  /** Null until the response starts, and if it is not compressed. */
+  #plan: Extract<ResponsePlan, { type: 'compress' }> | null = null
+  #status = 0
+  #length: number | null = null
+  /** The client receives a different body than the target sent. */
+  #isChanged = false
+  /** Null until the head is sent. */
+  #body: BodyWriter | null = null
+  #pieces: Buffer[] = []
+  #pieceBytes = 0
+
+  constructor(context: RequestContext, parts: ResponseParts, rules: PlanRules) {
+    this.#context = context
+    this.#parts = parts
+    this.#rules = rules
+  }
+
+  start(status: number, lines: string, length: number | null): void {
+    const { exchange } = this.#context
+    const { out } = this.#parts
+    const plan = planResponse({ status, lines, length, ...wishesOf(this.#context) }, this.#rules)
+    if (plan.type === 'compress' && exchange.method !== 'HEAD') {
+      this.#plan = plan
+      this.#status = status
+      this.#length = length
+      return
+    }
+    this.#isChanged = plan.type !== 'keep'
+    out.start(status, plan.lines, plan.type === 'keep' ? length : null)
+    this.#body =
+      plan.type === 'decompress' && exchange.method !== 'HEAD'
+        ? new CodedBody(this.#context, this.#parts, decompressor(plan.coding))
+        : out
+  }
+
+  write(bytes: Buffer, from: number, to: number): boolean {
+    if (this.#body !== null) return this.#body.write(bytes, from, to)
+    this.#pieces.push(Buffer.from(bytes.subarray(from, to)))
+    this.#pieceBytes += to - from
+    if (this.#pieceBytes > COMPRESSED_AT_ONCE_BYTES_MAX) this.#stream()
+    return true
+  }
+
+  flush(): void {
+    // Clients of event streams wait for the head. Others can wait for the first bytes of the body.
+    if (this.#body === null && (this.#pieceBytes > 0 || this.#length === null)) this.#stream()
+    this.#body?.flush()
+  }
+
+  endResponse(trailers: string): void {
+    this.#finish(trailers).endResponse(this.#isChanged ? changedTrailers(trailers) : trailers)
+  }
+
+  end(trailers = ''): void {
+    this.#finish(trailers).end(this.#isChanged ? changedTrailers(trailers) : trailers)
+  }
+
+  abort(): void {
+    const { out } = this.#parts
+    ;(this.#body ?? out).abort()
+  }
+
+  #stream(): void {
+    const { out } = this.#parts
+    const plan = this.#plan
+    if (plan === null) return
+    this.#isChanged = true
+    out.start(this.#status, plan.lines, null)
+    out.flush()
+    const body = new CodedBody(this.#context, this.#parts, compressor(plan.coding))
+    for (const piece of this.#pieces) body.write(piece, 0, piece.length)
+    this.#pieces = []
+    this.#body = body
+  }
+
+  /** Sends a body that is complete and small. Returns the writer to end. */
+  #finish(trailers: string): BodyWriter {
+    const { out } = this.#parts
+    const plan = this.#plan
+    if (this.#body !== null || plan === null) return this.#body ?? out
+    const plain = Buffer.concat(this.#pieces, this.#pieceBytes)
+    const isSmall = plain.length < this.#rules.bytesMin
+    const body = isSmall ? plain : compressWhole(plan.coding, plain)
+    this.#isChanged = !isSmall
+    // Trailers need a body without a length.
+    const length = trailers === '' ? body.length : null
+    out.start(this.#status, isSmall ? plan.plainLines : plan.lines, length)
+    out.write(body, 0, body.length)
+    this.#body = out
+    return out
+  }
+}
+
+/** Fixed replies and mocks have the same bytes each time, so each is compressed once. */
+const COMPRESSED = new WeakMap<Buffer, Map<Coding, Buffer>>()
+
+/** Returns the request's inputs to the response plan. */
+function wishesOf({
+  exchange,
+}: RequestContext): Pick<PlanFacts, 'accepted' | 'ifNoneMatch' | 'isFixed'> {
+  const accepted = exchange.header('accept-encoding')
+  return {
+    accepted: accepted === undefined ? null : parseAcceptEncoding(accepted),
+    ifNoneMatch: exchange.header('if-none-match') ?? null,
+    isFixed: /\bno-transform\b/i.test(exchange.header('cache-control') ?? ''),
+  }
+}
+
+/** Compresses a response generated by the gateway. */
+function compressedReply(context: RequestContext, reply: Reply, rules: PlanRules): Reply {
+  const { body, lines, status } = reply
+  const plan = planResponse({ status, lines, length: body.length, ...wishesOf(context) }, rules)
+  if (plan.type === 'decompress') return reply
+  if (plan.type === 'keep') return { ...reply, lines: plan.lines }
+  const known = COMPRESSED.get(body) ?? new Map<Coding, Buffer>()
+  COMPRESSED.set(body, known)
+  const compressed = known.get(plan.coding) ?? compressWhole(plan.coding, body)
+  known.set(plan.coding, compressed)
+  return { ...reply, lines: plan.lines, body: compressed }
+}
+
+/*
+ * Levels that a proxy can afford. 15 KB of text take 0.2 ms of processor time with zstd, 0.26 ms with brotli and 0.32 ms with gzip, and shrink
+ * to 42 %. Higher levels gain 2 % for twice the time. An open stream takes 210 KB of memory with zstd, 310 KB with brotli and 250 KB with
+ * gzip. With the default tables of zstd it would take 710 KB.
+ */
+const GZIP: ZlibOptions = { level: 4 }
+const BROTLI: BrotliOptions = {
+  params: { [constants.BROTLI_PARAM_QUALITY]: 3, [constants.BROTLI_PARAM_LGWIN]: 18 },
+}
+const ZSTD: ZstdOptions = {
+  params: {
+    [constants.ZSTD_c_compressionLevel]: 3,
+    [constants.ZSTD_c_windowLog]: 17,
+    [constants.ZSTD_c_hashLog]: 14,
+    [constants.ZSTD_c_chainLog]: 14,
+  },
+}
+
+/** Compresses a small body synchronously, on this thread. */
+function compressWhole(coding: Coding, body: Buffer): Buffer {
+  if (coding === 'gzip') return gzipSync(body, GZIP)
+  return coding === 'br' ? brotliCompressSync(body, BROTLI) : zstdCompressSync(body, ZSTD)
+}
+
+/** A stream that compresses in the thread pool. The client can read each piece that was written: all are flushed. */
+function compressor(coding: Coding): Transform {
+  if (coding === 'gzip') return createGzip({ ...GZIP, flush: constants.Z_SYNC_FLUSH })
+  return coding === 'br'
+    ? createBrotliCompress({ ...BROTLI, flush: constants.BROTLI_OPERATION_FLUSH })
+    : createZstdCompress({ ...ZSTD, flush: constants.ZSTD_e_flush })
+}
+
+/** A stream that decompresses in the thread pool. */
+function decompressor(coding: Packed): Transform {
+  if (coding === 'gzip') return createGunzip()
+  if (coding === 'deflate') return createInflate()
+  return coding === 'br' ? createBrotliDecompress() : createZstdDecompress()
 }

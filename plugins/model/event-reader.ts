@@ -2,10 +2,7 @@ import type { TakeBytes } from '../../gateway/plugin.ts'
 import { memberOf, parseJson } from './json-members.ts'
 import { BYTES_PER_TOKEN, NO_USAGE, readUsage, type Usage } from './usage.ts'
 
-/**
- * Size of a line in an event stream, or of a compressed response, from which `model` reads token counts.
- * @limit Other plugins
- */
+/** Size of a line in an event stream, or of a compressed response, from which `model` reads token counts. @limit Other plugins */
 export const MODEL_READ_BYTES_MAX = 16 * 1_024 * 1_024
 const LF = 10
 const CR = 13

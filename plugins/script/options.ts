@@ -1,7 +1,10 @@
+import { Script } from 'node:vm'
 import { z } from 'zod'
 import { bodyOptions } from '../../shared/plugins/body-options.ts'
 import { declarePlugin } from '../../shared/plugins/declare.ts'
-import { syntaxFault } from './check-syntax.ts'
+
+/** The sandbox runs scripts in strict mode. */
+const STRICT = "'use strict';"
 
 /** Length of a script. @limit Other plugins */
 const SCRIPT_CHARS_MAX = 64 * 1_024
@@ -36,3 +39,26 @@ export const declaration = declarePlugin({
   },
   options: scriptSchema,
 })
+
+/** Returns a script's syntax error and its location, or null. Does not run the script. */
+export function syntaxFault(source: string): string | null {
+  try {
+    // oxlint-disable-next-line no-new -- it only parses
+    new Script(STRICT + source, { filename: 'script' })
+    return null
+  } catch (error) {
+    if (!(error instanceof SyntaxError)) throw error
+    return `${placeIn(error.stack ?? '', source)}${error.message}`
+  }
+}
+
+/** V8 begins the stack with `script:LINE`, the line itself, and `^` below the column. */
+function placeIn(stack: string, source: string): string {
+  const [place = '', , mark = ''] = stack.split('\n')
+  const line = Number(/^script:(\d+)$/.exec(place)?.[1] ?? 0)
+  if (line === 0) return ''
+  const marked = mark.indexOf('^') - (line === 1 ? STRICT.length : 0)
+  // There is no marker for an unexpected end of input.
+  const at = marked < 0 ? (source.split('\n')[line - 1] ?? '').length : marked
+  return `line ${line}, column ${at + 1}: `
+}

@@ -1,18 +1,25 @@
 import { escaped } from '../../shared/text/error-template.ts'
 import type { Variable } from '../../shared/text/value-template.ts'
-import type { BodyTemplate, Expression, OutputFormat, TemplateNode } from './template/syntax.ts'
-import { callFunction, XML_COST } from './functions.ts'
+import type {
+  BodyTemplate,
+  Expression,
+  FunctionName,
+  OutputFormat,
+  TemplateNode,
+} from './template/syntax.ts'
 import {
+  ATTRIBUTE,
   entriesOf,
   fieldOf,
-  isTrue,
   isObject,
+  isTrue,
   RawText,
+  sizeOf,
   TemplateStop,
+  TEXT,
   textOf,
   type BodyData,
 } from './values.ts'
-import { jsonOf, xmlOf } from './write-data.ts'
 
 /** Steps that rendering a `transform` template may take. @limit Other plugins */
 const BODY_TEMPLATE_STEPS_MAX = 250_000
@@ -160,3 +167,142 @@ class Renderer {
 
 /** String functions cost one step per this many characters. */
 const CHARS_PER_STEP = 16
+
+type Call = {
+  readonly isXml: boolean
+  /** Counts characters that a function reads or produces. Throws if there were too many. */
+  readonly spend: (chars: number) => void
+}
+
+/** Calls a function of a template. The parser has checked the number of values. */
+function callFunction(name: FunctionName, values: readonly unknown[], call: Call): unknown {
+  const [first, second, third] = values
+  // Objects are converted to text too, which may be as long as the body.
+  const read = (value: unknown): string => {
+    const text = textOf(value)
+    call.spend(text.length)
+    return text
+  }
+  switch (name) {
+    case 'and':
+      return values.find((value) => !isTrue(value)) ?? values.at(-1)
+    case 'or':
+      return values.find((value) => isTrue(value)) ?? values.at(-1)
+    case 'not':
+      return !isTrue(first)
+    case 'eq': {
+      const text = read(first)
+      return values.slice(1).some((value) => compare(text, read(value)) === 0)
+    }
+    case 'ne':
+      return compare(read(first), read(second)) !== 0
+    case 'lt':
+      return compare(read(first), read(second)) < 0
+    case 'le':
+      return compare(read(first), read(second)) <= 0
+    case 'gt':
+      return compare(read(first), read(second)) > 0
+    case 'ge':
+      return compare(read(first), read(second)) >= 0
+    case 'len':
+      return lengthOf(first, call)
+    case 'index':
+      return values.slice(1).reduce((value, key) => fieldOf(value, read(key), call.isXml), first)
+    case 'default':
+      return isTrue(second) ? second : first
+    case 'join':
+      return joined(read(first), second, call)
+    case 'lower':
+      return read(first).toLowerCase()
+    case 'upper':
+      return read(first).toUpperCase()
+    case 'trim':
+      return read(first).trim()
+    case 'replace':
+      return replaced([read(first), read(second)], read(third), call)
+    case 'json':
+      return new RawText('json', counted(jsonOf(first), call))
+    default:
+      return new RawText('xml', counted(xmlOf(first), call, XML_COST))
+  }
+}
+
+/** Writing XML takes this many times longer than writing JSON. */
+const XML_COST = 4
+
+/** Returns a negative number, 0 or a positive number. Numeric strings compare as numbers, because XML and forms have only strings. */
+function compare(a: string, b: string): number {
+  if (a === b) return 0
+  if (NUMBER.test(a) && NUMBER.test(b)) return Number(a) - Number(b)
+  return a < b ? -1 : 1
+}
+
+const NUMBER = /^-?\d{1,15}(?:\.\d{1,15})?$/
+
+function lengthOf(value: unknown, { isXml }: Call): number {
+  if (Array.isArray(value)) return value.length
+  if (isXml) return value === undefined || value === null || value === '' ? 0 : 1
+  if (typeof value === 'string') return value.length
+  return isObject(value) ? sizeOf(value) : 0
+}
+
+/** Each item costs as much as a short text. */
+const ITEM_CHARS = 16
+
+function joined(separator: string, value: unknown, { isXml, spend }: Call): string {
+  const texts = entriesOf(value, isXml).map(([, item]) => textOf(item))
+  const perItem = separator.length + ITEM_CHARS
+  spend(texts.reduce((sum, text) => sum + text.length + perItem, 0))
+  return texts.join(separator)
+}
+
+function replaced([old, by]: readonly [string, string], text: string, { spend }: Call): string {
+  if (old === '') return text
+  const pieces = text.split(old)
+  spend(text.length + pieces.length * by.length)
+  return pieces.join(by)
+}
+
+function counted(text: string, { spend }: Call, cost = 1): string {
+  spend(text.length * cost)
+  return text
+}
+
+/** A value as JSON. Missing values become null. */
+function jsonOf(value: unknown): string {
+  if (value instanceof RawText)
+    return value.format === 'json' ? value.text : JSON.stringify(value.text)
+  return value === undefined ? 'null' : JSON.stringify(value)
+}
+
+/** The members of a value as XML elements. Members that begin with "-" become attributes. */
+function xmlOf(value: unknown): string {
+  if (!isObject(value)) return escaped(textOf(value), 'xml', false)
+  if (Array.isArray(value)) return value.map((item) => element('item', item)).join('')
+  return Object.entries(value)
+    .map(([name, member]) => {
+      if (name === TEXT) return xmlOf(member)
+      return name.startsWith(ATTRIBUTE) ? '' : element(name, member)
+    })
+    .join('')
+}
+
+function element(given: string, value: unknown): string {
+  if (Array.isArray(value)) return value.map((item) => element(given, item)).join('')
+  const name = elementName(given)
+  const attributes = isObject(value)
+    ? Object.entries(value)
+        .filter(([key]) => key.startsWith(ATTRIBUTE))
+        .map(
+          ([key, text]) => ` ${elementName(key.slice(1))}="${escaped(textOf(text), 'xml', true)}"`,
+        )
+        .join('')
+    : ''
+  return `<${name}${attributes}>${xmlOf(value)}</${name}>`
+}
+
+/** JSON allows any text as a name, XML does not. */
+function elementName(name: string): string {
+  const allowed = name.replace(/[^\w.-]/g, '_')
+  return /^[A-Za-z_]/.test(allowed) ? allowed : `_${allowed}`
+}

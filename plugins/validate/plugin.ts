@@ -1,8 +1,10 @@
 import { setImmediate } from 'node:timers/promises'
+import { createContext, Script, type Context } from 'node:vm'
 import {
   errorReply,
   Preparation,
   whenReady,
+  withIssues,
   type Awaitable,
   type CompilePlugin,
   type PluginServices,
@@ -14,13 +16,13 @@ import type { Issue } from '../../shared/errors.ts'
 import { NeedsDeadline, Run, TooMuchToCheck } from './json-schema/run.ts'
 import { parseMediaType } from '../../shared/openapi/media-types.ts'
 import type { BodyMedia } from './openapi/request-body.ts'
-import { VALIDATED_BYTES_MAX, bodyReaderFor, type BodyReader } from './body-reader.ts'
-import { withDeadline } from './deadline.ts'
-import { invalidReply } from './invalid-reply.ts'
-import type { declaration, ValidateOptions } from './options.ts'
-import { requestPartsOf } from './request-parts.ts'
-import { compileRules, type BodyRules, type FindRules, type RequestRules } from './request-rules.ts'
 import { codingOf, isKnownCoding, unpacked } from '../../shared/plugins/unpack.ts'
+import { memberOf } from '../../shared/text/json.ts'
+import type { RequestParts } from './openapi/parameters.ts'
+import { bodyReaderFor, VALIDATED_BYTES_MAX, type BodyReader } from './body-reader.ts'
+import type { declaration, ValidateOptions } from './options.ts'
+import { compileRules, type BodyRules, type FindRules, type RequestRules } from './request-rules.ts'
+import { splitForm } from './form-values.ts'
 
 /** Issues listed in one response. @limit Request validation */
 const REQUEST_ISSUES_MAX = 20
@@ -208,4 +210,94 @@ function inTime(check: () => readonly Issue[]): readonly Issue[] | null {
     if (error instanceof TooMuchToCheck) return null
     throw error
   }
+}
+
+/** Returns 400 REQUEST_INVALID with at least one issue. The message has the first one, for forms without a list. */
+function invalidReply(issues: readonly Issue[]): Reply {
+  const [{ path, message } = { path: '', message: '' }] = issues
+  const more = issues.length > 1 ? ` (and ${issues.length - 1} more)` : ''
+  const reply = errorReply('REQUEST_INVALID', { issue: `${path} ${message}${more}` })
+  return withIssues(reply, issues)
+}
+
+/** Calls the function that the context holds. */
+const CALL = new Script('work()')
+
+let context: Context | null = null
+
+/**
+ * Runs work with a timeout of `ms` milliseconds, and returns null if it is aborted. Node can only interrupt scripts in a separate
+ * context, so such a script calls the work. That costs 0.2 ms.
+ */
+export function withDeadline<T>(ms: number, work: () => T): { readonly result: T } | null {
+  context ??= createContext({})
+  context['work'] = work
+  try {
+    return { result: CALL.runInContext(context, { timeout: ms }) as T } // It returns what `work` returns.
+  } catch (error) {
+    if (!isTimeout(error)) throw error
+    return null
+  } finally {
+    context['work'] = null
+  }
+}
+
+/** The error belongs to the other context, so it is not an instance of this context's `Error`. */
+function isTimeout(error: unknown): boolean {
+  return memberOf(error, 'code') === 'ERR_SCRIPT_EXECUTION_TIMEOUT'
+}
+
+/** Returns the parts of a request as its target gets them: without what earlier plugins have removed. */
+function requestPartsOf({
+  exchange,
+  outgoing: { query: edited },
+}: RequestContext): Omit<RequestParts, 'path'> {
+  const query = edited ?? exchange.query
+  return {
+    query,
+    queryValues: rawValues(splitForm(query)),
+    header: headersOf(exchange),
+    cookies: cookiesOf(exchange.header('cookie')),
+  }
+}
+
+function rawValues(
+  pairs: readonly { readonly name: string; readonly raw: string }[],
+): ReadonlyMap<string, readonly string[]> {
+  const values = new Map<string, string[]>()
+  for (const { name, raw } of pairs) {
+    const known = values.get(name)
+    if (known === undefined) values.set(name, [raw])
+    else known.push(raw)
+  }
+  return values
+}
+
+/** Returns headers by lower-case name. Many servers read `X_Name` as `X-Name`, so both count. */
+function headersOf({ fields }: RequestContext['exchange']): (name: string) => string | undefined {
+  let values: Map<string, string> | null = null
+  return (name) => {
+    if (values === null) {
+      values = new Map()
+      for (let at = 0; at < fields.count; at++) {
+        const key = fields.nameAt(at).toLowerCase().replaceAll('_', '-')
+        const before = values.get(key)
+        values.set(
+          key,
+          before === undefined ? fields.valueAt(at) : `${before}, ${fields.valueAt(at)}`,
+        )
+      }
+    }
+    return values.get(name.replaceAll('_', '-'))
+  }
+}
+
+function cookiesOf(header: string | undefined): ReadonlyMap<string, readonly string[]> {
+  const pairs = (header ?? '').split(';').flatMap((pair) => {
+    const equals = pair.indexOf('=')
+    return equals < 0
+      ? []
+      : [{ name: pair.slice(0, equals).trim(), raw: pair.slice(equals + 1).trim() }]
+  })
+  return rawValues(pairs)
 }

@@ -1,8 +1,10 @@
-import { TRUSTED_NETWORKS_MAX } from '../limits.ts'
 import { mustBe, type OptionRow } from '../process/options.ts'
 import { parseAddress } from './ip-address.ts'
 import { isNetwork, Networks } from './networks.ts'
 import { canonical, isOwnAddress, type Machine } from './own-hosts.ts'
+
+/** Trusted networks of one gateway. */
+export const TRUSTED_NETWORKS_MAX = 256
 
 /**
  * Networks denied by default: link-local addresses, and the metadata addresses that provide cloud credentials (AWS and Google over

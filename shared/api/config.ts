@@ -2,7 +2,7 @@ import { z } from 'zod'
 import { nameSchema } from '../definitions/common.ts'
 import { KIND_NAMES, kindOf } from '../definitions/kinds.ts'
 import { purgeSelectionSchema } from '../definitions/purge.ts'
-import { OPERATIONS_PER_TRANSACTION_MAX, NAME_CHARS_MAX, TARGET_LINE_BYTES_MAX } from '../limits.ts'
+import { NAME_CHARS_MAX, OPERATIONS_PER_TRANSACTION_MAX, TARGET_LINE_BYTES_MAX } from '../limits.ts'
 import {
   anyDefinitionSchema,
   ifConfigRevisionSchema,

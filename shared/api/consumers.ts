@@ -2,10 +2,12 @@ import { z } from 'zod'
 import { consumerSpecSchema } from '../definitions/consumers/consumer.ts'
 import { momentSchema, nameSchema } from '../definitions/common.ts'
 import { planSpecSchema } from '../definitions/consumers/plan.ts'
-import { LIMIT_MAX, PASSWORD_CHARS_MAX, SECRET_CHARS_MAX, USERNAME_CHARS_MAX } from '../limits.ts'
+import { LIMIT_MAX, SECRET_CHARS_MAX, USERNAME_CHARS_MAX } from '../limits.ts'
 import { timeSchema, READ_QUERY, revisionSchema, ROLLOUT, WRITE } from './common.ts'
 import { type Frozen, type ResponseOf, defineContracts } from './contract.ts'
 
+/** Longest password. @limit Authentication */
+export const PASSWORD_CHARS_MAX = 1_024
 /** Default for how long a rotated key stays valid alongside the new one. */
 const KEY_OVERLAP_SECONDS_DEFAULT = 86_400
 /** Longest lifetime that a call can give a key, new or rotated. */

@@ -1,9 +1,6 @@
 import type { Argon2Parameters } from 'node:crypto'
 
-/**
- * Memory cost of a password hash. RFC 9106 recommends 64 MiB and 3 passes for constrained environments.
- * @limit Authentication
- */
+/** Memory cost of a password hash. RFC 9106 recommends 64 MiB and 3 passes for constrained environments. @limit Authentication */
 export const ARGON2_MEMORY_KIB_MAX = 256 * 1_024
 export const ARGON2_PASSES_MAX = 16
 export const ARGON2_LANES_MAX = 16

@@ -1,5 +1,8 @@
 import type { Counted, CountSum } from '../protocols/count-sum.ts'
-import { ENDED_SESSIONS_MAX, LIMIT_WINDOW_MS_MAX } from '../limits.ts'
+import { LIMIT_WINDOW_MS_MAX } from '../limits.ts'
+
+/** Logged-out sessions that are remembered. The oldest are evicted first. @limit Authentication */
+export const ENDED_SESSIONS_MAX = 100_000
 
 /** A session that its user has logged out of, identified by 64 bits of a hash in two halves. */
 export type EndedSession = {

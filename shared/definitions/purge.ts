@@ -3,10 +3,7 @@ import { nameSchema } from './common.ts'
 
 const PURGE_PREFIX_CHARS_MAX = 1_024
 const PURGE_TAG_CHARS_MAX = 256
-/**
- * Purges that the cluster keeps for disconnected gateways. A gateway that missed more clears its cache.
- * @limit Other plugins
- */
+/** Purges that the cluster keeps for disconnected gateways. A gateway that missed more clears its cache. @limit Other plugins */
 export const PURGES_KEPT_MAX = 200
 export const PURGES_KEPT_CHARS_MAX = 16 * 1_024
 

@@ -1,10 +1,10 @@
-import { LineCounter, parseAllDocuments } from 'yaml'
+import { LineCounter, parseAllDocuments, type Node } from 'yaml'
 import { describeError } from '../errors.ts'
 import { isJson } from '../text/json.ts'
 import { findJsonFault } from '../text/json-fault.ts'
 import { withoutSource, yamlFaults } from '../text/yaml-message.ts'
+import { locate } from '../text/yaml-positions.ts'
 import type { PlacedIssue } from './placed-definitions.ts'
-import { placeAt, positionsIn } from './positions.ts'
 import type { InputText } from './read-files.ts'
 
 /** A value that should be a definition, with the positions of its parts. */
@@ -96,4 +96,35 @@ function spread(value: unknown, placeOf: PlaceOf, below: readonly string[] = [])
   const place = (path: string): string =>
     placeOf(path === '' ? below : [...below, ...path.split('.')])
   return [{ value, place }]
+}
+
+/** Finds the positions of values in a parsed text. */
+type PositionMap = {
+  /** Returns `file:line:column` of the value at `path` in a document, or of its nearest ancestor that exists. */
+  placeOf(document: number, path: readonly string[]): string
+}
+
+/**
+ * Finds positions with the syntax tree of the YAML parser. JSON is YAML, so this serves both. The tree is built on first use, because
+ * it costs 30 times as much as parsing JSON (3.5 s versus 0.1 s for 4.7 MB).
+ */
+function positionsIn(file: string, text: string): PositionMap {
+  let tree: { readonly roots: readonly (Node | null)[]; readonly lines: LineCounter } | null = null
+  return {
+    placeOf(document, path) {
+      if (tree === null) {
+        const lines = new LineCounter()
+        const parsed = parseAllDocuments(text, { lineCounter: lines, prettyErrors: false })
+        tree = { roots: [...parsed].map(({ contents }) => contents), lines }
+      }
+      const range = locate(tree.roots[document] ?? null, path)
+      return range === null ? file : placeAt(file, range.from, tree.lines)
+    },
+  }
+}
+
+/** Formats an offset as `file:line:column`. */
+function placeAt(file: string, offset: number, lines: LineCounter): string {
+  const { line, col } = lines.linePos(offset)
+  return `${file}:${Math.max(1, line)}:${Math.max(1, col)}`
 }

@@ -1,8 +1,8 @@
 import { backoffMs } from '../backoff.ts'
-import { ALERT_TRIES_MAX } from '../limits.ts'
 import { httpRequest } from './http-client.ts'
 import type { TargetGuard } from './target-guard.ts'
 
+const ALERT_TRIES_MAX = 4
 const RESPONSE_MS_MAX = 5_000
 const RETRY_MS_MIN = 1_000
 const RETRY_MS_MAX = 60_000

@@ -40,5 +40,5 @@ export type PluginsOrOff = z.infer<typeof pluginsOrOffSchema>
 function open<Shape extends z.ZodRawShape>(
   schema: z.ZodObject<Shape>,
 ): z.ZodObject<Shape, z.core.$loose> {
-  return schema as z.ZodObject<Shape, z.core.$loose>
+  return schema
 }

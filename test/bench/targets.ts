@@ -12,7 +12,7 @@ import {
 } from '../../gateway/upstream/target-state.ts'
 import type { Balance } from '../../shared/definitions/upstreams/upstream.ts'
 import { Random } from '../../shared/random.ts'
-import { compileHealth } from '../../shared/routing/compile/compile-health.ts'
+import { compileHealth } from '../../shared/routing/compile/compile-upstream.ts'
 import { percentile, printFigure } from './figures.ts'
 
 const SIZES = [2, 16, 100, 1_000]

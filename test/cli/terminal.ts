@@ -1,6 +1,6 @@
 import { Readable } from 'node:stream'
 import type { Terminal } from '../../shared/command/command.ts'
-import { Progress } from '../../cli/progress.ts'
+import { Progress } from '../../cli/terminal.ts'
 import { runCommandLine } from '../../cli/run.ts'
 
 /** The result of a command line: its exit code, and its output. */

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { denyList } from '../../control-plane/deny-list.ts'
+import { denyList } from '../../control-plane/main.ts'
 import { checkServerOptions } from '../../control-plane/options.ts'
 import { DENIED_NETWORKS } from '../../shared/addresses/denied-targets.ts'
 import { SILENT } from '../../shared/logger.ts'

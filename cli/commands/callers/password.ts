@@ -1,5 +1,4 @@
-import { CONSUMERS } from '../../../shared/api/consumers.ts'
-import { PASSWORD_CHARS_MAX } from '../../../shared/limits.ts'
+import { PASSWORD_CHARS_MAX, CONSUMERS } from '../../../shared/api/consumers.ts'
 import { CONTROL_OPTION } from '../../client-options.ts'
 import { defineCommand, type Terminal } from '../../../shared/command/command.ts'
 import { tellSecret } from '../../consumers/options.ts'

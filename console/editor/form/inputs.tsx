@@ -1,10 +1,11 @@
-import { useLayoutEffect, useState } from 'preact/hooks'
+import { useEffect, useLayoutEffect, useState } from 'preact/hooks'
 import { parse, stringify } from 'yaml'
 import type { InputAttributes } from '../../components/field.tsx'
 import { referenceAt } from '../schema/references.ts'
 import type { Path, Schema } from '../schema/schema.ts'
+import type { Kind } from '../../../shared/definitions/kinds.ts'
+import { loadNames } from '../load-names.ts'
 import { useForm } from './form-context.ts'
-import { NameOptions } from './name-options.tsx'
 
 export type InputProps = {
   readonly input: InputAttributes
@@ -145,5 +146,20 @@ export function RawInput({ input, path, value }: InputProps) {
       />
       {error === null ? null : <p class="field-error">{error}</p>}
     </>
+  )
+}
+
+/** Names of definitions, for an input that suggests them. */
+function NameOptions({ id, kind }: { readonly id: string; readonly kind: Kind }) {
+  const [names, setNames] = useState<readonly string[]>([])
+  useEffect(() => {
+    void loadNames(kind).then(setNames)
+  }, [kind])
+  return (
+    <datalist id={id}>
+      {names.map((name) => (
+        <option key={name} value={name} />
+      ))}
+    </datalist>
   )
 }

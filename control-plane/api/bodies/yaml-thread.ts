@@ -1,4 +1,4 @@
-// Thread that converts YAML to JSON. Started by `yaml-body.ts`.
+// Thread that converts YAML to JSON. Started by `body-syntax.ts`.
 import { parentPort } from 'node:worker_threads'
 import { LineCounter, parseDocument } from 'yaml'
 import { assert } from '../../../shared/assert.ts'

@@ -1,16 +1,80 @@
-import { CONFIG, type Revision } from '../../../shared/api/config.ts'
+import { isDeepStrictEqual } from 'node:util'
+import { CONFIG, type Regained, type Revision } from '../../../shared/api/config.ts'
 import type { ResponseOf } from '../../../shared/api/contract.ts'
 import { definitionKey } from '../../../shared/changes.ts'
-import { kindOf, type Definition, type Kind } from '../../../shared/definitions/kinds.ts'
-import { type Call, type Incoming, rawCall, sendLong } from '../calls.ts'
+import {
+  inputOf,
+  isLeftAlone,
+  kindOf,
+  type Definition,
+  type DefinitionInput,
+  type Kind,
+} from '../../../shared/definitions/kinds.ts'
+import { rawCall, sendLong, type Call, type Incoming } from '../calls.ts'
 import type { ApiContext } from '../context.ts'
-import { seenBy, shownTo, type Sees } from './shown.ts'
-import { planRevert } from './revert.ts'
-import { planRollback } from './rollback.ts'
 import { sliced } from '../../../shared/process/slices.ts'
 import { invalidParameter } from '../input.ts'
-import { writeCall } from '../write.ts'
-import type { HistoryRecord, Origin } from '../../ports.ts'
+import { manyWritten, writeCall, type Planner } from '../write.ts'
+import type { HistoryChange, HistoryRecord, Operation, Origin, WriteResponse } from '../../ports.ts'
+import {
+  lostCredentials,
+  regainedCredentials,
+  withAccessOf,
+} from '../../../shared/definitions/consumers/consumer-access.ts'
+import { RaftwayError } from '../../../shared/errors.ts'
+import { withOpenSecrets } from '../../access/seal-definition.ts'
+import { seenBy, shownTo, type Sees } from './shown.ts'
+
+/** The response lists at most this many withheld credentials. */
+const WITHHELD_NAMED_MAX = 1_000
+
+/**
+ * `POST /v1/rollback`. With `access: true`, the response lists credentials that are valid again in `access`, and
+ * removed ones in `shutOut`. Without it, no credential changes, and `withheld` lists those that would be valid again.
+ */
+const planRollback: Planner<typeof CONFIG.rollBack> = async ({ api, query: { dryRun } }, body) => {
+  const { revision, message, ifConfigRevision } = body
+  const hasAccess = body.access === true
+  // Computed before the write: afterwards, no error may hide that the write succeeded.
+  const expected = hasAccess && !dryRun ? null : await expectedBy(api, revision)
+  return {
+    action: { type: 'rollback', revision, ...(hasAccess ? { access: true } : {}) },
+    message,
+    ifConfigRevision,
+    async answer(written) {
+      const { revision: at, results, unchanged } = written
+      const about = hasAccess
+        ? (expected ?? (await changedBy(api, written)))
+        : { withheld: expected?.access.slice(0, WITHHELD_NAMED_MAX) ?? [] }
+      return { status: 200, revision: at, body: { revision: at, results, unchanged, ...about } }
+    },
+  }
+}
+
+/**
+ * `POST /v1/revert`: undoes the changes of some revisions, and leaves later ones alone. Refused with REVISION_CONFLICT if one of the
+ * definitions has changed since.
+ *
+ * Like a rollback, it never restores access: revoked keys stay revoked, and deleted Consumers stay deleted.
+ */
+const planRevert: Planner<typeof CONFIG.revert> = async ({ api, request }, body) => {
+  const revisions = body.revisions.toSorted((a, b) => a - b)
+  // A new leader may not have applied them yet.
+  await api.plane.readBarrier(api.bounds.catchUpMs)
+  const changes = new Map<string, HistoryChange>()
+  const sees = seenBy(api, request)
+  for (const revision of revisions) {
+    for (const change of await changesOf(api, revision)) {
+      assertSeen(change, revision, sees)
+      const key = definitionKey(change.kind, change.name)
+      const { before } = changes.get(key) ?? change
+      changes.set(key, { ...change, before })
+    }
+  }
+  const operations = [...changes.values()].flatMap((change) => undoing(change))
+  const action = { type: 'operations', operations } as const
+  return { action, message: body.message, answer: manyWritten }
+}
 
 /** Calls for the history, for diffs between two revisions, and for rollbacks. */
 export const HISTORY_CALLS: readonly Call[] = [
@@ -144,4 +208,106 @@ function isSame(a: Definition, b: Definition): boolean {
 
 function compare(a: string, b: string): number {
   return a < b ? -1 : Number(a > b)
+}
+
+async function changesOf(
+  { plane }: ApiContext,
+  revision: number,
+): Promise<readonly HistoryChange[]> {
+  const range = { after: revision - 1, upTo: revision, limit: 1 }
+  const [record] = revision > plane.state.revision ? [] : await plane.state.history(range)
+  if (record !== undefined) return record.changes
+  throw new RaftwayError('REVISION_NOT_FOUND', `There is no revision ${revision} to revert.`)
+}
+
+/** Throws FORBIDDEN without a name. Later checks would reveal the names of other teams' definitions. */
+function assertSeen({ before, after }: HistoryChange, revision: number, sees: Sees): void {
+  if ([before, after].every((each) => each === null || sees(each))) return
+  const detail = `Revision ${revision} changed definitions that this token may not see.`
+  throw new RaftwayError('FORBIDDEN', detail)
+}
+
+/** The guard passes only if the definition has not been modified since the change. */
+function undoing({ kind, name, before, after }: HistoryChange): readonly Operation[] {
+  if (isLeftAlone(kind)) return []
+  const ifRevision = after?.revision ?? 0
+  if (before !== null) {
+    const definition = restored(before, after)
+    return definition === null ? [] : [{ op: 'put', definition, ifRevision }]
+  }
+  return after === null ? [] : [{ op: 'delete', kind, name, ifRevision }]
+}
+
+function restored(before: Definition, after: Definition | null): DefinitionInput | null {
+  if (before.kind !== 'Consumer') return inputOf(before)
+  if (after?.kind !== 'Consumer') return null
+  return inputOf({ ...before, spec: withAccessOf(before.spec, after.spec) })
+}
+
+/** Credentials that a rollback makes valid again, and credentials of Consumers that it removes. */
+type AccessChange = { readonly access: Regained[]; readonly shutOut: Regained[] }
+
+/** A definition before and after a rollback; null if it does not exist. */
+type Pair = { readonly before: Definition | null; readonly after: Definition | null }
+
+/** The effect of a rollback on credentials, based on the latest state. */
+async function expectedBy(api: ApiContext, revision: number): Promise<AccessChange> {
+  const { plane, bounds } = api
+  await plane.readBarrier(bounds.catchUpMs)
+  const then = await plane.state.configAt(revision)
+  const change: AccessChange = { access: [], shutOut: [] }
+  const consumers = new Set<string>()
+  for await (const after of sliced(then)) {
+    if (after.kind === 'Consumer') consumers.add(after.name)
+    add(api, change, { before: plane.state.get(after.kind, after.name) ?? null, after })
+  }
+  for await (const before of sliced(plane.state.view('Consumer'))) {
+    if (!consumers.has(before.name)) add(api, change, { before, after: null })
+  }
+  return change
+}
+
+/**
+ * The effect of a completed write on credentials. Read from the history, so that a repeated call gets the same
+ * response. Null if the revision is no longer available.
+ */
+async function changedBy(
+  api: ApiContext,
+  { revision, results }: WriteResponse,
+): Promise<AccessChange | { readonly access: null }> {
+  const { state } = api.plane
+  const change: AccessChange = { access: [], shutOut: [] }
+  if (results.length === 0) return change
+  if (revision <= state.compactedRevision) return { access: null }
+  const [record] = await state.history({ after: revision - 1, upTo: revision, limit: 1 })
+  if (record === undefined) return { access: null }
+  for (const pair of record.changes) add(api, change, pair)
+  return change
+}
+
+function add(api: ApiContext, { access, shutOut }: AccessChange, { before, after }: Pair): void {
+  access.push(...regainedFrom(api, before, after))
+  if (before?.kind !== 'Consumer' || before.revision === after?.revision) return
+  const spec = after?.kind === 'Consumer' ? after.spec : null
+  const names = lostCredentials(before.spec, spec, api.clock.now())
+  shutOut.push(...names.map((name) => ({ consumer: before.name, ...name })))
+}
+
+function regainedFrom(
+  { clock, sealKeys }: ApiContext,
+  before: Definition | null,
+  after: Definition | null,
+): readonly Regained[] {
+  if (after === null || before?.revision === after.revision) return []
+  if (after.kind !== 'Consumer' && after.kind !== 'Secret') return []
+  // The same secret looks different after sealing it again or moving it.
+  const then = withOpenSecrets(after, sealKeys)
+  const current = before === null ? null : withOpenSecrets(before, sealKeys)
+  if (then.kind === 'Secret') {
+    const value = current?.kind === 'Secret' ? current.spec.value : null
+    return isDeepStrictEqual(value, then.spec.value) ? [] : [{ secret: then.name }]
+  }
+  const spec = current?.kind === 'Consumer' ? current.spec : null
+  const names = regainedCredentials(spec, then.spec, clock.now())
+  return names.map((name) => ({ consumer: then.name, ...name }))
 }

@@ -1,15 +1,17 @@
 import { mkdir, readdir, rename, rm } from 'node:fs/promises'
 import { dirname, join, resolve } from 'node:path'
+import { createReadStream } from 'node:fs'
 import { RaftwayError } from '../../../shared/errors.ts'
 import type { Logger } from '../../../shared/logger.ts'
 import { ifExists, syncDirectory } from '../../../shared/process/files.ts'
 import { makeOwnDirectory } from '../../../shared/process/own-directory.ts'
-import { BackupCheck, type BackupContents } from './backup-contents.ts'
-import { BackupDecoder } from './backup-format.ts'
-import { readBackup } from './read-backup.ts'
 import type { NodeStore } from '../node-store.ts'
 import { openStoreIn } from '../open-store.ts'
+import { BackupCheck, type BackupContents } from './backup-contents.ts'
+import { BackupDecoder } from './backup-format.ts'
 import { votersOnly, type Refounding } from './refounding.ts'
+import { isS3Address, readS3Address } from './s3-address.ts'
+import { openS3 } from './s3-client.ts'
 
 /** Directory for an unfinished restore. */
 const PARTIAL = 'restore.partial'
@@ -92,4 +94,21 @@ async function assertEmpty(dataDir: string): Promise<void> {
   if (others.length === 0) return
   const detail = `${dataDir} contains ${others.slice(0, 3).join(', ')}: a restore needs an empty directory`
   throw new RaftwayError('DATA_DIRECTORY_NOT_EMPTY', detail)
+}
+
+const READ_BYTES = 256 * 1024
+
+/** Reads the bytes of a backup: a file, or an object such as `s3://bucket/raftway-….backup`. */
+async function* readBackup(from: string): AsyncGenerator<Uint8Array> {
+  if (!isS3Address(from)) {
+    // A stream without an encoding yields buffers.
+    yield* createReadStream(from, { highWaterMark: READ_BYTES }) as AsyncIterable<Buffer>
+    return
+  }
+  const address = readS3Address(from)
+  const { s3, client } = await openS3(address)
+  const object = { Bucket: address.bucket, Key: address.key }
+  const { Body } = await client.send(new s3.GetObjectCommand(object))
+  if (Body === undefined) throw new RaftwayError('BACKUP_DAMAGED', `${from} is empty`)
+  yield* Body as unknown as AsyncIterable<Uint8Array> // In Node.js, it is a stream of buffers.
 }

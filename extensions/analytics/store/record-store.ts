@@ -1,4 +1,4 @@
-import { mkdir } from 'node:fs/promises'
+import { chmod, mkdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import {
   BOOLEAN,
@@ -6,23 +6,29 @@ import {
   DuckDBScalarFunction,
   VARCHAR,
   type DuckDBConnection,
+  type DuckDBValue,
 } from '@duckdb/node-api'
 import { confinementSql } from '../../../shared/records/confinement-sql.ts'
 import { Networks } from '../../../shared/addresses/networks.ts'
 import { describeError, isRaftwayError } from '../../../shared/errors.ts'
-import { Archive, inTransaction } from './archive.ts'
+import type { RecordField } from '../../../shared/records/access-record.ts'
+import { Archive, inTransaction, PARQUET_SQL } from './archive.ts'
 import { BatchWriter } from './batch-writer.ts'
-import { exportRecords } from './export-records.ts'
-import type { UnconfirmedBatch, IncomingBatch, StoreOptions, StoreReport } from './protocol.ts'
-import { selectRecords } from './select-records.ts'
+import type { IncomingBatch, StoreOptions, StoreReport, UnconfirmedBatch } from './protocol.ts'
 import { selectTotals } from './select-totals.ts'
-import type {
-  ExportQuery,
-  PartialTotals,
-  RecordsQuery,
-  ShownRecord,
-  TotalsQuery,
+import {
+  STORED_FIELDS,
+  type ExportQuery,
+  type PartialTotals,
+  type RecordsQuery,
+  type ShownRecord,
+  type TotalsQuery,
 } from './traffic-query.ts'
+import { conditionOf, type SqlValues } from './conditions.ts'
+import { mergeRecords } from './merge-records.ts'
+import { FIELDS_SQL, withAllColumns } from './record-table.ts'
+import { filesOf, parquetSql, quoted, type Sources } from './sources.ts'
+import { columnsOf } from './tables.ts'
 
 /** Memory of DuckDB. It uses the disk for what does not fit. */
 const MEMORY_MIB = 80
@@ -284,5 +290,111 @@ function inNetwork(): DuckDBScalarFunction {
         output.setItem(at, networks.hasText(String(addresses.getItem(at))))
       output.flush()
     },
+  })
+}
+
+/**
+ * Returns single records, newest first. Reads the live table, then file after file, the newest first, until all others are
+ * too old.
+ */
+async function selectRecords(
+  connection: DuckDBConnection,
+  closed: Sources,
+  query: RecordsQuery,
+): Promise<readonly ShownRecord[]> {
+  const { before, limit } = query
+  const { time, rest, values } = conditionOf(query)
+  const place =
+    before === null
+      ? ''
+      : ` AND ("time", coalesce("requestId", '')) < ($timeMs::DOUBLE::BIGINT, $requestId::VARCHAR)`
+  const read = async (source: string): Promise<readonly ShownRecord[]> => {
+    const sql = `SELECT ${FIELDS_SQL} FROM ${source} WHERE ${time} AND ${rest}${place}
+      ORDER BY "time" DESC, coalesce("requestId", '') DESC LIMIT ${limit}`
+    return (await connection.runAndReadAll(sql, { ...values, ...before })).getRows().map(recordOf)
+  }
+  const files = await filesOf(connection, query)
+  let found = await read('recent')
+  for (const file of files) {
+    const last = found[limit - 1]
+    if (last !== undefined && Number(last.time) > file.toMs) break
+    found = mergeRecords([found, await read(await closed.sql([file]))], limit)
+  }
+  return found
+}
+
+function recordOf(row: readonly DuckDBValue[]): ShownRecord {
+  const values = STORED_FIELDS.map(({ name }, at) => [name, shown(row[at] ?? null)] as const)
+  return Object.fromEntries(values) as ShownRecord // STORED_FIELDS has every field.
+}
+
+function shown(value: DuckDBValue): string | number | null {
+  if (typeof value === 'bigint') return Number(value)
+  return typeof value === 'string' || typeof value === 'number' ? value : null
+}
+
+const FORMATS: Readonly<Record<ExportQuery['format'], string>> = {
+  csv: 'FORMAT csv, HEADER true',
+  jsonl: 'FORMAT json',
+  parquet: PARQUET_SQL,
+  // For another node, which merges it.
+  partial: PARQUET_SQL,
+}
+
+/** Times as in access records. In Parquet, they have a type of their own. */
+const TIMES: Readonly<Record<ExportQuery['format'], string>> = {
+  csv: `strftime(make_timestamp("time" * 1000), '%Y-%m-%dT%H:%M:%S.%gZ')`,
+  jsonl: `strftime(make_timestamp("time" * 1000), '%Y-%m-%dT%H:%M:%S.%gZ')`,
+  parquet: 'make_timestamp("time" * 1000)',
+  partial: '"time"',
+}
+
+/**
+ * Writes all records of a selection into a file, the oldest first. Adds those of `parts`, which other nodes have written
+ * for the same selection.
+ */
+async function exportRecords(
+  connection: DuckDBConnection,
+  closed: Sources,
+  query: ExportQuery,
+): Promise<void> {
+  const { format, path, parts } = query
+  const { time, rest, values } = conditionOf(query)
+  const files = await filesOf(connection, query)
+  const sources = ['recent']
+  for (const file of files) sources.push(await closed.sql([file]))
+  const own = sources.map(
+    (source) => `SELECT ${FIELDS_SQL} FROM ${source} WHERE ${time} AND ${rest}`,
+  )
+  const others: string[] = []
+  for (const part of parts.map((each) => parquetSql([each]))) {
+    // During an upgrade, the other node may have other columns.
+    others.push(
+      `SELECT ${FIELDS_SQL} FROM ${withAllColumns(part, await columnsOf(connection, part))}`,
+    )
+  }
+  const shown = STORED_FIELDS.map((field) => `${cellSql(field, format)} AS "${field.name}"`)
+  const select = inlined(
+    `SELECT ${shown.join(', ')} FROM (${[...own, ...others].join(' UNION ALL ')}) AS records
+      ORDER BY records."time"`,
+    values,
+  )
+  await connection.run(`COPY (${select}) TO ${quoted(path)} (${FORMATS[format]})`)
+  await chmod(path, 0o600)
+}
+
+/** Clients choose paths and headers. In CSV, a `'` keeps spreadsheets from running such a text as a formula. */
+function cellSql({ name: field, type }: RecordField, format: ExportQuery['format']): string {
+  if (field === 'time') return TIMES[format]
+  if (format !== 'csv' || type !== 'text') return `"${field}"`
+  // Where the list separator is `;` or a tab, a cell also begins after these.
+  return String.raw`regexp_replace("${field}", '(^|[;\t\r\n])([ "]*[=+@-])', '\1''\2', 'g')`
+}
+
+/** COPY accepts no parameters, so their values are inlined. */
+function inlined(sql: string, values: SqlValues): string {
+  return sql.replace(/\$(v\d+)\b/g, (_found, name: string) => {
+    const value = values[name] ?? ''
+    return typeof value === 'number' ? String(value) : quoted(value)
   })
 }

@@ -12,10 +12,11 @@ import {
   type ImportInput,
   type ImportOutput,
 } from '../source.ts'
+import { readRows } from '../../../cli/consumers/import/rows.ts'
+import type { PluginSet } from '../../../shared/plugins/schema.ts'
 import { apiOf } from './backend.ts'
 import { readBackend } from './read-backend.ts'
 import type { Prefix } from './routes.ts'
-import { upstreamOf } from './upstream.ts'
 import {
   readOriginal,
   type Backend,
@@ -24,13 +25,12 @@ import {
   type Website,
 } from './documents.ts'
 import { errorsOf } from './errors.ts'
-import { certificatesOf, withHostOptions } from './host-options.ts'
 import { withHostRewrites } from './host-redirects.ts'
 import { hostOf, placesOf, servedHosts, takesHost, type Entry } from './hosts.ts'
 import { keyLocationsOf, timeoutsOf } from './options.ts'
 import type { PluginParts } from './plugins.ts'
 import { DEFAULT_SETTINGS, inherit } from './settings.ts'
-import { consumersOf } from './users.ts'
+import { umbrellaUser } from './user-rows.ts'
 
 /** Imports the export of API Umbrella's admin API, or its configuration file. */
 export function importApiUmbrella(input: ImportInput): ImportOutput {
@@ -301,4 +301,124 @@ function notesOf({ backends, options, websites, users }: Original): readonly str
         ]
       : []),
   ]
+}
+
+const BALANCES: Readonly<Record<string, UpstreamSpec['balance']>> = {
+  least_conn: 'least-connections',
+  ip_hash: 'ip-hash',
+}
+
+/** `timeouts` are those of the old gateway, which waits longer than this one does by default. */
+function upstreamOf(
+  { value, place }: Placed<Backend>,
+  timeouts: UpstreamSpec['timeouts'],
+  remarks: Remarks,
+): UpstreamSpec {
+  const { backend_protocol: scheme, servers, balance_algorithm: balance } = value
+  const targets = (servers ?? []).map(({ host, port }) => ({ url: targetUrl(scheme, host, port) }))
+  const name = value.backend_host ?? ''
+  const isPattern = /^[*.]/.test(name)
+  if (isPattern) {
+    remarks.lost(
+      `${place}.backend_host`,
+      'the target gets the Host of the client: parts of it cannot be inserted into another name',
+    )
+  }
+  const strategy = BALANCES[balance ?? '']
+  return {
+    targets,
+    ...(strategy === undefined || targets.length < 2 ? {} : { balance: strategy }),
+    ...(name === '' || isPattern ? {} : { hostHeader: name }),
+    timeouts,
+  }
+}
+
+/** Turns users into Consumers, with the code of `raftway consumer import`. */
+function consumersOf(
+  users: readonly Placed<Readonly<Record<string, unknown>>>[],
+  remarks: Remarks,
+): readonly ImportedDefinition[] {
+  const text = users.map(({ value }) => JSON.stringify(value)).join('\n')
+  const { rows, issues, leftOut } = readRows(text, umbrellaUser, 'plain')
+  const placeOf = (line: number, path: string): string => {
+    const user = users[line - 1]
+    const within = user !== undefined && 'user' in user.value ? '.user' : ''
+    return `${user?.place ?? 'users'}${within}${path === '' ? '' : `.${path}`}`
+  }
+  for (const { line, path, message } of issues) {
+    remarks.lost(placeOf(line, path), `the user is left out: ${message}`)
+  }
+  for (const { line, path, message } of leftOut) {
+    remarks.changed(placeOf(line, path), message)
+  }
+  const consumers = rows.map(({ name, spec }): ImportedDefinition => ({
+    kind: 'Consumer',
+    name,
+    spec,
+  }))
+  const isUnlimited = rows.some(({ spec }) => spec.plans?.includes('unlimited'))
+  return isUnlimited
+    ? [{ kind: 'Plan', name: 'unlimited', spec: { replaceLimits: true } }, ...consumers]
+    : consumers
+}
+
+// Converts the host-level and global settings of `api-umbrella.yml`.
+
+/** Returns the Certificates of `hosts`. */
+function certificatesOf(
+  { hosts }: Original,
+  input: Pick<ImportInput, 'read'>,
+  remarks: Remarks,
+): readonly ImportedDefinition[] {
+  const names = new Names()
+  const known = new Set<string>()
+  return hosts.flatMap(({ place, value }) => {
+    const { ssl_cert: file, ssl_cert_key: keyFile } = value
+    if (!file) return []
+    const [certificate, key] = [input.read(file), input.read(keyFile ?? file)]
+    if (certificate === undefined || key === undefined) {
+      const text = `${file} and its key cannot be read. Write a Certificate with them`
+      remarks.lost(`${place}.ssl_cert`, text)
+      return []
+    }
+    if (known.has(certificate)) return []
+    known.add(certificate)
+    const spec = { certificate, key, ...(value.default === true && { default: true }) }
+    return [{ kind: 'Certificate', name: names.take(value.hostname, 'default'), spec }]
+  })
+}
+
+/** Adds the bans to an API, and `Strict-Transport-Security` if one of its hosts has it. */
+function withHostOptions(api: ImportedDefinition, original: Original): ImportedDefinition {
+  const spec = api.spec as ApiSpec
+  const headers = spec.plugins?.headers || {}
+  const hsts = hstsOf(spec.hosts, original)
+  const set = hsts === null ? null : { 'Strict-Transport-Security': hsts, ...headers.response?.set }
+  const plugins = {
+    ...bansOf(original),
+    ...spec.plugins,
+    ...(set !== null && { headers: { ...headers, response: { ...headers.response, set } } }),
+  }
+  return { ...api, spec: { ...spec, plugins } }
+}
+
+function hstsOf(served: readonly string[] | undefined, { hosts }: Original): string | null {
+  const own = hosts.find(({ value }) =>
+    served === undefined
+      ? value.default === true || value.hostname === '*'
+      : served.some((host) => takesHost(hostOf(value.hostname), host)),
+  )
+  return own?.value.http_strict_transport_security || null
+}
+
+function bansOf({ options }: Original): PluginSet {
+  const networks = options.flatMap(({ value }) => value.ban?.ips ?? [])
+  // These are keys of an nginx `map`: `~` starts a regex, and `~*` a case-insensitive one.
+  const deny = options
+    .flatMap(({ value }) => value.ban?.user_agents ?? [])
+    .map((key) => (key.startsWith('~') ? { regex: key.slice(1).replace(/^\*/, '(?i)') } : key))
+  return {
+    ...(networks.length > 0 && { 'ip-deny': { networks } }),
+    ...(deny.length > 0 && { 'bot-deny': { deny } }),
+  }
 }

@@ -6,21 +6,22 @@ import type { AccessRule } from '../../../shared/definitions/consumers/access-ru
 import { liftDefaults } from '../parts/lift-defaults.ts'
 import { shareUpstreams } from '../parts/share-upstreams.ts'
 import type { ImportedDefinition, ImportSource } from '../source.ts'
+import { Fields, textAt } from './read/fields.ts'
+import { readKong, type KongConfig, type KongPlugin, type KongRoute } from './read/entities.ts'
+import { Remarks } from '../parts/remarks.ts'
+import { Names } from '../parts/names.ts'
+import { isKeyOf } from '../../../shared/definitions/certificate-checks.ts'
 import { apisOf, upstreamOf, type ApiDraft } from './apis.ts'
 import { Callers } from './callers.ts'
-import { certificateDefinitions } from './certificates.ts'
 import { consumerDefinitions, endedConsumers } from './consumers.ts'
-import { kongErrors } from './errors.ts'
 import { Extras } from './extras.ts'
-import { Fields } from './read/fields.ts'
 import { bucketsOf } from './limits.ts'
 import { orderedEntries } from './order.ts'
-import { readKong, type KongConfig, type KongPlugin } from './read/entities.ts'
-import { Remarks } from '../parts/remarks.ts'
 import { planRoute, type RoutePlan } from './routes.ts'
-import { pluginsOf } from './scopes.ts'
-import { isForRequests, streamDefinitions } from './streams.ts'
+import { pluginsForStream, pluginsOf } from './scopes.ts'
 import { checkService, targetOf } from './targets.ts'
+import { isHarmless } from './plugins.ts'
+import { urlOf } from './upstreams.ts'
 
 /** Turns Kong's declarative configuration into definitions. */
 export const importKong: ImportSource = (input) => {
@@ -133,4 +134,158 @@ function rulesOf(
     )
     return [{ api: definition.name, routes: [...new Set(paths)] }]
   })
+}
+
+/** Kong's own messages. */
+const MESSAGES: ApiErrors['messages'] = {
+  ACCESS_DENIED: 'You cannot consume this service',
+  API_KEY_INVALID: 'Unauthorized',
+  API_KEY_MISSING: 'No API key found in request',
+  BODY_TOO_LARGE: 'Request size limit exceeded',
+  BOT_DENIED: 'Forbidden',
+  CREDENTIALS_INVALID: 'Unauthorized',
+  CREDENTIALS_MISSING: 'Unauthorized',
+  HTTPS_REQUIRED: 'Please use HTTPS protocol',
+  NOT_FOUND: 'no Route matched with those values',
+  OVER_RATE_LIMIT: 'API rate limit exceeded',
+  TOKEN_EXPIRED: 'Unauthorized',
+  TOKEN_INVALID: 'Unauthorized',
+  TOKEN_MISSING: 'Unauthorized',
+  UPSTREAM_TIMEOUT: 'The upstream server is timing out',
+  UPSTREAM_UNHEALTHY: 'failure to get a peer from the ring-balancer',
+  UPSTREAM_UNREACHABLE: 'An invalid response was received from the upstream server',
+}
+
+/** Returns errors in Kong's format: JSON with a `message`. `plugins` are those of a route, and may set messages. */
+function kongErrors(plugins: readonly KongPlugin[]): ApiErrors {
+  const messages = { ...MESSAGES }
+  const statuses: NonNullable<ApiErrors['statuses']> = { HTTPS_REQUIRED: 426 }
+  const take = (
+    plugin: string,
+    code: 'OVER_RATE_LIMIT' | 'ACCESS_DENIED',
+    [statusField, messageField]: readonly [string, string],
+  ): void => {
+    const found = plugins.find(({ name }) => name === plugin)
+    if (found === undefined) return
+    const fields = new Fields({ place: found.place, value: found.config })
+    const [status, message] = [fields.number(statusField), fields.text(messageField)]
+    if (status !== undefined && status >= 400 && status < 600) statuses[code] = status
+    if (message !== undefined && message !== '') messages[code] = message.replaceAll('{{', '{ {')
+  }
+  take('rate-limiting', 'OVER_RATE_LIMIT', ['error_code', 'error_message'])
+  take('ip-restriction', 'ACCESS_DENIED', ['status', 'message'])
+  return { templates: { json: '{"message":{{message}}}' }, statuses, messages }
+}
+
+/** Returns the certificates that Kong presents to clients, with their keys. */
+function certificateDefinitions(
+  config: KongConfig,
+  remarks: Remarks,
+): readonly ImportedDefinition[] {
+  const names = new Names()
+  return config.certificates.flatMap((item): ImportedDefinition[] => {
+    const fields = new Fields(item)
+    const snis = config.snis.filter(({ owner }) => owner.place === item.place)
+    const hosts = snis.map(({ value }) => String(value['name']).toLowerCase())
+    const [certificate, key] = [pemOf(fields, 'cert'), pemOf(fields, 'key')]
+    if (fields.text('cert_alt') !== undefined) {
+      remarks.lost(`${item.place}.cert_alt`, 'a host can have only one certificate')
+    }
+    const [missing] = fields.missing
+    if (missing !== undefined || !isKeyOf(certificate, key)) {
+      const reason =
+        missing === undefined ? 'it cannot be read with its key' : `${missing} is not set`
+      remarks.lost(item.place, `the certificate for ${hosts.join(', ') || 'no host'}: ${reason}`)
+      return []
+    }
+    const usual = hosts.includes('*')
+    const own = hosts.filter((host) => /^(\*\.)?[a-z0-9_.-]+$/.test(host))
+    const spec = {
+      ...(own.length > 0 && { hosts: own }),
+      certificate,
+      key,
+      ...(usual && { default: true }),
+    }
+    return [
+      {
+        kind: 'Certificate',
+        name: names.take(own[0]?.replace(/^\*\./, '') ?? '', 'certificate'),
+        spec,
+      },
+    ]
+  })
+}
+
+/** Variables often have `\n` in place of line ends. */
+function pemOf(fields: Fields, name: string): string {
+  return `${(fields.text(name) ?? '').replaceAll('\\n', '\n').trim()}\n`
+}
+
+const STREAM = /^(tcp|tls|tls_passthrough|udp)$/
+
+/** Whether a route is for HTTP. */
+function isForRequests({ value }: KongRoute): boolean {
+  const { protocols } = value
+  const all = Array.isArray(protocols) ? protocols.map(String) : []
+  return all.length === 0 || !all.every((protocol) => STREAM.test(protocol))
+}
+
+/** Returns a Stream for each port of the routes for TCP. Where something may have refused connections, the port stays closed. */
+function streamDefinitions(config: KongConfig, remarks: Remarks): readonly ImportedDefinition[] {
+  const names = new Names()
+  return config.routes.flatMap((route): ImportedDefinition[] => {
+    if (isForRequests(route)) return []
+    const fields = new Fields(route)
+    const lose = (text: string): never[] => {
+      remarks.lost(route.place, `${text}; its port stays closed`)
+      return []
+    }
+    const protocols = fields.texts('protocols')
+    if (protocols.includes('udp')) return lose('UDP streams are not supported')
+    if (protocols.includes('tls')) return lose('gateways do not terminate TLS for streams')
+    const { sources } = route.value
+    if (Array.isArray(sources) && sources.length > 0)
+      return lose('a stream cannot be restricted to certain clients')
+    const refusing = pluginsForStream(route, config).find((plugin) => !isHarmless(plugin))
+    if (refusing !== undefined) return lose(`streams have no plugins, such as ${refusing.name}`)
+    const ports = destinationsOf(route).flatMap(({ port }) =>
+      port === undefined || port === null ? [] : Number(port),
+    )
+    if (ports.length === 0) return lose('`destinations` specifies no port')
+    const service = new Fields(route.service ?? { place: route.place, value: {} })
+    if (service.flag('enabled') === false) return []
+    const upstream = tcpTargets(service, config)
+    if (upstream === null) return lose('its service has no host and port')
+    const sni = fields.texts('snis').map((host) => host.toLowerCase())
+    remarks.note(`${route.place}: gateways open the port only if --stream-ports includes it`)
+    const name = textAt(route.value, 'name') || (service.text('name') ?? '')
+    return [...new Set(ports)].map((port) => ({
+      kind: 'Stream',
+      name: names.take(name, 'stream'),
+      spec: { port, ...(sni.length > 0 && { sni }), upstream },
+    }))
+  })
+}
+
+function tcpTargets(service: Fields, config: KongConfig): string | object | null {
+  const url = URL.parse(service.text('url') ?? '')
+  const host = url?.hostname ?? service.text('host') ?? ''
+  const port = Number(url?.port) || (service.number('port') ?? 80)
+  const named = config.upstreams.find(({ value }) => value['name'] === host)
+  const own = config.targets.filter(({ owner }) => owner.place === named?.place)
+  const addresses =
+    named === undefined ? [`${host}:${port}`] : own.map(({ value }) => String(value['target']))
+  const urls = addresses.flatMap((address) => {
+    const [, name = '', number = '8000'] = /^(.*?)(?::(\d+))?$/.exec(address) ?? []
+    return urlOf('http', name, Number(number)) === null ? [] : `tcp://${name}:${number}`
+  })
+  const [first] = urls
+  if (first === undefined) return null
+  return urls.length === 1 ? first : { targets: urls.map((each) => ({ url: each })) }
+}
+
+function destinationsOf({ value }: KongRoute): readonly { readonly port?: unknown }[] {
+  return Array.isArray(value['destinations'])
+    ? (value['destinations'] as readonly { readonly port?: unknown }[])
+    : []
 }

@@ -128,7 +128,7 @@ function faultOf(name: string, { missing: [missing], unknown: [unknown] }: Field
 
 /** Removes a new plugin whose options a node would refuse, and returns why. Null: all are valid. */
 function dropInvalid(plugins: PluginSet, before: PluginSet): string | null {
-  for (const name of Object.keys(plugins) as (keyof PluginSet)[]) {
+  for (const name of Object.keys(plugins)) {
     // A redirect may get its address from a later plugin. The import checks replies at its end.
     if (plugins[name] === before[name] || name === 'reply') continue
     const issue = pluginIssue(name, plugins[name])

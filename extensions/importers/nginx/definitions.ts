@@ -142,7 +142,7 @@ function sharedPlugins(routes: readonly DraftRoute[]): PluginSet {
     return routes.length === 1 ? (routes[0]?.plugins ?? {}) : {}
   const shared = Object.entries(first).filter(([name, options]) =>
     routes.every(({ plugins = {} }) => {
-      const own = plugins[name as keyof PluginSet]
+      const own = plugins[name]
       const isIndifferent =
         own === undefined && plugins.reply !== undefined && INDIFFERENT.includes(name)
       return isIndifferent || same(own, options)

@@ -1,9 +1,9 @@
-import { beginning, splitOrigin, type Address } from './address.ts'
-import { Unsupported } from './conditions.ts'
 import { below, parseExpression, type Expression } from '../parts/expression.ts'
 import type { Directive } from './read/parse.ts'
-import { partOf, type Scope } from './read/scope.ts'
-import { isInvalidReferer } from './referers.ts'
+import { closest, partOf, type Scope } from './read/scope.ts'
+import { quoteRegex } from '../../../shared/routing/compile/regex.ts'
+import { beginning, splitOrigin, type Address } from './address.ts'
+import { Unsupported } from './conditions.ts'
 import { expand, isEqual, scriptPattern, textOf, type Run, type Value } from './values.ts'
 
 /** The paths for which some directives run. */
@@ -308,4 +308,52 @@ function keepGroups(found: RegExpExecArray | null, { variables }: Run): void {
   for (const [at, text] of found?.entries() ?? []) variables.set(String(at), text ? [text] : [])
   for (const [name, text] of Object.entries(found?.groups ?? {}))
     variables.set(name, text ? [text] : [])
+}
+
+const SCHEME = '^(?i:https?)://'
+
+/**
+ * Returns the value of `$invalid_referer`. It becomes conditions on the header: the plugin `referer-allow` also accepts `Origin`,
+ * and has no equivalent of `blocked`.
+ */
+function isInvalidReferer(scope: Scope, run: Run): boolean {
+  const directives = closest(scope, 'valid_referers')
+  const [first] = directives
+  if (first === undefined) return false
+  const names = directives
+    .flatMap(({ args }) => args)
+    .flatMap((name) =>
+      name === 'server_names' ? closest(scope, 'server_name').flatMap(({ args }) => args) : name,
+    )
+  const patterns = names
+    .filter((name) => name !== 'none' && name !== 'blocked')
+    .map((name) => patternOf(name, first.place))
+  const listed = patterns.length === 0 ? [] : [{ regex: `${SCHEME}(?:${patterns.join('|')})` }]
+  const answers = [
+    ...listed.map((referer) => ({ referer, isValid: true })),
+    { referer: { regex: SCHEME }, isValid: false },
+    { referer: { present: true }, isValid: names.includes('blocked') },
+  ]
+  const options = answers.map(({ referer }) => ({ headers: { referer } }))
+  const answer = answers[run.choose(`referer ${first.place}`, [...options, {}])]
+  return !(answer?.isValid ?? names.includes('none'))
+}
+
+/** Returns an expression for what follows the scheme. */
+function patternOf(name: string, place: string): string {
+  if (name.startsWith('~')) {
+    const { isExact, source } = parseExpression(name.slice(1), false)
+    const isAnchored = source.startsWith('^')
+    const rest = isAnchored ? source.slice(1) : source
+    if (!isExact || /(?<!\[)\^/.test(rest) || (isAnchored && rest.includes('|')))
+      throw new Unsupported(
+        place,
+        `has the expression ${name}, which no route can use. List the hosts`,
+      )
+    return `${isAnchored ? '' : '.*'}(?i:${rest})`
+  }
+  const [, start = '', host = '', end, path] = /^(\*\.|\.)?([^/]*?)(\.\*)?(\/.*)?$/.exec(name) ?? []
+  const before = start === '' ? '' : `(?:[^/:]*\\.)${start === '.' ? '?' : ''}`
+  const after = path === undefined ? '(?:[:/]|$)' : `(?::[^/]*)?${quoteRegex(path)}`
+  return `${before}(?i:${quoteRegex(host)})${end === undefined ? '' : '\\.[^/:]+'}${after}`
 }

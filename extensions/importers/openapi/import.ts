@@ -1,13 +1,21 @@
 import { Remarks } from '../parts/remarks.ts'
 import { methodSchema } from '../../../shared/definitions/common.ts'
-import { memberOf } from '../../../shared/text/json.ts'
+import { isObject, memberOf, type JsonObject } from '../../../shared/text/json.ts'
 import { liftDefaults } from '../parts/lift-defaults.ts'
 import { Names } from '../parts/names.ts'
 import { shareUpstreams } from '../parts/share-upstreams.ts'
-import { ImportFault, type ImportInput, type ImportOutput } from '../source.ts'
+import {
+  ImportFault,
+  type ImportedComment,
+  type ImportedDefinition,
+  type ImportInput,
+  type ImportOutput,
+} from '../source.ts'
 import { isForAmazon, readAmazon } from './amazon/amazon.ts'
-import { apisOf } from './api.ts'
-import type { Fault } from './checks.ts'
+import { isForGoogle, readGoogle } from './google/google.ts'
+import { ROUTES_PER_API_MAX } from '../../../shared/limits.ts'
+import { refusal } from '../parts/refusal.ts'
+import type { Fault, Plugins } from './checks.ts'
 import {
   documentsIn,
   followed,
@@ -15,11 +23,10 @@ import {
   type ApiDocument,
   type Operation,
 } from './document.ts'
-import { isForGoogle, readGoogle } from './google/google.ts'
-import type { Reading } from './served.ts'
-import { readPlain } from './plain.ts'
+import type { Reading, Served } from './served.ts'
 import { routePath } from './route-path.ts'
-import { membersOf, textOf } from './servers.ts'
+import { listOf, membersOf, otherServers, serverOf, textOf } from './servers.ts'
+import { upstreamOf } from './address.ts'
 
 /**
  * Turns OpenAPI documents into APIs. A document with `x-google-*` or `x-amazon-apigateway-*` configures a gateway, which checks keys
@@ -120,4 +127,170 @@ function listedOperations(
     return [{ path, method: null, item: {}, value: {}, place, isLost: true }]
   })
   return { operations, faults }
+}
+
+/** Reads a document that describes an API. The API authenticates its own callers, so their credentials are forwarded. */
+function readPlain(
+  document: ApiDocument,
+  operations: readonly Operation[],
+  { options }: Pick<ImportInput, 'options'>,
+): Reading {
+  const losses: Fault[] = []
+  const served = operations.flatMap((operation): Served[] => {
+    if (operation.isLost === true) return []
+    const { address, fault, path: base } = serverOf(document, operation, options)
+    const path = routePath(base, operation.path)
+    if (path === null) return []
+    const ofKong = kongPlugins(document, operation)
+    losses.push(...(fault === null ? [] : [fault]), ...ofKong)
+    const upstream = address === null ? null : upstreamOf(address)
+    const refusedFor = fault?.place ?? ofKong[0]?.place
+    return [{ path, method: operation.method, upstream, plugins: {}, refusedFor }]
+  })
+  return { served, plugins: {}, losses, notes: notesOn(document, operations) }
+}
+
+/** Documents from which decK generates a Kong configuration. Its plugins may reject requests. */
+function kongPlugins({ root, placeOf }: ApiDocument, operation: Operation): readonly Fault[] {
+  const { item, path, place, value } = operation
+  const holders: readonly [JsonObject, string][] = [
+    [root, placeOf('')],
+    [item, placeOf(`paths.${path}.`)],
+    [value, `${place}.`],
+  ]
+  const text =
+    'is for Kong. Run `deck file openapi2kong`, and import its result: raftway import kong'
+  return holders.flatMap(([holder, front]) =>
+    Object.keys(holder)
+      .filter((name) => name.startsWith('x-kong-plugin-'))
+      .map((name) => ({ place: front + name, text })),
+  )
+}
+
+function notesOn(document: ApiDocument, operations: readonly Operation[]): readonly string[] {
+  const others = otherServers(document)
+  const lists = [document.root, ...operations.map(({ value }) => value)]
+  const schemes = lists.flatMap(({ security }) =>
+    listOf(security).flatMap((item) => Object.keys(isObject(item) ? item : {})),
+  )
+  const names = [...new Set(schemes)].join(', ')
+  return [
+    ...(others.length > 0
+      ? [`requests go to the first server. Not used: ${others.join(', ')}`]
+      : []),
+    ...(names !== ''
+      ? [
+          `the document does not specify how credentials are checked (${names}), so the API continues to check them. ` +
+            'To check them in the gateway, add key-auth, jwt or oidc',
+        ]
+      : []),
+  ]
+}
+
+type Route = {
+  readonly spec: Readonly<Record<string, unknown>>
+  readonly refusedFor?: string | undefined
+}
+
+/** Builds APIs from the routes. Settings that most routes share are written once, in the API. An API with too many routes is split. */
+function apisOf(
+  name: string,
+  { hosts, served, plugins: common, errors }: Reading,
+  names: Names,
+): readonly ImportedDefinition[] {
+  const open = served.filter((route) => route.upstream !== null && route.refusedFor === undefined)
+  const upstream = mostFrequent(open.flatMap((route) => route.upstream ?? []))
+  const usual = usualPlugins(open)
+  const routes = merged(served).map((route) => routeOf(route, { upstream, usual }))
+  const plugins = { ...common, ...usual }
+  const parts = Array.from({ length: Math.ceil(routes.length / ROUTES_PER_API_MAX) }, (_, at) =>
+    routes.slice(at * ROUTES_PER_API_MAX, (at + 1) * ROUTES_PER_API_MAX),
+  )
+  return parts.map((part) => ({
+    kind: 'Api',
+    name: names.take(name, 'api'),
+    spec: {
+      ...(hosts !== undefined && { hosts }),
+      ...(upstream !== undefined && { upstream }),
+      ...(Object.keys(plugins).length > 0 && { plugins }),
+      ...(errors !== undefined && { errors }),
+      routes: part.map(({ spec }) => spec),
+    },
+    comments: part.flatMap(commentOn),
+  }))
+}
+
+function commentOn({ refusedFor }: Route, at: number): readonly ImportedComment[] {
+  if (refusedFor === undefined) return []
+  const text = `Responds with 503, because ${refusedFor} did not carry over. Configure who may call, then remove \`reply\`.`
+  return [{ path: ['spec', 'routes', at], text }]
+}
+
+/** Plugins that half of the routes have, or more. */
+function usualPlugins(served: readonly Served[]): Plugins {
+  const names = new Set(served.flatMap(({ plugins }) => Object.keys(plugins)))
+  return Object.fromEntries(
+    [...names].flatMap((name) => {
+      const given = served.flatMap(({ plugins }) => plugins[name] ?? [])
+      const usual = mostFrequent(given)
+      const count = given.filter((options) => isSame(options, usual)).length
+      return count * 2 >= served.length ? [[name, usual]] : []
+    }),
+  )
+}
+
+function mostFrequent<T>(values: readonly T[]): T | undefined {
+  const counts = new Map<string, { readonly value: T; count: number }>()
+  for (const value of values) {
+    const key = JSON.stringify(value)
+    const known = counts.get(key)
+    if (known === undefined) counts.set(key, { value, count: 1 })
+    else known.count++
+  }
+  return [...counts.values()].toSorted((a, b) => b.count - a.count)[0]?.value
+}
+
+function isSame(a: unknown, b: unknown): boolean {
+  return JSON.stringify(a) === JSON.stringify(b)
+}
+
+type Merged = Omit<Served, 'method'> & { readonly methods: readonly string[] | null }
+
+/** Merges operations that differ only in their method into one route. */
+function merged(served: readonly Served[]): readonly Merged[] {
+  const routes = new Map<string, Merged>()
+  for (const { method, ...rest } of served) {
+    const key = JSON.stringify([method === null, rest])
+    const before = routes.get(key)?.methods ?? []
+    routes.set(key, { ...rest, methods: method === null ? null : [...before, method] })
+  }
+  return [...routes.values()]
+}
+
+function routeOf(
+  { path, methods, upstream, rewrite, plugins, refusedFor }: Merged,
+  above: { readonly upstream: object | undefined; readonly usual: Plugins },
+): Route {
+  const own = {
+    ...ownPlugins(plugins, above.usual),
+    ...(refusedFor !== undefined && refusal(refusedFor)),
+  }
+  const needed = methods?.filter((method) => method !== 'HEAD' || !methods.includes('GET'))
+  const spec = {
+    path: path.path,
+    ...(path.match !== 'prefix' && { match: path.match }),
+    ...(needed !== undefined && { methods: needed }),
+    ...(path.query !== undefined && { query: path.query }),
+    ...(rewrite !== undefined && { rewrite }),
+    ...(upstream !== null && !isSame(upstream, above.upstream) && { upstream }),
+    ...(Object.keys(own).length > 0 && { plugins: own }),
+  }
+  return { spec, refusedFor }
+}
+
+/** The plugins that a route adds to those of its API, and those that it disables. */
+function ownPlugins(plugins: Plugins, usual: Plugins): Plugins {
+  const more = Object.entries(plugins).filter(([name, options]) => !isSame(options, usual[name]))
+  const less = Object.keys(usual).filter((name) => !Object.hasOwn(plugins, name))
+  return { ...Object.fromEntries(less.map((name) => [name, false])), ...Object.fromEntries(more) }
 }

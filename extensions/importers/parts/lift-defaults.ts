@@ -14,11 +14,7 @@ export function liftDefaults(
   if (first === undefined) return definitions
   const plugins = Object.entries(first.plugins ?? {})
     .filter(mayBeDefault)
-    .filter(([name, value]) =>
-      apis.every(({ plugins: others }) =>
-        sameJson((others as Readonly<Record<string, unknown>> | undefined)?.[name], value),
-      ),
-    )
+    .filter(([name, value]) => apis.every(({ plugins: others }) => sameJson(others?.[name], value)))
   const hasErrors =
     first.errors !== undefined && apis.every(({ errors }) => sameJson(errors, first.errors))
   if (plugins.length === 0 && !hasErrors) return definitions

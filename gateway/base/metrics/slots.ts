@@ -4,10 +4,7 @@ import type { SeriesShape } from './series.ts'
 
 /** Routes that have their own metrics in one worker. Further routes share one series. @limit Access records and metrics */
 export const ROUTE_SERIES_MAX = 1_000
-/**
- * Upstreams that have their own metrics in one worker. Further upstreams share one series.
- * @limit Access records and metrics
- */
+/** Upstreams that have their own metrics in one worker. Further upstreams share one series. @limit Access records and metrics */
 const UPSTREAM_SERIES_MAX = 500
 /** Streams with metrics of their own in one worker. */
 const STREAM_SERIES_MAX = 200

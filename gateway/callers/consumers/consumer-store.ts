@@ -1,6 +1,7 @@
 import { randomInt } from 'node:crypto'
 import { assert } from '../../../shared/assert.ts'
 import { DEFINITIONS_MAX } from '../../../shared/limits.ts'
+import { packedBytesMax, packText, unpackBytes } from '../../../shared/callers/consumer-text.ts'
 import { hashesIn, hashOfShown, nameIn } from './consumer-hash.ts'
 import {
   BYTES,
@@ -16,9 +17,7 @@ import {
   UNTIL,
   type ConsumerMemory,
 } from './consumer-memory.ts'
-import { BlockAllocator } from './block-allocator.ts'
-import { ConsumerSearch, ConsumerIndex, type ConsumerSlots } from './consumer-index.ts'
-import { packedBytesMax, packText, unpackBytes } from '../../../shared/callers/consumer-text.ts'
+import { ConsumerIndex, ConsumerSearch, type ConsumerSlots } from './consumer-index.ts'
 
 /** Records of Consumers: current ones, and replaced ones that a worker may still read. */
 const CONSUMER_RECORDS_MAX = 4_194_304
@@ -300,4 +299,48 @@ export class ConsumerStore {
   #textFrom(id: number): number {
     return (this.#placeOf[id] ?? 0) * PLACE_BYTES + HEAD_BYTES
   }
+}
+
+/**
+ * Up to this size each number of units has its own free list. Larger sizes are rounded up to an eighth of a power of
+ * two.
+ */
+const EXACT_UNITS_MAX = 64
+
+/** Allocates places in the shared memory, in units of PLACE_BYTES. A freed place is reused for the same size. */
+class BlockAllocator {
+  readonly #free = new Map<number, number[]>()
+  readonly #unitsMax: number
+  /** Place 0 is never used. */
+  #end = 1
+
+  constructor(bytesMax: number) {
+    this.#unitsMax = Math.floor(bytesMax / PLACE_BYTES)
+  }
+
+  /** Returns a place for this many bytes, or -1 if there is none left. */
+  take(bytes: number): number {
+    const units = unitsOf(bytes)
+    const known = this.#free.get(units)?.pop()
+    if (known !== undefined) return known
+    if (this.#end + units > this.#unitsMax) return -1
+    const place = this.#end
+    this.#end += units
+    return place
+  }
+
+  /** Frees a place that `take` returned for this many bytes. */
+  give(place: number, bytes: number): void {
+    const units = unitsOf(bytes)
+    const known = this.#free.get(units)
+    if (known === undefined) this.#free.set(units, [place])
+    else known.push(place)
+  }
+}
+
+function unitsOf(bytes: number): number {
+  const units = Math.ceil(bytes / PLACE_BYTES)
+  if (units <= EXACT_UNITS_MAX) return units
+  const eighth = 2 ** (Math.floor(Math.log2(units)) - 3)
+  return Math.ceil(units / eighth) * eighth
 }

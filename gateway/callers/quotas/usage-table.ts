@@ -1,9 +1,6 @@
 import type { KeyHash } from '../../../shared/callers/key-hash.ts'
 
-/**
- * Quotas that a worker tracks, at 80 bytes each. The least recently used ones are evicted.
- * @limit Consumers and rate limits
- */
+/** Quotas that a worker tracks, at 80 bytes each. The least recently used ones are evicted. @limit Consumers and rate limits */
 export const QUOTA_ENTRIES_MAX = 262_144
 /**
  * The numbers of one entry: 64 bytes, one cache line of the processor. The first two numbers hold four integers.

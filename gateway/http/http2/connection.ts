@@ -20,10 +20,7 @@ import { StreamTable } from './stream-table.ts'
 import { Http2Stream, type StreamHandler, type StreamLink } from './stream.ts'
 import type { UnreadBytes } from './unread-bytes.ts'
 
-/**
- * Concurrent requests on one HTTP/2 connection. Further streams are refused, and the client may retry them.
- * @limit Clients
- */
+/** Concurrent requests on one HTTP/2 connection. Further streams are refused, and the client may retry them. @limit Clients */
 export const HTTP2_STREAMS_MAX = 128
 /** Cost of a stream that is refused, or reset before its response is complete. A ping or settings frame costs 1. */
 export const HTTP2_RESET_COST = 5

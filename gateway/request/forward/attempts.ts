@@ -12,7 +12,8 @@ import { callEnded } from '../../upstream/target-state.ts'
 import type { RequestContext } from '../context.ts'
 import type { Reply } from '../../http/reply.ts'
 import type { RequestServices } from '../services.ts'
-import { chooseTarget } from './choose-target.ts'
+import { keyOf } from '../../../shared/routing/match/request-key.ts'
+import type { Exchange } from '../../http/exchange.ts'
 import {
   isTargetsFault,
   noTargetReply,
@@ -20,6 +21,7 @@ import {
   replyFor,
   UNHEALTHY,
 } from './upstream-replies.ts'
+import { stuckTarget } from './sticky.ts'
 
 const NONE_FAILED: readonly LiveTarget[] = []
 
@@ -225,4 +227,23 @@ export class Attempts {
 function pinnedTarget({ byToken }: LiveUpstream, token: string): LiveTarget | null {
   const target = byToken.get(token)
   return target?.state.isUp === true ? target : null
+}
+
+/**
+ * Chooses the target of an attempt. The first attempt goes to the target of the client's sticky session, if there is one.
+ * Otherwise load balancing decides. Returns null if no target is available.
+ */
+function chooseTarget(
+  live: LiveUpstream,
+  exchange: Exchange,
+  tried: readonly LiveTarget[],
+  nowMs: number,
+): LiveTarget | null {
+  const { sticky, hashOn } = live.compiled
+  if (sticky !== null && tried.length === 0) {
+    const stuck = stuckTarget(sticky, live, { exchange, nowMs })
+    if (stuck !== null) return stuck
+  }
+  const key = hashOn === null ? undefined : keyOf(hashOn, exchange)
+  return live.selector.choose(key ?? exchange.clientAddress, tried, nowMs)
 }

@@ -12,13 +12,13 @@ import type {
   UpstreamCall,
   UpstreamFailure,
 } from '../../upstream/connections/upstream-connection.ts'
+import { record } from '../record.ts'
+import { httpDate } from '../../http/http-date.ts'
 import { Attempts } from './attempts.ts'
 import { Hedge, mayHedge, type HedgeOwner } from './hedge.ts'
 import { endpointFilter } from './endpoint-event.ts'
 import { Mirror } from './mirror.ts'
-import { passInterim } from './pass-interim.ts'
 import { responseTrailers } from './pass-trailers.ts'
-import { record } from '../record.ts'
 import { RequestBody, type BodyOwner } from './request-body.ts'
 import { RequestTimers, type TimerName } from './request-timers.ts'
 import { responseHead } from './response-head.ts'
@@ -26,6 +26,7 @@ import { openTunnel } from './tunnels.ts'
 import { responseWriter, whenDecided } from './filtered-response.ts'
 import { callTarget } from './upstream-request.ts'
 import { isTargetsFault, notGrpcReply, replyFor } from './upstream-replies.ts'
+import { rewriteResponse } from './rewrite-response.ts'
 
 /** Upstreams that plugins may choose for one request after a failure. @limit Upstreams */
 const FAILOVERS_MAX = 16
@@ -480,5 +481,20 @@ export class Forwarding implements ExchangeHandler, HedgeOwner, BodyOwner, Route
     this.#mirror?.onRequestOver()
     this.#call = null
     this.#attempts.end()
+  }
+}
+
+/**
+ * Forwards an interim response (1xx). Over HTTP/1.1 only 100, unless the upstream allows all: some programs and caches mistake the
+ * others for the final response.
+ */
+function passInterim(
+  { exchange }: RequestContext,
+  { earlyHints }: CompiledUpstream,
+  { status, fields }: { readonly status: number; readonly fields: Fields },
+): void {
+  const isForAll = status === 100 || earlyHints === 'all'
+  if (isForAll || exchange.protocol === 'HTTP/2') {
+    exchange.inform(status, rewriteResponse(fields, httpDate))
   }
 }

@@ -15,10 +15,7 @@ import { hostFor, proxyHeaderOf, wholeBodyOf } from './upstream-request.ts'
 
 /** Mirrored requests in flight from one worker to one upstream. Further requests are not mirrored. @limit Upstreams */
 const MIRRORS_UNDER_WAY_MAX = 128
-/**
- * Body bytes buffered for a mirror that is slower than the target. The mirrored request is aborted above this size.
- * @limit Upstreams
- */
+/** Body bytes buffered for a mirror that is slower than the target. The mirrored request is aborted above this size. @limit Upstreams */
 const MIRROR_WAITING_BYTES_MAX = 256 * 1024
 
 type MirrorServices = Pick<RequestServices, 'upstreams' | 'now'>

@@ -3,7 +3,6 @@ import { isInternalHost } from '../../../shared/routing/match/hosts.ts'
 import type { CompiledTarget } from '../../../shared/routing/types.ts'
 import type { RequestContext } from '../context.ts'
 import { httpsUrl } from '../https-redirect.ts'
-import { withCookieFlags } from './cookie-flags.ts'
 
 /** Response headers in which a target may include its own address: those for `translateAddresses`. */
 export const ADDRESS_NAMES = ['location', 'content-location', 'set-cookie', 'link', 'refresh']
@@ -197,4 +196,19 @@ function translateDomain(domain: string, context: RequestContext): string {
 
 function isWithin(host: string, domain: string): boolean {
   return host === domain || host.endsWith(`.${domain}`)
+}
+
+/** Sets attributes, such as `Secure` or `SameSite=Lax`, on every `Set-Cookie` among header lines. */
+function withCookieFlags(lines: string, flags: readonly string[] | undefined): string {
+  if (flags === undefined || flags.length === 0) return lines
+  const names = flags.map(nameOf)
+  return lines.replaceAll(/^set-cookie:[^\r\n]*/gim, (line) => {
+    const [pair = '', ...attributes] = line.split(';')
+    const kept = attributes.filter((each) => each.trim() !== '' && !names.includes(nameOf(each)))
+    return `${[pair, ...kept].join(';')}; ${flags.join('; ')}`
+  })
+}
+
+function nameOf(attribute: string): string {
+  return attribute.replace(/=.*/s, '').trim().toLowerCase()
 }

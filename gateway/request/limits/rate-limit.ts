@@ -1,19 +1,32 @@
-import { isForCall } from '../../../shared/callers/model-counts.ts'
+import { countsTokens, isForCall, tokensOf } from '../../../shared/callers/model-counts.ts'
 import type { RateLimitSpec } from '../../../shared/definitions/consumers/rate-limit.ts'
-import { placeOf } from './limit-namespace.ts'
 import type { PluginServices } from '../phases/plugin.ts'
-import { countByGroups } from './client-groups.ts'
 import { KeyHash } from '../../../shared/callers/key-hash.ts'
-import { limitFields, type LimitState } from './limit-fields.ts'
-import { MergedLimits } from './merged-limits.ts'
-import type { CompiledLimit } from './compiled-limit.ts'
-import { PAGE_FULL, type Counters } from '../../callers/limits/counters.ts'
+import { PAGE_FULL, type Charge, type Counters } from '../../callers/limits/counters.ts'
 import type { SharedCounts } from '../../callers/limits/shared-counts.ts'
 import { StoreKey } from '../../callers/limits/store-key.ts'
 import type { Check, RequestContext } from '../context.ts'
-import { keepHold, overReply } from './over-limit.ts'
-import { countTokensLater } from './token-limits.ts'
-import { askStore, type StoredLimit } from './stored-limits.ts'
+import type { LimitStore, StoreCharge } from '../../callers/limits/limit-store.ts'
+import type { WorkerMetrics } from '../../base/metrics/worker-metrics.ts'
+import { errorReply, type Reply } from '../../http/reply.ts'
+import { unreachable } from '../../../shared/assert.ts'
+import { placeOf } from './limit-namespace.ts'
+import { countByGroups } from './client-groups.ts'
+import { MergedLimits } from './merged-limits.ts'
+import type { CompiledLimit } from './compiled-limit.ts'
+import { withRetryAfter } from './retry-after.ts'
+
+/** The state of one limit, as reported to a client. */
+type LimitState = {
+  readonly limit: CompiledLimit
+  readonly charge: Readonly<Pick<Charge, 'remaining' | 'resetMs'>>
+}
+
+/** Returns the header lines that report the remaining limits to a client. `refusing` is the limit that refused the request, or null. */
+type LimitFields = (states: readonly LimitState[], refusing: LimitState | null) => string
+
+/** A request's limit that is counted in an external store. */
+type StoredLimit = StoreCharge & { readonly limit: CompiledLimit }
 
 type RateLimitOptions = {
   readonly limits?: readonly RateLimitSpec[] | undefined
@@ -31,7 +44,6 @@ export function rateLimit(options: RateLimitOptions, dependencies: PluginService
   const fields = limitFields(options.headers)
   const isOldForm = options.headers === 'x-ratelimit' || options.headers === 'both'
   const hash = new KeyHash()
-  const storeKey = new StoreKey()
   /** Limits of the current request, in the order of their charges. Later items are left over from other requests. */
   const charged: CompiledLimit[] = []
   /** The last result for a list of limits that all applied. Most clients have the same list. */
@@ -45,11 +57,6 @@ export function rateLimit(options: RateLimitOptions, dependencies: PluginService
       .map((limit, at): LimitState => ({ limit, charge: counters.at(at) }))
     if (count === limits.length) usual = { limits, states }
     return states
-  }
-
-  function storedLimit(context: RequestContext, limit: CompiledLimit): StoredLimit | null {
-    if (!limit.hashKey(context, storeKey)) return null
-    return { limit, rule: limit.rule, cost: limit.costOf(context), key: storeKey.of(limit.name) }
   }
 
   function decide(context: RequestContext): number {
@@ -124,4 +131,179 @@ function shareCounts(
     const { a, b, rule, cost, place } = counters.at(at)
     if (place >= 0) sharedCounts.add(a, b, rule, cost)
   }
+}
+
+/**
+ * Counts the tokens of a model call when it ends, even beyond the limits. Call it right after the decision: `here` has the limit
+ * of each charge in the counters.
+ */
+function countTokensLater(
+  context: RequestContext,
+  here: readonly { readonly limit: CompiledLimit }[],
+  stored: readonly StoredLimit[] | null,
+  { counters, steadyMs, limitStore, metrics, sharedCounts }: PluginServices,
+): void {
+  const spent = ({ ofModels }: CompiledLimit): number =>
+    ofModels !== null && countsTokens(ofModels) && context.metering !== null
+      ? tokensOf(ofModels, context.metering)
+      : 0
+  const keys = here.map(({ limit }, at) => ({ limit, a: counters.at(at).a, b: counters.at(at).b }))
+  const store = async (charges: readonly StoreCharge[]): Promise<void> => {
+    const decision = await limitStore?.decide(charges)
+    if (decision === null) metrics.count('limitsUncounted', charges.length)
+  }
+  const requestOver = (): void => {
+    for (const key of keys) {
+      const { a, b, limit } = key
+      const cost = spent(limit)
+      if (cost === 0) continue
+      counters.countElsewhere(limit.rule, cost, key, steadyMs())
+      if (limit.scope === 'cluster') sharedCounts.add(a, b, limit.rule, cost)
+    }
+    const charges = (stored ?? [])
+      .map(({ key, limit, rule }) => ({ key, rule, cost: spent(limit), isSpent: true }) as const)
+      .filter(({ cost }) => cost > 0)
+    // Never rejects, and the client does not wait for it.
+    if (charges.length > 0) void store(charges)
+  }
+  context.whenOver({ requestOver })
+}
+
+type StoredDependencies = {
+  readonly store: LimitStore
+  readonly counters: Counters
+  readonly metrics: WorkerMetrics
+  readonly fields: LimitFields
+  readonly steadyMs: () => number
+}
+
+/**
+ * Checks the limits that all gateways share in an external store. The gateway's own limits were checked and counted
+ * before. If the store refuses the request, that is reverted. If the store does not respond, the first limit with
+ * `onFailure: closed` refuses. The response headers omit limits without a decision.
+ */
+async function askStore(
+  context: RequestContext,
+  limitsHere: readonly CompiledLimit[],
+  stored: readonly StoredLimit[],
+  { store, counters, metrics, fields, steadyMs }: StoredDependencies,
+): Promise<Reply | undefined> {
+  const here = limitsHere.length === 0 ? [] : counters.counted()
+  const countedAtMs = steadyMs()
+  const decision = await store.decide(stored)
+  if (decision === null) metrics.count('limitsUncounted', stored.length)
+  const refusing = decision?.refusing ?? stored.findIndex(({ limit }) => !limit.isOpen)
+  if (refusing >= 0 && here.length > 0) counters.takeBack(here, countedAtMs, steadyMs())
+  const states = decision?.states ?? []
+  const all = [...limitsHere, ...stored.map(({ limit }) => limit)].flatMap(
+    (limit, at): LimitState[] => {
+      const charge = here[at] ?? states[at - here.length]
+      return charge === undefined ? [] : [{ limit, charge }]
+    },
+  )
+  context.response.lines += fields(all, refusing < 0 ? null : (all[here.length + refusing] ?? null))
+  if (refusing >= 0) {
+    metrics.count('overLimit')
+    return overReply(decision?.waitMs ?? 1, stored[refusing]?.limit)
+  }
+  for (const charge of here) keepHold(context, counters, charge)
+  const release = decision?.release ?? null
+  if (release !== null) context.whenOver({ requestOver: release })
+  return undefined
+}
+
+const OVER = errorReply('OVER_RATE_LIMIT')
+
+/** The response when a limit refuses a request. */
+function overReply(waitMs: number, limit: CompiledLimit | undefined): Reply {
+  // If a retry can never succeed, the client may try again after one window: the definition may have changed.
+  const ms = waitMs === Infinity ? (limit?.rule.windowMs ?? 0) : waitMs
+  return withRetryAfter(OVER, ms)
+}
+
+/** Releases the hold of a concurrency limit when the request ends. */
+function keepHold(context: RequestContext, counters: Counters, { hold }: Charge): void {
+  if (hold >= 0) context.whenOver({ requestOver: () => counters.giveBack(hold) })
+}
+
+/** Returns the function for a family of header fields. */
+function limitFields(
+  headers: 'ratelimit' | 'x-ratelimit' | 'both' | 'none' = 'ratelimit',
+): LimitFields {
+  switch (headers) {
+    case 'none':
+      return () => ''
+    case 'ratelimit':
+      return rateLimitFields()
+    case 'x-ratelimit':
+      return xRateLimit
+    case 'both': {
+      const rateLimit = rateLimitFields()
+      return (states, refusing) => rateLimit(states, refusing) + xRateLimit(states, refusing)
+    }
+    default:
+      return unreachable(headers)
+  }
+}
+
+/** draft-ietf-httpapi-ratelimit-headers-10: two structured lists with one item per limit. */
+function rateLimitFields(): LimitFields {
+  /** The limits of the last call. Most clients have the same ones, so their policies are built only once. */
+  let limits: readonly CompiledLimit[] = []
+  /** The text before the remaining count of each limit. */
+  let begins: readonly string[] = []
+  return (states) => {
+    if (states.length === 0) return ''
+    if (!areOf(states, limits)) {
+      limits = states.map(({ limit }) => limit)
+      const policies = limits.map(({ policy }) => policy).join(', ')
+      const first = `RateLimit-Policy: ${policies}\r\nRateLimit: `
+      // `join` returns a flat string, which V8 need not flatten for each response.
+      begins = limits.map(({ name }, at) => [at === 0 ? first : ', ', '"', name, '";r='].join(''))
+    }
+    let lines = ''
+    for (let at = 0; at < states.length; at++) {
+      const { remaining, resetMs } = (states[at] as LimitState).charge // `at` is below the length.
+      lines += begins[at] ?? ''
+      lines += remaining
+      if (resetMs > 0) lines += `;t=${seconds(resetMs)}`
+    }
+    return `${lines}\r\n`
+  }
+}
+
+function areOf(states: readonly LimitState[], limits: readonly CompiledLimit[]): boolean {
+  if (states.length !== limits.length) return false
+  for (let at = 0; at < states.length; at++) if (states[at]?.limit !== limits[at]) return false
+  return true
+}
+
+/** The fields that API Umbrella sends, and the seconds until the window ends. They describe one limit. */
+function xRateLimit(states: readonly LimitState[], refusing: LimitState | null): string {
+  const shown = states.find(({ limit }) => limit.isShown) ?? refusing ?? tightest(states)
+  if (shown === undefined) return ''
+  const { rule } = shown.limit
+  const most = rule.algorithm === 'token-bucket' ? rule.burst : rule.limit
+  const left = refusing === null ? shown.charge.remaining : 0
+  const reset = seconds((refusing ?? shown).charge.resetMs)
+  return `X-RateLimit-Limit: ${most}\r\nX-RateLimit-Remaining: ${left}\r\nX-RateLimit-Reset: ${reset}\r\n`
+}
+
+function tightest(states: readonly LimitState[]): LimitState | undefined {
+  let least = states[0]
+  for (const each of states) {
+    if (least !== undefined && each.charge.remaining < least.charge.remaining) least = each
+  }
+  return least
+}
+
+function seconds(ms: number): number {
+  return Math.ceil(ms / 1_000)
+}
+
+const storeKey = new StoreKey()
+
+function storedLimit(context: RequestContext, limit: CompiledLimit): StoredLimit | null {
+  if (!limit.hashKey(context, storeKey)) return null
+  return { limit, rule: limit.rule, cost: limit.costOf(context), key: storeKey.of(limit.name) }
 }

@@ -48,7 +48,8 @@ export class WorkerServices {
         try {
           return scope.runInAsyncScope(code)
         } catch (error) {
-          return void report(error)
+          report(error)
+          return undefined
         }
       }
       const link = { worker, shared: shared[plugin], call: call.bind(null, plugin) }

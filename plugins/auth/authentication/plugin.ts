@@ -1,11 +1,16 @@
-import type { AuthenticationOptions, declaration } from './options.ts'
 import {
+  AUTHENTICATION,
+  AUTHENTICATORS,
   errorReply,
+  fieldLine,
   Identity,
+  IDENTITY_FIELDS,
   isStricterFor,
+  markAsPersonal,
   mayCall,
   MISDIRECTED,
   refuseAmbiguousPath,
+  removeForged,
   validityFor,
   withRetryAfter,
   type Authenticated,
@@ -13,6 +18,7 @@ import {
   type Check,
   type CompilePlugin,
   type Consumer,
+  type Entitlements,
   type Exchange,
   type Lockout,
   type PluginServices,
@@ -22,10 +28,12 @@ import {
   type StageResult,
   type Validity,
 } from '../../../gateway/plugin.ts'
+import { sameJson } from '../../../shared/routing/same-json.ts'
+import { pluginsOf, type CompiledDefaults } from '../../../shared/routing/table.ts'
+import { claimText, type Claims } from '../../../shared/callers/claims.ts'
+import { verifiedClaimAt } from '../tokens/claim-values.ts'
+import type { AuthenticationOptions, declaration } from './options.ts'
 import { Attempts } from './attempts.ts'
-import { knownBefore } from './same-login.ts'
-import { comparePeople } from './same-person.ts'
-import { identityFields } from './identity-fields.ts'
 import { service } from './service.ts'
 
 /** Failed logins allowed per address, and the time in which the allowance refills. */
@@ -251,4 +259,122 @@ function missingReply(authenticators: readonly Authenticator[]): Reply {
   if (first === undefined) return errorReply('CREDENTIALS_MISSING')
   const more = others.flatMap(({ lines }) => /WWW-Authenticate: [^\r]*\r\n/.exec(lines) ?? [])
   return { ...first, lines: first.lines + [...new Set(more)].join('') }
+}
+
+const LOGIN: readonly string[] = [AUTHENTICATION, ...AUTHENTICATORS]
+
+/**
+ * Whether an internal API has exactly the same authentication as the API that calls it. A credential is then checked only once: a
+ * signature cannot be used twice, and would not match a rewritten path.
+ */
+function hasSameLogin(
+  { calledBy, route }: Pick<RequestContext, 'calledBy' | 'route'>,
+  defaults: CompiledDefaults,
+): boolean {
+  const callingRoute = calledBy?.route ?? null
+  if (callingRoute === null || route === null) return false
+  const before: Readonly<Record<string, unknown>> = pluginsOf(defaults, callingRoute) ?? {}
+  const now: Readonly<Record<string, unknown>> = pluginsOf(defaults, route) ?? {}
+  return LOGIN.every((name) => sameJson(before[name], now[name]))
+}
+
+/** The caller, if the calling API has checked the same credentials. Null: they are checked here, and the calling APIs are notified. */
+function knownBefore(context: RequestContext, defaults: CompiledDefaults): Identity | null {
+  if (context.identity !== null && hasSameLogin(context, defaults)) return context.identity
+  markAsPersonal(context)
+  return null
+}
+
+const OTHER_CONSUMER = errorReply('CREDENTIALS_INVALID.several')
+const NO_CONSUMER = errorReply('CREDENTIALS_INVALID.consumer-and-none')
+const OTHER_SUBJECT = errorReply('CREDENTIALS_INVALID.subject')
+
+type Trust = Parameters<typeof verifiedClaimAt>[2]
+
+/** Returns the refusal if two credentials of a request belong to different people, else null. */
+type Compare = (a: Identity, b: Identity) => Reply | null
+
+/**
+ * Two credentials belong to the same person if they have the same Consumer. Without Consumers, the issuer and subject of both tokens
+ * must be equal. `claim` specifies a claim to compare instead, even within one Consumer. False: any two may be combined.
+ */
+function comparePeople(claim: string | false | undefined, trust: Trust): Compare {
+  if (claim === false) return () => null
+  const wanted = claim === undefined ? ['iss', 'sub'] : [claim]
+  const otherToken =
+    claim === undefined ? OTHER_SUBJECT : errorReply('CREDENTIALS_INVALID.other-claim', { claim })
+  return (a, b) => {
+    // Compare names: each lookup may return a new object.
+    if (a.consumer?.name !== b.consumer?.name) {
+      return a.consumer === null || b.consumer === null ? NO_CONSUMER : OTHER_CONSUMER
+    }
+    // Keys and passwords have no claims, so the Consumer is enough.
+    const isToken = a.claims !== null && b.claims !== null
+    if (a.consumer !== null && (claim === undefined || !isToken)) return null
+    return wanted.every((each) => isEqual(a.claims, b.claims, each, trust)) ? null : otherToken
+  }
+}
+
+/** A claim that is missing, empty or not a plain value matches nothing. */
+function isEqual(a: Claims | null, b: Claims | null, claim: string, trust: Trust): boolean {
+  if (a === null || b === null) return false
+  const value = verifiedClaimAt(a, claim, trust)
+  const isName = (typeof value === 'string' && value !== '') || typeof value === 'number'
+  return isName && value === verifiedClaimAt(b, claim, trust)
+}
+
+/** Header fields that identify the client to a target. */
+type IdentityFields = {
+  /** Removes the same fields from the client's request, since they would be forged. */
+  readonly strip: (context: RequestContext) => void
+  readonly tell: (context: RequestContext, identity: Identity, entitlements: Entitlements) => void
+}
+
+/**
+ * Returns the fields of the options, and the default ones where the options specify no other. Clients can send neither: see `dropForged`.
+ */
+function identityFields(headers: AuthenticationOptions['headers']): IdentityFields {
+  const consumerField = headers?.consumer ?? 'X-Consumer-Name'
+  const credentialField = headers?.credential ?? 'X-Consumer-Credential'
+  const rolesField = headers?.roles ?? 'X-Consumer-Roles'
+  const labels = Object.entries(headers?.labels ?? {})
+  const metadata = Object.entries(headers?.metadata ?? {})
+  const claims = Object.entries(headers?.claims ?? {})
+  const more = [...labels, ...metadata, ...claims].map(([, name]) => name)
+  const own = [consumerField, credentialField, rolesField, ...more].map((name) =>
+    name.toLowerCase(),
+  )
+  const names = [...new Set([...IDENTITY_FIELDS, ...own])]
+  function linesOf(identity: Identity, { roles }: Entitlements): string {
+    const { consumer, credential, claims: given } = identity
+    // `join` returns a flat string, which V8 need not flatten for each request.
+    const usual = [
+      consumer === null ? '' : `${consumerField}: ${consumer.name}\r\n`,
+      lineOf(credentialField, credential),
+      lineOf(rolesField, roles.size === 0 ? null : [...roles].join(',')),
+    ]
+    if (more.length === 0) return usual.join('')
+    return [
+      ...usual,
+      ...labels.map(([label, name]) => lineOf(name, consumer?.labels[label])),
+      ...metadata.map(([key, name]) => lineOf(name, consumer?.spec.metadata?.[key])),
+      ...claims.map(([claim, name]) => lineOf(name, claimText(given, claim))),
+    ].join('')
+  }
+
+  return {
+    strip: (context) => removeForged(context, names),
+    tell: (context, identity, entitlements) => {
+      let { told } = identity
+      if (told === null || told.by !== names || told.entitlements !== entitlements) {
+        told = { by: names, entitlements, text: linesOf(identity, entitlements) }
+        identity.told = told
+      }
+      context.outgoing.added += told.text
+    },
+  }
+}
+
+function lineOf(name: string, value: string | null | undefined): string {
+  return value === undefined || value === null ? '' : fieldLine(name, value)
 }

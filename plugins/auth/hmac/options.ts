@@ -1,6 +1,7 @@
 import { z } from 'zod'
 import { headerNameSchema } from '../../../shared/definitions/key-source.ts'
-import { SIGNATURE_AGE_SECONDS_MAX, SIGNED_COMPONENTS_MAX } from '../../../shared/limits.ts'
+import { SIGNED_COMPONENTS_MAX } from '../limits.ts'
+import { SIGNATURE_AGE_SECONDS_MAX } from '../../../shared/limits.ts'
 import { declarePlugin } from '../../../shared/plugins/declare.ts'
 
 /** Algorithm names, the same in both signature schemes. */

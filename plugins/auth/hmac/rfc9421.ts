@@ -6,8 +6,7 @@ import {
   type Item,
   type Parameters,
 } from 'structured-headers'
-import { SIGNED_COMPONENTS_MAX } from '../../../shared/limits.ts'
-import { parameterValues } from './query-parameter.ts'
+import { SIGNED_COMPONENTS_MAX } from '../limits.ts'
 import {
   requestTarget,
   type GivenSignature,
@@ -118,4 +117,32 @@ function textOf(parameters: Parameters, name: string): string | null {
 function numberOf(parameters: Parameters, name: string): number | null {
   const value = parameters.get(name)
   return typeof value === 'number' ? value : null
+}
+
+/**
+ * Returns the values of a query parameter. Names and values are in the canonical encoding for signatures (RFC 9421
+ * 2.2.8).
+ */
+function parameterValues(query: string, name: string): readonly string[] {
+  const values: string[] = []
+  for (const pair of query.split('&')) {
+    const equals = pair.indexOf('=')
+    const own = equals < 0 ? pair : pair.slice(0, equals)
+    if (encoded(own) === name) values.push(encoded(equals < 0 ? '' : pair.slice(equals + 1)))
+  }
+  return values
+}
+
+/** Decodes like a form, then encodes again, with a space as %20. */
+function encoded(text: string): string {
+  let plain = text.replaceAll('+', ' ')
+  try {
+    plain = decodeURIComponent(plain)
+  } catch {
+    // An invalid escape stays as it is.
+  }
+  return encodeURIComponent(plain.toWellFormed()).replace(
+    /[!'()~]/g,
+    (char) => `%${char.charCodeAt(0).toString(16).toUpperCase()}`,
+  )
 }

@@ -1,10 +1,7 @@
 import { Nonces } from './nonces.ts'
 import { defineService } from '../../../gateway/plugin.ts'
 
-/**
- * Nonces that a gateway remembers. When the table is full, signatures with a new nonce are rejected.
- * @limit Authentication
- */
+/** Nonces that a gateway remembers. When the table is full, signatures with a new nonce are rejected. @limit Authentication */
 const NONCES_MAX = 100_000
 
 /** The nonces of all workers. */

@@ -1,5 +1,5 @@
+import { createHash } from 'node:crypto'
 import { BoundedMap } from '../../../shared/bounded-map.ts'
-import type { declaration, OidcOptions } from './options.ts'
 import {
   dropCookies,
   errorReply,
@@ -11,13 +11,14 @@ import {
   type Reply,
   type RequestContext,
 } from '../../../gateway/plugin.ts'
-import { createHash } from 'node:crypto'
 import { SHARED_KEY_BYTES_MIN } from '../../../shared/limits.ts'
 import { queryValues } from '../../../shared/routing/match/query-parameters.ts'
 import { cookieValue } from '../../../shared/text/cookies.ts'
-import { isEndedSession, rememberSession } from './session-claims.ts'
 import { TOKEN_REPLIES } from '../tokens/bearer.ts'
 import { KnownTokens, tokenHash } from '../tokens/known-tokens.ts'
+import { identifier, type TokenDependencies } from '../tokens/token-identity.ts'
+import type { EndedSession } from '../../../shared/callers/ended-sessions.ts'
+import type { declaration, OidcOptions } from './options.ts'
 import {
   clearCookies,
   CookieSeal,
@@ -29,8 +30,8 @@ import {
 import { ProviderClient } from './provider.ts'
 import { renewOnce, validMsOf, type RenewalOutcome } from './renewal.ts'
 import { claimsOf, sessionKey, sessionOf, type Session } from './session.ts'
-import { identifier, type TokenDependencies } from '../tokens/token-identity.ts'
 import { service } from './service.ts'
+import type { EndedTable } from './ended-table.ts'
 
 /** Time that a user has to complete an `oidc` login. @limit Authentication */
 const LOGIN_SECONDS_MAX = 600
@@ -447,4 +448,32 @@ function redirect(location: string, lines: string): Reply {
     body: Buffer.alloc(0),
     code: null,
   }
+}
+
+type Claims = Readonly<Record<string, unknown>>
+type Known = {
+  readonly session: Pick<EndedSession, 'a' | 'b'>
+  /** `version` of the table at the last check. */
+  version: number
+  isEnded: boolean
+}
+
+/** Maps the claims of a request's client to their session. A request may outlive its session. */
+const SESSIONS = new WeakMap<Claims, Known>()
+
+/** Records the session that claims belong to, for `isEndedSession`. */
+function rememberSession(claims: Claims, session: Known['session']): void {
+  SESSIONS.set(claims, { session, version: -1, isEnded: false })
+}
+
+/** Whether the session of these claims was ended by a logout. */
+function isEndedSession(claims: Claims | null, table: EndedTable): boolean {
+  const known = claims === null ? undefined : SESSIONS.get(claims)
+  if (known === undefined) return false
+  const { version } = table
+  if (known.version !== version) {
+    known.version = version
+    known.isEnded = table.has(known.session)
+  }
+  return known.isEnded
 }

@@ -1,6 +1,7 @@
 import { join } from 'node:path'
 import type { Counted, CountSum } from '../../../shared/protocols/count-sum.ts'
 import {
+  ENDED_SESSIONS_MAX,
   EndedSessions,
   endedSessionIn,
   type EndedSession,
@@ -8,7 +9,6 @@ import {
 import { KeptList } from '../../../shared/process/kept-list.ts'
 import { steadyMs } from '../../../shared/process/steady-clock.ts'
 import { EndedTable, type EndedMemory } from './ended-table.ts'
-import { ENDED_SESSIONS_MAX } from '../../../shared/limits.ts'
 import type { SupervisorHost } from '../../../gateway/plugin.ts'
 
 const SAVE_MS = 1_000

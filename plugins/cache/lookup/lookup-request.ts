@@ -10,7 +10,7 @@ import { overridesOf, routesOf } from '../key-parts.ts'
 import type { CacheSettings } from '../settings.ts'
 import { readerOf } from '../policy/field-lines.ts'
 import type { CacheRequest } from '../policy/types.ts'
-import { manifest } from '../manifest.ts'
+import type { manifest } from '../manifest.ts'
 
 /** The plugin as compiled for a route. */
 export type CacheRoute = {

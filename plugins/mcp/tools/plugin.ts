@@ -10,15 +10,22 @@ import {
   type PluginServices,
   type Reply,
   type RequestContext,
+  type StreamedBody,
+  type TakeBytes,
 } from '../../../gateway/plugin.ts'
-import { asResponseTo, isEncoded, isPlainJson, readStrictly, type Header } from '../messages.ts'
+import {
+  asResponseTo,
+  isEncoded,
+  isObject,
+  isPlainJson,
+  parseExactly,
+  readStrictly,
+  type Header,
+} from '../messages.ts'
 import { readLines } from '../../../shared/http1/read-lines.ts'
 import { toolMatcher } from '../operation.ts'
-import { eventFilter } from './event-filter.ts'
-import { MCP_MESSAGE_BYTES_MAX, errorEventFor, tooLargeFor } from './large-results.ts'
-import type { declaration, McpToolsOptions } from './options.ts'
-import { withoutTools } from './tool-lists.ts'
 import { CALLS } from '../call.ts'
+import type { declaration, McpToolsOptions } from './options.ts'
 
 /** The last body of a request that passed. `tools` are those that limits have counted for it. */
 type Allowed = {
@@ -176,4 +183,132 @@ function listFilter(
       return edited === null ? body : Buffer.from(edited)
     },
   }
+}
+
+/** Removes tools that a caller may not call, in a JSON-RPC response or a batch of them. Null: the text stays as it is. */
+function withoutTools(text: string, mayCall: (name: string) => boolean): string | null {
+  // Most messages are results of tools, which need not be parsed.
+  if (!text.includes('"tools"')) return null
+  const value = parseExactly(text)
+  let isChanged = false
+  const kept = (message: unknown): unknown => {
+    const result = isObject(message) ? message['result'] : undefined
+    const tools = isObject(result) ? result['tools'] : undefined
+    if (!isObject(message) || !isObject(result) || !Array.isArray(tools)) return message
+    const visible = tools.filter(
+      (tool: unknown) =>
+        isObject(tool) && typeof tool['name'] === 'string' && mayCall(tool['name']),
+    )
+    // The list now depends on the caller, so no cache may give it to another one.
+    const isShared = result['cacheScope'] === 'public'
+    if (visible.length === tools.length && !isShared) return message
+    isChanged = true
+    const scope = isShared ? { cacheScope: 'private' } : {}
+    return { ...message, result: { ...result, tools: visible, ...scope } }
+  }
+  const left = Array.isArray(value) ? value.map(kept) : kept(value)
+  return isChanged ? JSON.stringify(left) : null
+}
+
+/** Size of an MCP message on a route with `mcp-tools`. @limit Other plugins */
+const MCP_MESSAGE_BYTES_MAX = 4 * 1_024 * 1_024
+
+const TOO_LARGE = errorReply('RESPONSE_TOO_LARGE', { bytesMax: MCP_MESSAGE_BYTES_MAX })
+
+const ID = String.raw`"id":\s*(-?\d+|"(?:[^"\\]|\\.)*")`
+const VERSION = String.raw`"jsonrpc":\s*"2\.0"`
+const OPENING = String.raw`^data: ?\{\s*(?:${VERSION},\s*)?`
+const FIRST_ID = new RegExp(OPENING + ID, 'm')
+const LAST_ID = new RegExp(String.raw`${ID}(?:,\s*${VERSION})?\s*\}\s*$`)
+const METHOD = new RegExp(String.raw`${OPENING}(?:${ID},\s*)?"method"`, 'm')
+
+/** The JSON-RPC error for a result that is too large to check. Its status is 200, because clients read only such a body. */
+function tooLargeFor(id: unknown): Reply {
+  return id === undefined ? TOO_LARGE : { ...asResponseTo(id, TOO_LARGE), status: 200 }
+}
+
+/**
+ * The data that replaces an event that is too large. Servers write the id before or after the result. Otherwise the event counts as
+ * the response to `requestId`. Null: it is not a response, so no client waits for it.
+ */
+function errorEventFor(start: string, end: string, requestId: unknown): string | null {
+  if (METHOD.test(start)) return null
+  const written = (FIRST_ID.exec(start) ?? LAST_ID.exec(end))?.[1]
+  const id = written === undefined ? requestId : parseExactly(written)
+  return id === undefined ? null : tooLargeFor(id).body.toString()
+}
+
+/** The end of an event: two line endings, each LF, CRLF or CR (WHATWG HTML 9.2.5). */
+const END = /(?:\r\n|\n|\r(?=[^\n]))(?:\r\n|\n|\r(?=[^\n]))/g
+/** The longest end of an event, without its last character. */
+const TAIL_CHARS = 3
+/** How much is kept of both ends of an event that is too large. */
+const EDGE_CHARS = 512
+
+/**
+ * Edits the data of events in a stream, one event after the other. `edit` returns null to leave an event as it is. An event that is
+ * too large is replaced with the data that `replace` returns for its first and last characters, or dropped if that is null.
+ */
+export function eventFilter(
+  edit: (data: string) => string | null,
+  eventBytesMax: number,
+  replace: (start: string, end: string) => string | null,
+): StreamedBody {
+  /** The start of an event, with one character per byte. Only `tail` may hold a part of its end, so `held` is not searched again. */
+  let held = ''
+  let tail = ''
+  /** The start of an event that is too large. `held` then has only its latest characters. Null: it is not too large. */
+  let start: string | null = null
+  const emit = (event: string, pass: TakeBytes): boolean => {
+    const bytes = Buffer.from(event, 'latin1')
+    const text = bytes.toString('utf8')
+    const edited =
+      start === null
+        ? editEvent(text, edit)
+        : replaceEvent(start, replace(start, text.slice(-EDGE_CHARS)))
+    start = null
+    const sent = edited === null ? bytes : Buffer.from(edited)
+    return sent.length === 0 || pass(sent, 0, sent.length)
+  }
+  return {
+    data(bytes, from, to, pass) {
+      const text = tail + bytes.toString('latin1', from, to)
+      let mayContinue = true
+      let at = 0
+      for (const { index, 0: end } of text.matchAll(END)) {
+        mayContinue = emit(held + text.slice(at, index + end.length), pass)
+        held = ''
+        at = index + end.length
+      }
+      const tailAt = Math.max(at, text.length - TAIL_CHARS)
+      held += text.slice(at, tailAt)
+      tail = text.slice(tailAt)
+      if (held.length > eventBytesMax) {
+        start ??= Buffer.from(held.slice(0, EDGE_CHARS), 'latin1').toString()
+        held = held.slice(-EDGE_CHARS)
+      }
+      return mayContinue
+    },
+    end(pass) {
+      if (tail !== '') emit(held + tail, pass)
+      return undefined
+    },
+  }
+}
+
+/** Keeps the event's id, so that a client that resumes does not get it again. */
+function replaceEvent(start: string, data: string | null): string {
+  const id = /^id:.*(?=[\r\n])/m.exec(start)?.[0]
+  return data === null ? '' : `${id === undefined ? '' : `${id}\n`}data: ${data}\n\n`
+}
+
+function editEvent(event: string, edit: (data: string) => string | null): string | null {
+  const lines = event.split(/\r\n|\n|\r/)
+  const isData = (line: string): boolean => /^data(?::|$)/.test(line)
+  const data = lines.filter(isData).map((line) => line.replace(/^data:? ?/, ''))
+  if (data.length === 0) return null
+  const edited = edit(data.join('\n'))
+  if (edited === null) return null
+  const others = lines.filter((line) => line !== '' && !isData(line))
+  return [...others, `data: ${edited}`, '', ''].join('\n')
 }

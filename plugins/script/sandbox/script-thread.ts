@@ -1,6 +1,7 @@
 import { parentPort, workerData } from 'node:worker_threads'
 import { BoundedMap } from '../../../shared/bounded-map.ts'
 import { assert, unreachable } from '../../../shared/assert.ts'
+import type { PlacedSecrets, Placeholders } from '../../../shared/process/placeholders.ts'
 import {
   SCRIPT_CPU_MS_MAX,
   SCRIPT_IMAGES_MAX,
@@ -9,7 +10,6 @@ import {
   SCRIPTS_WAITING_BYTES_MAX,
 } from './bounds.ts'
 import { CallHost } from './call-host.ts'
-import { withSecrets } from './result-secrets.ts'
 import { RUNNING, RUNS, type FromScripts, type ScriptCall, type ToScripts } from './protocol.ts'
 import {
   Sandbox,
@@ -17,8 +17,13 @@ import {
   type Image,
   type Outcome,
   type Run,
+  type ScriptBody,
   type ScriptFault,
 } from './sandbox.ts'
+import type { ScriptOutput } from './changes.ts'
+import { readOutput } from './read-output.ts'
+
+const NOTHING: ScriptOutput = {}
 
 // Runs scripts sequentially. The owner terminates the thread if a run hangs.
 
@@ -208,4 +213,31 @@ function reasonOf({ reason, place }: ScriptFault): string {
 function cpuMs(): number {
   const { user, system } = process.threadCpuUsage()
   return (user + system) / 1_000
+}
+
+type Result = {
+  readonly type: 'done'
+  readonly output: string
+  readonly body: ScriptBody
+  readonly secrets: PlacedSecrets
+}
+
+/** Adds the values of the placeholders in a script's result. Only a request for a target may contain any. */
+function withSecrets(
+  { output, body }: Extract<Outcome, { type: 'done' }>,
+  { isForTarget }: Pick<ScriptCall, 'isForTarget'>,
+  placeholders: Placeholders,
+): Result | ScriptFault {
+  const found = placeholders.findIn(typeof body === 'string' ? `${output} ${body}` : output)
+  if (found.length === 0) return { type: 'done', output, body, secrets: [] }
+  const { changes, reply, state } = readOutput(output) ?? NOTHING
+  if (changes === undefined || reply !== undefined || !isForTarget) {
+    const reason = 'the response contains a Secret, which clients must not receive'
+    return { type: 'failed', reason, place: '' }
+  }
+  // These placeholders are not valid in the next call.
+  const kept: unknown =
+    state === undefined ? undefined : JSON.parse(placeholders.named(JSON.stringify(state)))
+  const secrets = [...new Map(found)]
+  return { type: 'done', output: JSON.stringify({ changes, state: kept }), body, secrets }
 }

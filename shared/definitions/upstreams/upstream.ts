@@ -268,7 +268,7 @@ export const namedUpstreamSchema = upstreamSpecSchema.refine(hasOwnTargets, {
 /** Also accepts a URL, for editors and clients that check definitions before a node expands them. */
 const NAME_OR_URL = new RegExp(`${NAME_PATTERN.source}|^[a-z]+://[^\\s/]+/?$`)
 
-/** The name of an Upstream, or its spec inline. A single URL is short for the spec (`short-forms.ts`). */
+/** The name of an Upstream, or its spec inline. A single URL is short for the spec (`parse.ts`). */
 export const upstreamSchema = z.union([
   z
     .string()

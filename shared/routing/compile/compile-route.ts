@@ -1,13 +1,14 @@
 import type { ApiErrors } from '../../definitions/api-errors.ts'
 import type { AmbiguousPaths, ApiVersion, Match, RouteSpec } from '../../definitions/api.ts'
 import { compilePredicates, type Predicate } from '../match/predicates.ts'
-import { compileMirror, compileSplit } from './compile-split.ts'
 import { normalPath } from '../match/normal-path.ts'
-import { compileRegex } from './regex.ts'
-import type { OwnPlugins, Report } from '../types.ts'
+import type { Branch, CompiledMirror, CompiledSplit, OwnPlugins, Report } from '../types.ts'
 import { compileRewrite } from '../rewrite/compile-rewrite.ts'
-import { asTargetText, withoutTrailingSlash } from './rewrite.ts'
 import { RouteEntry, type RouteTraits } from '../match/route-entry.ts'
+import type { MirrorSpec, SplitSpec } from '../../definitions/upstreams/split.ts'
+import { compileKeySource } from '../match/request-key.ts'
+import { compileRegex } from './regex.ts'
+import { asTargetText, withoutTrailingSlash } from './rewrite.ts'
 import { parseTemplate } from './template.ts'
 import { keyAt, placesOf } from './upstream-locations.ts'
 
@@ -197,4 +198,33 @@ function compileTemplatePath(path: string, report: Report): CompiledPath | null 
 /** HEAD is GET without the body (RFC 9110 9.3.2), so allowing GET allows HEAD. */
 function withHead(methods: readonly string[]): readonly string[] {
   return methods.includes('GET') && !methods.includes('HEAD') ? [...methods, 'HEAD'] : methods
+}
+
+/** Compiles a split. Returns null if it has reported issues. */
+function compileSplit(
+  spec: SplitSpec,
+  keys: readonly string[],
+  report: Report,
+): CompiledSplit | null {
+  const branches: Branch[] = []
+  for (const [at, { when, weight }] of spec.branches.entries()) {
+    const path = `split.branches.${at}.when`
+    const headers = compilePredicates(when?.headers, `${path}.headers`, report)
+    const cookies = compilePredicates(when?.cookies, `${path}.cookies`, report)
+    if (headers === null || cookies === null) return null
+    const weightDefault = when === undefined ? 1 : 0
+    branches.push({
+      upstreamKey: keys[at] ?? '',
+      weight: weight ?? weightDefault,
+      headers,
+      cookies,
+    })
+  }
+  const total = branches.reduce((sum, { weight }) => sum + weight, 0)
+  return { branches, total, isKeyed: spec.on !== undefined, on: compileKeySource(spec.on) }
+}
+
+/** Compiles a mirror. */
+function compileMirror(spec: MirrorSpec, upstreamKey: string): CompiledMirror {
+  return { upstreamKey, share: (spec.percent ?? 100) / 100 }
 }

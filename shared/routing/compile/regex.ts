@@ -1,10 +1,7 @@
 import { RE2JS, RE2JSException } from 're2js'
 import { sizeOfRegex } from './regex-size.ts'
 
-/**
- * Size of a regular expression with its repetitions expanded. Matching takes up to this many steps per character.
- * @limit Routing
- */
+/** Size of a regular expression with its repetitions expanded. Matching takes up to this many steps per character. @limit Routing */
 export const REGEX_SIZE_MAX = 2_000
 /**
  * Length of a path multiplied by the size of the expression that rewrites it. A longer path gets 414, unless it has at most 500

@@ -1,27 +1,46 @@
-import { EXPLAIN_CANDIDATES_MAX } from '../../limits.ts'
-import { candidatesOf, type Candidate } from './candidates.ts'
-import { closestTo } from './closest.ts'
-import { explainAddress } from './explain-address.ts'
+import { EXPLAIN_CANDIDATES_MAX, PATH_CHARS_MAX } from '../../limits.ts'
 import { upstreamAt, type RoutingTable } from '../compile/draft.ts'
-import { internalHost } from './hosts.ts'
-import { acceptsRest, walkOf, type Walk } from './match.ts'
-import { pluginsOf } from '../compile/compile-defaults.ts'
+import { pluginsOf, type CompiledDefaults } from '../compile/compile-defaults.ts'
 import { explainedByPlugins, fixedResponseOf } from '../compile/plugin-rules.ts'
-import { explainSettings } from './explain-settings.ts'
+import { branchByCondition, describeSplit } from '../split.ts'
+import type {
+  CompiledRoute,
+  ExplainedCandidate,
+  ExplainedRequest,
+  ExplainedSetting,
+  Explanation,
+  RequestView,
+  SettingSource,
+  StricterRoute,
+} from '../types.ts'
+import { runToEnd } from '../../steps.ts'
+import type { PluginsOrOff } from '../../plugins/schema.ts'
+import { PLUGIN_NAMES } from '../../../plugins/list.ts'
+import { optionsOf, RULES } from '../../plugins/manifests.ts'
+import { endOfLiterals, endOfSegment, hashOfRange } from '../bytes.ts'
+import { find } from '../hash-map.ts'
+import type { Variable } from '../../text/value-template.ts'
+import { encoded } from '../rewrite/address.ts'
+import { rewriteAddress, type WriteVariable } from '../rewrite/address-rewrite.ts'
+import { pathValue } from '../compile/template.ts'
+import { internalHost, isInternalHost } from './hosts.ts'
+import { acceptsRest, walkOf, type Walk } from './match.ts'
 import { isStricter, otherRoutes } from './other-readings.ts'
 import { explainPattern, matchesAnyValue, matchesPattern } from './predicates.ts'
 import { queryValues } from './query-parameters.ts'
 import type { RouteEntry } from './route-entry.ts'
-import { explainOrder } from './routes.ts'
-import { branchByCondition, describeSplit } from '../split.ts'
-import type {
-  ExplainedCandidate,
-  ExplainedRequest,
-  Explanation,
-  RequestView,
-  StricterRoute,
-} from '../types.ts'
-import { runToEnd } from '../../steps.ts'
+import { compareRoutes, explainOrder } from './routes.ts'
+import { hostsOf, levelsOf, type HostIndex } from './host-index.ts'
+import { routesAt, routesIn, type PathIndex, type Slot } from './path-index.ts'
+
+/** A route whose host and literal texts match a request. */
+type Candidate = {
+  readonly route: RouteEntry
+  /** The host pattern, or `*` for any host. */
+  readonly host: string
+  /** How many bytes of the path its literal texts and whole segments have matched. */
+  readonly at: number
+}
 
 /**
  * Explains the decision of `matchRoute`: the route, and why the other candidates lost, in the order in which they are tried.
@@ -171,4 +190,199 @@ function whyLater(matched: Candidate | null, candidate: Candidate): string {
     return `less specific: host ${candidate.host} after ${matched.host}`
   }
   return explainOrder(matched.route, candidate.route)
+}
+
+type Layer = { readonly from: SettingSource; readonly plugins: PluginsOrOff | null | undefined }
+
+/** Lists the plugins, `errors` and `https` of a route, and where each is configured: Defaults, the API or the route. */
+function explainSettings(
+  defaults: CompiledDefaults,
+  { ownPlugins, traits: { isHttpsOnly, ownErrors } }: CompiledRoute,
+): readonly ExplainedSetting[] {
+  const layers: readonly Layer[] = [
+    { from: 'Defaults', plugins: ownPlugins.isInternal ? null : defaults.plugins },
+    { from: 'Api', plugins: ownPlugins.api },
+    { from: 'route', plugins: ownPlugins.route },
+  ]
+  const settings = PLUGIN_NAMES.flatMap((name) => settingOf(name, layers))
+  if (ownErrors !== null) settings.push({ name: 'errors', from: ['Api'] })
+  else if (defaults.errors !== null) settings.push({ name: 'errors', from: ['Defaults'] })
+  if (isHttpsOnly) settings.push({ name: 'https', from: ['Api'] })
+  return settings
+}
+
+function settingOf(plugin: string, layers: readonly Layer[]): readonly ExplainedSetting[] {
+  const name = `plugins.${plugin}`
+  let from: readonly SettingSource[] = []
+  let isOff = false
+  let inherited: unknown
+  const merge = RULES.get(plugin)?.merge
+  for (const { from: here, plugins } of layers) {
+    const options = optionsOf(plugins, plugin)
+    if (options === undefined) continue
+    // A plugin counts as disabled only if a lower level enables it.
+    if (options === false && (from.length === 0 || isOff)) continue
+    const isMerged =
+      options && inherited && merge && merge(inherited as never, options as never) !== options
+    from = isMerged ? [...from, here] : [here]
+    inherited = options
+    isOff = options === false
+  }
+  if (from.length === 0) return []
+  return [isOff ? { name, from, off: true } : { name, from }]
+}
+
+/**
+ * Yields the routes that `matchRoute` would try, in the same order, without stopping at a match. For explanations, not
+ * for serving.
+ */
+function* candidatesOf(hosts: HostIndex, walk: Walk): Generator<Candidate> {
+  for (const { host, paths } of levelsOf(hosts, walk.request.host)) {
+    const routes = new Set(routesAlong(paths, walk, 0))
+    for (const route of [...routes].sort(compareRoutes)) {
+      const at = endOfLiterals(route, walk.path)
+      // Skip exact paths and templates that end before the path does. They would only be noise.
+      const isNoise = at < 0 || (route.end === 'end' && at < walk.path.length)
+      if (!isNoise) yield { route, host, at }
+    }
+  }
+}
+
+/** Yields every route that may have a text at any position of the path, whether or not a segment ends there. */
+function* routesAlong(index: PathIndex, walk: Walk, start: number): Generator<RouteEntry> {
+  if (index === null) return
+  if (index.end !== 'several') {
+    yield index
+    return
+  }
+  const end = Math.min(walk.path.length, start + TEXT_BYTES_MAX)
+  for (let at = start; at <= end; at++) {
+    const hash = hashOfRange(walk.path, start, at)
+    yield* routesFrom(find(index.bounded, hash, null), walk, at + 1)
+    yield* routesFrom(find(index.loose, hash, null), walk, at)
+  }
+}
+
+/** Each UTF-16 code unit becomes at most three bytes. */
+const TEXT_BYTES_MAX = 3 * PATH_CHARS_MAX
+
+function* routesFrom(place: Slot | undefined, walk: Walk, at: number): Generator<RouteEntry> {
+  if (place === undefined) return
+  yield* routesAt(place)
+  const end = endOfSegment(walk.path, at)
+  if (end > at && place.end === 'several') yield* routesAlong(place.wild, walk, end)
+}
+
+/** Checking more routes would block a node for too long. */
+const ROUTES_LOOKED_AT_MAX = 20_000
+
+/**
+ * Finds the route closest to a request that has no candidate. Prefers routes for the request's host, then the most similar path.
+ * Returns null if there are no routes.
+ */
+function closestTo(
+  { hosts }: RoutingTable,
+  { host, path }: RequestView,
+): ExplainedCandidate | null {
+  const fitting = new Set(levelsOf(hosts, host).map((level) => level.host))
+  let best: { readonly route: RouteEntry; readonly host: string; readonly score: number } | null =
+    null
+  let left = ROUTES_LOOKED_AT_MAX
+  for (const [pattern, paths] of hostsOf(hosts)) {
+    if (isInternalHost(pattern.name) && pattern.name !== host) continue
+    const isHosts = fitting.has(pattern.text)
+    for (const route of routesIn(paths)) {
+      if (left-- === 0) break
+      const hostScore = isHosts ? path.length + host.length + 1 : likeness(pattern.text, host)
+      const score = likeness(route.path, path) + hostScore
+      if (best === null || score > best.score) best = { route, host: pattern.text, score }
+    }
+  }
+  if (best === null) return null
+  const { route } = best
+  const isHosts = fitting.has(best.host)
+  const reason = isHosts
+    ? `path ${path} is not ${route.path}`
+    : `host ${host === '' ? 'none' : host} is not ${best.host}`
+  return {
+    api: route.api,
+    route: route.at,
+    host: best.host,
+    match: route.traits.match,
+    path: route.path,
+    reason,
+  }
+}
+
+/** Counts the characters that two texts share at their start and end. Shorter texts win ties. */
+function likeness(a: string, b: string): number {
+  const most = Math.min(a.length, b.length)
+  let before = 0
+  while (before < most && a[before] === b[before]) before++
+  let behind = 0
+  while (behind < most - before && a.at(-1 - behind) === b.at(-1 - behind)) behind++
+  return before + behind - a.length / PATH_CHARS_MAX
+}
+
+type Explained = Pick<
+  NonNullable<Explanation['matched']>,
+  'targetPath' | 'targetQuery' | 'targetMethod'
+>
+
+/** Returns the address that the target would receive. Variables that only a gateway can resolve are left as written. */
+function explainAddress(route: CompiledRoute, request: RequestView): Explained {
+  const { rewrite, rewritePath } = route.traits
+  const { method, path, query } = request
+  if (rewrite === null) return explained(rewritePath(path), query, null)
+  const write = (isWhole: boolean): WriteVariable => {
+    return (variable) => {
+      const value = valueOf(variable, route, request)
+      if (value === undefined || (value === null && isWhole)) return textOf(variable)
+      return value === null ? null : encoded(value)
+    }
+  }
+  const rewritten = { rewritePath, rewrite }
+  let address = rewriteAddress(rewritten, { path, query }, write(false))
+  // A gateway refuses such a request. The name of the missing value is more informative than an address without it.
+  if (address === 'no-value') address = rewriteAddress(rewritten, { path, query }, write(true))
+  const { path: targetPath, query: targetQuery } =
+    typeof address === 'string' ? { path, query } : address
+  const isOther = rewrite.method !== null && rewrite.method !== method
+  return explained(targetPath, targetQuery, isOther ? rewrite.method : null)
+}
+
+function explained(path: string, query: string, method: string | null): Explained {
+  return {
+    targetPath: path,
+    ...(query !== '' && { targetQuery: query }),
+    ...(method !== null && { targetMethod: method }),
+  }
+}
+
+/** Returns the value of a variable. Null: the request has none. Undefined: only a gateway knows it. */
+function valueOf(
+  { name, of }: Variable,
+  { path: template, traits: { match } }: CompiledRoute,
+  request: RequestView,
+): string | null | undefined {
+  switch (name) {
+    case 'header':
+      return request.header(of.toLowerCase()) ?? null
+    case 'query':
+      return queryValues(request.query, of)[0] ?? null
+    case 'request.method':
+      return request.method
+    case 'request.path':
+      return request.path
+    case 'request.uri':
+      return request.query === '' ? request.path : `${request.path}?${request.query}`
+    case 'path':
+      return match === 'template' ? pathValue(template, request.path, of) : null
+    default:
+      return undefined
+  }
+}
+
+function textOf({ name, of }: Variable): string {
+  return `{{${of === '' ? name : `${name}.${of}`}}}`
 }

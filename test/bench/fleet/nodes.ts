@@ -4,7 +4,7 @@ import { readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { createSecureContext, type SecureContext } from 'node:tls'
 import { Agent } from 'undici'
-import { newKey } from '../../../gateway/control/client-pair.ts'
+import { newKey } from '../../../gateway/control/control-access.ts'
 import { signEnrolment } from '../../../shared/protocols/enrolment.ts'
 import { Fleet, until, type Process, type Json } from '../../processes/processes.ts'
 

@@ -14,7 +14,7 @@ import {
   UnreadInput,
 } from '../../../control-plane/base/stored-definition.ts'
 import { OWN_RELEASE } from '../../../shared/features.ts'
-import { ENTRY_BYTES_MAX } from '../../../shared/limits.ts'
+import { ENTRY_BYTES_MAX } from '../../../control-plane/limits.ts'
 import { api, del, put, write } from './samples.ts'
 
 const COMMAND = write([put(api('pets', null, { team: 'käse 🧀' }), 3), del('Upstream', 'old')], {

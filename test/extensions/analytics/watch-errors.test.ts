@@ -2,8 +2,7 @@
 // as gateways send them, while `apply` watches.
 import { randomUUID } from 'node:crypto'
 import { describe, expect, test, type TestContext } from 'vitest'
-import { affectedApis } from '../../../extensions/analytics/commands/affected-apis.ts'
-import { findFault } from '../../../extensions/analytics/commands/error-watch.ts'
+import { affectedApis, findFault } from '../../../extensions/analytics/commands/error-watch.ts'
 import { encodeRecords } from '../../../shared/records/codec.ts'
 import { call } from '../../conformance/api-client.ts'
 import { ANALYTICS } from './store/store-options.ts'

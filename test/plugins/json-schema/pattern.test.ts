@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { withDeadline } from '../../../plugins/validate/deadline.ts'
+import { withDeadline } from '../../../plugins/validate/plugin.ts'
 import { compilePattern } from '../../../plugins/validate/json-schema/pattern.ts'
 import { Run } from '../../../plugins/validate/json-schema/run.ts'
 import { processorMs } from '../../processor-time.ts'

@@ -5,8 +5,13 @@ import { otherWork } from '../../../../shared/process/turns.ts'
 import type { Clock } from '../../../clock.ts'
 import type { BackupReport, ControlPlane, OutgoingBackup } from '../../../ports.ts'
 import { unfinishedBackup } from '../save-backup.ts'
-import { backupName, readBackupName, type BackupOwner, type KeptBackup } from './backup-name.ts'
 import type { BackupDestination } from './backup-destination.ts'
+
+/** The owner of a backup. A null `node` means the whole cluster. */
+type BackupOwner = { readonly clusterId: string; readonly node: string | null }
+
+/** A stored backup. */
+type KeptBackup = { readonly name: string; readonly atMs: number; readonly revision: number }
 
 const CHECK_MS = 1_000
 /** A failed backup is retried after this time, or earlier if backups are made more often. */
@@ -216,4 +221,27 @@ async function* piecesOf(backup: OutgoingBackup, signal: AbortSignal): AsyncGene
     yield piece
     await otherWork()
   }
+}
+
+/** The name of a backup, such as `raftway-1a2b3c4d-n1-20261224T180000.000Z-42.backup`. */
+export function backupName(owner: BackupOwner, atMs: number, revision: number): string {
+  const time = new Date(atMs).toISOString().replace(/[-:]/g, '')
+  return `${beginningOf(owner)}${time}-${revision}.backup`
+}
+
+/** Parses the name of a backup. Returns null for other owners' files, which must never be deleted. */
+function readBackupName(owner: BackupOwner, name: string): KeptBackup | null {
+  const beginning = beginningOf(owner)
+  if (!name.startsWith(beginning)) return null
+  const parts =
+    /^(\d{4})(\d\d)(\d\d)T(\d\d)(\d\d)(\d\d\.\d{3})Z-(\d{1,16})\.backup$/.exec(
+      name.slice(beginning.length),
+    ) ?? []
+  const [, year, month, day, hour, minute, second, revision] = parts
+  const atMs = Date.parse(`${year}-${month}-${day}T${hour}:${minute}:${second}Z`)
+  return Number.isNaN(atMs) ? null : { name, atMs, revision: Number(revision) }
+}
+
+function beginningOf({ clusterId, node }: BackupOwner): string {
+  return `raftway-${clusterId.slice(0, 8)}-${node === null ? '' : `${node}-`}`
 }

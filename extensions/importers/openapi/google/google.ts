@@ -1,20 +1,23 @@
-import { memberOf, type JsonObject } from '../../../../shared/text/json.ts'
+import { isObject, memberOf, type JsonObject } from '../../../../shared/text/json.ts'
 import type { ImportInput } from '../../source.ts'
 import { checksOf, type Fault, type Plugins } from '../checks.ts'
 import type { ApiDocument, Operation } from '../document.ts'
 import { routePath, type RoutePath } from '../route-path.ts'
 import { withFront, type Reading, type Served } from '../served.ts'
 import { listOf, membersOf, pathOfServer, textOf, urlOf } from '../servers.ts'
-import {
-  backendOf,
-  rewriteFor,
-  upstreamOfBackend,
-  withWildcards,
-  type Backend,
-} from './backends.ts'
-import { googleErrors, wrongMethods } from './errors.ts'
-import { quotasOf } from './quotas.ts'
+import { allowedName } from '../../parts/names.ts'
+import { addressOf, upstreamOf, type Address } from '../address.ts'
 import { googleScheme } from './schemes.ts'
+
+/** Where Google's gateway sends the requests of an operation. */
+type Backend = {
+  readonly address: Address
+  /** The URL is complete: the request path is not appended. */
+  readonly isConstant: boolean
+  readonly deadlineMs: number
+  /** The gateway presented its own token to the target. */
+  readonly hasOwnToken: boolean
+}
 
 /** Extensions that are read here, or that change nothing for requests. */
 const KNOWN = new Set([
@@ -189,4 +192,176 @@ function notesOn(served: readonly Served[], backends: readonly Backend[]): reado
         ]
       : []),
   ]
+}
+
+const UNREGISTERED =
+  "UNAUTHENTICATED:Method doesn't allow unregistered callers (callers without established identity). Please use API Key or " +
+  'other form of API consumer identity to call this API.'
+
+const UNAVAILABLE = 'upstream connect error or disconnect/reset before headers'
+
+/** `errors` for an API whose clients expect the errors of Google's gateway. */
+function googleErrors(): object {
+  return {
+    templates: { json: '{"message":{{message}},"code":{{status}}}' },
+    statuses: {
+      API_KEY_INVALID: 400,
+      API_KEY_EXPIRED: 400,
+      UPSTREAM_UNREACHABLE: 503,
+      UPSTREAM_BAD_RESPONSE: 503,
+    },
+    messages: {
+      API_KEY_MISSING: UNREGISTERED,
+      API_KEY_INVALID: 'INVALID_ARGUMENT:API key not valid. Please pass a valid API key.',
+      API_KEY_EXPIRED: 'INVALID_ARGUMENT:API key expired. Please renew the API key.',
+      TOKEN_MISSING: 'Jwt is missing',
+      TOKEN_INVALID: 'Jwt verification fails',
+      TOKEN_EXPIRED: 'Jwt is expired',
+      UPSTREAM_UNREACHABLE: UNAVAILABLE,
+      UPSTREAM_BAD_RESPONSE: UNAVAILABLE,
+      UPSTREAM_TIMEOUT: 'upstream request timeout',
+    },
+  }
+}
+
+/** A route for each path that answers all other methods with 405. */
+function wrongMethods(served: readonly Served[]): readonly Served[] {
+  const paths = new Map(served.map((route) => [route.path.shape, route]))
+  for (const { method, path } of served) if (method === null) paths.delete(path.shape)
+  return [...paths.values()].map(({ path }): Served => {
+    const message = `The current request is matched to the defined url template "${path.path}" but its http method is not allowed`
+    const reply = {
+      status: 405,
+      headers: { 'Content-Type': 'application/json' },
+      body: JSON.stringify({ message, code: 405 }),
+    }
+    return { path, method: null, upstream: null, plugins: { reply } }
+  })
+}
+
+type Limit = { readonly name: string; readonly metric: string; readonly perMinute: number }
+
+/** Per-key limits from `x-google-management` and `x-google-quota`. They apply across all gateways. */
+function quotasOf(
+  { root }: ApiDocument,
+  operations: readonly Operation[],
+  api: string,
+): (operation: Operation) => JsonObject | null {
+  const limits = limitsOf(root)
+  const costsOf = ({ value }: Pick<Operation, 'value'>): JsonObject => {
+    const quota = membersOf(value['x-google-quota'] ?? root['x-google-quota'])
+    return membersOf(quota['metricCosts'] ?? quota)
+  }
+  const costs = new Set(operations.map((operation) => JSON.stringify(costsOf(operation))))
+  // Without a bucket, each route would count separately.
+  const bucket = costs.size > 1 ? { bucket: allowedName(api) || 'api' } : {}
+  return (operation) => {
+    const own = costsOf(operation)
+    const used = limits.flatMap(({ name, metric, perMinute }) => {
+      const cost = Number(own[metric] ?? 0)
+      if (!(cost > 0)) return []
+      const more = { ...(cost !== 1 && { cost }), ...bucket }
+      return [{ name, limit: perMinute, windowMs: 60_000, by: 'key', ...more, scope: 'cluster' }]
+    })
+    return used.length === 0 ? null : { 'rate-limit': { limits: used } }
+  }
+}
+
+function limitsOf(root: JsonObject): readonly Limit[] {
+  const old = membersOf(membersOf(root['x-google-management'])['quota'])['limits']
+  const now = membersOf(membersOf(root['x-google-api-management'])['quota'])['limits']
+  const named = Object.entries(membersOf(now)).map(([name, limit]) => ({
+    ...membersOf(limit),
+    name,
+  }))
+  return [...listOf(old), ...named].filter(isObject).map((limit, at) => {
+    const { name, metric, values } = limit
+    const perMinute = isObject(values) ? values['STANDARD'] : values
+    return {
+      name: allowedName(textOf(name)) || `limit-${at + 1}`,
+      metric: textOf(metric),
+      perMinute: Number(perMinute ?? 0),
+    }
+  })
+}
+
+const DEADLINE_SECONDS = 15
+/** The name of the parameters that stand for `*` and `**`. */
+const WILDCARD = '_any'
+/** Our default timeout for a response head. */
+const FIRST_BYTE_MS = 30_000
+
+/** Returns the backend of an operation, or else of the document, or why there is none. */
+function backendOf(
+  { root, placeOf }: ApiDocument,
+  { target }: ImportInput['options'],
+  operation?: Pick<Operation, 'value' | 'place'>,
+): Backend | Fault {
+  const name = 'x-google-backend'
+  const own = operation?.value[name]
+  const given = own ?? root[name]
+  const place = own === undefined ? placeOf(name) : `${operation?.place}.${name}`
+  if (given === undefined) return localBackend(target, placeOf(name))
+  const named = memberOf(membersOf(root['x-google-api-management'])['backends'], textOf(given))
+  const at =
+    typeof given === 'string' ? placeOf(`x-google-api-management.backends.${given}`) : place
+  const backend = membersOf(typeof given === 'string' ? named : given)
+  const text = textOf(backend['address'])
+  // A backend without an address runs next to the gateway.
+  const address = addressOf(text || (target ?? ''))
+  if (address === null) {
+    const why = text === '' ? 'there is no address' : `${text} is not a usable target address`
+    return { place: `${at}.address`, text: `${why}. Write the real one into the document` }
+  }
+  const translation = backend['path_translation'] ?? backend['pathTranslation']
+  const isConstant =
+    text === ''
+      ? false
+      : translation === undefined
+        ? own !== undefined
+        : translation !== 'APPEND_PATH_TO_ADDRESS'
+  const deadline = Number(backend['deadline'] ?? 0) || DEADLINE_SECONDS
+  return {
+    address: { ...address, isHttp2: address.isHttp2 || backend['protocol'] === 'h2' },
+    isConstant,
+    deadlineMs: Math.ceil(deadline * 1_000),
+    hasOwnToken: (backend['disable_auth'] ?? backend['disableAuth']) !== true,
+  }
+}
+
+/** Without `x-google-backend`, the API runs beside the gateway, at an address that only the command line has. */
+function localBackend(target: string | undefined, place: string): Backend | Fault {
+  const address = addressOf(target ?? '')
+  if (address === null) {
+    return {
+      place,
+      text: 'the document specifies no backend. Specify the address of the API with --target URL',
+    }
+  }
+  const deadlineMs = DEADLINE_SECONDS * 1_000
+  return { address, isConstant: false, deadlineMs, hasOwnToken: false }
+}
+
+function upstreamOfBackend({ address, deadlineMs }: Backend): object {
+  const isLong = deadlineMs > FIRST_BYTE_MS
+  const timeouts = { requestMs: deadlineMs, ...(isLong && { firstByteMs: deadlineMs }) }
+  return upstreamOf(address, { timeouts })
+}
+
+/** Writes the segments `*` and `**` of a path as parameters. */
+function withWildcards(path: string): string {
+  return path.replaceAll(
+    /(?<=\/)\*(\*?)(?=\/|$)/g,
+    (_, more: string) => `{${WILDCARD}${more === '' ? '' : '=**'}}`,
+  )
+}
+
+/** The path for the target. With a constant address, parameters of the path go into the query. */
+function rewriteFor({ address, isConstant }: Backend, path: RoutePath): JsonObject | undefined {
+  if (!isConstant) return withFront(address.path, path)
+  const to = `${address.wholePath}${address.query === '' ? '' : `?${address.query}`}`
+  const named = path.parameters.filter(({ name }) => name !== WILDCARD)
+  if (named.length === 0) return { to }
+  const set = named.map(({ name, as }) => [name, `{{path.${as}}}`])
+  return { to, query: { set: Object.fromEntries(set) } }
 }

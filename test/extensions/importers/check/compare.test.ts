@@ -1,8 +1,5 @@
 import { expect, test } from 'vitest'
-import {
-  changesBetween,
-  type CheckResponse,
-} from '../../../../extensions/importers/check/compare.ts'
+import { changesBetween, type CheckResponse } from '../../../../extensions/importers/check/check.ts'
 
 function response(
   status: number,

@@ -1,6 +1,5 @@
 import { expect, test } from 'vitest'
-import { pathFor } from '../../../../extensions/importers/check/regex-example.ts'
-import { requestsFor } from '../../../../extensions/importers/check/requests.ts'
+import { pathFor, requestsFor } from '../../../../extensions/importers/check/requests.ts'
 import type { ApiSpec } from '../../../../shared/definitions/api.ts'
 import type { DefinitionInput } from '../../../../shared/definitions/kinds.ts'
 

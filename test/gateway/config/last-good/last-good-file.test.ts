@@ -7,7 +7,7 @@ import {
   LastGoodFile,
   type SavedConfig,
 } from '../../../../gateway/config/last-good/last-good-file.ts'
-import { LastGoodDecoder } from '../../../../gateway/config/last-good/last-good-decoder.ts'
+import { LastGoodDecoder } from '../../../../gateway/config/last-good/last-good-reading.ts'
 import { ConsumerStore } from '../../../../gateway/callers/consumers/consumer-store.ts'
 import { ConfigHash } from '../../../../shared/config-hash.ts'
 import { Alarms } from '../../../../shared/alarms.ts'

@@ -4,8 +4,11 @@
  */
 import { expect, test } from 'vitest'
 import { LogFormat } from '../../../../gateway/request/records/log-format.ts'
-import { requestRecord, type Recorded } from '../../../../gateway/request/records/request-record.ts'
-import { recordedQuery } from '../../../../gateway/request/records/masks.ts'
+import {
+  recordedQuery,
+  requestRecord,
+  type Recorded,
+} from '../../../../gateway/request/records/request-record.ts'
 import { RecordLines } from '../../../../gateway/request/records/record-lines.ts'
 import type { RecordSettings } from '../../../../gateway/request/records/settings.ts'
 import type { RequestContext } from '../../../../gateway/request/context.ts'

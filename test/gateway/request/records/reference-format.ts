@@ -1,7 +1,10 @@
 // A second implementation of the record formats, simple enough to be right: strings, and JSON.stringify for each value.
-import { recordedQuery, recordedReferer } from '../../../../gateway/request/records/masks.ts'
+import {
+  recordedQuery,
+  recordedReferer,
+  type Timing,
+} from '../../../../gateway/request/records/request-record.ts'
 import type { RecordSettings } from '../../../../gateway/request/records/settings.ts'
-import type { Timing } from '../../../../gateway/request/records/request-record.ts'
 import type { RequestContext } from '../../../../gateway/request/context.ts'
 import { RECORD_TEXT_CHARS_MAX } from '../../../../shared/limits.ts'
 

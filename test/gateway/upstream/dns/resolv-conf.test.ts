@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { parseHosts } from '../../../../gateway/upstream/dns/hosts-file.ts'
+import { parseHosts } from '../../../../gateway/upstream/dns/resolver.ts'
 import { namesToAsk, parseResolvConf } from '../../../../gateway/upstream/dns/resolv-conf.ts'
 
 test('a resolv.conf is read as in resolv.conf(5)', () => {

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { PURGES_KNOWN_MAX, PurgeLog } from '../../../../plugins/cache/store/purge-log.ts'
+import { PurgeLog, PURGES_KNOWN_MAX } from '../../../../plugins/cache/store/worker-cache.ts'
 import type { PurgeSpec } from '../../../../shared/definitions/purge.ts'
 
 function told(log: PurgeLog, purges: PurgeSpec['purges'], forgotten = 0): PurgeLog {

@@ -151,14 +151,14 @@ describe('a login by Defaults', () => {
 })
 
 test('an unknown plugin in Defaults is refused with its path', () => {
-  const result = compileTable([defaults({ plugins: { 'key-aut': {} } as PluginSet })])
+  const result = compileTable([defaults({ plugins: { 'key-aut': {} } })])
   expect(result.ok ? [] : result.issues.map(({ path, message }) => `${path}: ${message}`)).toEqual([
     'spec.plugins.key-aut: unknown plugin "key-aut", did you mean "key-auth"?',
   ])
 })
 
 describe('a gateway that cannot use Defaults', () => {
-  const unusable = defaults({ plugins: { unknown: {} } as PluginSet })
+  const unusable = defaults({ plugins: { unknown: {} } })
 
   test('serves no API that may rely on their protection', () => {
     const { table, quarantined } = adopt(

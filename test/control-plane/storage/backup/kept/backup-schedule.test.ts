@@ -3,8 +3,10 @@ import { readdir, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, test, type TestContext } from 'vitest'
 import { backupFolder } from '../../../../../control-plane/storage/backup/kept/backup-folder.ts'
-import { backupName } from '../../../../../control-plane/storage/backup/kept/backup-name.ts'
-import { BackupSchedule } from '../../../../../control-plane/storage/backup/kept/backup-schedule.ts'
+import {
+  backupName,
+  BackupSchedule,
+} from '../../../../../control-plane/storage/backup/kept/backup-schedule.ts'
 import { SILENT } from '../../../../../shared/logger.ts'
 import { until } from '../../../../conformance/api-client.ts'
 import { clusterForTest } from '../../../../nodes/support.ts'

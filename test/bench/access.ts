@@ -5,7 +5,8 @@
 // The last servers do the same with a million Consumers: one caller all the time, a thousand in turn, and all in turn.
 // The last two are compared with a plain server that gets the same requests.
 // BENCH_ROUNDS, BENCH_ROUND_MS, BENCH_CONSUMERS (default 1,000) and BENCH_MANY (1,000,000; 0 disables it) change the
-// size.
+// size. BENCH_BEFORE=DIR instead compares each variant with the checkout in DIR. Both get their load at the same time and share the
+// core, so that a change in the machine's speed affects them equally.
 import { join } from 'node:path'
 import { LastGoodFile } from '../../gateway/config/last-good/last-good-file.ts'
 import { EMPTY_HASH } from '../../gateway/config/config-replica.ts'
@@ -20,7 +21,7 @@ import { BenchServer, type Place } from './proxy/bench-server.ts'
 import { apply, type Load } from './proxy/loads.ts'
 import { PEERS, startPeer, startTarget } from './proxy/peers.ts'
 
-const RAFTWAY = join(import.meta.dirname, '../../bin/raftway.js')
+const ROOT = join(import.meta.dirname, '../..')
 /** Prefix of the API keys. The number of the Consumer follows. */
 const KEY = 'rwk_of-the-bench-'
 /** Callers who repeat their requests, among many. */
@@ -107,6 +108,20 @@ export async function run(): Promise<void> {
     running.push(target)
     const rows: Row[] = []
     const consumerStore = storeOf(consumers)
+    const before = env['BENCH_BEFORE']
+    if (before !== undefined) {
+      for (const variant of VARIANTS) {
+        const pair = await Promise.all(
+          [ROOT, before].map((root) => startVariant(variant, target.port, consumerStore, root)),
+        )
+        running.push(...pair)
+        await compare(
+          pair.map((server) => ({ name: variant.name, server, load: LOAD, consumers })),
+          { rounds, seconds, program: wrk },
+        )
+      }
+      return
+    }
     for (const variant of VARIANTS) {
       const server = await startVariant(variant, target.port, consumerStore)
       running.push(server)
@@ -151,6 +166,27 @@ export async function run(): Promise<void> {
   }
 }
 
+/** Prints the processor time of the first server relative to that of the second. */
+async function compare(
+  pair: readonly Row[],
+  { rounds, seconds, program }: Parameters<typeof measure>[1],
+): Promise<void> {
+  await Promise.all(pair.map((row) => once(row, program, 2 * WARM_UP_SECONDS)))
+  const ratios: number[] = []
+  for (let round = 0; round < rounds; round++) {
+    const [ours, other] = await Promise.all(pair.map((row) => once(row, program, seconds)))
+    ratios.push((ours?.cpuUs ?? Number.NaN) / (other?.cpuUs ?? Number.NaN))
+  }
+  const [least, most] = [Math.min(...ratios), Math.max(...ratios)]
+  printFigure({
+    bench: 'access',
+    server: pair[0]?.name ?? '',
+    cpuRatioToBefore: percentile(ratios, 0.5),
+    least,
+    most,
+  })
+}
+
 async function measure(
   rows: readonly Row[],
   how: { readonly rounds: number; readonly seconds: number; readonly program: string },
@@ -191,11 +227,19 @@ function startVariant(
   { name, plugins, options }: Variant,
   targetPort: number,
   consumerStore: ConsumerStore,
+  root = ROOT,
 ): Promise<BenchServer> {
   const prepare = async ({ dir, port }: Place): Promise<readonly string[]> => {
     const data = join(dir, 'data')
     await save(data, { plugins, targetPort, consumerStore })
-    const command = [process.execPath, RAFTWAY, 'gateway', 'start', '--workers', '1']
+    const command = [
+      process.execPath,
+      join(root, 'bin/raftway.js'),
+      'gateway',
+      'start',
+      '--workers',
+      '1',
+    ]
     command.push('--log-level', 'error', '--data-dir', data)
     command.push('--control', 'http://127.0.0.1:9', '--status', '127.0.0.1:0')
     return [...command, '--http', `127.0.0.1:${port}`, ...options]

@@ -1,5 +1,6 @@
 import { MessagePort } from 'node:worker_threads'
 import { createBirpc, type BirpcReturn } from 'birpc'
+import { describeError } from '../../shared/errors.ts'
 
 /** A worker thread, or the port to its parent. */
 type Channel = {
@@ -9,6 +10,14 @@ type Channel = {
 
 /** The functions of another thread. A call returns a promise, and `asEvent` sends it without waiting for a result. */
 export type Remote<Functions extends object> = BirpcReturn<Functions, object>
+
+/** A message of birpc: its type and id, and either the arguments of a call or a result. */
+type Message = {
+  readonly t: string
+  readonly i?: string
+  readonly a?: readonly unknown[]
+  readonly r?: unknown
+}
 
 const MOVED = new WeakSet<object>()
 
@@ -28,8 +37,15 @@ export function connectThread<Theirs extends object>(
   functions: object,
 ): Remote<Theirs> {
   return createBirpc<Theirs, object>(functions, {
-    post: (message: { readonly a?: readonly unknown[]; readonly r?: unknown }) =>
-      channel.postMessage(message, (message.a ?? [message.r]).flatMap(transferable)),
+    post(message: Message) {
+      try {
+        channel.postMessage(message, (message.a ?? [message.r]).flatMap(transferable))
+      } catch (error) {
+        if (message.a !== undefined) throw error
+        // A result or an error that cannot be cloned fails its call. birpc would end this thread.
+        channel.postMessage({ t: message.t, i: message.i, e: new Error(describeError(error)) }, [])
+      }
+    },
     on: (listener) => void channel.on('message', listener),
     timeout: -1,
     // birpc would silently drop an exception in an event.

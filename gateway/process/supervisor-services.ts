@@ -3,7 +3,12 @@ import { describeError, RaftwayError } from '../../shared/errors.ts'
 import { makeCounterMemory, type CounterMemory } from '../callers/limits/counter-memory.ts'
 import { releaseWorker } from '../callers/limits/counters.ts'
 import type { PluginService } from '../request/phases/plugin.ts'
-import type { SupervisorHost, SupervisorPart } from '../request/phases/service.ts'
+import {
+  type SupervisorHost,
+  type SupervisorPart,
+  closed,
+  serviceFailure,
+} from '../request/phases/service.ts'
 
 /** Returns the host for the service of a plugin. It may replace the functions that `SupervisorServices` provides. */
 type HostOf = (
@@ -37,6 +42,8 @@ export class SupervisorServices {
       })
       try {
         const part = (await definition.inSupervisor?.(host)) ?? {}
+        // Workers get a clone. If that fails there, the error cannot name the plugin.
+        structuredClone(part.shared)
         this.#parts.set(plugin, { part, warn: host.warn })
       } catch (error) {
         const detail = `the service of the plugin "${plugin}" cannot start: ${describeError(error)}`
@@ -66,7 +73,7 @@ export class SupervisorServices {
 
   /** Never rejects. */
   close(): Promise<void> {
-    return this.#notify((part) => part.close?.())
+    return this.#notify((part) => closed(part.close?.()))
   }
 
   async #notify(event: (part: SupervisorPart) => Promise<void> | void): Promise<void> {
@@ -74,7 +81,7 @@ export class SupervisorServices {
       try {
         await event(part)
       } catch (error) {
-        warn({ plugin, phase: 'service', reason: describeError(error) }, 'a plugin threw an error')
+        warn(serviceFailure(plugin, error), 'a plugin threw an error')
       }
     })
     await Promise.all(all)

@@ -159,12 +159,10 @@ export class Supervisor {
     })
     this.#sinks = this.#makeSinks(guard)
     this.#pool = new WorkerPool({
-      ...settings,
+      settings,
       deliveries: this.#deliveries,
-      addresses: { http: settings.http, https: settings.https },
       logger,
       alarms: this.#alarms,
-      metricsLevel: settings.metrics,
       consumerStore: this.#served.replica.consumerStore.memory,
       usage: this.#usage,
       counts: this.#counts,
@@ -174,10 +172,7 @@ export class Supervisor {
       denied,
       warn: (fields, message) => this.#warnings.say(fields, message),
       ownPorts: [settings.http.port, settings.https?.port ?? 0, settings.status.port],
-      records:
-        records === null || this.#records === null
-          ? null
-          : { settings: records.settings, file: this.#records },
+      records: this.#records,
       whole: () =>
         this.#step === 0 ? null : { parts: this.#served.whole(), to: this.#position() },
       onApplied: (applied) => this.#onApplied(applied),

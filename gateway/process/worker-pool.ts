@@ -3,37 +3,32 @@ import { createServer } from 'node:net'
 import { backoffMs } from '../../shared/backoff.ts'
 import type { AffinityMemory } from '../base/affinity-key.ts'
 import type { DenyList } from '../../shared/addresses/denied-targets.ts'
-import type { SealKeys } from '../../shared/definitions/secrets/seal.ts'
 import { RaftwayError } from '../../shared/errors.ts'
 import type { Alarms } from '../../shared/alarms.ts'
 import type { Logger } from '../../shared/logger.ts'
-import type { ClientBounds } from '../downstream/client-bounds.ts'
 import type { WorkerChange } from '../config/served-config.ts'
 import type { ConsumerMemory } from '../callers/consumers/consumer-memory.ts'
 import type { Webhooks } from '../observe/events/webhooks.ts'
 import { makeCounterMemory, type CounterMemory } from '../callers/limits/counter-memory.ts'
 import { releaseWorker } from '../callers/limits/counters.ts'
-import type { MetricsLevel, MetricsMemory } from '../base/metrics/slots.ts'
+import type { MetricsMemory } from '../base/metrics/slots.ts'
 import { makeMetrics } from '../base/metrics/worker-metrics.ts'
-import type { NetworkSettings } from '../downstream/network-options.ts'
 import type { CountsResponse } from '../../shared/protocols/count-protocol.ts'
 import type { CounterName, Readings } from '../../shared/protocols/reading-protocol.ts'
 import type { CountReporter } from '../config/count-reporter.ts'
 import type { UsageReporter } from '../callers/quotas/usage-reporter.ts'
-import type { RedisSettings } from '../callers/redis/redis-settings.ts'
 import { RedisTroubles } from '../callers/redis/redis-troubles.ts'
 import type { Deliveries } from '../observe/delivery/deliveries.ts'
 import type { RecordFile } from '../observe/record-file.ts'
-import type { BlockSettings, RecordSettings } from '../request/records/settings.ts'
 import { TicketKeyMaker } from '../downstream/tls/ticket-keys.ts'
 import { mergeReports, type UpstreamReport } from '../upstream/report.ts'
-import type { TraceSettings } from '../request/tracing/settings.ts'
 import { READINGS_MS_MAX } from '../../shared/limits.ts'
 import { moved } from '../base/rpc.ts'
 import { WorkerLink, type LinkHandler, type WholePart } from './worker-link.ts'
-import type { Addresses, Applied, Ports, WorkerDetails } from './worker-protocol.ts'
+import type { Applied, Ports, WorkerDetails } from './worker-protocol.ts'
 import type { SupervisorServices } from './supervisor-services.ts'
-import type { Address } from './options.ts'
+import type { Address, GatewaySettings } from './options.ts'
+import { serviceFailure } from '../request/phases/service.ts'
 
 /** How long the status port waits for a worker's report on its targets. */
 const TARGETS_ASK_MS_MAX = 1_000
@@ -51,25 +46,13 @@ const WORKER_RESTART_MS_MIN = 50
 const WORKER_RESTART_MS_MAX = 5_000
 
 export type PoolDependencies = {
-  readonly workers: number
-  readonly addresses: Addresses
-  /** Keys that decrypt the secrets in definitions. */
-  readonly sealKeys: SealKeys
-  /** Another gateway may use the port, and this one takes over from it. */
-  readonly sharesPort: boolean
+  readonly settings: GatewaySettings
   readonly logger: Logger
   readonly alarms: Alarms
-  readonly metricsLevel: MetricsLevel
-  /** Number of rate limit counters. */
-  readonly limitCounters: number
   /** Memory of the consumer store. */
   readonly consumerStore: ConsumerMemory
-  /** Where to send spans. Null: nowhere. */
-  readonly traces: TraceSettings | null
   /** How to write access records. Null: not at all. */
-  readonly records: { readonly settings: RecordSettings; readonly file: RecordFile } | null
-  /** For records that go to analytics and Sinks. */
-  readonly blocks: BlockSettings
+  readonly records: RecordFile | null
   readonly deliveries: Pick<Deliveries, 'add'>
   readonly usage: Pick<UsageReporter, 'add' | 'forget'>
   readonly counts: Pick<CountReporter, 'add'>
@@ -77,14 +60,8 @@ export type PoolDependencies = {
   readonly warn: (fields: object, message: string) => void
   readonly affinityKey: AffinityMemory
   readonly events: Pick<Webhooks, 'add' | 'wanted'>
-  readonly redis: RedisSettings | null
-  readonly network: NetworkSettings
   readonly denied: DenyList
-  readonly clients: ClientBounds
   readonly ownPorts: readonly number[]
-  readonly drainMs: number
-  readonly shedLateMs: number
-  readonly routeDrainMs: number
   /** Returns the complete config for a replacement of a dead worker. Null without a config. */
   readonly whole: () => {
     readonly parts: readonly WorkerChange[]
@@ -127,12 +104,12 @@ export class WorkerPool {
 
   constructor(parts: PoolDependencies) {
     this.#parts = parts
-    this.#workers = parts.workers
-    this.#ticketKeys = parts.addresses.https === null ? null : new TicketKeyMaker(TICKET_KEY_MS)
+    this.#workers = parts.settings.workers
+    this.#ticketKeys = parts.settings.https === null ? null : new TicketKeyMaker(TICKET_KEY_MS)
     this.#redisTroubles = new RedisTroubles(parts.alarms)
-    this.metrics = makeMetrics(parts.workers, parts.metricsLevel)
+    this.metrics = makeMetrics(parts.settings.workers, parts.settings.metrics)
     const seed = [randomInt(2 ** 32), randomInt(2 ** 32)] as const
-    this.#counters = makeCounterMemory(parts.limitCounters, parts.workers, seed)
+    this.#counters = makeCounterMemory(parts.settings.limitCounters, parts.settings.workers, seed)
   }
 
   /** Whether all ports are known. */
@@ -188,8 +165,8 @@ export class WorkerPool {
 
   /** Starts the threads, which do not listen yet. Throws if a port is in use. */
   async start(): Promise<void> {
-    const { addresses, logger } = this.#parts
-    const { http, https } = addresses
+    const { settings, logger } = this.#parts
+    const { http, https } = settings
     this.#ports = { http: http.port, https: https === null ? null : https.port }
     if (!(await canSharePorts(http.host))) {
       this.#isShared = false
@@ -199,7 +176,7 @@ export class WorkerPool {
       this.#workers = 1
     }
     for (const address of [http, https]) {
-      if (address === null || address.port === 0 || this.#parts.sharesPort) continue
+      if (address === null || address.port === 0 || this.#parts.settings.sharesPort) continue
       await checkPortIsFree(address)
     }
     for (let index = 0; index < this.#workers; index++) this.#spawn(index)
@@ -275,7 +252,11 @@ export class WorkerPool {
   /** Passes a message to a plugin's service in one worker. Returns false if that worker is not running. */
   sendToService(worker: number, plugin: string, ...args: readonly unknown[]): boolean {
     const link = this.#links.get(worker)
-    link?.send('serviceMessage', plugin, ...args)
+    link?.calls
+      .$callEvent('serviceMessage', plugin, ...args)
+      .catch((error: unknown) =>
+        this.#parts.warn(serviceFailure(plugin, error), 'a plugin threw an error'),
+      )
     return link !== undefined
   }
 
@@ -283,7 +264,7 @@ export class WorkerPool {
     const { counts, deliveries, events, logger, records, services, usage, warn } = this.#parts
     return {
       writeRecords: (lines, count) =>
-        new Promise((resolve) => records?.file.write(lines, count, () => resolve(moved(lines)))),
+        new Promise((resolve) => records?.write(lines, count, () => resolve(moved(lines)))),
       addBlock(bytes, counted) {
         deliveries.add({ bytes, ...counted })
         return moved(bytes)
@@ -314,7 +295,7 @@ export class WorkerPool {
 
   /** Never rejects. */
   async #listen(link: WorkerLink): Promise<void> {
-    const { http, https } = this.#parts.addresses
+    const { http, https } = this.#parts.settings
     const addresses = {
       http: { host: http.host, port: this.#ports.http },
       https: https === null ? null : { host: https.host, port: this.#ports.https ?? 0 },
@@ -356,7 +337,7 @@ export class WorkerPool {
     this.#links.delete(link.index)
     this.#redisTroubles.forget(link.index)
     this.#parts.usage.forget(link)
-    releaseWorker(this.#counters, link.index, this.#parts.workers)
+    releaseWorker(this.#counters, link.index, this.#parts.settings.workers)
     this.#parts.services.onWorkerExit(link.index)
     if (this.#isStopping) {
       if (this.#links.size === 0) this.#whenGone?.()
@@ -381,25 +362,17 @@ export class WorkerPool {
     const link: WorkerLink = new WorkerLink(
       {
         index,
+        settings: this.#parts.settings,
         metrics: this.metrics,
         counters: this.#counters,
         services: this.#parts.services.shared,
         affinityKey: this.#parts.affinityKey,
         consumerStore: this.#parts.consumerStore,
-        records: this.#parts.records?.settings ?? null,
-        blocks: { ...this.#parts.blocks, isOn: this.#recordsBlocks },
+        sendsBlocks: this.#recordsBlocks,
         events: this.#parts.events.wanted,
-        traces: this.#parts.traces,
-        redis: this.#parts.redis,
-        network: this.#parts.network,
         denied: this.#parts.denied,
-        clients: this.#parts.clients,
-        sealKeys: this.#parts.sealKeys,
         tls: ticketKeys === null ? null : { ticketKeys },
         ownPorts: this.#parts.ownPorts,
-        drainMs: this.#parts.drainMs,
-        shedLateMs: this.#parts.shedLateMs,
-        routeDrainMs: this.#parts.routeDrainMs,
       },
       this.#handlerOf(() => link),
     )

@@ -1,10 +1,8 @@
 import type { DenyList } from '../../shared/addresses/denied-targets.ts'
 import type { CountsResponse } from '../../shared/protocols/count-protocol.ts'
 import type { Counted } from '../../shared/protocols/count-sum.ts'
-import type { SealKeys } from '../../shared/definitions/secrets/seal.ts'
 import type { CounterName, Readings } from '../../shared/protocols/reading-protocol.ts'
 import type { Quarantined } from '../../shared/routing/types.ts'
-import type { ClientBounds } from '../downstream/client-bounds.ts'
 import type { UsageColumn } from '../callers/quotas/usage-columns.ts'
 import type { AffinityMemory } from '../base/affinity-key.ts'
 import type { DefinitionName } from '../base/definition-text.ts'
@@ -13,11 +11,7 @@ import type { ConsumerSlots } from '../callers/consumers/consumer-index.ts'
 import type { GatheredEvents } from '../request/request-events.ts'
 import type { CounterMemory } from '../callers/limits/counter-memory.ts'
 import type { MetricsMemory } from '../base/metrics/slots.ts'
-import type { NetworkSettings } from '../downstream/network-options.ts'
-import type { Address } from './options.ts'
-import type { RedisSettings } from '../callers/redis/redis-settings.ts'
-import type { BlockSettings, RecordSettings } from '../request/records/settings.ts'
-import type { TraceSettings } from '../request/tracing/settings.ts'
+import type { Address, GatewaySettings } from './options.ts'
 import type { TicketMemory } from '../downstream/tls/ticket-keys.ts'
 import type { UpstreamReport } from '../upstream/report.ts'
 import type { RecordBlock } from '../request/records/recorder.ts'
@@ -26,6 +20,8 @@ import type { RecordBlock } from '../request/records/recorder.ts'
 export type WorkerStart = {
   /** Index of the worker and its counters, from 0. */
   readonly index: number
+  /** The options of the gateway. */
+  readonly settings: GatewaySettings
   readonly metrics: MetricsMemory
   /** For rate limits. */
   readonly counters: CounterMemory
@@ -33,31 +29,15 @@ export type WorkerStart = {
   readonly services: Readonly<Record<string, unknown>>
   readonly affinityKey: AffinityMemory
   readonly consumerStore: ConsumerMemory
-  /** Null: no access records. */
-  readonly records: RecordSettings | null
-  /** For analytics and Sinks. `isOn`: a destination needs them. */
-  readonly blocks: BlockSettings & { readonly isOn: boolean }
+  /** Whether analytics or a Sink needs records. */
+  readonly sendsBlocks: boolean
   /** Which request events a Webhook needs. */
   readonly events: Int32Array
-  /** Null: no tracing. */
-  readonly traces: TraceSettings | null
-  readonly network: NetworkSettings
   readonly denied: DenyList
-  readonly clients: ClientBounds
-  /** Keys that decrypt the secrets in definitions. */
-  readonly sealKeys: SealKeys
   /** Null: no https port. */
   readonly tls: { readonly ticketKeys: TicketMemory } | null
-  /** The Redis for limits with scope `cluster`. Null: none. */
-  readonly redis: RedisSettings | null
   /** Ports that Streams may not use. */
   readonly ownPorts: readonly number[]
-  /** How long requests may take when the gateway stops. */
-  readonly drainMs: number
-  /** A worker sheds load if its event-loop delay exceeds this. 0: never. */
-  readonly shedLateMs: number
-  /** How long a request may continue after its route was deleted. */
-  readonly routeDrainMs: number
 }
 
 /** Addresses to listen on. `https` is null without TLS. */

@@ -39,7 +39,8 @@ export class WorkerStreams {
 
   constructor(dependencies: WorkerStreamsDependencies) {
     const { start, current, upstreams, guard, deadlines, records } = dependencies
-    const { network, metrics, index, drainMs } = start
+    const { metrics, index } = start
+    const { network, drainMs } = start.settings
     this.#dependencies = dependencies
     this.#metrics = new StreamMetrics(metrics, index)
     this.#own = new Set(start.ownPorts)

@@ -75,6 +75,7 @@ const { startPort } = workerData as WorkerThreadData // Only `startWorkerThread`
 /** Arrives while the code loads or later: see `prepareWorkerThread`. */
 const start = await new Promise<WorkerStart>((resolve) => startPort.once('message', resolve))
 startPort.close()
+const { settings } = start
 
 type Optional = {
   readonly tracer: (metrics: WorkerMetrics) => Tracer | null
@@ -86,7 +87,8 @@ type Optional = {
 
 /** Creates the components of a worker thread. */
 function makeWorker(optional: Optional) {
-  const { index, metrics: memory, sealKeys, affinityKey } = start
+  const { index, metrics: memory, affinityKey } = start
+  const { sealKeys } = settings
   const deadlines = new Deadlines(now)
   const guard = new TargetGuard(start.denied, (denial) => log('warn', denial, TARGET_DENIED))
   const connections = new Connections(deadlines, guard)
@@ -159,18 +161,19 @@ function heldRequests(parts: {
 }): { readonly routeDrain: RouteDrain; readonly tunnels: Tunnels } {
   const { current, deadlines } = parts
   const callers = new RevocationCheck({ ...parts, epochMs })
-  const routeDrain = new RouteDrain(current, { deadlines, drainMs: start.routeDrainMs, callers })
+  const routeDrain = new RouteDrain(current, { deadlines, drainMs: settings.routeDrainMs, callers })
   return { routeDrain, tunnels: new Tunnels(deadlines, routeDrain) }
 }
 
 /** Creates the Recorder. The supervisor returns the memory of each batch. */
 function recorderOf(metrics: WorkerMetrics, random: Random): Recorder {
   const recorder: Recorder = new Recorder({
-    ...start.blocks,
+    ...settings.blocks,
+    isOn: start.sendsBlocks,
     metrics,
     random,
     epochMs,
-    log: start.records,
+    log: settings.records?.settings ?? null,
     later: after,
     sendLines: ({ bytes, records }) =>
       void supervisor
@@ -246,7 +249,7 @@ function change(parts: Parts, message: Change): void {
 async function drain(parts: Parts, quietMs: number, reporting: NodeJS.Timeout): Promise<void> {
   const { connections, limitStore, listeners, records, services } = parts
   const { streams, tracer, tunnels, upstreams } = parts
-  const times = { quietMs, drainMs: start.drainMs }
+  const times = { quietMs, drainMs: settings.drainMs }
   await Promise.all([drainTraffic({ ...listeners, tunnels }, times), streams.drain()])
   await services.close()
   upstreams.close()
@@ -285,12 +288,12 @@ function listenersOf(
     },
     onTooMany: () => metrics.count('clientsRefused'),
     deadlines,
-    bounds: start.clients,
+    bounds: settings.clients,
     clients: new ClientCount(start.metrics, start.index),
-    trusted: trustedProxiesOf(start.network),
-    proxyProtocol: start.network.proxyProtocol,
+    trusted: trustedProxiesOf(settings.network),
+    proxyProtocol: settings.network.proxyProtocol,
   }
-  const http2 = http2DependenciesOf(start.network.http2, metrics)
+  const http2 = http2DependenciesOf(settings.network.http2, metrics)
   const https = tls === null ? null : new Http1Listener({ ...parts, tls, http2: http2.https })
   return { http: new Http1Listener({ ...parts, http2: http2.http }), https }
 }
@@ -324,7 +327,8 @@ async function listen(
 
 /** Loads optional modules only if they are used, because they cost memory. */
 async function loadOptional(): Promise<Optional> {
-  const { traces, tls, redis } = start
+  const { traces, redis } = settings
+  const { tls } = start
   const tracing = traces === null ? null : await import('../request/tracing/tracer.ts')
   const accepting = tls === null ? null : await import('../downstream/tls/tls-acceptor.ts')
   const limitStore = redis === null ? null : await limitStoreOf(redis)
@@ -334,7 +338,7 @@ async function loadOptional(): Promise<Optional> {
     acceptor: (metrics) =>
       tls === null || accepting === null
         ? null
-        : new accepting.TlsAcceptor(start.sealKeys, tls.ticketKeys, metrics, epochMs),
+        : new accepting.TlsAcceptor(settings.sealKeys, tls.ticketKeys, metrics, epochMs),
     limitStore,
     pluginCode: await loadPluginCode(),
     pluginServices: await loadPluginServices(),
@@ -352,8 +356,8 @@ async function limitStoreOf(redis: RedisSettings): Promise<Optional['limitStore'
 
 /** Null if load shedding is off. */
 function sheddingOf(): Shedding | null {
-  if (start.shedLateMs === 0) return null
-  const shedding = new Shedding(start.shedLateMs)
+  if (settings.shedLateMs === 0) return null
+  const shedding = new Shedding(settings.shedLateMs)
   watchLateness(now, (lateMs) => shedding.looked(lateMs))
   return shedding
 }

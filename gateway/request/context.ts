@@ -73,6 +73,7 @@ export class RequestContext {
     fields: null,
     watchers: null,
     upstreamKey: null,
+    upstreamPlugin: null,
     failovers: 0,
     mirror: null,
     discovered: null,
@@ -228,6 +229,8 @@ type Internal = {
   watchers: { readonly watcher: RequestWatcher; readonly scope: PluginScope | undefined }[] | null
   /** The upstream that the route has chosen, whichever one plugins choose later. */
   upstreamKey: string | null
+  /** The plugin of that upstream. */
+  upstreamPlugin: string | null
   failovers: number
   /** Receives a copy of the request. */
   mirror: CompiledUpstream | null

@@ -65,8 +65,10 @@ export function matchStage(context: RequestContext, services: RequestServices): 
   const upstream = upstreamOf(table, key) ?? null
   context.upstream = upstream
   context.internal.upstreamKey = key
-  if (upstream !== null && upstream.plugin !== null)
+  if (upstream !== null && upstream.plugin !== null) {
     context.internal.plugins = plugins.withUpstream(route, upstream.plugin)
+    context.internal.upstreamPlugin = upstream.plugin
+  }
   if (mirror !== null && random.next() < mirror.share * 0x1_0000_0000) {
     context.internal.mirror = upstreamOf(table, mirror.upstreamKey) ?? null
   }

@@ -2,7 +2,7 @@ import type { CutOff, Exchange, ExchangeHandler } from '../http/exchange.ts'
 import { errorReply, MISDIRECTED, NOT_FOUND, type Reply, type StageResult } from '../http/reply.ts'
 import { hasInternalApi } from '../../shared/routing/table.ts'
 import { apiConnection, type ServeCall } from './forward/api-call.ts'
-import { Forwarding } from './forward/forward.ts'
+import { Forwarding, maySwitchTo } from './forward/forward.ts'
 import { forwarderOf } from './forward/forwarder.ts'
 import { gatherStage } from './phases/gather.ts'
 import { replyFor } from './forward/upstream-replies.ts'
@@ -90,14 +90,18 @@ export class Pipeline {
       else this.#reply(context, result)
       return
     }
-    if (context.upstream === null) {
+    const { upstream } = context
+    if (
+      upstream === null ||
+      (upstream.plugin !== null && !maySwitchTo(upstream, context, this.#services))
+    ) {
       this.#reply(context, NO_UPSTREAM)
       return
     }
     const { plugins } = context.internal
     const serve = plugins === null ? null : plugins.serve
     if (serve !== null && serve.some((each) => each(context, this.#forwarder))) return
-    new Forwarding(context, context.upstream, this.#services).start()
+    new Forwarding(context, upstream, this.#services).start()
   }
 
   /** Continues at stage `next` when the promise resolves, unless the client has disconnected. */

@@ -167,7 +167,9 @@ export type CoreRecord = Values<typeof CORE_FIELDS & typeof STREAM_FIELD>
 export type AccessRecord = CoreRecord & Values<BuiltIn<'fields'>>
 
 /** Values by field name. A missing field has its `unset` value. */
-export type FieldValues = Partial<AccessRecord> & Readonly<Record<string, FieldValue | undefined>>
+export type FieldValues = {
+  readonly [Name in keyof AccessRecord]?: AccessRecord[Name] | undefined
+} & Readonly<Record<string, FieldValue | undefined>>
 
 /** A row of the table of fields. */
 export type RecordField = FieldSpec & {

@@ -1,6 +1,9 @@
 // Goal: an operator's plugin can own a service and per-request state, and can fail over, as built-in plugins do. Method: the plugin
 // `standby` in a gateway process with two workers.
+import { once } from 'node:events'
 import { mkdir, readFile, writeFile } from 'node:fs/promises'
+import { connect, createServer } from 'node:http2'
+import type { AddressInfo } from 'node:net'
 import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
 import { afterAll, beforeAll, expect, test } from 'vitest'
@@ -8,9 +11,14 @@ import { startTarget } from '../gateway/support/target.ts'
 import { ROOT } from './command.ts'
 import { Fleet } from './processes.ts'
 
+const PLUGINS = join(ROOT, 'test/plugins/own-services')
+
 let fleet: Fleet
 let gateway: Awaited<ReturnType<Fleet['gateway']>>
 let targets: Awaited<ReturnType<typeof startTarget>>[]
+let file: string
+/** A gRPC server that never responds. */
+const silent = createServer().on('stream', (stream) => stream.on('error', () => {}))
 let sent = 0
 
 beforeAll(async () => {
@@ -32,23 +40,38 @@ beforeAll(async () => {
     path: `/${fault ?? 'a'}/`,
     plugins: { standby: { upstream: 'spare', fault } },
   }))
+  await once(silent.listen(0, '127.0.0.1'), 'listening')
+  const grpc = {
+    protocol: 'http2',
+    targets: [{ url: `http://127.0.0.1:${(silent.address() as AddressInfo).port}` }],
+  }
+  const more = [
+    {
+      path: '/grpc/',
+      upstream: grpc,
+      plugins: { buffer: { bytesMax: 100 }, standby: { upstream: 'spare' } },
+    },
+    { path: '/cached/', plugins: { cache: {}, standby: { upstream: 'spare' } } },
+    { path: '/mcp/', plugins: { standby: { upstream: 'tools' } } },
+  ]
   fleet = await Fleet.open()
-  const file = join(fleet.dir, 'definitions.json')
+  file = join(fleet.dir, 'definitions.json')
   await writeFile(
     file,
     JSON.stringify([
       { kind: 'Upstream', name: 'spare', spec: spare },
-      { kind: 'Api', name: 'a', spec: { routes, upstream: first } },
+      { kind: 'Upstream', name: 'tools', spec: { ...spare, mcp: true } },
+      { kind: 'Api', name: 'a', spec: { routes: [...routes, ...more], upstream: first } },
     ]),
   )
-  const plugins = join(ROOT, 'test/plugins/own-services')
-  gateway = await fleet.gateway(['--definitions', file, '--plugins', plugins, '--workers', '2'])
+  gateway = await fleet.gateway(['--definitions', file, '--plugins', PLUGINS, '--workers', '2'])
   await mkdir(gateway.dataDir, { recursive: true })
   await gateway.ready()
 })
 
 afterAll(async () => {
   await fleet.close()
+  silent.close()
   for (const target of targets) await target.close()
 })
 
@@ -107,12 +130,50 @@ test('upstreamHead can replace the response of a target', async () => {
   })
 })
 
+test('upstreamHead and attemptFailed also run when the cache calls the target', async () => {
+  expect(await send('/cached/418')).toMatchObject({ status: 502 })
+  expect(await send('/cached/503')).toMatchObject({ status: 200, body: 'spare', failures: ['503'] })
+})
+
+test("a gRPC call does not fail over after the client's deadline", async () => {
+  sent += 1
+  const session = connect(gateway.traffic)
+  const head = {
+    ':method': 'POST',
+    ':path': '/grpc/Call',
+    'content-type': 'application/grpc',
+    'grpc-timeout': '50m',
+  }
+  const [headers] = await once(session.request(head).end(Buffer.alloc(5)), 'response')
+  session.destroy()
+  // The spare upstream speaks no gRPC, so a failover would end in another status.
+  expect(headers['grpc-status']).toBe('4')
+})
+
+test('a request cannot fail over to an MCP server, whose checks it has not passed', async () => {
+  expect(await send('/mcp/503')).toMatchObject({ status: 503, body: 'first' })
+})
+
+test('a service that cannot share its data, or does not close, does not keep the process alive', async () => {
+  const start = (STANDBY: string) =>
+    fleet.gateway(['--definitions', file, '--plugins', PLUGINS], [], { STANDBY })
+  const broken = await start('uncloneable')
+  await expect.poll(() => broken.isRunning).toBe(false)
+  expect(broken.output).toMatch(/the service of the plugin \\?"standby\\?" cannot start/)
+  const hanging = await start('hangs')
+  await mkdir(hanging.dataDir, { recursive: true })
+  await hanging.ready()
+  expect(await hanging.kill('SIGTERM')).toBe(0)
+  expect(hanging.output).toMatch(/"plugin":"standby".*did not close/)
+})
+
 test('a subrequest reaches a named upstream', async () => {
   expect(await send('/a/200?ask')).toMatchObject({ status: 200, body: 'sparesub' })
 })
 
 test('an exception in a service fails at most one request', async () => {
   expect(await send('/a/200?fail')).toMatchObject({ status: 500 })
+  expect(await send('/a/200?uncloneable')).toMatchObject({ status: 500 })
   expect(await send('/a/200')).toMatchObject({ status: 200, total: sent })
   await expect
     .poll(() => gateway.output)

@@ -86,7 +86,7 @@ export class Forwarding implements ExchangeHandler, HedgeOwner, BodyOwner, Route
     if (requestMs > 0) this.#after('request', requestMs, () => this.#onRequestTimeout())
     const callMs = isGrpc ? grpcTimeoutMs(exchange) : null
     // A short client deadline is not a failure of the target.
-    if (callMs !== null) this.#after('call', callMs, () => this.#giveUp(REQUEST_TIMEOUT))
+    if (callMs !== null) this.#after('call', this.#leftOf(callMs), () => this.#onDeadline())
     this.#attempt()
   }
 
@@ -361,7 +361,7 @@ export class Forwarding implements ExchangeHandler, HedgeOwner, BodyOwner, Route
     if (this.#isBodyGone || internal.failovers >= FAILOVERS_MAX) return null
     for (const choose of internal.plugins?.attemptFailed ?? []) {
       const upstream = choose(this.#context, { status, code })
-      if (upstream !== null) return upstream
+      if (upstream !== null && maySwitchTo(upstream, this.#context, this.#services)) return upstream
     }
     return null
   }
@@ -370,6 +370,7 @@ export class Forwarding implements ExchangeHandler, HedgeOwner, BodyOwner, Route
     const { internal } = this.#context
     this.#close()
     this.#context.upstream = upstream
+    this.#context.record({ upstream: upstream.key })
     internal.failovers += 1
     // A mirror gets one copy.
     internal.mirror = null
@@ -400,6 +401,20 @@ export class Forwarding implements ExchangeHandler, HedgeOwner, BodyOwner, Route
   #onRequestTimeout(): void {
     if (this.#isBodyWhole) this.#attempts.judge(false)
     this.#services.metrics.upstreamFailed(this.#compiled.key, REQUEST_TIMEOUT.code)
+    this.#giveUp(REQUEST_TIMEOUT)
+  }
+
+  /** The client's deadline applies to all upstreams together. */
+  #leftOf(callMs: number): number {
+    const { internal, startedAtMs } = this.#context
+    return internal.failovers === 0
+      ? callMs
+      : Math.max(0, startedAtMs + callMs - this.#services.now())
+  }
+
+  #onDeadline(): void {
+    // The client no longer waits, so no other upstream is tried.
+    this.#context.internal.failovers = FAILOVERS_MAX
     this.#giveUp(REQUEST_TIMEOUT)
   }
 
@@ -497,4 +512,18 @@ function passInterim(
   if (isForAll || exchange.protocol === 'HTTP/2') {
     exchange.inform(status, rewriteResponse(fields, httpDate))
   }
+}
+
+/** Whether a plugin may send a request to this upstream. If the upstream has a plugin, the request must have passed it. */
+export function maySwitchTo(
+  upstream: CompiledUpstream,
+  { internal }: RequestContext,
+  { warn }: RequestServices,
+): boolean {
+  if (upstream.plugin === null || upstream.plugin === internal.upstreamPlugin) return true
+  warn(
+    { upstream: upstream.key, protocol: upstream.plugin },
+    "a plugin chose an upstream whose protocol differs from that of the route's upstream",
+  )
+  return false
 }

@@ -3,6 +3,7 @@ import type { TargetGuard } from '../../../shared/net/target-guard.ts'
 import type { CountSource } from '../../../shared/protocols/count-sum.ts'
 import type { CounterMemory } from '../../callers/limits/counter-memory.ts'
 import type { NodeCalls } from '../../control/node-calls.ts'
+import { describeError } from '../../../shared/errors.ts'
 
 /** The services that the supervisor provides to a plugin's service. */
 export type SupervisorHost = {
@@ -68,4 +69,23 @@ export type WorkerEvents = {
   onMessage?(...args: never[]): void
   /** Called after the last request. */
   close?(): Promise<void> | void
+}
+
+/** How long `close` of a service may take. */
+const CLOSE_MS_MAX = 5_000
+
+/** The log fields for an exception in a service. */
+export function serviceFailure(plugin: string, error: unknown): object {
+  return { plugin, phase: 'service', reason: describeError(error) }
+}
+
+/** Waits for what `close` of a service has returned. Rejects if that rejects, or takes too long. */
+export async function closed(closing: Promise<void> | void): Promise<void> {
+  const { promise, reject } = Promise.withResolvers<never>()
+  const timer = setTimeout(
+    reject,
+    CLOSE_MS_MAX,
+    new Error(`the service did not close within ${CLOSE_MS_MAX} ms`),
+  )
+  await Promise.race([closing, promise]).finally(() => clearTimeout(timer))
 }

@@ -1,7 +1,6 @@
-import { describeError } from '../../../shared/errors.ts'
 import { sharedScope } from './plugin-scope.ts'
 import type { PluginService, PluginServices } from './plugin.ts'
-import type { WorkerEvents } from './service.ts'
+import { type WorkerEvents, closed, serviceFailure } from './service.ts'
 
 /** The supervisor, as a worker's services see it. */
 export type Supervised = {
@@ -40,8 +39,7 @@ export class WorkerServices {
     for (const [plugin, definition] of definitions) {
       const report = (error: unknown): void => {
         common.metrics.count('pluginFailures')
-        const fields = { plugin, phase: 'service', reason: describeError(error) }
-        common.warn(fields, 'a plugin threw an error')
+        common.warn(serviceFailure(plugin, error), 'a plugin threw an error')
       }
       const scope = sharedScope(report)
       const run: Running['run'] = (code) => {
@@ -70,8 +68,9 @@ export class WorkerServices {
 
   /** Never rejects. */
   async close(): Promise<void> {
-    for (const { part, run, report } of this.#byPlugin.values()) {
-      await Promise.resolve(run(() => part?.close?.())).catch(report)
-    }
+    const all = this.#byPlugin
+      .values()
+      .map(({ part, run, report }) => closed(run(() => part?.close?.())).catch(report))
+    await Promise.all(all)
   }
 }

@@ -11,6 +11,7 @@ export const compile: CompilePlugin<typeof declaration> = ({ fault, upstream }, 
   return {
     async request(context) {
       count()
+      if (context.exchange.query === 'uncloneable') await call('uncloneable')
       const total = await call(context.exchange.query === 'fail' ? 'fail' : 'total')
       SEEN.set(context, { total, failures: [] })
       if (context.exchange.query !== 'ask' || spare === null) return undefined

@@ -7,11 +7,17 @@ export const service = defineService({
     const shared = new Int32Array(new SharedArrayBuffer(4))
     const calls = {
       total: () => Atomics.load(shared, 0),
+      uncloneable: () => ({ run() {} }),
       fail(): never {
         throw new Error('planted in the supervisor')
       },
     }
-    return { shared, calls, close: () => writeFile(join(dataDir, 'total'), String(calls.total())) }
+    if (process.env['STANDBY'] === 'uncloneable') return { shared: calls as never, calls }
+    const close = async (): Promise<void> => {
+      await writeFile(join(dataDir, 'total'), String(calls.total()))
+      if (process.env['STANDBY'] === 'hangs') await new Promise(() => {})
+    }
+    return { shared, calls, close }
   },
   inWorker: (_services, { call, shared, worker }) => ({
     call,

@@ -132,7 +132,8 @@ export const IMPORT_COMMANDS = [
       }
       const output = await runImporter(source, args, { options, variables: terminal.env })
       const { definitions, losses, notes } = output
-      sayRemarks(output, terminal)
+      for (const { place, kind, text } of losses) terminal.say(`${place}: ${kind}: ${text}`)
+      for (const note of notes) terminal.say(`note: ${note}`)
       if (losses.length > 0 && !args.partial) {
         if (args.output === 'json') printJson(terminal, { definitions: [], losses, notes })
         const what = `${counted(losses.length, 'thing')} ${losses.length === 1 ? 'does' : 'do'}`
@@ -154,8 +155,12 @@ export const IMPORT_COMMANDS = [
       const whole = { definitions, losses, notes, ...(check !== null && { check }) }
       const text =
         args.output === 'json' ? `${JSON.stringify(whole, null, 2)}\n` : importedYaml(definitions)
-      if (args.out === undefined) terminal.out(text)
-      else await writeOut(args.out, text, definitions.length, terminal)
+      const { out } = args
+      if (out === undefined) terminal.out(text)
+      else {
+        await offline(() => replaceFile(out, text))
+        terminal.say(`${out}: ${counted(definitions.length, 'definition')}`)
+      }
       return check !== null && check.differences.length > 0 ? EXIT.different : EXIT.ok
     },
   }),
@@ -168,33 +173,22 @@ async function runImporter(
   { options, variables }: Pick<ImportInput, 'options'> & { readonly variables: ImportInput['env'] },
 ): Promise<ImportOutput> {
   const denied = new Set<string>()
-  const original = await readOriginal(args.path, source.files, {
-    allowFiles: args['allow-files'],
-    onDenied: (reason) => void denied.add(reason),
-  })
+  const original = await readOriginal(args.path, source.files, args['allow-files'], (reason) =>
+    denied.add(reason),
+  )
   const { env, withheld } = listedVariables(args.env, variables)
   const importer = await source.load()
   const input = { ...original, env, options }
-  const output = repairRefused(await faultAsFailure(() => importWithDocuments(importer, input)))
+  const imported = await importWithDocuments(importer, input).catch((error: unknown) => {
+    if (!(error instanceof ImportFault)) throw error
+    throw new CommandFailure(EXIT.invalid, `${error.place}: ${error.message}`)
+  })
+  const output = repairRefused(imported)
   const unlisted = [...withheld].map(
     (name) => `$${name} is set, but is read only with --env ${name}`,
   )
   const notes = [...denied, ...unlisted, ...output.notes]
   return { ...output, notes }
-}
-
-async function faultAsFailure<T>(work: () => Promise<T>): Promise<T> {
-  try {
-    return await work()
-  } catch (error) {
-    if (!(error instanceof ImportFault)) throw error
-    throw new CommandFailure(EXIT.invalid, `${error.place}: ${error.message}`)
-  }
-}
-
-function sayRemarks({ losses, notes }: ImportOutput, terminal: Pick<Terminal, 'say'>): void {
-  for (const { place, kind, text } of losses) terminal.say(`${place}: ${kind}: ${text}`)
-  for (const note of notes) terminal.say(`note: ${note}`)
 }
 
 /** Checks definitions as a node does. Throws InvalidInput. */
@@ -226,16 +220,6 @@ async function refuseSecond(args: ClientArguments, terminal: Terminal): Promise<
   )
 }
 
-async function writeOut(
-  path: string,
-  text: string,
-  count: number,
-  terminal: Pick<Terminal, 'say'>,
-): Promise<void> {
-  await offline(() => replaceFile(path, text))
-  terminal.say(`${path}: ${counted(count, 'definition')}`)
-}
-
 type SourceEntry = {
   /** Names of files that are read if PATH is a folder. */
   readonly files: RegExp
@@ -249,13 +233,8 @@ type SourceEntry = {
 async function readOriginal(
   path: string,
   names: RegExp,
-  {
-    allowFiles,
-    onDenied,
-  }: {
-    readonly allowFiles: string | undefined
-    readonly onDenied: (reason: string) => void
-  },
+  allowFiles: string | undefined,
+  onDenied: (reason: string) => void,
 ): Promise<Pick<ImportInput, 'files' | 'isFolder' | 'read' | 'find' | 'hasFolder'>> {
   if (/^https?:\/\//.test(path)) {
     const text = await fetchBounded(path).catch((error: unknown) => {
@@ -312,14 +291,10 @@ function readBeside(folder: string, name: string): string | undefined {
   }
 }
 
-/** Fetches the text of a document. Rejects if it is unavailable. */
-type FetchText = (url: string) => Promise<string>
-
 /** Runs an importer until it has every document from the network that it asks for. A document that is unavailable becomes a note. */
 async function importWithDocuments(
   source: ImportSource,
   input: Omit<ImportInput, 'document'>,
-  fetchText: FetchText = fetchBounded,
 ): Promise<ImportOutput> {
   const documents = new Map<string, unknown>()
   const failures: string[] = []
@@ -338,7 +313,7 @@ async function importWithDocuments(
         continue
       }
       try {
-        documents.set(url, parseDocument(await fetchText(url)))
+        documents.set(url, parseDocument(await fetchBounded(url)))
       } catch (error) {
         failures.push(`cannot read ${url}: ${describeError(error)}`)
       }

@@ -3,14 +3,10 @@ import { HOSTS_PER_API_MAX } from '../../shared/limits.ts'
 import { compileRegex } from '../../shared/routing/compile/regex.ts'
 import { Names } from './parts/names.ts'
 import { refusal } from './parts/refusal.ts'
-import {
-  PLACE,
-  type ImportedDefinition,
-  type ImportOutput,
-  type Loss,
-  type WithLocation,
-} from './source.ts'
+import { PLACE, type ImportedDefinition, type ImportOutput, type WithLocation } from './source.ts'
 import { validate, type DefinitionIssue } from './validate.ts'
+import { withoutEmpty } from './parts/values.ts'
+import { Remarks } from './parts/remarks.ts'
 
 type Route = RouteSpec & WithLocation
 type Api = ImportedDefinition & { readonly spec: ApiSpec }
@@ -27,17 +23,15 @@ const CONFLICT = /^can never be reached(?: on (\S+))?: Api "(.+)" route (\d+) /
  */
 export function repairRefused(output: ImportOutput): ImportOutput {
   let { definitions } = output
-  const losses = new Map<string, Loss>()
+  const remarks = new Remarks()
   for (let round = 0; round < ROUNDS_MAX; round++) {
     const { issues } = validate(definitions)
     if (issues.length === 0) break
-    const repair = new Repair(definitions, (place, text) =>
-      losses.set(`${place} ${text}`, { place, kind: 'lost', text }),
-    )
+    const repair = new Repair(definitions, remarks)
     for (const issue of issues) repair.add(issue)
     definitions = repair.definitions()
   }
-  return { ...output, definitions, losses: [...output.losses, ...losses.values()] }
+  return { ...output, definitions, losses: [...output.losses, ...remarks.losses] }
 }
 
 /** One round of repairs. Removals take effect at its end, so that the paths of all its issues stay valid. */
@@ -46,15 +40,12 @@ class Repair {
   readonly #current: Map<string, ImportedDefinition>
   readonly #removed = new Map<string, Set<string>>()
   readonly #names = new Names()
-  readonly #report: (place: string, text: string) => void
+  readonly #remarks: Remarks
 
-  constructor(
-    definitions: readonly ImportedDefinition[],
-    report: (place: string, text: string) => void,
-  ) {
+  constructor(definitions: readonly ImportedDefinition[], remarks: Remarks) {
     this.#original = new Map(definitions.map((each) => [keyOf(each), each]))
     this.#current = new Map(this.#original)
-    this.#report = report
+    this.#remarks = remarks
     for (const { name } of this.#apis()) this.#names.take(name, 'api')
   }
 
@@ -71,7 +62,7 @@ class Repair {
     if (outcome === null) return
     const setting = issue.path.replace(/^spec\.?(?:routes\.\d+\.?)?/, '')
     const subject = setting || (route === undefined ? `the ${issue.kind}` : 'the route')
-    this.#report(
+    this.#remarks.lost(
       route?.[PLACE] ?? definition[PLACE] ?? keyOf(definition),
       `Raftway rejects ${subject} (${issue.message}). ${outcome}`,
     )
@@ -231,16 +222,8 @@ function isApi(definition: ImportedDefinition): definition is Api {
 
 function closed(route: Route): Route {
   const { path, match, methods, headers, query, priority } = route
-  return {
-    path,
-    ...(match && { match }),
-    ...(methods && { methods }),
-    ...(headers && { headers }),
-    ...(query && { query }),
-    ...(priority !== undefined && { priority }),
-    plugins: CLOSED,
-    [PLACE]: route[PLACE],
-  }
+  const conditions = withoutEmpty({ match, methods, headers, query, priority })
+  return { path, ...conditions, plugins: CLOSED, [PLACE]: route[PLACE] }
 }
 
 function isClosed({ plugins }: Route): boolean {

@@ -16,7 +16,7 @@ function oneYaml(definition: ImportedDefinition): string {
     const comment = text.replaceAll(/^/gm, ' ')
     const node = commentedNode(document, path)
     if (node === undefined) above.push(comment)
-    else node.commentBefore = joined(node.commentBefore, comment)
+    else node.commentBefore = node.commentBefore ? `${node.commentBefore}\n${comment}` : comment
   }
   const lines = above.flatMap((text) => text.split('\n')).map((line) => `#${line}\n`)
   return `${lines.join('')}${document.toString({ lineWidth: LINE_WIDTH })}`
@@ -37,8 +37,4 @@ function commentedNode(document: Document, path: ImportedComment['path']): Comme
     .map((pair) => pair.key)
     .find((found) => isScalar(found) && found.value === last)
   return isNode(key) ? key : undefined
-}
-
-function joined(before: string | null | undefined, comment: string): string {
-  return before === null || before === undefined ? comment : `${before}\n${comment}`
 }

@@ -108,7 +108,7 @@ export type Original = {
   readonly users: readonly Placed<Readonly<Record<string, unknown>>>[]
   readonly hosts: readonly Placed<HostOptions>[]
   /** The last one counts, as the configuration file is read after the defaults. */
-  readonly defaults: Placed<Settings> | null
+  readonly defaults: Settings | null
   readonly options: readonly Placed<Document>[]
 }
 
@@ -127,16 +127,7 @@ export function readOriginal({ files }: Pick<ImportInput, 'files'>): Original {
       const [items, path] = 'data' in list ? [list.data, `${member}.data`] : [list, member]
       return items.map((item, at) => ({ place: `${place}${path}.${at}`, value: item }))
     })
-  const defaults = options.flatMap(({ place, value }) =>
-    value.default_api_backend_settings
-      ? [
-          {
-            place: `${place}default_api_backend_settings`,
-            value: value.default_api_backend_settings,
-          },
-        ]
-      : [],
-  )
+  const last = options.findLast(({ value }) => value.default_api_backend_settings)
   if (options.every(({ value }) => !(value.apis ?? value.website_backends ?? value.users))) {
     const cure = 'has no `apis`, `website_backends` or `users`. Export them from the admin API'
     throw new ImportFault(files[0]?.name ?? '', cure)
@@ -146,7 +137,7 @@ export function readOriginal({ files }: Pick<ImportInput, 'files'>): Original {
     websites: all('website_backends', (document) => document.website_backends).filter(isThere),
     users: all('users', ({ users }) => users),
     hosts: all('hosts', ({ hosts }) => hosts),
-    defaults: defaults.at(-1) ?? null,
+    defaults: last?.value.default_api_backend_settings ?? null,
     options,
   }
 }

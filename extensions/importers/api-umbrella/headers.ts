@@ -4,6 +4,7 @@ import {
   type HeadersOptions,
 } from '../../../plugins/headers/options.ts'
 import { says, type Settings } from './settings.ts'
+import { withoutEmpty } from '../parts/values.ts'
 
 type Header = { readonly key: string; readonly value?: string | null | undefined }
 type Edit = {
@@ -44,26 +45,25 @@ export function headersOptions(
     })
   const credentials: readonly Edit[] =
     authorization === null ? [] : [{ type: 'set', name: 'Authorization', value: authorization }]
-  const request = editsOf([...edits('headers'), ...credentials])
-  const response = editsOf([
-    ...edits('default_response_headers'),
-    ...edits('override_response_headers'),
-  ])
-  if (request === null && response === null) return null
-  return { ...(request && { request }), ...(response && { response }) }
+  const options = withoutEmpty({
+    request: editsOf([...edits('headers'), ...credentials]),
+    response: editsOf([
+      ...edits('default_response_headers'),
+      ...edits('override_response_headers'),
+    ]),
+  })
+  return says(options) ? options : null
 }
 
-function editsOf(edits: readonly Edit[]): HeaderEdits | null {
+function editsOf(edits: readonly Edit[]): HeaderEdits {
   // The last entry for a name wins.
   const last = [...new Map(edits.map((edit) => [edit.name.toLowerCase(), edit])).values()]
-  if (last.length === 0) return null
-  const valuesOf = (type: Edit['type']): object => {
-    const own = last.filter((edit) => edit.type === type)
-    if (own.length === 0) return {}
-    if (type === 'remove') return { remove: own.map(({ name }) => name) }
-    return { [type]: Object.fromEntries(own.map(({ name, value }) => [name, value])) }
-  }
-  return { ...valuesOf('set'), ...valuesOf('default'), ...valuesOf('remove') }
+  const valuesOf = (wanted: Edit['type']): Record<string, string> =>
+    Object.fromEntries(
+      last.flatMap(({ type, name, value }) => (type === wanted ? [[name, value]] : [])),
+    )
+  const remove = last.flatMap(({ type, name }) => (type === 'remove' ? name : []))
+  return withoutEmpty({ set: valuesOf('set'), default: valuesOf('default'), remove })
 }
 
 const VARIABLE = /\{\{\{\s*headers\.([\w-]+)\s*\}\}\}|\{\{&?\s*headers\.([\w-]+)\s*\}\}/g

@@ -31,16 +31,20 @@ import { keyLocationsOf, timeoutsOf } from './options.ts'
 import type { PluginParts } from './plugins.ts'
 import { DEFAULT_SETTINGS, inherit } from './settings.ts'
 import { umbrellaUser } from './user-rows.ts'
+import { Extras } from '../parts/extras.ts'
 
 /** Imports the export of API Umbrella's admin API, or its configuration file. */
 export function importApiUmbrella(input: ImportInput): ImportOutput {
   const original = readOriginal(input)
   const remarks = new Remarks()
   const names = new Names()
-  const secrets = new Secrets()
+  const secrets = new Extras()
   const parts: PluginParts = {
     keyLocations: keyLocationsOf(original, remarks),
-    secretFor: (value) => secrets.nameFor(value),
+    secretFor: (value) =>
+      secrets.add('Secret', `${value.split(':', 1)[0]}-basic-auth`, {
+        value: Buffer.from(value).toString('base64'),
+      }),
   }
   const context: Context = { original, input, names, parts, remarks, ...placedOf(original) }
   const certificates = certificatesOf(original, input, remarks)
@@ -50,7 +54,9 @@ export function importApiUmbrella(input: ImportInput): ImportOutput {
     ),
   )
   const users = consumersOf(original.users, remarks)
-  const definitions = [...certificates, ...secrets.definitions(), ...apis, ...users]
+  const comments = [{ path: ['spec', 'value'], text: 'USER:PASSWORD in base64.' }]
+  const credentials = secrets.definitions.map((secret) => ({ ...secret, comments }))
+  const definitions = [...certificates, ...credentials, ...apis, ...users]
   return {
     definitions: input.options.defaults ? liftDefaults(definitions) : definitions,
     losses: remarks.losses,
@@ -66,29 +72,6 @@ type Context = {
   readonly names: Names
   readonly parts: PluginParts
   readonly remarks: Remarks
-}
-
-/** Credentials for targets. Identical values share one Secret. */
-class Secrets {
-  readonly #names = new Names()
-  readonly #byValue = new Map<string, string>()
-
-  nameFor(value: string): string {
-    const known = this.#byValue.get(value)
-    if (known !== undefined) return known
-    const name = this.#names.take(`${value.split(':', 1)[0]}-basic-auth`, 'basic-auth')
-    this.#byValue.set(value, name)
-    return name
-  }
-
-  definitions(): readonly ImportedDefinition[] {
-    return [...this.#byValue].map(([value, name]) => ({
-      kind: 'Secret',
-      name,
-      spec: { value: Buffer.from(value).toString('base64') },
-      comments: [{ path: ['spec', 'value'], text: 'USER:PASSWORD in base64.' }],
-    }))
-  }
 }
 
 /** A backend prefix and its location. `at` is its index in `url_matches`. */
@@ -162,7 +145,7 @@ function apisOnHosts(
   context: Context,
 ): readonly ImportedDefinition[] {
   const { original, input, names, parts, remarks } = context
-  const defaults = inherit(DEFAULT_SETTINGS, original.defaults?.value)
+  const defaults = inherit(DEFAULT_SETTINGS, original.defaults)
   const read = readBackend(backend, defaults, remarks)
   const prefixes = entries.map((entry): Prefix => ({
     frontend: entry.prefix,
@@ -180,21 +163,9 @@ function apisOnHosts(
   const named = hosts.filter((host) => host !== '*')
   const lists = [...(hosts.includes('*') ? [null] : []), ...(named.length === 0 ? [] : [named])]
   return lists.map((list): ImportedDefinition => {
-    const whole: Omit<ApiSpec, 'upstream'> & { readonly upstream: UpstreamSpec } = {
-      ...(list === null ? {} : { hosts: list }),
-      routes,
-      upstream,
-      plugins,
-      errors,
-    }
+    const spec: ApiSpec = { ...(list && { hosts: list }), routes, upstream, plugins, errors }
     const name = names.take(backend.value.name ?? '', 'api')
-    return {
-      kind: 'Api',
-      name,
-      spec: whole,
-      comments: commentsOn(routes),
-      [PLACE]: backend.place,
-    }
+    return { kind: 'Api', name, spec, comments: commentsOn(routes), [PLACE]: backend.place }
   })
 }
 

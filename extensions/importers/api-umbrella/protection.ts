@@ -28,8 +28,8 @@ export function protectionOf(settings: Settings, frontendHost: string): Protecti
     httpsFromMs,
     redirects: settings.redirect_https === true,
     roles: (settings.required_roles ?? []).map(roleName),
-    networks: listOf(settings.allowed_ips),
-    referers: listOf(settings.allowed_referers),
+    networks: settings.allowed_ips?.length ? settings.allowed_ips : null,
+    referers: settings.allowed_referers?.length ? settings.allowed_referers : null,
     limits: settings.rate_limit_mode === 'unlimited' ? [] : ownLimits(settings, frontendHost),
   }
 }
@@ -52,10 +52,6 @@ function verifiedFrom(settings: Settings): number {
 function momentOf(text: string | null | undefined): number {
   const ms = Date.parse(text ?? '')
   return Number.isNaN(ms) ? -Infinity : ms
-}
-
-function listOf(list: readonly string[] | null | undefined): readonly string[] | null {
-  return list === null || list === undefined || list.length === 0 ? null : list
 }
 
 function ownLimits(settings: Settings, frontendHost: string): readonly RateLimitSpec[] {
@@ -111,10 +107,10 @@ function bothLimits(
   a: readonly RateLimitSpec[],
   b: readonly RateLimitSpec[],
 ): readonly RateLimitSpec[] {
-  const others = new Map(b.map((limit) => [keyOf(limit), limit]))
+  const others = new Map(b.map((limit) => [limit.name, limit]))
   const shared = a.map((limit) => {
-    const other = others.get(keyOf(limit))
-    others.delete(keyOf(limit))
+    const other = others.get(limit.name)
+    others.delete(limit.name)
     if (other === undefined) return limit
     const { absent, authenticated, ...lower } =
       (other.limit ?? 0) < (limit.limit ?? 0) ? other : limit
@@ -127,10 +123,6 @@ function bothLimits(
     }
   })
   return [...shared, ...others.values()]
-}
-
-function keyOf({ name }: RateLimitSpec): string {
-  return name
 }
 
 /** Whether `strict` refuses everything that `other` refuses. */

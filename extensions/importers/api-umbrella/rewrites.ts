@@ -91,7 +91,7 @@ function byExpression(rewrite: Rewrite, prefixes: Prefixes): Read {
   const to = replacement.replaceAll(/\$\{(\d+)\}/g, '$$$1')
   const rest = behindPrefix(source, backend)
   if (rest === null) {
-    const changed = anywhere({ source, pattern: parsed.pattern, to }, prefixes)
+    const changed = anywhere(source, parsed.pattern, to, prefixes)
     const path = `^${quoteRegex(frontend)}(?i:${printPattern(fit.rest)})`
     return changed === null
       ? 'lost'
@@ -109,11 +109,9 @@ function byExpression(rewrite: Rewrite, prefixes: Prefixes): Read {
  * that clients do not send, or it matches the query.
  */
 function anywhere(
-  {
-    source,
-    pattern,
-    to,
-  }: { readonly source: string; readonly pattern: Pattern; readonly to: string },
+  source: string,
+  pattern: Pattern,
+  to: string,
   { frontend, backend }: Prefixes,
 ): { readonly regex: string; readonly to: string } | null {
   let shared = 0

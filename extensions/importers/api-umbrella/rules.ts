@@ -1,5 +1,5 @@
 import { quoteRegex } from '../../../shared/routing/compile/regex.ts'
-import { printPattern, type Pattern } from '../parts/regex-language.ts'
+import { printPattern } from '../parts/regex-language.ts'
 import { parsePattern } from './pattern.ts'
 import { bothOf, covers, type Protection } from './protection.ts'
 import { fitBelow } from './rest-of-path.ts'
@@ -125,9 +125,5 @@ function fitOf(expression: string, prefix: string): RuleFit {
     return { rest, isSure: false, isTight: true, isParsed: false }
   }
   const { rest, ...fit } = fitBelow(parsed.pattern, prefix)
-  return { ...fit, rest: isNever(rest) ? null : printPattern(rest), isParsed: true }
-}
-
-function isNever({ type }: Pattern): boolean {
-  return type === 'never'
+  return { ...fit, rest: rest.type === 'never' ? null : printPattern(rest), isParsed: true }
 }

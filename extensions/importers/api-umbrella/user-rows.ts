@@ -6,6 +6,7 @@ import type { Issue } from '../../../shared/errors.ts'
 import { DESCRIPTION_CHARS_MAX } from '../../../shared/limits.ts'
 import { limitSchema, limitsOf } from './limits.ts'
 import { roleName } from './protection.ts'
+import { withoutEmpty } from '../parts/values.ts'
 
 const textSchema = z.string().nullish()
 const flagSchema = z.boolean().nullish()
@@ -48,13 +49,9 @@ export function umbrellaUser(
   const checked = check(userSchema, shown['user'] ?? shown)
   if (!checked.ok) return { issues: checked.issues }
   const user = checked.value
-  const members = {
-    name: user.id.toLowerCase(),
-    key: user.api_key,
-    keyCreatedAt: user.created_at,
-    spec: given(specOf(user)),
-  }
-  return { members: given(members), leftOut: leftOutOf(user) }
+  const key = withoutEmpty({ key: user.api_key, keyCreatedAt: user.created_at })
+  const members = { name: user.id.toLowerCase(), ...key, spec: withoutEmpty(specOf(user)) }
+  return { members, leftOut: leftOutOf(user) }
 }
 
 /** Lists the fields of a user that have no equivalent here. */
@@ -81,7 +78,7 @@ function leftOutOf(user: User): readonly Issue[] {
 
 /** API Umbrella applies a user's own limits even without a mode. An empty list is no limit: those of the APIs stay in force. */
 function hasOwnLimits({ settings }: User): boolean {
-  return settings?.rate_limit_mode !== 'unlimited' && some(settings?.rate_limits) !== undefined
+  return settings?.rate_limit_mode !== 'unlimited' && (settings?.rate_limits ?? []).length > 0
 }
 
 function specOf(user: User): { readonly [Member in keyof ConsumerSpec]: unknown } {
@@ -90,11 +87,11 @@ function specOf(user: User): { readonly [Member in keyof ConsumerSpec]: unknown 
   return {
     enabled: user.enabled === false ? false : undefined,
     emailVerified: user.email_verified === true ? true : undefined,
-    roles: some(user.roles?.map(roleName)),
+    roles: user.roles?.map(roleName),
     plans: settings?.rate_limit_mode === 'unlimited' ? ['unlimited'] : undefined,
     ...(hasOwnLimits(user) ? { limits: ownLimits(user), replaceLimits: true } : {}),
-    allow: some(given({ ips: some(ips), referers: some(referers) })),
-    metadata: some(metadataOf(user)),
+    allow: withoutEmpty({ ips, referers }),
+    metadata: metadataOf(user),
     description: use === '' ? undefined : use?.slice(0, DESCRIPTION_CHARS_MAX),
   }
 }
@@ -117,17 +114,5 @@ function metadataOf(user: User): JsonObject {
     website: user.website,
     registrationSource: user.registration_source,
   }
-  return { ...Object.fromEntries(own), ...given(known) }
-}
-
-/** Omits members without a value. */
-function given(members: JsonObject): JsonObject {
-  return Object.fromEntries(
-    Object.entries(members).filter(([, value]) => value !== undefined && value !== null),
-  )
-}
-
-/** Returns a list or object, or undefined if it is empty. */
-function some<T extends object>(value: T | null | undefined): T | undefined {
-  return Object.keys(value ?? {}).length === 0 ? undefined : (value ?? undefined)
+  return { ...Object.fromEntries(own), ...withoutEmpty(known) }
 }

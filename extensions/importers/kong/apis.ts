@@ -12,6 +12,7 @@ import { headerEdits, queryEdits } from './draft.ts'
 import type { Entry } from './order.ts'
 import { ANY_PATH, rewriteOf, rewriteTo } from './paths.ts'
 import type { RoutePlan } from './routes.ts'
+import { withoutEmpty, same } from '../parts/values.ts'
 
 /** An API whose upstreams are not written yet: `upstreams.ts` decides which ones become definitions. */
 export type ApiDraft = {
@@ -29,7 +30,7 @@ export function apisOf(entries: readonly Entry[], names: Names): readonly ApiDra
   const services = Map.groupBy(entries, ({ plan: { route } }) => (route.service ?? route).place)
   return [...services.values()].flatMap((ofService) => {
     const routes = Map.groupBy(ofService, (entry) => routeKey(entry))
-    const apis = Map.groupBy([...routes.values()], (same) => JSON.stringify(hostsInOrder(same)))
+    const apis = Map.groupBy([...routes.values()], (alike) => JSON.stringify(hostsInOrder(alike)))
     return Array.from(apis, ([hosts, groups], at) => {
       const first = groups.flatMap(([entry]) => entry ?? [])
       const name = names.take(titleOf(first, apis.size > 1 && at > 0), 'api')
@@ -53,9 +54,9 @@ function routeKey({ host, plan, own, place, methods, headers, priority }: Entry)
 }
 
 /** Returns the hosts as the route names them. */
-function hostsInOrder(same: readonly Entry[]): readonly string[] {
-  const order = same[0]?.plan.hosts ?? []
-  const hosts = [...new Set(same.map(({ host }) => host))].toSorted()
+function hostsInOrder(alike: readonly Entry[]): readonly string[] {
+  const order = alike[0]?.plan.hosts ?? []
+  const hosts = [...new Set(alike.map(({ host }) => host))].toSorted()
   return hosts.toSorted((a, b) => order.indexOf(a) - order.indexOf(b))
 }
 
@@ -72,25 +73,19 @@ function apiOf(name: string, hosts: readonly string[], entries: readonly Entry[]
   const sets = entries.map((entry) => pluginsOf(entry))
   const shared = sharePlugins(sets)
   const upstreams = entries.map(({ plan }) => upstreamOf(plan))
-  const routes = entries.map((entry, at) => {
-    const plugins = shared.routes[at] ?? {}
-    return {
-      ...routeOf(entry),
-      ...(Object.keys(plugins).length > 0 && { plugins }),
-      [PLACE]: entry.plan.route.place,
-    }
-  })
   const upstream = upstreams.find((each) => each !== undefined)
+  const routes = entries.map((entry, at) => ({
+    ...routeOf(entry),
+    ...withoutEmpty({
+      plugins: shared.routes[at],
+      upstream: same(upstreams[at], upstream) ? null : upstreams[at],
+    }),
+    [PLACE]: entry.plan.route.place,
+  }))
   const spec = {
     ...(!hosts.includes('*') && { hosts: [...hosts] }),
-    routes: routes.map((route, at) => {
-      const own = upstreams[at]
-      return own === undefined || JSON.stringify(own) === JSON.stringify(upstream)
-        ? route
-        : { ...route, upstream: own }
-    }),
-    ...(upstream !== undefined && { upstream }),
-    ...(Object.keys(shared.api).length > 0 && { plugins: shared.api }),
+    routes,
+    ...withoutEmpty({ upstream, plugins: shared.api }),
   }
   const comments = commentsOf(entries)
   const route = entries[0]?.plan.route
@@ -112,17 +107,14 @@ function routeOf({ own, place, plan, methods, headers, priority, origin }: Entry
     draft.internal === null
       ? (ofUri ?? rewriteOf(own, { place, origin }, plan.rule))
       : { to: draft.internal.path }
-  const query = queryEdits(draft.query)
   const rewrite = {
     ...path,
-    ...(query && { query }),
-    ...(draft.method !== null && { method: draft.method }),
+    ...withoutEmpty({ query: queryEdits(draft.query), method: draft.method }),
   }
   return {
     path: place.path,
     ...(place.match !== 'prefix' && { match: place.match }),
-    ...(methods.length > 0 && { methods: [...methods] }),
-    ...(Object.keys(headers).length > 0 && { headers }),
+    ...withoutEmpty({ methods: [...methods], headers }),
     ...(priority > 0 && { priority }),
     ...(!isClosed && Object.keys(rewrite).length > 0 && { rewrite }),
   }
@@ -144,9 +136,11 @@ function pluginsOf({ plan, own }: Entry): PluginSet {
   }
   if (isStripped) edits.set[PREFIX_FIELD] = own.text
   else edits.remove.add(PREFIX_FIELD)
-  const [request, response] = [headerEdits(edits), headerEdits(draft.response)]
-  const headers = { ...(request && { request }), ...(response && { response }) }
-  return { ...draft.plugins, ...(Object.keys(headers).length > 0 && { headers }) }
+  const headers = withoutEmpty({
+    request: headerEdits(edits),
+    response: headerEdits(draft.response),
+  })
+  return { ...draft.plugins, ...withoutEmpty({ headers }) }
 }
 
 /** Returns the upstream of a route with the Host that its targets get. Undefined: no target is called. */
@@ -196,7 +190,7 @@ function sharePlugins(sets: readonly PluginSet[]): SharedPlugins {
   for (const name of names) {
     if (name === 'headers') continue
     const values = sets.map((set): unknown => set[name])
-    const common = mostCommon(values)
+    const common = majorityOf(values)
     if (common !== undefined) api[name] = common
     for (const [at, value] of values.entries()) {
       const route = routes[at]
@@ -217,7 +211,7 @@ function sharePlugins(sets: readonly PluginSet[]): SharedPlugins {
 }
 
 /** Returns the value of more than half of the routes. Undefined: there is none, or they have no such plugin. */
-function mostCommon(values: readonly unknown[]): unknown {
+function majorityOf(values: readonly unknown[]): unknown {
   return values.find(
     (value) =>
       value !== undefined &&

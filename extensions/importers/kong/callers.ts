@@ -14,12 +14,12 @@ const GROUP_LABEL = 'group/'
 
 /** The names, groups and keys of consumers, in the form that other definitions need. */
 export class Callers {
+  readonly tokens: TokenKeys
   readonly #config: KongConfig
   readonly #names = new Map<string, string>()
   readonly #roles = new Map<string, string>()
   readonly #denied = new Set<string>()
   readonly #groupsOf = new Map<string, readonly string[]>()
-  readonly #tokenKeys: TokenKeys
   /** Consumers whose requests are all refused. */
   readonly #ended: ReadonlySet<string>
   /** Consumers that represent anonymous callers. */
@@ -41,10 +41,7 @@ export class Callers {
       const group = textAt(value, 'group') || textAt(value, 'name')
       this.#groupsOf.set(owner.place, [...this.groupsOf(owner), group])
     }
-    this.#tokenKeys = new TokenKeys(config, {
-      nameOf: (consumer) => this.nameOf(consumer),
-      remarks,
-    })
+    this.tokens = new TokenKeys(config, this, remarks)
     const { consumers } = config
     this.#keepsNames = consumers.every((each) => this.nameOf(each) === each.value['username'])
     // Kong writes a space between groups.
@@ -53,10 +50,6 @@ export class Callers {
     )
     this.#hasIds = consumers.some(({ value }) => textAt(value, 'id') !== '')
     this.#hasCustomIds = consumers.some(({ value }) => textAt(value, 'custom_id') !== '')
-  }
-
-  get tokens(): TokenKeys {
-    return this.#tokenKeys
   }
 
   /** Whether some consumers are in consumer groups. */
@@ -165,22 +158,19 @@ function titleOf({ value }: KongConsumer): string {
 
 type Key = NonNullable<NonNullable<PluginSet['jwt']>['keys']>[number]
 
-type Parts = {
-  readonly nameOf: (consumer: KongConsumer) => string
-  readonly remarks: Remarks
-}
-
 /** The keys with which consumers sign tokens, and the Secrets for them. */
 class TokenKeys {
   readonly #credentials: readonly Owned<KongConsumer>[]
-  readonly #parts: Parts
+  readonly #callers: Callers
+  readonly #remarks: Remarks
   readonly #names = new Names()
   /** By the place of their credential. */
   readonly #secrets = new Map<string, ImportedDefinition>()
 
-  constructor(config: KongConfig, parts: Parts) {
+  constructor(config: KongConfig, callers: Callers, remarks: Remarks) {
     this.#credentials = config.credentials.get('jwt_secrets') ?? []
-    this.#parts = parts
+    this.#callers = callers
+    this.#remarks = remarks
   }
 
   /** The Secrets that the keys from `keysFor` reference. */
@@ -202,11 +192,11 @@ class TokenKeys {
       const [missing] = fields.missing
       if (name === undefined || name === '' || found === null || missing !== undefined) {
         const reason = missing === undefined ? 'cannot be read' : `lacks ${missing}`
-        this.#parts.remarks.lost(credential.place, `the key for tokens ${reason}`)
+        this.#remarks.lost(credential.place, `the key for tokens ${reason}`)
         return []
       }
       const named = claim === 'iss' ? { issuer: name } : { claims: { [claim]: name } }
-      return [{ ...found, ...named, consumer: this.#parts.nameOf(credential.owner) }]
+      return [{ ...found, ...named, consumer: this.#callers.nameOf(credential.owner) }]
     })
   }
 
@@ -220,9 +210,9 @@ class TokenKeys {
     if (text === undefined || text === '' || fields.missing.length > 0) return null
     const { place } = credential
     const bytes = Buffer.byteLength(text, isBase64 ? 'base64' : 'utf8')
-    const consumer = this.#parts.nameOf(credential.owner)
+    const consumer = this.#callers.nameOf(credential.owner)
     if (bytes < SHARED_KEY_BYTES_MIN) {
-      this.#parts.remarks.note(
+      this.#remarks.note(
         `${place}: the secret of ${consumer} has only ${bytes} bytes, so it can be guessed: give it a new one`,
       )
     }

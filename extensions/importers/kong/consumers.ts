@@ -15,6 +15,7 @@ import { addressListsOf } from './plugins/access.ts'
 import { isHarmless } from './plugins.ts'
 import type { KongConfig, KongConsumer, KongPlugin, Owned } from './read/entities.ts'
 import type { Remarks } from '../parts/remarks.ts'
+import { withoutEmpty } from '../parts/values.ts'
 
 type Credentials = NonNullable<ConsumerSpec['credentials']>
 
@@ -102,15 +103,13 @@ export function consumerDefinitions(
     const ips = networksOf(own)
     const spec: ConsumerSpec = {
       ...(callers.isEnded(consumer) && { enabled: false }),
-      ...(names.length > 0 && { plans: [...new Set(names)] }),
-      ...(roles.length > 0 && { roles: [...new Set(roles)] }),
-      ...(Object.keys(metadata).length > 0 && { metadata }),
+      ...withoutEmpty({ plans: [...new Set(names)], roles: [...new Set(roles)], metadata }),
       ...allowanceOf(own, general, parts),
       ...(ips.length > 0 && { allow: { ips: [...ips] } }),
       ...(Object.keys(credentials).length > 0 && { credentials }),
     }
     const name = callers.nameOf(consumer)
-    return { kind: 'Consumer', name, ...(Object.keys(labels).length > 0 && { labels }), spec }
+    return { kind: 'Consumer', name, ...withoutEmpty({ labels }), spec }
   })
   return [...ofGroups, ...consumers]
 }
@@ -226,7 +225,7 @@ function credentialsOf(
     for (const { place } of own(`${list}_credentials`))
       remarks.lost(place, 'no plugin accepts these credentials')
   }
-  return { ...(keys.length > 0 && { keys }), ...(basic.length > 0 && { basic }) }
+  return withoutEmpty({ keys, basic })
 }
 
 /** Why a credential cannot be used. Null: it can. */

@@ -1,6 +1,7 @@
 import type { PluginSet } from '../../../shared/plugins/schema.ts'
 import type { RouteSpec } from '../../../shared/definitions/api.ts'
 import type { KongConsumer } from './read/entities.ts'
+import { withoutEmpty } from '../parts/values.ts'
 
 type HeaderEdits = NonNullable<NonNullable<PluginSet['headers']>['request']>
 type QueryEdits = NonNullable<NonNullable<RouteSpec['rewrite']>['query']>
@@ -87,13 +88,7 @@ function newEdits(): Edits {
 
 /** Returns the edits without empty groups. Undefined: there is none. */
 export function headerEdits(edits: Edits): HeaderEdits | undefined {
-  const groups = {
-    ...(edits.remove.size > 0 && { remove: [...edits.remove] }),
-    ...group('replace', edits),
-    ...group('set', edits),
-    ...group('add', edits),
-    ...group('default', edits),
-  }
+  const groups = withoutEmpty({ ...edits, remove: [...edits.remove] })
   return Object.keys(groups).length === 0 ? undefined : groups
 }
 
@@ -136,8 +131,4 @@ export function scriptFor({ blank, computed }: RouteDraft): {
     ),
   ]
   return { script: { source: `function request(request) {\n  ${lines.join('\n  ')}\n}\n` } }
-}
-
-function group(name: 'replace' | 'set' | 'add' | 'default', edits: Edits): object {
-  return Object.keys(edits[name]).length === 0 ? {} : { [name]: edits[name] }
 }

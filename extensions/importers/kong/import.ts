@@ -14,14 +14,15 @@ import { isKeyOf } from '../../../shared/definitions/certificate-checks.ts'
 import { apisOf, upstreamOf, type ApiDraft } from './apis.ts'
 import { Callers } from './callers.ts'
 import { consumerDefinitions, endedConsumers } from './consumers.ts'
-import { Extras } from './extras.ts'
+import { Extras } from '../parts/extras.ts'
 import { bucketsOf } from './limits.ts'
 import { orderedEntries } from './order.ts'
 import { planRoute, type RoutePlan } from './routes.ts'
-import { pluginsForStream, pluginsOf } from './scopes.ts'
-import { checkService, targetOf } from './targets.ts'
+import { pluginsOf, runsForStreams } from './scopes.ts'
+import { targetOf, SERVICE_FIELDS } from './targets.ts'
 import { isHarmless } from './plugins.ts'
 import { urlOf } from './upstreams.ts'
+import { withoutEmpty } from '../parts/values.ts'
 
 /** Turns Kong's declarative configuration into definitions. */
 export const importKong: ImportSource = (input) => {
@@ -35,36 +36,21 @@ export const importKong: ImportSource = (input) => {
     const target = route.service === null ? null : targetOf(route.service, config, remarks)
     return planRoute(route, target, { config, callers, extras, buckets, remarks })
   })
-  const entries = orderedEntries(plans, {
-    onHidden: ({ draft, route }, by) => {
-      const text = `it matches the same requests as ${by.route.place}, which wins`
-      // Kong chooses between duplicates by their ids, so it may have chosen the stricter one.
-      const checksOf = ({ closedBy, plugins }: typeof draft): unknown => [closedBy, plugins]
-      const isPlain = draft.closedBy === null && Object.keys(draft.plugins).length === 0
-      if (isPlain || sameJson(checksOf(draft), checksOf(by.draft)))
-        return remarks.note(`${route.place}: ${text}`)
-      remarks.lost(route.place, `${text}, although their plugins differ. Delete one of them`)
-    },
-    onClosed: ({ route }, other) =>
-      remarks.lost(
-        route.place,
-        `it shares requests with ${other.route.place}; they respond with 503 until the paths differ`,
-      ),
-  })
-  const apis = apisOf(entries, extras.apiNames)
+  const apis = apisOf(orderedEntries(plans, remarks), extras.apiNames)
   const named = namedUpstreams(plans)
-  for (const service of config.services) checkService(service, remarks)
+  for (const service of config.services) new Fields(service).reportUnknown(SERVICE_FIELDS, remarks)
   const consumers = consumerDefinitions(config, {
     callers,
     remarks,
     buckets,
     rulesOf: (plugin) => rulesOf(plugin, apis),
   })
-  const written = apis.map(({ definition, plans: own }) =>
-    options.keepErrors
-      ? { ...definition, spec: { ...definition.spec, errors: errorsOf(own, config) } }
-      : definition,
-  )
+  const written = apis.map(({ definition, plans: own }) => {
+    if (!options.keepErrors) return definition
+    // Messages may belong to a route, but errors belong to an API.
+    const errors = kongErrors(own.flatMap(({ route }) => pluginsOf(route, config)))
+    return { ...definition, spec: { ...definition.spec, errors } }
+  })
   const lifted = options.defaults ? liftDefaults(written) : written
   const definitions: readonly ImportedDefinition[] = [
     ...shareUpstreams(
@@ -93,11 +79,6 @@ function withUsualErrors(
     return sameJson(own, errors) ? { ...definition, spec } : definition
   })
   return [{ kind: 'Defaults', name: 'default', spec: { errors, ...defaults?.spec } }, ...others]
-}
-
-/** Messages may belong to a route, but errors belong to an API. */
-function errorsOf(plans: readonly RoutePlan[], config: KongConfig): ApiErrors {
-  return kongErrors(plans.flatMap(({ route }) => pluginsOf(route, config)))
 }
 
 function routesOf(config: KongConfig): KongConfig['routes'] {
@@ -198,20 +179,11 @@ function certificateDefinitions(
       remarks.lost(item.place, `the certificate for ${hosts.join(', ') || 'no host'}: ${reason}`)
       return []
     }
-    const usual = hosts.includes('*')
     const own = hosts.filter((host) => /^(\*\.)?[a-z0-9_.-]+$/.test(host))
-    const spec = {
-      ...(own.length > 0 && { hosts: own }),
-      certificate,
-      key,
-      ...(usual && { default: true }),
-    }
+    const name = names.take(own[0]?.replace(/^\*\./, '') ?? '', 'certificate')
+    const spec = { ...withoutEmpty({ hosts: own }), certificate, key }
     return [
-      {
-        kind: 'Certificate',
-        name: names.take(own[0]?.replace(/^\*\./, '') ?? '', 'certificate'),
-        spec,
-      },
+      { kind: 'Certificate', name, spec: hosts.includes('*') ? { ...spec, default: true } : spec },
     ]
   })
 }
@@ -246,7 +218,7 @@ function streamDefinitions(config: KongConfig, remarks: Remarks): readonly Impor
     const { sources } = route.value
     if (Array.isArray(sources) && sources.length > 0)
       return lose('a stream cannot be restricted to certain clients')
-    const refusing = pluginsForStream(route, config).find((plugin) => !isHarmless(plugin))
+    const refusing = pluginsOf(route, config, runsForStreams).find((plugin) => !isHarmless(plugin))
     if (refusing !== undefined) return lose(`streams have no plugins, such as ${refusing.name}`)
     const ports = destinationsOf(route).flatMap(({ port }) =>
       port === undefined || port === null ? [] : Number(port),

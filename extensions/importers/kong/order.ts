@@ -2,6 +2,8 @@ import { compileRegex } from '../../../shared/routing/compile/regex.ts'
 import { below, parseExpression, type Expression } from '../parts/expression.ts'
 import { literalOf, placesOf, takesWhole, type KongPath, type RoutePath } from './paths.ts'
 import type { RoutePlan } from './routes.ts'
+import type { Remarks } from '../parts/remarks.ts'
+import { sameJson } from '../../../shared/routing/same-json.ts'
 
 /** One path of a route on one host, as our routing table will have it. */
 export type Entry = {
@@ -28,24 +30,13 @@ type Path = {
   readonly literal: string
 }
 
-/** Callbacks for routes whose precedence cannot be preserved. */
-type Conflicts = {
-  /** `by` matches the same requests. */
-  readonly onHidden: (hidden: RoutePlan, by: RoutePlan) => void
-  /** Requests that match both routes get 503. */
-  readonly onClosed: (plan: RoutePlan, other: RoutePlan) => void
-}
-
 const MATCHES = ['exact', 'template', 'regex', 'prefix', 'text-prefix'] as const
 
 /**
  * Lists the entries of all routes, in route order. Kong ranks routes by their number of conditions first, while we compare hosts, then
  * paths. Where the wrong route would win, the right one gets additional entries.
  */
-export function orderedEntries(
-  plans: readonly RoutePlan[],
-  { onHidden, onClosed }: Conflicts,
-): readonly Entry[] {
+export function orderedEntries(plans: readonly RoutePlan[], remarks: Remarks): readonly Entry[] {
   const paths = plans.flatMap((plan) =>
     plan.paths.map((own): Path => {
       const literal = own.isExpression ? literalOf(regexOf(own)) : own.text
@@ -58,7 +49,8 @@ export function orderedEntries(
   const hide = (hidden: Entry, by: Entry): void => {
     // For all other routes Kong's order is well defined, so dropping them loses nothing.
     const isEqual = compareRanks(rankOf(hidden.plan, hidden.own), rankOf(by.plan, by.own)) === 0
-    if (isEqual && hidden.plan !== by.plan && !hidden.isCopy) onHidden(hidden.plan, by.plan)
+    if (isEqual && hidden.plan !== by.plan && !hidden.isCopy)
+      reportHidden(hidden.plan, by.plan, remarks)
   }
   const put = (entry: Entry): void => {
     const key = keyOf(entry)
@@ -68,9 +60,9 @@ export function orderedEntries(
     entries.set(key, entry)
   }
   for (const [at, path] of worstFirst.entries()) {
-    const own = ownEntries(path, placesBehind(path, worstFirst.slice(at + 1), onClosed))
+    const own = ownEntries(path, placesBehind(path, worstFirst.slice(at + 1), remarks))
     const copies = [...entries.values()].flatMap((other) =>
-      copiesOver(path, own, other).map((copy) => checkedCopy(copy, other, onClosed)),
+      copiesOver(path, own, other).map((copy) => checkedCopy(copy, other, remarks)),
     )
     // If two copies share a position, keep the one for the whole path.
     for (const entry of [...copies.toReversed(), ...own]) put(entry)
@@ -85,16 +77,27 @@ export function orderedEntries(
   )
 }
 
+function reportHidden({ draft, route }: RoutePlan, by: RoutePlan, remarks: Remarks): void {
+  const text = `it matches the same requests as ${by.route.place}, which wins`
+  // Kong chooses between duplicates by their ids, so it may have chosen the stricter one.
+  const checksOf = ({ closedBy, plugins }: typeof draft): unknown => [closedBy, plugins]
+  const isPlain = draft.closedBy === null && Object.keys(draft.plugins).length === 0
+  if (isPlain || sameJson(checksOf(draft), checksOf(by.draft)))
+    remarks.note(`${route.place}: ${text}`)
+  else remarks.lost(route, `${text}, although their plugins differ. Delete one of them`)
+}
+
+function reportClosed({ route }: RoutePlan, other: RoutePlan, remarks: Remarks): void {
+  const outcome = 'they respond with 503 until the paths differ'
+  remarks.lost(route, `it shares requests with ${other.route.place}; ${outcome}`)
+}
+
 function regexOf({ text }: KongPath): RoutePath {
   return { path: `^${text}`, match: 'regex' }
 }
 
 /** Returns the places of a path. Templates come before expressions here, so one that lost in Kong stays an expression. */
-function placesBehind(
-  path: Path,
-  better: readonly Path[],
-  onClosed: Conflicts['onClosed'],
-): readonly RoutePath[] {
+function placesBehind(path: Path, better: readonly Path[], remarks: Remarks): readonly RoutePath[] {
   const { plan, own } = path
   const places = placesOf(own, plan.rule) ?? []
   const [template] = places
@@ -103,7 +106,7 @@ function placesBehind(
   if (winner === undefined) return places
   if (!hasParameters(plan)) return [regexOf(own)]
   // It must remain a template, and would capture the winner's requests.
-  onClosed(plan, winner.plan)
+  reportClosed(plan, winner.plan, remarks)
   plan.draft.closedBy ??= ORDER
   return places
 }
@@ -116,11 +119,11 @@ function hasParameters({ draft: { request, query } }: RoutePlan): boolean {
 }
 
 /** Closes a copy of an expression that cannot behave like its route, because it lacks parameters or may match too many paths. */
-function checkedCopy(copy: Entry, other: Entry, onClosed: Conflicts['onClosed']): Entry {
+function checkedCopy(copy: Entry, other: Entry, remarks: Remarks): Entry {
   const { own, origin, place, plan } = copy
   if (!own.isExpression || place === origin) return copy
   if (!hasParameters(plan) && expressionOf(regexOf(own)).isExact) return copy
-  onClosed(plan, other.plan)
+  reportClosed(plan, other.plan, remarks)
   return { ...copy, plan: { ...plan, draft: { ...plan.draft, closedBy: ORDER } } }
 }
 

@@ -1,6 +1,6 @@
 import type { Callers } from './callers.ts'
 import type { RouteDraft } from './draft.ts'
-import type { Extras } from './extras.ts'
+import type { Extras } from '../parts/extras.ts'
 import type { Fields } from './read/fields.ts'
 import type { KongConfig, KongPlugin } from './read/entities.ts'
 import type { Remarks } from '../parts/remarks.ts'
@@ -15,8 +15,7 @@ export type PluginSite = {
   readonly buckets: ReadonlyMap<string, string>
   readonly callers: Callers
   readonly extras: Extras
-  /** The trusted authorities of the file. */
-  readonly authorities: KongConfig['authorities']
+  readonly config: KongConfig
   readonly remarks: Remarks
 }
 

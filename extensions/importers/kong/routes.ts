@@ -2,11 +2,11 @@ import type { RouteSpec } from '../../../shared/definitions/api.ts'
 import type { PatternSpec } from '../../../shared/definitions/pattern.ts'
 import { compileRegex, quoteRegex } from '../../../shared/routing/compile/regex.ts'
 import type { Callers } from './callers.ts'
-import type { Extras } from './extras.ts'
+import type { Extras } from '../parts/extras.ts'
 import { redirectOf } from '../parts/redirect.ts'
 import { newDraft, queryEdits, scriptFor, type RouteDraft } from './draft.ts'
 import { readExpression } from './read/expression.ts'
-import { Fields } from './read/fields.ts'
+import { Fields, words } from './read/fields.ts'
 import { finishLogins, withoutLogin } from './login.ts'
 import {
   ANY_PATH,
@@ -73,19 +73,11 @@ export function planRoute(
     base: usable?.base ?? '',
     hasFinalSlash: usable?.hasFinalSlash === true,
   }
-  const paths = read.map((path) =>
-    closedUnlessKnown(path, given, { draft, place: route.place, remarks }),
-  )
+  const paths = read.map((path) => closedUnlessKnown(path, given, draft, route.place, remarks))
   const [firstPath = ANY_PATH] = paths
   const pathNames = paths.length === 1 ? parameterNames(firstPath) : new Set<string>()
   for (const plugin of pluginsOf(route, config)) {
-    readPlugin(draft, {
-      ...parts,
-      plugin,
-      place: plugin.place,
-      pathNames,
-      authorities: config.authorities,
-    })
+    readPlugin(draft, { ...parts, plugin, place: plugin.place, pathNames })
   }
   finishEdits(draft, { paths, place: route.place }, remarks)
   requireHttps(fields, draft, remarks)
@@ -102,7 +94,9 @@ export function planRoute(
     draft.closedBy ??= missing
   }
   const keepsHost = fields.flag('preserve_host') === true
-  checkRest(fields, remarks)
+  if (fields.flag('request_buffering') === false)
+    remarks.note(`${fields.place}: bodies are always streamed to the target`)
+  fields.reportUnknown(OTHER_FIELDS, remarks)
   // A closed path needs no target, so a single prefix is enough.
   const rule = draft.closedBy === null ? given : CLOSED
   const plan = { ...conditions, route, target: usable, draft, paths, rule, keepsHost }
@@ -221,11 +215,9 @@ function pathsOf(
 function closedUnlessKnown(
   path: KongPath,
   rule: PathRule,
-  {
-    draft,
-    place,
-    remarks,
-  }: { readonly draft: RouteDraft; readonly place: string; readonly remarks: Remarks },
+  draft: RouteDraft,
+  place: string,
+  remarks: Remarks,
 ): KongPath {
   if (placesOf(path, rule) !== null) return path
   const text = literalBefore(path.text) || '/'
@@ -306,30 +298,8 @@ function requireHttps(fields: Fields, draft: RouteDraft, remarks: Remarks): void
   draft.plugins['require-https'] = status === 426 ? {} : { action: 'redirect' }
 }
 
-function checkRest(fields: Fields, remarks: Remarks): void {
-  fields.ignore(
-    'id',
-    'name',
-    'service',
-    'plugins',
-    'filter_chains',
-    'tags',
-    'created_at',
-    'updated_at',
-    'ws_id',
-  )
-  fields.ignore(
-    'path_handling',
-    'priority',
-    'regex_priority',
-    'response_buffering',
-    'sources',
-    'destinations',
-  )
-  if (fields.flag('request_buffering') === false) {
-    remarks.note(`${fields.place}: bodies are always streamed to the target`)
-  }
-  for (const name of fields.unknown) {
-    remarks.lost(`${fields.place}.${name}`, 'the importer does not support this field')
-  }
-}
+/** Fields of routes that are read elsewhere, or have no effect. */
+const OTHER_FIELDS = words(`
+  id name service plugins filter_chains tags created_at updated_at ws_id
+  path_handling priority regex_priority response_buffering sources destinations
+`)

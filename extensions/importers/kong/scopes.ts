@@ -3,19 +3,10 @@ import { isOnlyForHttp } from './plugins.ts'
 import type { KongConfig, KongPlugin, KongRoute } from './read/entities.ts'
 
 /** Returns the plugins that run for a route, regardless of the caller. For each name, only the most specific one runs. */
-export function pluginsOf(route: KongRoute, config: KongConfig): readonly KongPlugin[] {
-  return closestOf(route, config, runsForRequests)
-}
-
-/** The same for a route of TCP. */
-export function pluginsForStream(route: KongRoute, config: KongConfig): readonly KongPlugin[] {
-  return closestOf(route, config, runsForStreams)
-}
-
-function closestOf(
+export function pluginsOf(
   route: KongRoute,
   config: KongConfig,
-  runs: (plugin: KongPlugin) => boolean,
+  runs = runsForRequests,
 ): readonly KongPlugin[] {
   const closest = new Map<string, { readonly plugin: KongPlugin; readonly closeness: number }>()
   for (const plugin of config.plugins) {
@@ -47,7 +38,8 @@ function runsForRequests({ value }: KongPlugin): boolean {
   return protocols.some((protocol) => /^(https?|grpcs?|wss?)$/.test(String(protocol)))
 }
 
-function runsForStreams({ name, value: { protocols } }: KongPlugin): boolean {
+/** Whether a plugin runs for a TCP route. */
+export function runsForStreams({ name, value: { protocols } }: KongPlugin): boolean {
   if (!Array.isArray(protocols) || protocols.length === 0) return !isOnlyForHttp(name)
   return protocols.some((protocol) => /^(tcp|tls)/.test(String(protocol)))
 }

@@ -37,7 +37,7 @@ export function targetOf(
   const fields = new Fields(service)
   const address = addressOf(fields, config.isDeck)
   const scheme = SECURE.test(address.protocol) ? 'https' : 'http'
-  const common = commonFields(fields, { address, scheme, config, remarks })
+  const common = commonFields(fields, address, config, remarks)
   const [missing] = fields.missing
   if (missing !== undefined) return { fault: `${missing} is not set` }
   const base = address.path.replace(/\/+$/, '')
@@ -94,23 +94,15 @@ function addressOf(fields: Fields, isDeck: boolean): Address {
 
 function commonFields(
   fields: Fields,
-  {
-    address,
-    scheme,
-    config,
-    remarks,
-  }: {
-    readonly address: Address
-    readonly scheme: string
-    readonly config: KongConfig
-    readonly remarks: Remarks
-  },
+  address: Address,
+  config: KongConfig,
+  remarks: Remarks,
 ): Partial<UpstreamSpec> {
   const { place } = fields
   const retries = fields.number('retries') ?? KONG_RETRIES
   if (retries > RETRIES_MAX) remarks.note(`${place}: at most ${RETRIES_MAX} retries are supported`)
   const attempts = Math.min(retries, RETRIES_MAX)
-  const tls = scheme === 'https' ? tlsOf(fields, config, remarks) : {}
+  const tls = SECURE.test(address.protocol) ? tlsOf(fields, config, remarks) : {}
   return {
     ...(address.protocol.startsWith('grpc') && { protocol: 'http2' as const }),
     ...timeoutsOf(fields),
@@ -161,15 +153,8 @@ function tlsOf(fields: Fields, config: KongConfig, remarks: Remarks): Pick<Upstr
   return ca === '' ? {} : { tls: { ca: `${ca}\n` } }
 }
 
-const KNOWN = words(`
+/** The fields of a service that the importer supports. */
+export const SERVICE_FIELDS = words(`
   id name url protocol host port path retries enabled tags routes plugins filter_chains created_at updated_at ws_id
   connect_timeout read_timeout write_timeout tls_verify tls_verify_depth tls_sans client_certificate ca_certificates
 `)
-
-/** Reports the fields of a service that the importer does not support. */
-export function checkService(service: KongService, remarks: Remarks): void {
-  const fields = new Fields(service).ignore(...KNOWN)
-  for (const name of fields.unknown) {
-    remarks.lost(`${service.place}.${name}`, 'the importer does not support this field')
-  }
-}

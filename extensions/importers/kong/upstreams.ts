@@ -49,9 +49,7 @@ export function upstreamFields(
   ) {
     remarks.lost(`${upstream.place}.client_certificate`, 'write `tls.clientCertificate` yourself')
   }
-  for (const name of fields.unknown) {
-    remarks.lost(`${upstream.place}.${name}`, 'the importer does not support this field')
-  }
+  fields.reportUnknown([], remarks)
   return spec
 }
 

@@ -2,12 +2,12 @@ import type { PluginSet } from '../../../shared/plugins/schema.ts'
 import type { RouteSpec } from '../../../shared/definitions/api.ts'
 import type { Names } from '../parts/names.ts'
 import { PLACE, type WithLocation } from '../source.ts'
-import { same } from './conditions.ts'
 import type { Piece } from './content.ts'
 import { covers, type HostKey } from './read/listeners.ts'
 import type { Placed } from './paths/placement.ts'
 import type { Site } from './sites.ts'
 import type { NamedUpstream } from './upstreams.ts'
+import { same } from '../parts/values.ts'
 
 /** An API whose upstreams are still written out in each route. */
 export type DraftApi = {
@@ -43,46 +43,26 @@ export function apisOf(sites: readonly Site[], file: string, names: Names): read
     const { keys, site } = group
     const name = names.take(nameOf(group, file), 'site')
     const others = groups.filter((other) => other !== group).flatMap((other) => other.keys)
-    const apis: DraftApi[] = []
+    const context = { names, parts, others, isInner: false }
     const isWide = site.body.length > 1
     if (group === fallback && patterned.some((other) => other !== group) && isWide) {
       // Its longer paths would win over shorter ones of hosts that are matched only by a header condition.
       const inner = names.take(`${name}-paths`, 'paths')
-      apis.push(
-        ...apisFor({ ...group, site: { ...site, isHttpsOnly: false } }, inner, {
-          names,
-          parts,
-          others,
-          isInner: true,
-        }),
-      )
-      apis.push({
-        name,
-        hosts: null,
-        isInternal: false,
-        isHttpsOnly: site.isHttpsOnly,
-        routes: [callOf(inner)],
-      })
-      return apis
+      const { isHttpsOnly } = site
+      const paths = { keys, site: { ...site, isHttpsOnly: false } }
+      return [
+        ...apisFor(paths, inner, { ...context, isInner: true }),
+        { name, hosts: null, isInternal: false, isHttpsOnly, routes: [callOf(inner)] },
+      ]
     }
     // A single API matches every host anyway.
     const isOnly = group === fallback && groups.length === 1
-    for (const pattern of keys.length > 1 && !isOnly ? keys.filter(isPattern) : []) {
-      const own = { keys: [pattern], site }
-      apis.push(
-        ...apisFor(own, names.take(`${name}-${pattern.text}`, 'site'), {
-          names,
-          parts,
-          others,
-          isInner: false,
-        }),
-      )
-    }
+    const patterns = keys.length > 1 && !isOnly ? keys.filter(isPattern) : []
+    const ofPatterns = patterns.flatMap((key) =>
+      apisFor({ keys: [key], site }, names.take(`${name}-${key.text}`, 'site'), context),
+    )
     const rest = keys.length > 1 ? keys.filter((key) => !isPattern(key)) : keys
-    return [
-      ...apisFor({ keys: rest, site }, name, { names, parts, others, isInner: false }),
-      ...apis,
-    ]
+    return [...apisFor({ keys: rest, site }, name, context), ...ofPatterns]
   })
   return [...apis, ...parts.drafts]
 }
@@ -95,9 +75,9 @@ function isAlike(a: Site, b: Site): boolean {
   )
 }
 
-/** `photos.*` and expressions, which `hosts` cannot express. */
+/** `photos.*`, which `hosts` cannot express. No site has an expression as its key. */
 function isPattern({ type }: HostKey): boolean {
-  return type === 'prefix' || type === 'expression'
+  return type === 'prefix'
 }
 
 function nameOf({ keys, site }: Group, file: string): string {
@@ -149,40 +129,33 @@ function apisFor(
   const isTaken = (key: HostKey): boolean => others.some((other) => covers(other, key))
   const listed = keys.filter((key) => !isPattern(key) && key.type !== 'any')
   const needed = isAny ? listed.filter(isTaken) : listed
-  const header = keys.map(headerOf).find((found) => found !== null) ?? null
+  const prefix = keys.find(isPattern)?.text
+  const header = prefix === undefined ? null : { host: { prefix } }
   const isAlone = !others.some(
     (other) => other.type === 'any' || keys.some((key) => covers(other, key)),
   )
   const routesOf = (placed: readonly Placed<Piece>[]): readonly DraftRoute[] =>
     withoutIdle(placed, isAlone).map((route) => routeOf(route, header, { name, parts }))
-  const base = { isInternal: isInner, isHttpsOnly }
-  const main: DraftApi[] = []
-  const hosts = isInner || isAny || header !== null ? null : needed.map(({ text }) => text)
-  main.push({ ...base, name, hosts, routes: routesOf(body) })
-  if (isAny && needed.length > 0 && !isInner) {
-    const own = names.take(`${name}-named`, 'named')
-    main.push({
-      ...base,
-      name: own,
-      hosts: needed.map(({ text }) => text),
-      routes: routesOf(body),
-    })
-  }
-  if (plain.length === 0) return main
+  const named = needed.map(({ text }) => text)
+  const hosts = isInner || isAny || header !== null ? null : named
+  const main = { name, hosts, isInternal: isInner, isHttpsOnly, routes: routesOf(body) }
+  const rest =
+    isAny && named.length > 0 && !isInner
+      ? [
+          {
+            ...main,
+            name: names.take(`${name}-named`, 'named'),
+            hosts: named,
+            routes: routesOf(body),
+          },
+        ]
+      : []
   const free = plain.filter(({ value }) => value.special !== 'missing')
-  if (free.length === 0) return main
+  if (free.length === 0) return [main, ...rest]
   const routes = free.map((route) => routeOf(route, header, { name, parts }))
-  const [first, ...rest] = main
-  const left =
-    first?.routes.filter((route) => !routes.some((other) => isSameSpot(route, other))) ?? []
-  const open = {
-    name: names.take(`${name}-http`, 'http'),
-    hosts,
-    isInternal: false,
-    isHttpsOnly: false,
-    routes,
-  }
-  return first === undefined ? main : [{ ...first, routes: left }, ...rest, open]
+  const left = main.routes.filter((route) => !routes.some((other) => isSameSpot(route, other)))
+  const open = { hosts, isInternal: false, isHttpsOnly: false, routes }
+  return [{ ...main, routes: left }, ...rest, { ...open, name: names.take(`${name}-http`, 'http') }]
 }
 
 function isSameSpot(a: DraftRoute, b: DraftRoute): boolean {
@@ -198,13 +171,6 @@ function withoutIdle(placed: readonly Placed<Piece>[], isAlone: boolean): readon
     ({ spot, value }) => value.special !== 'missing' || !same(spot, { path: '/' }),
   )
   return isAlone && busy.length > 0 ? busy : placed
-}
-
-function headerOf({ type, text }: HostKey): DraftRoute['headers'] | null {
-  if (type === 'prefix') return { host: { prefix: text } }
-  return type === 'expression'
-    ? { host: { regex: text.endsWith('$') ? `${text.slice(0, -1)}(?::\\d+)?$` : text } }
-    : null
 }
 
 function routeOf(

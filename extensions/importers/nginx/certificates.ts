@@ -1,6 +1,6 @@
 import type { PluginSet } from '../../../shared/plugins/schema.ts'
 import type { CertificateSpec } from '../../../shared/definitions/certificate.ts'
-import type { Names } from '../parts/names.ts'
+import { Names } from '../parts/names.ts'
 import { PLACE, type ImportedDefinition } from '../source.ts'
 import { Unsupported } from './conditions.ts'
 import { ANY, defaultOf, type HostKey, type ServerBlock } from './read/listeners.ts'
@@ -16,16 +16,10 @@ type Certificates = {
 /** Reads the certificates of servers with TLS, and which client certificates they request. */
 export function certificatesOf(
   servers: readonly ServerBlock[],
-  {
-    names,
-    read,
-    remarks,
-  }: {
-    readonly names: Names
-    readonly read: (name: string) => string | undefined
-    readonly remarks: Remarks
-  },
+  read: (name: string) => string | undefined,
+  remarks: Remarks,
 ): Certificates {
+  const names = new Names()
   const found = new Map<string, ImportedDefinition | null>()
   const unverified = new Set<string>()
   const hasClients = servers.some((server) => clientsOf(server, read) !== null)
@@ -47,18 +41,13 @@ export function certificatesOf(
       const isDefault = defaultOf(tls.port, servers) === server && servers.length > 1
       const name =
         server.names.find(({ type }) => type !== ANY.type)?.text.replace(/^\*?\./, '') ?? ''
-      const whole = spec === null ? null : { ...spec, ...own, ...(isDefault && { default: true }) }
-      found.set(
-        key,
-        whole === null
-          ? null
-          : {
-              kind: 'Certificate',
-              name: names.take(name, 'default'),
-              spec: whole,
-              [PLACE]: file.place,
-            },
-      )
+      const definition = spec && {
+        kind: 'Certificate',
+        name: names.take(name, 'default'),
+        spec: { ...spec, ...own, ...(isDefault && { default: true }) },
+        [PLACE]: file.place,
+      }
+      found.set(key, definition)
     }
     if (found.get(key) === null) {
       remarks.lost(
@@ -90,7 +79,7 @@ function isOnlyTls13({ scope }: ServerBlock): boolean {
 /** The Consumer of every client with a valid certificate. nginx does not tell them apart either. */
 export const CERTIFIED_CLIENTS = { kind: 'Consumer', name: 'client-certificates', spec: {} }
 
-/** Returns the plugin that refuses clients without a valid certificate. Throws Untold if the authorities cannot be read. */
+/** Returns the plugin that refuses clients without a valid certificate. Throws Unsupported if the authorities cannot be read. */
 export function certificateCheck(
   scope: Scope,
   read: (name: string) => string | undefined,

@@ -1,6 +1,7 @@
 import type { RouteSpec } from '../../../shared/definitions/api.ts'
 import { compileRegex } from '../../../shared/routing/compile/regex.ts'
 import type { Expression } from '../parts/expression.ts'
+import { same, withoutEmpty } from '../parts/values.ts'
 
 type Patterns = NonNullable<RouteSpec['headers']>
 type Pattern = Patterns[string]
@@ -75,11 +76,7 @@ function withoutIdle<T>(cases: readonly Case<T>[]): readonly Case<T>[] {
   return left
 }
 
-export function same(a: unknown, b: unknown): boolean {
-  return a === b || JSON.stringify(a) === JSON.stringify(b)
-}
-
-/** The intersection of two sets of conditions. Null: it is empty. Throws Untold if it cannot be expressed. */
+/** The intersection of two sets of conditions. Null: it is empty. Throws Unsupported if it cannot be expressed. */
 export function both(a: Conditions, b: Conditions, place: string): Conditions | null {
   const methods =
     a.methods === undefined || b.methods === undefined
@@ -93,12 +90,7 @@ export function both(a: Conditions, b: Conditions, place: string): Conditions | 
     throw new Unsupported(place, 'compares the path with several expressions')
   }
   const path = a.path ?? b.path
-  return {
-    ...(methods && { methods }),
-    ...(headers && { headers }),
-    ...(query && { query }),
-    ...(path && { path }),
-  }
+  return withoutEmpty({ methods, headers, query, path })
 }
 
 function merged(

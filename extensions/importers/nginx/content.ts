@@ -8,7 +8,6 @@ import type { Placed } from './paths/placement.ts'
 import type { Directive } from './read/parse.ts'
 import { closest, holding, ofLocation, setting, type Scope } from './read/scope.ts'
 import { isJson } from '../../../shared/text/json.ts'
-import type { Remarks } from '../parts/remarks.ts'
 import {
   addressIn,
   beginning,
@@ -24,6 +23,7 @@ import { bothProtections, protectionOf, sizeLimit, type Context } from './protec
 import type { Decision, Region } from './script.ts'
 import { refuseUnset, upstreamFor, type NamedUpstream } from './upstreams.ts'
 import { expand, textOf, type Run, type Value } from './values.ts'
+import { withoutEmpty } from '../parts/values.ts'
 
 /** What a route does with its requests. */
 export type Piece = WithLocation & {
@@ -45,7 +45,6 @@ export type Search = {
 }
 
 export type Server = Context & {
-  readonly blocks: ReadonlyMap<string, Directive>
   readonly search: Search
   /** The requests come from a `rewrite`, through an internal API. */
   readonly isRewritten: boolean
@@ -105,11 +104,7 @@ function reply(
   )
   return {
     ...(rewrite && { rewrite }),
-    plugins: {
-      ...sizeLimit(scope),
-      ...(Object.keys(headers).length > 0 && { headers }),
-      reply: options,
-    },
+    plugins: { ...sizeLimit(scope), ...withoutEmpty({ headers }), reply: options },
   }
 }
 
@@ -198,17 +193,14 @@ function servedPiece(
   const { rewrite: address, upstream, request } = proxied(handler, decision, region, run, server)
   const method = methodOf(scope)
   const rewrite = method === null ? address : { ...address, method }
-  const headers = {
-    ...(Object.keys(request).length > 0 && { request }),
-    ...responseHeaders(scope, run, server.remarks),
-  }
+  const headers = { ...withoutEmpty({ request }), ...responseHeaders(scope, run, server.remarks) }
   return {
     ...(rewrite && { rewrite }),
     upstream,
     plugins: {
       ...protection,
       ...sizeLimit(scope),
-      ...(Object.keys(headers).length > 0 && { headers }),
+      ...withoutEmpty({ headers }),
       ...savings(scope, run, server.remarks),
     },
   }
@@ -223,7 +215,7 @@ function sayErrorPages(scope: Scope, protection: PluginSet | 'nobody', { remarks
   }
 }
 
-/** Returns the method that `proxy_method` names. Throws Untold for the other changes of requests, which have no equivalent. */
+/** Returns the method that `proxy_method` names. Throws Unsupported for the other changes of requests, which have no equivalent. */
 function methodOf(scope: Scope): string | null {
   for (const part of ['headers', 'body']) {
     const [passed] = closest(scope, `proxy_pass_request_${part}`)
@@ -308,30 +300,16 @@ function filesPiece(
   return { special: 'missing' }
 }
 
-type Surroundings = {
-  /** The `upstream` blocks by name. */
-  readonly blocks: ReadonlyMap<string, Directive>
-  readonly isRewritten: boolean
-  readonly remarks: Remarks
-  readonly read: (name: string) => string | undefined
-}
-
-type Proxied = {
-  readonly rewrite?: RouteSpec['rewrite']
-  readonly upstream: NamedUpstream
-  readonly request: ForTarget['request']
-}
-
-/** Reads `proxy_pass` or `grpc_pass`: the upstream, and the address for it. Throws Untold if the request decides the target. */
+/** Reads `proxy_pass` or `grpc_pass`: the upstream, and the address for it. Throws Unsupported if the request decides the target. */
 function proxied(
   { args: [url = ''], place }: Directive,
   decision: Extract<Decision, { type: 'serve' }>,
   region: Region,
   run: Run,
-  { blocks, isRewritten, read, remarks }: Surroundings,
-): Proxied {
+  server: Server,
+): Pick<Piece, 'rewrite'> & Pick<ForTarget, 'request'> & { readonly upstream: NamedUpstream } {
   const { scheme, host, path } = targetOf(expand(url, run, place), decision.captured, run, place)
-  if (isRewritten && url.includes('$request_uri'))
+  if (server.isRewritten && url.includes('$request_uri'))
     throw new Unsupported(place, 'needs the address from before a rewrite')
   const isVariable = url.includes('$')
   const rewrite = pathFor({ path, isVariable, place }, decision, region, run)
@@ -339,10 +317,8 @@ function proxied(
     rewrite?.prefix === undefined || region.type === 'matching'
       ? null
       : { from: region.text || '/', to: rewrite.prefix }
-  const { name, request, spec } = upstreamFor(
-    { scheme, host, place },
-    { scope: decision.scope, run, remarks, blocks, read, prefix },
-  )
+  const origin = { scheme, host, place, prefix }
+  const { name, request, spec } = upstreamFor(origin, decision.scope, run, server)
   return { ...(rewrite && { rewrite }), upstream: { name, spec, [PLACE]: place }, request }
 }
 

@@ -5,9 +5,9 @@ import { Names } from '../parts/names.ts'
 import { reachableRoutes } from '../parts/reachable-routes.ts'
 import { PLACE, type ImportedDefinition } from '../source.ts'
 import type { DraftApi, DraftRoute } from './apis.ts'
-import { same } from './conditions.ts'
 import { withErrors } from './errors.ts'
 import type { NamedUpstream } from './upstreams.ts'
+import { same, mostCommon } from '../parts/values.ts'
 
 /** Writes APIs as a person would: settings common to all routes go in the API, and shared targets become Upstreams. */
 export function definitionsOf(
@@ -126,11 +126,6 @@ function written(
       ...(Object.keys(plugins).length > 0 && { plugins }),
     },
   }
-}
-
-function mostCommon<T>(list: readonly T[]): T | undefined {
-  const groups = [...Map.groupBy(list, (each) => JSON.stringify(each)).values()]
-  return groups.toSorted((a, b) => b.length - a.length)[0]?.[0]
 }
 
 /** Plugins common to all routes. A route that the gateway responds to itself may lack those that have no effect on it. */

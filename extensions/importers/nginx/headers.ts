@@ -6,6 +6,7 @@ import { Unsupported } from './conditions.ts'
 import type { Remarks } from '../parts/remarks.ts'
 import { bytes, closest, milliseconds, setting, type Scope } from './read/scope.ts'
 import { expand, textOf, type Known, type Run, type Value } from './values.ts'
+import { withoutEmpty } from '../parts/values.ts'
 
 type Edits = NonNullable<HeadersOptions['request']>
 
@@ -102,13 +103,7 @@ export function requestHeaders(scope: Scope, run: Run, remarks: Remarks): ForTar
     if (template === null || template === '') remove.push(name)
     else set[name] = template
   }
-  return {
-    host,
-    request: {
-      ...(Object.keys(set).length > 0 && { set }),
-      ...(remove.length > 0 && { remove }),
-    },
-  }
+  return { host, request: withoutEmpty({ set, remove }) }
 }
 
 function hostOf(value: Value, known: Known): string | undefined {
@@ -160,20 +155,10 @@ export function responseHeaders(
     .map(({ args }) => args[0] ?? '')
     .filter(isEditable)
   const age = expiryOf(scope, run, remarks)
-  return {
-    ...((Object.keys(response).length > 0 || hidden.length > 0) && {
-      response: {
-        ...(Object.keys(response).length > 0 && { add: response }),
-        ...(hidden.length > 0 && { remove: hidden }),
-      },
-    }),
-    ...((Object.keys(success).length > 0 || age !== null) && {
-      success: {
-        ...(age !== null && { set: { 'Cache-Control': age } }),
-        ...(Object.keys(success).length > 0 && { add: success }),
-      },
-    }),
-  }
+  return withoutEmpty({
+    response: withoutEmpty({ add: response, remove: hidden }),
+    success: withoutEmpty({ set: age === null ? null : { 'Cache-Control': age }, add: success }),
+  })
 }
 
 /** Null: the value depends on something that no route knows, such as a header of the response. */

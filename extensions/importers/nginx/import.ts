@@ -1,4 +1,3 @@
-import type { ApiSpec } from '../../../shared/definitions/api.ts'
 import { liftDefaults } from '../parts/lift-defaults.ts'
 import { Names } from '../parts/names.ts'
 import { ImportFault, type ImportInput, type ImportOutput } from '../source.ts'
@@ -8,7 +7,7 @@ import { readConfig } from './read/config.ts'
 import { definitionsOf } from './definitions.ts'
 import { errorsOf } from './errors.ts'
 import { readServer } from './read/listeners.ts'
-import { SyntaxFault, type Directive } from './read/parse.ts'
+import type { Directive } from './read/parse.ts'
 import { readZone } from './protection.ts'
 import { Remarks } from '../parts/remarks.ts'
 import type { Shared } from './routes.ts'
@@ -19,42 +18,35 @@ import { readMap } from './values.ts'
 /** Turns a configuration of nginx into definitions. */
 export function importNginx(input: ImportInput): ImportOutput {
   const remarks = new Remarks()
-  try {
-    const top = readConfig(input, remarks)
-    const http = top.find(({ name }) => name === 'http')
-    const directives = http?.block ?? top
-    sayOthers(top, remarks)
-    sayOptions(directives, remarks)
-    const outer = within(
-      null,
-      directives.filter(({ name }) => name !== 'server'),
-    )
-    const servers = directives
-      .filter(({ name }) => name === 'server')
-      .map((directive) => readServer(directive, outer))
-    if (servers.length === 0) throw new ImportFault(input.files[0]?.name ?? '', 'has no `server`')
-    const read = (name: string): string | undefined => input.read(name)
-    const certificates = certificatesOf(servers, { names: new Names(), read, remarks })
-    const shared = { ...sharedOf(directives, read, remarks), unverified: certificates.unverified }
-    const file = (input.files[0]?.name ?? 'nginx').replace(/^.*\//, '').replace(/\.\w+$/, '')
-    const drafts = apisOf(sitesOf(servers, shared), file, new Names())
-    const errors: ApiSpec['errors'] | null = input.options.keepErrors
-      ? errorsOf(outer, servers)
-      : null
-    const hasMtls = drafts.some(({ routes }) => routes.some(({ plugins }) => plugins?.mtls))
-    const definitions = [
-      ...certificates.definitions,
-      ...(hasMtls ? [CERTIFIED_CLIENTS] : []),
-      ...definitionsOf(drafts, errors),
-    ]
-    return {
-      definitions: input.options.defaults ? liftDefaults(definitions) : definitions,
-      losses: remarks.losses,
-      notes: remarks.notes,
-    }
-  } catch (error) {
-    if (error instanceof SyntaxFault) throw new ImportFault(error.place, error.message)
-    throw error
+  const top = readConfig(input, remarks)
+  const http = top.find(({ name }) => name === 'http')
+  const directives = http?.block ?? top
+  sayOthers(top, remarks)
+  sayOptions(directives, remarks)
+  const outer = within(
+    null,
+    directives.filter(({ name }) => name !== 'server'),
+  )
+  const servers = directives
+    .filter(({ name }) => name === 'server')
+    .map((directive) => readServer(directive, outer))
+  if (servers.length === 0) throw new ImportFault(input.files[0]?.name ?? '', 'has no `server`')
+  const read = (name: string): string | undefined => input.read(name)
+  const certificates = certificatesOf(servers, read, remarks)
+  const shared = { ...sharedOf(directives, read, remarks), unverified: certificates.unverified }
+  const file = (input.files[0]?.name ?? 'nginx').replace(/^.*\//, '').replace(/\.\w+$/, '')
+  const drafts = apisOf(sitesOf(servers, shared), file, new Names())
+  const errors = input.options.keepErrors ? errorsOf(outer, servers) : null
+  const hasMtls = drafts.some(({ routes }) => routes.some(({ plugins }) => plugins?.mtls))
+  const definitions = [
+    ...certificates.definitions,
+    ...(hasMtls ? [CERTIFIED_CLIENTS] : []),
+    ...definitionsOf(drafts, errors),
+  ]
+  return {
+    definitions: input.options.defaults ? liftDefaults(definitions) : definitions,
+    losses: remarks.losses,
+    notes: remarks.notes,
   }
 }
 

@@ -1,11 +1,12 @@
 import type { PluginSet } from '../../../shared/plugins/schema.ts'
 import { allowedName } from '../parts/names.ts'
-import { same, Unsupported } from './conditions.ts'
+import { Unsupported } from './conditions.ts'
 import { accessOf } from './read/networks.ts'
 import type { Directive } from './read/parse.ts'
 import type { Remarks } from '../parts/remarks.ts'
 import { bytes, closest, setting, type Scope } from './read/scope.ts'
 import type { MapBlock } from './values.ts'
+import { same } from '../parts/values.ts'
 
 const BODY_BYTES_DEFAULT = 2 ** 20
 const EVERYBODY = 'the limit now also counts the requests that its `map` exempts'
@@ -24,6 +25,8 @@ export type Zone = {
 
 /** What all paths share. */
 export type Context = {
+  /** The `upstream` blocks by name. */
+  readonly blocks: ReadonlyMap<string, Directive>
   readonly zones: ReadonlyMap<string, Zone>
   readonly remarks: Remarks
   /** Reads a file next to the configuration. */
@@ -56,7 +59,7 @@ export function protectionOf(scope: Scope, context: Context): PluginSet | 'nobod
   }
 }
 
-/** Merges the checks of two locations that one request passes. Throws Untold if both have other lists of allowed addresses. */
+/** Merges the checks of two locations that one request passes. Throws Unsupported if both have other lists of allowed addresses. */
 export function bothProtections(first: PluginSet, second: PluginSet, place: string): PluginSet {
   const [allowed, others] = [first['ip-allow'], second['ip-allow']]
   if (allowed !== undefined && others !== undefined && !same(allowed, others)) {
@@ -138,13 +141,7 @@ function rates(scope: Scope, { zones, remarks }: Context): readonly Limit[] {
     const burst = Number(args.find((arg) => arg.startsWith('burst='))?.slice('burst='.length) ?? 0)
     const zone = zones.get(name)
     const [, count = '', unit] = /^(\d+)r\/([sm])$/.exec(zone?.rate ?? '') ?? []
-    if (zone === undefined || zone.by === null || count === '') {
-      throw new Unsupported(
-        zone?.place ?? place,
-        `counts by a key that Raftway limits do not support`,
-      )
-    }
-    if (zone.hasExceptions) remarks.changed(zone.place, EVERYBODY)
+    const key = keyFor(count === '' ? null : zone, zone?.place ?? place, remarks)
     if (burst > 0 && !args.includes('nodelay')) {
       remarks.changed(
         place,
@@ -157,8 +154,7 @@ function rates(scope: Scope, { zones, remarks }: Context): readonly Limit[] {
       windowMs: unit === 's' ? 1_000 : 60_000,
       algorithm: 'token-bucket',
       burst: burst + 1,
-      by: zone.by,
-      ...(typeof zone.by === 'object' && { absent: 'skip' as const }),
+      ...key,
     }
   })
 }
@@ -167,19 +163,19 @@ function connections(scope: Scope, { zones, remarks }: Context): readonly Limit[
   if (setting(scope, 'limit_conn_dry_run') === 'on') return []
   return closest(scope, 'limit_conn').map(({ args: [name = '', count = ''], place }) => {
     const zone = zones.get(name)
-    if (zone === undefined || zone.by === null || !/^\d+$/.test(count)) {
-      throw new Unsupported(
-        zone?.place ?? place,
-        'counts by a key that Raftway limits do not support',
-      )
-    }
-    if (zone.hasExceptions) remarks.changed(zone.place, EVERYBODY)
+    const key = keyFor(/^\d+$/.test(count) ? zone : null, zone?.place ?? place, remarks)
     return {
       name: `${allowedName(name) || 'connections'}-at-once`.slice(0, 63),
       limit: Number(count),
       algorithm: 'concurrency',
-      by: zone.by,
-      ...(typeof zone.by === 'object' && { absent: 'skip' as const }),
+      ...key,
     }
   })
+}
+
+/** Returns what a limit counts by. Throws Unsupported without a usable zone. */
+function keyFor(zone: Zone | null | undefined, place: string, remarks: Remarks): Partial<Limit> {
+  if (!zone?.by) throw new Unsupported(place, 'counts by a key that Raftway limits do not support')
+  if (zone.hasExceptions) remarks.changed(place, EVERYBODY)
+  return { by: zone.by, ...(typeof zone.by === 'object' && { absent: 'skip' }) }
 }

@@ -2,7 +2,7 @@ import { quoteRegex } from '../../../shared/routing/compile/regex.ts'
 import { PLACE } from '../source.ts'
 import { beginning, rewriteOf, wholePath, type Address } from './address.ts'
 import { certificateCheck } from './certificates.ts'
-import { casesOf, same, Unsupported, type Case } from './conditions.ts'
+import { casesOf, Unsupported, type Case } from './conditions.ts'
 import { closed, pieceOf, type Piece, type Search, type Server } from './content.ts'
 import {
   expressionsFor,
@@ -18,10 +18,10 @@ import { sizeLimit, type Context } from './protection.ts'
 import { holding, partOf, type Scope } from './read/scope.ts'
 import { forgetGroups, runScript, type Decision, type Region } from './script.ts'
 import { textOf, type Known, type MapBlock, type Run } from './values.ts'
+import { same } from '../parts/values.ts'
 
 /** What all servers of a configuration share. */
 export type Shared = Context & {
-  readonly blocks: ReadonlyMap<string, Directive>
   readonly maps: ReadonlyMap<string, MapBlock>
   /** Variables that some `set` assigns. */
   readonly declared: ReadonlySet<string>
@@ -143,14 +143,8 @@ export class ServerRoutes {
         at,
         'the expression uses syntax that RE2 does not support; other paths may be closed with it',
       )
-      return [
-        {
-          path: expression,
-          conditions: {},
-          value: { ...closed('this location'), [PLACE]: at },
-          place: at,
-        },
-      ]
+      const value = { ...closed('this location'), [PLACE]: at }
+      return [{ path: expression, conditions: {}, value, place: at }]
     }
     const cases = withOwnRewrite(
       this.#cases(at, (run, server) =>

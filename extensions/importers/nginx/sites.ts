@@ -1,4 +1,4 @@
-import { same, Unsupported, type Case } from './conditions.ts'
+import { Unsupported, type Case } from './conditions.ts'
 import { closed, type Piece } from './content.ts'
 import {
   ANY,
@@ -17,6 +17,7 @@ import { setting } from './read/scope.ts'
 import { place, type Placed } from './paths/placement.ts'
 import { asItem, ServerRoutes, withFixedPrefix, type Shared } from './routes.ts'
 import type { Known } from './values.ts'
+import { same } from '../parts/values.ts'
 
 /** What happens to the requests of one host. */
 export type Site = {

@@ -15,38 +15,22 @@ type ReplacedPrefix = { readonly from: string; readonly to: string }
 export type NamedUpstream = WithLocation & { readonly name: string; readonly spec: UpstreamSpec }
 
 /** The address in `proxy_pass` or `grpc_pass`, without its path. */
-export type Origin = { readonly scheme: string; readonly host: string; readonly place: string }
+export type Origin = Target & { readonly scheme: string; readonly place: string }
 
-const TIME_DEFAULT = '60s'
+const TIMEOUT_MS_DEFAULT = 60_000
 
 /** Builds the upstream for an address, with all settings of the scope that references it. */
 export function upstreamFor(
-  { scheme, host, place }: Origin,
-  {
-    scope,
-    run,
-    remarks,
-    blocks,
-    read,
-    prefix: replaced,
-  }: {
-    readonly scope: Scope
-    readonly run: Run
-    readonly remarks: Remarks
-    readonly blocks: ReadonlyMap<string, Directive>
-    readonly read: (name: string) => string | undefined
-    readonly prefix: ReplacedPrefix | null
-  },
+  { scheme, host, place, prefix: replaced }: Origin,
+  scope: Scope,
+  run: Run,
+  { blocks, read, remarks }: Context,
 ): NamedUpstream & Pick<ForTarget, 'request'> {
   const isGrpc = scheme.startsWith('grpc')
   const isTls = scheme === 'https' || scheme === 'grpcs'
   const url = isTls ? 'https' : 'http'
   const block = blocks.get(host)
-  if (host.startsWith('unix:'))
-    throw new Unsupported(
-      place,
-      'specifies a Unix socket, which Raftway does not support as a target',
-    )
+  refuseSocket(host, place)
   const { host: named, request } = requestHeaders(scope, run, remarks)
   const pool =
     block === undefined ? { targets: [{ url: `${url}://${host}` }] } : poolOf(block, url, remarks)
@@ -54,14 +38,10 @@ export function upstreamFor(
   const isTarget = block === undefined && (named === undefined || named === own)
   const hostHeader = isTarget ? 'target' : (named ?? hostNamedLike(own))
   const prefix = isGrpc ? 'grpc' : 'proxy'
-  const time = (name: string): number =>
-    Math.min(
-      3_600_000,
-      Math.max(
-        1,
-        milliseconds(setting(scope, `${prefix}_${name}_timeout`) ?? TIME_DEFAULT) ?? 60_000,
-      ),
-    )
+  const time = (name: string): number => {
+    const ms = milliseconds(setting(scope, `${prefix}_${name}_timeout`) ?? '') ?? TIMEOUT_MS_DEFAULT
+    return Math.min(3_600_000, Math.max(1, ms))
+  }
   const redirects = redirectsOf(scope, replaced, remarks)
   sayIntercepted(scope, remarks)
   return {
@@ -112,11 +92,19 @@ function sayIntercepted(scope: Scope, remarks: Remarks): void {
   }
 }
 
-/** Throws Untold if an address still has a placeholder of a template, such as `${APP_HOST}`. */
+/** Throws Unsupported if an address still has a placeholder of a template, such as `${APP_HOST}`. */
 export function refuseUnset(address: string, place: string): void {
   const name = /\$\{?([A-Z][A-Z\d_]*)\b/.exec(address)?.[1]
   if (name !== undefined)
     throw new Unsupported(place, `needs $${name}. Set it, and add --env ${name}`)
+}
+
+function refuseSocket(address: string, place: string): void {
+  if (!address.startsWith('unix:')) return
+  throw new Unsupported(
+    place,
+    'specifies a Unix socket, which Raftway does not support as a target',
+  )
 }
 
 function tlsOf(
@@ -191,11 +179,7 @@ function poolOf(
   }
   if (used.length === 0) throw new Unsupported(place, `has no server that accepts requests`)
   const targets = used.map(({ args: [address = '', ...options], place: at }) => {
-    if (address.startsWith('unix:'))
-      throw new Unsupported(
-        at,
-        'specifies a Unix socket, which Raftway does not support as a target',
-      )
+    refuseSocket(address, at)
     refuseUnset(address, at)
     const weight = Number(parameter(options, 'weight') ?? 1)
     const hasPort = /:\d+$/.test(address)
@@ -267,7 +251,7 @@ const LAX_TO_STRICT = [undefined, 'none', 'lax', 'strict']
 
 /**
  * Reads `proxy_cookie_flags`, and the flags that users append to the replacement of `proxy_cookie_path` or `proxy_cookie_domain`.
- * Throws Untold for a flag that is only known at run time.
+ * Throws Unsupported for a flag that is only known at run time.
  */
 function cookiesOf(
   scope: Scope,

@@ -1,5 +1,6 @@
 import { isObject, type JsonObject } from '../../../shared/text/json.ts'
 import { listOf } from './servers.ts'
+import type { ApiDocument, Operation } from './document.ts'
 
 /** A security scheme that the old gateway checked. */
 export type Scheme =
@@ -33,11 +34,15 @@ type Item = readonly Scheme[]
  * another one remains, which admits fewer clients, never more.
  */
 export function checksOf(
-  security: unknown,
-  place: string,
+  { root, placeOf }: ApiDocument,
+  operation: Operation,
   schemeOf: (name: string) => Scheme,
 ): Checks {
-  const given = listOf(security).map((item) => Object.keys(isObject(item) ? item : {}))
+  const own = operation.value['security']
+  const place = own === undefined ? placeOf('security') : `${operation.place}.security`
+  const given = listOf(own ?? root['security']).map((item) =>
+    Object.keys(isObject(item) ? item : {}),
+  )
   const items = given
     .filter((names) => names.length > 0)
     // An item that requires a key and a token is redundant if a key alone is enough.

@@ -1,6 +1,6 @@
 import { Remarks } from '../parts/remarks.ts'
 import { methodSchema } from '../../../shared/definitions/common.ts'
-import { isObject, memberOf, type JsonObject } from '../../../shared/text/json.ts'
+import { isObject, memberOf, membersOf, type JsonObject } from '../../../shared/text/json.ts'
 import { liftDefaults } from '../parts/lift-defaults.ts'
 import { Names } from '../parts/names.ts'
 import { shareUpstreams } from '../parts/share-upstreams.ts'
@@ -25,8 +25,9 @@ import {
 } from './document.ts'
 import type { Reading, Served } from './served.ts'
 import { routePath } from './route-path.ts'
-import { listOf, membersOf, otherServers, serverOf, textOf } from './servers.ts'
+import { listOf, otherServers, serverOf, textOf } from './servers.ts'
 import { upstreamOf } from './address.ts'
+import { mostCommon, same, withoutEmpty } from '../parts/values.ts'
 
 /**
  * Turns OpenAPI documents into APIs. A document with `x-google-*` or `x-amazon-apigateway-*` configures a gateway, which checks keys
@@ -199,7 +200,7 @@ function apisOf(
   names: Names,
 ): readonly ImportedDefinition[] {
   const open = served.filter((route) => route.upstream !== null && route.refusedFor === undefined)
-  const upstream = mostFrequent(open.flatMap((route) => route.upstream ?? []))
+  const upstream = mostCommon(open.flatMap((route) => route.upstream ?? []))
   const usual = usualPlugins(open)
   const routes = merged(served).map((route) => routeOf(route, { upstream, usual }))
   const plugins = { ...common, ...usual }
@@ -210,10 +211,7 @@ function apisOf(
     kind: 'Api',
     name: names.take(name, 'api'),
     spec: {
-      ...(hosts !== undefined && { hosts }),
-      ...(upstream !== undefined && { upstream }),
-      ...(Object.keys(plugins).length > 0 && { plugins }),
-      ...(errors !== undefined && { errors }),
+      ...withoutEmpty({ hosts, upstream, plugins, errors }),
       routes: part.map(({ spec }) => spec),
     },
     comments: part.flatMap(commentOn),
@@ -232,26 +230,11 @@ function usualPlugins(served: readonly Served[]): Plugins {
   return Object.fromEntries(
     [...names].flatMap((name) => {
       const given = served.flatMap(({ plugins }) => plugins[name] ?? [])
-      const usual = mostFrequent(given)
-      const count = given.filter((options) => isSame(options, usual)).length
+      const usual = mostCommon(given)
+      const count = given.filter((options) => same(options, usual)).length
       return count * 2 >= served.length ? [[name, usual]] : []
     }),
   )
-}
-
-function mostFrequent<T>(values: readonly T[]): T | undefined {
-  const counts = new Map<string, { readonly value: T; count: number }>()
-  for (const value of values) {
-    const key = JSON.stringify(value)
-    const known = counts.get(key)
-    if (known === undefined) counts.set(key, { value, count: 1 })
-    else known.count++
-  }
-  return [...counts.values()].toSorted((a, b) => b.count - a.count)[0]?.value
-}
-
-function isSame(a: unknown, b: unknown): boolean {
-  return JSON.stringify(a) === JSON.stringify(b)
 }
 
 type Merged = Omit<Served, 'method'> & { readonly methods: readonly string[] | null }
@@ -279,10 +262,8 @@ function routeOf(
   const spec = {
     path: path.path,
     ...(path.match !== 'prefix' && { match: path.match }),
-    ...(needed !== undefined && { methods: needed }),
-    ...(path.query !== undefined && { query: path.query }),
-    ...(rewrite !== undefined && { rewrite }),
-    ...(upstream !== null && !isSame(upstream, above.upstream) && { upstream }),
+    ...withoutEmpty({ methods: needed, query: path.query, rewrite }),
+    ...(upstream !== null && !same(upstream, above.upstream) && { upstream }),
     ...(Object.keys(own).length > 0 && { plugins: own }),
   }
   return { spec, refusedFor }
@@ -290,7 +271,7 @@ function routeOf(
 
 /** The plugins that a route adds to those of its API, and those that it disables. */
 function ownPlugins(plugins: Plugins, usual: Plugins): Plugins {
-  const more = Object.entries(plugins).filter(([name, options]) => !isSame(options, usual[name]))
+  const more = Object.entries(plugins).filter(([name, options]) => !same(options, usual[name]))
   const less = Object.keys(usual).filter((name) => !Object.hasOwn(plugins, name))
   return { ...Object.fromEntries(less.map((name) => [name, false])), ...Object.fromEntries(more) }
 }

@@ -1,4 +1,4 @@
-import { isObject, memberOf, type JsonObject } from '../../../shared/text/json.ts'
+import { memberOf, type JsonObject } from '../../../shared/text/json.ts'
 import type { ImportInput } from '../source.ts'
 import { addressOf, withoutFinalSlash, type Address } from './address.ts'
 import type { ApiDocument, Operation } from './document.ts'
@@ -119,8 +119,4 @@ export function listOf(value: unknown): readonly unknown[] {
 /** A text, or a number that was written without quotation marks. */
 export function textOf(value: unknown): string {
   return typeof value === 'string' || typeof value === 'number' ? `${value}` : ''
-}
-
-export function membersOf(value: unknown): JsonObject {
-  return isObject(value) ? value : {}
 }

@@ -10,6 +10,7 @@ import { listenRegion } from './routes/region.ts'
 import { withPlugins } from './routes/route-settings.ts'
 import { REFUSE } from './common-plugins.ts'
 import { routesOf, type PlacedRoute } from './routes/routes.ts'
+import { withoutEmpty } from '../parts/values.ts'
 
 /** A Raftway API, converted from one version of a Tyk API. */
 export type MadeApi = {
@@ -58,14 +59,13 @@ export function makeApi(unit: Unit): MadeApi {
     routes,
     upstream: target.upstream,
     ...versionOf(version, choice),
-    ...(Object.keys(plugins).length === 0 ? {} : { plugins }),
-    ...(errors === undefined ? {} : { errors }),
+    ...withoutEmpty({ plugins, errors }),
   }
   const comments = placed.flatMap(({ comment }, at): ImportedComment[] =>
     comment === undefined ? [] : [{ path: ['spec', 'routes', at], text: comment }],
   )
   return {
-    definition: { kind: 'Api', name, spec, ...(comments.length === 0 ? {} : { comments }) },
+    definition: { kind: 'Api', name, spec, ...withoutEmpty({ comments }) },
     id: api.id,
     version: api.choice === null ? '' : version.name,
     routes: placed,

@@ -9,8 +9,8 @@ import { EndpointPath } from './routes/endpoint-path.ts'
 import { errorsFor, EXPIRED_VERSION, refusedWith, UNKNOWN_VERSION } from './errors.ts'
 import type { Field } from './field.ts'
 import { missingVariables, type TykFiles } from './files.ts'
-import type { Endpoint, Plugins, TykApi } from './model.ts'
-import { oasApi, oasVersions } from './oas/oas.ts'
+import type { Endpoint, TykApi } from './model.ts'
+import { oasApi, oasVersions, type VersionIds } from './oas/oas.ts'
 import { idOf } from './callers/policies.ts'
 import { Remarks } from '../parts/remarks.ts'
 
@@ -43,8 +43,7 @@ export function apisOf(files: TykFiles, context: Context): ReadApis {
       continue
     }
     const choice = versions?.choice ?? api.choice
-    const drafts =
-      versions === null ? draftsOf(api) : otherDrafts(field, { files, context, versions })
+    const drafts = versions === null ? draftsOf(api) : otherDrafts(field, versions, files, context)
     const name = choice === null ? '' : names.take(api.name, 'api')
     for (const draft of drafts) {
       const wanted = choice === null ? api.name : `${name}-${draft.version.name}`
@@ -217,15 +216,9 @@ function draftsOf(api: TykApi): readonly Draft[] {
 /** Returns the versions that are definitions of their own. They share the listen path of the first one. */
 function otherDrafts(
   base: Field,
-  {
-    files,
-    context,
-    versions,
-  }: {
-    readonly files: TykFiles
-    readonly context: Context
-    readonly versions: NonNullable<ReturnType<typeof oasVersions>>
-  },
+  versions: VersionIds,
+  files: TykFiles,
+  context: Context,
 ): readonly Draft[] {
   const { choice } = versions
   return versions.versions.flatMap(([name, id]): readonly Draft[] => {
@@ -309,9 +302,7 @@ function errorsOf({ definition }: MadeApi, endsAt: string | null, nowMs: number)
   if (endsAt !== null && Date.parse(endsAt) <= nowMs) return refusedWith(EXPIRED_VERSION)
   const { plugins, routes } = definition.spec as ApiSpec
   return errorsFor(
-    [plugins, ...routes.map((route) => route.plugins)].flatMap((each): Plugins[] =>
-      each === undefined ? [] : [each],
-    ),
+    [plugins, ...routes.map((route) => route.plugins)].filter((each) => each !== undefined),
   )
 }
 

@@ -5,6 +5,7 @@ import { refusal } from '../parts/refusal.ts'
 import type { Field } from './field.ts'
 import type { Plugins } from './model.ts'
 import type { Remarks } from '../parts/remarks.ts'
+import { withoutEmpty } from '../parts/values.ts'
 
 type Cors = Exclude<Plugins['cors'], false | undefined>
 
@@ -103,21 +104,31 @@ export function limitOf(
   return { name, limit: 1, windowMs: Math.round(windowMs / rate) }
 }
 
-/** Returns the cache plugin for responses without caching headers. `codes`: the only statuses to store, if any. */
-export function cacheFor(seconds: number, headers: readonly string[], codes: Field): Plugins {
+/** The cache settings of an API. */
+export type Cache = {
+  /** How long responses are stored. 0: there is no cache. */
+  readonly seconds: number
+  /** Requests share a stored response only if these headers are equal. */
+  readonly headers: readonly string[]
+  /** The only statuses that are stored. Empty: any. */
+  readonly codes: Field
+}
+
+/** Returns the cache plugin for responses without caching headers. */
+export function cacheFor({ seconds, headers, codes }: Cache): Plugins {
   const statuses = codes.items
     .map(({ number }) => number)
     .filter((code) => code >= 200 && code < 600)
   if (statuses.length === 0 && codes.items.length > 0) return { cache: false }
   const key = headers.map((name) => `{{header.${name.toLowerCase()}}}`)
   const defaultSeconds = Math.min(Math.max(1, Math.round(seconds)), YEAR_SECONDS)
-  return {
-    cache: {
-      defaultSeconds,
-      ...(key.length === 0 ? {} : { key }),
-      ...(statuses.length > 0 && { statuses }),
-    },
-  }
+  return { cache: { defaultSeconds, ...withoutEmpty({ key, statuses }) } }
+}
+
+/** Returns the limit for all callers of an API together, if it limits anything. */
+export function apiLimit(rate: number, perSeconds: number): Plugins {
+  const limits = [{ ...limitOf('api', rate, perSeconds), by: 'api' as const }]
+  return isLimit(rate, perSeconds) ? { 'rate-limit': { limits } } : {}
 }
 
 /** Reads seconds, or a text such as `1h30m`, `10s` or `500ms`. 0 if there is nothing. */

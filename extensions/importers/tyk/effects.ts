@@ -1,15 +1,15 @@
 import { stringify } from 'yaml'
 import { documentIssues } from '../../../shared/definitions/document-issues.ts'
-import type { Issue } from '../../../shared/errors.ts'
 import { parseBodyTemplate } from '../../../plugins/transform/template/parse.ts'
 import { parseValueTemplate } from '../../../shared/text/value-template.ts'
 import { isEditable } from '../parts/editable.ts'
 import { redirectOf } from '../parts/redirect.ts'
-import { cacheFor, isLimit, limitOf } from './common-plugins.ts'
+import { cacheFor, isLimit, limitOf, secondsOf, type Cache } from './common-plugins.ts'
 import type { Context } from './context.ts'
 import type { Field } from './field.ts'
 import type { Effect, Plugins } from './model.ts'
 import { runToEnd } from '../../../shared/steps.ts'
+import { headerEdits, type GivenHeaders } from './headers.ts'
 
 const REPLY_CHARS_MAX = 65_536
 
@@ -81,7 +81,7 @@ type Validate = Exclude<Plugins['validate'], false | undefined>
 
 /** Returns the effect of request validation. If Raftway cannot perform it, all requests to the endpoint are rejected. */
 export function validateEffect(validate: Validate, field: Field, { remarks }: Context): Effect {
-  const [issue] = issuesOf(validate)
+  const [issue] = runToEnd(documentIssues({ plugins: { validate } }, 'spec'))
   if (issue === undefined) {
     const { openapi } = validate
     // YAML is easier to read. Commands and gateways convert it back.
@@ -92,14 +92,33 @@ export function validateEffect(validate: Validate, field: Field, { remarks }: Co
   return lostEffect(field, `requests cannot be checked: ${reason}`, { remarks })
 }
 
-function issuesOf(validate: Validate): readonly Issue[] {
-  return runToEnd(documentIssues({ plugins: { validate } }, 'spec'))
+/** Returns the effect of a limit on the size of bodies. */
+export function sizeEffect({ number: bytes }: Field): Effect | null {
+  const plugins: Plugins = { 'size-limit': { bytes, requireLength: true } }
+  return bytes > 0 ? { type: 'plugins', name: 'size-limit', plugins } : null
 }
 
-/** Returns the effect of a limit on the size of bodies. */
-export function sizeEffect(bytes: number): Effect {
-  const plugins: Plugins = { 'size-limit': { bytes, requireLength: true } }
-  return { type: 'plugins', name: 'size-limit', plugins }
+/** Returns the effect of header edits, or null if nothing is edited. */
+export function headersEffect(
+  part: 'request' | 'response',
+  given: GivenHeaders,
+  context: Context,
+): Effect | null {
+  const edits = headerEdits(given, context)
+  return (
+    edits && { type: 'plugins', name: `headers-${part}`, plugins: { headers: { [part]: edits } } }
+  )
+}
+
+/** Returns the effect of another method for the target, or null if there is none. */
+export function methodEffect({ text }: Field): Effect | null {
+  return text === '' ? null : { type: 'method', method: text.toUpperCase() }
+}
+
+/** Returns the effect of a timeout. `older`: the member that is used without `duration`. */
+export function timeoutEffect(entry: Field, older: string): Effect | null {
+  const seconds = secondsOf(entry.at('duration')) || secondsOf(entry.at(older))
+  return seconds > 0 ? { type: 'timeout', requestMs: Math.round(seconds * 1_000) } : null
 }
 
 /** Returns the effect of a limit for one endpoint, or null if it limits nothing. */
@@ -110,20 +129,12 @@ export function limitEffect(rate: number, perSeconds: number): Effect | null {
 }
 
 /** Returns the effect of the cache for one endpoint. `seconds` 0: use the API's setting. */
-export function cacheEffect(
-  seconds: number,
-  api: {
-    readonly cacheSeconds: number
-    readonly cacheHeaders: readonly string[]
-    readonly cacheCodes: Field
-  },
-  codes: Field = api.cacheCodes,
-): Effect {
-  const plugins = cacheFor(
-    seconds || api.cacheSeconds,
-    api.cacheHeaders,
-    codes.isEmpty ? api.cacheCodes : codes,
-  )
+export function cacheEffect(seconds: number, api: Cache, codes = api.codes): Effect {
+  const plugins = cacheFor({
+    ...api,
+    seconds: seconds || api.seconds,
+    codes: codes.isEmpty ? api.codes : codes,
+  })
   return { type: 'plugins', name: 'cache', plugins }
 }
 
@@ -134,8 +145,9 @@ export function templateFile(path: string, { input }: Context): string | null {
   return texts.find((text) => text !== undefined) ?? null
 }
 
-/** Returns the effect of a circuit breaker. `share`: of failed requests, 0 to 1. */
-export function breakerEffect(share: number, samples: number, openSeconds: number): Effect {
+/** Returns the effect of a circuit breaker. `members` hold the share of failed requests (0 to 1), the sample size, and the seconds. */
+export function breakerEffect(entry: Field, ...members: readonly string[]): Effect {
+  const [share = 0, samples = 0, openSeconds = 0] = members.map((name) => entry.at(name).number)
   const percent = Math.round(share <= 1 ? share * 100 : share)
   const breaker = {
     failurePercent: Math.min(100, Math.max(1, percent)),

@@ -2,6 +2,7 @@ import type { Context } from './context.ts'
 import type { Field } from './field.ts'
 import type { Plugins } from './model.ts'
 import { isEditable } from '../parts/editable.ts'
+import { withoutEmpty } from '../parts/values.ts'
 
 type Edits = NonNullable<Exclude<Plugins['headers'], false | undefined>['request']>
 
@@ -22,10 +23,7 @@ export function headerEdits(given: GivenHeaders, context: Context): Edits | null
   // Tyk overwrote these, so the target may trust them.
   const unset = given.set.flatMap(([name]) => (Object.hasOwn(set, name) ? [] : name))
   const remove = [...given.remove.map(({ text }) => text), ...unset].filter(isEditable)
-  const edits = {
-    ...(Object.keys(set).length === 0 ? {} : { set }),
-    ...(remove.length === 0 ? {} : { remove }),
-  }
+  const edits = withoutEmpty({ set, remove })
   return Object.keys(edits).length === 0 ? null : edits
 }
 

@@ -1,6 +1,6 @@
 import type { ApiSpec, RouteSpec } from '../../../shared/definitions/api.ts'
 import type { UpstreamSpec } from '../../../shared/definitions/upstreams/upstream.ts'
-import type { EndpointPath, PathReading } from './routes/endpoint-path.ts'
+import type { EndpointPath } from './routes/endpoint-path.ts'
 import type { Field } from './field.ts'
 
 // Classic and OpenAPI definitions express the same settings differently. Both are converted to these types.
@@ -20,7 +20,6 @@ export type TykApi = {
   readonly login: Login
   /** Plugins that apply to the whole API, other than its authentication. */
   readonly plugins: Plugins
-  readonly reading: PathReading
   /** Never empty. */
   readonly versions: readonly TykVersion[]
   /** Null: there are no versions to choose from. */

@@ -1,5 +1,7 @@
 import type { UpstreamSpec } from '../../../shared/definitions/upstreams/upstream.ts'
 import type { Target } from './model.ts'
+import type { Field } from './field.ts'
+import type { Remarks } from '../parts/remarks.ts'
 
 /** Addresses of an API, with the weight of each. */
 export type GivenTargets = {
@@ -9,8 +11,32 @@ export type GivenTargets = {
   readonly isUnverified: boolean
 }
 
-/** Returns the target of an API. A string explains why it has none. */
-export function targetOf({ urls, keepsHost, isUnverified }: GivenTargets): Target | string {
+/** The target of an API that responds with 503. */
+export const NOWHERE: Target = { upstream: {}, path: '' }
+
+/** Reports service discovery, and returns its description. */
+export function lostDiscovery(field: Field, remarks: Remarks): string {
+  remarks.lost(field, 'see upstream.discover. The API responds with 503 until it has a target')
+  return 'service discovery'
+}
+
+/** Returns the target, or reports why there is none. */
+export function reportedTarget(
+  field: Field,
+  given: GivenTargets,
+  remarks: Remarks,
+): Target | string {
+  const target = targetOf(given)
+  if (given.urls.some(({ url }) => /\?.|\/\/[^/]*@/.test(url))) {
+    remarks.lost(field, 'the query or password of the address: see `rewrite.query` and `headers`')
+  }
+  if (typeof target !== 'string') return target
+  remarks.lost(field, `${target}. The API responds with 503 until it has a target`)
+  return 'the target'
+}
+
+/** A string explains why there is no target. */
+function targetOf({ urls, keepsHost, isUnverified }: GivenTargets): Target | string {
   const weights = new Map<string, number>()
   const paths = new Set<string>()
   for (const { url: text, weight } of urls.filter((each) => each.weight > 0)) {

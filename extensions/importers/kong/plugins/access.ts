@@ -82,9 +82,9 @@ export const readJwt: PluginReader = (config, draft, site) => {
 
 /** `mtls-auth`: client certificates of some authorities, whose names are those of consumers. */
 export const readMtlsAuth: PluginReader = (config, draft, site) => {
-  const { authorities, callers, place, remarks } = site
+  const { callers, place, remarks } = site
   const wanted = config.texts('ca_certificates')
-  const pems = authorities.flatMap(({ value }) =>
+  const pems = site.config.authorities.flatMap(({ value }) =>
     wanted.includes(textAt(value, 'id')) ? textAt(value, 'cert').trim() : [],
   )
   const by = config.names.includes('consumer_by')

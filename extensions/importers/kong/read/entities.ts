@@ -247,23 +247,18 @@ class Reader {
     groups: readonly KongGroup[],
     consumers: readonly KongConsumer[],
   ): readonly Owned<KongConsumer>[] {
-    const ofConsumers = consumers.flatMap((owner) =>
-      itemsIn(owner, 'groups').flatMap((item) => {
-        const group = this.#refer({ ...item, value: { group: item.value } }, 'group', groups)
-        return group === null ? [] : [{ ...group, owner }]
-      }),
-    )
-    const ofGroups = groups.flatMap((group) =>
-      itemsIn(group, 'consumers').flatMap((item) => {
-        const owner = this.#refer(
-          { ...item, value: { consumer: item.value } },
-          'consumer',
-          consumers,
-        )
-        return owner === null ? [] : [{ ...group, owner }]
-      }),
-    )
-    return [...ofConsumers, ...ofGroups]
+    const listed = (holder: Item, field: string, all: readonly Item[]): readonly Item[] =>
+      itemsIn(holder, `${field}s`).flatMap(
+        ({ place, value }) => this.#refer({ place, value: { [field]: value } }, field, all) ?? [],
+      )
+    return [
+      ...consumers.flatMap((owner) =>
+        listed(owner, 'group', groups).map((group) => ({ ...group, owner })),
+      ),
+      ...groups.flatMap((group) =>
+        listed(group, 'consumer', consumers).map((owner) => ({ ...group, owner })),
+      ),
+    ]
   }
 
   #nameUnknown(): void {

@@ -1,5 +1,6 @@
 import { isObject, type JsonObject } from '../../../../shared/text/json.ts'
 import { missingIn } from './placeholders.ts'
+import type { Remarks } from '../../parts/remarks.ts'
 
 /** A part of the source config with its location. */
 export type Item = { readonly place: string; readonly value: JsonObject }
@@ -80,6 +81,12 @@ export class Fields {
         value === false || value === '' || (Array.isArray(value) && value.length === 0)
       return !this.#known.has(name) && !name.startsWith('_') && !isEmpty
     })
+  }
+
+  /** Reports the fields that were never read, except for the `harmless` ones. */
+  reportUnknown(harmless: readonly string[], remarks: Remarks): void {
+    for (const name of this.ignore(...harmless).unknown)
+      remarks.lost(`${this.place}.${name}`, 'the importer does not support this field')
   }
 
   /** The unset variables in the fields that were read. */

@@ -1,7 +1,8 @@
 import type { RouteSpec } from '../../../../shared/definitions/api.ts'
 import { quoteRegex } from '../../../../shared/routing/compile/regex.ts'
-import { both, same, Unsupported, weightOf, type Conditions } from '../conditions.ts'
+import { both, Unsupported, weightOf, type Conditions } from '../conditions.ts'
 import { asRegExp, below, literalPrefix, type Expression } from '../../parts/expression.ts'
+import { same } from '../../parts/values.ts'
 
 // nginx uses the first matching expression. In Raftway the route with the longest literal prefix wins, then expressions before
 // prefixes, then the number of conditions, then `priority`. These functions express nginx's order in those terms.
@@ -72,10 +73,7 @@ export function placeExact<T>(path: string, items: readonly Item<T>[]): readonly
     (item) => item.path === null || asRegExp(item.path)?.test(path) !== false,
   )
   const entries = fitting.map((item, index): Entry<T> => ({ index, source: null, item }))
-  return arranged(entries).map(({ entry, conditions, priority }) => ({
-    spot: { path, match: 'exact', ...conditions, ...priority },
-    value: entry.item.value,
-  }))
+  return arranged(entries, () => ({ path, match: 'exact' }))
 }
 
 /** Undefined: there are no such paths. Null: it matches all of them. */
@@ -98,38 +96,23 @@ function placeGroup<T>(text: string, group: readonly Entry<T>[]): readonly Place
   // Items after an unconditional prefix are unreachable.
   const end = prefixes.findIndex(({ item }) => weightOf(item.conditions) === 0)
   return [
-    ...arranged(expressions).map(({ entry, conditions, priority }) => ({
-      spot: {
-        path: entry.source ?? `^${quoteRegex(text)}`,
-        match: 'regex' as const,
-        ...conditions,
-        ...priority,
-      },
-      value: entry.item.value,
+    ...arranged(expressions, ({ source }) => ({
+      path: source ?? `^${quoteRegex(text)}`,
+      match: 'regex',
     })),
-    ...arranged(end < 0 ? prefixes : prefixes.slice(0, end + 1)).map(
-      ({ entry, conditions, priority }) => ({
-        spot: { ...prefixSpot(text), ...conditions, ...priority },
-        value: entry.item.value,
-      }),
+    ...arranged(end < 0 ? prefixes : prefixes.slice(0, end + 1), () =>
+      text === '' ? { path: '/' } : { path: text, match: 'text-prefix' },
     ),
   ]
-}
-
-function prefixSpot(text: string): Pick<RouteMatch, 'path' | 'match'> {
-  return text === '' ? { path: '/' } : { path: text, match: 'text-prefix' }
-}
-
-type Arranged<T> = {
-  readonly entry: Entry<T>
-  readonly conditions: RouteConditions
-  readonly priority: { readonly priority?: number }
 }
 
 const ARRANGED_MAX = 500
 
 /** Preserves the list order among routes with the same literal, using copies with more conditions and `priority`. */
-function arranged<T>(entries: readonly Entry<T>[]): readonly Arranged<T>[] {
+function arranged<T>(
+  entries: readonly Entry<T>[],
+  pathOf: (entry: Entry<T>) => Pick<RouteMatch, 'path' | 'match'>,
+): readonly Placed<T>[] {
   let list = entries.map((entry) => ({ entry, conditions: entry.item.conditions }))
   for (let isOrdered = false; !isOrdered;) {
     isOrdered = true
@@ -152,7 +135,8 @@ function arranged<T>(entries: readonly Entry<T>[]): readonly Arranged<T>[] {
   }
   return list.map(({ entry, conditions }, at) => {
     const rivals = list.slice(at + 1).filter((other) => isRival(conditions, other.conditions))
-    return { entry, conditions, priority: rivals.length === 0 ? {} : { priority: rivals.length } }
+    const priority = rivals.length === 0 ? {} : { priority: rivals.length }
+    return { spot: { ...pathOf(entry), ...conditions, ...priority }, value: entry.item.value }
   })
 }
 

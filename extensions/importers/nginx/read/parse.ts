@@ -1,3 +1,5 @@
+import { ImportFault } from '../../source.ts'
+
 /** One statement of a configuration: `listen 80;` or `server { … }`. */
 export type Directive = {
   readonly name: string
@@ -15,25 +17,14 @@ type Token = {
   readonly type: 'word' | ';' | '{' | '}'
 }
 
-/** The text of a configuration is malformed. */
-export class SyntaxFault extends Error {
-  override readonly name = 'SyntaxFault'
-  readonly place: string
-
-  constructor(place: string, message: string) {
-    super(message)
-    this.place = place
-  }
-}
-
-/** Reads one file. Throws a SyntaxFault where nginx would refuse to start. */
+/** Reads one file. Throws ImportFault where nginx would refuse to start. */
 export function parseNginx(text: string, file: string): readonly Directive[] {
   const top: Directive[] = []
   const open: { readonly directive: Omit<Directive, 'block'>; readonly outer: Directive[] }[] = []
   let here = top
   let words: Token[] = []
   const fault = (line: number, message: string): never => {
-    throw new SyntaxFault(`${file}:${line}`, message)
+    throw new ImportFault(`${file}:${line}`, message)
   }
   const taken = (line: number): Omit<Directive, 'block'> => {
     const [first, ...rest] = words

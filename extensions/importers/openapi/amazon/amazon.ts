@@ -1,11 +1,11 @@
-import type { JsonObject } from '../../../../shared/text/json.ts'
+import { membersOf, type JsonObject } from '../../../../shared/text/json.ts'
 import type { ImportInput } from '../../source.ts'
 import { addressOf, upstreamOf, type Address } from '../address.ts'
 import { checksOf, type Fault, type Plugins, type Scheme } from '../checks.ts'
 import { followed, schemeAt, type ApiDocument, type Operation } from '../document.ts'
 import { routePath, type RoutePath } from '../route-path.ts'
 import type { Reading, Served } from '../served.ts'
-import { listOf, membersOf, pathOfServer, textOf } from '../servers.ts'
+import { listOf, pathOfServer, textOf } from '../servers.ts'
 
 const PREFIX = 'x-amazon-apigateway-'
 
@@ -57,11 +57,7 @@ export function readAmazon(
     const own = strangeExtensions(value, (name) => `${place}.${name}`)
     const [strange] = [...ofAll, ...own]
     if (strange !== undefined) return lost(own, strange.place)
-    const checks = checksOf(
-      value['security'] ?? root['security'],
-      value['security'] === undefined ? placeOf('security') : `${place}.security`,
-      (name) => amazonScheme(document, name),
-    )
+    const checks = checksOf(document, operation, (name) => amazonScheme(document, name))
     if (!checks.ok) return lost(checks.faults, checks.faults.at(-1)?.place ?? place)
     losses.push(...checks.faults)
     const name = `${PREFIX}integration`

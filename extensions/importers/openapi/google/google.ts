@@ -1,10 +1,10 @@
-import { isObject, memberOf, type JsonObject } from '../../../../shared/text/json.ts'
+import { isObject, memberOf, membersOf, type JsonObject } from '../../../../shared/text/json.ts'
 import type { ImportInput } from '../../source.ts'
 import { checksOf, type Fault, type Plugins } from '../checks.ts'
 import type { ApiDocument, Operation } from '../document.ts'
 import { routePath, type RoutePath } from '../route-path.ts'
 import { withFront, type Reading, type Served } from '../served.ts'
-import { listOf, membersOf, pathOfServer, textOf, urlOf } from '../servers.ts'
+import { listOf, pathOfServer, textOf, urlOf } from '../servers.ts'
 import { allowedName } from '../../parts/names.ts'
 import { addressOf, upstreamOf, type Address } from '../address.ts'
 import { googleScheme } from './schemes.ts'
@@ -68,12 +68,9 @@ export function readGoogle(
     losses.push(...own)
     const [strange] = [...unknown, ...own]
     if (strange !== undefined) return strange.place
-    const isOwn = operation.value['security'] !== undefined
-    const place = isOwn ? `${operation.place}.security` : placeOf('security')
-    const security = operation.value['security'] ?? root['security']
-    const checks = checksOf(security, place, (name) => googleScheme(document, input, name))
+    const checks = checksOf(document, operation, (name) => googleScheme(document, input, name))
     losses.push(...checks.faults)
-    if (!checks.ok) return checks.faults.at(-1)?.place ?? place
+    if (!checks.ok) return checks.faults.at(-1)?.place ?? operation.place
     return { ...checks.plugins, ...quotaOf(operation) }
   }
 

@@ -1,8 +1,8 @@
-import { memberOf, type JsonObject } from '../../../../shared/text/json.ts'
+import { memberOf, membersOf, type JsonObject } from '../../../../shared/text/json.ts'
 import type { ImportInput } from '../../source.ts'
 import type { Scheme } from '../checks.ts'
 import { schemeAt, type ApiDocument } from '../document.ts'
-import { listOf, membersOf, textOf } from '../servers.ts'
+import { listOf, textOf } from '../servers.ts'
 
 /** Where Google's gateway looks for a token by default. Our plugin always reads `Authorization`. */
 const USUAL_LOCATIONS = { query: 'access_token' }

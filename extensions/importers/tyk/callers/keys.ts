@@ -12,6 +12,7 @@ import { membersOf, tryParseJson } from '../../../../shared/text/json.ts'
 import { COUNT_MAX } from '../common-plugins.ts'
 import { accessOf, allowanceOf, NOTHING, rateOf, type MadeApis } from './plans.ts'
 import { idOf, type Policy } from './policies.ts'
+import { withoutEmpty } from '../../parts/values.ts'
 
 /** A key as Tyk's API shows it, with its session. */
 export type Session = { readonly key: string; readonly field: Field }
@@ -74,13 +75,7 @@ export function consumersOf(
       ...(Object.keys(metadata).length === 0 ? {} : { metadata }),
       ...(keys.length === 0 ? {} : { credentials: { keys, ...(hmac.length > 0 && { hmac }) } }),
     }
-    const definition: ImportedDefinition = {
-      kind: 'Consumer',
-      name,
-      ...(Object.keys(labels).length === 0 ? {} : { labels }),
-      spec: consumer,
-    }
-    return [...own, definition]
+    return [...own, { kind: 'Consumer', name, ...withoutEmpty({ labels }), spec: consumer }]
   })
 }
 

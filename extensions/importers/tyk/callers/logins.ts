@@ -4,6 +4,7 @@ import type { Context } from '../context.ts'
 import { fromBase64 } from '../effects.ts'
 import type { Field } from '../field.ts'
 import type { Login, Plugins, TokenPolicies } from '../model.ts'
+import { memberOf } from '../../../../shared/text/json.ts'
 
 /** Where requests carry their credential. An empty string: not in that location. */
 export type Locations = {
@@ -15,22 +16,20 @@ export type Locations = {
 }
 
 /** Returns the login by API key. */
-export function keyLogin({ header, query, cookie, keep }: Locations): Login {
+export function keyLogin(locations: Locations): Login {
+  const { header, ...others } = locationsOf(locations)
   const plugins: Plugins = {
-    'key-auth': {
-      ...(header === ''
-        ? { header: false }
-        : header.toLowerCase() === 'x-api-key'
-          ? {}
-          : { header }),
-      ...(query === '' ? {} : { query }),
-      ...(cookie === '' ? {} : { cookie }),
-      ...(keep ? { keep } : {}),
-    },
+    'key-auth': locations.header.toLowerCase() === 'x-api-key' ? others : { header, ...others },
     // Clients keep sending old keys after a migration. That must not lock out their address.
     authentication: { attempts: false },
   }
   return { type: 'login', plugins, policies: null }
+}
+
+/** Reports an unsupported login, and returns its description. */
+export function refused(field: Field, what: string, { remarks }: Context): string {
+  remarks.lost(field, `${what} does not carry over. The API responds with 503 until it has a login`)
+  return what
 }
 
 /** Explains what happens to the users of `basicLogin`. */
@@ -73,7 +72,7 @@ const HMAC_ALGORITHMS = ['hmac-sha256', 'hmac-sha384', 'hmac-sha512'] as const
 type Jwt = Exclude<Plugins['jwt'], false | undefined>
 type TokenKey = NonNullable<Jwt['keys']>[number]
 
-function tokenLocations({ header, query, cookie, keep }: Locations): Partial<Jwt> {
+function locationsOf({ header, query, cookie, keep }: Locations) {
   return {
     // Tyk also accepts tokens without "Bearer".
     header: header !== '' && header,
@@ -104,8 +103,8 @@ export function openIdLogin(
   for (const { issuer } of providers) {
     const base = issuer.text.replace(/\/$/, '')
     const found = context.input.document(`${base}/.well-known/openid-configuration`)
-    const uri = jwksUriOf(found)
-    if (uri === null) {
+    const uri = memberOf(found, 'jwks_uri')
+    if (typeof uri !== 'string') {
       context.remarks.lost(
         issuer,
         'the provider did not report where its keys are: write `jwt.keys` yourself',
@@ -126,7 +125,7 @@ export function openIdLogin(
   )
   if (keys.length === 0 || named.ids.length === 0) return 'a login without providers or clients'
   const jwt: Jwt = {
-    ...tokenLocations(places),
+    ...locationsOf(places),
     keys,
     issuers: providers.map(({ issuer }) => issuer.text),
     // Tyk's clients send ID tokens.
@@ -154,11 +153,6 @@ function plansOf(
     plans: Object.fromEntries(found.map(({ value, plan }) => [value, plan])),
     ids: [...new Set(found.map(({ id }) => id))],
   }
-}
-
-function jwksUriOf(document: unknown): string | null {
-  if (document === null || typeof document !== 'object' || !('jwks_uri' in document)) return null
-  return typeof document.jwks_uri === 'string' ? document.jwks_uri : null
 }
 
 /** A login by signed tokens, as both forms of definitions have it. */
@@ -201,7 +195,7 @@ export function jwtLogin(
   const byDefault = usual.plans['']
   if (named.ids.length === 0 && byDefault === undefined) return 'a login by tokens without a policy'
   const jwt: Jwt = {
-    ...tokenLocations(places),
+    ...locationsOf(places),
     keys,
     ...given.checks,
     scopes: {

@@ -8,6 +8,7 @@ import { COUNT_MAX, isLimit, limitOf, REFUSE } from '../common-plugins.ts'
 import type { EndpointPath } from '../routes/endpoint-path.ts'
 import type { Field } from '../field.ts'
 import { idOf } from './policies.ts'
+import { withoutEmpty } from '../../parts/values.ts'
 
 /** The Apis of an import, and how each reads the paths that policies name. */
 export type MadeApis = {
@@ -95,14 +96,10 @@ export function allowanceOf(source: Field, options: LimitOptions, { apis }: Made
           quotas: own.quotas?.map((each) => ({ ...each, only })),
         }
   })
-  const [limits, quotas] = [
-    all.flatMap((each) => each.limits ?? []),
-    all.flatMap((each) => each.quotas ?? []),
-  ]
-  return {
-    ...(limits.length === 0 ? {} : { limits }),
-    ...(quotas.length === 0 ? {} : { quotas }),
-  }
+  return withoutEmpty({
+    limits: all.flatMap((each) => each.limits ?? []),
+    quotas: all.flatMap((each) => each.quotas ?? []),
+  })
 }
 
 function oneAllowance(
@@ -132,10 +129,7 @@ function oneAllowance(
     ...periodOf(source.at('quota_renewal_rate').number),
   }
   const quotas = hasQuota && most > 0 && callerClaim === null ? [quota] : []
-  return {
-    ...(limits.length === 0 ? {} : { limits }),
-    ...(quotas.length === 0 ? {} : { quotas }),
-  }
+  return withoutEmpty({ limits, quotas })
 }
 
 /** A period begins with the first use, as in Tyk. */

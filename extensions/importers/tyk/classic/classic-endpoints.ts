@@ -1,6 +1,6 @@
 import { tryParseJson, isObject, type JsonObject } from '../../../../shared/text/json.ts'
 import type { Context } from '../context.ts'
-import { secondsOf } from '../common-plugins.ts'
+import type { Cache } from '../common-plugins.ts'
 import {
   breakerEffect,
   cacheEffect,
@@ -12,10 +12,13 @@ import {
   templateFile,
   transformEffect,
   validateEffect,
+  headersEffect,
+  methodEffect,
+  timeoutEffect,
 } from '../effects.ts'
 import { EndpointPath, type PathReading } from '../routes/endpoint-path.ts'
 import type { Field } from '../field.ts'
-import { headerEdits } from '../headers.ts'
+import type { GivenHeaders } from '../headers.ts'
 import type { Effect, Endpoint } from '../model.ts'
 import { rewriteEffect, type GivenTrigger, type RewriteContext } from '../routes/url-rewrite.ts'
 
@@ -23,14 +26,9 @@ import { rewriteEffect, type GivenTrigger, type RewriteContext } from '../routes
 export type EndpointContext = RewriteContext & {
   readonly reading: PathReading
   readonly context: Context
-  /** How long responses are stored. 0: there is no cache. */
-  readonly cacheSeconds: number
+  readonly cache: Cache
   /** Tyk changes responses only with a processor for it. */
   readonly processors: ReadonlyMap<string, Field>
-  /** Requests share a stored response only if these headers are equal. */
-  readonly cacheHeaders: readonly string[]
-  /** The only statuses that are stored. Empty: any. */
-  readonly cacheCodes: Field
 }
 
 /** Creates the effect of an entry, or returns null if it has none. */
@@ -47,14 +45,11 @@ const LISTS: Readonly<Record<string, Reader>> = {
     }
     return rewriteEffect(given, place, place.context)
   },
-  method_transforms: (entry) => {
-    const method = entry.at('to_method').text.toUpperCase()
-    return method === '' ? null : { type: 'method', method }
-  },
-  transform_headers: (entry, { context }) => headersEffect('request', entry, context),
+  method_transforms: (entry) => methodEffect(entry.at('to_method')),
+  transform_headers: (entry, { context }) => headersEffect('request', headersIn(entry), context),
   transform_response_headers: (entry, { context, processors }) =>
     processors.has('header_injector') || !entry.at('delete_headers').isEmpty
-      ? headersEffect('response', entry, context)
+      ? headersEffect('response', headersIn(entry), context)
       : noteProcessor(entry, context),
   transform: (entry, place) => bodyEffect('request', entry, place),
   transform_response: (entry, place) => {
@@ -68,35 +63,23 @@ const LISTS: Readonly<Record<string, Reader>> = {
   transform_jq: lostBodies,
   transform_jq_response: lostBodies,
   persist_graphql: lostBodies,
-  size_limits: (entry) => {
-    const bytes = entry.at('size_limit').number
-    return bytes > 0 ? sizeEffect(bytes) : null
-  },
+  size_limits: (entry) => sizeEffect(entry.at('size_limit')),
   validate_json: (entry, { context }) => {
     const inBase64 = fromBase64(entry.at('schema_b64').text)
-    const schema = entry.at('schema').isEmpty ? parsed(inBase64) : entry.at('schema').value
+    const schema = entry.at('schema').isEmpty
+      ? tryParseJson(inBase64 ?? '')
+      : entry.at('schema').value
     return validateEffect({ body: isObject(schema) ? newerSchema(schema) : {} }, entry, context)
   },
-  hard_timeouts: (entry) => {
-    const seconds = secondsOf(entry.at('duration')) || secondsOf(entry.at('timeout'))
-    return seconds > 0 ? { type: 'timeout', requestMs: Math.round(seconds * 1_000) } : null
-  },
+  hard_timeouts: (entry) => timeoutEffect(entry, 'timeout'),
   circuit_breakers: (entry) =>
-    breakerEffect(
-      entry.at('threshold_percent').number,
-      entry.at('samples').number,
-      entry.at('return_to_service_after').number,
-    ),
+    breakerEffect(entry, 'threshold_percent', 'samples', 'return_to_service_after'),
   advance_cache_config: (entry, place) =>
-    place.cacheSeconds > 0
-      ? cacheEffect(entry.at('timeout').number, place, entry.at('cache_response_codes'))
+    place.cache.seconds > 0
+      ? cacheEffect(entry.at('timeout').number, place.cache, entry.at('cache_response_codes'))
       : null,
   rate_limit: (entry) => limitEffect(entry.at('rate').number, entry.at('per').number),
-  mock_response: (entry, { context }) => {
-    const headers = entry.at('headers').members.map(([name, { text }]) => [name, text] as const)
-    const given = { status: entry.at('code').number, body: entry.at('body').text, headers }
-    return replyEffect({ ...given, isOpen: true }, entry, context)
-  },
+  mock_response: (entry, { context }) => fixedReply(entry, 'body', context),
   internal: () => ({ type: 'block', cause: 'internal' }),
 }
 
@@ -143,8 +126,8 @@ export function classicEndpoints(version: Field, place: EndpointContext): readon
     }),
   )
   const cached = lists.at('cache').items.flatMap((field): readonly Endpoint[] => {
-    if (place.cacheSeconds === 0 || field.text === '') return []
-    const effect = cacheEffect(0, place)
+    if (place.cache.seconds === 0 || field.text === '') return []
+    const effect = cacheEffect(0, place.cache)
     return [{ path: pathOf(field, field.text), method: null, field, effect }]
   })
   return [...endpoints, ...others, ...cached]
@@ -167,21 +150,18 @@ function accessEffects(
     if (kind === 'no_action' || kind === '') return { method, effect: { type } }
     // Tyk blocks actions that it does not know.
     if (kind !== 'reply') return { method, effect: { type: 'block' } }
-    const headers = action.at('headers').members.map(([name, { text }]) => [name, text] as const)
-    const given = { status: action.at('code').number, body: action.at('data').text, headers }
-    return { method, effect: replyEffect({ ...given, isOpen: true }, action, context) }
+    return { method, effect: fixedReply(action, 'data', context) }
   })
 }
 
-function headersEffect(
-  part: 'request' | 'response',
-  entry: Field,
-  context: Context,
-): Effect | null {
-  const remove = entry.at('delete_headers').items
-  const edits = headerEdits({ set: entry.at('add_headers').members, remove }, context)
-  if (edits === null) return null
-  return { type: 'plugins', name: `headers-${part}`, plugins: { headers: { [part]: edits } } }
+function fixedReply(entry: Field, body: string, context: Context): Effect {
+  const headers = entry.at('headers').members.map(([name, { text }]) => [name, text] as const)
+  const given = { status: entry.at('code').number, body: entry.at(body).text, headers }
+  return replyEffect({ ...given, isOpen: true }, entry, context)
+}
+
+function headersIn(entry: Field): GivenHeaders {
+  return { set: entry.at('add_headers').members, remove: entry.at('delete_headers').items }
 }
 
 function bodyEffect(
@@ -219,10 +199,6 @@ function newerSchema({ $schema: _version, ...schema }: JsonObject): JsonObject {
     return value ? [[name, schema[bound]]] : []
   })
   return Object.fromEntries(members)
-}
-
-function parsed(json: string | null): unknown {
-  return tryParseJson(json ?? '') ?? null
 }
 
 const CONDITIONS = { header_matches: 'headers', query_val_matches: 'query' } as const

@@ -7,6 +7,7 @@ import {
   keyLogin,
   openIdLogin,
   WITHOUT_USERS,
+  refused,
   type Locations,
 } from '../callers/logins.ts'
 import type { Login } from '../model.ts'
@@ -44,11 +45,6 @@ export function classicLogin(field: Field, context: Context): Login | string {
     return refused(field.at(other), 'a second login on the same API', context)
   const login = loginBy(only, field, context)
   return typeof login === 'string' ? refused(field.at(only), login, context) : login
-}
-
-function refused(field: Field, what: string, { remarks }: Context): string {
-  remarks.lost(field, `${what} does not carry over. The API responds with 503 until it has a login`)
-  return what
 }
 
 function loginBy(method: string, field: Field, context: Context): Login | string {

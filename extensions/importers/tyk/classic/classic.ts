@@ -1,127 +1,106 @@
-import { addressLists, cacheFor, corsOf, isLimit, limitOf } from '../common-plugins.ts'
+import { addressLists, cacheFor, corsOf, apiLimit } from '../common-plugins.ts'
 import { certificatePlugins } from '../callers/certificates.ts'
 import type { Context } from '../context.ts'
-import { sizeEffect } from '../effects.ts'
+import { sizeEffect, headersEffect } from '../effects.ts'
 import type { Field } from '../field.ts'
-import { headerEdits } from '../headers.ts'
+import type { GivenHeaders } from '../headers.ts'
 import type { Login, Plugins, Target, TykApi, TykVersion, VersionChoice } from '../model.ts'
-import { withPlugins } from '../routes/route-settings.ts'
-import type { Remarks } from '../../parts/remarks.ts'
-import { targetOf, type GivenTargets } from '../targets.ts'
+import { withEffects } from '../routes/route-settings.ts'
+import { lostDiscovery, NOWHERE, reportedTarget, type GivenTargets } from '../targets.ts'
 import { classicEndpoints, noteProcessor, type EndpointContext } from './classic-endpoints.ts'
 import { classicLogin } from './classic-login.ts'
+import { Refusals } from '../refusals.ts'
 
 /** Reads a definition in the classic form. */
 export function classicApi(field: Field, context: Context): TykApi {
-  const refusals = [...pluginsThatMayRefuse(field, context), ...unknown(field, context)]
+  const refusals = new Refusals(context.remarks)
+  reportPlugins(field, refusals)
+  refusals.all.push(...unknown(field, context))
   reportOthers(field, context)
   const proxy = field.at('proxy')
   const listenPath = proxy.at('listen_path').text || '/'
-  const login = classicLogin(field, context)
-  if (typeof login === 'string') refusals.push(login)
+  const login = refusals.or(classicLogin(field, context), { type: 'none' })
+  const hasLogin = !field.at('use_keyless').isOn
   const certificates = field.at('use_mutual_tls_auth').isOn
-    ? certificatePlugins(
-        field.at('client_certificates'),
-        { hasLogin: !field.at('use_keyless').isOn },
-        context,
-      )
+    ? refusals.or(certificatePlugins(field.at('client_certificates'), { hasLogin }, context), {})
     : {}
-  if (typeof certificates === 'string') refusals.push(certificates)
-  const target = classicTarget(field, context)
-  if (typeof target === 'string') refusals.push(target)
-  const api = {
-    id: field.at('api_id').text || field.at('id').text || field.at('slug').text,
-    name: field.at('name').text || field.at('slug').text || field.at('api_id').text,
-    listenPath,
-    stripsListenPath: proxy.at('strip_listen_path').isOn,
-    host: field.at('domain_disabled').isOn ? '' : field.at('domain').text,
-    target: typeof target === 'string' ? NOWHERE : target,
-    login: typeof login === 'string' ? NO_LOGIN : login,
-    plugins: {
-      ...commonPlugins(field, login, context),
-      ...(typeof certificates !== 'string' && certificates),
-    },
-    reading: context.settings.reading,
-  }
+  const target = refusals.or(classicTarget(field, context), NOWHERE)
   const cache = field.at('cache_options')
   const place: VersionContext = {
     definition: field,
     refusals,
-    traits: targetTraits(proxy),
     listenPath,
-    strips: api.stripsListenPath,
-    targetPath: api.target.path,
+    strips: proxy.at('strip_listen_path').isOn,
+    targetPath: target.path,
     reading: context.settings.reading,
     context,
-    cacheSeconds: cache.at('enable_cache').isOn ? cache.at('cache_timeout').number || 60 : 0,
-    cacheHeaders: cache.at('cache_by_headers').texts,
-    cacheCodes: cache.at('cache_response_codes'),
+    cache: {
+      seconds: cache.at('enable_cache').isOn ? cache.at('cache_timeout').number || 60 : 0,
+      headers: cache.at('cache_by_headers').texts,
+      codes: cache.at('cache_response_codes'),
+    },
     processors: new Map(
       field.at('response_processors').items.map((each) => [each.at('name').text, each]),
     ),
   }
-  const { versions, choice } = versionsOf(field, place)
-  return { ...api, versions, choice, refusals }
+  return {
+    id: field.at('api_id').text || field.at('id').text || field.at('slug').text,
+    name: field.at('name').text || field.at('slug').text || field.at('api_id').text,
+    listenPath,
+    stripsListenPath: place.strips,
+    host: field.at('domain_disabled').isOn ? '' : field.at('domain').text,
+    target,
+    login,
+    plugins: { ...commonPlugins(field, login, place), ...certificates },
+    ...versionsOf(field, place),
+    refusals: refusals.all,
+  }
 }
 
-export const NOWHERE: Target = { upstream: {}, path: '' }
-export const NO_LOGIN: Login = { type: 'none' }
-
-type VersionContext = EndpointContext & {
-  readonly traits: Pick<GivenTargets, 'keepsHost' | 'isUnverified'>
-  /** Grows when a version has something that may have restricted access. */
-  readonly refusals: string[]
-}
+type VersionContext = EndpointContext & { readonly refusals: Refusals }
 
 /** Reports custom plugins and custom authentication. */
-function pluginsThatMayRefuse(field: Field, { remarks }: Context): string[] {
-  const refusals: string[] = []
-  const refuse = (at: Field, what: string): void => {
-    remarks.lost(
-      at,
-      `${what} may have refused requests or hidden data. The API responds with 503 until you replace it`,
-    )
-    refusals.push(what)
-  }
+function reportPlugins(field: Field, refusals: Refusals): void {
   const custom = field.at('custom_middleware')
   for (const list of ['pre', 'post_key_auth', 'post', 'response']) {
     for (const each of custom.at(list).items) {
       if (!each.at('disabled').isOn && !each.isEmpty)
-        refuse(each, `the plugin ${each.at('name').text}`)
+        refusals.add(each, `the plugin ${each.at('name').text}`)
     }
   }
   const bundle = field.at('custom_middleware_bundle')
   if (bundle.text !== '' && !field.at('custom_middleware_bundle_disabled').isOn) {
-    refuse(bundle, `the bundle ${bundle.text}`)
+    refusals.add(bundle, `the bundle ${bundle.text}`)
   }
   const graphql = field.at('graphql')
   const isPlain =
     graphql.at('execution_mode').text === 'proxyOnly' &&
     !graphql.at('introspection', 'disabled').isOn
-  if (graphql.at('enabled').isOn && !isPlain) refuse(graphql, 'the GraphQL engine')
+  if (graphql.at('enabled').isOn && !isPlain) refusals.add(graphql, 'the GraphQL engine')
   const pins = field.at('pinned_public_keys')
   // Without verification, the pins were the only check of the target.
   if (!pins.isEmpty && targetTraits(field.at('proxy')).isUnverified)
-    refuse(pins, 'public key pinning')
+    refusals.add(pins, 'public key pinning')
   for (const [, version] of field.at('version_data', 'versions').members) {
     if (!version.at('use_extended_paths').isOn) continue
     for (const list of ['virtual', 'go_plugin']) {
       for (const each of version.at('extended_paths', list).items) {
-        if (!each.at('disabled').isOn) refuse(each, `the plugin on ${each.at('path').text}`)
+        if (!each.at('disabled').isOn) refusals.add(each, `the plugin on ${each.at('path').text}`)
       }
     }
   }
-  return refusals
 }
 
-function unknown(field: Field, { remarks }: Context): readonly string[] {
-  return unknownFields(field).flatMap(({ name, field: each, mayRefuse }) => {
-    if (!mayRefuse) {
-      remarks.note(`${each.place}: Tyk has no such member here, so the import ignores it`)
+/** Reports non-empty members that the importer does not recognize, and returns those that may restrict access. Tyk ignores the others too. */
+function unknown(definition: Field, { remarks }: Context): readonly string[] {
+  return definition.members.flatMap(([name, field]) => {
+    if (KNOWN.has(name.toLowerCase()) || /^[_$]/.test(name) || field.isEmpty) return []
+    if (!PROTECTING.test(name) || MISPLACED.test(name)) {
+      remarks.note(`${field.place}: Tyk has no such member here, so the import ignores it`)
       return []
     }
     remarks.lost(
-      each,
+      field,
       `${name} is not supported, and may have rejected requests. The API responds with 503`,
     )
     return name
@@ -171,13 +150,7 @@ function classicTarget(field: Field, { loops, remarks }: Context): Target | stri
   const list = proxy.at('target_list')
   const given = isBalanced && list.texts.length > 0 ? list : proxy.at('target_url')
   const discovery = proxy.at('service_discovery', 'use_discovery_service')
-  if (discovery.isOn) {
-    remarks.lost(
-      discovery,
-      'see upstream.discover. The API responds with 503 until it has a target',
-    )
-    return 'service discovery'
-  }
+  if (discovery.isOn) return lostDiscovery(discovery, remarks)
   const urls = (given === list ? list.texts : [given.text]).map((url) => ({ url, weight: 1 }))
   return (
     loops.target(given.text, field) ??
@@ -192,32 +165,13 @@ function targetTraits(proxy: Field): Pick<GivenTargets, 'keepsHost' | 'isUnverif
   }
 }
 
-/** Returns the target, or reports why there is none. */
-export function reportedTarget(
-  field: Field,
-  given: GivenTargets,
-  remarks: Remarks,
-): Target | string {
-  const target = targetOf(given)
-  if (given.urls.some(({ url }) => /\?.|\/\/[^/]*@/.test(url))) {
-    remarks.lost(field, 'the query or password of the address: see `rewrite.query` and `headers`')
-  }
-  if (typeof target !== 'string') return target
-  remarks.lost(field, `${target}. The API responds with 503 until it has a target`)
-  return 'the target'
-}
-
-function commonPlugins(field: Field, login: Login | string, { remarks }: Context): Plugins {
+function commonPlugins(field: Field, login: Login, { cache, context }: EndpointContext): Plugins {
+  const { remarks } = context
   const limit = field.at('global_rate_limit')
-  const [rate, per] = [limit.at('rate').number, limit.at('per').number]
-  const isLimited = !limit.at('disabled').isOn && isLimit(rate, per)
-  const limits = [{ ...limitOf('api', rate, per), by: 'api' as const }]
-  const hasCallers = typeof login !== 'string' && login.type !== 'none'
   const hasLists = !field.at('ip_access_control_disabled').isOn
   const allowed = hasLists && field.at('enable_ip_whitelisting').isOn
   const blocked = hasLists && field.at('enable_ip_blacklisting').isOn
-  const cache = field.at('cache_options')
-  const isCached = cache.at('enable_cache').isOn && cache.at('cache_all_safe_requests').isOn
+  const isCached = cache.seconds !== 0 && field.at('cache_options', 'cache_all_safe_requests').isOn
   return {
     ...addressLists(
       allowed ? field.at('allowed_ips') : null,
@@ -225,15 +179,9 @@ function commonPlugins(field: Field, login: Login | string, { remarks }: Context
       remarks,
     ),
     ...(field.at('CORS', 'enable').isOn ? corsOf((name) => field.at('CORS', name), remarks) : {}),
-    ...(isLimited ? { 'rate-limit': { limits } } : {}),
-    ...(isCached
-      ? cacheFor(
-          cache.at('cache_timeout').number || 60,
-          cache.at('cache_by_headers').texts,
-          cache.at('cache_response_codes'),
-        )
-      : {}),
-    ...(hasCallers && field.at('disable_quota').isOn ? { quota: { cost: 0 } } : {}),
+    ...(!limit.at('disabled').isOn && apiLimit(limit.at('rate').number, limit.at('per').number)),
+    ...(isCached && cacheFor(cache)),
+    ...(login.type !== 'none' && field.at('disable_quota').isOn ? { quota: { cost: 0 } } : {}),
   }
 }
 
@@ -269,58 +217,45 @@ function versionsOf(
 }
 
 function versionOf(name: string, version: Field, place: VersionContext): TykVersion {
-  const { context } = place
+  const { context, definition, refusals } = place
   const override = version.at('override_target')
-  const urls = [{ url: override.text, weight: 1 }]
-  const target =
-    override.text === ''
-      ? null
-      : reportedTarget(override, { urls, ...place.traits }, context.remarks)
-  if (typeof target === 'string') place.refusals.push(target)
-  const sizeMax = version.at('global_size_limit_disabled').isOn
-    ? 0
-    : version.at('global_size_limit').number
-  let plugins: Plugins = {}
-  if (!version.at('global_headers_disabled').isOn) {
-    const given = {
-      set: version.at('global_headers').members,
-      remove: version.at('global_headers_remove').items,
-    }
-    const request = headerEdits(given, context)
-    if (request !== null) plugins = withPlugins(plugins, { headers: { request } })
+  const given = {
+    urls: [{ url: override.text, weight: 1 }],
+    ...targetTraits(definition.at('proxy')),
   }
-  const response = responseEdits(version, place)
-  if (response !== null) plugins = withPlugins(plugins, { headers: { response } })
-  const size = sizeMax > 0 ? sizeEffect(sizeMax) : null
-  if (size?.type === 'plugins') plugins = withPlugins(plugins, size.plugins)
-  const own = target === null || typeof target === 'string' ? null : target
-  return {
-    name,
-    endsAt: endOf(version.at('expires').text),
-    target: own,
-    plugins,
-    endpoints: classicEndpoints(version, { ...place, targetPath: own?.path ?? place.targetPath }),
+  const target = refusals.or(
+    override.text === '' ? null : reportedTarget(override, given, context.remarks),
+    null,
+  )
+  const isOn = (member: string): boolean => !version.at(`${member}_disabled`).isOn
+  const request = {
+    set: version.at('global_headers').members,
+    remove: version.at('global_headers_remove').items,
   }
+  const plugins = withEffects({}, [
+    isOn('global_headers') ? headersEffect('request', request, context) : null,
+    headersEffect('response', responseHeaders(version, place), context),
+    isOn('global_size_limit') ? sizeEffect(version.at('global_size_limit')) : null,
+  ])
+  const targetPath = target?.path ?? place.targetPath
+  const endpoints = classicEndpoints(version, { ...place, targetPath })
+  return { name, endsAt: endOf(version.at('expires').text), target, plugins, endpoints }
 }
 
 /** Returns the edits of all responses: those of the version, and those in the options of the processor. */
-function responseEdits(version: Field, place: VersionContext): ReturnType<typeof headerEdits> {
+function responseHeaders(version: Field, place: VersionContext): GivenHeaders {
   const isOn = !version.at('global_response_headers_disabled').isOn
   const options = place.processors.get('header_injector')?.at('options')
-  const own = [
-    version.at('global_response_headers'),
-    version.at('global_response_headers_remove'),
-  ] as const
-  const [set, remove] = isOn ? [own[0].members, own[1].items] : [[], []]
+  const set = isOn ? version.at('global_response_headers').members : []
+  const remove = isOn ? version.at('global_response_headers_remove').items : []
   if (options === undefined) {
     if (set.length > 0) noteProcessor(version, place.context)
-    return headerEdits({ set: [], remove }, place.context)
+    return { set: [], remove }
   }
-  const given = {
+  return {
     set: [...set, ...options.at('add_headers').members],
     remove: [...remove, ...options.at('remove_headers').items],
   }
-  return headerEdits(given, place.context)
 }
 
 /** Reads `2026-01-31 00:00`. Null: the version does not expire. */
@@ -368,13 +303,3 @@ const PROTECTING =
 
 /** Members of versions and of `proxy`. People put them at the top, where Tyk does not read them. */
 const MISPLACED = /^use_extended_paths$|^enable_(load_balancing|cache|cors)$|^auth_header_name$/
-
-/** Returns non-empty members that the importer does not recognize. Tyk also ignores members that it does not recognize. */
-function unknownFields(
-  definition: Field,
-): readonly { readonly name: string; readonly field: Field; readonly mayRefuse: boolean }[] {
-  return definition.members.flatMap(([name, field]) => {
-    if (KNOWN.has(name.toLowerCase()) || /^[_$]/.test(name) || field.isEmpty) return []
-    return { name, field, mayRefuse: PROTECTING.test(name) && !MISPLACED.test(name) }
-  })
-}

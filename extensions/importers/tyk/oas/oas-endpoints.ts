@@ -11,13 +11,17 @@ import {
   templateFile,
   transformEffect,
   validateEffect,
+  headersEffect,
+  methodEffect,
+  timeoutEffect,
 } from '../effects.ts'
 import { EndpointPath } from '../routes/endpoint-path.ts'
 import type { EndpointContext } from '../classic/classic-endpoints.ts'
 import type { Field } from '../field.ts'
-import { headerEdits } from '../headers.ts'
 import type { Effect, Endpoint, Plugins } from '../model.ts'
 import { rewriteEffect, type GivenTrigger } from '../routes/url-rewrite.ts'
+import type { Refusals } from '../refusals.ts'
+import { membersOf } from '../../../../shared/text/json.ts'
 
 /** An operation of the document. */
 type Operation = {
@@ -33,10 +37,7 @@ const READERS: Readonly<Record<string, Reader>> = {
   block: () => ({ type: 'block' }),
   internal: () => ({ type: 'block', cause: 'internal' }),
   allow: () => ({ type: 'allow' }),
-  transformRequestMethod: (entry) => {
-    const method = entry.at('toMethod').text.toUpperCase()
-    return method === '' ? null : { type: 'method', method }
-  },
+  transformRequestMethod: (entry) => methodEffect(entry.at('toMethod')),
   transformRequestHeaders: (entry, { context }) => oasHeaders('request', entry, context),
   transformResponseHeaders: (entry, { context }) => oasHeaders('response', entry, context),
   transformRequestBody: (entry, { context }) => oasBody('request', entry, context),
@@ -50,43 +51,29 @@ const READERS: Readonly<Record<string, Reader>> = {
     }
     return rewriteEffect(given, place, place.context)
   },
-  cache: (entry, place) => {
+  cache: (entry, { cache }) => {
     const seconds = entry.at('timeout').number
-    return seconds + place.cacheSeconds > 0
-      ? cacheEffect(seconds, place, entry.at('cacheResponseCodes'))
+    return seconds + cache.seconds > 0
+      ? cacheEffect(seconds, cache, entry.at('cacheResponseCodes'))
       : null
   },
-  enforceTimeout: (entry) => {
-    const seconds = secondsOf(entry.at('duration')) || secondsOf(entry.at('value'))
-    return seconds > 0 ? { type: 'timeout', requestMs: Math.round(seconds * 1_000) } : null
-  },
+  enforceTimeout: (entry) => timeoutEffect(entry, 'value'),
   validateRequest: (entry, { context, listenPath }, operation) =>
     validateEffect(validateOptions(operation, listenPath), entry, context),
   mockResponse: (entry, place, operation) => mockEffect(entry, operation, place),
-  circuitBreaker: (entry) =>
-    breakerEffect(
-      entry.at('threshold').number,
-      entry.at('sampleSize').number,
-      entry.at('coolDownPeriod').number,
-    ),
-  requestSizeLimit: (entry) => {
-    const bytes = entry.at('value').number
-    return bytes > 0 ? sizeEffect(bytes) : null
-  },
+  circuitBreaker: (entry) => breakerEffect(entry, 'threshold', 'sampleSize', 'coolDownPeriod'),
+  requestSizeLimit: (entry) => sizeEffect(entry.at('value')),
   rateLimit: (entry) => limitEffect(entry.at('rate').number, secondsOf(entry.at('per'))),
 }
 
 /** Members of an operation that do nothing to requests. */
 const SILENT = new Set(['trackEndpoint', 'doNotTrackEndpoint'])
 
-/** Unsupported settings of an operation that may reject requests. */
-export type Refused = (field: Field, what: string) => void
-
 /** Returns the endpoints of a document. */
 export function oasEndpoints(
   definition: Field,
   place: EndpointContext,
-  refuse: Refused,
+  refusals: Refusals,
 ): readonly Endpoint[] {
   const operations = definition.at('x-tyk-api-gateway', 'middleware', 'operations')
   return operationsOf(definition).flatMap(([id, operation]) =>
@@ -94,7 +81,7 @@ export function oasEndpoints(
       if (SILENT.has(name) || !isOn(entry)) return []
       const read = READERS[name]
       if (read === undefined) {
-        refuse(entry, `${name} of ${operation.method} ${operation.path}`)
+        refusals.add(entry, `${name} of ${operation.method} ${operation.path}`)
         return []
       }
       const effect = read(entry, place, operation)
@@ -131,9 +118,7 @@ export function oasHeaders(
   context: Context,
 ): Effect | null {
   const set = pairsIn(entry.at('add'))
-  const edits = headerEdits({ set, remove: entry.at('remove').items }, context)
-  if (edits === null) return null
-  return { type: 'plugins', name: `headers-${part}`, plugins: { headers: { [part]: edits } } }
+  return headersEffect(part, { set, remove: entry.at('remove').items }, context)
 }
 
 /** Headers are a list of names and values. Early versions of Tyk have an object. */
@@ -217,10 +202,7 @@ function validateOptions(given: Operation, listenPath: string): Validate {
   const { path, method, document } = given
   const item = document.at('paths', path)
   const operation = item.at(method.toLowerCase())
-  const { parameters, requestBody } = {
-    parameters: operation.at('parameters'),
-    requestBody: operation.at('requestBody'),
-  }
+  const [parameters, requestBody] = [operation.at('parameters'), operation.at('requestBody')]
   const schema = requestBody.at('content', 'application/json', 'schema')
   const isPlain =
     parameters.isEmpty &&
@@ -231,8 +213,7 @@ function validateOptions(given: Operation, listenPath: string): Validate {
     !/"(?:\$ref|nullable|exclusiveMinimum|exclusiveMaximum|discriminator|example)"/.test(
       JSON.stringify(schema.value) ?? '"$ref"',
     )
-  if (isPlain && schema.members.length > 0)
-    return { body: Object.fromEntries(schemaMembers(schema)) }
+  if (isPlain && schema.members.length > 0) return { body: membersOf(schema.value) }
   const part = {
     parameters: parameters.value,
     requestBody: requestBody.value,
@@ -271,7 +252,3 @@ function componentsFor(part: unknown, components: Field): { readonly components?
 }
 
 const REFERENCE = /"#\/components\/([^/"]+)\/([^/"]+)/g
-
-function schemaMembers(schema: Field): readonly (readonly [string, unknown])[] {
-  return schema.members.map(([name, { value }]) => [name, value])
-}

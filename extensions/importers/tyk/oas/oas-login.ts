@@ -7,26 +7,21 @@ import {
   keyLogin,
   openIdLogin,
   WITHOUT_USERS,
+  refused,
   type Locations,
 } from '../callers/logins.ts'
 import type { Login } from '../model.ts'
+import { withoutEmpty } from '../../parts/values.ts'
 
 /** Returns the authentication of a definition in OpenAPI form, or a string that describes what is unsupported, to be reported. */
 export function oasLogin(document: Field, context: Context): Login | string {
   const given = document.at('x-tyk-api-gateway', 'server', 'authentication')
   if (!given.at('enabled').isOn) return { type: 'none' }
-  const refused = (field: Field, what: string): string => {
-    context.remarks.lost(
-      field,
-      `${what} does not carry over. The API responds with 503 until it has a login`,
-    )
-    return what
-  }
   for (const [name, what] of [
     ['custom', 'the login by a plugin'],
     ['certificateAuth', 'the login by client certificates'],
   ] as const) {
-    if (given.at(name, 'enabled').isOn) return refused(given.at(name), what)
+    if (given.at(name, 'enabled').isOn) return refused(given.at(name), what, context)
   }
   const schemes = given.at('securitySchemes').members.filter(([, each]) => each.at('enabled').isOn)
   const oidc = given.at('oidc')
@@ -41,15 +36,15 @@ export function oasLogin(document: Field, context: Context): Login | string {
   const keep = !given.at('stripAuthorizationData').isOn
   const hmac = given.at('hmac')
   if (hmac.at('enabled').isOn) {
-    if (only !== undefined) return refused(hmac, 'a second login on the same API')
+    if (only !== undefined) return refused(hmac, 'a second login on the same API', context)
     const [algorithms, skew] = [hmac.at('allowedAlgorithms'), hmac.at('allowedClockSkew')]
     const signed = hmacLogin({ algorithms, skew, keep }, context)
-    return typeof signed === 'string' ? refused(hmac, signed) : signed
+    return typeof signed === 'string' ? refused(hmac, signed, context) : signed
   }
   if (only === undefined) return keyLogin({ header: 'Authorization', query: '', cookie: '', keep })
-  if (other !== undefined) return refused(other.scheme, 'a second login on the same API')
+  if (other !== undefined) return refused(other.scheme, 'a second login on the same API', context)
   const login = loginBy(only, keep, { document, context })
-  return typeof login === 'string' ? refused(only.scheme, login) : login
+  return typeof login === 'string' ? refused(only.scheme, login, context) : login
 }
 
 type Scheme = { readonly scheme: Field; readonly component: Field | null }
@@ -98,11 +93,7 @@ function oasJwt(scheme: Field): Parameters<typeof jwtLogin>[0] {
     ...(scheme.at('jtiValidation', 'enabled').isOn && { jti: { present: true as const } }),
   }
   return {
-    checks: {
-      ...(issuers.length > 0 && { issuers }),
-      ...(audiences.length > 0 && { audiences }),
-      ...(Object.keys(claims).length > 0 && { claims }),
-    },
+    checks: withoutEmpty({ issuers, audiences, claims }),
     source: scheme.at('source'),
     jwksUris: scheme.at('jwksURIs').items.map((each) => each.at('url').text),
     signing: scheme.at('signingMethod').text,

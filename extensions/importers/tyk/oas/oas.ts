@@ -1,5 +1,5 @@
-import { addressLists, cacheFor, corsOf, isLimit, limitOf, secondsOf } from '../common-plugins.ts'
-import { endOf, NO_LOGIN, NOWHERE, reportedTarget } from '../classic/classic.ts'
+import { addressLists, cacheFor, corsOf, secondsOf, apiLimit } from '../common-plugins.ts'
+import { endOf } from '../classic/classic.ts'
 import type { EndpointContext } from '../classic/classic-endpoints.ts'
 import { certificatePlugins } from '../callers/certificates.ts'
 import type { Context } from '../context.ts'
@@ -8,37 +8,25 @@ import type { Field } from '../field.ts'
 import type { Effect, Plugins, Target, TykApi, TykVersion, VersionChoice } from '../model.ts'
 import { oasEndpoints, oasHeaders } from './oas-endpoints.ts'
 import { oasLogin } from './oas-login.ts'
-import { withPlugins } from '../routes/route-settings.ts'
+import { withEffects } from '../routes/route-settings.ts'
+import { lostDiscovery, NOWHERE, reportedTarget } from '../targets.ts'
+import { Refusals } from '../refusals.ts'
 
 /** Reads a definition in the form of an OpenAPI document. `base`: the definition that it is a version of. */
 export function oasApi(field: Field, context: Context, base: Field = field): TykApi {
   const tyk = field.at('x-tyk-api-gateway')
   const [server, global] = [tyk.at('server'), tyk.at('middleware', 'global')]
-  const refusals: string[] = []
-  const refuse = (at: Field, what: string): void => {
-    context.remarks.lost(
-      at,
-      `${what} may have refused requests or hidden data. The API responds with 503 until you replace it`,
-    )
-    refusals.push(what)
-  }
-  reportPlugins(tyk, context, refuse)
-  const login = oasLogin(field, context)
-  if (typeof login === 'string') refusals.push(login)
+  const refusals = new Refusals(context.remarks)
+  reportPlugins(tyk, context, refusals)
+  const login = refusals.or(oasLogin(field, context), { type: 'none' })
   const clients = server.at('clientCertificates')
+  const hasLogin = server.at('authentication', 'enabled').isOn
   const certificates = clients.at('enabled').isOn
-    ? certificatePlugins(
-        clients.at('allowlist'),
-        { hasLogin: server.at('authentication', 'enabled').isOn },
-        context,
-      )
+    ? refusals.or(certificatePlugins(clients.at('allowlist'), { hasLogin }, context), {})
     : {}
-  if (typeof certificates === 'string') refusals.push(certificates)
   const target =
     context.loops.target(tyk.at('upstream', 'url').text, field) ??
-    oasTarget(tyk.at('upstream'), context)
-  if (typeof target === 'string') refusals.push(target)
-  const found = typeof target === 'string' ? NOWHERE : target
+    refusals.or(oasTarget(tyk.at('upstream'), context), NOWHERE)
   const listen = base.at('x-tyk-api-gateway', 'server', 'listenPath')
   const listenPath = listen.at('value').text || '/'
   const cache = global.at('cache')
@@ -47,12 +35,14 @@ export function oasApi(field: Field, context: Context, base: Field = field): Tyk
   const place: EndpointContext = {
     listenPath,
     strips: listen.at('strip').isOn,
-    targetPath: found.path,
+    targetPath: target.path,
     reading: { ...reading, ignoresCase },
     context,
-    cacheSeconds: cache.at('enabled').isOn ? cache.at('timeout').number || 60 : 0,
-    cacheHeaders: cache.at('cacheByHeaders').texts,
-    cacheCodes: cache.at('cacheResponseCodes'),
+    cache: {
+      seconds: cache.at('enabled').isOn ? cache.at('timeout').number || 60 : 0,
+      headers: cache.at('cacheByHeaders').texts,
+      codes: cache.at('cacheResponseCodes'),
+    },
     definition: field,
     processors: new Map(),
   }
@@ -61,7 +51,7 @@ export function oasApi(field: Field, context: Context, base: Field = field): Tyk
     endsAt: endOf(tyk.at('info', 'expiration').text),
     target: null,
     plugins: {},
-    endpoints: oasEndpoints(field, place, refuse),
+    endpoints: oasEndpoints(field, place, refusals),
   }
   return {
     id: tyk.at('info', 'id').text,
@@ -69,16 +59,12 @@ export function oasApi(field: Field, context: Context, base: Field = field): Tyk
     listenPath,
     stripsListenPath: place.strips,
     host: hostOf(server.at('customDomain')),
-    target: found,
-    login: typeof login === 'string' ? NO_LOGIN : login,
-    plugins: {
-      ...commonPlugins(tyk, context),
-      ...(typeof certificates !== 'string' && certificates),
-    },
-    reading: place.reading,
+    target,
+    login,
+    plugins: { ...commonPlugins(tyk, place), ...certificates },
     versions: [version],
     choice: null,
-    refusals,
+    refusals: refusals.all,
   }
 }
 
@@ -100,21 +86,18 @@ const KNOWN = {
 }
 
 /** Reports custom plugins and unsupported settings. */
-function reportPlugins(
-  tyk: Field,
-  { remarks, settings }: Context,
-  refuse: (field: Field, what: string) => void,
-): void {
+function reportPlugins(tyk: Field, { remarks, settings }: Context, refusals: Refusals): void {
   const [server, global] = [tyk.at('server'), tyk.at('middleware', 'global')]
   const pluginsIn = (name: string): readonly Field[] =>
     [...global.at(name, 'plugins').items, ...global.at(`${name}s`).items].filter(
       (each) => each.at('enabled').isOn,
     )
   for (const name of GLOBAL_PLUGINS) {
-    for (const each of pluginsIn(name)) refuse(each, `the plugin ${each.at('functionName').text}`)
+    for (const each of pluginsIn(name))
+      refusals.add(each, `the plugin ${each.at('functionName').text}`)
   }
   const bundle = global.at('pluginConfig', 'bundle')
-  if (bundle.at('enabled').isOn) refuse(bundle, `the bundle ${bundle.at('path').text}`)
+  if (bundle.at('enabled').isOn) refusals.add(bundle, `the bundle ${bundle.at('path').text}`)
   for (const [part, names] of [
     [server, KNOWN.server],
     [global, KNOWN.global],
@@ -122,7 +105,7 @@ function reportPlugins(
     for (const [name, field] of part.members) {
       const isOff = field.isEmpty || field.at('enabled').value === false
       if (!names.split(/\s+/).includes(name) && !isOff)
-        refuse(field, `${name}, which is not supported,`)
+        refusals.add(field, `${name}, which is not supported,`)
     }
   }
   const lost = (field: Field, text: string): void => {
@@ -134,7 +117,7 @@ function reportPlugins(
   const upstream = tyk.at('upstream')
   const pinning = upstream.at('certificatePinning')
   const isUnverified = upstream.at('tlsTransport', 'insecureSkipVerify').isOn
-  if (pinning.at('enabled').isOn && isUnverified) refuse(pinning, 'public key pinning')
+  if (pinning.at('enabled').isOn && isUnverified) refusals.add(pinning, 'public key pinning')
   lost(upstream.at('mutualTLS'), 'write upstream.tls.clientCertificate')
   lost(pinning, 'write upstream.tls.ca: the keys of targets are not pinned')
   lost(upstream.at('authentication'), 'the gateway does not authenticate to the target')
@@ -142,13 +125,7 @@ function reportPlugins(
 
 function oasTarget(upstream: Field, { remarks }: Context): Target | string {
   const discovery = upstream.at('serviceDiscovery')
-  if (discovery.at('enabled').isOn) {
-    remarks.lost(
-      discovery,
-      'see upstream.discover. The API responds with 503 until it has a target',
-    )
-    return 'service discovery'
-  }
+  if (discovery.at('enabled').isOn) return lostDiscovery(discovery, remarks)
   const balancing = upstream.at('loadBalancing')
   const targets = balancing.at('enabled').isOn ? balancing.at('targets').items : []
   const urls = targets.map((each) => ({
@@ -162,49 +139,26 @@ function oasTarget(upstream: Field, { remarks }: Context): Target | string {
   return reportedTarget(field, { urls: given, keepsHost, isUnverified }, remarks)
 }
 
-function commonPlugins(tyk: Field, context: Context): Plugins {
+function commonPlugins(tyk: Field, { cache, context }: EndpointContext): Plugins {
+  const { remarks } = context
   const global = tyk.at('middleware', 'global')
   const access = tyk.at('server', 'ipAccessControl')
-  const hasLists = access.at('enabled').isOn
   const limit = tyk.at('upstream', 'rateLimit')
-  const [rate, per] = [limit.at('rate').number, secondsOf(limit.at('per'))]
-  const limits = [{ ...limitOf('api', rate, per), by: 'api' as const }]
-  const cache = global.at('cache')
-  const cors = global.at('cors')
-  const size = global.at('requestSizeLimit')
   const isOn = (name: string): boolean => global.at(name, 'enabled').isOn
-  const effects: readonly (Effect | null)[] = [
-    isOn('transformRequestHeaders')
-      ? oasHeaders('request', global.at('transformRequestHeaders'), context)
-      : null,
-    isOn('transformResponseHeaders')
-      ? oasHeaders('response', global.at('transformResponseHeaders'), context)
-      : null,
-    isOn('requestSizeLimit') && size.at('value').number > 0
-      ? sizeEffect(size.at('value').number)
-      : null,
+  const headers = (part: 'request' | 'response', name: string): Effect | null =>
+    isOn(name) ? oasHeaders(part, global.at(name), context) : null
+  const effects = [
+    headers('request', 'transformRequestHeaders'),
+    headers('response', 'transformResponseHeaders'),
+    isOn('requestSizeLimit') ? sizeEffect(global.at('requestSizeLimit', 'value')) : null,
   ]
-  const isCached = cache.at('enabled').isOn && cache.at('cacheAllSafeRequests').isOn
   const plugins: Plugins = {
-    ...addressLists(
-      hasLists ? access.at('allow') : null,
-      hasLists ? access.at('block') : null,
-      context.remarks,
-    ),
-    ...(isOn('cors') ? corsOf((name) => cors.at(camelCase(name)), context.remarks) : {}),
-    ...(limit.at('enabled').isOn && isLimit(rate, per) ? { 'rate-limit': { limits } } : {}),
-    ...(isCached
-      ? cacheFor(
-          cache.at('timeout').number || 60,
-          cache.at('cacheByHeaders').texts,
-          cache.at('cacheResponseCodes'),
-        )
-      : {}),
+    ...(access.at('enabled').isOn && addressLists(access.at('allow'), access.at('block'), remarks)),
+    ...(isOn('cors') && corsOf((name) => global.at('cors', camelCase(name)), remarks)),
+    ...(limit.at('enabled').isOn && apiLimit(limit.at('rate').number, secondsOf(limit.at('per')))),
+    ...(isOn('cache') && global.at('cache', 'cacheAllSafeRequests').isOn && cacheFor(cache)),
   }
-  return effects.reduce<Plugins>(
-    (all, effect) => (effect?.type === 'plugins' ? withPlugins(all, effect.plugins) : all),
-    plugins,
-  )
+  return withEffects(plugins, effects)
 }
 
 function camelCase(name: string): string {

@@ -86,6 +86,14 @@ export function withPlugins(before: Plugins, more: Plugins): Plugins {
   return merged
 }
 
+/** Adds the plugins of effects. */
+export function withEffects(plugins: Plugins, effects: readonly (Effect | null)[]): Plugins {
+  return effects.reduce(
+    (all, effect) => (effect?.type === 'plugins' ? withPlugins(all, effect.plugins) : all),
+    plugins,
+  )
+}
+
 function off<T extends object>(options: T | false | undefined): Partial<T> {
   return options === false || options === undefined ? {} : options
 }

@@ -387,13 +387,6 @@ function methodsToBlock(
   return isFirst ? [null] : served.map(({ methods }) => methods)
 }
 
-/** A region with routes, and the methods that they name. */
-type Placed = {
-  readonly region: Region
-  readonly samples: Samples
-  readonly groups: readonly { readonly methods: readonly string[] | null }[]
-}
-
 /** How a region takes precedence over wider ones with the same literal prefix. */
 type Precedence = {
   readonly priority: number
@@ -406,7 +399,7 @@ type Precedence = {
 const FIRST: Precedence = { priority: 0, methods: [], hasPeers: false }
 
 /** Raftway orders expressions by their literal prefix. If two have the same prefix, the narrower one must win. */
-function precedenceOf(each: Placed, all: readonly Placed[]): Precedence {
+function precedenceOf(each: Written, all: readonly Written[]): Precedence {
   if (isLiteral(each.region)) return FIRST
   const literal = literalOf(each.region)
   const peers = all.filter(
@@ -422,6 +415,6 @@ function precedenceOf(each: Placed, all: readonly Placed[]): Precedence {
   }
 }
 
-function isWithin({ samples }: Placed, { region }: Placed): boolean {
+function isWithin({ samples }: Written, { region }: Written): boolean {
   return samples.every((sample) => contains(region, sample))
 }

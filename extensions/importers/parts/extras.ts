@@ -1,7 +1,7 @@
-import { Names } from '../parts/names.ts'
+import { Names } from './names.ts'
 import type { ImportedDefinition } from '../source.ts'
 
-/** Secrets and internal APIs that plugins need in addition to their routes. Identical ones are defined once. */
+/** Secrets and internal APIs that routes need. Identical ones are defined once. */
 export class Extras {
   /** The names of all APIs. */
   readonly apiNames = new Names()

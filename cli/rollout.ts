@@ -3,10 +3,10 @@ import type { Rollout, WriteContract } from '../shared/api/common.ts'
 import { WAIT_APPLIED_MS_MAX } from '../shared/limits.ts'
 import type { ControlClient, CallInput } from './client.ts'
 import type { ArgumentsOf, OptionSpecs, Terminal } from '../shared/command/command.ts'
-import { withClient, type ClientArguments } from './client-options.ts'
+import { withClient, CONTROL_OPTION, type ClientArguments } from './client-options.ts'
 import { EXIT, type ExitCode } from '../shared/command/exit-codes.ts'
 import { UsageError } from '../shared/command/failures.ts'
-import { printable } from '../shared/command/output.ts'
+import { printable, OUTPUT_OPTION, printResult } from '../shared/command/output.ts'
 
 /** Options of every command that can wait for gateways. */
 export const WAIT_OPTIONS = {
@@ -20,6 +20,9 @@ export const WAIT_OPTIONS = {
     describe: 'how long --wait waits; after that, exit 6 with the gateways that are behind',
   },
 } as const satisfies OptionSpecs
+
+/** Options of every command that changes the config. */
+export const WRITE_OPTIONS = { ...WAIT_OPTIONS, ...CONTROL_OPTION, ...OUTPUT_OPTION }
 
 export type WaitArguments = ArgumentsOf<typeof WAIT_OPTIONS>
 
@@ -54,6 +57,17 @@ export function writeOnce<C extends WriteContract>(
   return withClient(args, terminal, (client) =>
     writeAndWait({ client, terminal }, contract, input, args),
   )
+}
+
+/** Prints the response to a write, as JSON or as one line, and then its rollout. */
+export function reportWrite(
+  args: { readonly output: string },
+  terminal: Terminal,
+  response: { readonly rollout?: Rollout | undefined },
+  line: string,
+): ExitCode {
+  printResult(args, terminal, response, `${line}\n`)
+  return reportRollout(response.rollout, terminal)
 }
 
 /** Prints the result of a rollout. Returns exit code 6 if a gateway is behind, and prints each with its reason. */

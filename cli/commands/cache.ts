@@ -1,9 +1,8 @@
 import { CONFIG } from '../../shared/api/config.ts'
-import { CONTROL_OPTION } from '../client-options.ts'
 import { defineCommand } from '../../shared/command/command.ts'
 import { UsageError } from '../../shared/command/failures.ts'
-import { printJson, OUTPUT_OPTION } from '../../shared/command/output.ts'
-import { reportRollout, WAIT_OPTIONS, writeOnce } from '../rollout.ts'
+import { printJson } from '../../shared/command/output.ts'
+import { reportRollout, writeOnce, WRITE_OPTIONS } from '../rollout.ts'
 
 /** `raftway cache purge`. */
 export const CACHE_COMMANDS = [
@@ -27,9 +26,7 @@ export const CACHE_COMMANDS = [
       },
       tag: { type: 'string', describe: 'only responses with this tag in their Cache-Tag header' },
       all: { type: 'boolean', describe: 'everything; required if no filter is given' },
-      ...WAIT_OPTIONS,
-      ...CONTROL_OPTION,
-      ...OUTPUT_OPTION,
+      ...WRITE_OPTIONS,
     },
     run: async (args, terminal) => {
       const { api, prefix, tag } = args

@@ -10,7 +10,7 @@ import { defineCommand } from '../../shared/command/command.ts'
 import { EXIT } from '../../shared/command/exit-codes.ts'
 import { CommandFailure, UsageError } from '../../shared/command/failures.ts'
 import { readHostPort } from '../start/option-values.ts'
-import { printJson, OUTPUT_OPTION } from '../../shared/command/output.ts'
+import { printJson, OUTPUT_OPTION, printResult } from '../../shared/command/output.ts'
 import { colours } from '../../shared/command/colour.ts'
 
 const OPTIONS = { ...CONTROL_OPTION, ...OUTPUT_OPTION } as const
@@ -58,9 +58,7 @@ const MEMBERS = defineCommand({
   options: OPTIONS,
   run: async (args, terminal) => {
     const { members } = await callOnce(args, terminal, CLUSTER.getCluster)
-    if (args.output === 'json') printJson(terminal, { members })
-    else terminal.out(renderMembers(members))
-    return EXIT.ok
+    return printResult(args, terminal, { members }, renderMembers(members))
   },
 })
 
@@ -75,9 +73,7 @@ const LEADER = defineCommand({
     if (leader === null)
       throw new CommandFailure(EXIT.unavailable, 'NO_LEADER: the cluster has no leader')
     const api = members.find(({ name }) => name === leader)?.api ?? null
-    if (args.output === 'json') printJson(terminal, { leader, api, term })
-    else terminal.out(`${leader} ${api ?? ''}\n`)
-    return EXIT.ok
+    return printResult(args, terminal, { leader, api, term }, `${leader} ${api ?? ''}\n`)
   },
 })
 
@@ -93,9 +89,7 @@ const ADD = defineCommand({
       body: { peer: args.peer },
       waitingFor: `${args.peer} to join`,
     })
-    if (args.output === 'json') printJson(terminal, answer)
-    else terminal.out(`${answer.member.name} added\n`)
-    return EXIT.ok
+    return printResult(args, terminal, answer, `${answer.member.name} added\n`)
   },
 })
 
@@ -114,9 +108,7 @@ const REMOVE = defineCommand({
     const answer = await callOnce(args, terminal, CLUSTER.removeMember, {
       params: { name: args.name },
     })
-    if (args.output === 'json') printJson(terminal, answer)
-    else terminal.out(`${args.name} removed\n`)
-    return EXIT.ok
+    return printResult(args, terminal, answer, `${args.name} removed\n`)
   },
 })
 
@@ -132,9 +124,7 @@ const PROMOTE = defineCommand({
     const answer = await callOnce(args, terminal, CLUSTER.promoteMember, {
       params: { name: args.name },
     })
-    if (args.output === 'json') printJson(terminal, answer)
-    else terminal.out(`${args.name} promoted\n`)
-    return EXIT.ok
+    return printResult(args, terminal, answer, `${args.name} promoted\n`)
   },
 })
 
@@ -155,9 +145,7 @@ const TRANSFER = defineCommand({
       body: { name: args.name },
       waitingFor: `${args.name ?? 'another voter'} to lead`,
     })
-    if (args.output === 'json') printJson(terminal, answer)
-    else terminal.out(`${answer.leader} leads\n`)
-    return EXIT.ok
+    return printResult(args, terminal, answer, `${answer.leader} leads\n`)
   },
 })
 

@@ -8,10 +8,10 @@ import type { ControlClient } from '../client.ts'
 import { defineCommand, type OptionSpecs, type Terminal } from '../../shared/command/command.ts'
 import { EXIT, type ExitCode } from '../../shared/command/exit-codes.ts'
 import { readKind } from '../parse/kind-argument.ts'
-import { printJson, printYaml, OUTPUT_OPTION } from '../../shared/command/output.ts'
+import { printJson, printYaml } from '../../shared/command/output.ts'
 import { definitionTable } from '../render/definition-table.ts'
 import { kindsOf, SELECTION_OPTIONS, selectionOf } from '../selection.ts'
-import { reportRollout, WAIT_OPTIONS, writeOnce, type WaitArguments } from '../rollout.ts'
+import { writeOnce, WRITE_OPTIONS, reportWrite, type WaitArguments } from '../rollout.ts'
 
 /** A table for humans, YAML for editing, or JSON for programs. */
 export const SHOW_OPTIONS = {
@@ -70,9 +70,7 @@ export const DELETE_COMMANDS = [
         describe: 'delete only if the definition still has this revision, else exit 4',
       },
       'dry-run': { type: 'boolean', describe: 'check everything, change nothing' },
-      ...WAIT_OPTIONS,
-      ...CONTROL_OPTION,
-      ...OUTPUT_OPTION,
+      ...WRITE_OPTIONS,
     },
     run: (args, terminal) => deleteByName(readKind(args.kind), args, terminal),
   }),
@@ -186,9 +184,12 @@ export async function deleteByName(
     headers: guard === undefined ? {} : { 'If-Match': `"${guard}"` },
   } as const
   const answer = await writeOnce(args, terminal, definitionContracts(kind).delete, call)
-  if (args.output === 'json') printJson(terminal, answer)
-  else terminal.out(`${kind}/${args.name} deleted${isDry ? ' (dry run)' : ''}\n`)
-  return reportRollout(answer.rollout, terminal)
+  return reportWrite(
+    args,
+    terminal,
+    answer,
+    `${kind}/${args.name} deleted${isDry ? ' (dry run)' : ''}`,
+  )
 }
 
 /** Lists every definition of a kind, page by page. */

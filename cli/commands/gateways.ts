@@ -3,7 +3,7 @@ import { GATEWAYS, type Gateway, type GatewayList } from '../../shared/api/gatew
 import { callOnce, CONTROL_OPTION, withClient } from '../client-options.ts'
 import { defineCommand } from '../../shared/command/command.ts'
 import { EXIT } from '../../shared/command/exit-codes.ts'
-import { OUTPUT_OPTION, printJson } from '../../shared/command/output.ts'
+import { OUTPUT_OPTION, printJson, printResult } from '../../shared/command/output.ts'
 import { alarmsOf, renderAlarms } from '../render/alarms.ts'
 import { colours, type Colours } from '../../shared/command/colour.ts'
 import { renderTable } from '../render/table.ts'
@@ -74,9 +74,7 @@ export const GATEWAYS_COMMANDS = [
       const answer = await callOnce(args, terminal, GATEWAYS.forgetGateway, {
         params: { name: args.name },
       })
-      if (args.output === 'json') printJson(terminal, answer)
-      else terminal.out(`${args.name} forgotten\n`)
-      return EXIT.ok
+      return printResult(args, terminal, answer, `${args.name} forgotten\n`)
     },
   }),
   defineCommand({

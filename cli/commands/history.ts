@@ -8,7 +8,7 @@ import { readKind } from '../parse/kind-argument.ts'
 import { printJson, OUTPUT_OPTION, printable } from '../../shared/command/output.ts'
 import { regainedText } from '../render/regained.ts'
 import { renderTable } from '../render/table.ts'
-import { reportRollout, WAIT_OPTIONS, writeOnce } from '../rollout.ts'
+import { reportRollout, writeOnce, WRITE_OPTIONS } from '../rollout.ts'
 
 /** `raftway history`. */
 export const HISTORY_COMMANDS = [
@@ -82,9 +82,7 @@ export const ROLLBACK_COMMANDS = [
         describe: 'roll back only if the config is still at this revision',
       },
       'dry-run': { type: 'boolean', describe: 'check everything and print what would change' },
-      ...WAIT_OPTIONS,
-      ...CONTROL_OPTION,
-      ...OUTPUT_OPTION,
+      ...WRITE_OPTIONS,
     },
     run: async (args, terminal) => {
       const revision = readRevision(args.revision)

@@ -6,7 +6,7 @@ import { nameOfHost } from '../../shared/process/options.ts'
 import { defineCommand } from '../../shared/command/command.ts'
 import { EXIT } from '../../shared/command/exit-codes.ts'
 import { UsageError, offline } from '../../shared/command/failures.ts'
-import { printJson, OUTPUT_OPTION } from '../../shared/command/output.ts'
+import { OUTPUT_OPTION, printResult } from '../../shared/command/output.ts'
 import { CONFIRMATION, explainRecovery, isTyped, tellRecovery } from '../recovery.ts'
 import { ADMIN_TOKEN_OPTION, adminTokenHandler } from '../start/admin-token-file.ts'
 import { configureHeap } from '../start/heap.ts'
@@ -132,9 +132,12 @@ const RECOVER = defineCommand({
       terminal.say('not confirmed: nothing was changed')
       return EXIT.error
     }
-    if (args.output === 'json') printJson(terminal, { ...refounded, from: survivor })
-    else terminal.out(tellRecovery(survivor, refounded))
-    return EXIT.ok
+    return printResult(
+      args,
+      terminal,
+      { ...refounded, from: survivor },
+      tellRecovery(survivor, refounded),
+    )
   },
 })
 

@@ -5,7 +5,7 @@ import { CONTROL_OPTION, withClient } from '../client-options.ts'
 import { defineCommand } from '../../shared/command/command.ts'
 import { EXIT } from '../../shared/command/exit-codes.ts'
 import { UsageError, offline } from '../../shared/command/failures.ts'
-import { printJson, OUTPUT_OPTION, printable } from '../../shared/command/output.ts'
+import { printJson, OUTPUT_OPTION, printable, printResult } from '../../shared/command/output.ts'
 import { readHostPort } from '../start/option-values.ts'
 import { nameOfHost, hostPortText } from '../../shared/process/options.ts'
 import type { Founder, BackupContents } from '../../control-plane/offline.ts'
@@ -50,9 +50,12 @@ const SAVE = defineCommand({
       }),
     )
     const { header, bytes } = contents
-    if (args.output === 'json') printJson(terminal, { file: args.file, ...backupJson(contents) })
-    else terminal.out(`${args.file}: revision ${header.revision}, ${bytes} bytes, checked\n`)
-    return EXIT.ok
+    return printResult(
+      args,
+      terminal,
+      { file: args.file, ...backupJson(contents) },
+      `${args.file}: revision ${header.revision}, ${bytes} bytes, checked\n`,
+    )
   },
 })
 
@@ -70,9 +73,7 @@ const INSPECT = defineCommand({
   run: async (args, terminal) => {
     const { inspectBackup } = await import('../../control-plane/offline.ts')
     const contents = await offline(() => inspectBackup(args.file))
-    if (args.output === 'json') printJson(terminal, backupJson(contents))
-    else terminal.out(renderBackup(contents))
-    return EXIT.ok
+    return printResult(args, terminal, backupJson(contents), renderBackup(contents))
   },
 })
 

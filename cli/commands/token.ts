@@ -100,14 +100,12 @@ const CREATE = defineCommand({
       role,
       hash: hashOfSecret(secret),
       lastFour: secret.slice(-4),
-      ...(expiresAt === undefined ? {} : { expiresAt }),
-      ...(args.kinds === undefined ? {} : { kinds: args.kinds.split(',').map(kindName) }),
-      ...(scope === undefined ? {} : { scope }),
-      ...(args.names === undefined
-        ? {}
-        : { names: args.names.split(',').map((each) => each.trim()) }),
-      ...(args['max-uses'] === undefined ? {} : { maxUses: args['max-uses'] }),
-      ...(args.description === undefined ? {} : { description: args.description }),
+      expiresAt,
+      kinds: args.kinds?.split(',').map((each) => readKind(each.trim())),
+      scope,
+      names: args.names?.split(',').map((each) => each.trim()),
+      maxUses: args['max-uses'],
+      description: args.description,
     }
     const fingerprint = await withClient(args, terminal, async (client) => {
       await create(client, name, spec)
@@ -179,12 +177,8 @@ const LIST = defineCommand({
   positionals: {},
   options: OPTIONS,
   run: async (args, terminal) => {
-    const { tokens, revocations } = await withClient(args, terminal, async (client) => ({
-      tokens: await listAll(client, 'Token', {}),
-      revocations: await listAll(client, 'Revocation', {}),
-    }))
-    const revoked = new Set(revocations.items.map((each) => memberOf(each, 'token')))
-    const items = tokens.items.map((each) => ({
+    const { tokens, revoked } = await withClient(args, terminal, readTokens)
+    const items = tokens.map((each) => ({
       name: each.name,
       state: stateOf(each, revoked, Date.now()),
       ...(each.spec as Readonly<Record<string, unknown>>),
@@ -195,7 +189,7 @@ const LIST = defineCommand({
       printJson(terminal, { bootstrap, items })
       return EXIT.ok
     }
-    const rows = tokens.items.map((each) => [
+    const rows = tokens.map((each) => [
       each.name,
       memberOf(each, 'role'),
       stateOf(each, revoked, Date.now()),
@@ -263,13 +257,16 @@ const REVOKE = defineCommand({
   },
 })
 
+/** Lists all Tokens, and the names of the revoked ones. */
+async function readTokens(client: ControlClient) {
+  const { items: tokens } = await listAll(client, 'Token', {})
+  const { items } = await listAll(client, 'Revocation', {})
+  return { tokens, revoked: new Set(items.map((each) => memberOf(each, 'token'))) }
+}
+
 async function assertOtherAdmin(client: ControlClient, name: string): Promise<void> {
-  const [tokens, revocations] = [
-    await listAll(client, 'Token', {}),
-    await listAll(client, 'Revocation', {}),
-  ]
-  const revoked = new Set(revocations.items.map((each) => memberOf(each, 'token')))
-  const made = tokens.items.filter(
+  const { tokens, revoked } = await readTokens(client)
+  const made = tokens.filter(
     (each) => memberOf(each, 'role') === 'admin' && stateOf(each, revoked, Date.now()) === 'good',
   )
   const admins = made.map((each) => each.name)
@@ -279,14 +276,12 @@ async function assertOtherAdmin(client: ControlClient, name: string): Promise<vo
   throw new CommandFailure(EXIT.conflict, text)
 }
 
-type Gateways = readonly Gateway[]
-
 /**
  * Returns the gateways that joined with a token and have not used another one since: connected ones, and those listed
  * in the token.
  */
 function gatewaysWith(
-  items: Gateways,
+  items: readonly Gateway[],
   name: string,
   token: DefinitionResponse | null,
 ): readonly string[] {
@@ -343,10 +338,6 @@ function scopeOf(
   })
   const places = hosts?.flatMap((text) => text.split(',')).map((each) => each.trim())
   return { labels: Object.fromEntries(pairs), ...(places === undefined ? {} : { hosts: places }) }
-}
-
-function kindName(text: string): string {
-  return readKind(text.trim())
 }
 
 function stateOf(

@@ -10,6 +10,7 @@ import { savedText } from '../editor/save/rollout-notice.tsx'
 import { ReviewDialog } from '../editor/save/review-dialog.tsx'
 import { issuesOf, tryWrite } from '../editor/save/write.ts'
 import { draftApi, exampleOf, nameFrom, type NewApi } from './new-api.ts'
+import { useAction } from '../components/hooks.ts'
 
 const EMPTY: NewApi = { name: '', address: '', target: '', access: 'open' }
 
@@ -23,9 +24,16 @@ const PLACES: readonly (readonly [keyof NewApi, RegExp])[] = [
 /** Creates an API from four inputs. Everything else can be changed later. */
 export function AddApi() {
   const [api, setApi] = useState(EMPTY)
-  const [error, setError] = useState<unknown>(null)
-  const [isBusy, setBusy] = useState(false)
   const [isReviewed, setReviewed] = useState(false)
+  // Errors appear next to their fields before the dialog opens.
+  const {
+    run: save,
+    isBusy,
+    error,
+  } = useAction(async () => {
+    await tryWrite(draftApi(api), { ifRevision: 0 })
+    setReviewed(true)
+  })
   const set = (changes: Partial<NewApi>): void => setApi({ ...api, ...changes })
   const issues = error instanceof ApiError ? issuesOf(error) : []
   const issueOf = (field: keyof NewApi): string | null => {
@@ -34,14 +42,6 @@ export function AddApi() {
   }
   const isPlaced =
     issues.length > 0 && issues.every(({ path }) => PLACES.some(([, at]) => at.test(path)))
-  const save = async (event: Event): Promise<void> => {
-    event.preventDefault()
-    setBusy(true)
-    setError(null)
-    // Errors appear next to their fields before the dialog opens.
-    await tryWrite(draftApi(api), { ifRevision: 0 }).then(() => setReviewed(true), setError)
-    setBusy(false)
-  }
   const onSaved = (written: WrittenMany): void => {
     toast(savedText(written))
     go(['apis', draftApi(api).name])
@@ -76,14 +76,14 @@ type NewApiFormProps = {
   readonly set: (changes: Partial<NewApi>) => void
   readonly issueOf: (field: keyof NewApi) => string | null
   readonly isBusy: boolean
-  readonly save: (event: Event) => Promise<void>
+  readonly save: (event: Event) => void
   readonly children: ComponentChildren
 }
 
 function NewApiForm({ api, set, issueOf, isBusy, save, children }: NewApiFormProps) {
   const example = api.name !== '' && api.target !== '' ? exampleOf(api) : null
   return (
-    <form class="panel narrow" onSubmit={(event) => void save(event)}>
+    <form class="panel narrow" onSubmit={save}>
       <TextField
         label="Name"
         hint="Lower-case letters, digits, “-” and “.”. It cannot be changed later."

@@ -1,4 +1,3 @@
-import type { ComponentChildren } from 'preact'
 import { useState } from 'preact/hooks'
 import type { DefinitionResponse } from '../../shared/api/common.ts'
 import type { History } from '../../shared/api/config.ts'
@@ -21,6 +20,7 @@ import { Notice } from '../components/notice.tsx'
 import { AccessBadge } from './api-list.tsx'
 import { accessOf, addressText, otherTargetText, upstreamText } from './api-summary.ts'
 import { curlText } from './curl-text.ts'
+import { Fact } from '../definitions/definition-view.tsx'
 
 type DefaultsSpec = { readonly plugins?: Readonly<Record<string, unknown>> }
 
@@ -78,21 +78,6 @@ export function ApiOverview({ api }: { readonly api: DefinitionResponse<ApiSpec>
       <Panels slot="api-details" name={api.name} />
       <Changes name={api.name} />
     </>
-  )
-}
-
-function Fact({
-  title,
-  children,
-}: {
-  readonly title: string
-  readonly children: ComponentChildren
-}) {
-  return (
-    <div>
-      <span class="muted">{title}</span>
-      <div>{children}</div>
-    </div>
   )
 }
 

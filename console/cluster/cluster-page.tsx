@@ -20,6 +20,7 @@ import { Gateways } from './gateways.tsx'
 import { Members } from './members.tsx'
 import { Secrets } from './secrets.tsx'
 import { NewToken } from './new-token.tsx'
+import { useAction } from '../components/hooks.ts'
 
 const PARTS: readonly {
   readonly path: string
@@ -94,29 +95,20 @@ function Backups() {
 
 /** A link could not send the key of the session, so the page fetches the file. */
 function Download() {
-  const [error, setError] = useState<unknown>(null)
-  const [isBusy, setBusy] = useState(false)
-  const download = async (): Promise<void> => {
-    setBusy(true)
-    setError(null)
-    try {
-      const response = await send('GET v1/snapshot')
-      const disposition = response.headers.get('content-disposition') ?? ''
-      const link = document.createElement('a')
-      link.download = /filename="([^"]+)"/.exec(disposition)?.[1] ?? 'raftway.backup'
-      link.href = URL.createObjectURL(await response.blob())
-      link.click()
-      URL.revokeObjectURL(link.href)
-    } catch (reason) {
-      setError(reason)
-    }
-    setBusy(false)
-  }
+  const { run, isBusy, error } = useAction(async () => {
+    const response = await send('GET v1/snapshot')
+    const disposition = response.headers.get('content-disposition') ?? ''
+    const link = document.createElement('a')
+    link.download = /filename="([^"]+)"/.exec(disposition)?.[1] ?? 'raftway.backup'
+    link.href = URL.createObjectURL(await response.blob())
+    link.click()
+    URL.revokeObjectURL(link.href)
+  })
   return (
     <>
       {error === null ? null : <Problem error={error} />}
       <p class="actions">
-        <button type="button" disabled={isBusy} onClick={() => void download()}>
+        <button type="button" disabled={isBusy} onClick={run}>
           Download
         </button>
       </p>

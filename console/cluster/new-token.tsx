@@ -6,6 +6,7 @@ import { Dialog } from '../components/dialog.tsx'
 import { SelectField, TextField } from '../components/field.tsx'
 import { Notice, Problem } from '../components/notice.tsx'
 import { ApiError, call } from '../shell/api.ts'
+import { useAction } from '../components/hooks.ts'
 
 const ROLES = [
   { value: 'viewer', title: 'viewer: sees everything, changes nothing' },
@@ -36,21 +37,13 @@ const EMPTY: Form = { name: '', role: 'viewer', days: '30', label: '', descripti
 /** Creates a token, and shows it once. */
 export function NewToken({ onClose }: { readonly onClose: () => void }) {
   const [form, setForm] = useState(EMPTY)
-  const [error, setError] = useState<unknown>(null)
   const [token, setToken] = useState<string | null>(null)
-  const create = async (event: Event): Promise<void> => {
-    event.preventDefault()
-    setError(null)
-    try {
-      const line = `POST v1/tokens/${encodeURIComponent(form.name)}/issue`
-      const made = await call<ResponseOf<typeof CLUSTER.issueToken>>(line, {
-        json: { spec: specOf(form) },
-      })
-      setToken(made.token ?? '')
-    } catch (reason) {
-      setError(reason)
-    }
-  }
+  const { run, error } = useAction(async () => {
+    const line = `POST v1/tokens/${encodeURIComponent(form.name)}/issue`
+    const json = { spec: specOf(form) }
+    const made = await call<ResponseOf<typeof CLUSTER.issueToken>>(line, { json })
+    setToken(made.token ?? '')
+  })
   if (token !== null) {
     return (
       <Dialog title={`Token ${form.name}`} onClose={onClose}>
@@ -60,18 +53,13 @@ export function NewToken({ onClose }: { readonly onClose: () => void }) {
     )
   }
   const actions = (
-    <>
-      <button type="button" onClick={onClose}>
-        Cancel
-      </button>
-      <button type="submit" form="new-token" class="primary">
-        Create
-      </button>
-    </>
+    <button type="submit" form="new-token" class="primary">
+      Create
+    </button>
   )
   return (
-    <Dialog title="New token" actions={actions} onClose={onClose}>
-      <form id="new-token" onSubmit={(event) => void create(event)}>
+    <Dialog title="New token" cancel="Cancel" actions={actions} onClose={onClose}>
+      <form id="new-token" onSubmit={run}>
         <Fields form={form} onChange={setForm} error={error} />
       </form>
       {error === null ? null : <Problem error={error} />}

@@ -1,19 +1,22 @@
 import type { ComponentChildren } from 'preact'
-import { useEffect, useId, useRef, useState } from 'preact/hooks'
+import { useEffect, useId, useRef } from 'preact/hooks'
 import { Problem } from './notice.tsx'
+import { useAction } from './hooks.ts'
 
 export type DialogProps = {
   readonly title: string
   readonly children: ComponentChildren
   /** Buttons at the end. Without them, the dialog has one to close it. */
   readonly actions?: ComponentChildren
+  /** Text of a button before `actions` that closes the dialog. */
+  readonly cancel?: string
   readonly onClose: () => void
   /** For editors and differences. */
   readonly isLarge?: boolean
 }
 
 /** A modal dialog. Escape closes it, and the focus returns to where it was. Render it only while it is open. */
-export function Dialog({ title, children, actions, onClose, isLarge = false }: DialogProps) {
+export function Dialog({ title, children, actions, cancel, onClose, isLarge }: DialogProps) {
   const dialog = useRef<HTMLDialogElement>(null)
   const titleId = useId()
   useEffect(() => {
@@ -28,11 +31,12 @@ export function Dialog({ title, children, actions, onClose, isLarge = false }: D
       <h2 id={titleId}>{title}</h2>
       <div class="dialog-body">{children}</div>
       <div class="actions">
-        {actions ?? (
+        {actions !== undefined && cancel === undefined ? null : (
           <button type="button" onClick={onClose}>
-            Close
+            {cancel ?? 'Close'}
           </button>
         )}
+        {actions}
       </div>
     </dialog>
   )
@@ -52,36 +56,14 @@ export type ConfirmProps = {
 /** Asks for confirmation before an action, and shows the error if it fails. */
 export function Confirm(props: ConfirmProps) {
   const { title, children, action, isDanger = false, onConfirm, onClose } = props
-  const [isBusy, setBusy] = useState(false)
-  const [error, setError] = useState<unknown>(null)
-  const confirm = async (): Promise<void> => {
-    setBusy(true)
-    setError(null)
-    try {
-      await onConfirm()
-      onClose()
-    } catch (reason) {
-      setError(reason)
-      setBusy(false)
-    }
-  }
+  const { run, isBusy, error } = useAction(() => onConfirm().then(onClose))
   const actions = (
-    <>
-      <button type="button" onClick={onClose}>
-        Cancel
-      </button>
-      <button
-        type="button"
-        class={isDanger ? 'danger' : 'primary'}
-        disabled={isBusy}
-        onClick={() => void confirm()}
-      >
-        {action}
-      </button>
-    </>
+    <button type="button" class={isDanger ? 'danger' : 'primary'} disabled={isBusy} onClick={run}>
+      {action}
+    </button>
   )
   return (
-    <Dialog title={title} actions={actions} onClose={onClose}>
+    <Dialog title={title} cancel="Cancel" actions={actions} onClose={onClose}>
       {children}
       {error === null ? null : <Problem error={error} />}
     </Dialog>

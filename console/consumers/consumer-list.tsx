@@ -1,14 +1,13 @@
 import { useMemo } from 'preact/hooks'
 import type { ConsumerSpec } from '../../shared/definitions/consumers/consumer.ts'
-import { formatCount, formatFound } from '../components/format.ts'
 import { useMay } from '../shell/session.tsx'
 import { Problem } from '../components/notice.tsx'
-import { Table, type Column } from '../components/table.tsx'
-import { TRAFFIC_COLUMNS } from '../apis/traffic-columns.tsx'
-import { useTraffic, type Traffic } from '../shell/extensions.tsx'
+import type { Column } from '../components/table.tsx'
+import { useTraffic } from '../shell/extensions.tsx'
 import { useDefinitions } from '../shell/definitions.ts'
 import { href, setQuery } from '../shell/router.ts'
 import { ADD, searchWords, stateOf, type State, type StoredConsumer } from './consumer.ts'
+import { SearchList } from '../definitions/search-list.tsx'
 
 type Row = {
   readonly name: string
@@ -16,7 +15,6 @@ type Row = {
   readonly keys: number
   readonly state: State
   readonly words: string
-  readonly traffic: Traffic | null
 }
 
 /** All Consumers, with search, a filter by Plan, and the traffic of the last hour. */
@@ -24,20 +22,12 @@ export function ConsumerList({ query }: { readonly query: Readonly<Record<string
   const { items, isComplete, error } = useDefinitions<ConsumerSpec | undefined>('Consumer')
   const traffic = useTraffic('consumer')
   const described = useMemo(() => items.map(describe), [items])
-  const rows = useMemo(
-    () => described.map((row) => ({ ...row, traffic: traffic.byName.get(row.name) ?? null })),
-    [described, traffic.byName],
-  )
   const { q = '', plan = '' } = query
   const mayWrite = useMay('write')
-  const shown = useMemo(() => {
-    const words = q.toLowerCase().split(/\s+/)
-    return rows.filter(
-      (row) =>
-        words.every((word) => row.words.includes(word)) &&
-        (plan === '' || row.plans.includes(plan)),
-    )
-  }, [rows, q, plan])
+  const rows = useMemo(
+    () => described.filter((row) => plan === '' || row.plans.includes(plan)),
+    [described, plan],
+  )
   return (
     <>
       <div class="title">
@@ -57,62 +47,37 @@ export function ConsumerList({ query }: { readonly query: Readonly<Record<string
           </p>
         </div>
       ) : (
-        <>
-          <Filters query={query}>
-            {isComplete
-              ? formatFound(shown.length, items.length, 'Consumer')
-              : `${formatCount(items.length)} loaded …`}
-          </Filters>
-          <Table
-            label="Consumers"
-            rows={shown}
-            columns={traffic.isOff ? COLUMNS : [...COLUMNS, ...TRAFFIC_COLUMNS]}
-            keyOf={({ name }) => name}
-            empty={isComplete ? 'No Consumer matches the search.' : 'Loading …'}
-          />
-        </>
+        <SearchList
+          noun="Consumer"
+          placeholder="Search by name, key, role or label:value"
+          {...{ rows, isComplete, traffic, search: q, total: items.length, columns: COLUMNS }}
+        >
+          <PlanFilter plan={plan} />
+        </SearchList>
       )}
     </>
   )
 }
 
-type FiltersProps = {
-  readonly query: Readonly<Record<string, string>>
-  /** How many Consumers are shown. */
-  readonly children: string
-}
-
-function Filters({ query, children }: FiltersProps) {
+function PlanFilter({ plan }: { readonly plan: string }) {
   const plans = useDefinitions('Plan').items
   return (
-    <div class="filters">
-      <input
-        type="search"
-        aria-label="Search Consumers"
-        placeholder="Search by name, key, role or label:value"
-        value={query['q'] ?? ''}
-        onInput={({ currentTarget }) => setQuery({ q: currentTarget.value })}
-      />
-      <select
-        aria-label="Plan"
-        value={query['plan'] ?? ''}
-        onChange={({ currentTarget }) => setQuery({ plan: currentTarget.value })}
-      >
-        <option value="">All Plans</option>
-        {plans.map(({ name }) => (
-          <option key={name} value={name}>
-            {name}
-          </option>
-        ))}
-      </select>
-      <span class="muted" role="status">
-        {children}
-      </span>
-    </div>
+    <select
+      aria-label="Plan"
+      value={plan}
+      onChange={({ currentTarget }) => setQuery({ plan: currentTarget.value })}
+    >
+      <option value="">All Plans</option>
+      {plans.map(({ name }) => (
+        <option key={name} value={name}>
+          {name}
+        </option>
+      ))}
+    </select>
   )
 }
 
-function describe(consumer: StoredConsumer): Omit<Row, 'traffic'> {
+function describe(consumer: StoredConsumer): Row {
   const { name, spec = {} } = consumer
   return {
     name,

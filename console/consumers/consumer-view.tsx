@@ -1,16 +1,13 @@
 import { useState } from 'preact/hooks'
 import { Confirm } from '../components/dialog.tsx'
 import { Notice, Waiting } from '../components/notice.tsx'
-import { Tabs } from '../components/tabs.tsx'
 import { toast } from '../components/toast.tsx'
 import { DeleteButton } from '../definitions/delete-button.tsx'
-import { Gone } from '../definitions/gone.tsx'
-import { LazyEditor } from '../editor/lazy-editor.tsx'
 import { savedText } from '../editor/save/rollout-notice.tsx'
 import { saveDefinition } from '../editor/save/write.ts'
 import { Panels } from '../shell/extensions.tsx'
 import { useApi } from '../shell/api.ts'
-import { go, href } from '../shell/router.ts'
+import { go } from '../shell/router.ts'
 import { useMay } from '../shell/session.tsx'
 import type { ResponseOf } from '../../shared/api/contract.ts'
 import type { CONSUMERS, ConsumerUsage } from '../../shared/api/consumers.ts'
@@ -20,47 +17,18 @@ import { changeCredential, stateOf, type StoredConsumer } from './consumer.ts'
 import { StateBadge } from './consumer-list.tsx'
 import { Keys } from './keys.tsx'
 import { NewSecret } from './new-secret.tsx'
+import { DefinitionView, Fact } from '../definitions/definition-view.tsx'
 
-const PARTS = [
-  { id: '', title: 'Keys and limits' },
-  { id: 'edit', title: 'Edit' },
-] as const
+const PARTS = { '': 'Keys and limits', edit: 'Edit' }
 
 /** Everything about one Consumer. */
 export function ConsumerView({ name, part }: { readonly name: string; readonly part: string }) {
-  const path = `v1/consumers/${encodeURIComponent(name)}`
-  const { data, error } = useApi<StoredConsumer>(path, { on: ['Consumer'] })
-  const isGone = error?.status === 404
   const mayWrite = useMay('write')
+  const actions = (consumer: StoredConsumer) => (mayWrite ? <Actions consumer={consumer} /> : null)
   return (
-    <>
-      <nav aria-label="Breadcrumb" class="place">
-        <a href={href(['consumers'])}>Consumers</a>
-      </nav>
-      <div class="title">
-        <h1 tabIndex={-1}>{name}</h1>
-        {data === null || isGone || !mayWrite ? null : <Actions consumer={data} />}
-      </div>
-      {isGone ? (
-        <Gone kind="Consumer" name={name} />
-      ) : (
-        <>
-          <Tabs
-            label="Sections of the Consumer"
-            tabs={PARTS.map(({ id, title }) => ({
-              title,
-              href: href(['consumers', name, ...(id === '' ? [] : [id])]),
-              isCurrent: id === part,
-            }))}
-          />
-          {data === null ? <Waiting error={error} /> : null}
-          {data !== null && part === 'edit' ? (
-            <LazyEditor kind="Consumer" name={name} onSaved={() => go(['consumers', name])} />
-          ) : null}
-          {data !== null && part !== 'edit' ? <Overview consumer={data} /> : null}
-        </>
-      )}
-    </>
+    <DefinitionView kind="Consumer" parts={PARTS} {...{ name, part, actions }}>
+      {(consumer) => <Overview consumer={consumer} />}
+    </DefinitionView>
   )
 }
 
@@ -69,28 +37,16 @@ function Overview({ consumer }: { readonly consumer: StoredConsumer }) {
   return (
     <>
       <section class="panel facts">
-        <div>
-          <span class="muted">State</span>
-          <div>
-            <StateBadge state={stateOf(spec, Date.now())} />
-          </div>
-        </div>
-        <div>
-          <span class="muted">Plans</span>
-          <div>{spec.plans?.join(', ') || 'none'}</div>
-        </div>
-        <div>
-          <span class="muted">Roles</span>
-          <div>{spec.roles?.join(', ') || 'none'}</div>
-        </div>
-        <div>
-          <span class="muted">Labels</span>
-          <div>
-            {Object.entries(labels)
-              .map(([label, value]) => `${label}: ${value}`)
-              .join(', ') || 'none'}
-          </div>
-        </div>
+        <Fact title="State">
+          <StateBadge state={stateOf(spec, Date.now())} />
+        </Fact>
+        <Fact title="Plans">{spec.plans?.join(', ') || 'none'}</Fact>
+        <Fact title="Roles">{spec.roles?.join(', ') || 'none'}</Fact>
+        <Fact title="Labels">
+          {Object.entries(labels)
+            .map(([label, value]) => `${label}: ${value}`)
+            .join(', ') || 'none'}
+        </Fact>
         <Panels slot="consumer" name={name} />
       </section>
       <Keys consumer={name} keys={spec.credentials?.keys ?? []} />

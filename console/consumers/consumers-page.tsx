@@ -11,6 +11,7 @@ import { ConsumerList } from './consumer-list.tsx'
 import { ConsumerView } from './consumer-view.tsx'
 import './consumers.css'
 import { NewSecret } from './new-secret.tsx'
+import { useAction } from '../components/hooks.ts'
 
 /** `#/consumers`: the list. `#/consumers/NAME/PART`: one Consumer. */
 export function ConsumersPage({ path, query }: PageProps) {
@@ -26,30 +27,24 @@ function AddConsumer() {
   const plans = useDefinitions('Plan').items
   const [name, setName] = useState('')
   const [plan, setPlan] = useState('')
-  const [error, setError] = useState<unknown>(null)
-  const [isBusy, setBusy] = useState(false)
   const [secret, setSecret] = useState<string | null>(null)
-  const save = async (event: Event): Promise<void> => {
-    event.preventDefault()
-    setBusy(true)
-    setError(null)
-    try {
-      const spec = plan === '' ? {} : { plans: [plan] }
-      await saveDefinition({ kind: 'Consumer', name, spec }, { ifRevision: 0 })
-      const made = await changeCredential<MadeKey>(name, 'POST keys', { name: 'first' })
-      setSecret(made.secret ?? null)
-    } catch (reason) {
-      setError(taken(reason, name))
-    }
-    setBusy(false)
-  }
+  const { run, isBusy, error } = useAction(async () => {
+    const spec = plan === '' ? {} : { plans: [plan] }
+    await saveDefinition({ kind: 'Consumer', name, spec }, { ifRevision: 0 }).catch(
+      (reason: unknown) => {
+        throw taken(reason, name)
+      },
+    )
+    const made = await changeCredential<MadeKey>(name, 'POST keys', { name: 'first' })
+    setSecret(made.secret ?? null)
+  })
   return (
     <>
       <nav aria-label="Breadcrumb" class="place">
         <a href={href(['consumers'])}>Consumers</a>
       </nav>
       <h1 tabIndex={-1}>Add a Consumer</h1>
-      <form class="panel narrow" onSubmit={(event) => void save(event)}>
+      <form class="panel narrow" onSubmit={run}>
         <p class="muted">
           A Consumer is a person or program that calls your APIs. To add a key to an existing
           Consumer, <a href={href(['consumers'])}>open it</a>.

@@ -1,5 +1,4 @@
-import { useEffect, useLayoutEffect, useState } from 'preact/hooks'
-import type { FunctionComponent } from 'preact'
+import { useLayoutEffect, useState } from 'preact/hooks'
 import type { WrittenMany } from '../../shared/api/common.ts'
 import { isSame, userPart, type Comparable } from '../../shared/text/comparable.ts'
 import { KINDS, type Kind } from '../../shared/definitions/kinds.ts'
@@ -8,7 +7,7 @@ import { toast } from '../components/toast.tsx'
 import { useApi, type Issue } from '../shell/api.ts'
 import { useMay } from '../shell/session.tsx'
 import { loadSchemas } from './schema/load-schemas.ts'
-import { isJsonObject, type Schemas } from './schema/schema.ts'
+import type { Schemas } from './schema/schema.ts'
 import { firstValue } from './schema/shape.ts'
 import { ConflictDialog } from './save/conflict-dialog.tsx'
 import { ReviewDialog } from './save/review-dialog.tsx'
@@ -21,9 +20,10 @@ import { ValueField } from './form/value-field.tsx'
 import { FormProvider } from './form/form-context.ts'
 import { readDraft, type Draft } from './text/draft.ts'
 import { editText, rewriteText } from './text/edit-text.ts'
-import type { YamlViewProps } from './yaml/yaml-view.tsx'
 import { definitionYaml } from '../../shared/text/definition-yaml.ts'
 import { holdPage } from '../shell/unsaved.ts'
+import { useLoaded } from '../components/hooks.ts'
+import { membersOf } from '../../shared/text/json.ts'
 import './editor.css'
 
 export type DefinitionEditorProps = {
@@ -41,11 +41,7 @@ export function DefinitionEditor(props: DefinitionEditorProps) {
   const { kind, name } = props
   const path = name === null ? null : `v1/${KINDS[kind].plural}/${name}`
   const { data, error } = useApi<Stored>(path, { on: [kind] })
-  const [schemas, setSchemas] = useState<Schemas | null>(null)
-  const [schemaError, setSchemaError] = useState<unknown>(null)
-  useEffect(() => {
-    loadSchemas().then(setSchemas, setSchemaError)
-  }, [])
+  const { data: schemas, error: schemaError } = useLoaded(loadSchemas)
   const isReady = name === null || data !== null
   if (schemas === null || !isReady) return <Waiting error={error ?? schemaError} />
   return <Editor key={`${kind}/${name}`} {...props} schemas={schemas} current={data} />
@@ -215,14 +211,8 @@ function FormPart({ kind, isNew, schemas, draft, issues, onChange }: EditorViews
 
 /** CodeMirror is large, so it is loaded on demand. */
 function YamlPart(props: EditorViewsProps) {
-  const [view, setView] = useState<{ readonly Content: FunctionComponent<YamlViewProps> } | null>(
-    null,
-  )
-  const [error, setError] = useState<unknown>(null)
-  useEffect(() => {
-    import('./yaml/yaml-view.tsx').then(({ YamlView }) => setView({ Content: YamlView }), setError)
-  }, [])
-  return view === null ? <Waiting error={error} /> : <view.Content {...props} />
+  const { data, error } = useLoaded(() => import('./yaml/yaml-view.tsx'))
+  return data === null ? <Waiting error={error} /> : <data.YamlView {...props} />
 }
 
 type DraftOptions = {
@@ -260,11 +250,11 @@ function useDraft({ kind, name, first, current }: DraftOptions): EditedDraft {
   const key = `${kind}/${name ?? ''}`
   const fresh = (): State => ({ stored: current, draft: readDraft(definitionYaml(first)) })
   const [state, setState] = useState((): State => {
-    const kept = draftOf(key)
-    return kept === null ? fresh() : { stored: kept.stored, draft: readDraft(kept.text) }
+    const kept = drafts.get(key)
+    return kept === undefined ? fresh() : { ...kept, draft: readDraft(kept.draft.text) }
   })
   const { draft, stored } = state
-  const given = isJsonObject(draft.value) ? draft.value : {}
+  const given = membersOf(draft.value)
   const ownName = typeof given['name'] === 'string' ? given['name'] : ''
   const value = userPart({ ...given, kind, name: name ?? ownName })
   const isChanged = draft.faults.length > 0 || stored === null || !isSame(stored, value)
@@ -272,7 +262,7 @@ function useDraft({ kind, name, first, current }: DraftOptions): EditedDraft {
   const isTyped = isChanged && (stored !== null || draft.text !== definitionYaml(first))
   // Before the next event, which may be another letter or a click that leaves the page.
   useLayoutEffect(() => {
-    keepDraft(key, isTyped ? { text: draft.text, stored } : null)
+    keepDraft(key, isTyped ? state : null)
   }, [key, draft.text, stored, isTyped])
   useLayoutEffect(() => {
     // Nothing was typed yet: the newest version is the one to edit.
@@ -295,23 +285,12 @@ function useDraft({ kind, name, first, current }: DraftOptions): EditedDraft {
 
 type State = { readonly stored: Stored | null; readonly draft: Draft }
 
-/** Edits that have not been saved. */
-type UnsavedDraft = {
-  readonly text: string
-  /** The definition that was edited. Null: a new one. */
-  readonly stored: Stored | null
-}
-
 /** Unsaved drafts by kind and name. They outlive a visit to another page. */
-const drafts = new Map<string, UnsavedDraft>()
+const drafts = new Map<string, State>()
 let release: (() => void) | null = null
 
-function draftOf(key: string): UnsavedDraft | null {
-  return drafts.get(key) ?? null
-}
-
 /** Null: saved or discarded. */
-function keepDraft(key: string, draft: UnsavedDraft | null): void {
+function keepDraft(key: string, draft: State | null): void {
   if (draft === null) drafts.delete(key)
   else drafts.set(key, draft)
   if (drafts.size > 0) release ??= holdPage()

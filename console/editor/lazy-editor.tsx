@@ -1,19 +1,9 @@
-import type { FunctionComponent } from 'preact'
-import { useEffect, useState } from 'preact/hooks'
 import { Waiting } from '../components/notice.tsx'
 import type { DefinitionEditorProps } from './definition-editor.tsx'
+import { useLoaded } from '../components/hooks.ts'
 
 /** The editor is large, so it is loaded on demand. */
 export function LazyEditor(props: DefinitionEditorProps) {
-  const [view, setView] = useState<{
-    readonly Content: FunctionComponent<DefinitionEditorProps>
-  } | null>(null)
-  const [error, setError] = useState<unknown>(null)
-  useEffect(() => {
-    import('../editor/definition-editor.tsx').then(
-      ({ DefinitionEditor }) => setView({ Content: DefinitionEditor }),
-      setError,
-    )
-  }, [])
-  return view === null ? <Waiting error={error} /> : <view.Content {...props} />
+  const { data, error } = useLoaded(() => import('./definition-editor.tsx'))
+  return data === null ? <Waiting error={error} /> : <data.DefinitionEditor {...props} />
 }

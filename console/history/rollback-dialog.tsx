@@ -1,4 +1,4 @@
-import { useEffect, useState } from 'preact/hooks'
+import { useState } from 'preact/hooks'
 import type { WrittenMany } from '../../shared/api/common.ts'
 import { Dialog } from '../components/dialog.tsx'
 import { TextField } from '../components/field.tsx'
@@ -7,6 +7,7 @@ import { toast } from '../components/toast.tsx'
 import { call } from '../shell/api.ts'
 import { go } from '../shell/router.ts'
 import { DifferenceList } from './differences.tsx'
+import { useAction, useLoaded } from '../components/hooks.ts'
 
 /** How long the dialog waits for gateways, in milliseconds. */
 const WAIT_MS = 15_000
@@ -22,54 +23,44 @@ export type RollbackProps = {
 /** Shows what a rollback would change, carries it out, and waits until the gateways serve it. */
 export function RollbackDialog({ revision, current, onClose }: RollbackProps) {
   const [message, setMessage] = useState('')
-  const [step, setStep] = useState<'ask' | 'busy' | WrittenMany>('ask')
-  const [error, setError] = useState<unknown>(null)
-  const preview = useDryRun(revision)
-  const rollBack = async (): Promise<void> => {
-    setStep('busy')
-    setError(null)
-    try {
-      const json = { revision, ifConfigRevision: current, ...(message === '' ? {} : { message }) }
-      const line = `POST v1/rollback?wait=applied&timeoutMs=${WAIT_MS}`
-      const done = await call<WrittenMany>(line, { json })
-      if (done.rollout !== undefined && done.rollout.behind.length > 0) {
-        setStep(done)
-        return
-      }
-      toast(`Rolled back to revision ${revision}, as revision ${done.revision}. Gateways serve it.`)
-      onClose()
-      go(['history', String(done.revision)])
-    } catch (reason) {
-      setError(reason)
-      setStep('ask')
+  const [partial, setPartial] = useState<WrittenMany | null>(null)
+  const preview = useLoaded(
+    (signal) => call<WrittenMany>('POST v1/rollback?dryRun=true', { json: { revision }, signal }),
+    revision,
+  )
+  const { run, isBusy, error } = useAction(async () => {
+    const json = { revision, ifConfigRevision: current, ...(message === '' ? {} : { message }) }
+    const line = `POST v1/rollback?wait=applied&timeoutMs=${WAIT_MS}`
+    const done = await call<WrittenMany>(line, { json })
+    if (done.rollout !== undefined && done.rollout.behind.length > 0) {
+      setPartial(done)
+      return
     }
-  }
+    toast(`Rolled back to revision ${revision}, as revision ${done.revision}. Gateways serve it.`)
+    onClose()
+    go(['history', String(done.revision)])
+  })
   const title = `Roll back to revision ${revision}`
-  if (typeof step === 'object') {
+  if (partial !== null) {
     return (
       <Dialog title={title} onClose={onClose}>
-        <Behind done={step} />
+        <Behind done={partial} />
       </Dialog>
     )
   }
   const isEmpty = preview.data?.results.length === 0
   const actions = (
-    <>
-      <button type="button" onClick={onClose}>
-        Cancel
-      </button>
-      <button
-        type="button"
-        class="primary"
-        disabled={step === 'busy' || preview.data === null || isEmpty}
-        onClick={() => void rollBack()}
-      >
-        {step === 'busy' ? 'Waiting for the gateways …' : 'Roll back'}
-      </button>
-    </>
+    <button
+      type="button"
+      class="primary"
+      disabled={isBusy || preview.data === null || isEmpty}
+      onClick={run}
+    >
+      {isBusy ? 'Waiting for the gateways …' : 'Roll back'}
+    </button>
   )
   return (
-    <Dialog title={title} actions={actions} onClose={onClose} isLarge>
+    <Dialog title={title} cancel="Cancel" actions={actions} onClose={onClose} isLarge>
       <p>
         The earlier config is restored as a new revision. Keys that were revoked since then stay
         revoked.
@@ -107,30 +98,4 @@ function Behind({ done }: { readonly done: WrittenMany }) {
       </ul>
     </Notice>
   )
-}
-
-/** Asks what a rollback would change, without doing it. */
-function useDryRun(revision: number): {
-  readonly data: WrittenMany | null
-  readonly error: unknown
-} {
-  const [state, setState] = useState<{ data: WrittenMany | null; error: unknown }>({
-    data: null,
-    error: null,
-  })
-  useEffect(() => {
-    const abort = new AbortController()
-    const ask = async (): Promise<void> => {
-      try {
-        const options = { json: { revision }, signal: abort.signal }
-        const data = await call<WrittenMany>('POST v1/rollback?dryRun=true', options)
-        setState({ data, error: null })
-      } catch (error) {
-        if (!abort.signal.aborted) setState({ data: null, error })
-      }
-    }
-    void ask()
-    return () => abort.abort()
-  }, [revision])
-  return state
 }

@@ -1,6 +1,6 @@
 import type { FunctionComponent } from 'preact'
-import { useEffect, useState } from 'preact/hooks'
 import * as list from '../../extensions/list.ts'
+import { useLoaded } from '../components/hooks.ts'
 
 /** What a page gets. `path` is the rest of the address: for `#/apis/petstore/traffic`, `['petstore', 'traffic']`. */
 export type PageProps = {
@@ -57,17 +57,14 @@ export const useTraffic: NonNullable<ConsoleExtension['useTraffic']> =
 
 /** Loads and shows the panels that extensions have for a slot. */
 export function Panels({ slot, name = '' }: { readonly slot: Slot; readonly name?: string }) {
-  const [loaded, setLoaded] = useState<readonly Panel[]>([])
-  useEffect(() => {
-    // The page works without its panels.
-    Promise.all(EXTENSIONS.flatMap(({ panels }) => panels?.[slot]?.() ?? [])).then(
-      setLoaded,
-      () => {},
-    )
-  }, [slot])
+  // The page works without its panels, so errors are ignored.
+  const { data } = useLoaded(
+    () => Promise.all(EXTENSIONS.flatMap(({ panels }) => panels?.[slot]?.() ?? [])),
+    slot,
+  )
   return (
     <>
-      {loaded.map((Each, at) => (
+      {data?.map((Each, at) => (
         <Each key={at} name={name} />
       ))}
     </>

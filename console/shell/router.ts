@@ -26,7 +26,7 @@ export function go(path: readonly string[], query: RouteQuery = {}): void {
 
 /** Changes parameters of the current view without a new entry in the browser's history. */
 export function setQuery(changes: RouteQuery): void {
-  const { path, query } = currentRoute()
+  const { path, query } = parseRoute(location.hash)
   history.replaceState(null, '', href(path, { ...query, ...changes }))
   window.dispatchEvent(new HashChangeEvent('hashchange'))
 }
@@ -40,10 +40,6 @@ export function useRoute(): Route {
     return () => window.removeEventListener('hashchange', follow)
   }, [])
   return parseRoute(hash)
-}
-
-function currentRoute(): Route {
-  return parseRoute(location.hash)
 }
 
 /** Parses a URL hash. Any input yields a route. */

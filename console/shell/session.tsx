@@ -6,6 +6,7 @@ import { Notice, Problem } from '../components/notice.tsx'
 import { API_BASE, ApiError, call, onRefused } from './api.ts'
 import { openLive, useConnection } from './live.ts'
 import { expectSessionKey, keepSessionKey } from './session-key.ts'
+import { useAction } from '../components/hooks.ts'
 
 type Right = NonNullable<Session['caller']>['rights'][number]
 
@@ -63,28 +64,18 @@ type SignInProps = { readonly session: Session; readonly onDone: (session: Sessi
 /** Asks for a token. */
 export function SignIn({ session, onDone }: SignInProps) {
   const [token, setToken] = useState('')
-  const [error, setError] = useState<unknown>(null)
-  const [isBusy, setBusy] = useState(false)
-  const submit = async (event: Event): Promise<void> => {
-    event.preventDefault()
-    setBusy(true)
-    setError(null)
-    try {
-      const { key } = await call<Session>('POST v1/session', { json: { token } })
-      keepSessionKey(key ?? null)
-      const found = await call<Session>('GET v1/session')
-      if (found.caller === null) throw new ApiError(0, { detail: NO_COOKIE })
-      onDone(found)
-    } catch (reason) {
-      setError(reason)
-      setBusy(false)
-    }
-  }
+  const { run, isBusy, error } = useAction(async () => {
+    const { key } = await call<Session>('POST v1/session', { json: { token } })
+    keepSessionKey(key ?? null)
+    const found = await call<Session>('GET v1/session')
+    if (found.caller === null) throw new ApiError(0, { detail: NO_COOKIE })
+    onDone(found)
+  })
   return (
     <main class="sign-in">
       <h1>Sign in to Raftway</h1>
       {session.reason === null ? null : <Notice type="warning">{session.reason}</Notice>}
-      <form class="panel" onSubmit={(event) => void submit(event)}>
+      <form class="panel" onSubmit={run}>
         <TextField
           label="Token"
           type="password"

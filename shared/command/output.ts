@@ -1,9 +1,22 @@
 import type { Terminal, OptionSpecs } from './command.ts'
 import type { Comparable } from '../text/comparable.ts'
+import { EXIT, type ExitCode } from './exit-codes.ts'
 
 /** Prints one JSON value on stdout, indented, with a final newline. */
 export function printJson(terminal: Pick<Terminal, 'out'>, value: unknown): void {
   terminal.out(`${JSON.stringify(value, null, 2)}\n`)
+}
+
+/** Prints the result of a successful command: `value` with `-o json`, otherwise `text`. */
+export function printResult(
+  args: { readonly output: string },
+  terminal: Pick<Terminal, 'out'>,
+  value: unknown,
+  text: string,
+): ExitCode {
+  if (args.output === 'json') printJson(terminal, value)
+  else terminal.out(text)
+  return EXIT.ok
 }
 
 /** Prints definitions on stdout as YAML that can be applied unchanged. */

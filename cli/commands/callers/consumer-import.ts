@@ -1,5 +1,5 @@
 import * as extensions from '../../../extensions/list.ts'
-import { CONTROL_OPTION, withClient } from '../../client-options.ts'
+import { withClient } from '../../client-options.ts'
 import type { ControlClient } from '../../client.ts'
 import { defineCommand, type Terminal } from '../../../shared/command/command.ts'
 import { readInputs } from '../../documents/read-inputs.ts'
@@ -14,9 +14,9 @@ import {
   type RowConverter,
   type RowIssue,
 } from '../../consumers/import/rows.ts'
-import { sendRows, type Write } from '../../consumers/import/send.ts'
-import { counted, printJson, OUTPUT_OPTION } from '../../../shared/command/output.ts'
-import { reportRollout, WAIT_OPTIONS, type WaitArguments } from '../../rollout.ts'
+import { sendRows } from '../../consumers/import/send.ts'
+import { counted, printJson } from '../../../shared/command/output.ts'
+import { reportRollout, WRITE_OPTIONS, type WaitArguments } from '../../rollout.ts'
 
 /** Rows of one Consumer import. @limit Command line */
 const IMPORT_ROWS_MAX = 1_000_000
@@ -80,9 +80,7 @@ export const IMPORT = defineCommand({
       default: 'import',
       describe: 'reason for the change, shown in the history',
     },
-    ...WAIT_OPTIONS,
-    ...CONTROL_OPTION,
-    ...OUTPUT_OPTION,
+    ...WRITE_OPTIONS,
   },
   run: async (args, terminal) => {
     if ((args.keys === 'generate') !== (args.out !== undefined))
@@ -143,7 +141,8 @@ async function importRows(
         onDone: (count) => void (done += count),
       }),
   )
-  const count = countOf(sent.written)
+  const count = (change: string): number =>
+    sent.written.filter((each) => each.merged.change === change).length
   const report = {
     rows: rows.length,
     created: count('created'),
@@ -162,7 +161,12 @@ async function importRows(
   if (args.output === 'json') {
     const leftOut = args.leftOut.length === 0 ? {} : { leftOut: args.leftOut }
     printJson(terminal, { ...report, issues: sent.issues, ...leftOut })
-  } else terminal.out(`${reportText(report)}\n`)
+  } else {
+    const { created, changed, unchanged, failed } = report
+    const counts = `${created} created, ${changed} changed, ${unchanged} unchanged`
+    const refused = failed === 0 ? '' : `, ${failed} refused`
+    terminal.out(`${rows.length} rows: ${counts}${refused}${isDry ? ' (dry run)' : ''}\n`)
+  }
   terminal.say(`in ${((performance.now() - startMs) / 1_000).toFixed(1)} s`)
   const rollout = reportRollout(sent.answer?.rollout, terminal)
   return sent.issues.length > 0 ? EXIT.invalid : rollout
@@ -178,28 +182,6 @@ function leftOutText(leftOut: readonly RowIssue[], file: string): readonly strin
     const noun = lines.length === 1 ? 'line' : 'lines'
     return `${file}: ${users} (${noun} ${lines.join(', ')}${more === 0 ? '' : ` and ${more} more`}): ${text}`
   })
-}
-
-function countOf(written: readonly Write[]): (change: string) => number {
-  return (change) => written.filter(({ merged }) => merged.change === change).length
-}
-
-function reportText(report: {
-  readonly rows: number
-  readonly created: number
-  readonly changed: number
-  readonly unchanged: number
-  readonly failed: number
-  readonly dryRun: boolean
-}): string {
-  const { rows, created, changed, unchanged, failed, dryRun } = report
-  const counts = [
-    `${created} created`,
-    `${changed} changed`,
-    `${unchanged} unchanged`,
-    ...(failed === 0 ? [] : [`${failed} refused`]),
-  ]
-  return `${rows} rows: ${counts.join(', ')}${dryRun ? ' (dry run)' : ''}`
 }
 
 function placed(issue: RowIssue, file: string): RowIssue & { readonly place: string } {

@@ -5,9 +5,9 @@ import { defineCommand, type Command } from '../../../shared/command/command.ts'
 import { consumerSpec, createDefinition, editConsumer, readConsumer } from '../../consumers/edit.ts'
 import { readEnd, readPairs, tellSecret } from '../../consumers/options.ts'
 import { EXIT } from '../../../shared/command/exit-codes.ts'
-import { printJson, printYaml, OUTPUT_OPTION } from '../../../shared/command/output.ts'
+import { printJson, printYaml } from '../../../shared/command/output.ts'
 import { definitionTable } from '../../render/definition-table.ts'
-import { reportRollout, WAIT_OPTIONS, writeAndWait } from '../../rollout.ts'
+import { reportRollout, writeAndWait, WRITE_OPTIONS, reportWrite } from '../../rollout.ts'
 import { deleteByName, listAll, SHOW_OPTIONS } from '../definitions.ts'
 import { IMPORT } from './consumer-import.ts'
 import { keyTable } from './key.ts'
@@ -30,22 +30,17 @@ const CREATE = defineCommand({
     expires: { type: 'string', describe: 'when it expires: 2030-01-31T12:00:00Z, or 90d from now' },
     description: { type: 'string', describe: 'a description of the consumer' },
     'with-key': { type: 'boolean', describe: 'create its first API key, and print it once' },
-    ...WAIT_OPTIONS,
-    ...CONTROL_OPTION,
-    ...OUTPUT_OPTION,
+    ...WRITE_OPTIONS,
   },
   run: async (args, terminal) => {
-    const { name, description } = args
-    const metadata = readPairs('--metadata', args.metadata)
-    const spec: ConsumerSpec = {
-      ...(args.plan === undefined ? {} : { plans: [...args.plan] }),
-      ...(args.role === undefined ? {} : { roles: [...args.role] }),
-      ...(metadata === undefined ? {} : { metadata }),
-      ...(args['email-verified'] === true ? { emailVerified: true } : {}),
-      ...(args.expires === undefined
-        ? {}
-        : { expiresAt: readEnd('--expires', args.expires, Date.now()) }),
-      ...(description === undefined ? {} : { description }),
+    const { name, description, expires } = args
+    const spec = {
+      plans: args.plan,
+      roles: args.role,
+      metadata: readPairs('--metadata', args.metadata),
+      emailVerified: args['email-verified'] || undefined,
+      expiresAt: expires === undefined ? undefined : readEnd('--expires', expires, Date.now()),
+      description,
     }
     const labels = readPairs('--label', args.label)
     return withClient(args, terminal, async (client) => {
@@ -60,9 +55,7 @@ const CREATE = defineCommand({
       )
       const created = `Consumer/${name} created`
       if (!hasKey) {
-        if (args.output === 'json') printJson(terminal, consumer)
-        else terminal.out(`${created}\n`)
-        return reportRollout(consumer.rollout, terminal)
+        return reportWrite(args, terminal, consumer, created)
       }
       terminal.say(created)
       const made = await writeAndWait(context, CONSUMERS.createKey, { params: { name } }, args)
@@ -135,7 +128,7 @@ const DELETE = defineCommand({
   summary: 'Delete a consumer, with all its keys',
   examples: [['raftway consumer delete alice --wait', 'Wait until every gateway rejects its keys']],
   positionals: NAME,
-  options: { ...WAIT_OPTIONS, ...CONTROL_OPTION, ...OUTPUT_OPTION },
+  options: WRITE_OPTIONS,
   run: (args, terminal) => deleteByName('Consumer', args, terminal),
 })
 
@@ -158,15 +151,13 @@ function switching(word: 'enable' | 'disable', summary: string): Command {
       [`raftway consumer ${word} alice --wait`, 'Wait until every gateway has applied it'],
     ],
     positionals: NAME,
-    options: { ...WAIT_OPTIONS, ...CONTROL_OPTION, ...OUTPUT_OPTION },
+    options: WRITE_OPTIONS,
     run: async (args, terminal) => {
       const change = (spec: ConsumerSpec): ConsumerSpec => ({ ...spec, enabled: word === 'enable' })
       const written = await withClient(args, terminal, (client) =>
         editConsumer({ client, terminal }, args.name, { change, args }),
       )
-      if (args.output === 'json') printJson(terminal, written)
-      else terminal.out(`Consumer/${args.name} ${word}d\n`)
-      return reportRollout(written.rollout, terminal)
+      return reportWrite(args, terminal, written, `Consumer/${args.name} ${word}d`)
     },
   })
 }

@@ -1,9 +1,8 @@
 import { CONSUMERS } from '../../../shared/api/consumers.ts'
-import { CONTROL_OPTION } from '../../client-options.ts'
 import { defineCommand } from '../../../shared/command/command.ts'
 import { tellSecret } from '../../consumers/options.ts'
-import { printJson, OUTPUT_OPTION } from '../../../shared/command/output.ts'
-import { reportRollout, WAIT_OPTIONS, writeOnce } from '../../rollout.ts'
+import { printJson } from '../../../shared/command/output.ts'
+import { reportRollout, writeOnce, WRITE_OPTIONS, reportWrite } from '../../rollout.ts'
 
 const CONSUMER = { consumer: { describe: 'the consumer that signs', required: true } } as const
 
@@ -20,9 +19,7 @@ const CREATE = defineCommand({
       type: 'string',
       describe: 'id that identifies the secret in signatures; default: generated',
     },
-    ...WAIT_OPTIONS,
-    ...CONTROL_OPTION,
-    ...OUTPUT_OPTION,
+    ...WRITE_OPTIONS,
   },
   run: async (args, terminal) => {
     const input = { params: { name: args.consumer }, body: { keyId: args['key-id'] } }
@@ -38,13 +35,16 @@ const REVOKE = defineCommand({
   summary: 'Revoke a secret for signing requests',
   examples: [['raftway hmac revoke ci ci-1 --wait', 'Wait until every gateway rejects it']],
   positionals: { ...CONSUMER, 'key-id': { describe: 'id of the secret', required: true } },
-  options: { ...WAIT_OPTIONS, ...CONTROL_OPTION, ...OUTPUT_OPTION },
+  options: WRITE_OPTIONS,
   run: async (args, terminal) => {
     const params = { name: args.consumer, keyId: args['key-id'] }
     const answer = await writeOnce(args, terminal, CONSUMERS.revokeHmacSecret, { params })
-    if (args.output === 'json') printJson(terminal, answer)
-    else terminal.out(`secret ${args['key-id']} of ${args.consumer} revoked\n`)
-    return reportRollout(answer.rollout, terminal)
+    return reportWrite(
+      args,
+      terminal,
+      answer,
+      `secret ${args['key-id']} of ${args.consumer} revoked`,
+    )
   },
 })
 

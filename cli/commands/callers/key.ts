@@ -6,7 +6,7 @@ import { readEnd, readSeconds, tellSecret } from '../../consumers/options.ts'
 import { EXIT } from '../../../shared/command/exit-codes.ts'
 import { printJson, OUTPUT_OPTION } from '../../../shared/command/output.ts'
 import { renderTable } from '../../render/table.ts'
-import { reportRollout, WAIT_OPTIONS, writeOnce } from '../../rollout.ts'
+import { reportRollout, writeOnce, WRITE_OPTIONS, reportWrite } from '../../rollout.ts'
 
 const CONSUMER = { consumer: { describe: 'whose key', required: true } } as const
 const KEY = { ...CONSUMER, key: { describe: 'its name', required: true } } as const
@@ -29,9 +29,7 @@ const CREATE = defineCommand({
   options: {
     name: { type: 'string', describe: 'unique among the keys of the consumer; default key-1 …' },
     ...END_OPTIONS,
-    ...WAIT_OPTIONS,
-    ...CONTROL_OPTION,
-    ...OUTPUT_OPTION,
+    ...WRITE_OPTIONS,
   },
   run: async (args, terminal) => {
     const body = { name: args.name, ...endOf(args) }
@@ -61,9 +59,7 @@ const ROTATE = defineCommand({
     },
     name: { type: 'string', describe: 'name of the new key; default: the old name with a number' },
     ...END_OPTIONS,
-    ...WAIT_OPTIONS,
-    ...CONTROL_OPTION,
-    ...OUTPUT_OPTION,
+    ...WRITE_OPTIONS,
   },
   run: async (args, terminal) => {
     const overlapSeconds = readSeconds('--overlap', args.overlap)
@@ -86,14 +82,12 @@ const REVOKE = defineCommand({
   summary: 'Revoke a key',
   examples: [['raftway key revoke alice key-1 --wait', 'Wait until every gateway rejects it']],
   positionals: KEY,
-  options: { ...WAIT_OPTIONS, ...CONTROL_OPTION, ...OUTPUT_OPTION },
+  options: WRITE_OPTIONS,
   run: async (args, terminal) => {
     const answer = await writeOnce(args, terminal, CONSUMERS.revokeKey, {
       params: { name: args.consumer, key: args.key },
     })
-    if (args.output === 'json') printJson(terminal, answer)
-    else terminal.out(`key ${args.key} of ${args.consumer} revoked\n`)
-    return reportRollout(answer.rollout, terminal)
+    return reportWrite(args, terminal, answer, `key ${args.key} of ${args.consumer} revoked`)
   },
 })
 

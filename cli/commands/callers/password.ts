@@ -1,10 +1,9 @@
 import { PASSWORD_CHARS_MAX, CONSUMERS } from '../../../shared/api/consumers.ts'
-import { CONTROL_OPTION } from '../../client-options.ts'
 import { defineCommand, type Terminal } from '../../../shared/command/command.ts'
 import { tellSecret } from '../../consumers/options.ts'
 import { UsageError } from '../../../shared/command/failures.ts'
-import { printJson, OUTPUT_OPTION } from '../../../shared/command/output.ts'
-import { reportRollout, WAIT_OPTIONS, writeOnce } from '../../rollout.ts'
+import { printJson } from '../../../shared/command/output.ts'
+import { reportRollout, writeOnce, WRITE_OPTIONS, reportWrite } from '../../rollout.ts'
 
 const CONSUMER = { consumer: { describe: 'whose password', required: true } } as const
 
@@ -20,9 +19,7 @@ const SET = defineCommand({
   options: {
     username: { type: 'string', describe: 'user name; default: the name of the consumer' },
     generate: { type: 'boolean', describe: 'generate a password, and print it' },
-    ...WAIT_OPTIONS,
-    ...CONTROL_OPTION,
-    ...OUTPUT_OPTION,
+    ...WRITE_OPTIONS,
   },
   run: async (args, terminal) => {
     const { consumer, username = consumer } = args
@@ -41,13 +38,11 @@ const REVOKE = defineCommand({
   summary: 'Revoke a user name and its password',
   examples: [['raftway password revoke alice alice --wait', 'Wait until every gateway rejects it']],
   positionals: { ...CONSUMER, username: { describe: 'of basic-auth', required: true } },
-  options: { ...WAIT_OPTIONS, ...CONTROL_OPTION, ...OUTPUT_OPTION },
+  options: WRITE_OPTIONS,
   run: async (args, terminal) => {
     const params = { name: args.consumer, username: args.username }
     const answer = await writeOnce(args, terminal, CONSUMERS.revokePassword, { params })
-    if (args.output === 'json') printJson(terminal, answer)
-    else terminal.out(`password of ${args.username} revoked\n`)
-    return reportRollout(answer.rollout, terminal)
+    return reportWrite(args, terminal, answer, `password of ${args.username} revoked`)
   },
 })
 

@@ -7,8 +7,7 @@ import { CONTROL_OPTION, withClient } from '../../client-options.ts'
 import { defineCommand } from '../../../shared/command/command.ts'
 import { createDefinition } from '../../consumers/edit.ts'
 import { UsageError } from '../../../shared/command/failures.ts'
-import { printJson, OUTPUT_OPTION } from '../../../shared/command/output.ts'
-import { reportRollout, WAIT_OPTIONS } from '../../rollout.ts'
+import { WRITE_OPTIONS, reportWrite } from '../../rollout.ts'
 import { readDuration } from '../../start/option-values.ts'
 import { deleteByName, SHOW_OPTIONS, showDefinitions } from '../definitions.ts'
 
@@ -40,9 +39,7 @@ const CREATE = defineCommand({
       describe: 'if several plans have the same limit, the highest priority wins',
     },
     description: { type: 'string', describe: 'the consumer that gets it' },
-    ...WAIT_OPTIONS,
-    ...CONTROL_OPTION,
-    ...OUTPUT_OPTION,
+    ...WRITE_OPTIONS,
   },
   run: async (args, terminal) => {
     const { name, priority, description } = args
@@ -57,9 +54,7 @@ const CREATE = defineCommand({
     const plan = await withClient(args, terminal, (client) =>
       createDefinition({ client, terminal }, { kind: 'Plan', name, spec }, args),
     )
-    if (args.output === 'json') printJson(terminal, plan)
-    else terminal.out(`Plan/${name} created\n`)
-    return reportRollout(plan.rollout, terminal)
+    return reportWrite(args, terminal, plan, `Plan/${name} created`)
   },
 })
 
@@ -86,7 +81,7 @@ const DELETE = defineCommand({
   summary: 'Delete a plan; consumers without another plan lose all access',
   examples: [['raftway plan delete gold --wait', 'Wait until every gateway has removed it']],
   positionals: NAME,
-  options: { ...WAIT_OPTIONS, ...CONTROL_OPTION, ...OUTPUT_OPTION },
+  options: WRITE_OPTIONS,
   run: (args, terminal) => deleteByName('Plan', args, terminal),
 })
 

@@ -1,8 +1,9 @@
-import { formsOf, isJsonObject, type Schema } from '../schema/schema.ts'
+import { formsOf, type Schema } from '../schema/schema.ts'
 import { shapeOf } from '../schema/shape.ts'
 import { useForm } from './form-context.ts'
 import { ValueField } from './value-field.tsx'
 import { ValueInput } from './value-input.tsx'
+import { membersOf } from '../../../shared/text/json.ts'
 
 export type DefinitionFormProps = {
   /** Schema of a whole definition. */
@@ -16,7 +17,7 @@ export type DefinitionFormProps = {
 export function DefinitionForm({ schema, value, isNew }: DefinitionFormProps) {
   const { schemas } = useForm()
   const { name, labels, spec } = schema.properties ?? {}
-  const members = isJsonObject(value) ? value : {}
+  const members = membersOf(value)
   const [form] = spec === undefined ? [] : formsOf(schemas, spec)
   if (form === undefined || name === undefined || labels === undefined) return null
   const isFixed = shapeOf(name).type === 'constant'

@@ -1,4 +1,4 @@
-import { useEffect, useLayoutEffect, useState } from 'preact/hooks'
+import { useLayoutEffect, useState } from 'preact/hooks'
 import { parse, stringify } from 'yaml'
 import type { InputAttributes } from '../../components/field.tsx'
 import { referenceAt } from '../schema/references.ts'
@@ -6,6 +6,7 @@ import type { Path, Schema } from '../schema/schema.ts'
 import type { Kind } from '../../../shared/definitions/kinds.ts'
 import { loadNames } from '../load-names.ts'
 import { useForm } from './form-context.ts'
+import { useLoaded } from '../../components/hooks.ts'
 
 export type InputProps = {
   readonly input: InputAttributes
@@ -151,13 +152,10 @@ export function RawInput({ input, path, value }: InputProps) {
 
 /** Names of definitions, for an input that suggests them. */
 function NameOptions({ id, kind }: { readonly id: string; readonly kind: Kind }) {
-  const [names, setNames] = useState<readonly string[]>([])
-  useEffect(() => {
-    void loadNames(kind).then(setNames)
-  }, [kind])
+  const { data: names } = useLoaded(() => loadNames(kind), kind)
   return (
     <datalist id={id}>
-      {names.map((name) => (
+      {names?.map((name) => (
         <option key={name} value={name} />
       ))}
     </datalist>

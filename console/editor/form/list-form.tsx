@@ -1,8 +1,9 @@
 import { useLayoutEffect, useState } from 'preact/hooks'
-import { formsOf, isJsonObject, type Path, type Schema, type Schemas } from '../schema/schema.ts'
+import { formsOf, type Path, type Schema, type Schemas } from '../schema/schema.ts'
 import { firstValue, shapeOf } from '../schema/shape.ts'
 import { hasIssueWithin, useForm } from './form-context.ts'
 import type { InputProps } from './inputs.tsx'
+import { isObject } from '../../../shared/text/json.ts'
 
 export type ListFormProps = InputProps & { readonly element: Schema }
 
@@ -136,7 +137,7 @@ const SUMMARY_PARTS_MAX = 3
 
 /** The first plain values of a part: `/pets/ GET`. */
 function summaryOf(value: unknown): string {
-  if (!isJsonObject(value)) return value === undefined ? '' : JSON.stringify(value)
+  if (!isObject(value)) return value === undefined ? '' : JSON.stringify(value)
   return Object.values(value)
     .flatMap((each) => (Array.isArray(each) ? (each as readonly unknown[]) : [each]))
     .filter((each) => typeof each === 'string' || typeof each === 'number')

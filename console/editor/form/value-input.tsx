@@ -1,7 +1,7 @@
 import { useState } from 'preact/hooks'
 import { unreachable } from '../../../shared/assert.ts'
 import { firstValue, shapeOf, type FormField } from '../schema/shape.ts'
-import { formsOf, isJsonObject, type Path, type Schema } from '../schema/schema.ts'
+import { formsOf, type Path, type Schema } from '../schema/schema.ts'
 import { Dialog } from '../../components/dialog.tsx'
 import { TextField } from '../../components/field.tsx'
 import {
@@ -15,6 +15,7 @@ import {
 import { ListForm } from './list-form.tsx'
 import { useForm } from './form-context.ts'
 import { withCode } from './with-code.tsx'
+import { membersOf } from '../../../shared/text/json.ts'
 
 /** The input for a value, by its shape. */
 export function ValueInput(props: InputProps) {
@@ -55,7 +56,7 @@ type MapFormProps = {
 function MapForm({ label, path, member, value }: MapFormProps) {
   const { schemas, edit, Value } = useForm()
   const [name, setName] = useState('')
-  const members = isJsonObject(value) ? value : {}
+  const members = membersOf(value)
   const isNew = name.trim() !== '' && members[name.trim()] === undefined
   const add = (): void => {
     if (!isNew) return
@@ -114,7 +115,7 @@ type FieldsFormProps = {
 function FieldsForm({ label, path, fields, value }: FieldsFormProps) {
   const { schemas, edit, Value } = useForm()
   const [isAdding, setAdding] = useState(false)
-  const members = isJsonObject(value) ? value : {}
+  const members = membersOf(value)
   const order = fields.map(({ name }) => name)
   const always = ALWAYS[String(path.findLast((step) => typeof step === 'string'))] ?? []
   const isShown = ({ name, isRequired }: FormField): boolean =>

@@ -42,17 +42,18 @@ export function ConflictDialog({ kind, stored, mine, onMerged, onClose }: Confli
       ? { value: mine, clashes: [] }
       : mergeChanges({ before, mine: userPart(mine), theirs: userPart(theirs) }, chosenTheirs)
   const actions = (
-    <>
-      <button type="button" onClick={onClose}>
-        Not now
-      </button>
-      <button type="button" class="primary" onClick={() => onMerged(value, theirs)}>
-        {isGone ? 'Keep mine as a new definition' : 'Continue with both changes'}
-      </button>
-    </>
+    <button type="button" class="primary" onClick={() => onMerged(value, theirs)}>
+      {isGone ? 'Keep mine as a new definition' : 'Continue with both changes'}
+    </button>
   )
   return (
-    <Dialog title="Someone else changed this" actions={actions} onClose={onClose} isLarge>
+    <Dialog
+      title="Someone else changed this"
+      cancel="Not now"
+      actions={actions}
+      onClose={onClose}
+      isLarge
+    >
       <p>
         {who} {isGone ? 'deleted' : 'changed'} <strong>{mine.name}</strong> while you were editing
         it. Your changes are not lost.

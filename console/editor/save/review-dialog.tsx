@@ -67,23 +67,18 @@ export function ReviewDialog(props: ReviewDialogProps) {
     )
   }
   const actions = (
-    <>
-      <button type="button" onClick={onClose}>
-        Back
-      </button>
-      <button
-        type="button"
-        class="primary"
-        disabled={step.type !== 'ready'}
-        onClick={() => void save()}
-      >
-        Save
-      </button>
-    </>
+    <button
+      type="button"
+      class="primary"
+      disabled={step.type !== 'ready'}
+      onClick={() => void save()}
+    >
+      Save
+    </button>
   )
   const title = stored === null ? `Add ${value.name}` : `Save changes to ${value.name}`
   return (
-    <Dialog title={title} actions={actions} onClose={onClose} isLarge>
+    <Dialog title={title} cancel="Back" actions={actions} onClose={onClose} isLarge>
       {children}
       <DefinitionDiff label="Changes" before={stored} after={value} />
       <TextField

@@ -3,7 +3,7 @@ import type { Kind } from '../../../shared/definitions/kinds.ts'
 import type { Comparable } from '../../../shared/text/comparable.ts'
 import { call, type ApiError, type Issue } from '../../shell/api.ts'
 import { announce } from '../../shell/live.ts'
-import { isJsonObject } from '../schema/schema.ts'
+import { isObject, membersOf } from '../../../shared/text/json.ts'
 
 /** A definition as the node has it. */
 export type Stored = Comparable & { readonly revision: number }
@@ -40,7 +40,7 @@ async function write(
   { ifRevision, message = '' }: WriteOptions,
 ): Promise<WrittenMany> {
   const operation = {
-    ...(isJsonObject(value) ? value : {}),
+    ...membersOf(value),
     op: 'put',
     ...(ifRevision === undefined ? {} : { ifRevision }),
   }
@@ -61,7 +61,7 @@ export function identityIssues(
   value: unknown,
   { kind, name }: { readonly kind: Kind; readonly name: string | null },
 ): readonly Issue[] {
-  if (!isJsonObject(value)) return [{ path: '', message: 'must have kind, name and spec' }]
+  if (!isObject(value)) return [{ path: '', message: 'must have kind, name and spec' }]
   const issues: Issue[] = []
   if (value['kind'] !== kind) issues.push({ path: 'kind', message: `must stay ${kind}` })
   if (name !== null && value['name'] !== name) {

@@ -1,3 +1,5 @@
+import { isObject, type JsonObject } from '../../../shared/text/json.ts'
+
 /** The parts of JSON Schema that definitions use. */
 export type Schema = {
   readonly $ref?: string
@@ -57,7 +59,7 @@ function fit(form: Schema, value: unknown): number {
     return form.enum.includes(value) ? 3 : typeof value === 'string' ? 1 : 0
   if (form.type === undefined) return 1
   if (form.type === 'array') return Array.isArray(value) ? 2 : 0
-  if (form.type === 'object') return isJsonObject(value) ? 2 + knownShare(form, value) : 0
+  if (form.type === 'object') return isObject(value) ? 2 + knownShare(form, value) : 0
   if (form.type === 'number' || form.type === 'integer') return typeof value === 'number' ? 2 : 0
   return typeof value === form.type ? 2 : 0
 }
@@ -67,13 +69,6 @@ function knownShare({ properties = {}, required = [] }: Schema, value: JsonObjec
   const known = names.filter((name) => Object.hasOwn(properties, name)).length
   const missing = required.filter((name) => value[name] === undefined).length
   return (known + 1) / (names.length + missing + 1)
-}
-
-export type JsonObject = Readonly<Record<string, unknown>>
-
-/** Whether a value is an object and not an array. */
-export function isJsonObject(value: unknown): value is JsonObject {
-  return typeof value === 'object' && value !== null && !Array.isArray(value)
 }
 
 /** A place in a definition, such as `['spec', 'routes', 0, 'path']`. */
@@ -108,7 +103,7 @@ function memberOf(form: Schema, step: string | number): Schema | null {
 
 function memberValue(value: unknown, step: string | number): unknown {
   if (Array.isArray(value)) return (value as readonly unknown[])[Number(step)]
-  return isJsonObject(value) ? value[step] : undefined
+  return isObject(value) ? value[step] : undefined
 }
 
 /** Returns the value at a path, or undefined. */

@@ -3,7 +3,6 @@ import type { Kind } from '../../../shared/definitions/kinds.ts'
 import {
   formsAt,
   formsOf,
-  isJsonObject,
   valueAt,
   type Path,
   type Schema,
@@ -12,6 +11,7 @@ import {
 import { referenceAt } from '../schema/references.ts'
 import { shapeOf } from '../schema/shape.ts'
 import { parseText } from './draft.ts'
+import { isObject } from '../../../shared/text/json.ts'
 
 /** Something that can be typed at a place. */
 type Suggestion = {
@@ -53,7 +53,7 @@ export function suggest(
   const field = { schemas, indent, isNamed, isInBraces: place.isInBraces }
   if (place.isKey) {
     const there = valueAt(value, place.path)
-    const taken = isJsonObject(there) ? Object.keys(there) : []
+    const taken = isObject(there) ? Object.keys(there) : []
     return { from, items: fieldsOf(forms, { ...field, taken }), names: null }
   }
   // A word alone on its line may become a field: `spec:` and the cursor below it.

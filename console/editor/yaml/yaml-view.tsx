@@ -19,7 +19,7 @@ import { placeIssues } from '../text/positions.ts'
 import { suggest, type Suggestions } from '../text/suggestions.ts'
 import { loadNames } from '../load-names.ts'
 
-export type YamlViewProps = {
+type YamlViewProps = {
   readonly kind: Kind
   readonly schemas: Schemas
   readonly draft: Draft

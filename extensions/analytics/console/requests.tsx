@@ -9,6 +9,7 @@ import { href } from '../../../console/shell/router.ts'
 import { setFilters } from './filters.tsx'
 import { callQuery, type View } from './view.ts'
 import type { ANALYTICS } from '../contracts.ts'
+import { useAction } from '../../../console/components/hooks.ts'
 
 type Page = ResponseOf<typeof ANALYTICS.listRequests>
 type AccessRecord = Page['items'][number]
@@ -20,20 +21,14 @@ export function Requests({ view }: { readonly view: View }) {
   const path = `v1/analytics/requests?${callQuery(view)}&limit=${PAGE_ITEMS}`
   const { data, error, reload } = useApi<Page>(path)
   const [older, setOlder] = useState<Pick<Page, 'items' | 'cursor'> | null>(null)
-  const [problem, setProblem] = useState<unknown>(null)
   const [shown, setShown] = useState<AccessRecord | null>(null)
   useEffect(() => setOlder(null), [data])
   const columns = useMemo(() => columnsOf(setShown), [])
   const cursor = older === null ? (data?.cursor ?? null) : older.cursor
-  const loadOlder = async (): Promise<void> => {
-    setProblem(null)
-    try {
-      const next = await call<Page>(`GET ${path}&cursor=${encodeURIComponent(cursor ?? '')}`)
-      setOlder({ items: [...(older?.items ?? []), ...next.items], cursor: next.cursor })
-    } catch (reason) {
-      setProblem(reason)
-    }
-  }
+  const { run: loadOlder, error: problem } = useAction(async () => {
+    const next = await call<Page>(`GET ${path}&cursor=${encodeURIComponent(cursor ?? '')}`)
+    setOlder({ items: [...(older?.items ?? []), ...next.items], cursor: next.cursor })
+  })
   return (
     <section class="group">
       <div class="title">
@@ -57,7 +52,7 @@ export function Requests({ view }: { readonly view: View }) {
       {problem === null ? null : <Problem error={problem} />}
       {cursor === null ? null : (
         <div class="actions">
-          <button type="button" onClick={() => void loadOlder()}>
+          <button type="button" onClick={loadOlder}>
             Load older ones
           </button>
         </div>

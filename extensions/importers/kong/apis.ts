@@ -169,9 +169,6 @@ function commentsOf(entries: readonly Entry[]): readonly ImportedComment[] {
   })
 }
 
-type HeaderEdits = NonNullable<NonNullable<PluginSet['headers']>['request']>
-type Side = 'request' | 'response'
-
 /** The plugins of an API and of its routes, which together give each route its effective plugins. */
 type SharedPlugins = {
   readonly api: PluginsOrOff
@@ -201,11 +198,16 @@ function sharePlugins(sets: readonly PluginSet[]): SharedPlugins {
     }
   }
   // Request headers are harmless on routes that call no target.
-  const headers = shareHeaders(sets.map((set) => set.headers ?? (set.reply && 'any')))
-  if (headers.api !== undefined) api['headers'] = headers.api
-  for (const [at, own] of headers.routes.entries()) {
-    const route = routes[at]
-    if (own !== undefined && route !== undefined) route['headers'] = own
+  const edits = sets.map((set) => (set.reply && !set.headers ? null : editsOf(set.headers)))
+  const common = new Map(
+    [...(edits.find((each) => each !== null) ?? [])].filter(([key, edit]) =>
+      edits.every((other) => other === null || same(other.get(key), edit)),
+    ),
+  )
+  if (common.size > 0) api['headers'] = headersOf([...common])
+  for (const [at, route] of routes.entries()) {
+    const own = [...(edits[at] ?? [])].filter(([key]) => !common.has(key))
+    if (own.length > 0) route['headers'] = headersOf(own)
   }
   return { api, routes }
 }
@@ -219,53 +221,32 @@ function majorityOf(values: readonly unknown[]): unknown {
   )
 }
 
-type Headers = PluginSet['headers']
+/** `value` is null for a removal. */
+type Edit = readonly [side: string, kind: string, name: string, value: unknown]
 
-function shareHeaders(all: readonly (Headers | 'any')[]): {
-  readonly api: Headers
-  readonly routes: readonly Headers[]
-} {
-  const split = all.map((headers) => (headers === 'any' ? null : entriesOf(headers)))
-  const first = split.find((entries) => entries !== null) ?? new Map<string, string>()
-  const common = new Map(
-    [...first].filter(([name, edits]) =>
-      split.every((entries) => entries === null || entries.get(name) === edits),
+/** Groups edits by their side and header. The case of names is ignored. */
+function editsOf(headers: PluginSet['headers']): ReadonlyMap<string, readonly Edit[]> {
+  const all = (['request', 'response'] as const).flatMap((side) =>
+    Object.entries(headers?.[side] ?? {}).flatMap(([kind, values]): Edit[] =>
+      Array.isArray(values)
+        ? values.map((name: string) => [side, kind, name, null])
+        : Object.entries({ ...values }).map(([name, value]) => [side, kind, name, value]),
     ),
   )
-  const own = split.map(
-    (entries) => new Map([...(entries ?? [])].filter(([name]) => !common.has(name))),
-  )
-  return { api: headersOf(common), routes: own.map((entries) => headersOf(entries)) }
+  const keyOf = ([side, , name]: Edit): string => `${side} ${name.toLowerCase()}`
+  // Of two spellings of a name in one list, the last one is kept.
+  const unique = new Map(all.map((edit) => [`${edit[1]} ${keyOf(edit)}`, edit]))
+  return Map.groupBy(unique.values(), keyOf)
 }
 
-/** The edit for each header, as a string. The order and case of names are ignored. */
-function entriesOf(headers: Headers): ReadonlyMap<string, string> {
-  const entries = new Map<string, object>()
-  for (const side of ['request', 'response'] as const) {
-    for (const [kind, values] of Object.entries(headers?.[side] ?? {})) {
-      const pairs = Array.isArray(values)
-        ? values.map((name: string) => [name, true] as const)
-        : Object.entries({ ...values })
-      for (const [name, value] of pairs) {
-        const key = `${side} ${name.toLowerCase()}`
-        entries.set(key, { ...entries.get(key), [kind]: [name, value] })
-      }
-    }
+function headersOf(groups: readonly (readonly [string, readonly Edit[]])[]): object {
+  const sides: Record<string, Record<string, object>> = {}
+  for (const [side, kind, name, value] of groups.flatMap(([, edits]) => edits)) {
+    const lists = (sides[side] ??= {})
+    lists[kind] =
+      value === null
+        ? [...Object.values(lists[kind] ?? []), name]
+        : { ...lists[kind], [name]: value }
   }
-  return new Map(Array.from(entries, ([name, edits]) => [name, JSON.stringify(edits)]))
-}
-
-function headersOf(entries: ReadonlyMap<string, string>): Headers {
-  const sides: Partial<Record<Side, Record<string, unknown>>> = {}
-  for (const [key, text] of entries) {
-    const side = key.startsWith('request ') ? 'request' : 'response'
-    const edits = (sides[side] ??= {})
-    for (const [kind, [name, value]] of Object.entries(
-      JSON.parse(text) as Record<string, [string, string | true]>,
-    )) {
-      if (value === true) edits[kind] = [...((edits[kind] as string[] | undefined) ?? []), name]
-      else edits[kind] = { ...(edits[kind] as HeaderEdits['set']), [name]: value }
-    }
-  }
-  return entries.size === 0 ? undefined : sides
+  return sides
 }

@@ -23,6 +23,7 @@ import { targetOf, SERVICE_FIELDS } from './targets.ts'
 import { isHarmless } from './plugins.ts'
 import { urlOf } from './upstreams.ts'
 import { withoutEmpty } from '../parts/values.ts'
+import { memberOf } from '../../../shared/text/json.ts'
 
 /** Turns Kong's declarative configuration into definitions. */
 export const importKong: ImportSource = (input) => {
@@ -220,9 +221,10 @@ function streamDefinitions(config: KongConfig, remarks: Remarks): readonly Impor
       return lose('a stream cannot be restricted to certain clients')
     const refusing = pluginsOf(route, config, runsForStreams).find((plugin) => !isHarmless(plugin))
     if (refusing !== undefined) return lose(`streams have no plugins, such as ${refusing.name}`)
-    const ports = destinationsOf(route).flatMap(({ port }) =>
-      port === undefined || port === null ? [] : Number(port),
-    )
+    const { destinations } = route.value
+    const ports = (Array.isArray(destinations) ? destinations : [])
+      .flatMap((each: unknown) => memberOf(each, 'port') ?? [])
+      .map(Number)
     if (ports.length === 0) return lose('`destinations` specifies no port')
     const service = new Fields(route.service ?? { place: route.place, value: {} })
     if (service.flag('enabled') === false) return []
@@ -254,10 +256,4 @@ function tcpTargets(service: Fields, config: KongConfig): string | object | null
   const [first] = urls
   if (first === undefined) return null
   return urls.length === 1 ? first : { targets: urls.map((each) => ({ url: each })) }
-}
-
-function destinationsOf({ value }: KongRoute): readonly { readonly port?: unknown }[] {
-  return Array.isArray(value['destinations'])
-    ? (value['destinations'] as readonly { readonly port?: unknown }[])
-    : []
 }

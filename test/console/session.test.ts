@@ -108,7 +108,9 @@ describe('with tokens', needs('chromium'), () => {
       .fill(formatToken({ letter: 't', name: 'vera', secret, fingerprint: '' }))
     await page.getByLabel('Token').press('Enter')
     await page.getByRole('cell', { name: 'ci', exact: true }).waitFor()
-    const changes = page.getByRole('button', { name: /^(Disable|Delete|Create|Set|Rotate|Revoke)/ })
+    const changes = page.getByRole('button', {
+      name: /^(Disable|Delete|Create|Set|Rotate|Revoke)\b/,
+    })
     expect(await changes.count()).toBe(0)
     await page.getByRole('link', { name: 'Consumers' }).first().click()
     await page.getByRole('link', { name: 'acme' }).waitFor()

@@ -347,3 +347,8 @@ export function describeError(error: unknown): string {
 export function describeFileError(error: unknown): string {
   return describeError(error).replace(/^E[A-Z]+: ([^,]+), .*$/s, '$1')
 }
+
+/** Hides the user and password of every URL in a message that quotes input. */
+export function maskUserinfo(message: string): string {
+  return message.replaceAll(/:\/\/[^\s/]*@/g, '://***@')
+}

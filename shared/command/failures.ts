@@ -1,10 +1,20 @@
 import type { PlacedIssue } from '../documents/placed-definitions.ts'
-import { type Issue, describeFileError, ERROR_CODES, isRaftwayError } from '../errors.ts'
+import {
+  type Issue,
+  describeFileError,
+  ERROR_CODES,
+  isRaftwayError,
+  maskUserinfo,
+} from '../errors.ts'
 import { type ExitCode, EXIT, exitCodeOf } from './exit-codes.ts'
 
 /** A command was used wrongly. Exit code 2, with one line and a pointer to the help. */
 export class UsageError extends Error {
   override readonly name = 'UsageError'
+
+  constructor(message: string) {
+    super(maskUserinfo(message))
+  }
 }
 
 /** A command fails with `exitCode` after printing `message`, which is written for humans. */

@@ -1,5 +1,5 @@
 import { hostname } from 'node:os'
-import type { Issue } from '../errors.ts'
+import { type Issue, maskUserinfo } from '../errors.ts'
 
 // The options of a process are declared in one table. Its flags, help, RAFTWAY_* variables, validation, types and reference page
 // derive from that table. This does not use zod, which would add a sixth to the memory of an idle gateway.
@@ -46,7 +46,7 @@ export class Invalid {
   readonly reason: string
 
   constructor(reason: string) {
-    this.reason = reason
+    this.reason = maskUserinfo(reason)
   }
 }
 

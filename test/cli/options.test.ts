@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { readControlUrls } from '../../cli/client-options.ts'
 import { readHostPort } from '../../cli/start/option-values.ts'
-import { nameOfHost, hostPortText } from '../../shared/process/options.ts'
+import { nameOfHost, hostPortText, mustBe } from '../../shared/process/options.ts'
 import { shellWords } from '../../cli/dev/words.ts'
 import { nameSchema } from '../../shared/definitions/common.ts'
 
@@ -36,6 +36,12 @@ test.for(['', ' , ', 'ftp://a', 'http://a/path', 'http://a?x=1', 'http://'])(
     expect(() => readControlUrls(bad)).toThrow(/--control/)
   },
 )
+
+test('an error about an option does not repeat the password in a URL', () => {
+  const url = 'ftp://ada:p@ss@h/a@b'
+  expect(mustBe('a port', () => null)(url)).toEqual({ reason: 'must be a port: ftp://***@h/a@b' })
+  expect(() => readControlUrls(url)).toThrow('not "ftp://***@h/a@b"')
+})
 
 test('the host name is a valid node name', () => {
   expect(nameSchema.safeParse(nameOfHost()).success).toBe(true)

@@ -13,6 +13,10 @@ import { tryParseJson } from '../../../shared/text/json.ts'
 const PROVIDER_MS_MAX = 5_000
 const PROVIDER_BYTES_MAX = 1024 * 1024
 const ENDPOINTS = ['authorization_endpoint', 'token_endpoint', 'jwks_uri'] as const
+/** Accepted from a provider that announces none. */
+const ALGORITHMS = ['RS', 'PS', 'ES']
+  .flatMap((family) => [256, 384, 512].map((bits) => family + bits))
+  .concat('EdDSA')
 
 type Claims = Readonly<Record<string, unknown>>
 
@@ -120,7 +124,12 @@ export class OpenIdClient {
     const response = await oauth.discoveryRequest(new URL(issuer), options)
     const server = await oauth.processDiscoveryResponse(new URL(issuer), response).catch(() => null)
     const isComplete = ENDPOINTS.every((name) => URL.canParse(server?.[name] ?? ''))
-    if (server?.issuer === issuer && isComplete) return { oauth, options, server }
+    if (server?.issuer === issuer && isComplete)
+      return {
+        oauth,
+        options,
+        server: { id_token_signing_alg_values_supported: ALGORITHMS, ...server },
+      }
     const url = `${issuer.replace(/\/$/, '')}/.well-known/openid-configuration`
     throw unavailable(`${url} does not describe the provider ${issuer}`)
   }
@@ -130,7 +139,7 @@ export class OpenIdClient {
     const { oauth, options, server } = await this.#discover()
     const { clientId, clientSecret } = this.#options
     const client = { client_id: clientId, [oauth.clockTolerance]: SKEW_SECONDS_DEFAULT }
-    const response = await oauth.authorizationCodeGrantRequest(
+    const granted = await oauth.authorizationCodeGrantRequest(
       server,
       client,
       clientAuthentication(oauth, clientSecret),
@@ -139,6 +148,9 @@ export class OpenIdClient {
       login.verifier,
       options,
     )
+    // Only the ID token is used. The library rejects common deviations in the other fields, such as `refresh_token: null`.
+    const { id_token } = (await granted.json()) as { readonly id_token?: unknown }
+    const response = Response.json({ id_token, access_token: 'unused', token_type: 'bearer' })
     const expected = { expectedNonce: login.nonce, requireIdToken: true }
     const tokens = await oauth.processAuthorizationCodeResponse(server, client, response, expected)
     await oauth.validateApplicationLevelSignature(server, response, options)

@@ -1,4 +1,5 @@
 import {
+  serializeBareItem,
   serializeInnerList,
   serializeItem,
   Token,
@@ -38,7 +39,7 @@ export function readRfc9421(request: SignedRequest): ReadSignatures {
       covered: components.map(([name]) => name).filter((name) => typeof name === 'string'),
       created: numberOf(parameters, 'created'),
       expires: numberOf(parameters, 'expires'),
-      nonce: textOf(parameters, 'nonce'),
+      nonce: nonceOf(parameters),
     })
   }
   return found
@@ -112,6 +113,12 @@ function queryParameter(parameters: Parameters, { query }: SignedRequest): strin
 function textOf(parameters: Parameters, name: string): string | null {
   const value = parameters.get(name)
   return typeof value === 'string' || value instanceof Token ? value.toString() : null
+}
+
+/** RFC 9421 prescribes a string. A nonce of another type must still prevent a replay. */
+function nonceOf(parameters: Parameters): string | null {
+  const value = parameters.get('nonce')
+  return value === undefined ? null : (textOf(parameters, 'nonce') ?? serializeBareItem(value))
 }
 
 function numberOf(parameters: Parameters, name: string): number | null {

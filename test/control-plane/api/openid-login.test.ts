@@ -1,6 +1,6 @@
 // Goal: a user who logs in at an OpenID provider gets the role that the node's options assign, on every node, and no other user does.
 // Method: real APIs, a provider that enforces the protocol, and browser cookies handled by hand.
-import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
+import { afterAll, beforeAll, beforeEach, describe, expect, onTestFinished, test } from 'vitest'
 import { request } from 'undici'
 import {
   CLIENT_ID,
@@ -8,6 +8,7 @@ import {
   startOpenIdProvider,
   type OpenIdProvider,
 } from '../../gateway/support/openid-provider.ts'
+import { newSigner } from '../../gateway/support/tokens.ts'
 import { startCluster, type Cluster } from '../../nodes/cluster.ts'
 import { sessionOfLogin, type SessionHeaders } from '../../nodes/sessions.ts'
 
@@ -146,6 +147,22 @@ describe('an OpenID login', () => {
       }
     },
   )
+
+  test.each<[string, Partial<OpenIdProvider['habits']>, number]>([
+    ['null for absent fields', { tokenFields: { refresh_token: null, expires_in: null } }, 303],
+    [
+      'a list of scopes and no token type',
+      { tokenFields: { scope: ['openid'], token_type: undefined } },
+      303,
+    ],
+    ['an algorithm that it does not announce', { signer: newSigner('ES256', 'ec') }, 303],
+    ['no ID token', { tokenFields: { id_token: undefined } }, 400],
+  ])('depends only on the ID token, if the provider sends %s', async (_, changed, status) => {
+    const before = { ...provider.habits }
+    onTestFinished(() => void Object.assign(provider.habits, before))
+    Object.assign(provider.habits, changed)
+    expect((await logIn()).status).toBe(status)
+  })
 
   test.each<[string, object, (back: URL) => void]>([
     ['another state', {}, (back) => back.searchParams.set('state', 'x')],

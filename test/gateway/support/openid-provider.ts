@@ -20,6 +20,8 @@ type ProviderSettings = {
   signer: Signer
   /** Fields that replace those of the discovery document. */
   document: object
+  /** Fields that replace those of the token response. */
+  tokenFields: object
   nowMs: () => number
   /** Delays the token response. */
   wait: Promise<void>
@@ -51,6 +53,7 @@ export async function startOpenIdProvider(): Promise<OpenIdProvider> {
     givesRefresh: true,
     signer: SIGNER,
     document: {},
+    tokenFields: {},
     nowMs: Date.now,
     wait: Promise.resolve(),
   }
@@ -73,6 +76,7 @@ export async function startOpenIdProvider(): Promise<OpenIdProvider> {
       id_token: token(habits.signer, claims),
       ...(habits.expiresIn === undefined ? {} : { expires_in: habits.expiresIn }),
       ...(habits.givesRefresh ? { refresh_token: refresh } : {}),
+      ...habits.tokenFields,
     }
   }
 

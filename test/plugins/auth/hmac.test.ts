@@ -182,6 +182,16 @@ X-Consumer-Credential: ada-1
     expect((await bench.get(...forged)).status).toBe(200)
   })
 
+  test.each([':AQID:', 'n1', '17'])(
+    'a nonce is accepted once, if it is not a string: %s',
+    async (nonce) => {
+      const bench = await start()
+      const fields = signed(GET, `;created=${NOW};keyid="ada-1";nonce=${nonce}`)
+      expect((await bench.get(...fields)).status).toBe(200)
+      expect((await bench.get(...fields)).body).toContain('nonce')
+    },
+  )
+
   test('a nonce can be required', async () => {
     const bench = await start({ nonce: 'required' })
     expect((await bench.get(...signed(GET))).status).toBe(401)

@@ -348,7 +348,7 @@ export function describeFileError(error: unknown): string {
   return describeError(error).replace(/^E[A-Z]+: ([^,]+), .*$/s, '$1')
 }
 
-/** Hides the user and password of every URL in a message that quotes input. */
+/** Hides the user and password of every URL in a message that quotes input. A syntax such as `://[USER@]` stays. */
 export function maskUserinfo(message: string): string {
-  return message.replaceAll(/:\/\/[^\s/]*@/g, '://***@')
+  return message.replaceAll(/:\/\/(?!\[)[^\s/]*@/g, '://***@')
 }

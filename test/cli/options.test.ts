@@ -41,6 +41,7 @@ test('an error about an option does not repeat the password in a URL', () => {
   const url = 'ftp://ada:p@ss@h/a@b'
   expect(mustBe('a port', () => null)(url)).toEqual({ reason: 'must be a port: ftp://***@h/a@b' })
   expect(() => readControlUrls(url)).toThrow('not "ftp://***@h/a@b"')
+  expect(mustBe('x://[USER@]HOST', () => null)('')).toEqual({ reason: 'must be x://[USER@]HOST: ' })
 })
 
 test('the host name is a valid node name', () => {

@@ -24,9 +24,9 @@ export function issuesOfReturnPaths(
   api: CompiledApi,
   defaults: CompiledDefaults,
 ): readonly CompileIssue[] {
-  // If a route did not compile, the check would report false issues.
-  if (api.routes.length < api.definition.spec.routes.length) return []
-  return RETURNING.flatMap((rule) => issuesOfPlugin(rule, api, defaults))
+  const issues = RETURNING.flatMap((rule) => issuesOfPlugin(rule, api, defaults))
+  // If a route did not compile, the issues may be false.
+  return issues.length > 0 && api.routes.length < api.definition.spec.routes.length ? [] : issues
 }
 
 function issuesOfPlugin(

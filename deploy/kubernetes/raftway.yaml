@@ -101,8 +101,8 @@ metadata:
     app.kubernetes.io/component: node
 data:
   leave.js: |
-    // Runs before a node stops. If the StatefulSet has shrunk, the node leaves the cluster, so that the others need fewer
-    // votes. In doubt it stays a member: a restart, a lost connection and a deleted StatefulSet remove nobody.
+    // Runs before a node stops. If the StatefulSet has shrunk, the node leaves the cluster, so that the others need fewer votes. When in
+    // doubt, it stays a member: a restart, a lost connection or a deleted StatefulSet removes no member.
     const { execFileSync } = require('node:child_process')
     const { once } = require('node:events')
     const { existsSync, readFileSync } = require('node:fs')

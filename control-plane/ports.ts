@@ -1,6 +1,7 @@
 import type { Alarm } from '../shared/alarms.ts'
 import type { Counted } from '../shared/protocols/count-sum.ts'
 import type { Definition, DefinitionInput, Kind } from '../shared/definitions/kinds.ts'
+import type { ManagedFields } from '../shared/definitions/managed.ts'
 import type { TokenScope } from '../shared/definitions/token-scope.ts'
 import type { CounterName, GatewayReadings } from '../shared/protocols/reading-protocol.ts'
 import type { Progress } from '../shared/protocols/link-protocol.ts'
@@ -73,6 +74,11 @@ export type WriteRequest = {
         readonly state: Exclude<RolloutSpec['state'], 'running'>
         readonly reason: string
       }
+  /**
+   * New contents of managed definitions in the action, by `definitionKey`. The others keep the stored contents. It is not part of the
+   * fingerprint, because a store may have changed when a request is repeated.
+   */
+  readonly managed?: ReadonlyMap<string, ManagedFields> | undefined
   /** Starts a rollout of the action's changes. Omitted: all gateways get them at once. */
   readonly rollout?: RolloutOptions | undefined
   /** Whether the caller may write Secrets, and so may refer to any of them. Omitted: only to Secrets that allow it. */

@@ -33,6 +33,16 @@ export const COUNTERS_EVENT = 'counters-full'
 /** A share of a quota is used up. Nodes send this event, because they keep the counts. */
 export const QUOTA_EVENT = 'quota'
 
+/** Fleet events that are read from the history of definitions. */
+export const HISTORY_EVENTS = [
+  'definition-changed',
+  'rollout-changed',
+  'certificate-renewed',
+  'certificate-failed',
+  'secret-rotated',
+  'secret-failed',
+] as const
+
 /** Fleet events. The leader sends them at least once, each with a stable `id`. */
 export const FLEET_EVENTS = [
   'leader-changed',
@@ -41,8 +51,7 @@ export const FLEET_EVENTS = [
   'gateway-behind',
   'gateway-gone',
   'gateway-back',
-  'definition-changed',
-  'rollout-changed',
+  ...HISTORY_EVENTS,
   'backup-failed',
 ] as const
 

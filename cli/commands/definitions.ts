@@ -9,7 +9,7 @@ import { defineCommand, type OptionSpecs, type Terminal } from '../../shared/com
 import { EXIT, type ExitCode } from '../../shared/command/exit-codes.ts'
 import { readKind } from '../parse/kind-argument.ts'
 import { printJson, printYaml } from '../../shared/command/output.ts'
-import { definitionTable } from '../render/definition-table.ts'
+import { definitionTable, type Status } from '../render/definition-table.ts'
 import { kindsOf, SELECTION_OPTIONS, selectionOf } from '../selection.ts'
 import { writeOnce, WRITE_OPTIONS, reportWrite, type WaitArguments } from '../rollout.ts'
 import { UsageError } from '../../shared/command/failures.ts'
@@ -151,17 +151,39 @@ export async function showDefinitions(
   const { name } = args
   const consistency = args.stale === true ? ('stale' as const) : undefined
   const query = { label: args.label, consistency }
-  const found = await withClient(args, terminal, async (client) =>
-    name === undefined
-      ? listAll(client, kind, query)
-      : client.call(definitionContracts(kind).get, { params: { name }, query: { consistency } }),
+  const [found, statuses] = await withClient(
+    args,
+    terminal,
+    async (client) =>
+      [
+        await (name === undefined
+          ? listAll(client, kind, query)
+          : client.call(definitionContracts(kind).get, {
+              params: { name },
+              query: { consistency },
+            })),
+        args.output === 'table' ? await readStatuses(client, kind, { consistency }) : undefined,
+      ] as const,
   )
   const items = 'items' in found ? found.items : [found]
   if (args.output === 'json') printJson(terminal, found)
   else if (args.output === 'yaml') await printYaml(terminal, items)
-  else if (items.length > 0) terminal.out(definitionTable(kind, items))
+  else if (items.length > 0) terminal.out(definitionTable(kind, items, statuses))
   else terminal.say(`there is no ${kind} yet`)
   return EXIT.ok
+}
+
+async function readStatuses(
+  client: ControlClient,
+  kind: Kind,
+  query: { readonly consistency: 'stale' | undefined },
+): Promise<ReadonlyMap<string, Status> | undefined> {
+  if (kind !== 'Certificate' && kind !== 'Secret') return undefined
+  const { CERTIFICATES } = await import('../../shared/api/certificates.ts')
+  const { items } = await (kind === 'Secret'
+    ? client.call(CERTIFICATES.listSecretStatus, { query })
+    : client.call(CERTIFICATES.listCertificateStatus, { query }))
+  return new Map(items.map((each) => [each.name, each]))
 }
 
 type DeleteArguments = ClientArguments &

@@ -42,7 +42,7 @@ export const DEV_COMMANDS = [
         choices: ['default', 'auto'],
         default: 'default',
         describe:
-          'default: nodes 7400, 7410 …, gateways 8080, 8090 …, target 9000; auto: free ones',
+          'default: nodes 7400, 7410 …, gateways 8080, 8090 … (https 8443, 8453 …), target 9000; auto: free ones',
       },
       ...OUTPUT_OPTION,
     },

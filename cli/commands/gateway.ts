@@ -40,6 +40,7 @@ export const GATEWAY_COMMANDS = [
       Listeners: [
         'http',
         'https',
+        'https-certificate',
         'http2',
         'status',
         'status-hosts',

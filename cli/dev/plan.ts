@@ -15,7 +15,7 @@ const planSchema = z.strictObject({
   /** Number of nodes that formed the cluster. Later ones joined it. */
   expect: z.int().min(1),
   nodes: z.array(z.strictObject({ name: z.string(), api: port, peer: port })).min(1),
-  gateways: z.array(z.strictObject({ name: z.string(), http: port, status: port })),
+  gateways: z.array(z.strictObject({ name: z.string(), http: port, https: port, status: port })),
   target: port,
 })
 
@@ -111,24 +111,25 @@ async function portsFor(
   saved: DevPlan | null,
 ): Promise<PortSource> {
   const node = (at: number, api: number, peer: number) => ({ name: `n${at + 1}`, api, peer })
-  const gateway = (at: number, http: number, status: number) => ({
+  const gateway = (at: number, http: number, https: number, status: number) => ({
     name: `gw${at + 1}`,
     http,
+    https,
     status,
   })
   const isDefault = saved === null ? manner === 'default' : saved.nodes[0]?.api === 7400
   if (isDefault) {
     return {
       node: (at) => node(at, 7400 + 10 * at, 7401 + 10 * at),
-      gateway: (at) => gateway(at, 8080 + 10 * at, 8081 + 10 * at),
+      gateway: (at) => gateway(at, 8080 + 10 * at, 8443 + 10 * at, 8081 + 10 * at),
       target: 9000,
     }
   }
-  const free = await findFreePorts(2 * counts.nodes + 2 * counts.gateways + 1)
+  const free = await findFreePorts(2 * counts.nodes + 3 * counts.gateways + 1)
   const take = (): number => free.pop() ?? 0
   return {
     node: (at) => node(at, take(), take()),
-    gateway: (at) => gateway(at, take(), take()),
+    gateway: (at) => gateway(at, take(), take(), take()),
     target: take(),
   }
 }
@@ -139,8 +140,9 @@ async function checkPorts(plan: DevPlan, isSaved: boolean): Promise<void> {
       { port: api, use: `--api of ${name}` },
       { port: peer, use: `--peer of ${name}` },
     ]),
-    ...plan.gateways.flatMap(({ name, http, status }) => [
+    ...plan.gateways.flatMap(({ name, http, https, status }) => [
       { port: http, use: `--http of ${name}` },
+      { port: https, use: `--https of ${name}` },
       { port: status, use: `--status of ${name}` },
     ]),
     { port: plan.target, use: 'the sample target' },

@@ -17,7 +17,8 @@ import { ApiProblem, CommandFailure } from '../../shared/command/failures.ts'
 import { tryParseJson } from '../../shared/text/json.ts'
 import { DevChild } from './child.ts'
 import type { DevPlan } from './plan.ts'
-import { controlUrls, type DevState } from './summary.ts'
+import { readCertificate } from '../../shared/callers/certificate.ts'
+import { controlUrls, LOCAL_CERTIFICATE_FILE, type DevState } from './summary.ts'
 import { commandPrefix, packageRoot, pathFrom, shellWords } from './words.ts'
 
 /** `devOptions`: the options that an extension sets on the nodes of `raftway dev`. */
@@ -25,6 +26,10 @@ const EXTENSIONS: readonly {
   readonly name: string
   readonly devOptions?: Readonly<Record<string, string>>
 }[] = Object.values(extensions)
+
+const LOCAL_HOSTS = ['localhost', '127.0.0.1', '::1']
+const LOCAL_LIFETIME_MS = 365 * 86_400_000
+const LOCAL_PAIR_FILE = 'localhost-with-key.pem'
 
 const START_MS_MAX = 60_000
 const POLL_MS = 50
@@ -63,6 +68,7 @@ export class DevSession {
     const logs = join(this.#dataDir, 'logs')
     await mkdir(logs, { recursive: true })
     await makeSealKey(this.#sealKey)
+    await makeLocalCertificate(this.#dataDir)
     this.#target = await startSampleTarget(this.#plan.target)
     const starts = [...this.#nodeStarts(), ...this.#gatewayStarts()]
     for (const { name, args } of starts) {
@@ -151,11 +157,13 @@ export class DevSession {
   }
 
   #gatewayStarts(): ChildStart[] {
-    return this.#plan.gateways.map(({ name, http, status }) => {
+    return this.#plan.gateways.map(({ name, http, https, status }) => {
       const options = {
         name,
         'data-dir': join(this.#dataDir, name),
         http: `127.0.0.1:${http}`,
+        https: `127.0.0.1:${https}`,
+        'https-certificate': join(this.#dataDir, LOCAL_PAIR_FILE),
         status: `127.0.0.1:${status}`,
         control: controlUrls(this.#plan),
         'drain-ms': String(DRAIN_MS),
@@ -213,6 +221,18 @@ async function makeSealKey(file: string): Promise<void> {
   await writeFile(file, text, { flag: 'wx', mode: 0o600 }).catch((error: NodeJS.ErrnoException) => {
     if (error.code !== 'EEXIST') throw error
   })
+}
+
+/** Creates the certificate of the gateways, unless an earlier run did and it is still valid. Users may have chosen to trust that one. */
+async function makeLocalCertificate(dataDir: string): Promise<void> {
+  const file = join(dataDir, LOCAL_CERTIFICATE_FILE)
+  const known = readCertificate(await readFile(file, 'utf8').catch(() => ''))
+  if (known !== null && known.validToDate.getTime() > Date.now() + LOCAL_LIFETIME_MS / 12) return
+  const { createSelfSigned } = await import('../../shared/net/self-signed.ts')
+  const options = { name: 'raftway dev', lifetimeMs: LOCAL_LIFETIME_MS }
+  const { cert, key } = await createSelfSigned(LOCAL_HOSTS, Date.now(), options)
+  await writeFile(join(dataDir, LOCAL_PAIR_FILE), cert + key, { mode: 0o600 })
+  await writeFile(file, cert)
 }
 
 type ChildStart = { readonly name: string; readonly args: readonly string[] }

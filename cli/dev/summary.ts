@@ -20,6 +20,9 @@ export type DevState = {
   readonly isFresh: boolean
 }
 
+/** The self-signed certificate of the gateways, in the data directory. */
+export const LOCAL_CERTIFICATE_FILE = 'localhost.pem'
+
 /** A command line to paste, and what it shows. */
 export type Suggestion = { readonly what: string; readonly line: string }
 
@@ -66,6 +69,18 @@ export function suggestCommands(
         what: 'Send a request through the gateway',
         line: curl('/pets/7', 'Host: api.example.com'),
       },
+      {
+        what: 'The same with https, and the local certificate',
+        line: shellWords([
+          'curl',
+          '-i',
+          '--cacert',
+          join(state.dataDir, LOCAL_CERTIFICATE_FILE),
+          `https://127.0.0.1:${gateway?.https}/pets/7`,
+          '-H',
+          'Host: api.example.com',
+        ]),
+      },
     ]),
     {
       what: 'Explain how it is routed',
@@ -108,11 +123,11 @@ export function renderSummary(state: DevState, terminal: Terminal): string {
       pidOf(name),
       `http://127.0.0.1:${api}, peers on 127.0.0.1:${peer}`,
     ]),
-    ...plan.gateways.map(({ name, http, status }) => [
+    ...plan.gateways.map(({ name, http, https, status }) => [
       name,
       'gateway',
       pidOf(name),
-      `http://127.0.0.1:${http}, status on http://127.0.0.1:${status}/status`,
+      `http://127.0.0.1:${http}, https://127.0.0.1:${https}, status on http://127.0.0.1:${status}/status`,
     ]),
     ['target', 'sample target', process.pid, `http://127.0.0.1:${plan.target}`],
   ]

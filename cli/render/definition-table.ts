@@ -1,4 +1,4 @@
-import { X509Certificate } from 'node:crypto'
+import type { CertificateStatus } from '../../shared/api/certificates.ts'
 import { counted } from '../../shared/command/output.ts'
 import { hostsOfCertificate } from '../../shared/definitions/certificate-hosts.ts'
 import { timeText } from '../consumers/words.ts'
@@ -7,7 +7,13 @@ import type { Kind } from '../../shared/definitions/kinds.ts'
 import { DEFAULT_GROUP } from '../../shared/groups.ts'
 import { renderTable } from './table.ts'
 
-type Column = { readonly head: string; readonly cell: (definition: DefinitionResponse) => string }
+/** What nodes report about a Certificate, or a Secret with `from`. */
+export type Status = Partial<CertificateStatus>
+
+type Column = {
+  readonly head: string
+  readonly cell: (definition: DefinitionResponse, status: Status) => string
+}
 
 /** The columns between name and revision, by kind. A kind without an entry shows its labels. */
 const COLUMNS: Readonly<Partial<Record<Kind, readonly Column[]>>> = {
@@ -56,12 +62,15 @@ const COLUMNS: Readonly<Partial<Record<Kind, readonly Column[]>>> = {
     { head: 'EXPIRES', cell: ({ spec }) => textAt(spec, 'expiresAt') || 'never' },
   ],
   Secret: [
-    { head: 'FINGERPRINT', cell: ({ spec }) => textAt(memberAt(spec, 'value'), 'redacted') },
+    {
+      head: 'FINGERPRINT',
+      cell: ({ spec }, status) => status.fingerprint ?? textAt(memberAt(spec, 'value'), 'redacted'),
+    },
     { head: 'DESCRIPTION', cell: ({ spec }) => textAt(spec, 'description') },
   ],
   Certificate: [
     { head: 'HOSTS', cell: ({ spec }) => certificateHosts(spec) },
-    { head: 'EXPIRES', cell: ({ spec }) => expiryText(textAt(spec, 'certificate')) },
+    { head: 'EXPIRES', cell: (_, { validTo }) => expiryText(validTo) },
     {
       head: 'CLIENT CERTS',
       cell: ({ spec }) => textAt(memberAt(spec, 'clients'), 'mode') || 'off',
@@ -102,6 +111,19 @@ const LABELS: readonly Column[] = [
   },
 ]
 
+const SOURCE: Column = { head: 'SOURCE', cell: (_, { source = '' }) => source }
+
+const STATE: Column = {
+  head: 'STATE',
+  cell: (_, { state, error, renewsAt }) => {
+    if (state === undefined) return error === undefined ? '' : 'stale'
+    if (error !== undefined) return `${state}, failing`
+    return state === 'valid' && renewsAt !== undefined
+      ? `valid, renews ${renewsAt.slice(0, 10)}`
+      : state
+  },
+}
+
 const GROUPS: Column = {
   head: 'GROUPS',
   cell: ({ spec }) =>
@@ -109,19 +131,34 @@ const GROUPS: Column = {
     (memberAt(spec, 'internal') === true ? '' : DEFAULT_GROUP),
 }
 
-/** Prints the table of `raftway get`, one row per definition. */
-export function definitionTable(kind: Kind, definitions: readonly DefinitionResponse[]): string {
+/** Prints the table of `raftway get`, one row per definition, and the errors of managed ones. `statuses` are by name. */
+export function definitionTable(
+  kind: Kind,
+  definitions: readonly DefinitionResponse[],
+  statuses: ReadonlyMap<string, Status> = new Map(),
+): string {
+  const statusOf = ({ name }: DefinitionResponse): Status => statuses.get(name) ?? {}
+  const managed = definitions.some((each) => statusOf(each).source !== undefined)
+    ? [SOURCE, STATE]
+    : []
   const hasGroups =
     kind !== 'Token' && definitions.some(({ spec }) => listAt(spec, 'groups').length > 0)
-  const columns = [...(hasGroups ? [GROUPS] : []), ...(COLUMNS[kind] ?? LABELS)]
-  return renderTable(
+  const columns = [...(hasGroups ? [GROUPS] : []), ...managed, ...(COLUMNS[kind] ?? LABELS)]
+  const table = renderTable(
     ['NAME', ...columns.map(({ head }) => head), 'REVISION'],
     definitions.map((definition) => [
       definition.name,
-      ...columns.map(({ cell }) => cell(definition)),
+      ...columns.map(({ cell }) => cell(definition, statusOf(definition))),
       definition.revision,
     ]),
   )
+  const errors = definitions.flatMap((each) => {
+    const { error } = statusOf(each)
+    if (error === undefined) return []
+    const retry = error.retryAt === undefined ? '' : `, next attempt at ${error.retryAt}`
+    return `\n${each.name}: ${error.message}\n  since ${error.since}${retry}`
+  })
+  return errors.length === 0 ? table : `${table.trimEnd()}\n${errors.join('')}\n`
 }
 
 const SHOWN = 3
@@ -152,10 +189,9 @@ function certificateHosts(spec: unknown): string {
 
 const DAY_MS = 86_400_000
 
-/** Nodes have checked that the certificate can be parsed. */
-function expiryText(pem: string): string {
-  if (pem === '') return ''
-  const end = new X509Certificate(pem).validToDate
+function expiryText(time: string | undefined): string {
+  if (time === undefined) return ''
+  const end = new Date(time)
   const days = Math.floor((end.getTime() - Date.now()) / DAY_MS)
   const left = days === 0 ? 'within a day' : `in ${counted(days, 'day')}`
   return `${end.toISOString().slice(0, 10)} (${days < 0 ? 'expired' : left})`

@@ -7,6 +7,8 @@ import { Waiting } from '../components/notice.tsx'
 import { Table, type Column } from '../components/table.tsx'
 import { toast } from '../components/toast.tsx'
 import type { SecretSpec } from '../../shared/definitions/secrets/secret.ts'
+import type { SecretStatus } from '../../shared/api/certificates.ts'
+import { Renewal } from '../definitions/certificates-page.tsx'
 import { call, useApi } from '../shell/api.ts'
 import { useMay } from '../shell/session.tsx'
 
@@ -21,18 +23,31 @@ export function Secrets() {
   const { data, error } = useApi<DefinitionPage<SecretSpec>>('v1/secrets?limit=1000', {
     on: ['Secret'],
   })
+  const statuses = useApi<{ items: readonly SecretStatus[] }>('v1/secret-status', {
+    on: ['Secret'],
+  })
   const [asked, setAsked] = useState<PendingAction | null>(null)
   const mayWrite = useMay('write')
   if (data === null) return <Waiting error={error} />
   const close = (): void => setAsked(null)
+  const source: Column<Secret> = {
+    id: 'source',
+    title: 'Rotation',
+    cell: ({ name }) => <Renewal {...statuses.data?.items.find((each) => each.name === name)} />,
+  }
+  const columns = data.items.some(({ spec }) => spec.from !== undefined)
+    ? COLUMNS.toSpliced(1, 0, source)
+    : COLUMNS
   const action: Column<Secret> = {
     id: 'actions',
     title: 'Actions',
     cell: (secret) => (
       <>
-        <button type="button" class="plain" onClick={() => setAsked({ what: 'write', secret })}>
-          Replace
-        </button>
+        {secret.spec.from === undefined ? (
+          <button type="button" class="plain" onClick={() => setAsked({ what: 'write', secret })}>
+            Replace
+          </button>
+        ) : null}
         <button
           type="button"
           class="plain danger"
@@ -59,7 +74,7 @@ export function Secrets() {
       <Table
         label="Secrets"
         rows={data.items}
-        columns={mayWrite ? [...COLUMNS, action] : COLUMNS}
+        columns={mayWrite ? [...columns, action] : columns}
         keyOf={({ name }) => name}
         empty="No Secrets yet. Definitions refer to Secrets by name, which keeps their values out of your files."
       />

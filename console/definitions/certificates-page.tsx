@@ -1,11 +1,15 @@
+import { useState } from 'preact/hooks'
 import type { CertificateStatus } from '../../shared/api/certificates.ts'
 import type { DefinitionResponse } from '../../shared/api/common.ts'
 import type { CertificateSpec } from '../../shared/definitions/certificate.ts'
 import { DEFAULT_GROUP } from '../../shared/groups.ts'
-import { formatAgo, formatSome, formatTime } from '../components/format.ts'
-import { Waiting } from '../components/notice.tsx'
+import { formatAgo, formatSentence, formatSome, formatTime } from '../components/format.ts'
+import { Notice, Waiting } from '../components/notice.tsx'
 import type { Column } from '../components/table.tsx'
-import { useApi } from '../shell/api.ts'
+import { Confirm } from '../components/dialog.tsx'
+import { toast } from '../components/toast.tsx'
+import { call, useApi } from '../shell/api.ts'
+import { useMay } from '../shell/session.tsx'
 import { useDefinitions } from '../shell/definitions.ts'
 import type { PageProps } from '../shell/extensions.tsx'
 import { Fact } from './definition-view.tsx'
@@ -52,14 +56,15 @@ const COLUMNS: readonly Column<Row>[] = [
     id: 'expiry',
     title: 'Expiry',
     cell: (row) => <Expiry {...row} />,
-    sort: ({ validTo }) => validTo,
+    sort: ({ validTo = '' }) => validTo,
   },
+  { id: 'source', title: 'Renewal', cell: (row) => <Renewal {...row} /> },
   { id: 'hosts', title: 'Hosts', cell: ({ hosts }) => formatSome(hosts, 2), isWide: true },
   {
     id: 'issuer',
     title: 'Issuer',
-    cell: ({ issuer }) => issuer,
-    sort: ({ issuer }) => issuer,
+    cell: ({ issuer = '' }) => issuer,
+    sort: ({ issuer = '' }) => issuer,
     isWide: true,
   },
   { id: 'groups', title: 'Groups', cell: ({ groups }) => groups, isWide: true },
@@ -69,9 +74,36 @@ function groupsText(spec: CertificateSpec | undefined): string {
   return (spec?.groups ?? [DEFAULT_GROUP]).join(', ').replace('*', 'all')
 }
 
-const TONES = { valid: 'good', expiring: 'warning', expired: 'bad', 'not yet valid': 'bad' }
+const TONES = {
+  valid: 'good',
+  expiring: 'warning',
+  expired: 'bad',
+  'not yet valid': 'bad',
+  pending: 'warning',
+}
+
+const SOURCES: Readonly<Record<string, string>> = {
+  acme: 'ACME',
+  vault: 'Vault',
+  file: 'File',
+  env: 'Environment',
+}
+
+/** Where the cluster gets the contents of a Certificate or a Secret, and whether that fails. */
+export function Renewal({ source, error }: Pick<CertificateStatus, 'source' | 'error'>) {
+  if (source === undefined) return <>Manual</>
+  const title = SOURCES[source] ?? source
+  if (error === undefined) return <>{title}</>
+  return (
+    <span class="badge bad" title={error.message}>
+      {title}: failing
+    </span>
+  )
+}
 
 function Expiry({ state, validTo }: CertificateStatus) {
+  if (state === 'pending' || validTo === undefined)
+    return <span class="badge warning">pending</span>
   const text = `${state === 'expired' ? 'expired' : 'expires'} ${formatAgo(validTo)}`
   return (
     <span class={`badge ${TONES[state]}`} title={formatTime(validTo)}>
@@ -101,14 +133,65 @@ function CertificateOverview({ name, spec }: DefinitionResponse<CertificateSpec>
           {spec.clients === undefined ? 'Not requested' : CLIENTS[spec.clients.mode]}
         </Fact>
       </section>
+      {status.source === undefined ? null : <RenewalFacts {...status} />}
+      {status.validFrom === undefined || status.validTo === undefined ? null : (
+        <section class="panel facts">
+          <Fact title="Issuer">{status.issuer}</Fact>
+          <Fact title="Valid from">{formatTime(status.validFrom)}</Fact>
+          <Fact title="Valid until">{formatTime(status.validTo)}</Fact>
+          <Fact title="SHA-256 fingerprint">
+            <code>{status.fingerprint}</code>
+          </Fact>
+        </section>
+      )}
+    </>
+  )
+}
+
+function RenewalFacts(status: CertificateStatus) {
+  const { name, source, error, renewsAt } = status
+  const [isAsked, setAsked] = useState(false)
+  const mayRenew = useMay('write') && source === 'acme'
+  const action = error === undefined ? 'Renew now' : 'Retry now'
+  const renew = async (): Promise<void> => {
+    await call(`POST v1/certificates/${encodeURIComponent(name)}/renew`)
+    toast(`A new certificate for ${name} was requested.`)
+  }
+  return (
+    <>
       <section class="panel facts">
-        <Fact title="Issuer">{status.issuer}</Fact>
-        <Fact title="Valid from">{formatTime(status.validFrom)}</Fact>
-        <Fact title="Valid until">{formatTime(status.validTo)}</Fact>
-        <Fact title="SHA-256 fingerprint">
-          <code>{status.fingerprint}</code>
+        <Fact title="Renewal">
+          <Renewal {...status} />
         </Fact>
+        {renewsAt === undefined ? null : (
+          <Fact title="Planned renewal">{formatTime(renewsAt)}</Fact>
+        )}
+        {error === undefined ? null : <Fact title="Failing since">{formatTime(error.since)}</Fact>}
+        {error?.retryAt === undefined ? null : (
+          <Fact title="Next attempt">{formatTime(error.retryAt)}</Fact>
+        )}
       </section>
+      {error === undefined ? null : <Notice type="error">{formatSentence(error.message)}</Notice>}
+      {mayRenew ? (
+        <div class="actions">
+          <button type="button" onClick={() => setAsked(true)}>
+            {action}
+          </button>
+        </div>
+      ) : null}
+      {isAsked ? (
+        <Confirm
+          title={`Renew ${name}`}
+          action={action}
+          onConfirm={renew}
+          onClose={() => setAsked(false)}
+        >
+          <p>
+            The cluster orders a new certificate with a new key. Each order counts towards the rate
+            limits of the authority.
+          </p>
+        </Confirm>
+      ) : null}
     </>
   )
 }

@@ -13,7 +13,7 @@ import { DeleteButton } from './delete-button.tsx'
 import { Gone } from './gone.tsx'
 import { ADD, addTitle } from './kind-page.tsx'
 
-/** Kinds that have a page of their own, or that nobody writes by hand. */
+/** Kinds that have a page of their own. */
 const ELSEWHERE: readonly Kind[] = [
   'Api',
   'Upstream',
@@ -23,12 +23,11 @@ const ELSEWHERE: readonly Kind[] = [
   'Secret',
   'Token',
   'Revocation',
-  'Purge',
-  'Rollout',
-  'StagedChange',
 ]
 
-const SHOWN = KIND_NAMES.filter((kind) => !ELSEWHERE.includes(kind))
+const SHOWN = KIND_NAMES.filter(
+  (kind) => !ELSEWHERE.includes(kind) && !('writtenBy' in KINDS[kind]),
+)
 
 /** `#/definitions/KINDS/NAME`: the kinds without a page of their own. */
 export function DefinitionsPage({ path: [plural, name] }: PageProps) {

@@ -1,6 +1,6 @@
 import { CircleAlert, CircleCheck, Info, TriangleAlert } from 'lucide-preact'
 import { useState } from 'preact/hooks'
-import type { CertificateStatus } from '../../shared/api/certificates.ts'
+import type { CertificateStatus, SecretStatus } from '../../shared/api/certificates.ts'
 import type { Cluster } from '../../shared/api/cluster.ts'
 import type { FleetTarget, GatewayList } from '../../shared/api/gateways.ts'
 import type { RolloutStatus } from '../../shared/api/rollouts.ts'
@@ -10,6 +10,7 @@ import { EXTENSIONS, type Problem } from '../shell/extensions.tsx'
 import { href } from '../shell/router.ts'
 import {
   certificateProblems,
+  secretProblems,
   gatewayProblems,
   nodeProblems,
   rolloutProblems,
@@ -69,6 +70,7 @@ function useProblems({ cluster, gateways }: FleetProps) {
     on: ['Certificate'],
     everyMs: 60_000,
   })
+  const secrets = useApi<List<SecretStatus>>('v1/secret-status', { on: ['Secret'] })
   const rollouts = useApi<List<RolloutStatus>>('v1/rollouts', { on: ['Rollout'] })
   const added = EXTENSIONS.map((each) => (each.useProblems === undefined ? [] : each.useProblems()))
   const problems: Problem[] = [
@@ -77,10 +79,11 @@ function useProblems({ cluster, gateways }: FleetProps) {
     ...targetProblems(targets.data?.items ?? []),
     ...gatewayProblems(gateways?.items ?? []),
     ...certificateProblems(certificates.data?.items ?? []),
+    ...secretProblems(secrets.data?.items ?? []),
     ...rolloutProblems(rollouts.data?.items ?? []),
   ]
   // A token that may not read a list cannot act on its problems either.
-  const isLoaded = [targets, certificates, rollouts].every(
+  const isLoaded = [targets, certificates, secrets, rollouts].every(
     ({ data, error }) => data !== null || error?.status === 403,
   )
   return {

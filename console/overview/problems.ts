@@ -1,4 +1,4 @@
-import type { CertificateStatus } from '../../shared/api/certificates.ts'
+import type { CertificateStatus, SecretStatus } from '../../shared/api/certificates.ts'
 import type { Cluster } from '../../shared/api/cluster.ts'
 import type { FleetTarget, Gateway } from '../../shared/api/gateways.ts'
 import type { RolloutStatus } from '../../shared/api/rollouts.ts'
@@ -120,12 +120,19 @@ export function targetProblems(targets: readonly FleetTarget[]): readonly Proble
   })
 }
 
-/** Certificates that are invalid, or expire soon. */
+/** Certificates that are invalid, expire soon, or cannot be renewed. */
 export function certificateProblems(
   certificates: readonly CertificateStatus[],
 ): readonly Problem[] {
-  return certificates.flatMap(({ name, state, validTo, hosts }) => {
-    if (state === 'valid') return []
+  return certificates.flatMap(({ name, state, validTo = '', hosts, error }) => {
+    if (error !== undefined)
+      return {
+        severity: state === 'valid' ? 'warning' : 'bad',
+        title: `Certificate ${name} cannot be ${state === 'pending' ? 'issued' : 'renewed'}`,
+        detail: formatSentence(error.message),
+        href: href(['certificates', name]),
+      }
+    if (state === 'valid' || state === 'pending') return []
     const verb = state === 'expired' ? 'expired' : 'expires'
     return {
       severity: state === 'expiring' ? 'warning' : 'bad',
@@ -134,6 +141,20 @@ export function certificateProblems(
       href: href(['certificates', name]),
     }
   })
+}
+
+/** Secrets whose store cannot be read, as one problem for each reason. */
+export function secretProblems(secrets: readonly SecretStatus[]): readonly Problem[] {
+  const failing = secrets.filter(({ error }) => error !== undefined)
+  return Array.from(
+    Map.groupBy(failing, ({ error }) => error?.message ?? ''),
+    ([message, own]) => ({
+      severity: 'warning',
+      title: `${own.length === 1 ? 'Secret' : 'Secrets'} ${formatSome(own.map(({ name }) => name))} cannot be refreshed`,
+      detail: `${formatSentence(message)} The last value stays in use.`,
+      href: href(['cluster', 'secrets']),
+    }),
+  )
 }
 
 /** Rollouts in progress, and the latest one if it was halted within the last hour. */

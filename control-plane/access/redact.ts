@@ -1,4 +1,5 @@
 import { hashPathsOf, secretPathsOf, type Definition } from '../../shared/definitions/kinds.ts'
+import { withoutManaged } from '../../shared/definitions/managed.ts'
 import {
   fingerprintOf,
   isSealed,
@@ -17,13 +18,14 @@ export function holdsSecrets({ kind }: Pick<Definition, 'kind'>): boolean {
 }
 
 /**
- * Returns the definition with its secrets redacted. With `mark`, hashes of keys and passwords are redacted too. Returns
+ * Returns the definition with its secrets redacted, and without managed contents. With `mark`, hashes of keys and passwords are redacted too. Returns
  * the same object if there is nothing to redact.
  */
 export function redact<T extends Pick<Definition, 'kind' | 'spec'>>(
-  definition: T,
+  stored: T,
   mark: MarkOfHash | null,
 ): T {
+  const definition = withoutManaged(stored)
   const { kind } = definition
   const spec = mapSecrets(definition.spec, secretPathsOf(kind), (value) =>
     isSealed(value) ? { redacted: fingerprintOf(value) } : UNSEALED,

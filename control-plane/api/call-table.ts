@@ -1,4 +1,4 @@
-import { CERTIFICATE_STATUS_CALL } from './definitions/certificate-status.ts'
+import { CERTIFICATE_STATUS_CALL, SECRET_STATUS_CALL } from './definitions/certificate-status.ts'
 import { CLUSTER_CALLS } from './cluster/cluster.ts'
 import { CREDENTIAL_CALLS } from './definitions/consumer-credentials.ts'
 import type { Call } from './calls.ts'
@@ -42,6 +42,7 @@ export function apiCalls(): readonly Call[] {
     WATCH_CALL,
     EXPLAIN_CALL,
     CERTIFICATE_STATUS_CALL,
+    SECRET_STATUS_CALL,
     PURGE_CALL,
     RESEAL_CALL,
     TOKEN_CALL,

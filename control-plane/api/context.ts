@@ -18,6 +18,7 @@ import type { RolloutBoard } from '../fleet/rollout.ts'
 import type { UnauthenticatedConnections } from '../base/unauthenticated-connections.ts'
 import type { UsageRelay } from './gateways/usage-relay.ts'
 import type { TestResult } from '../../shared/api/test-requests.ts'
+import type { WriteHook } from './definitions/managed.ts'
 import type { ApiTls } from './tls.ts'
 import type { WatchHub } from './watch/watch-hub.ts'
 
@@ -51,6 +52,8 @@ export type ApiContext = {
   readonly tls: ApiTls | null
   readonly renewals: RenewalTable
   readonly metrics: Metrics
+  /** Extensions add theirs when they start. */
+  readonly writeHooks: WriteHook[]
   /** The value of `--cluster-name`. */
   readonly clusterName: string | null
   /** Null if users log in with tokens only. */

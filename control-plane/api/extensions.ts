@@ -2,6 +2,7 @@ import type { Registry } from 'prom-client'
 import * as extensions from '../../extensions/list.ts'
 import type { Alarms } from '../../shared/alarms.ts'
 import { describeError } from '../../shared/errors.ts'
+import type { TargetGuard } from '../../shared/net/target-guard.ts'
 import type { CheckedServerOptions } from '../options.ts'
 import type { Call } from './calls.ts'
 import type { ApiContext } from './context.ts'
@@ -13,6 +14,8 @@ export type ExtensionHost = {
   readonly options: CheckedServerOptions & Readonly<Record<string, unknown>>
   readonly alarms: Alarms
   readonly tls: ApiTls | null
+  /** For connections to URLs from definitions. */
+  readonly guard: TargetGuard
 }
 
 /** Work that only the leader does, every `everyMs`. Runs of one task never overlap on a node. Failures are logged. */

@@ -229,6 +229,7 @@ function createRoom(options: ApiOptions, guard: TargetGuard): ApiResources {
     forwarder,
     usage,
     renewals: new RenewalTable(),
+    writeHooks: [],
     metrics,
     isDiskFull: () => options.disk?.space.look() === 'none',
     scrub: () => options.scrub?.() ?? NOT_SCRUBBED,
@@ -239,7 +240,7 @@ function createRoom(options: ApiOptions, guard: TargetGuard): ApiResources {
     isClosed: () => isClosed,
   }
   const extensions = new AsyncDisposableStack()
-  const host = { options: options.node, alarms: options.alarms, tls: tls ?? null }
+  const host = { options: options.node, alarms: options.alarms, tls: tls ?? null, guard }
   return {
     api,
     certificates,

@@ -22,6 +22,7 @@ import { type Call, type Incoming, rawCall, forwarded } from './calls.ts'
 import { noteWritten } from './audit.ts'
 import { parseBody } from './bodies/body-syntax.ts'
 import { parseBodyOf } from './input.ts'
+import { runWriteHooks, type WriteHook } from './definitions/managed.ts'
 import { readBody } from './bodies/body.ts'
 import { ALL_GROUPS } from '../../shared/groups.ts'
 import { CONSUMERS } from '../../shared/routing/groups/references.ts'
@@ -38,6 +39,7 @@ const AUDITED_BYTES_MAX = 64 * 1024
 export type WritePlan<Body = Readonly<Record<string, unknown>>> = {
   readonly action: WriteRequest['action']
   readonly rollout?: WriteRequest['rollout']
+  readonly managed?: WriteRequest['managed']
   readonly message?: string | null | undefined
   readonly ifConfigRevision?: number | null | undefined
   /** Prefix of issue paths that the client does not know, such as `operations.0`. */
@@ -65,6 +67,7 @@ type WriteContext = {
   readonly forwarder: Pick<ApiContext['forwarder'], 'carryOut'>
   readonly bounds: Pick<ApiContext['bounds'], 'catchUpMs'>
   readonly hub: { readonly groups: Pick<GroupFeeds, 'settled' | 'index'> }
+  readonly writeHooks?: readonly WriteHook[]
 }
 
 /** A write whose body was read but not parsed. */
@@ -199,7 +202,8 @@ async function writeHere(
   const request = { key, author, origin, message, action, rollout, ...how }
   let written: WriteResponse
   try {
-    written = await api.plane.write(request)
+    const managed = plan.managed ?? (await runWriteHooks(api.writeHooks ?? [], action, caller))
+    written = await api.plane.write({ ...request, managed })
   } catch (error) {
     if (plan.reword !== undefined) throw plan.reword(error)
     throw plan.hiddenPath === undefined ? error : withoutPath(error, plan.hiddenPath)

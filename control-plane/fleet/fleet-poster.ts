@@ -1,4 +1,8 @@
+import { X509Certificate } from 'node:crypto'
+import { isDeepStrictEqual } from 'node:util'
+import { isSealed } from '../../shared/definitions/secrets/secret-values.ts'
 import type { SealKeys } from '../../shared/definitions/secrets/seal.ts'
+import { managedFieldsOf, managerOf } from '../../shared/definitions/managed.ts'
 import type { WebhookSpec } from '../../shared/definitions/webhook.ts'
 import { describeError, isRaftwayError } from '../../shared/errors.ts'
 import type { Logger } from '../../shared/logger.ts'
@@ -116,6 +120,7 @@ export class FleetPoster {
       const events = records.flatMap((record) => [
         changeEvent(clusterId, record),
         ...rolloutEvents(clusterId, record),
+        ...managedEvents(clusterId, record),
       ])
       return { events, upTo: records.at(-1)?.revision ?? upTo, dropped: 0 }
     } catch (error) {
@@ -136,6 +141,47 @@ function rolloutEvents(clusterId: string, record: HistoryRecord): readonly Fleet
     const id = idOf(clusterId, 'rollout-changed', String(revision))
     const about = { rollout: after.name, ...progress, revision, author, message }
     return { id, event: 'rollout-changed', ...about, at: new Date(atMs).toISOString() } as const
+  })
+}
+
+/** Reports new contents of managed definitions, and each failed attempt that was recorded. */
+function managedEvents(clusterId: string, record: HistoryRecord): readonly FleetEvent[] {
+  const { revision, atMs, changes } = record
+  return changes.flatMap(({ kind, name, before, after }) => {
+    const source = after === null ? null : managerOf(after)
+    if (before === null || after === null || source === null) return []
+    const [was, is] = [managedFieldsOf(before), managedFieldsOf(after)]
+    const subject = kind === 'Secret' ? 'secret' : 'certificate'
+    const eventOf = (event: FleetEvent['event'], about: object): FleetEvent[] => {
+      const id = idOf(clusterId, event, `${name}/${revision}`)
+      return [
+        {
+          id,
+          event,
+          [subject]: name,
+          source,
+          ...about,
+          revision,
+          at: new Date(atMs).toISOString(),
+        },
+      ]
+    }
+    const error = is.status?.error
+    if (error !== undefined && !isDeepStrictEqual(error, was.status?.error)) {
+      const { message: reason, ...times } = error
+      return eventOf(`${subject}-failed`, { reason, ...times })
+    }
+    if (is.certificate !== undefined && is.certificate !== was.certificate) {
+      const expiresAt = new X509Certificate(is.certificate).validToDate.toISOString()
+      return eventOf('certificate-renewed', { expiresAt })
+    }
+    // Only the leader's own writes have no origin. A reseal changes the sealed text too.
+    const isRotated =
+      isSealed(is.value) &&
+      isSealed(was.value) &&
+      is.value.sealed !== was.value.sealed &&
+      record.origin === undefined
+    return isRotated ? eventOf('secret-rotated', {}) : []
   })
 }
 

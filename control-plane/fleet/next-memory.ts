@@ -1,4 +1,4 @@
-import type { FleetEventName } from '../../shared/events.ts'
+import { HISTORY_EVENTS, type FleetEventName } from '../../shared/events.ts'
 import type { FleetCondition, FleetEventState } from '../ports.ts'
 
 /** Maximum events queued for Webhooks. Beyond this, the oldest are dropped and counted. */
@@ -81,10 +81,9 @@ export function nextMemory(
     const known = before?.webhooks[name]
     const delivered = deliveredTo(name)
     const dropped = (known?.dropped ?? 0) - delivered.dropped + (lost.get(name) ?? 0)
-    const revision =
-      events.includes('definition-changed') || events.includes('rollout-changed')
-        ? Math.max(known?.revision ?? asked, delivered.revision)
-        : null
+    const revision = HISTORY_EVENTS.some((event) => events.includes(event))
+      ? Math.max(known?.revision ?? asked, delivered.revision)
+      : null
     return [name, { revision, dropped }] as const
   })
   return {

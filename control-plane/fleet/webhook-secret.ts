@@ -4,7 +4,7 @@ import { maySendTo } from '../../shared/definitions/secrets/secret-hosts.ts'
 import type { WebhookSpec } from '../../shared/definitions/webhook.ts'
 import type { StateReader } from '../ports.ts'
 
-/** The Authorization header that a Webhook requires, or null. Throws if its Secret is not available. */
+/** The value of the Secret in `authorization`, which is sent to `url`, or null. Throws if its Secret is not available. */
 export function authorizationOf(
   { authorization, url }: Pick<WebhookSpec, 'authorization' | 'url'>,
   { state, sealKeys }: { readonly state: Pick<StateReader, 'get'>; readonly sealKeys: SealKeys },

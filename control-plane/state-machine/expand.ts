@@ -12,6 +12,7 @@ import {
   inputOf,
   writerOf,
 } from '../../shared/definitions/kinds.ts'
+import { managerOf, withManaged, withStoredContents } from '../../shared/definitions/managed.ts'
 import { RaftwayError, type Issue } from '../../shared/errors.ts'
 import { ISSUES_MAX, OPERATIONS_PER_TRANSACTION_MAX } from '../../shared/limits.ts'
 import { withUses } from '../../shared/callers/token-uses.ts'
@@ -52,7 +53,8 @@ export function* expandAction(
   {
     action,
     scope,
-  }: Pick<WriteRequest, 'scope'> & {
+    managed,
+  }: Pick<WriteRequest, 'scope' | 'managed'> & {
     readonly action: Exclude<WriteRequest['action'], { readonly type: 'end-rollout' }>
   },
   config: ConfigView,
@@ -61,7 +63,7 @@ export function* expandAction(
   switch (action.type) {
     case 'operations':
       return withinBound(
-        yield* wanted(config, yield* storedOperations(config, action.operations)),
+        yield* wanted(config, yield* storedOperations(config, action.operations, managed)),
         yield* pathsOf(action.operations.map(subject), 'operations'),
       )
     case 'edit': {
@@ -78,14 +80,16 @@ export function* expandAction(
       const paths = yield* pathsOf(action.definitions, 'definitions')
       // An exported config may contain such definitions. They are left unchanged.
       const own = action.definitions.filter(({ kind }) => writerOf(kind) === null)
-      const definitions = yield* mapInSteps(own, (each) => asStored(config, each))
+      const definitions = yield* mapInSteps(own, (each) => asStored(config, each, managed))
       return withinBound(yield* difference(config, definitions, scope), paths)
     }
     case 'rollback': {
       assert(configAtRollback !== null, 'a rollback comes with the config that it asks for')
       const then = configAtRollback.filter(isReplaced)
-      const definitions =
-        action.access === true ? then.map(inputOf) : yield* rolledBack(config, then)
+      const restored = action.access === true ? then.map(inputOf) : yield* rolledBack(config, then)
+      const definitions = restored.map((each) =>
+        managerOf(each) === null ? each : asStored(config, each),
+      )
       return withinBound(yield* difference(config, definitions), new Map())
     }
     default:
@@ -104,20 +108,36 @@ function withinBound(
   throw new RaftwayError('INVALID_REQUEST', detail)
 }
 
-function* storedOperations(
+const KINDS_WITH_STORED_DATA: readonly Kind[] = ['Token', 'Consumer', 'Secret', 'Certificate']
+
+/** Adds to each put what the cluster itself has stored in the definition. Yields after each operation. */
+export function* storedOperations(
   config: ConfigView,
   operations: readonly AskedOperation[],
+  managed?: WriteRequest['managed'],
 ): Generator<undefined, readonly AskedOperation[]> {
-  // Most writes contain neither.
-  if (!operations.some((each) => ['Token', 'Consumer'].includes(subject(each).kind)))
+  if (!operations.some((each) => KINDS_WITH_STORED_DATA.includes(subject(each).kind)))
     return operations
   return yield* mapInSteps(operations, (each) =>
-    each.op === 'delete' ? each : { ...each, definition: asStored(config, each.definition) },
+    each.op === 'delete'
+      ? each
+      : { ...each, definition: asStored(config, each.definition, managed) },
   )
 }
 
-/** Keeps data that the cluster adds itself if the new definition omits it: the users of a token, and a Consumer's access. */
-function asStored(config: ConfigView, definition: DefinitionInput): DefinitionInput {
+/** Keeps data that the cluster adds itself if the new definition omits it: the users of a token, a Consumer's access, and managed contents. */
+function asStored(
+  config: ConfigView,
+  definition: DefinitionInput,
+  managed?: WriteRequest['managed'],
+): DefinitionInput {
+  if (managerOf(definition) !== null) {
+    const { kind, name } = definition
+    const fields = managed?.get(definitionKey(kind, name))
+    return fields === undefined
+      ? withStoredContents(definition, config.get(kind, name))
+      : withManaged(definition, fields)
+  }
   if (definition.kind === 'Consumer') {
     const current = config.get('Consumer', definition.name)
     const before = current?.kind === 'Consumer' ? current.spec : undefined

@@ -1,5 +1,6 @@
 import { definitionKey } from '../../shared/changes.ts'
 import type { Definition, Kind } from '../../shared/definitions/kinds.ts'
+import { secretUsesOf } from '../../shared/definitions/secrets/secret-uses.ts'
 import { ALL_GROUPS, shareGroup, groupsText } from '../../shared/groups.ts'
 import {
   CONSUMER_SECRETS,
@@ -37,8 +38,19 @@ export function* groupRuleIssues(
   const written = new Map(
     changes.map(({ kind, name, after }) => [definitionKey(kind, name), after?.value]),
   )
+  // No gateway receives the Secrets of a Certificate, but they belong to its groups.
+  const owners = Map.groupBy(
+    config
+      .listOf('Certificate')
+      .flatMap((each) => secretKeysOf(each).map((key) => ({ key, groups: groupsOf(each) ?? [] }))),
+    ({ key }) => key,
+  )
   const rules: Rules = {
     ...groups,
+    receiving: (key) => [
+      ...groups.receiving(key),
+      ...(owners.get(key) ?? []).flatMap((each) => each.groups),
+    ],
     written,
     selecting: [...config.listOf('Sink'), ...config.listOf('Webhook')],
     find(key) {
@@ -101,6 +113,7 @@ function orphanIssueOf(api: string, rules: Rules) {
 
 /** The keys that a definition brings to its gateways. Any group may authenticate Consumers by their hashes. */
 function neededKeys(definition: Definition, { selecting }: Rules): readonly string[] {
+  if (definition.kind === 'Certificate') return secretKeysOf(definition)
   if (definition.kind !== 'Api') return referencedKeys(definition)
   const selected = selecting.filter((each) => {
     const selector = selectorOf(each)
@@ -111,6 +124,10 @@ function neededKeys(definition: Definition, { selecting }: Rules): readonly stri
     ...keysOfPlugins(definition.spec, {}).filter((key) => key !== CONSUMERS),
     ...selected.map(({ kind, name }) => definitionKey(kind, name)),
   ]
+}
+
+function secretKeysOf(definition: Definition): readonly string[] {
+  return secretUsesOf(definition).map(({ secret }) => definitionKey('Secret', secret))
 }
 
 /** The groups that a definition applies to, regardless of references to it. */

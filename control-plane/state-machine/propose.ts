@@ -12,7 +12,7 @@ import { runToEnd } from '../../shared/steps.ts'
 import type { OperationResult, StoredChange, WriteCommand, WriteRequest } from '../ports.ts'
 import { operationText } from './command.ts'
 import { clashesOf, credentialChangesOf } from './credentials.ts'
-import { expandAction, type Expanded } from './expand.ts'
+import { expandAction, storedOperations, type Expanded } from './expand.ts'
 import { levelInSteps } from './feature-level.ts'
 import { keyReused } from './idempotency.ts'
 import { Overlay } from './overlay.ts'
@@ -187,14 +187,20 @@ export class WritePlanner {
   *#planOnce(request: WriteRequest, context: PlanContext): Generator<undefined, Plan> {
     const repeat = this.#findRepeat(context)
     if (repeat !== null) return repeat
-    const { action, scope, rollout } = request
+    const { action, scope, rollout, managed } = request
     if (scope !== undefined) {
       yield* refuseOutOfScope(action, scope, (kind, name) => this.#overlay.get(kind, name))
     }
     const expanded =
       action.type === 'end-rollout'
-        ? { operations: endingOperations(action, this.#overlay), paths: new Map<string, string>() }
-        : yield* expandAction({ action, scope }, this.#overlay, context.configAtRollback)
+        ? {
+            operations: yield* storedOperations(
+              this.#overlay,
+              endingOperations(action, this.#overlay),
+            ),
+            paths: new Map<string, string>(),
+          }
+        : yield* expandAction({ action, scope, managed }, this.#overlay, context.configAtRollback)
     const plan = yield* this.#check(request, context, expanded)
     if (rollout === undefined || plan.command === null) return plan
     // The change is valid as a whole. Now only its start is written.

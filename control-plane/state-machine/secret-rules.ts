@@ -90,7 +90,7 @@ export function* secretRuleIssues(
 }
 
 /**
- * Secrets that changed Sinks reference but that do not exist. Without its Secret, a Sink would accumulate records on gateway disks
+ * Secrets that changed Sinks and Certificates reference but that do not exist. Without its Secret, a Sink would accumulate records on gateway disks
  * until an operator notices.
  */
 export function missingSecretIssues(
@@ -103,7 +103,7 @@ export function missingSecretIssues(
   const exists = (name: string): boolean =>
     written.has(name) ? written.get(name) !== null : find('Secret', name) !== undefined
   return changes.flatMap(({ kind, name, after }) => {
-    if (kind !== 'Sink' || after === null) return []
+    if ((kind !== 'Sink' && kind !== 'Certificate') || after === null) return []
     const places = new Map(secretUsesOf(after.value).map(({ path, secret }) => [path, secret]))
     return [...places].flatMap(([path, secret]) => {
       if (exists(secret)) return []

@@ -16,6 +16,7 @@ const SECTIONS = [
   'Access records and metrics',
   'Cluster and admin API',
   'Rollouts',
+  'Certificates',
   'Command line',
 ]
 

@@ -11,6 +11,8 @@ import { findFiles, holdsNothing, readText } from '../../shared/documents/read-f
 import { splitText } from '../../shared/documents/split-text.ts'
 import { withJsonDocuments } from '../../shared/openapi/json-text.ts'
 import { ConfigHash } from '../../shared/config-hash.ts'
+import { managedFieldsOf, managerOf, withManaged } from '../../shared/definitions/managed.ts'
+import { membersOf } from '../../shared/text/json.ts'
 import { parseDefinition, withRevision } from '../../shared/definitions/parse.ts'
 import type { Definition } from '../../shared/definitions/kinds.ts'
 import { describeError, isRaftwayError, RaftwayError } from '../../shared/errors.ts'
@@ -181,7 +183,7 @@ async function loadFiles(files: readonly string[]): Promise<Loaded> {
     for (const { value: given, place } of split.candidates) {
       const { value, issues: faults } = withJsonDocuments(given)
       const parsed =
-        faults.length > 0 ? ({ ok: false, issues: faults } as const) : parseDefinition(value)
+        faults.length > 0 ? ({ ok: false, issues: faults } as const) : parseWithContents(value)
       if (parsed.ok)
         placed.push({ definition: withRevision(parsed.value, numbersOf(value)), place })
       else issues.push(...parsed.issues.map((issue) => ({ ...issue, place: place(issue.path) })))
@@ -194,6 +196,19 @@ async function loadFiles(files: readonly string[]): Promise<Loaded> {
     if (!compiled.ok) issues.push(...placeIssues(compiled.issues, placed))
   }
   return { definitions, issues }
+}
+
+/** A managed definition has contents only if a node wrote the file. They are checked when a worker adopts them. */
+function parseWithContents(value: unknown): ReturnType<typeof parseDefinition> {
+  const parsed = parseDefinition(value)
+  if (!parsed.ok || managerOf(parsed.value) === null) return parsed
+  const { spec, revision } = membersOf(value)
+  const fields = managedFieldsOf({ kind: parsed.value.kind, spec })
+  if (revision !== undefined)
+    return { ok: true, value: withManaged(parsed.value, { ...fields, status: undefined }) }
+  const message =
+    'has `acme` or `from`, which need a cluster: write the value, or the certificate and its key, into the file'
+  return { ok: false, issues: [{ path: 'spec', message }] }
 }
 
 /** Selects the same definitions as a node would. */

@@ -1,7 +1,8 @@
+import { readFileSync } from 'node:fs'
 import { availableParallelism } from 'node:os'
 import { deniedNetworks } from '../../shared/addresses/denied-targets.ts'
 import type { SealKeys } from '../../shared/definitions/secrets/seal.ts'
-import { RaftwayError, type Issue } from '../../shared/errors.ts'
+import { RaftwayError, type Issue, describeError } from '../../shared/errors.ts'
 import {
   HOST_CHARS_MAX,
   LABELS_MAX,
@@ -77,6 +78,13 @@ const OWN_OPTIONS = {
     type: 'text',
     parse: parseAddress,
     description: 'HOST:PORT for TLS traffic, with the Certificates of the cluster; default none',
+  },
+  httpsCertificate: {
+    type: 'text',
+    needs: 'https',
+    parse: readPair,
+    description:
+      'PEM file with a certificate and its key, for hosts that no Certificate serves; read once, at the start',
   },
   status: {
     type: 'text',
@@ -416,4 +424,17 @@ function faultOfOption(
   const issues: Issue[] = []
   readOptions({ default: spec }, {}, issues)
   return issues[0] === undefined ? null : `the default ${issues[0].message}`
+}
+
+/** Returns the text of a PEM file, if it has a certificate and its key. */
+function readPair(file: string): string | Invalid {
+  try {
+    const pem = readFileSync(file, 'utf8')
+    process.getBuiltinModule('node:tls').createSecureContext({ cert: pem, key: pem })
+    return pem
+  } catch (error) {
+    return new Invalid(
+      `cannot read a certificate and its key from ${file}: ${describeError(error)}`,
+    )
+  }
 }

@@ -67,6 +67,7 @@ import { subrequests } from '../request/forward/subrequest.ts'
 import type { RequestServices } from '../request/services.ts'
 import { RecentTraffic } from '../base/metrics/recent-traffic.ts'
 import { changesRoutes } from '../base/definition-text.ts'
+import { HttpChallenges } from '../request/http-challenges.ts'
 
 /** How often a worker reports usage, while there is any. */
 export const USAGE_REPORT_MS = 100
@@ -162,6 +163,7 @@ function makeWorker(host: Host, optional: Optional) {
     records,
     events,
     tracer,
+    challenges: new HttpChallenges(),
     requestIds: new RequestIds(),
     hold: new RequestHold(),
     traffic: new RecentTraffic(now()),
@@ -295,6 +297,7 @@ function change(parts: Parts, message: Change, puts: readonly string[]): void {
   if (message.consumers !== null) consumers.adopt(message.to.step, message.consumers)
   const closed = secrets.adopt(puts, message.deletes)
   services.onConfig(puts)
+  parts.challenges.adopt(puts, message.deletes)
   const unusable = tls?.certificates.adopt(puts, message.deletes) ?? []
   const quarantined = [...adopter.adopt(puts, message.deletes), ...unusable, ...closed]
   current.revision = message.to.revision
@@ -402,6 +405,7 @@ async function loadOptional({ start, tell }: Host): Promise<Optional> {
         ? null
         : new accepting.TlsAcceptor(settings.sealKeys, tls.ticketKeys, metrics, {
             epochMs,
+            fallback: settings.httpsCertificate,
             warn: (fields, message) => tell('warn', fields, message),
           }),
     limitStore,

@@ -36,6 +36,8 @@ export function matchStage(context: RequestContext, services: RequestServices): 
   if (exchange.path === '*') return SERVER_OPTIONS
   // RFC 9110 9.3.8: the response would show header fields that the gateway added.
   if (exchange.method === 'TRACE') return NO_TRACE
+  const challenge = services.challenges.replyTo(exchange.path)
+  if (challenge !== undefined) return challenge
   const hasDots = hasDotSegment(exchange.path)
   if (!current.hasConfig) return hasDots ? refuseDots(context, services) : NO_CONFIG
   const { table } = current

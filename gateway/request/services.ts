@@ -4,6 +4,7 @@ import type { Tracer } from './tracing/tracer.ts'
 import type { LiveUpstreams } from '../upstream/live-upstreams.ts'
 import type { Tunnels } from './forward/tunnels.ts'
 import type { SharedServices } from './phases/plugin.ts'
+import type { HttpChallenges } from './http-challenges.ts'
 import type { Plugins } from './phases/route-plugins.ts'
 import type { RequestHold } from './request-hold.ts'
 import type { RequestIds } from './request-id.ts'
@@ -14,6 +15,7 @@ import type { RecentTraffic } from '../base/metrics/recent-traffic.ts'
 export type RequestServices = SharedServices & {
   readonly plugins: Pick<Plugins, 'of' | 'ofNoRoute' | 'ofUpstream' | 'withUpstream'>
   readonly upstreams: LiveUpstreams
+  readonly challenges: HttpChallenges
   readonly tunnels: Tunnels
   readonly routeDrain: RouteDrain
   readonly records: Recorder

@@ -2,7 +2,15 @@ import { z } from 'zod'
 import { READ_QUERY, timeSchema } from './common.ts'
 import { type ResponseOf, defineContracts } from './contract.ts'
 
-/** What nodes know about Certificates, beyond their definitions. */
+const MANAGED = {
+  source: z.string().describe('Where the contents come from: `acme`, `vault`, `file` or `env`.'),
+  error: z
+    .strictObject({ message: z.string(), since: timeSchema, retryAt: timeSchema.optional() })
+    .optional()
+    .describe('Why the last attempt to get new contents failed. The earlier ones stay in use.'),
+}
+
+/** What nodes know about Certificates and Secrets, beyond their definitions. */
 export const CERTIFICATES = defineContracts('Definitions', {
   listCertificateStatus: {
     route: 'GET /v1/certificate-status',
@@ -14,15 +22,33 @@ export const CERTIFICATES = defineContracts('Definitions', {
         z.strictObject({
           name: z.string(),
           hosts: z.array(z.string()).describe('The hosts that it is served for.'),
-          issuer: z.string(),
-          validFrom: timeSchema,
-          validTo: timeSchema,
-          fingerprint: z.string().describe('SHA-256, in hex.'),
+          issuer: z.string().optional(),
+          validFrom: timeSchema.optional(),
+          validTo: timeSchema.optional(),
+          fingerprint: z.string().optional().describe('SHA-256, in hex.'),
           state: z
-            .enum(['valid', 'expiring', 'expired', 'not yet valid'])
+            .enum(['valid', 'expiring', 'expired', 'not yet valid', 'pending'])
             .describe(
-              '`expiring`: less than 30 days and less than a third of its lifetime are left.',
+              '`expiring`: less than 30 days and less than a third of its lifetime are left, and no renewal is planned. `pending`: there is no certificate for all hosts yet.',
             ),
+          source: MANAGED.source.optional(),
+          error: MANAGED.error,
+          renewsAt: timeSchema.optional().describe('When the cluster plans to renew it.'),
+        }),
+      ),
+    }),
+  },
+  listSecretStatus: {
+    route: 'GET /v1/secret-status',
+    need: { right: 'read', kind: 'Secret' },
+    summary: 'List the Secrets that are read from a store, each with its last error',
+    query: READ_QUERY,
+    response: z.strictObject({
+      items: z.array(
+        z.strictObject({
+          name: z.string(),
+          fingerprint: z.string().optional().describe('Changes when the value changes.'),
+          ...MANAGED,
         }),
       ),
     }),
@@ -33,3 +59,6 @@ export const CERTIFICATES = defineContracts('Definitions', {
 export type CertificateStatus = ResponseOf<
   typeof CERTIFICATES.listCertificateStatus
 >['items'][number]
+
+/** The state of a Secret with `from`. */
+export type SecretStatus = ResponseOf<typeof CERTIFICATES.listSecretStatus>['items'][number]

@@ -1,7 +1,6 @@
 import { createPrivateKey, X509Certificate } from 'node:crypto'
-import { isIP } from 'node:net'
 import { readCertificate } from '../callers/certificate.ts'
-import { hostsOfCertificate } from './certificate-hosts.ts'
+import { coversHost, hostsOfCertificate } from './certificate-hosts.ts'
 import { describeError, type Issue } from '../errors.ts'
 
 /** Describes the first certificate of a PEM text that cannot be parsed. Null if there is none. */
@@ -40,7 +39,7 @@ export function certificateWarnings(
   spec: Parameters<typeof hostsOfCertificate>[0] & { readonly default?: boolean | undefined },
   nowMs: number,
 ): readonly Issue[] {
-  const [leaf, ...issuers] = readChain(spec.certificate).filter((each) => each !== null)
+  const [leaf, ...issuers] = readChain(spec.certificate ?? '').filter((each) => each !== null)
   if (leaf === undefined) return []
   const { validFromDate, validToDate } = leaf
   const warnings: string[] = []
@@ -52,15 +51,9 @@ export function certificateWarnings(
   const hosts = hostsOfCertificate(spec)
   if (hosts.length === 0 && spec.default !== true)
     warnings.push('covers no host, so it is never used: set `hosts` or `default`')
-  const isCovered = (host: string): boolean =>
-    (leaf.checkHost(host.replace('*', 'any-label')) ?? ipIn(leaf, host)) !== undefined
-  const uncovered = hosts.filter((host) => !isCovered(host))
+  const uncovered = hosts.filter((host) => !coversHost(leaf, host))
   if (uncovered.length > 0) warnings.push(`does not cover ${uncovered.join(', ')}`)
   return warnings.map((message) => ({ path: 'spec.certificate', message }))
-}
-
-function ipIn(leaf: X509Certificate, host: string): string | undefined {
-  return isIP(host) === 0 ? undefined : leaf.checkIP(host)
 }
 
 /** Parses each certificate of a PEM text. Damaged ones are null. OpenSSL silently skips those in a list of authorities. */

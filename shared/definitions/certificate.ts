@@ -1,4 +1,9 @@
+import { isIPv6 } from 'node:net'
 import { z } from 'zod'
+import type { Issue } from '../errors.ts'
+import { acmeIssues, acmeSchema } from './acme.ts'
+import type { ManagedStatus } from './managed.ts'
+import { certificateSourceSchema } from './secrets/source.ts'
 import { CERTIFICATE_CHARS_MAX, HOST_CHARS_MAX } from '../limits.ts'
 import { pairFault, pemFault } from './certificate-checks.ts'
 import { secretSchema } from './secrets/secret.ts'
@@ -16,57 +21,98 @@ export const pemSchema = z
   .max(CERTIFICATE_CHARS_MAX)
   .regex(/^\s*-----BEGIN CERTIFICATE-----/, 'must be certificates as PEM')
 
-/** The spec of a Certificate: what gateways present on their https port, and which client certificates they accept. */
-export const certificateSpecSchema = z
-  .strictObject({
-    groups: servingGroupsSchema,
-    hosts: z
-      .array(
-        z
-          .string()
-          .max(HOST_CHARS_MAX)
-          .regex(NAME, 'must be a host name, or "*.x" for one label before x'),
-      )
-      .min(1)
-      .max(HOSTS_PER_CERTIFICATE_MAX)
-      .optional()
-      .describe('Host names that use this certificate. Omitted: those in the certificate.'),
-    certificate: pemSchema.describe(
-      'The certificate, followed by its intermediate certificates, as PEM.',
-    ),
-    key: secretSchema.describe('Its private key as PEM. Sealed before it is stored, never shown.'),
-    default: z
-      .boolean()
-      .optional()
-      .describe('Also use it for clients that send no host name, or a host without a certificate.'),
-    minVersion: z.enum(['1.2', '1.3']).optional().describe('The oldest TLS version. Default 1.2.'),
-    ocsp: z
-      .string()
-      .max(OCSP_CHARS_MAX)
-      .regex(/^[A-Za-z0-9+/\s]+={0,2}\s*$/, 'must be base64')
-      .optional()
-      .describe('An OCSP response to staple, as DER in base64.'),
-    clients: z
-      .strictObject({
-        mode: z
-          .enum(['ask', 'require'])
-          .describe(
-            'ask: clients may present a certificate from these authorities. require: they must.',
-          ),
-        authorities: pemSchema.describe(
-          'The authorities whose certificates clients may present, as PEM.',
+const fieldsSchema = z.strictObject({
+  groups: servingGroupsSchema,
+  hosts: z
+    .array(
+      z
+        .string()
+        .max(HOST_CHARS_MAX)
+        .refine(
+          (host) => NAME.test(host) || (isIPv6(host) && !host.includes('%')),
+          'must be a host name, an IP address, or "*.x" for one label before x',
         ),
-      })
-      .optional()
-      .describe('Omitted: clients are not asked for certificates.'),
-  })
-  .superRefine(({ certificate, key, clients }, context) => {
-    const fault = pairFault(certificate, typeof key === 'string' ? key : null)
-    if (fault !== null)
-      context.addIssue({ code: 'custom', path: [fault.path], message: fault.message })
-    const message = clients === undefined ? null : pemFault(clients.authorities)
-    if (message !== null)
-      context.addIssue({ code: 'custom', path: ['clients', 'authorities'], message })
-  })
+    )
+    .min(1)
+    .max(HOSTS_PER_CERTIFICATE_MAX)
+    .optional()
+    .describe(
+      'Host names that use this certificate. Required with `acme` and `from`. Omitted: those in the certificate.',
+    ),
+  certificate: pemSchema
+    .optional()
+    .describe('The certificate, followed by its intermediate certificates, as PEM.'),
+  key: secretSchema
+    .describe('Its private key as PEM. Sealed before it is stored, never shown.')
+    .optional(),
+  acme: acmeSchema
+    .optional()
+    .describe(
+      'In place of `certificate` and `key`: the cluster orders and renews the certificate.',
+    ),
+  from: certificateSourceSchema
+    .optional()
+    .describe(
+      'In place of `certificate` and `key`: the leader reads both from a store, and follows changes.',
+    ),
+  default: z
+    .boolean()
+    .optional()
+    .describe('Also use it for clients that send no host name, or a host without a certificate.'),
+  minVersion: z.enum(['1.2', '1.3']).optional().describe('The oldest TLS version. Default 1.2.'),
+  ocsp: z
+    .string()
+    .max(OCSP_CHARS_MAX)
+    .regex(/^[A-Za-z0-9+/\s]+={0,2}\s*$/, 'must be base64')
+    .optional()
+    .describe('An OCSP response to staple, as DER in base64.'),
+  clients: z
+    .strictObject({
+      mode: z
+        .enum(['ask', 'require'])
+        .describe(
+          'ask: clients may present a certificate from these authorities. require: they must.',
+        ),
+      authorities: pemSchema.describe(
+        'The authorities whose certificates clients may present, as PEM.',
+      ),
+    })
+    .optional()
+    .describe('Omitted: clients are not asked for certificates.'),
+})
 
-export type CertificateSpec = z.infer<typeof certificateSpecSchema>
+/** The spec of a Certificate: what gateways present on their https port, and which client certificates they accept. */
+export const certificateSpecSchema = fieldsSchema.superRefine((spec, context) => {
+  const { clients } = spec
+  for (const { path, message } of contentIssues(spec))
+    context.addIssue({ code: 'custom', path: path.split('.'), message })
+  const message = clients === undefined ? null : pemFault(clients.authorities)
+  if (message !== null)
+    context.addIssue({ code: 'custom', path: ['clients', 'authorities'], message })
+})
+
+/** In the stored spec of a managed Certificate, the leader adds `certificate`, `key` and `status`: see `managed.ts`. */
+export type CertificateSpec = z.infer<typeof fieldsSchema> & { readonly status?: ManagedStatus }
+
+function contentIssues(spec: CertificateSpec): readonly Issue[] {
+  const { acme, from, hosts, certificate, key } = spec
+  if (acme === undefined && from === undefined) {
+    const message = 'is required, unless `acme` or `from` is set'
+    if (certificate === undefined) return [{ path: 'certificate', message }]
+    if (key === undefined) return [{ path: 'key', message }]
+    const fault = pairFault(certificate, typeof key === 'string' ? key : null)
+    return fault === null ? [] : [fault]
+  }
+  const manager = acme === undefined ? 'from' : 'acme'
+  const surplus = (['certificate', 'key', 'ocsp', 'from'] as const).filter(
+    (field) => field !== manager && spec[field] !== undefined,
+  )
+  return [
+    ...surplus.map((path) => ({
+      path,
+      message: `cannot be used with \`${manager}\`: remove one of them`,
+    })),
+    ...(hosts === undefined ? [{ path: 'hosts', message: `is required with \`${manager}\`` }] : []),
+    ...(acme === undefined ? [] : acmeIssues(acme, hosts ?? [])),
+  ]
+}

@@ -106,7 +106,7 @@ export const KINDS = {
     plural: 'certificates',
     summary:
       'A TLS certificate for the https port of gateways, and its client certificate requirements.',
-    secrets: [['key']],
+    secrets: [['key'], ['status', 'challenges', '*', 'key']],
   },
   Webhook: {
     plural: 'webhooks',
@@ -143,9 +143,11 @@ export const KINDS = {
     plural: 'stagedchanges',
     summary: 'One operation of a running rollout, which only its canaries apply.',
     writtenBy: 'POST /v1/rollouts',
-    secrets: [['definition', 'spec', 'key']],
+    secrets: [
+      ['definition', 'spec', 'key'],
+      ['definition', 'spec', 'status', 'challenges', '*', 'key'],
+    ],
   },
-  // oxlint-disable-next-line typescript/no-generated-empty-object-type -- empty until an extension adds a kind
   ...(Object.fromEntries<KindSpec>(EXTENSION_KINDS) as Record<ExtensionKind, KindSpec>),
 } as const satisfies Record<string, KindSpec>
 
@@ -177,7 +179,6 @@ export type DefinitionInput =
   | Named<'Purge', PurgeSpec>
   | Named<'Rollout', RolloutSpec>
   | Named<'StagedChange', StagedChangeSpec>
-  // oxlint-disable-next-line typescript/no-redundant-type-constituents -- never, until an extension adds a kind
   | { [K in ExtensionKind]: Named<K, Readonly<Record<string, unknown>>> }[ExtensionKind]
 
 /**

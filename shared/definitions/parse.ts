@@ -7,6 +7,8 @@ import { suggest, unknownField } from '../text/suggest.ts'
 import { isObject } from '../text/json.ts'
 import { labelsSchema, nameSchema } from './common.ts'
 import { placeOfField } from './field-paths.ts'
+import { managedFieldsOf, managerOf, withoutManaged } from './managed.ts'
+import { isSealed } from './secrets/secret-values.ts'
 import { check, type Checked } from './issues.ts'
 import {
   KIND_NAMES,
@@ -59,7 +61,8 @@ export function* parseDefinitionInSteps(
   checkName(given['name'], join(at, 'name'), issues)
   if (given['labels'] !== undefined)
     checkWith(labelsSchema, given['labels'], join(at, 'labels'), issues)
-  const spec = kind === null ? null : withoutShortForms(kind, given['spec'])
+  const spec =
+    kind === null ? null : withoutStoredContents(kind, withoutShortForms(kind, given['spec']))
   if (kind !== null) {
     checkWith(SPEC_SCHEMAS[kind], spec, join(at, 'spec'), issues)
     const found = yield* documentIssues(spec, join(at, 'spec'))
@@ -159,6 +162,14 @@ function checkWith(schema: z.ZodType, value: unknown, at: string, issues: Issue[
 
 function join(at: string, member: string): string {
   return at === '' ? member : `${at}.${member}`
+}
+
+/** The files of a node, and the texts that gateways get, have what the leader has added to a managed definition. It is ignored. */
+function withoutStoredContents(kind: Kind, spec: unknown): unknown {
+  const definition = { kind, spec }
+  if (!isObject(spec) || managerOf(definition) === null) return spec
+  const { value, key, status } = managedFieldsOf(definition)
+  return isSealed(value ?? key) || status !== undefined ? withoutManaged(definition).spec : spec
 }
 
 /**

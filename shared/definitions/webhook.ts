@@ -21,7 +21,7 @@ export const webhookSpecSchema = z.strictObject({
     .max(EVENT_NAMES.length)
     .describe(
       'Events to report. target-…, breaker-…, certificate-expires and counters-full come from gateways, quota, ' +
-        'leader-…, member-…, gateway-…, definition-… and backup-… from the cluster, the others from requests.',
+        'leader-…, member-…, gateway-…, definition-…, rollout-…, backup-…, secret-… and the other certificate-… from the cluster, the others from requests.',
     ),
   apis: z
     .array(nameSchema)

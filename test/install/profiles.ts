@@ -23,11 +23,14 @@ export const PROFILES: Readonly<Record<string, readonly string[]>> = {
   ci: CI,
   full: [
     ...CI,
+    'caddy',
     'grpc-interop',
     'kubernetes-node',
     'llama',
     'otel-collector',
+    'pebble',
     's3-versity',
+    'vault',
     ...RECIPES,
   ],
 }

@@ -9,8 +9,10 @@ const PARTS = [
   'plugins/cache',
   'plugins/model',
   'plugins/script',
+  'extensions/acme',
   'extensions/analytics',
   'extensions/importers',
+  'extensions/secret-stores',
 ]
 
 const wanted = process.argv

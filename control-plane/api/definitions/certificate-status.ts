@@ -1,7 +1,13 @@
 import { X509Certificate } from 'node:crypto'
-import { CERTIFICATES, type CertificateStatus } from '../../../shared/api/certificates.ts'
-import { hostsOfCertificate } from '../../../shared/definitions/certificate-hosts.ts'
+import {
+  CERTIFICATES,
+  type CertificateStatus,
+  type SecretStatus,
+} from '../../../shared/api/certificates.ts'
+import { coversHost, hostsOfCertificate } from '../../../shared/definitions/certificate-hosts.ts'
 import type { CertificateSpec } from '../../../shared/definitions/certificate.ts'
+import { managerOf } from '../../../shared/definitions/managed.ts'
+import { fingerprintOf, isSealed } from '../../../shared/definitions/secrets/secret-values.ts'
 import { sliced } from '../../../shared/process/slices.ts'
 import { rawCall, sendLong } from '../calls.ts'
 import { seenBy } from './shown.ts'
@@ -17,40 +23,64 @@ export const CERTIFICATE_STATUS_CALL = rawCall(CERTIFICATES.listCertificateStatu
   const items: CertificateStatus[] = []
   for await (const definition of sliced(state.view('Certificate'))) {
     if (definition.kind !== 'Certificate' || !sees(definition)) continue
-    const contents = contentsOf(definition.spec)
-    items.push({ name: definition.name, ...contents, state: stateOf(contents, api.clock.now()) })
+    const { name, spec } = definition
+    const { isPending, ...contents } = contentsOf(spec)
+    const { error, renewsAt } = spec.status ?? {}
+    const known = { ...contents, source: managerOf(definition) ?? undefined, error, renewsAt }
+    items.push({ name, ...known, state: isPending ? 'pending' : stateOf(known, api.clock.now()) })
   }
   await sendLong(call, 'items', { items }, revision)
 })
 
-type Contents = Omit<CertificateStatus, 'name' | 'state'>
+/** `GET /v1/secret-status` */
+export const SECRET_STATUS_CALL = rawCall(CERTIFICATES.listSecretStatus, async (call) => {
+  const { api, request } = call
+  const { state } = api.plane
+  const { revision } = state
+  const sees = seenBy(api, request)
+  const items: SecretStatus[] = []
+  for await (const definition of sliced(state.view('Secret'))) {
+    const source = managerOf(definition)
+    if (definition.kind !== 'Secret' || source === null || !sees(definition)) continue
+    const { value, status } = definition.spec
+    const fingerprint = isSealed(value) ? fingerprintOf(value) : undefined
+    items.push({ name: definition.name, source, fingerprint, error: status?.error })
+  }
+  await sendLong(call, 'items', { items }, revision)
+})
+
+type Known = Omit<CertificateStatus, 'name' | 'state'>
+type Contents = Known & { readonly isPending: boolean }
 
 const PARSED = new WeakMap<CertificateSpec, Contents>()
 
 function contentsOf(spec: CertificateSpec): Contents {
   const known = PARSED.get(spec)
   if (known !== undefined) return known
-  const {
-    // oxlint-disable-next-line typescript/no-useless-default-assignment -- undefined for an empty name, despite its type
-    issuer = '',
-    validFromDate,
-    validToDate,
-    fingerprint256,
-  } = new X509Certificate(spec.certificate)
+  const hosts = [...hostsOfCertificate(spec)]
+  if (spec.certificate === undefined) return { hosts, isPending: true }
+  const leaf = new X509Certificate(spec.certificate)
+  // oxlint-disable-next-line typescript/no-useless-default-assignment -- undefined for an empty name, despite its type
+  const { issuer = '', validFromDate, validToDate, fingerprint256 } = leaf
   const contents = {
-    hosts: hostsOfCertificate(spec),
+    hosts,
     issuer: /^CN=(.*)$/m.exec(issuer)?.[1] ?? issuer.replaceAll('\n', ', '),
     validFrom: validFromDate.toISOString(),
     validTo: validToDate.toISOString(),
     fingerprint: fingerprint256.replaceAll(':', '').toLowerCase(),
+    isPending: spec.acme !== undefined && !hosts.every((host) => coversHost(leaf, host)),
   }
   PARSED.set(spec, contents)
   return contents
 }
 
-function stateOf({ validFrom, validTo }: Contents, nowMs: number): CertificateStatus['state'] {
+function stateOf(
+  { validFrom = '', validTo = '', renewsAt = '' }: Known,
+  nowMs: number,
+): CertificateStatus['state'] {
   const [fromMs, toMs] = [Date.parse(validFrom), Date.parse(validTo)]
   if (nowMs > toMs) return 'expired'
   if (nowMs < fromMs) return 'not yet valid'
+  if (nowMs < Date.parse(renewsAt)) return 'valid'
   return toMs - nowMs < Math.min(EXPIRING_MS_MAX, (toMs - fromMs) / 3) ? 'expiring' : 'valid'
 }

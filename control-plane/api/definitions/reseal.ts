@@ -1,4 +1,10 @@
 import { CONFIG } from '../../../shared/api/config.ts'
+import { definitionKey } from '../../../shared/changes.ts'
+import {
+  managedFieldsOf,
+  managerOf,
+  type ManagedFields,
+} from '../../../shared/definitions/managed.ts'
 import { RaftwayError, type Issue } from '../../../shared/errors.ts'
 import { mayHoldSecrets, resealDefinition } from '../../access/seal-definition.ts'
 import { writeCall } from '../write.ts'
@@ -15,6 +21,7 @@ export const RESEAL_CALL = writeCall(CONFIG.reseal, async ({ api }, { message })
   }
   await api.plane.readBarrier(api.bounds.catchUpMs)
   const operations: Operation[] = []
+  const managed = new Map<string, ManagedFields>()
   const issues: Issue[] = []
   let isKeyMissing = false
   for await (const definition of sliced(api.plane.state.view())) {
@@ -26,6 +33,11 @@ export const RESEAL_CALL = writeCall(CONFIG.reseal, async ({ api }, { message })
       // Must not overwrite concurrent changes. In that case the whole call is refused, and can be repeated.
       const ifRevision = definition.revision
       operations.push({ op: 'put', definition: result.definition, ifRevision })
+      if (managerOf(definition) !== null)
+        managed.set(
+          definitionKey(definition.kind, definition.name),
+          managedFieldsOf(result.definition),
+        )
       continue
     }
     isKeyMissing ||= result.isKeyMissing
@@ -34,6 +46,9 @@ export const RESEAL_CALL = writeCall(CONFIG.reseal, async ({ api }, { message })
   if (issues.length > 0) throw sealingFailed(issues, isKeyMissing)
   return {
     action: { type: 'operations', operations },
+    managed,
+    // Only admins may reseal, and some of these kinds have no other call that writes them.
+    isAllowed: true,
     message: (message ?? '') || `secrets sealed with key ${newest.id}`,
     answer(written) {
       const { revision, results, unchanged } = written

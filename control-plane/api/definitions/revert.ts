@@ -13,6 +13,7 @@ import type { HistoryChange, Operation } from '../../ports.ts'
 import type { ApiContext } from '../context.ts'
 import { manyWritten, type Planner } from '../write.ts'
 import { seenBy, type Sees } from './shown.ts'
+import { withoutManaged } from '../../../shared/definitions/managed.ts'
 
 /** What the reverted revisions did to one definition. `revision` is the last of them that changed it. */
 type Reverted = HistoryChange & { readonly revision: number }
@@ -45,11 +46,11 @@ export const planRevert: Planner<typeof CONFIG.revert> = async ({ api, request }
   }
 }
 
-/** Whether two versions of a definition have the same content. */
+/** Whether two versions of a definition have the same content, as users wrote it. */
 export function isSame(a: Definition, b: Definition): boolean {
   if (a.revision === b.revision && a.createdRevision === b.createdRevision) return true
   return (
-    JSON.stringify(a.spec) === JSON.stringify(b.spec) &&
+    JSON.stringify(withoutManaged(a).spec) === JSON.stringify(withoutManaged(b).spec) &&
     JSON.stringify(a.labels ?? {}) === JSON.stringify(b.labels ?? {})
   )
 }

@@ -48,7 +48,7 @@ function checked(
 ): SealedDefinition {
   if (!sealed.ok || sealed.definition.kind !== 'Certificate') return sealed
   const { name, spec } = withOpenSecrets(sealed.definition, sealKeys)
-  const fault = typeof spec.key === 'string' ? pairFault(spec.certificate, spec.key) : null
+  const fault = typeof spec.key === 'string' ? pairFault(spec.certificate ?? '', spec.key) : null
   if (fault !== null)
     return { ok: false, isKeyMissing: false, issues: [{ ...fault, path: `spec.${fault.path}` }] }
   for (const { message } of certificateWarnings(spec, clock.now()))

@@ -11,6 +11,7 @@ import {
 import type { CertificateSpec } from '../../../shared/definitions/certificate.ts'
 import type { SealKeys } from '../../../shared/definitions/secrets/seal.ts'
 import { describeError } from '../../../shared/errors.ts'
+import { coversHost } from '../../../shared/definitions/certificate-hosts.ts'
 import { pairFault } from '../../../shared/definitions/certificate-checks.ts'
 import type { Quarantined } from '../../../shared/routing/types.ts'
 import type { Exchange, TlsFacts } from '../../http/exchange.ts'
@@ -47,8 +48,11 @@ type Mode = (typeof MODES)[number]
 type Entry = {
   readonly name: string
   readonly spec: CertificateSpec
-  /** The decrypted private key. */
+  /** The chain and the decrypted private key. Both are empty until a managed Certificate has them. */
+  readonly cert: string
   readonly key: string
+  /** The servers for pending TLS-ALPN-01 challenges, by server name. */
+  readonly challenges: ReadonlyMap<string, Server>
   readonly keyType: string | undefined
   readonly hosts: readonly string[]
   readonly validFromMs: number
@@ -81,7 +85,9 @@ export class Certificates {
   readonly #entries = new Map<string, Entry>()
   readonly #unusable = new Map<string, Quarantined>()
   readonly #epochMs: () => number
+  readonly #fallback: Entry | null
   #byHost = new Map<string, Group>()
+  #challenges: ReadonlyMap<string, Server> = new Map()
   /** Certificates that are ignored for a host, because their `clients` differ from another one's. */
   #conflicts: readonly Quarantined[] = []
   /** Whether any host requires a client certificate. */
@@ -92,6 +98,8 @@ export class Certificates {
   constructor(parts: {
     readonly keys: SealKeys
     readonly epochMs: () => number
+    /** A certificate with its key as PEM, for hosts that no Certificate serves. Null: their handshakes fail. */
+    readonly fallback?: string | null
     /** Shared by all workers, because a client may return to any of them. */
     readonly ticketKeys: TicketKeys
     /** Called after each handshake. */
@@ -104,6 +112,8 @@ export class Certificates {
     this.#epochMs = parts.epochMs
     this.#ticketKeys = parts.ticketKeys
     this.#onSecure = parts.onSecure
+    const pem = parts.fallback ?? null
+    this.#fallback = pem === null ? null : this.#entryOf('', { certificate: pem, key: pem })
   }
 
   /** Extracts the Certificates from changed definitions. Returns those that cannot be used. Never throws. */
@@ -129,7 +139,7 @@ export class Certificates {
    */
   find(serverName: string | null): ShownCertificate | null {
     const group = this.#groupOf(serverName ?? DEFAULT_HOST)
-    if (group === undefined) return null
+    if (group === undefined) return this.#fallback && this.#shown([this.#fallback])
     const nowMs = this.#epochMs()
     const isValid = (entry: Entry): boolean =>
       entry.validFromMs <= nowMs && nowMs <= entry.validToMs
@@ -141,7 +151,12 @@ export class Certificates {
     const [first = group[0], ...others] = valid.filter(
       (entry, at) => valid.findIndex(({ keyType }) => keyType === entry.keyType) === at,
     )
-    return this.#shown([first, ...others])
+    return first.cert === '' ? null : this.#shown([first, ...others])
+  }
+
+  /** The server that answers the TLS-ALPN-01 challenge for a server name, if one is pending (RFC 8737). */
+  challengeFor(serverName: string | null): Server | undefined {
+    return this.#challenges.get(serverName ?? '')
   }
 
   /**
@@ -151,7 +166,7 @@ export class Certificates {
   findByAddress(localAddress: string): ShownCertificate | null {
     const address = localAddress.replace(/^::ffff:/, '')
     if (this.#byHost.has(address)) return this.find(address)
-    return this.find(null) ?? this.find(this.#someAddress)
+    return this.find(this.#byHost.has(DEFAULT_HOST) ? null : this.#someAddress)
   }
 
   /** Whether this host requires a client certificate. */
@@ -207,25 +222,49 @@ export class Certificates {
 
   #entryOf(name: string, spec: CertificateSpec): Entry {
     const place = { kind: 'Certificate', name, path: 'spec.key' }
-    const key = openedText(this.#keys, place, spec.key)
+    const { certificate: cert = '', clients } = spec
+    const key = cert === '' ? '' : openedText(this.#keys, place, spec.key)
     // Servers are created at the first handshake, which is too late to keep the previous version.
-    const fault = pairFault(spec.certificate, key)
+    const fault = cert === '' ? null : pairFault(cert, key)
     if (fault !== null) throw new Error(`spec.${fault.path}: ${fault.message}`)
-    const leaf = new X509Certificate(spec.certificate)
-    const { clients } = spec
+    const leaf = cert === '' ? null : new X509Certificate(cert)
+    // A host that is still being ordered stays with its wildcard or the default, unless that would bypass `clients`.
+    const isReady = (host: string): boolean =>
+      leaf !== null && (spec.acme === undefined || host === DEFAULT_HOST || coversHost(leaf, host))
     return {
       name,
       spec,
+      cert,
       key,
-      keyType: leaf.publicKey.asymmetricKeyType,
-      hosts: servedHosts(spec),
-      validFromMs: leaf.validFromDate.getTime(),
-      validToMs: leaf.validToDate.getTime(),
+      challenges: this.#challengesOf(name, spec),
+      keyType: leaf?.publicKey.asymmetricKeyType,
+      hosts: servedHosts(spec).filter((host) => clients !== undefined || isReady(host)),
+      validFromMs: leaf?.validFromDate.getTime() ?? 0,
+      validToMs: leaf?.validToDate.getTime() ?? 0,
       mode: clients?.mode ?? 'none',
       authorities: clients === undefined ? null : new Authorities(clients.authorities),
       rules: clientRulesText(clients),
       shown: [],
     }
+  }
+
+  #challengesOf(name: string, { status }: CertificateSpec): Entry['challenges'] {
+    const servers = new Map<string, Server>()
+    for (const [at, challenge] of (status?.challenges ?? []).entries()) {
+      if (challenge.type !== 'tls-alpn-01') continue
+      const place = { kind: 'Certificate', name, path: `spec.status.challenges.${at}.key` }
+      const options = {
+        cert: challenge.certificate,
+        key: openedText(this.#keys, place, challenge.key),
+        ALPNProtocols: ['acme-tls/1'],
+        handshakeTimeout: TLS_HANDSHAKE_MS_MAX,
+      }
+      // The handshake is the whole proof. The connection carries no requests.
+      const server = createServer(options, (socket) => socket.on('error', () => {}).destroySoon())
+      server.on('tlsClientError', (_error, socket) => socket.destroy())
+      servers.set(challenge.serverName, server)
+    }
+    return servers
   }
 
   #shown(entries: Group): ShownCertificate {
@@ -257,7 +296,7 @@ export class Certificates {
     const { clients, ocsp } = spec
     const server = createServer(
       {
-        cert: entries.map((entry) => entry.spec.certificate),
+        cert: entries.map((entry) => entry.cert),
         key: entries.map((entry) => entry.key),
         minVersion: entries.some((entry) => entry.spec.minVersion === '1.3')
           ? 'TLSv1.3'
@@ -317,6 +356,7 @@ export class Certificates {
       }
     }
     this.#someAddress = [...this.#byHost.keys()].find((host) => isIP(host) !== 0) ?? null
+    this.#challenges = new Map(entries.flatMap(({ challenges }) => [...challenges]))
     this.#conflicts = [...conflicts.values()]
     this.#requiresAny = entries.some(({ mode }) => mode === 'require')
   }

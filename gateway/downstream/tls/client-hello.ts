@@ -18,6 +18,8 @@ export type HelloRead =
       readonly serverName: string | null
       /** The client's ticket for session resumption. Null if it has none. */
       readonly ticket: Uint8Array | null
+      /** Set if the client offers only `acme-tls/1`, as a certificate authority does (RFC 8737 3). */
+      readonly isChallenge?: true
     }
 
 const HANDSHAKE = 22
@@ -27,9 +29,12 @@ const MESSAGE_HEAD_BYTES = 4
 /** The longest unencrypted record (RFC 8446 5.1). */
 const RECORD_BYTES_MAX = 16_384
 const SERVER_NAME = 0
+const ALPN = 16
 const SESSION_TICKET = 35
 const PRE_SHARED_KEY = 41
 const HOST_NAME = 0
+/** The ALPN extension with the one protocol `acme-tls/1`. */
+const CHALLENGE_OFFER = Buffer.from('\x00\x0b\x0aacme-tls/1', 'latin1')
 
 /**
  * Reads the server name (RFC 6066 3) and the first ticket (RFC 5077 3.2, RFC 8446 4.2.11) of a ClientHello. `bytes` is
@@ -40,11 +45,11 @@ export function readClientHello(bytes: Uint8Array): HelloRead {
   const gathered = gather(bytes)
   if ('type' in gathered) return gathered
   const cursor = new Cursor(gathered.message)
-  const { serverName, ticket } = extensionsIn(cursor)
+  const extensions = extensionsIn(cursor)
   if (cursor.isBroken) return malformed('an inconsistent length')
-  return serverName === REFUSED
+  return extensions.serverName === REFUSED
     ? malformed('an invalid server name')
-    : { type: 'hello', serverName, ticket }
+    : { type: 'hello', ...extensions }
 }
 
 /** Marks a refused server name. No valid name is empty. */
@@ -115,7 +120,7 @@ function joined(fragments: readonly Uint8Array[], length: number): Uint8Array {
   return whole
 }
 
-type Extensions = { readonly serverName: string | null; readonly ticket: Uint8Array | null }
+type Extensions = Omit<Extract<HelloRead, { type: 'hello' }>, 'type'>
 
 /**
  * Reads the extensions. `serverName` is null if absent, REFUSED if it is not a host. Sets `isBroken` on the cursor if a
@@ -133,18 +138,20 @@ function extensionsIn(message: Cursor): Extensions {
   if (!message.isAtEnd) message.isBroken = true
   let serverName: string | null = null
   let ticket: Uint8Array | null = null
+  let isChallenge = false
   while (!extensions.isAtEnd && !extensions.isBroken) {
     const type = extensions.number(2)
     const extension = extensions.part(extensions.number(2))
     if (type === SESSION_TICKET) ticket ??= bytesOf(extension)
     else if (type === PRE_SHARED_KEY) ticket ??= firstIdentityIn(extension)
+    else if (type === ALPN) isChallenge = CHALLENGE_OFFER.equals(extension.rest())
     if (type !== SERVER_NAME) continue
     if (serverName !== null) return { serverName: REFUSED, ticket }
     serverName = nameIn(extension)
     if (extension.isBroken) message.isBroken = true
   }
   if (extensions.isBroken) message.isBroken = true
-  return { serverName, ticket }
+  return isChallenge ? { serverName, ticket, isChallenge } : { serverName, ticket }
 }
 
 /** Returns null if the extension is empty or malformed. The TLS handshake validates it. */

@@ -27,6 +27,8 @@ const REASONS_MAX = 100
 type AcceptorHost = {
   readonly epochMs: () => number
   readonly warn: (fields: object, message: string) => void
+  /** See `Certificates`. */
+  readonly fallback?: string | null
 }
 
 /** The client of a failed handshake, as far as it is known. */
@@ -53,7 +55,7 @@ export class TlsAcceptor {
     keys: SealKeys,
     ticketKeys: TicketMemory,
     counts: CounterSink,
-    { epochMs, warn }: AcceptorHost,
+    { epochMs, warn, fallback = null }: AcceptorHost,
   ) {
     this.#warn = warn
     this.#epochMs = epochMs
@@ -61,6 +63,7 @@ export class TlsAcceptor {
     this.certificates = new Certificates({
       keys,
       epochMs,
+      fallback,
       ticketKeys: new TicketKeys(ticketKeys),
       onSecure: (socket) => this.#onSecure(socket),
       onFailure: (socket, error) => this.#onFailure(socket, error),
@@ -95,6 +98,13 @@ export class TlsAcceptor {
           'the client does not speak TLS: it may use http:// for this port',
         )
         socket.destroy()
+        return
+      }
+      const challenge = hello.isChallenge && this.certificates.challengeFor(hello.serverName)
+      if (challenge) {
+        socket.pause().unshift(held)
+        held = Buffer.alloc(0)
+        challenge.emit('connection', socket)
         return
       }
       const found =

@@ -102,7 +102,11 @@ export class Webhooks {
       // The schemas have validated these texts, here or in a node with the same schemas.
       if (text.startsWith(CERTIFICATE)) {
         const { name, spec } = JSON.parse(text) as { name: string; spec: CertificateSpec }
-        this.#certificates.put(name, spec.certificate)
+        this.#certificates.put(
+          name,
+          spec.certificate ?? '',
+          spec.acme === undefined ? 1 : RENEWAL_OVERDUE_SHARE,
+        )
       }
       if (text.startsWith(SECRET)) secrets.push(text)
       if (!text.startsWith(WEBHOOK)) continue
@@ -313,22 +317,32 @@ export class TargetEvents {
 /** How long before expiry we warn about a Certificate, and how often. */
 const CERTIFICATE_WARNING_MS = 30 * 86_400_000
 const CERTIFICATE_TOLD_MS = 86_400_000
+/** With `acme`, a renewal is overdue only when this share of the lifetime is left. The whole lifetime may be six days. */
+const RENEWAL_OVERDUE_SHARE = 1 / 4
 
 /**
  * Reports Certificates that expire within CERTIFICATE_WARNING_MS. Repeats this every CERTIFICATE_TOLD_MS until they are
  * replaced.
  */
 export class CertificateEvents {
-  readonly #known = new Map<string, { readonly endsAtMs: number; toldAtMs: number }>()
+  readonly #known = new Map<
+    string,
+    { readonly endsAtMs: number; readonly warningMs: number; toldAtMs: number }
+  >()
 
-  /** `pem`: the certificate, possibly followed by its chain. Unreadable ones are reported elsewhere. */
-  put(name: string, pem: string): void {
+  /** `pem`: the certificate, possibly followed by its chain. Unreadable ones are reported elsewhere. Warnings start when no more than `share` of its lifetime is left. */
+  put(name: string, pem: string, share = 1): void {
     this.#known.delete(name)
     try {
-      const endsAtMs = new X509Certificate(pem).validToDate.getTime()
-      this.#known.set(name, { endsAtMs, toldAtMs: -Infinity })
+      const { validFromDate, validToDate } = new X509Certificate(pem)
+      const endsAtMs = validToDate.getTime()
+      const warningMs = Math.min(
+        CERTIFICATE_WARNING_MS,
+        share * (endsAtMs - validFromDate.getTime()),
+      )
+      this.#known.set(name, { endsAtMs, warningMs, toldAtMs: -Infinity })
     } catch {
-      // It is quarantined.
+      // It is quarantined, or not issued yet.
     }
   }
 
@@ -339,7 +353,7 @@ export class CertificateEvents {
   look(nowMs: number): readonly CertificateEvent[] {
     const events: CertificateEvent[] = []
     for (const [certificate, known] of this.#known) {
-      if (known.endsAtMs - nowMs > CERTIFICATE_WARNING_MS) continue
+      if (known.endsAtMs - nowMs > known.warningMs) continue
       if (nowMs - known.toldAtMs < CERTIFICATE_TOLD_MS) continue
       known.toldAtMs = nowMs
       const expiresAt = new Date(known.endsAtMs).toISOString()

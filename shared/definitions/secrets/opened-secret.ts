@@ -26,6 +26,7 @@ export function openedText(keys: SealKeys, place: SecretLocation, value: unknown
 /** Returns why a secret cannot be opened, as far as can be determined without trying. Null if no problem is known. */
 export function openFailure(keys: SealKeys, what: string, value: unknown): string | null {
   if (typeof value === 'string') return null
+  if (value === undefined) return `the ${what} has not been read from its store yet`
   if (!isSealed(value)) return `the ${what} is redacted: provide the actual value`
   if (value.resealed === null) return null
   const keyId = keyIdOf(value.sealed)

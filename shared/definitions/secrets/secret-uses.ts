@@ -1,3 +1,5 @@
+import { ACME_DIRECTORY_DEFAULT } from '../certificate-hosts.ts'
+import type { AcmeOptions } from '../acme.ts'
 import type { Definition, DefinitionInput } from '../kinds.ts'
 import { destinationsOf } from '../sinks/destinations.ts'
 import type { NamedSecret } from '../../plugins/manifest.ts'
@@ -29,6 +31,7 @@ export function secretUsesOf(definition: Definition | DefinitionInput): readonly
     const sentTo = { url: spec.url, path: 'spec.url' }
     uses.push({ secret: spec.authorization.secret, path: 'spec.authorization', sentTo })
   }
+  if (kind === 'Certificate' && spec.acme !== undefined) return usesOfAcme(spec.acme)
   if (kind === 'Sink') {
     const found: SecretUse[] = []
     collectAll({ value: spec, path: 'spec' }, found)
@@ -47,6 +50,26 @@ export function secretUsesOf(definition: Definition | DefinitionInput): readonly
     collectPlugins(root, targetsOfRoute(route, path, spec), uses)
   }
   return uses
+}
+
+function usesOfAcme({
+  directory = ACME_DIRECTORY_DEFAULT,
+  dns,
+  externalAccount,
+}: AcmeOptions): SecretUse[] {
+  const use = (secret: string, path: string, url: string, urlPath: string): SecretUse => ({
+    secret,
+    path: `spec.acme.${path}`,
+    sentTo: { url, path: `spec.acme.${urlPath}` },
+  })
+  return [
+    ...(dns?.authorization
+      ? [use(dns.authorization.secret, 'dns.authorization', dns.url, 'dns.url')]
+      : []),
+    ...(externalAccount
+      ? [use(externalAccount.key.secret, 'externalAccount.key', directory, 'directory')]
+      : []),
+  ]
 }
 
 type ApiPart = Pick<Extract<DefinitionInput, { kind: 'Api' }>['spec'], 'plugins' | 'upstream'>

@@ -1,6 +1,8 @@
 import { z } from 'zod'
 import { DESCRIPTION_CHARS_MAX, HOST_CHARS_MAX, SECRET_CHARS_MAX } from '../../limits.ts'
 import { labelsSchema } from '../common.ts'
+import type { ManagedStatus } from '../managed.ts'
+import { secretSourceSchema } from './source.ts'
 import { readSecretHost } from './secret-hosts.ts'
 
 /** The largest secret in UTF-8, sealed and encoded as base64. */
@@ -9,7 +11,7 @@ const SEALED_CHARS_MAX = 3 * SECRET_CHARS_MAX * 2
 const SECRET_HOSTS_MAX = 64
 
 /** The kinds of definitions that can reference a Secret. */
-export const KINDS_NAMING_SECRETS = ['Api', 'Defaults', 'Webhook', 'Sink'] as const
+export const KINDS_NAMING_SECRETS = ['Api', 'Defaults', 'Webhook', 'Sink', 'Certificate'] as const
 
 /** The message for an invalid secret. It never quotes the value. */
 export const SECRET_MESSAGE = `must be text of 1 to ${SECRET_CHARS_MAX} characters, or the redacted form from an export`
@@ -55,7 +57,10 @@ export function isSecretSchema(schema: z.ZodType | undefined): boolean {
 /** The spec of a Secret, which other definitions and gateways use by its name. */
 export const secretSpecSchema = z
   .strictObject({
-    value: secretSchema,
+    value: secretSchema.optional(),
+    from: secretSourceSchema
+      .optional()
+      .describe('In place of `value`: the leader reads it from a store, and follows changes.'),
     hosts: hostsSchema
       .optional()
       .describe(
@@ -78,10 +83,19 @@ export const secretSpecSchema = z
       ),
     description: z.string().max(DESCRIPTION_CHARS_MAX).optional().describe('A free-form note.'),
   })
+  .refine(({ value, from }) => value !== undefined || from !== undefined, {
+    path: ['value'],
+    message: 'is required, unless `from` is set',
+  })
+  .refine(({ value, from }) => value === undefined || from === undefined, {
+    path: ['value'],
+    message: 'cannot be used with `from`: remove one of them',
+  })
   .refine(({ usableBy, hosts }) => usableBy === undefined || hosts !== undefined, {
     path: ['hosts'],
     message:
       'is required with `usableBy`, or anyone who references the Secret could send it to their own server; use [] if it is sent nowhere',
   })
 
-export type SecretSpec = z.infer<typeof secretSpecSchema>
+/** In the stored spec of a Secret with `from`, the leader adds `value` and `status`: see `managed.ts`. */
+export type SecretSpec = z.infer<typeof secretSpecSchema> & { readonly status?: ManagedStatus }

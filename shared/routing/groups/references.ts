@@ -44,6 +44,8 @@ export function groupsOf({ kind, spec }: DefinitionInput): readonly string[] | n
 /** Returns the keys of the Upstreams, internal APIs and Secrets that a definition refers to. May contain duplicates. */
 export function referencedKeys(definition: DefinitionInput): string[] {
   const { kind, spec } = definition
+  // Only the leader uses the Secrets of a Certificate.
+  if (kind === 'Certificate') return []
   const keys = secretUsesOf(definition).map(({ secret }) => definitionKey('Secret', secret))
   const add = (upstreams: readonly { readonly upstream: string }[]): void => {
     for (const { upstream } of upstreams) keys.push(definitionKey('Upstream', upstream))

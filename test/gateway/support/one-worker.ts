@@ -71,6 +71,7 @@ import { SupervisorServices } from '../../../gateway/process/supervisor-services
 import { WorkerServices } from '../../../gateway/request/phases/worker-services.ts'
 import { subrequests } from '../../../gateway/request/forward/subrequest.ts'
 import { RecentTraffic } from '../../../gateway/base/metrics/recent-traffic.ts'
+import { HttpChallenges } from '../../../gateway/request/http-challenges.ts'
 
 /** A worker in this thread, with real sockets. Tests can reach all parts. */
 export type OneWorker = {
@@ -266,6 +267,7 @@ export async function startImpatientWorker(
     events,
     tracer,
     tls,
+    challenges: new HttpChallenges(),
     requestIds,
   }
   const hold = new RequestHold()

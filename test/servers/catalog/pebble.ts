@@ -60,6 +60,7 @@ export const PEBBLE: Server = {
       httpPort,
       tlsPort,
       dnsUrl: `http://127.0.0.1:${dnsManagement}`,
+      dnsServer: `127.0.0.1:${dns}`,
       managementUrl: `https://127.0.0.1:${management}`,
       externalAccount: EXTERNAL_ACCOUNT,
     }

@@ -1,0 +1,31 @@
+import { CONTROL_OPTION, callOnce } from '../../cli/client-options.ts'
+import { defineCommand } from '../../shared/command/command.ts'
+import { EXIT } from '../../shared/command/exit-codes.ts'
+import { OUTPUT_OPTION, printJson } from '../../shared/command/output.ts'
+import { ACME } from './contracts.ts'
+
+/** `raftway certificate renew`. */
+export const COMMANDS = [
+  defineCommand({
+    usage: 'certificate renew <name>',
+    group: 'Renew automatic certificates',
+    section: 'Definitions',
+    summary: 'Order a new certificate and key now, or retry a failed order',
+    examples: [
+      [
+        'raftway certificate renew shop',
+        'After you have corrected a DNS record, or if the key has leaked',
+      ],
+    ],
+    positionals: { name: { describe: 'a Certificate with `acme`', required: true } },
+    options: { ...CONTROL_OPTION, ...OUTPUT_OPTION },
+    run: async (args, terminal) => {
+      const done = await callOnce(args, terminal, ACME.renewCertificate, {
+        params: { name: args.name },
+      })
+      if (args.output === 'json') printJson(terminal, done)
+      else terminal.say(`renewal requested; follow it with: raftway get certificates ${args.name}`)
+      return EXIT.ok
+    },
+  }),
+]

@@ -1,0 +1,241 @@
+import { hash, X509Certificate } from 'node:crypto'
+import type { ApiContext } from '../../control-plane/api/context.ts'
+import type { AskedOperation, WriteRequest } from '../../control-plane/ports.ts'
+import { definitionKey } from '../../shared/changes.ts'
+import type { AcmeOptions } from '../../shared/definitions/acme.ts'
+import {
+  ACME_DIRECTORY_DEFAULT,
+  coversHost,
+  hostsOfCertificate,
+} from '../../shared/definitions/certificate-hosts.ts'
+import { inputOf, type Definition, secretPathsOf } from '../../shared/definitions/kinds.ts'
+import {
+  managedFieldsOf,
+  type Challenge,
+  type ManagedError,
+  withManaged,
+} from '../../shared/definitions/managed.ts'
+import { openedText } from '../../shared/definitions/secrets/opened-secret.ts'
+import { sealSecret } from '../../shared/definitions/secrets/seal.ts'
+import { RaftwayError } from '../../shared/errors.ts'
+import { DEFAULT_GROUP, hasGroup } from '../../shared/groups.ts'
+import { canonical } from '../../shared/text/canonical-json.ts'
+import type { Issued, OrderRecord } from './kinds.ts'
+import { validityOf } from './schedule.ts'
+import { mapSecrets } from '../../shared/definitions/secrets/secret-values.ts'
+
+type Certificate = Extract<Definition, { kind: 'Certificate' }>
+type Api = Pick<ApiContext, 'plane' | 'sealKeys' | 'clock'>
+
+/** A write of the issuance. Omitted members keep their values. */
+type Update = {
+  readonly record?: Partial<OrderRecord>
+  readonly challenges?: readonly Challenge[]
+  /** What the order waits for. It is shown like an error, but causes no pause. */
+  readonly waiting?: string
+}
+
+/**
+ * A Certificate with `acme` and its AcmeOrder, as one attempt sees them. Every write is guarded by the revisions of both, so an attempt
+ * fails if a user or another leader has written in the meantime. Keys in `record` are in plain text.
+ */
+export class Issuance {
+  readonly name: string
+  readonly acme: AcmeOptions
+  readonly directory: string
+  readonly hosts: readonly string[]
+  readonly groups: readonly string[]
+  /** Certificates with the same product are interchangeable. */
+  readonly product: string
+  /** Changes with everything that may turn a failure into a success. */
+  readonly request: string
+  record: OrderRecord
+  certificate: Certificate
+  readonly #api: Api
+  #recordRevision: number
+
+  /** Throws if a stored key cannot be opened. */
+  constructor(api: Api, certificate: Certificate, acme: AcmeOptions) {
+    const { name, spec, createdRevision } = certificate
+    this.#api = api
+    this.name = name
+    this.acme = acme
+    this.certificate = certificate
+    this.directory = acme.directory ?? ACME_DIRECTORY_DEFAULT
+    this.hosts = [...new Set(hostsOfCertificate(spec))].sort()
+    this.groups = spec.groups ?? [DEFAULT_GROUP]
+    this.product = [this.directory, acme.profile ?? '-', acme.keyType ?? 'ecdsa'].join(' ')
+    this.request = digestOf([this.hosts, this.groups, acme])
+    const stored = api.plane.state.get('AcmeOrder', name)
+    this.#recordRevision = stored?.revision ?? 0
+    const known = recordOf(stored)
+    // Another team may have taken the name. Keys must not reach gateways that never had them.
+    const isOwn =
+      known !== null &&
+      (known.owner.createdRevision === createdRevision ||
+        this.groups.every((group) => hasGroup(known.owner.groups, group)))
+    const open = (value: unknown, path: string) =>
+      openedText(api.sealKeys, { kind: 'AcmeOrder', name, path }, value)
+    const owner = { createdRevision, groups: [...this.groups] }
+    this.record = isOwn ? { ...mapKeys(known, open), owner } : { owner, issued: [] }
+  }
+
+  /** The newest issued certificate that fits the spec, even if it has expired. */
+  get current(): Issued | undefined {
+    return this.record.issued.find(
+      ({ product, certificate }) => product === this.product && coversAll(certificate, this.hosts),
+    )
+  }
+
+  /** The last failure, unless the spec has changed since. */
+  get failure(): OrderRecord['failure'] {
+    const { failure } = this.record
+    return failure?.request === this.request ? failure : undefined
+  }
+
+  /** The challenges that gateways have or are about to get. */
+  get challenges(): readonly Challenge[] {
+    return this.certificate.spec.status?.challenges ?? []
+  }
+
+  /** Seals a key for a path of a definition. Throws SEAL_KEY_MISSING. */
+  seal(kind: string, path: string, value: unknown, name = this.name): { readonly sealed: string } {
+    const [key] = this.#api.sealKeys
+    if (key === undefined)
+      throw new RaftwayError('SEAL_KEY_MISSING', 'The leader was started without --seal-key.')
+    return { sealed: sealSecret(key, { kind, name, path }, String(value)) }
+  }
+
+  /** Commits the record, and what follows from it for the Certificate. Writes nothing if both are unchanged. Rejects as `plane.write`. */
+  async save(
+    message: string,
+    { record: change, challenges = this.challenges, waiting }: Update = {},
+  ): Promise<void> {
+    const { name, certificate } = this
+    const before = this.record
+    this.record = { ...before, ...change }
+    const { current } = this
+    const status = {
+      challenges: this.record.order && challenges.length > 0 ? challenges : undefined,
+      error: this.#errorOf(waiting),
+      renewsAt:
+        current && new Date(Math.max(current.renewsAtMs, current.keptUntilMs)).toISOString(),
+    }
+    const contents = current && {
+      certificate: current.certificate,
+      key: this.seal('Certificate', 'spec.key', current.key),
+    }
+    const hasStatus = Object.values(status).some((each) => each !== undefined)
+    const fields = {
+      ...managedFieldsOf(certificate),
+      ...contents,
+      status: hasStatus ? status : undefined,
+    }
+    const spec = mapKeys(this.record, (value, path) => this.seal('AcmeOrder', path, value))
+    const { labels } = certificate
+    const operations: AskedOperation[] = [
+      {
+        op: 'put',
+        definition: inputOf(certificate),
+        ifRevision: certificate.revision,
+        ifChanged: true,
+      },
+      {
+        op: 'put',
+        definition: {
+          kind: 'AcmeOrder',
+          name,
+          ...(labels && { labels }),
+          spec: canonical(spec) as OrderRecord,
+        }, // It only sorts members.
+        ifRevision: this.#recordRevision,
+        ifChanged: true,
+      },
+    ]
+    const managed = new Map([[definitionKey('Certificate', name), fields]])
+    const { results } = await write(
+      this.#api,
+      `Certificate ${name}: ${message}`,
+      operations,
+      managed,
+    ).catch((error: unknown) => {
+      this.record = before
+      throw error
+    })
+    for (const { kind, revision } of results) {
+      if (kind === 'AcmeOrder') this.#recordRevision = revision
+      else this.certificate = { ...withManaged(certificate, fields), revision }
+    }
+  }
+
+  #errorOf(waiting: string | undefined): ManagedError | undefined {
+    const { failure } = this
+    const iso = (ms: number): string => new Date(ms).toISOString()
+    if (waiting === undefined)
+      return (
+        failure && {
+          message: failure.message,
+          since: iso(failure.sinceMs),
+          retryAt: iso(failure.retryAtMs),
+        }
+      )
+    return {
+      message: waiting,
+      since: this.certificate.spec.status?.error?.since ?? iso(this.#api.clock.now()),
+    }
+  }
+}
+
+/** Commits a write of this extension. Rejects as `plane.write`. */
+export function write(
+  { plane }: Pick<Api, 'plane'>,
+  message: string,
+  operations: readonly AskedOperation[],
+  managed?: WriteRequest['managed'],
+) {
+  const action = { type: 'operations', operations } as const
+  // The rights of the Certificate's author were checked when it was written.
+  const how = { key: null, mayWriteSecrets: true, ifConfigRevision: null, dryRun: false }
+  return plane.write({ author: 'raftway', message, action, managed, ...how })
+}
+
+/** The spec of a stored AcmeOrder, with sealed keys. */
+export function recordOf(definition: Definition | undefined): OrderRecord | null {
+  return (definition?.spec as OrderRecord | undefined) ?? null // Only this extension writes the kind.
+}
+
+/** Issued certificates of one Certificate that are kept for rollbacks. Their hosts or products differ. */
+const ISSUED_MAX = 3
+
+/** Adds a new certificate, and drops those that it replaces or that have expired, so that nothing can bring them back. */
+export function withIssued(
+  known: readonly Issued[],
+  added: Issued,
+  replaced: Issued | undefined,
+  nowMs: number,
+): Issued[] {
+  const isReplaced = ({ product, certificate }: Issued): boolean =>
+    product === added.product && coversAll(added.certificate, hostsOfCertificate({ certificate }))
+  const others = known.filter(
+    (each) => each !== replaced && !isReplaced(each) && validityOf(each.certificate).toMs > nowMs,
+  )
+  return [added, ...others].slice(0, ISSUED_MAX)
+}
+
+/** Whether the first certificate of a chain is valid for all hosts. */
+export function coversAll(chain: string, hosts: readonly string[]): boolean {
+  const leaf = new X509Certificate(chain)
+  return hosts.every((host) => coversHost(leaf, host))
+}
+
+/** 32 hex digits that identify canonical JSON. */
+export function digestOf(value: unknown): string {
+  return hash('sha256', JSON.stringify(value)).slice(0, 32)
+}
+
+function mapKeys(
+  record: OrderRecord,
+  change: (value: unknown, path: string) => unknown,
+): OrderRecord {
+  return mapSecrets(record, secretPathsOf('AcmeOrder'), change) as OrderRecord // Only the form of the keys changes.
+}

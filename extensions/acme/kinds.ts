@@ -1,0 +1,56 @@
+import { z } from 'zod'
+import { secretSchema } from '../../shared/definitions/secrets/secret.ts'
+
+/** The spec of an AcmeAccount. The authority finds the account by its key. */
+export const accountSchema = z.strictObject({
+  directory: z.string().describe('The directory URL of the authority.'),
+  key: secretSchema,
+})
+
+const productSchema = z
+  .string()
+  .describe('The directory, the profile and the key type that it was ordered with.')
+
+const issuedSchema = z.strictObject({
+  product: productSchema,
+  certificate: z.string().describe('The chain, as PEM.'),
+  key: secretSchema,
+  renewsAtMs: z.number().describe('The planned renewal, in milliseconds since 1970.'),
+  keptUntilMs: z
+    .number()
+    .describe('It is not renewed before this time, whatever the authority says.'),
+})
+
+const orderSchema = z.strictObject({
+  url: z.string().describe('The order at the authority.'),
+  request: z.string().describe('A digest of the hosts and options that were ordered.'),
+  key: secretSchema,
+  records: z
+    .array(z.strictObject({ fqdn: z.string(), value: z.string() }))
+    .describe('The TXT records to delete when the order ends.'),
+})
+
+/** The spec of an AcmeOrder. It has the name of its Certificate, and outlives it, so that a rollback needs no new order. */
+export const recordSchema = z.strictObject({
+  owner: z
+    .strictObject({ createdRevision: z.int(), groups: z.array(z.string()) })
+    .describe('The Certificate that may use the keys.'),
+  issued: z.array(issuedSchema).describe('Certificates that are still valid, newest first.'),
+  order: orderSchema.optional().describe('The pending order.'),
+  renew: z.literal(true).optional().describe('`raftway certificate renew` was called.'),
+  failure: z
+    .strictObject({
+      request: z.string(),
+      count: z.int(),
+      message: z.string(),
+      sinceMs: z.number(),
+      retryAtMs: z.number(),
+      notBeforeMs: z.number().describe('From Retry-After. 0 without it.'),
+    })
+    .optional()
+    .describe('The failed attempts since the last certificate.'),
+})
+
+export type OrderRecord = z.infer<typeof recordSchema>
+export type Issued = z.infer<typeof issuedSchema>
+export type PendingOrder = z.infer<typeof orderSchema>

@@ -1,0 +1,114 @@
+import { Gauge } from 'prom-client'
+import { rawCall } from '../../control-plane/api/calls.ts'
+import { findShown } from '../../control-plane/api/definitions/shown.ts'
+import { sealingFailed } from '../../control-plane/api/definitions/sealing.ts'
+import type { NodeExtension } from '../../control-plane/api/extensions.ts'
+import { runWrite, type Planner } from '../../control-plane/api/write.ts'
+import { definitionKey } from '../../shared/changes.ts'
+import { inputOf } from '../../shared/definitions/kinds.ts'
+import { managerOf } from '../../shared/definitions/managed.ts'
+import { RaftwayError } from '../../shared/errors.ts'
+import { DEFAULT_GROUP, groupsText } from '../../shared/groups.ts'
+import { canonical } from '../../shared/text/canonical-json.ts'
+import { ACME } from './contracts.ts'
+import { recordOf } from './issuance.ts'
+import type { OrderRecord } from './kinds.ts'
+import { Renewer } from './renewer.ts'
+import { validityOf } from './schedule.ts'
+import type { CertificateSpec } from '../../shared/definitions/certificate.ts'
+
+/** What ACME adds to a node. */
+export const NODE: NodeExtension = {
+  calls: [
+    rawCall(ACME.renewCertificate, (call) =>
+      runWrite(call, planRenewal, definitionKey('Certificate', call.params.name)),
+    ),
+  ],
+  addMetrics(registers, api) {
+    const gauge = (name: string, help: string, valueOf: (spec: CertificateSpec) => number | null) =>
+      new Gauge({
+        name,
+        help,
+        labelNames: ['certificate'],
+        registers,
+        collect() {
+          this.reset()
+          for (const each of api?.plane.state.view('Certificate') ?? []) {
+            const value = each.kind === 'Certificate' && each.spec.acme ? valueOf(each.spec) : null
+            if (value !== null) this.set({ certificate: each.name }, value)
+          }
+        },
+      })
+    gauge(
+      'raftway_acme_expiry_timestamp_seconds',
+      'When the certificate of a Certificate with acme expires. Absent until one is issued.',
+      ({ certificate }) =>
+        certificate === undefined ? null : validityOf(certificate).toMs / 1_000,
+    )
+    gauge(
+      'raftway_acme_failing',
+      '1 while the order of a Certificate fails, or waits for gateways.',
+      ({ status }) => (status?.error === undefined ? 0 : 1),
+    )
+  },
+  start(api, { guard }) {
+    api.writeHooks.push((written) => {
+      const first = written.find(({ definition }) => managerOf(definition) === 'acme')
+      if (first === undefined || api.sealKeys.length > 0) return Promise.resolve([])
+      const message = 'needs a key that cannot be sealed: this node was started without --seal-key'
+      return Promise.reject(sealingFailed([{ path: `${first.path}.spec.acme`, message }], true))
+    })
+    const renewer = new Renewer(api, guard)
+    return Promise.resolve(() => renewer.close())
+  },
+}
+
+/** Ends the pause after a failure, but not one that the authority has asked for. */
+const planRenewal: Planner<typeof ACME.renewCertificate, unknown> = async ({
+  api,
+  request,
+  params: { name },
+}) => {
+  await api.plane.readBarrier(api.bounds.catchUpMs)
+  const { spec } = findShown(api, request, { kind: 'Certificate', name })
+  if (spec.acme === undefined)
+    throw new RaftwayError(
+      'INVALID_REQUEST',
+      `The Certificate ${name} has no \`acme\`, so the cluster cannot renew it.`,
+    )
+  const { groups } = api.authenticator.admitted(request).caller
+  const served = spec.groups ?? [DEFAULT_GROUP]
+  if (groups !== undefined && !served.every((group) => groups.includes(group)))
+    throw new RaftwayError(
+      'FORBIDDEN',
+      `The Certificate ${name} is served by ${groupsText(served)}, but this token is limited to ${groupsText(groups)}.`,
+    )
+  return {
+    action: {
+      type: 'edit',
+      kind: 'AcmeOrder',
+      name,
+      asked: { call: 'renew' },
+      change(current) {
+        const record = recordOf(current)
+        if (current?.kind !== 'AcmeOrder' || record === null)
+          throw new RaftwayError(
+            'INVALID_REQUEST',
+            `The first order of the Certificate ${name} is about to start.`,
+          )
+        const failure = record.failure && {
+          ...record.failure,
+          retryAtMs: Math.max(record.failure.notBeforeMs, record.failure.sinceMs),
+        }
+        return inputOf({
+          ...current,
+          spec: canonical({ ...record, failure, renew: true }) as OrderRecord,
+        }) // It only sorts members.
+      },
+    },
+    message: `Certificate ${name}: renewal requested`,
+    isAllowed: true,
+    hiddenPath: 'operations.0',
+    answer: ({ revision }) => ({ status: 200, revision, body: { revision } }),
+  }
+}

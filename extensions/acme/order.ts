@@ -1,0 +1,200 @@
+// An order, in steps that any leader can repeat or continue:
+//
+//   account key ─► order ─► commit order, key, challenges ─► gateways ─► validate ─► finalize ─► commit certificate
+//
+// An order that was lost before its commit is never finalized. A committed one has one key, and an authority finalizes it once. So
+// exactly one certificate is issued, wherever a leader fails.
+import { isIP } from 'node:net'
+import { setTimeout as sleep } from 'node:timers/promises'
+import type { z } from 'zod'
+import { authorizationOf } from '../../control-plane/fleet/webhook-secret.ts'
+import { pairFault } from '../../shared/definitions/certificate-checks.ts'
+import { openedText } from '../../shared/definitions/secrets/opened-secret.ts'
+import { describeError } from '../../shared/errors.ts'
+import { CERTIFICATE_CHARS_MAX } from '../../shared/limits.ts'
+import { openClient, poll, type Attempt } from './attempt.ts'
+import { AcmeError, ORDER, problemText, type AcmeClient } from './client.ts'
+import { coversAll, digestOf, write } from './issuance.ts'
+import type { PendingOrder } from './kinds.ts'
+import {
+  awaitGateways,
+  callDnsWebhook,
+  challengesFor,
+  challengeTypeOf,
+  missingGateways,
+  readOffers,
+  recordsFor,
+  validate,
+} from './validation.ts'
+import { createKey, createRequest, renewalIdOf } from './x509.ts'
+
+const PROPAGATION_SECONDS_DEFAULT = 60
+
+/** A new certificate with its key, as PEM, or what the order is waiting for. */
+export type Outcome =
+  | { readonly certificate: string; readonly key: string }
+  | { readonly waiting: string }
+
+type Order = z.infer<typeof ORDER>
+
+/** Starts or continues the order of a Certificate. Rejects with AcmeError, or with the error of a write. */
+export async function runOrder(attempt: Attempt): Promise<Outcome> {
+  const { issuance } = attempt
+  const usesGateways = challengeTypeOf(attempt) !== 'dns-01'
+  // The authority is not called again and again while gateways are missing.
+  const waiting = !usesGateways
+    ? null
+    : issuance.record.order
+      ? await awaitGateways(attempt)
+      : missingGateways(attempt)
+  if (waiting !== null) return { waiting }
+  const client = await openClient(attempt)
+  await logIn(attempt, client)
+  const [pending, found] = await findOrder(attempt, client)
+  let order = found
+  if (order.status === 'pending' || order.status === 'invalid') {
+    // The authorizations also have the reason why an order is invalid.
+    const offers = await readOffers(attempt, client, order.authorizations)
+    const records = pending.records.length > 0 ? pending.records : recordsFor(attempt, offers)
+    const challenges = await challengesFor(attempt, offers)
+    await issuance.save('ordered', { record: { order: { ...pending, records } }, challenges })
+    const late = usesGateways
+      ? await awaitGateways(attempt)
+      : await publish(attempt, recordsFor(attempt, offers))
+    if (late !== null) return { waiting: late }
+    await validate(attempt, client, offers)
+    order = await orderAfter(attempt, client, pending, 'pending')
+  } else await issuance.save('ordered', { record: { order: pending } })
+  if (order.status === 'ready') await finalize(attempt, client, pending, order)
+  if (order.status !== 'valid') order = await orderAfter(attempt, client, pending, 'processing')
+  if (order.certificate === undefined)
+    throw new AcmeError(
+      `the order is ${order.status}${order.error ? `: ${problemText(order.error)}` : ''}`,
+      { isTemporary: order.status !== 'invalid' },
+    )
+  const certificate = await client.download(order.certificate)
+  const fault = faultOf(certificate, String(pending.key), issuance.hosts)
+  if (fault !== null) throw new AcmeError(`the authority sent an unusable certificate: ${fault}`)
+  return { certificate, key: String(pending.key) }
+}
+
+/**
+ * An authority remembers the hosts that an account has validated. Each set of groups therefore has its own account: a team that is
+ * limited to one group cannot get the certificates of another.
+ */
+async function logIn({ api, issuance }: Attempt, client: AcmeClient): Promise<void> {
+  const { directory, groups, acme } = issuance
+  const { email, externalAccount: external, dns } = acme
+  const name = digestOf([directory, groups.toSorted(), email, external, dns?.authorization])
+  if (api.plane.state.get('AcmeAccount', name) === undefined) {
+    const spec = {
+      directory,
+      key: issuance.seal('AcmeAccount', 'spec.key', await createKey(), name),
+    }
+    const put = {
+      op: 'put',
+      definition: { kind: 'AcmeAccount', name, spec },
+      ifRevision: 0,
+    } as const
+    await write(api, `an account key for ${directory}`, [put])
+  }
+  const stored = api.plane.state.get('AcmeAccount', name)
+  const sealed = stored?.kind === 'AcmeAccount' ? stored.spec['key'] : undefined
+  const binding = () => {
+    const secrets = { state: api.plane.state, sealKeys: api.sealKeys }
+    try {
+      const key = authorizationOf({ authorization: external?.key, url: directory }, secrets)
+      return external === undefined || key === null ? null : { keyId: external.keyId, key }
+    } catch (error) {
+      throw new AcmeError(`\`acme.externalAccount.key\` cannot be used: ${describeError(error)}`)
+    }
+  }
+  await client.logIn(
+    openedText(api.sealKeys, { kind: 'AcmeAccount', name, path: 'spec.key' }, sealed),
+    { email, binding },
+  )
+}
+
+/** Reads the committed order, or creates one. A new one is not committed yet. */
+async function findOrder(
+  { issuance }: Attempt,
+  client: AcmeClient,
+): Promise<readonly [PendingOrder, Order]> {
+  const { record, acme, hosts, request, current } = issuance
+  if (record.order !== undefined)
+    return [record.order, (await client.post(record.order.url, null, ORDER)).body]
+  const { newOrder, renewalInfo, meta } = client.directory
+  const { profile } = acme
+  // An authority without profiles would ignore the field.
+  const profiles = Object.keys(meta?.profiles ?? {})
+  if (profile !== undefined && !profiles.includes(profile))
+    throw new AcmeError(
+      `the authority has no profile "${profile}": ${profiles.length === 0 ? 'remove `acme.profile`' : `choose from ${profiles.join(', ')}`}`,
+    )
+  const identifiers = hosts.map((value) => ({ type: isIP(value) === 0 ? 'dns' : 'ip', value }))
+  const create = (replaces?: string) =>
+    client.post(newOrder, { identifiers, profile, replaces }, ORDER)
+  const replaces =
+    renewalInfo === undefined || current === undefined ? null : renewalIdOf(current.certificate)
+  // Authorities refuse `replaces` with many statuses, 500 included. The order is valid without it (RFC 9773 5).
+  const { body, location } = await create(replaces ?? undefined).catch((error: unknown) => {
+    if (
+      replaces === null ||
+      !(error instanceof AcmeError) ||
+      error.type === '' ||
+      error.type === 'rateLimited' ||
+      error.retryAtMs > 0
+    )
+      throw error
+    return create()
+  })
+  if (!location.startsWith('https://'))
+    throw new AcmeError('the authority sent no URL for the order')
+  return [{ url: location, request, key: await createKey(acme.keyType), records: [] }, body]
+}
+
+async function publish(attempt: Attempt, records: PendingOrder['records']): Promise<null> {
+  const seconds = attempt.issuance.acme.dns?.propagationSeconds ?? PROPAGATION_SECONDS_DEFAULT
+  await callDnsWebhook(attempt, 'present', records)
+  if (records.length > 0) await sleep(1_000 * seconds, undefined, { signal: attempt.signal })
+  return null
+}
+
+async function finalize(
+  { api, issuance }: Attempt,
+  client: AcmeClient,
+  pending: PendingOrder,
+  order: Order,
+): Promise<void> {
+  const csr = await createRequest(String(pending.key), issuance.hosts)
+  // A leader that was cut off must not finalize at the same time as its successor.
+  await api.plane.readBarrier(api.bounds.catchUpMs)
+  await client.post(order.finalize, { csr }, ORDER).catch((error: unknown) => {
+    // The request of an earlier leader has arrived in the meantime.
+    if (!(error instanceof AcmeError) || error.type !== 'orderNotReady') throw error
+  })
+}
+
+/** Polls an order until it has left a status. */
+async function orderAfter(
+  attempt: Attempt,
+  client: AcmeClient,
+  { url }: PendingOrder,
+  status: Order['status'],
+): Promise<Order> {
+  let fetched = await client.post(url, null, ORDER)
+  let isFirst = true
+  await poll(attempt, 'the order', async () => {
+    if (!isFirst) fetched = await client.post(url, null, ORDER)
+    isFirst = false
+    return fetched.body.status === status ? fetched.retryAtMs : null
+  })
+  return fetched.body
+}
+
+function faultOf(chain: string, key: string, hosts: readonly string[]): string | null {
+  if (chain.length > CERTIFICATE_CHARS_MAX) return 'the chain is too long'
+  const fault = pairFault(chain, key)
+  if (fault !== null) return `its ${fault.path} ${fault.message}`
+  return coversAll(chain, hosts) ? null : 'it lacks some of the hosts'
+}

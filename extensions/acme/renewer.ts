@@ -1,0 +1,329 @@
+import { z } from 'zod'
+import type { ApiContext } from '../../control-plane/api/context.ts'
+import type { AppliedChange } from '../../control-plane/ports.ts'
+import { backoffMs } from '../../shared/backoff.ts'
+import { describeError, isRaftwayError } from '../../shared/errors.ts'
+import type { TargetGuard } from '../../shared/net/target-guard.ts'
+import { openClient, type Attempt } from './attempt.ts'
+import { AcmeError } from './client.ts'
+import { Issuance, recordOf, withIssued, write } from './issuance.ts'
+import type { Issued } from './kinds.ts'
+import { runOrder } from './order.ts'
+import {
+  minimumAgeMs,
+  nextWindowCheck,
+  pauseAfterOutageMs,
+  pauseAfterRefusalMs,
+  renewalByLifetime,
+  renewalInWindow,
+  validityOf,
+} from './schedule.ts'
+import { callDnsWebhook } from './validation.ts'
+import { renewalIdOf } from './x509.ts'
+
+const LOOK_MS = 200
+/** Certificates that the leader works on at the same time. @limit Certificates */
+const ATTEMPTS_MAX = 8
+/** How often an order checks again for gateways, or for the end of a rollout. */
+const WAITING_MS = 1_000
+const MESSAGE_CHARS_MAX = 1_000
+
+const WINDOW = z.object({
+  suggestedWindow: z.object({
+    start: z.iso.datetime({ offset: true }),
+    end: z.iso.datetime({ offset: true }),
+  }),
+})
+
+/** What the leader remembers about one Certificate. A new leader starts without it. */
+type Task = {
+  /** Milliseconds since 1970. */
+  dueAtMs: number
+  windowDueAtMs: number
+  /** Consecutive attempts that could not commit. */
+  failedWrites: number
+  running: {
+    readonly abort: AbortController
+    readonly spec: string
+    readonly done: Promise<void>
+  } | null
+}
+
+/** Works on each Certificate with `acme` when it has changed or is due, while this node is the leader. */
+export class Renewer {
+  readonly #api: ApiContext
+  readonly #guard: TargetGuard
+  readonly #stops: readonly (() => void)[]
+  readonly #tasks = new Map<string, Task>()
+  /** The term that `#tasks` belong to. Null on a follower. */
+  #term: number | null = null
+
+  constructor(api: ApiContext, guard: TargetGuard) {
+    this.#api = api
+    this.#guard = guard
+    this.#stops = [
+      api.clock.every(LOOK_MS, () => this.#look()),
+      api.plane.onApplied((change) => this.#onApplied(change)),
+    ]
+  }
+
+  /** Resolves when no attempt runs any more. */
+  async close(): Promise<void> {
+    for (const stop of this.#stops) stop()
+    await this.#forget()
+  }
+
+  async #forget(): Promise<void> {
+    const running = [...this.#tasks.values()].flatMap((task) => task.running ?? [])
+    this.#tasks.clear()
+    for (const { abort } of running) abort.abort()
+    await Promise.all(running.map(({ done }) => done))
+  }
+
+  #look(): void {
+    const { plane, clock } = this.#api
+    const term = plane.isLeader && !this.#api.isStopping() ? plane.status().term : null
+    if (term !== this.#term) {
+      this.#term = term
+      // Attempts never reject.
+      void this.#forget()
+      for (const kind of term === null ? [] : (['Certificate', 'AcmeOrder'] as const)) {
+        const view = plane.state.view(kind)
+        for (let at = 0; at < view.count; at++) this.#wake(view.nameAt(at))
+      }
+    }
+    let free = ATTEMPTS_MAX
+    const due: [string, Task][] = []
+    for (const [name, task] of this.#tasks) {
+      if (task.running !== null) free--
+      else if (task.dueAtMs <= clock.now()) due.push([name, task])
+    }
+    for (const [name, task] of due.sort(([, a], [, b]) => a.dueAtMs - b.dueAtMs)) {
+      const spec = this.#specOf(name)
+      if (spec === '' && plane.state.get('AcmeOrder', name) === undefined) this.#tasks.delete(name)
+      else if (free-- <= 0) return
+      else {
+        const abort = new AbortController()
+        task.dueAtMs = Infinity
+        task.running = { abort, spec, done: this.#run(name, task, abort.signal) }
+      }
+    }
+  }
+
+  #onApplied({ changes }: AppliedChange): void {
+    if (this.#term === null) return
+    for (const change of changes) {
+      const { kind, name } = change.op === 'put' ? change.definition : change
+      if (kind !== 'Certificate' && kind !== 'AcmeOrder') continue
+      const { running } = this.#wake(name)
+      if (running !== null && running.spec !== this.#specOf(name)) running.abort.abort()
+    }
+  }
+
+  /** What users have ordered, or an empty text if the name has no Certificate with `acme`. */
+  #specOf(name: string): string {
+    const found = this.#api.plane.state.get('Certificate', name)
+    if (found?.kind !== 'Certificate' || found.spec.acme === undefined) return ''
+    return JSON.stringify([found.spec.hosts, found.spec.groups, found.spec.acme])
+  }
+
+  #wake(name: string): Task {
+    const task = this.#tasks.get(name) ?? {
+      dueAtMs: 0,
+      windowDueAtMs: 0,
+      failedWrites: 0,
+      running: null,
+    }
+    this.#tasks.set(name, task)
+    task.dueAtMs = 0
+    return task
+  }
+
+  /** Never rejects. */
+  async #run(name: string, task: Task, signal: AbortSignal): Promise<void> {
+    const api = this.#api
+    let dueAtMs: number
+    try {
+      // A new leader may not have applied the last steps of an order.
+      await api.plane.readBarrier(api.bounds.catchUpMs)
+      const found = api.plane.state.get('Certificate', name)
+      const acme = found?.kind === 'Certificate' ? found.spec.acme : undefined
+      if (found?.kind !== 'Certificate' || acme === undefined) dueAtMs = await expire(api, name)
+      else if (isUnderRollout(api, name)) dueAtMs = api.clock.now() + WAITING_MS
+      else
+        dueAtMs = await advance(
+          { api, guard: this.#guard, signal, issuance: new Issuance(api, found, acme) },
+          task,
+        )
+      task.failedWrites = 0
+    } catch (error) {
+      // A lost write may have cost an order, so the pauses grow.
+      dueAtMs = api.clock.now() + backoffMs(task.failedWrites++, LOOK_MS, 30 * 60_000)
+      const isExpected = signal.aborted || isRaftwayError(error, 'REVISION_CONFLICT')
+      api.logger[isExpected ? 'debug' : 'warn'](
+        { certificate: name, reason: describeError(error) },
+        'an ACME step is retried',
+      )
+    }
+    task.dueAtMs = Math.min(task.dueAtMs, dueAtMs)
+    task.running = null
+  }
+}
+
+/** Its canaries would miss the challenges, and nothing may write it. */
+function isUnderRollout({ plane }: ApiContext, name: string): boolean {
+  return [...plane.state.view('StagedChange')].some(
+    ({ kind, spec }) =>
+      kind === 'StagedChange' &&
+      spec.definition.kind === 'Certificate' &&
+      spec.definition.name === name,
+  )
+}
+
+/** Deletes an AcmeOrder without a Certificate, when neither a rollback nor a pause needs it. Returns when to look again. */
+async function expire(api: ApiContext, name: string): Promise<number> {
+  const stored = api.plane.state.get('AcmeOrder', name)
+  const record = recordOf(stored)
+  if (stored === undefined || record === null) return 0
+  const ends = record.issued.map(({ certificate }) => validityOf(certificate).toMs)
+  const endMs = Math.max(record.failure?.retryAtMs ?? 0, ...ends)
+  if (endMs > api.clock.now()) return endMs
+  await write(api, `Certificate ${name}: its order is no longer needed`, [
+    { op: 'delete', kind: 'AcmeOrder', name, ifRevision: stored.revision },
+  ])
+  return 0
+}
+
+/** Does what is due for a Certificate. Returns when to look again. Rejects if a write fails. */
+async function advance(attempt: Attempt, task: Task): Promise<number> {
+  const { api, issuance } = attempt
+  const { clock } = api
+  if (issuance.record.order !== undefined && issuance.record.order.request !== issuance.request) {
+    await deleteRecords(attempt)
+    await issuance.save('the order is outdated', { record: { order: undefined } })
+  }
+  const { current, record } = issuance
+  if (current !== undefined && issuance.certificate.spec.certificate !== current.certificate)
+    await issuance.save('restored')
+  if (current !== undefined && record.order === undefined && record.renew === undefined) {
+    const checked =
+      task.windowDueAtMs <= clock.now() ? await withWindow(attempt, task, current) : current
+    const renewsAtMs = Math.max(checked.renewsAtMs, checked.keptUntilMs)
+    const issued = record.issued.map((each) => (each === current ? checked : each))
+    issuance.record = { ...record, issued }
+    if (renewsAtMs > clock.now()) {
+      await issuance.save('renewal planned', { record: { failure: undefined } })
+      return Math.min(renewsAtMs, task.windowDueAtMs)
+    }
+  }
+  const retryAtMs = issuance.failure?.retryAtMs ?? 0
+  if (retryAtMs > clock.now()) {
+    await issuance.save('paused after a failure')
+    return retryAtMs
+  }
+  try {
+    return await order(attempt, task)
+  } catch (error) {
+    if (!(error instanceof AcmeError) || attempt.signal.aborted) throw error
+    return fail(attempt, error)
+  }
+}
+
+async function order(attempt: Attempt, task: Task): Promise<number> {
+  const { api, issuance } = attempt
+  const outcome = await runOrder(attempt)
+  if ('waiting' in outcome) {
+    await issuance.save(outcome.waiting, outcome)
+    return api.clock.now() + WAITING_MS
+  }
+  await deleteRecords(attempt)
+  const { current, product, record } = issuance
+  const validity = validityOf(outcome.certificate)
+  const nowMs = api.clock.now()
+  const keptUntilMs = current === undefined ? 0 : nowMs + minimumAgeMs(validity)
+  const added = await withWindow(attempt, task, {
+    ...outcome,
+    product,
+    keptUntilMs,
+    renewsAtMs: renewalByLifetime(validity),
+  })
+  const issued = withIssued(record.issued, added, current, nowMs)
+  const expiresAt = new Date(validity.toMs).toISOString()
+  await issuance.save(`issued, valid until ${expiresAt}`, {
+    record: { issued, order: undefined, failure: undefined, renew: undefined },
+  })
+  api.logger.info({ certificate: issuance.name, expiresAt }, 'a certificate was issued')
+  return 0
+}
+
+async function fail(attempt: Attempt, error: AcmeError): Promise<number> {
+  const { api, issuance } = attempt
+  const { failure: last, request, record } = issuance
+  const nowMs = api.clock.now()
+  const count = (last?.count ?? 0) + 1
+  const isCheap = error.isTemporary && error.type !== 'rateLimited'
+  const retryAtMs = Math.max(
+    error.retryAtMs,
+    nowMs + (isCheap ? pauseAfterOutageMs(count) : pauseAfterRefusalMs(count)),
+  )
+  const message = error.message.replaceAll(/\p{Cc}+/gu, ' ').slice(0, MESSAGE_CHARS_MAX)
+  const failure = {
+    request,
+    count,
+    message,
+    sinceMs: last?.sinceMs ?? nowMs,
+    retryAtMs,
+    notBeforeMs: error.retryAtMs,
+  }
+  if (!error.isTemporary) await deleteRecords(attempt)
+  await issuance.save('the order failed', {
+    record: { failure, order: error.isTemporary ? record.order : undefined },
+  })
+  api.logger.warn(
+    { certificate: issuance.name, reason: message, retryAt: new Date(retryAtMs).toISOString() },
+    'a certificate could not be issued',
+  )
+  return retryAtMs
+}
+
+/** A leftover TXT record is harmless, so a failure is only logged. */
+async function deleteRecords(attempt: Attempt): Promise<void> {
+  const { api, issuance } = attempt
+  await callDnsWebhook(attempt, 'cleanup', issuance.record.order?.records ?? []).catch(
+    (error: unknown) =>
+      api.logger.warn(
+        { certificate: issuance.name, reason: describeError(error) },
+        'a TXT record was not deleted',
+      ),
+  )
+}
+
+/** Plans the renewal by the authority's window (ARI). Keeps the plan if there is none. Never rejects. */
+async function withWindow(attempt: Attempt, task: Task, issued: Issued): Promise<Issued> {
+  const { api, issuance } = attempt
+  const { certificate } = issued
+  const plan = (retryAtMs: number): void => {
+    task.windowDueAtMs = nextWindowCheck(validityOf(certificate), api.clock.now(), retryAtMs)
+  }
+  plan(0)
+  try {
+    const client = await openClient(attempt)
+    const [base, id] = [client.directory.renewalInfo, renewalIdOf(certificate)]
+    if (base === undefined || id === null) return issued
+    const { body, retryAtMs } = await client.get(`${base.replace(/\/$/, '')}/${id}`, WINDOW)
+    plan(retryAtMs)
+    const window = {
+      fromMs: Date.parse(body.suggestedWindow.start),
+      toMs: Date.parse(body.suggestedWindow.end),
+    }
+    return window.toMs < window.fromMs
+      ? issued
+      : { ...issued, renewsAtMs: renewalInWindow(certificate, window) }
+  } catch (error) {
+    api.logger.debug(
+      { certificate: issuance.name, reason: describeError(error) },
+      'the renewal window is unknown',
+    )
+    return issued
+  }
+}

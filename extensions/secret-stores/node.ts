@@ -1,0 +1,292 @@
+import { Gauge } from 'prom-client'
+import type { ApiContext } from '../../control-plane/api/context.ts'
+import type { ManagedWrite, WriteHook } from '../../control-plane/api/definitions/managed.ts'
+import { sealingFailed } from '../../control-plane/api/definitions/sealing.ts'
+import type { NodeExtension } from '../../control-plane/api/extensions.ts'
+import { definitionKey } from '../../shared/changes.ts'
+import { inputOf, type Definition } from '../../shared/definitions/kinds.ts'
+import {
+  hasSameSource,
+  managedFieldsOf,
+  type ManagedFields,
+} from '../../shared/definitions/managed.ts'
+import { sealSecret } from '../../shared/definitions/secrets/seal.ts'
+import type { SecretSource } from '../../shared/definitions/secrets/source.ts'
+import { describeError, RaftwayError, type Issue } from '../../shared/errors.ts'
+import { ISSUES_MAX } from '../../shared/limits.ts'
+import { withOpenSecrets } from '../../control-plane/access/seal-definition.ts'
+import type { SecretStoreOptions } from './options.ts'
+import { Sources, type Contents } from './sources.ts'
+import { StoreDown } from './vault.ts'
+import { assert } from '../../shared/assert.ts'
+
+/** Reads that run at the same time. */
+const READS_MAX = 8
+/** Definitions in one revision of a refresh. */
+const WRITTEN_MAX = 500
+const LOOK_MS = 100
+
+type Subject = ManagedWrite['definition']
+type Stored = Extract<Definition, { kind: 'Secret' | 'Certificate' }>
+
+/** What secret stores add to a node. */
+export const NODE: NodeExtension = {
+  addMetrics(registers, api) {
+    void new Gauge({
+      name: 'raftway_secret_source_failing',
+      help: '1 while the source of a Secret or a Certificate with from cannot be read, and its last value stays in use.',
+      labelNames: ['kind', 'name'],
+      registers,
+      collect() {
+        this.reset()
+        for (const { kind, name, spec } of api === null ? [] : sourced(api))
+          this.set({ kind, name }, spec.status?.error ? 1 : 0)
+      },
+    })
+  },
+  start(api, { options }) {
+    // The node has validated them against the table.
+    const { stores, refreshMs } = options['secretStores'] as SecretStoreOptions
+    const sources = new Sources(stores, () => api.clock.monotonic())
+    api.writeHooks.push(writeHook(api, sources))
+    const refresher = new Refresher(api, sources, refreshMs)
+    return Promise.resolve(() => refresher.close())
+  },
+}
+
+/** Reads each new source before the write, so that a mistake is refused, and gateways never get a definition without its contents. */
+function writeHook(api: ApiContext, sources: Sources): WriteHook {
+  return async (written, caller) => {
+    if (written.every(({ definition }) => definition.spec.from === undefined)) return []
+    await api.plane.readBarrier(api.bounds.catchUpMs)
+    const changed = written.filter(
+      ({ definition }) =>
+        definition.spec.from !== undefined &&
+        !hasSameSource(definition, api.plane.state.get(definition.kind, definition.name)),
+    )
+    const issuesOf = (reasons: readonly (string | null)[]): Issue[] =>
+      changed
+        .flatMap(({ path }, at) =>
+          reasons[at] ? { path: `${path}.spec.from`, message: reasons[at] } : [],
+        )
+        .slice(0, ISSUES_MAX)
+    const refuse = (code: 'FORBIDDEN' | 'INVALID_DEFINITION', issues: readonly Issue[]): void => {
+      if (issues[0] !== undefined)
+        throw new RaftwayError(code, `\`from\` ${issues[0].message}.`, { issues })
+    }
+    refuse(
+      'FORBIDDEN',
+      issuesOf(
+        changed.map(({ definition }) => sources.refusal(definition.spec.from ?? {}, caller)),
+      ),
+    )
+    if (changed.length > 0 && api.sealKeys.length === 0)
+      throw sealingFailed(issuesOf([NO_SEAL_KEY]), true)
+    const results = await readAll(
+      sources,
+      changed.map(({ definition }) => definition),
+    )
+    refuse(
+      'INVALID_DEFINITION',
+      issuesOf(
+        results.map((each) => (each instanceof Error ? `cannot be read: ${each.message}` : null)),
+      ),
+    )
+    return changed.flatMap((each, at) => {
+      const result = results[at]
+      return result === undefined || result instanceof Error
+        ? []
+        : [[each, sealed(api, each.definition, result)] as const]
+    })
+  }
+}
+
+const NO_SEAL_KEY = 'cannot be sealed: this node was started without --seal-key'
+
+/** Reads all sources again at an interval, while this node is the leader, and commits what has changed. */
+class Refresher {
+  readonly #api: ApiContext
+  readonly #sources: Sources
+  readonly #stop: () => void
+  /** The keys of the definitions whose last read failed. One failure is not reported: a file may be in the middle of a replacement. */
+  #failed: ReadonlySet<string> = new Set()
+  #dueAtMs = 0
+  #running: Promise<void> | null = null
+
+  constructor(api: ApiContext, sources: Sources, refreshMs: number) {
+    this.#api = api
+    this.#sources = sources
+    const { clock, plane, logger } = api
+    this.#stop = clock.every(LOOK_MS, () => {
+      if (!plane.isLeader || api.isStopping()) this.#dueAtMs = 0
+      else if (this.#running === null && clock.monotonic() >= this.#dueAtMs) {
+        this.#dueAtMs = clock.monotonic() + refreshMs
+        this.#running = this.#refresh()
+          .catch((error: unknown) =>
+            logger.debug({ reason: describeError(error) }, 'a refresh of secrets is retried'),
+          )
+          .finally(() => (this.#running = null))
+      }
+    })
+  }
+
+  async close(): Promise<void> {
+    this.#stop()
+    this.#sources.close()
+    await this.#running
+  }
+
+  async #refresh(): Promise<void> {
+    const api = this.#api
+    const definitions = [...sourced(api)]
+    await this.#sources.keepAlive()
+    const results = await readAll(this.#sources, definitions)
+    const failedBefore = this.#failed
+    this.#failed = new Set(
+      definitions.flatMap(({ kind, name }, at) =>
+        results[at] instanceof Error ? definitionKey(kind, name) : [],
+      ),
+    )
+    const updates = definitions.flatMap((definition, at) => {
+      const result = results[at]
+      const key = definitionKey(definition.kind, definition.name)
+      if (result === undefined || (result instanceof Error && !failedBefore.has(key))) return []
+      const fields = fieldsAfter(api, definition, result)
+      return fields === null ? [] : [{ key, definition, fields }]
+    })
+    // A Certificate under a rollout cannot be written, and must not hold back the others.
+    const isStaged = api.plane.state.view('StagedChange').count > 0
+    const batches = Map.groupBy(updates, ({ definition }, at) =>
+      isStaged && definition.kind === 'Certificate'
+        ? definition.name
+        : Math.floor(at / WRITTEN_MAX),
+    )
+    for (const batch of batches.values())
+      await this.#write(batch).catch((error: unknown) => {
+        api.logger.warn(
+          { reason: describeError(error) },
+          'secrets from a store could not be written; retrying',
+        )
+      })
+  }
+
+  async #write(
+    updates: readonly {
+      readonly key: string
+      readonly definition: Stored
+      readonly fields: ManagedFields
+    }[],
+  ): Promise<void> {
+    const { plane, logger } = this.#api
+    // A user has written the others in the meantime.
+    const current = updates.filter(
+      ({ definition: { kind, name, revision } }) =>
+        plane.state.get(kind, name)?.revision === revision,
+    )
+    const isFailing = current.every(({ fields }) => fields.status !== undefined)
+    await plane.write({
+      key: null,
+      author: 'raftway',
+      message: isFailing
+        ? 'a secret store cannot be read; the last values stay'
+        : 'read from secret stores',
+      action: {
+        type: 'operations',
+        operations: current.map(({ definition }) => ({
+          op: 'put',
+          definition: inputOf(definition),
+          ifRevision: definition.revision,
+        })),
+      },
+      managed: new Map(current.map(({ key, fields }) => [key, fields])),
+      ifConfigRevision: null,
+      dryRun: false,
+    })
+    for (const { key, fields } of current) {
+      const reason = fields.status?.error?.message
+      if (reason === undefined) logger.info({ definition: key }, 'a secret was read from its store')
+      else
+        logger.warn(
+          { definition: key, reason },
+          'a secret cannot be read from its store; the last value stays',
+        )
+    }
+  }
+}
+
+/** The fields of a definition after a read, or null if nothing needs to be written. */
+function fieldsAfter(
+  api: ApiContext,
+  definition: Stored,
+  result: Contents | Error,
+): ManagedFields | null {
+  const before = managedFieldsOf(definition)
+  const known = before.status?.error
+  if (result instanceof Error || api.sealKeys.length === 0) {
+    const message = result instanceof Error ? result.message : `the value ${NO_SEAL_KEY}`
+    // An outage is recorded once, although its messages vary.
+    if (known !== undefined && (known.message === message || result instanceof StoreDown))
+      return null
+    return {
+      ...before,
+      status: {
+        error: { message, since: known?.since ?? new Date(api.clock.now()).toISOString() },
+      },
+    }
+  }
+  // Compared in plain text, because nodes may seal with different keys while a key is replaced.
+  const { value, certificate, key } = managedFieldsOf(withOpenSecrets(definition, api.sealKeys))
+  const isSame =
+    'value' in result
+      ? value === result.value
+      : certificate === result.certificate && key === result.key
+  if (!isSame) return sealed(api, definition, result)
+  return known === undefined ? null : { ...before, status: undefined }
+}
+
+function sealed(
+  { sealKeys: [sealKey] }: ApiContext,
+  { kind, name }: Subject,
+  contents: Contents,
+): ManagedFields {
+  assert(sealKey !== undefined, 'callers check for a seal key')
+  const seal = (path: string, text: string) => ({
+    sealed: sealSecret(sealKey, { kind, name, path }, text),
+  })
+  return 'value' in contents
+    ? { value: seal('spec.value', contents.value) }
+    : { certificate: contents.certificate, key: seal('spec.key', contents.key) }
+}
+
+/** Returns the contents or the error for each definition. A store that is down is not called again. */
+async function readAll(
+  sources: Sources,
+  definitions: readonly Subject[],
+): Promise<readonly (Contents | Error)[]> {
+  const down = new Map<string | undefined, StoreDown>()
+  const read = async (kind: Subject['kind'], from: SecretSource): Promise<Contents | Error> => {
+    // The operator may have removed a rule since the definition was written.
+    const refusal = sources.refusal(from, {})
+    if (refusal !== null) return new Error(`\`from\` ${refusal}`)
+    try {
+      return down.get(from.vault?.store) ?? (await sources.read(kind, from))
+    } catch (error) {
+      if (error instanceof StoreDown) down.set(from.vault?.store, error)
+      return error instanceof Error ? error : new Error(String(error))
+    }
+  }
+  const results: (Contents | Error)[] = []
+  const queue = definitions.entries()
+  const work = async (): Promise<void> => {
+    for (const [at, { kind, spec }] of queue) results[at] = await read(kind, spec.from ?? {})
+  }
+  await Promise.all(Array.from({ length: READS_MAX }, work))
+  return results
+}
+
+function* sourced({ plane }: ApiContext): Generator<Stored> {
+  for (const kind of ['Secret', 'Certificate'] as const)
+    for (const each of plane.state.view(kind))
+      if ((each.kind === 'Secret' || each.kind === 'Certificate') && each.spec.from !== undefined)
+        yield each
+}

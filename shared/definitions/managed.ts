@@ -1,0 +1,94 @@
+// A Certificate with `acme`, and a Certificate or Secret with `from`, is managed: users write where its contents come from, and the
+// leader stores the contents in the same spec. Gateways receive the whole spec. Everyone else sees only what users wrote.
+// No schemas here, so that gateways can load this file.
+import { canonical } from '../text/canonical-json.ts'
+import type { DefinitionInput } from './kinds.ts'
+import type { Sealed } from './secrets/secret-values.ts'
+
+/** A proof of control over a host, which gateways present to a certificate authority. */
+export type Challenge = { readonly token: string } & (
+  | { readonly type: 'http-01'; readonly response: string }
+  | {
+      readonly type: 'tls-alpn-01'
+      readonly serverName: string
+      readonly certificate: string
+      readonly key: Sealed
+    }
+)
+
+/** Why the leader could not update a managed definition. Times are ISO 8601. */
+export type ManagedError = {
+  readonly message: string
+  readonly since: string
+  readonly retryAt?: string | undefined
+}
+
+/** The leader's notes on a managed definition. */
+export type ManagedStatus = {
+  readonly challenges?: readonly Challenge[] | undefined
+  readonly error?: ManagedError | undefined
+  /** ISO 8601. */
+  readonly renewsAt?: string | undefined
+}
+
+/** The members of a managed spec that the leader writes. Secrets are sealed for their location in the definition. */
+export type ManagedFields = {
+  readonly value?: unknown
+  readonly certificate?: string | undefined
+  readonly key?: unknown
+  readonly status?: ManagedStatus | undefined
+}
+
+type Subject = { readonly kind: string; readonly spec: unknown }
+type Spec = ManagedFields & { readonly acme?: object; readonly from?: object }
+
+/** Where the contents of a definition come from: `acme`, or the member of `from`. Null if users write them. */
+export function managerOf({ kind, spec }: Subject): string | null {
+  if (kind !== 'Secret' && kind !== 'Certificate') return null
+  const { acme, from } = (spec ?? {}) as Spec // Only the presence of members is read.
+  return acme === undefined ? (Object.keys(from ?? {})[0] ?? null) : 'acme'
+}
+
+/** The contents and the status of a Secret or a Certificate. */
+export function managedFieldsOf({ spec }: Subject): ManagedFields {
+  const { value, certificate, key, status } = spec as Spec // They are optional in both kinds.
+  return { value, certificate, key, status }
+}
+
+/** Replaces all members that the leader writes. The result is canonical. */
+export function withManaged<T extends Subject>(definition: T, fields: ManagedFields): T {
+  const { value, certificate, key, status } = fields
+  const spec = { ...(definition.spec as Spec), value, certificate, key, status } // As above.
+  return { ...definition, spec: canonical(spec) }
+}
+
+/** The definition as users wrote it. Returns the same object unless it is managed. */
+export function withoutManaged<T extends Subject>(definition: T): T {
+  return managerOf(definition) === null ? definition : withManaged(definition, {})
+}
+
+/** Whether both definitions have the same `from`. */
+export function hasSameSource(a: Subject, b: Subject | undefined): boolean {
+  const textOf = (each?: Subject) => JSON.stringify((each?.spec as Spec | undefined)?.from) // As above.
+  return textOf(a) === textOf(b)
+}
+
+/**
+ * Gives a managed definition the contents that are stored now, so that neither an `apply` nor a rollback changes them. A Certificate
+ * that changes to `acme` keeps its certificate until the first one is issued.
+ */
+export function withStoredContents(
+  definition: DefinitionInput,
+  current: DefinitionInput | undefined,
+): DefinitionInput {
+  const manager = managerOf(definition)
+  if (manager === null) return definition
+  // A rollback to another source restores what that source had then, until the leader reads it again.
+  if (manager !== 'acme' && !hasSameSource(definition, current)) return definition
+  if (current === undefined) return withManaged(definition, {})
+  const { status, ...contents } = managedFieldsOf(current)
+  return withManaged(
+    definition,
+    managerOf(current) === manager ? { ...contents, status } : contents,
+  )
+}

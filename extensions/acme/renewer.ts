@@ -14,6 +14,7 @@ import {
   nextWindowCheck,
   pauseAfterOutageMs,
   pauseAfterRefusalMs,
+  remainingValidity,
   renewalByLifetime,
   renewalInWindow,
   validityOf,
@@ -238,8 +239,8 @@ async function order(attempt: Attempt, task: Task): Promise<number> {
   }
   await deleteRecords(attempt)
   const { current, product, record } = issuance
-  const validity = validityOf(outcome.certificate)
   const nowMs = api.clock.now()
+  const validity = remainingValidity(outcome.certificate, nowMs)
   const keptUntilMs = current === undefined ? 0 : nowMs + minimumAgeMs(validity)
   const added = await withWindow(attempt, task, {
     ...outcome,

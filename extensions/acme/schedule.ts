@@ -15,6 +15,12 @@ export function validityOf(chain: string): Validity {
   return { fromMs: validFromDate.getTime(), toMs: validToDate.getTime() }
 }
 
+/** The validity of a new certificate from now on. Authorities backdate its start by up to an hour, which may be most of a short lifetime. */
+export function remainingValidity(chain: string, nowMs: number): Validity {
+  const { fromMs, toMs } = validityOf(chain)
+  return { fromMs: nowMs < toMs ? Math.max(fromMs, nowMs) : fromMs, toMs }
+}
+
 /** The renewal without ARI: after two thirds of the lifetime, or after half of one below ten days, which leaves more time for repairs. */
 export function renewalByLifetime({ fromMs, toMs }: Validity): number {
   const lifetimeMs = toMs - fromMs

@@ -14,16 +14,16 @@ import { Command, LAUNCHER, paste, ROOT } from './command.ts'
 
 /** Ports of the second gateway, of Streams, and of targets that the guides start. */
 const FURTHER_PORTS = [
-  8090, 8091, 8100, 8101, 8102, 8110, 8111, 8120, 8121, 8130, 8131, 8140, 8141, 8443, 9101, 9102,
+  8090, 8091, 8100, 8101, 8102, 8110, 8111, 8120, 8121, 8130, 8131, 8140, 8141, 7443, 9101, 9102,
   9443,
 ]
 
 /** Matches blocks that run until Ctrl-C. */
-const FOREGROUND = /gateway start|s_server|^node \S+-server\.mjs/m
+const FOREGROUND = /(gateway|server) start|s_server|^node \S+-server\.mjs/m
 
 type DevPlan = {
   readonly nodes: readonly { readonly api: number }[]
-  readonly gateways: readonly { readonly http: number; readonly status: number }[]
+  readonly gateways: readonly { readonly http: number; readonly https: number; readonly status: number }[]
   readonly target: number
 }
 
@@ -46,6 +46,7 @@ describe('the commands of', () => {
     const plan = JSON.parse(await readFile(join(data, 'dev.json'), 'utf8')) as DevPlan
     plan.nodes.forEach(({ api }, at) => ports.set(String(7400 + 10 * at), String(api)))
     ports.set('8080', String(plan.gateways[0]?.http))
+    ports.set('8443', String(plan.gateways[0]?.https))
     ports.set('8081', String(plan.gateways[0]?.status))
     ports.set('9000', String(plan.target))
     for (const port of FURTHER_PORTS) ports.set(String(port), String(await freePort()))
@@ -82,7 +83,7 @@ describe('the commands of', () => {
     }
     const server = new Command('bash', ['-c', lines], folder)
     running.push(server)
-    await server.says(/gateway is up|^ACCEPT|^listening/m)
+    await server.says(/gateway is up|role or leader changed.*"leader":"|^ACCEPT|^listening/m)
     return server.text
   }
 

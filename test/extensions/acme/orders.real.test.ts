@@ -4,6 +4,7 @@ import { createServer as createHttpServer } from 'node:http'
 import { connect, createServer } from 'node:net'
 import { json } from 'node:stream/consumers'
 import { pipeline } from 'node:stream'
+import { parse } from 'yaml'
 import { expect, onTestFinished, test, type TestContext } from 'vitest'
 import { renewalIdOf } from '../../../extensions/acme/x509.ts'
 import { startGateway, type RunningGateway } from '../../../gateway/main.ts'
@@ -15,6 +16,7 @@ import { until } from '../../gateway/support/until.ts'
 import { clusterForTest } from '../../nodes/support.ts'
 import { SEAL_KEYS } from '../../nodes/watched-node.ts'
 import { filesBelow } from '../../processes/processes.ts'
+import { blocksOf, shown } from '../../pages.ts'
 import { sharedServer } from '../../servers/shared-server.ts'
 import { AuthorityRelay, callInsecurely, listen, presented, startDnsWebhook } from './support.ts'
 
@@ -308,4 +310,19 @@ test.for([
   const { put, failure } = await open(context, 1)
   await put(['bad.example.com'], acme)
   expect((await failure()).message).toContain(message)
+})
+
+test('the guide works as written, with the directory of Pebble', async (context) => {
+  const { relay, run, served } = await open(context)
+  const blocks = blocksOf('docs/guides/automatic-certificates.md')
+  const definition = parse(blocks.find(({ mark }) => mark === 'shop-tls.yaml')?.text ?? '')
+  Object.assign(definition.spec.acme, relay.acme)
+  let printed = ''
+  for (const { text } of blocks.filter((each) => each.mark === 'authority')) {
+    const ran = await run(text.trim().replace('npx raftway ', '').replace('shop-tls.yaml', '-'), JSON.stringify(definition))
+    expect(ran).toMatchObject({ exit: 0 })
+    printed += ran.out
+    await served('shop.example.com')
+  }
+  expect(printed).toMatch(shown(blocks.find(({ language }) => language === 'text')?.text ?? 'none'))
 })

@@ -47,7 +47,7 @@ test('a rotation reaches gateways without an apply, and the last value outlasts 
     controlUrls: [cluster.url(0)],
     token: await addToken(cluster, 'gw', { role: 'gateway' }),
   })
-  const plugins = { headers: { request: { set: { 'X-Token': { secret: 'token' } } } } }
+  const plugins = { headers: { request: { set: { 'X-Token': '{{secret.token}}' } } } }
   const definitions = [
     { kind: 'Secret', name: 'token', spec: { from: { file: 'token' } } },
     { kind: 'Api', name: 'shop', spec: { routes: [{ path: '/' }], upstream: target.url, plugins } },

@@ -113,6 +113,11 @@ export const PLUGINS = {
     service: () => import('./auth/oidc/service.ts'),
     knowsCallers: true,
   },
+  'forward-auth': {
+    declared: () => import('./auth/forward-auth/options.ts'),
+    code: () => import('./auth/forward-auth/plugin.ts'),
+    knowsCallers: true,
+  },
   roles: {
     declared: () => import('./roles/options.ts'),
     code: () => import('./roles/plugin.ts'),

@@ -8,6 +8,7 @@ const AUTHENTICATION = [
   'jwt',
   'oauth2-introspection',
   'oidc',
+  'forward-auth',
   'hmac',
   'mtls',
 ] as const

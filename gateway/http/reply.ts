@@ -79,7 +79,8 @@ export function sendReply(exchange: Exchange, reply: Reply, requestId: string): 
   const { status, body, code } = reply
   if (code !== null && isGrpc(exchange)) {
     // A gRPC error without a message is a single head (gRPC over HTTP/2, Trailers-Only).
-    const lines = `Content-Type: application/grpc\r\n${grpcLines(code, reply.message ?? '', reply.grpcStatus)}`
+    const cookies = reply.lines.match(/^Set-Cookie: [^\r]*\r\n/gm)?.join('') ?? ''
+    const lines = `Content-Type: application/grpc\r\n${cookies}${grpcLines(code, reply.message ?? '', reply.grpcStatus)}`
     exchange.start(200, replyLines({ ...reply, lines }, requestId), null)
     exchange.end()
     return

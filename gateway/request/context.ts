@@ -56,6 +56,7 @@ export class RequestContext {
   }
   readonly response: OutgoingResponse = {
     lines: '',
+    cookies: '',
     dropped: null,
     bytes: 0,
     isPersonal: false,
@@ -209,6 +210,8 @@ type Attempt = {
 type OutgoingResponse = {
   /** Header lines to add, each with its CRLF. The gateway's own replies get them too. */
   lines: string
+  /** Set-Cookie lines that renew a session. Every final response gets them, including 101. Header edits do not remove them. */
+  cookies: string
   /** Lower-case names of the target's headers that the client does not get. Null: it gets all. */
   dropped: readonly string[] | null
   /** Body bytes sent. */
@@ -438,6 +441,8 @@ export type Effects = {
   readonly runsCode?: boolean
   /** Lower-case names of request headers to which it gives a new value each time, such as the request id. */
   readonly uniqueHeaders?: readonly string[]
+  /** Text that differs between the callers that it has admitted without setting `context.identity`. */
+  readonly credentialsOf?: (context: RequestContext) => string
   /** Whether it compresses responses of this content type. */
   readonly compresses?: (contentType: string) => boolean
 }

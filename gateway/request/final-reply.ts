@@ -30,7 +30,7 @@ export function finalReply(context: RequestContext, given: Reply, services: Shar
     const { dropped: responseDropped } = context.response
     if (responseDropped !== null) lines = without(lines, responseDropped)
   }
-  let sent = { ...reply, lines: lines + context.response.lines }
+  let sent = { ...reply, lines: lines + context.response.lines + context.response.cookies }
   const changes =
     context.internal.plugins?.[reply.code === null ? 'ownResponse' : 'ownError'] ?? null
   if (changes !== null) for (const change of changes) sent = change(context, sent)

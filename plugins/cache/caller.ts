@@ -33,7 +33,7 @@ export function compileCaller(
   effects: readonly Effects[],
 ): (context: RequestContext) => string | null {
   const ignored = ignoredBy(effects)
-  const runsCode = effects.some((each) => each.runsCode)
+  const mayDiffer = effects.some((each) => each.runsCode || each.credentialsOf)
   // Most requests of a route get the same headers.
   let last = { edits: '', hash: '' }
   return (context) => {
@@ -41,7 +41,7 @@ export function compileCaller(
     const { calledBy, identity } = context
     const { added } = context.outgoing
     const told = identity?.told?.text ?? ''
-    const isUnedited = !runsCode && (added === told || without(added, ignored) === told)
+    const isUnedited = !mayDiffer && (added === told || without(added, ignored) === told)
     if (isUnedited && calledBy === null) return caller
     let given = editsOf(context, ignored)
     for (let outer = calledBy; outer?.route; outer = outer.calledBy) {
@@ -53,11 +53,11 @@ export function compileCaller(
   }
 }
 
-function editsOf(
-  { outgoing: { added, dropped } }: RequestContext,
-  ignored: readonly string[],
-): string {
-  return `${without(added, ignored)}${dropped?.filter((name) => !ignored.includes(name)).join()}\n`
+function editsOf(context: RequestContext, ignored: readonly string[]): string {
+  const { added, dropped } = context.outgoing
+  const removed = dropped?.filter((name) => !ignored.includes(name)).join()
+  const credentials = effectsOf(context).flatMap((each) => each.credentialsOf?.(context) ?? [])
+  return `${without(added, ignored)}${removed}\n${credentials.join('\n')}`
 }
 
 /** Lower-case names of the headers that do not identify a caller. Some differ with every request. */

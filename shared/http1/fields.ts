@@ -88,6 +88,14 @@ export class Fields {
     this.text = `${text}\r\n`
   }
 
+  /** Adds a field that the gateway does not interpret. Call it after `keep` or `rewrite`, which normalize the end of `text`. */
+  append(name: string, value: string): void {
+    const line = this.text.length - 2
+    const valueStart = line + name.length + 2
+    this.add(line, line + name.length, valueStart, valueStart + value.length, FIELD.OTHER)
+    this.text = `${this.text.slice(0, line)}${name}: ${value}\r\n\r\n`
+  }
+
   idAt(i: number): FieldId {
     return this.#places[i * WIDTH + 4] as FieldId // Only `add` writes it.
   }

@@ -35,12 +35,18 @@ export type HttpCall = {
    * call has a connection of its own.
    */
   readonly pool?: object
+  /** Connections to one origin. Default 16. The first call of a pool sets it, like `headBytesMax`. */
+  readonly connectionsMax?: number
+  /** Of a response. Default: the limit for requests. */
+  readonly headBytesMax?: number
 }
 
 /** A complete response. Header names are in lower case. */
 export type HttpResponse = {
   readonly status: number
   readonly headers: Readonly<Record<string, string | string[] | undefined>>
+  readonly bytes: Buffer
+  /** The bytes, read as UTF-8. */
   readonly text: string
 }
 
@@ -58,8 +64,8 @@ export async function httpRequest(call: HttpCall): Promise<HttpResponse> {
   const agent =
     (pool && POOLS.get(pool)) ??
     new undici.Agent({
-      connections: POOL_CONNECTIONS_MAX,
-      maxHeaderSize: HEAD_BYTES_MAX,
+      connections: call.connectionsMax ?? POOL_CONNECTIONS_MAX,
+      maxHeaderSize: call.headBytesMax ?? HEAD_BYTES_MAX,
       connect: connector(undici, call, pool === undefined ? { signal } : {}),
     })
   if (pool !== undefined) POOLS.set(pool, agent)
@@ -121,7 +127,7 @@ async function send(
   const head = { status: response.statusCode, headers: response.headers }
   if (responseBytesMax === undefined) {
     await response.body.dump()
-    return { ...head, text: '' }
+    return { ...head, bytes: Buffer.alloc(0), text: '' }
   }
   const chunks: Buffer[] = []
   let bytes = 0
@@ -131,5 +137,6 @@ async function send(
     else if (call.truncates === true) break
     else throw new Error(`the response is too large: more than ${responseBytesMax} bytes`)
   }
-  return { ...head, text: Buffer.concat(chunks).toString() }
+  const whole = Buffer.concat(chunks)
+  return { ...head, bytes: whole, text: whole.toString() }
 }

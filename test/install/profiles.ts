@@ -26,6 +26,7 @@ export const PROFILES: Readonly<Record<string, readonly string[]>> = {
     'grpc-interop',
     'kubernetes-node',
     'llama',
+    'oauth2-proxy',
     'otel-collector',
     's3-versity',
     ...RECIPES,

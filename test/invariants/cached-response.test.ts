@@ -32,7 +32,7 @@ const REQUESTS: Readonly<Record<string, TestRequest>> = {
 
 /** The target responds with everything that it may legitimately depend on. */
 function respond({ headers }: Received, response: ServerResponse): void {
-  const names = /^(x-(added|script|consumer-|http-method|version)|x_language|cookie)/
+  const names = /^(x-(added|script|consumer-|gate-|http-method|version)|x_language|cookie)/
   const told = Object.entries(headers).filter(([name]) => names.test(name))
   response.writeHead(200, {
     'content-type': 'application/json',

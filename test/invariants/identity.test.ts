@@ -39,6 +39,7 @@ const FORGERIES: Partial<Record<string, (samples: Samples) => readonly TestReque
       (token) => header('x-token', token),
     ),
   oidc: () => [header('cookie', `raftway-session=${tokenOf('bob')}`)],
+  'forward-auth': () => [header('x-pass', 'token-of-bob'), header('x-gate-user', 'bob')],
 }
 
 /** Plugins that send the caller's identity to the target. */
@@ -60,7 +61,7 @@ test('neither plugins nor targets accept a claim or a credential meant for anoth
     spec: ({ hasCaller }) =>
       hasCaller ? { plugins: { authentication: { attempts: false } } } : {},
   })
-  const claims = {
+  const usual = {
     'x-consumer-name': 'bob',
     x_consumer_name: 'bob',
     'x-consumer-credential': 'bob',
@@ -68,7 +69,9 @@ test('neither plugins nor targets accept a claim or a credential meant for anoth
     'x-real-ip': 'bob',
     'x-client-cert': encodeURIComponent(pairs.samples.clientCertificates.bob.certificate),
   }
+  const copied = { 'x-gate-user': 'bob', x_gate_groups: 'bob', 'x.gate.groups': 'bob' }
   await pairs.forEach(async (pair) => {
+    const claims = { ...usual, ...(pair.plugins.includes('forward-auth') && copied) }
     const path = '/v1/models?consumer=bob&sub=bob&api_key=key-of-bob'
     expect((await pairs.send(pair, { path, headers: claims })).status).toBe(200)
     for (const forged of pair.plugins.flatMap((name) => FORGERIES[name]?.(pairs.samples) ?? [])) {

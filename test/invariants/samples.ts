@@ -58,6 +58,7 @@ export const HEADERS: Partial<Record<string, (request: Signed) => Record<string,
   hmac: signature,
   jwt: ({ caller }) => ({ 'x-jwt': tokenOf(caller) }),
   'oauth2-introspection': ({ caller }) => ({ 'x-token': `token-of-${caller}` }),
+  'forward-auth': ({ caller }) => ({ 'x-pass': `pass-of-${caller}` }),
 }
 
 /** Starts the servers that plugins call, and stops them when the test ends. */
@@ -72,9 +73,14 @@ export async function startSamples(): Promise<Samples> {
       return response.end(JSON.stringify({ active: sub !== undefined, sub, ...JSON.parse(more) }))
     })
   })
-  onTestFinished(
-    async () => void (await Promise.all([provider.target.close(), introspection.close()])),
-  )
+  const gate = await startTarget(({ headers }, response) => {
+    const user = CALLERS.find((caller) => headers['x-pass'] === `pass-of-${caller}`)
+    if (user === undefined) response.writeHead(401).end()
+    else response.writeHead(202, { 'X-Gate-User': user }).end()
+  })
+  onTestFinished(async () => {
+    await Promise.all([provider.target, introspection, gate].map((each) => each.close()))
+  })
   const authority = await TestAuthority.make('pairs')
   const clientCertificates = {
     ada: await authority.issue(['ada.clients.test']),
@@ -98,7 +104,8 @@ export async function startSamples(): Promise<Samples> {
     },
     ...CALLERS.map((caller) => consumerOf(caller, clientCertificates[caller])),
   ]
-  const options = optionsFor(provider.issuer, introspection.url, authority.pem)
+  const urls = { issuer: provider.issuer, introspectionUrl: introspection.url, gateUrl: gate.url }
+  const options = optionsFor(urls, authority.pem)
   return {
     options,
     definitions,
@@ -109,7 +116,10 @@ export async function startSamples(): Promise<Samples> {
   }
 }
 
-function optionsFor(issuer: string, introspectionUrl: string, authorities: string): PluginSet {
+function optionsFor(
+  { issuer, introspectionUrl, gateUrl }: Record<'issuer' | 'introspectionUrl' | 'gateUrl', string>,
+  authorities: string,
+): PluginSet {
   const client = { clientId: CLIENT_ID, clientSecret: { secret: 'client' }, consumer: {} }
   return {
     brownout: { periods: [{ from: '2020-01-01T08:00:00Z', until: '2020-01-01T10:00:00Z' }] },
@@ -120,6 +130,13 @@ function optionsFor(issuer: string, introspectionUrl: string, authorities: strin
     jwt: { header: 'X-Jwt', keys: [{ secret: 'jwt' }], issuers: [ISSUER], consumer: {} },
     'oauth2-introspection': { ...client, header: 'X-Token', url: introspectionUrl },
     oidc: { ...client, issuer, sessionSecret: { secret: 'session' }, callbackPath: '/callback' },
+    'forward-auth': {
+      url: gateUrl,
+      copyHeaders: ['X-Gate-User', 'X-Gate-Groups'],
+      identityHeader: 'X-Gate-User',
+      consumer: {},
+      cacheSeconds: 60,
+    },
     roles: { any: ['user'] },
     validate: { headers: { type: 'object' } },
     'mcp-tools': { allow: [{ tools: ['search'] }] },

@@ -18,6 +18,7 @@ const IN_CI: Readonly<Record<string, string>> = {
   'grpc-interop-server': 'takes too long to compile',
   'kubernetes-node': 'takes too long to run',
   ...Object.fromEntries(RECIPES.map((name) => [name, 'only the full run tests the recipes'])),
+  'oauth2-proxy': 'takes too long to compile',
   llama: 'downloads a language model',
   's3-versity': 'takes too long to compile, and the same tests run against s3',
   'otel-collector': 'takes too long to compile',

@@ -47,12 +47,13 @@ export type Visit = {
 }
 
 /** Their tokens and certificates may grant roles and Plans, which records do not have. */
-const WITH_CLAIMS = ['jwt', 'oidc', 'oauth2-introspection', 'mtls']
+const WITH_CLAIMS = ['jwt', 'oidc', 'oauth2-introspection', 'mtls', 'forward-auth']
 /** Plugins that may refuse requests, but whose purpose is not to protect a route. */
 const NOT_CHECKS = ['rate-limit', 'quota', 'concurrency-limit', 'brownout', 'buffer', 'transform']
 /** Plugins whose decision follows from the records. */
 const PREDICTED = ['ip-allow', 'ip-deny', 'acl', 'roles', 'rate-limit', 'quota', 'reply']
-const LOGIN = [AUTHENTICATION, ...AUTHENTICATORS]
+/** These can replace each other. `forward-auth` decides on every request. */
+const LOGIN = [AUTHENTICATION, ...AUTHENTICATORS].filter((name) => name !== 'forward-auth')
 
 /** The plugins that act on the requests of a route. */
 export function enforcedOn({ table }: Side, route: RouteEntry): PluginSet {
@@ -72,7 +73,9 @@ const ENFORCED = new WeakMap<PluginSet, PluginSet>()
 
 /** Whether a route authenticates clients in one of these ways. */
 export function hasLogin(plugins: PluginSet, ways: readonly string[] = AUTHENTICATORS): boolean {
-  return ways.some((name) => refusalOf(plugins, name) !== undefined)
+  const identifies = (name: string): boolean =>
+    name !== 'forward-auth' || plugins[name]?.identityHeader !== undefined
+  return ways.some((name) => refusalOf(plugins, name) !== undefined && identifies(name))
 }
 
 function needsLogin(plugins: PluginSet): boolean {

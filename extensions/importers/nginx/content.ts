@@ -17,6 +17,7 @@ import {
   writtenValue,
   type Address,
 } from './address.ts'
+import { authRequest, type FindLocation } from './auth-request.ts'
 import { Unsupported } from './conditions.ts'
 import { responseHeaders, savings, templateOf, type ForTarget } from './headers.ts'
 import { bothProtections, protectionOf, sizeLimit, type Context } from './protection.ts'
@@ -42,6 +43,9 @@ export type Piece = WithLocation & {
 export type Search = {
   readonly location: (name: string, address: Address | null, place: string) => Piece
   readonly again: (address: Address, place: string) => Piece
+  readonly find: FindLocation
+  /** Whether `auth_request` calls the location with this scope. */
+  readonly isAuthService: (scope: Scope) => boolean
 }
 
 export type Server = Context & {
@@ -179,7 +183,9 @@ function servedPiece(
   const { scope } = decision
   const unknown = unknownIn(scope, server)
   if (unknown !== null) return closed(unknown)
-  const protection = protectionOf(scope, server)
+  const checks = protectionOf(scope, server)
+  const asked = authRequest(scope, run, server, server.search.find)
+  const protection = checks === 'nobody' ? checks : { ...checks, ...asked }
   sayErrorPages(scope, protection, server)
   if (protection === 'nobody') return reply({ status: 403 }, scope, run, server)
   const handler = ofLocation(scope, (name) => HANDLERS.test(name))
@@ -191,7 +197,7 @@ function servedPiece(
     return { ...closed(handler.name), isUnserved: true }
   }
   const { rewrite: address, upstream, request } = proxied(handler, decision, region, run, server)
-  const method = methodOf(scope)
+  const method = methodOf(scope, server)
   const rewrite = method === null ? address : { ...address, method }
   const headers = { ...withoutEmpty({ request }), ...responseHeaders(scope, run, server.remarks) }
   return {
@@ -209,17 +215,20 @@ function servedPiece(
 /** `error_page 403 = @app` sends refused requests elsewhere. */
 function sayErrorPages(scope: Scope, protection: PluginSet | 'nobody', { remarks }: Server): void {
   const canRefuse = protection === 'nobody' || Object.keys(protection).length > 0
+  const hasLogin = protection !== 'nobody' && protection['forward-auth']?.loginUrl !== undefined
   for (const { args, place } of canRefuse ? closest(scope, 'error_page') : []) {
-    if (args.some((arg) => /^40[13]$/.test(arg)) && args.some((arg) => /^[=@]/.test(arg)))
+    if (hasLogin && args.includes('401') && !args.includes('403')) continue
+    if (args.some((arg) => /^40[13]$/.test(arg)) && args.some((arg) => /^[=@]|:\/\//.test(arg)))
       remarks.changed(place, `refused requests get the error, and no longer go to ${args.at(-1)}`)
   }
 }
 
 /** Returns the method that `proxy_method` names. Throws Unsupported for the other changes of requests, which have no equivalent. */
-function methodOf(scope: Scope): string | null {
+function methodOf(scope: Scope, { search }: Server): string | null {
   for (const part of ['headers', 'body']) {
     const [passed] = closest(scope, `proxy_pass_request_${part}`)
-    if (passed?.args[0] === 'off')
+    // A service of `auth_request` ignores bodies.
+    if (passed?.args[0] === 'off' && !(part === 'body' && search.isAuthService(scope)))
       throw new Unsupported(
         passed.place,
         `hides the ${part} of requests from targets, which no route can do`,

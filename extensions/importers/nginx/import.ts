@@ -71,7 +71,7 @@ function sharedOf(
 
 function* variablesIn(directives: readonly Directive[]): Generator<string> {
   for (const { args, block, name } of directives) {
-    if (name === 'set') yield (args[0] ?? '').replace(/^\$/, '')
+    if (name === 'set' || name === 'auth_request_set') yield (args[0] ?? '').replace(/^\$/, '')
     yield* variablesIn(block ?? [])
   }
 }

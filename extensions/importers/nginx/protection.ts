@@ -6,7 +6,7 @@ import type { Directive } from './read/parse.ts'
 import type { Remarks } from '../parts/remarks.ts'
 import { bytes, closest, setting, type Scope } from './read/scope.ts'
 import type { MapBlock } from './values.ts'
-import { same } from '../parts/values.ts'
+import { same, withoutEmpty } from '../parts/values.ts'
 
 const BODY_BYTES_DEFAULT = 2 ** 20
 const EVERYBODY = 'the limit now also counts the requests that its `map` exempts'
@@ -65,11 +65,17 @@ export function bothProtections(first: PluginSet, second: PluginSet, place: stri
   if (allowed !== undefined && others !== undefined && !same(allowed, others)) {
     throw new Unsupported(place, 'leads to a location with another list of allowed addresses')
   }
+  const [asked, later] = [first['forward-auth'], second['forward-auth']]
+  if (asked && later && !same([asked.url, asked.setHeaders], [later.url, later.setHeaders])) {
+    throw new Unsupported(place, 'leads to a location with another auth_request')
+  }
+  const copyHeaders = [...new Set([asked, later].flatMap((each) => each?.copyHeaders ?? []))]
   const denied = [first, second].flatMap((plugins) => plugins['ip-deny']?.networks ?? [])
   // nginx counts a request in the first location that has limits.
   return {
     ...second,
     ...first,
+    ...(asked && later && { 'forward-auth': { ...asked, ...withoutEmpty({ copyHeaders }) } }),
     ...(denied.length > 0 && { 'ip-deny': { networks: [...new Set(denied)] } }),
   }
 }

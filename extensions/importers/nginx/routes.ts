@@ -15,7 +15,7 @@ import {
 import type { Directive } from './read/parse.ts'
 import { place, placeExact, type Item, type Placed } from './paths/placement.ts'
 import { sizeLimit, type Context } from './protection.ts'
-import { holding, partOf, type Scope } from './read/scope.ts'
+import { holding, partOf, setting, type Scope } from './read/scope.ts'
 import { forgetGroups, runScript, type Decision, type Region } from './script.ts'
 import { textOf, type Known, type MapBlock, type Run } from './values.ts'
 import { same } from '../parts/values.ts'
@@ -270,14 +270,17 @@ export class ServerRoutes {
       }
       return this.#serve(location, { region, address }, run, this.#server(search))
     }
+    const find = (path: string): Location | undefined =>
+      path.startsWith('@')
+        ? this.#locations.find(({ text }) => text === path)
+        : (locate(path, true, this.#locations) ?? undefined)
     const search: Search = {
-      location: (name, address, at) =>
-        go(
-          this.#locations.find(({ text }) => text === name),
-          { type: 'below', text: '' },
-          address,
-          at,
+      find,
+      isAuthService: (scope) =>
+        this.#locations.some(
+          (each) => find(setting(each.scope, 'auth_request') ?? '@')?.scope === scope,
         ),
+      location: (name, address, at) => go(find(name), { type: 'below', text: '' }, address, at),
       again: (address, at) => {
         const path = textOf(address.path, run.known)
         const start = path ?? beginning(address.path)

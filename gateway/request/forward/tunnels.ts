@@ -115,6 +115,6 @@ export function openTunnel(
   const { upgrade } = context.outgoing
   context.status = 101
   const lines = translateAddresses(rewriteUpgrade(fields, upgrade ?? '', httpDate), context)
-  const client = exchange.switchProtocols(lines)
+  const client = exchange.switchProtocols(lines + context.response.cookies)
   tunnels.open({ client, target, context }, onEnd)
 }

@@ -223,7 +223,7 @@ class RelyingParty {
       return this.#admitted(context, this.#known.keep(hashed, claims))
     }
     const text = seal.seal('session', outcome)
-    context.response.lines += this.#sessionLines(context.exchange, text, outcome)
+    context.response.cookies += this.#sessionLines(context.exchange, text, outcome)
     return this.#admitted(context, this.#keep(tokenHash(text), outcome, text.length))
   }
 

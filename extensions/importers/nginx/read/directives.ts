@@ -8,7 +8,7 @@ const READ = [
   /^proxy_(?:pass|pass_request_(?:headers|body)|set_header|hide_header|redirect|method|connect_timeout|read_timeout|cache|cache_valid|no_cache|cache_bypass|cookie_\w+)$/,
   /^proxy_(?:next_upstream\w*|ssl_(?:verify|name|certificate|certificate_key|trusted_certificate|server_name))$/,
   /^(?:add_header|expires|client_max_body_size|gzip|gzip_types|gzip_min_length)$/,
-  /^(?:allow|deny|satisfy|auth_basic|auth_basic_user_file|limit_req|limit_conn|limit_(?:req|conn)_(?:zone|status))$/,
+  /^(?:allow|deny|satisfy|auth_request(?:_set)?|auth_basic|auth_basic_user_file|limit_req|limit_conn|limit_(?:req|conn)_(?:zone|status))$/,
   /^ssl_(?:certificate|certificate_key|client_certificate|verify_client|protocols)$/,
   /^(?:fastcgi|uwsgi|scgi|grpc|memcached)_pass$/,
   /^(?:geo|split_clients)$/,

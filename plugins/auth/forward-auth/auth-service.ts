@@ -1,0 +1,166 @@
+import { hash } from 'node:crypto'
+import { withReason, type PluginServices, type Reply } from '../../../gateway/plugin.ts'
+import { BoundedMap } from '../../../shared/bounded-map.ts'
+import { isEditable } from '../../../shared/http1/gateway-fields.ts'
+import { describeConnectionFailure } from '../../../shared/net/connection-failure.ts'
+import { headerPairs, httpRequest, type HttpResponse } from '../../../shared/net/http-client.ts'
+import { TOKEN_REPLIES } from '../tokens/bearer.ts'
+import { withoutSecrets } from '../tokens/remote-document.ts'
+import type { ForwardAuthOptions } from './options.ts'
+
+/** Concurrent calls of one `forward-auth` plugin in one worker. Further requests get 503. @limit Authentication */
+const FORWARD_AUTH_CALLS_MAX = 4_096
+/** Connections of one `forward-auth` plugin in one worker. Further calls wait. @limit Authentication */
+const FORWARD_AUTH_CONNECTIONS_MAX = 256
+/** Head of a response of the `forward-auth` service. @limit Authentication */
+const FORWARD_AUTH_HEAD_BYTES_MAX = 128 * 1_024
+/** Body of a response of the `forward-auth` service. @limit Authentication */
+const FORWARD_AUTH_BODY_BYTES_MAX = 1_024 * 1_024
+/** Decisions that one `forward-auth` plugin caches in one worker. @limit Authentication */
+const FORWARD_AUTH_DECISIONS_MAX = 10_000
+const CACHED_CHARS_MAX = 8 * 1_024 * 1_024
+
+/** Name and value. The value has one character per byte. */
+export type Header = readonly [name: string, value: string]
+
+/** The service lets the request pass. */
+export type Permission = {
+  readonly type: 'allow'
+  /** Those of `copyHeaders` that it has sent. */
+  readonly copied: readonly Header[]
+  /** The value of `identityHeader`. Null: it is missing, empty or repeated. */
+  readonly user: string | null
+  /** Set-Cookie lines for the client, each with its CRLF. */
+  readonly cookies: string
+}
+
+export type Decision = Permission | { readonly type: 'refuse'; readonly reply: Reply }
+
+type Cached = { readonly permission: Permission; readonly untilMs: number }
+
+/** Calls the service of one plugin, and caches its permissions. */
+export class AuthService {
+  readonly #options: ForwardAuthOptions
+  readonly #services: PluginServices
+  readonly #cached = new BoundedMap<string, Cached>(FORWARD_AUTH_DECISIONS_MAX, {
+    sizeMax: CACHED_CHARS_MAX,
+    sizeOf: ({ permission }) => JSON.stringify(permission).length,
+  })
+  readonly #pending = new Map<string, Promise<Decision>>()
+  #calls = 0
+
+  constructor(options: ForwardAuthOptions, services: PluginServices) {
+    this.#options = options
+    this.#services = services
+  }
+
+  /** Returns the decision for a request with these headers. Never rejects: a failure is a refusal. */
+  decide(headers: readonly Header[]): Decision | Promise<Decision> {
+    if (!this.#options.cacheSeconds) return this.#ask(headers)
+    const key = hash('sha256', JSON.stringify(headers), 'base64')
+    const known = this.#known(key)
+    if (known !== null) return known
+    // Only what is cached is shared. A refusal may contain a cookie or a login link for one client.
+    const pending = this.#pending.get(key)
+    if (pending !== undefined) return pending.then(() => this.#known(key) ?? this.#ask(headers))
+    const decision = this.#askAndCache(key, headers)
+    this.#pending.set(key, decision)
+    return decision
+  }
+
+  #known(key: string): Permission | null {
+    const cached = this.#cached.get(key)
+    const isFresh = cached !== undefined && cached.untilMs > this.#services.steadyMs()
+    return isFresh ? cached.permission : null
+  }
+
+  async #askAndCache(key: string, headers: readonly Header[]): Promise<Decision> {
+    const decision = await this.#ask(headers)
+    this.#pending.delete(key)
+    const untilMs = this.#services.steadyMs() + (this.#options.cacheSeconds ?? 0) * 1_000
+    if (decision.type === 'allow')
+      this.#cached.set(key, { permission: { ...decision, cookies: '' }, untilMs })
+    return decision
+  }
+
+  async #ask(headers: readonly Header[]): Promise<Decision> {
+    if (this.#calls >= FORWARD_AUTH_CALLS_MAX) return this.#failed('too many calls are in flight')
+    this.#calls += 1
+    try {
+      const response = await this.#send(headers).catch((error: unknown) => {
+        // The service may have closed an idle connection just as it was reused.
+        if (isDisconnect(error)) return this.#send(headers)
+        throw error
+      })
+      return response.status < 300 ? permissionOf(response, this.#options) : refusalOf(response)
+    } catch (error) {
+      return this.#failed(describeConnectionFailure(error))
+    } finally {
+      this.#calls -= 1
+    }
+  }
+
+  /** A client that disconnects does not cancel the call: the service may be renewing its session. */
+  #send(headers: readonly Header[]): Promise<HttpResponse> {
+    const { url, ca, timeoutMs = 5_000 } = this.#options
+    return httpRequest({
+      url,
+      guard: this.#services.guard,
+      headers: headers.flat(),
+      timeoutMs,
+      responseBytesMax: FORWARD_AUTH_BODY_BYTES_MAX,
+      pool: this,
+      connectionsMax: FORWARD_AUTH_CONNECTIONS_MAX,
+      headBytesMax: FORWARD_AUTH_HEAD_BYTES_MAX,
+      ...(ca !== undefined && { tls: () => ({ ca }) }),
+    })
+  }
+
+  #failed(reason: string): Decision {
+    const url = withoutSecrets(this.#options.url)
+    this.#services.warn({ url, reason }, 'the forward-auth service cannot be asked')
+    const cause = `the forward-auth service at ${url} failed: ${reason}`
+    return { type: 'refuse', reply: withReason(TOKEN_REPLIES.unavailable, cause) }
+  }
+}
+
+function isDisconnect(error: unknown): boolean {
+  const { code } = Object(error) as { readonly code?: unknown }
+  return code === 'UND_ERR_SOCKET' || code === 'ECONNRESET' || code === 'EPIPE'
+}
+
+function permissionOf(
+  { headers }: HttpResponse,
+  { copyHeaders = [], identityHeader = '' }: ForwardAuthOptions,
+): Permission {
+  const valuesOf = (name: string): readonly string[] =>
+    Object.hasOwn(headers, name.toLowerCase()) ? [headers[name.toLowerCase()] ?? []].flat() : []
+  const headersOf = (name: string): Header[] => valuesOf(name).map((value) => [name, value])
+  const [user = '', ...others] = valuesOf(identityHeader)
+  return {
+    type: 'allow',
+    copied: copyHeaders.flatMap(headersOf),
+    user: user === '' || others.length > 0 ? null : Buffer.from(user, 'latin1').toString(),
+    cookies: linesOf(headersOf('Set-Cookie')),
+  }
+}
+
+/** The gateway sets the last two itself. */
+const NOT_PASSED = ['proxy-authenticate', 'date', 'x-request-id']
+
+function refusalOf(response: HttpResponse): Decision {
+  const { status, headers, bytes: body } = response
+  const named = String(headers['connection'] ?? '')
+    .toLowerCase()
+    .split(/\s*,\s*/)
+  const passed = headerPairs(response).filter(
+    ([name]) => isEditable(name) && !NOT_PASSED.includes(name) && !named.includes(name),
+  )
+  const reason = `the forward-auth service responded with ${status}`
+  return { type: 'refuse', reply: { status, lines: linesOf(passed), body, code: null, reason } }
+}
+
+/** Returns header lines, each with its CRLF. */
+export function linesOf(headers: readonly Header[]): string {
+  return headers.map(([name, value]) => `${name}: ${value}\r\n`).join('')
+}

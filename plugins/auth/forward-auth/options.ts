@@ -1,0 +1,131 @@
+import { z } from 'zod'
+import { remoteUrlSchema } from '../../../shared/definitions/common.ts'
+import { headerNameSchema } from '../../../shared/definitions/key-source.ts'
+import { isEditable } from '../../../shared/http1/gateway-fields.ts'
+import { URL_CHARS_MAX } from '../../../shared/limits.ts'
+import { declarePlugin } from '../../../shared/plugins/declare.ts'
+import { parseValueTemplate } from '../../../shared/text/value-template.ts'
+import {
+  claimUse,
+  remoteCaSchema,
+  remoteSecondsSchema,
+  remoteTimeoutSchema,
+} from '../tokens/options.ts'
+import { maySend, normalName } from './header-names.ts'
+
+/** Headers in `copyHeaders`, `sendHeaders` or `setHeaders` of `forward-auth`. @limit Authentication */
+const FORWARD_AUTH_HEADERS_MAX = 64
+
+const copiedSchema = headerNameSchema.refine(
+  (name) => isEditable(name) && !normalName(name).startsWith('x-consumer-'),
+  'is set by the gateway. To set the X-Consumer headers, use `identityHeader`',
+)
+
+const sentSchema = headerNameSchema.refine(
+  (name) => maySend(normalName(name)),
+  'cannot be sent: the gateway sets it, or it applies only to the request for the target',
+)
+
+const templateSchema = z
+  .string()
+  .max(URL_CHARS_MAX)
+  .refine((text) => {
+    const parsed = parseValueTemplate(text)
+    const isKnown = (name: string): boolean =>
+      /^(?:header|query|client\..*|request\..*)$/.test(name)
+    return parsed.ok && parsed.template.every((p) => typeof p === 'string' || isKnown(p.name))
+  }, 'may contain only the variables {{request.…}}, {{client.address}}, {{header.NAME}} and {{query.NAME}}')
+
+const loginUrlSchema = templateSchema.regex(
+  /^(?:https?:\/\/|\/|\{\{request\.origin\}\})[\x21-\x7e]*$/,
+  'must be a URL or a path, without spaces, such as /oauth2/start?rd={{request.uri}}',
+)
+
+const setNameSchema = headerNameSchema.refine(
+  (name) => isEditable(name) || name.toLowerCase() === 'host',
+  'is set by the gateway',
+)
+
+const fieldsSchema = z.strictObject({
+  url: remoteUrlSchema.describe(
+    'The service. It gets a GET request for exactly this URL, with X-Forwarded-Method, -Proto, -Host, -Uri and -For.',
+  ),
+  copyHeaders: z
+    .array(copiedSchema)
+    .max(FORWARD_AUTH_HEADERS_MAX)
+    .optional()
+    .describe(
+      'Headers of a 2xx response that the target and later plugins get. Clients cannot send these headers themselves.',
+    ),
+  sendHeaders: z
+    .array(sentSchema)
+    .max(FORWARD_AUTH_HEADERS_MAX)
+    .optional()
+    .describe(
+      'The only headers of the client that the service gets. Default: all, except those about the body, caching and tracing.',
+    ),
+  setHeaders: z
+    .record(setNameSchema, templateSchema)
+    .refine(
+      (headers) => Object.keys(headers).length <= FORWARD_AUTH_HEADERS_MAX,
+      `must have at most ${FORWARD_AUTH_HEADERS_MAX} headers`,
+    )
+    .optional()
+    .describe(
+      'Templates of headers for the service, such as `X-Original-URI: "{{request.uri}}"`. They replace other headers of the ' +
+        'same name. An empty value removes the header.',
+    ),
+  cacheSeconds: remoteSecondsSchema
+    .optional()
+    .describe(
+      'How long a 2xx response also applies to requests for which the service would get exactly the same data. Default 0.',
+    ),
+  identityHeader: headerNameSchema
+    .optional()
+    .describe(
+      'The header of a 2xx response that identifies the caller, for limits, roles and analytics. Default none: the service ' +
+        'is asked after the other authentication plugins, and identifies nobody.',
+    ),
+  consumer: claimUse.consumer
+    .unwrap()
+    .omit({ claim: true })
+    .optional()
+    .describe(
+      'How to find the Consumer for the value of `identityHeader`. The issuer is `url` without its query. Default: by ' +
+        'subject, and a caller without a Consumer is accepted.',
+    ),
+  loginUrl: loginUrlSchema
+    .optional()
+    .describe(
+      'Redirect to this URL if the service responds with 401, unless the client accepts application/json. A template, such as ' +
+        '`/oauth2/start?rd={{request.uri}}`. Default none: the client gets the 401.',
+    ),
+  timeoutMs: remoteTimeoutSchema.optional().describe('For the whole response. Default 5000.'),
+  ca: remoteCaSchema.describe(
+    'Authorities that may sign the certificate of the service, as PEM. Default: those of the gateway’s system.',
+  ),
+})
+
+/** Asks an outside service whether a request may pass. */
+const forwardAuthSchema = fieldsSchema
+  .refine(
+    ({ consumer, identityHeader }) => consumer === undefined || identityHeader !== undefined,
+    { path: ['consumer'], message: 'needs `identityHeader`, which identifies the caller' },
+  )
+  .refine(
+    // The HTTP client would verify the certificate for that name.
+    ({ setHeaders = {}, url }) =>
+      /^http:/i.test(url) || !Object.keys(setHeaders).some((name) => /^host$/i.test(name)),
+    { path: ['setHeaders'], message: 'cannot contain Host if `url` uses https' },
+  )
+
+export const declaration = declarePlugin({
+  name: 'forward-auth',
+  group: 'Authentication',
+  summary: 'Asks an outside service, such as oauth2-proxy, whether each request may pass.',
+  example: { url: 'http://oauth2-proxy:4180/', copyHeaders: ['X-Auth-Request-Email'] },
+  codes: ['ACCESS_DENIED', 'CREDENTIALS_MISSING', 'IDENTITY_UNAVAILABLE'],
+  options: forwardAuthSchema,
+})
+
+export type ForwardAuthOptions = z.infer<typeof forwardAuthSchema>

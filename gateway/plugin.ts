@@ -75,7 +75,8 @@ export {
   fieldLine,
   fieldText,
 } from './request/phases/header-edits.ts'
-export { without } from './http/hop-by-hop.ts'
+export { isLoop } from './request/forward/rewrite-request.ts'
+export { VIA, without } from './http/hop-by-hop.ts'
 export { httpDate } from './http/http-date.ts'
 export {
   HEADER_VALUE_CHARS_MAX,

@@ -210,7 +210,7 @@ type Attempt = {
 type OutgoingResponse = {
   /** Header lines to add, each with its CRLF. The gateway's own replies get them too. */
   lines: string
-  /** Set-Cookie lines that renew a session. Every final response gets them, including 101. Header edits do not remove them. */
+  /** Set-Cookie lines that renew a session. Every final response gets them, including 101. Header edits and scripts cannot remove them. */
   cookies: string
   /** Lower-case names of the target's headers that the client does not get. Null: it gets all. */
   dropped: readonly string[] | null

@@ -348,6 +348,9 @@ describe('the tabs of an API', needs('chromium'), () => {
       .getByLabel('Allowed origins')
       .fill('https://app.example.com')
     await (await addPlugin(page, 'quota')).getByLabel('Per', { exact: true }).selectOption('day')
+    const gate = await addPlugin(page, 'forward-auth')
+    await gate.getByLabel('Service URL').fill('http://gate:4180/')
+    await gate.getByLabel('Headers to copy').fill('X-User')
     const allow = await addPlugin(page, 'ip-allow')
     await allow.getByLabel('Allowed addresses').fill('10.0.0.0/8\nnowhere')
     await page.getByText(/issue to fix: spec.plugins.ip-allow.networks.1/).waitFor()
@@ -363,6 +366,7 @@ describe('the tabs of an API', needs('chromium'), () => {
     expect(await specOf('common')).toHaveProperty('plugins', {
       'key-auth': { query: 'key', basic: true },
       jwt: { issuers: ['https://login.example.com'] },
+      'forward-auth': { url: 'http://gate:4180/', copyHeaders: ['X-User'] },
       cors: { origins: ['https://app.example.com'] },
       quota: { quotas: [{ name: 'quota', limit: 100_000, period: 'day' }] },
       'ip-allow': { networks: ['10.0.0.0/8'] },

@@ -67,6 +67,23 @@ export const PLUGIN_FORMS: Readonly<Record<string, PluginForm>> = {
       check('keep', 'Forward the token to the target'),
     ],
   },
+  'forward-auth': {
+    initial: {},
+    controls: [
+      text('url', {
+        label: 'Service URL',
+        size: 'large',
+        placeholder: 'http://oauth2-proxy:4180/',
+      }),
+      lines('copyHeaders', {
+        label: 'Headers to copy',
+        placeholder: 'X-Auth-Request-Email',
+        hint: 'One per line. Targets get them from the service, never from clients.',
+      }),
+      text('identityHeader', { label: 'Header with the user', placeholder: 'None' }),
+      duration('cacheSeconds', { label: 'Cache decisions for', placeholder: '0' }),
+    ],
+  },
   cors: {
     initial: {},
     controls: [

@@ -7,7 +7,7 @@ import {
 } from '../phases/body-filter.ts'
 import type { CutOff, ResponseWriter } from '../../http/exchange.ts'
 import { errorReply, replyLines, type Reply, type ResponseHandler } from '../../http/reply.ts'
-import { noteError, type RequestContext } from '../context.ts'
+import { noteError, type RequestContext, type ServedHead } from '../context.ts'
 import { keepLength, responseFilters } from '../phases/body-filters.ts'
 import { GatheredBody } from '../phases/gathered-body.ts'
 
@@ -31,6 +31,15 @@ export function whenDecided(response: ResponseWriter | null, record: () => void)
   const last = response === null ? undefined : LAST_WRITERS.get(response)
   if (last === undefined) record()
   else last.beforeEnd(record)
+}
+
+/** Starts a response with the exchange, or with the result of `responseWriter`. Either way, the client gets the cookies of its session. */
+export function startResponse(
+  { exchange, response }: RequestContext,
+  writer: ResponseWriter,
+  { status, lines, length }: Pick<ServedHead, 'status' | 'lines' | 'length'>,
+): void {
+  writer.start(status, writer === exchange ? lines + response.cookies : lines, length)
 }
 
 /** Returns the exchange, or what plugins put in front of it: body filters after `first`, followed by a writer. */
@@ -90,7 +99,9 @@ class LastWriter implements ResponseWriter, ResponseHandler {
 
   start(status: number, lines: string, length: number | null): void {
     this.#isStarted = true
-    if (!this.#isOver) this.#context.exchange.start(status, lines, length)
+    const { exchange, response } = this.#context
+    // Added last, because a plugin may have replaced the whole response.
+    if (!this.#isOver) exchange.start(status, lines + response.cookies, length)
   }
 
   write(bytes: Buffer, from: number, to: number): boolean {

@@ -23,7 +23,7 @@ import { RequestBody, type BodyOwner } from './request-body.ts'
 import { RequestTimers, type TimerName } from './request-timers.ts'
 import { responseHead } from './response-head.ts'
 import { openTunnel } from './tunnels.ts'
-import { responseWriter, whenDecided } from './filtered-response.ts'
+import { responseWriter, startResponse, whenDecided } from './filtered-response.ts'
 import { callTarget } from './upstream-request.ts'
 import { isTargetsFault, notGrpcReply, replyFor } from './upstream-replies.ts'
 import { rewriteResponse } from './rewrite-response.ts'
@@ -152,7 +152,11 @@ export class Forwarding implements ExchangeHandler, HedgeOwner, BodyOwner, Route
       this.#response = responseWriter(this.#context, this, filter)
     }
     // Some clients mistake the length of a 304 for that of a body, and wait for it.
-    this.#response.start(status, lines, status === 304 ? null : length)
+    startResponse(this.#context, this.#response, {
+      status,
+      lines,
+      length: status === 304 ? null : length,
+    })
     this.#attempts.judge(status < 500)
     if (this.#compiled.breaker !== null) this.#attempts.settle()
   }

@@ -8,7 +8,7 @@ import type { RequestServices } from '../services.ts'
 import { Fetch } from './fetch.ts'
 import { Forwarding } from './forward.ts'
 import { attachGuarded } from '../phases/guarded-plugin.ts'
-import { responseWriter, whenDecided } from './filtered-response.ts'
+import { responseWriter, startResponse, whenDecided } from './filtered-response.ts'
 import { servedHead } from './response-head.ts'
 
 /** The ways in which a request can end, for plugins that serve requests themselves. */
@@ -30,7 +30,7 @@ export function forwarderOf(services: RequestServices): Forwarder {
       const lines = servedHead(context, head)
       const isFiltered = context.internal.plugins?.changesResponse === true
       const writer = isFiltered ? responseWriter(context, owner) : context.exchange
-      writer.start(head.status, lines, head.length)
+      startResponse(context, writer, { status: head.status, lines, length: head.length })
       return writer
     },
     fetch: (context, lines, receiver) =>

@@ -29,16 +29,13 @@ export function responseHead(
     const head = responseEdits(context, fields)
     for (const edit of plugins.responseHead) edit(status, head, context)
   }
-  const { cookies, dropped: responseDropped, lines: responseLines } = context.response
+  const { dropped: responseDropped, lines: responseLines } = context.response
   const received = rewriteResponse(fields, httpDate, requestId)
   const hasAddresses = fields.hasAny(ADDRESS_NAMES, ADDRESS_SIZES)
   const given = hasAddresses ? translateAddresses(received, context) : received
   const kept = responseDropped === null ? given : without(given, responseDropped)
   const lines =
-    kept +
-    responseLines +
-    cookies +
-    (status === 426 ? requiredUpgrade(fields, exchange.protocol) : '')
+    kept + responseLines + (status === 426 ? requiredUpgrade(fields, exchange.protocol) : '')
   // If a reply replaces this response, plugins edit it again.
   context.response.lines = before
   return sticky === null ? lines : lines + stickyLineOf(sticky, from, exchange)
@@ -64,9 +61,9 @@ export function servedHead(
     const head = responseEdits(context, { get })
     for (const edit of plugins.responseHead) edit(status, head, context)
   }
-  const { cookies, dropped: responseDropped, lines: responseLines } = context.response
+  const { dropped: responseDropped, lines: responseLines } = context.response
   const given = hasAddresses ? translateAddresses(lines, context) : lines
   const kept = responseDropped === null ? given : without(given, responseDropped)
   context.response.lines = before
-  return `${kept}${responseLines}${cookies}X-Request-Id: ${requestId}\r\n`
+  return `${kept}${responseLines}X-Request-Id: ${requestId}\r\n`
 }

@@ -67,7 +67,12 @@ export function rewriteRequest(
   lines += `X-Request-Id: ${requestId}${via === '' ? VIA_LINE : `\r\nVia: ${via}, ${VIA}\r\n`}`
   if (dropped !== null && dropped !== IDENTITY_FIELDS && dropsAdded(dropped))
     lines = without(lines, dropped)
-  return { lines, requestId, isLoop: via !== '' && via.split(VIA).length > GATEWAY_HOPS_MAX }
+  return { lines, requestId, isLoop: via !== '' && isLoop(via) }
+}
+
+/** Whether a request with this Via header has passed too many gateways. */
+export function isLoop(via: string): boolean {
+  return via.split(VIA).length > GATEWAY_HOPS_MAX
 }
 
 function dropsAdded(dropped: readonly string[]): boolean {

@@ -124,7 +124,13 @@ export const declaration = declarePlugin({
   group: 'Authentication',
   summary: 'Asks an outside service, such as oauth2-proxy, whether each request may pass.',
   example: { url: 'http://oauth2-proxy:4180/', copyHeaders: ['X-Auth-Request-Email'] },
-  codes: ['ACCESS_DENIED', 'CREDENTIALS_MISSING', 'IDENTITY_UNAVAILABLE'],
+  codes: [
+    'ACCESS_DENIED',
+    'BAD_REQUEST',
+    'CREDENTIALS_MISSING',
+    'IDENTITY_UNAVAILABLE',
+    'SCOPE_INSUFFICIENT',
+  ],
   options: forwardAuthSchema,
 })
 

@@ -5,9 +5,11 @@ import {
   errorReply,
   fieldText,
   Identity,
+  isLoop,
   markAsPersonal,
   RequestState,
   variableValue,
+  VIA,
   withReason,
   without,
   type Authenticator,
@@ -28,7 +30,7 @@ import {
   type Header,
   type Permission,
 } from './auth-service.ts'
-import { isSentByDefault, normalName } from './header-names.ts'
+import { normalName, selectHeaders } from './header-names.ts'
 import type { declaration, ForwardAuthOptions } from './options.ts'
 
 /** A request that the service has allowed. */
@@ -41,8 +43,10 @@ type Allowed = {
 
 const ALLOWED = new RequestState<Allowed>()
 const NO_CREDENTIALS = errorReply('CREDENTIALS_MISSING')
-/** The service gets these even if it replaces them for the target. */
-const CREDENTIALS = ['authorization', 'cookie']
+const LOOP = withReason(
+  errorReply('BAD_REQUEST.loop'),
+  'the url of forward-auth may lead to a route that has forward-auth',
+)
 
 /**
  * The service decides on every request: it is never an alternative to another authentication plugin. If it identifies callers, it is
@@ -71,11 +75,7 @@ function forwardAuth(options: ForwardAuthOptions, services: PluginServices): Che
   const service = new AuthService(options, services)
   const owned = [options.copyHeaders ?? [], options.identityHeader ?? []].flat()
   const names = [...new Set(owned.flatMap((name) => [name.toLowerCase(), normalName(name)]))]
-  const listed = options.sendHeaders?.map((name) => name.toLowerCase())
-  const isSent = (name: string): boolean =>
-    listed?.includes(name) ??
-    (CREDENTIALS.includes(name) ||
-      (isSentByDefault(normalName(name)) && !names.includes(normalName(name))))
+  const isSent = selectHeaders(options.sendHeaders, names)
   const set = Object.entries(options.setHeaders ?? {}).map(([name, text]) => ({
     name,
     template: templateOf(text),
@@ -96,6 +96,7 @@ function forwardAuth(options: ForwardAuthOptions, services: PluginServices): Che
   return (context) => {
     const before = allowedBefore(context, options)
     if (before !== null) return apply(context, { ...before.permission, cookies: '' }, before.sent)
+    if (isLoop(context.exchange.header('via') ?? '')) return LOOP
     markAsPersonal(context)
     const { fields } = context.exchange
     const sent: Header[] = []
@@ -133,6 +134,7 @@ function allowedBefore({ calledBy }: RequestContext, options: ForwardAuthOptions
 function factsOf(context: RequestContext): Header[] {
   const { authority, clientAddress, hasQuery, isTls, method, path, query } =
     clientOf(context).exchange
+  const via = context.exchange.header('via')
   const told = (context.identity?.told?.text ?? '').matchAll(/([^:]+): ([^\r]*)\r\n/g)
   return [
     ['X-Forwarded-Method', method],
@@ -141,6 +143,7 @@ function factsOf(context: RequestContext): Header[] {
     ['X-Forwarded-Uri', hasQuery ? `${path}?${query}` : path],
     ['X-Forwarded-For', clientAddress],
     ['X-Real-IP', clientAddress],
+    ['Via', via === undefined ? VIA : `${via}, ${VIA}`],
     ...Array.from(told, ([, name = '', value = '']): Header => [name, value]),
   ]
 }

@@ -102,6 +102,11 @@ test.each([
   ['a limit that is only tried', shop({ plugins: { ...KEY_AUTH, 'rate-limit': TRIED } }), []],
   ['a move to another group', edge({ groups: ['other'] }), [['unrouted', 6]]],
   ['a new key check', edge({ plugins: KEY_AUTH }), [['refused', 6]]],
+  [
+    'a service beside the key check',
+    shop({ plugins: { ...KEY_AUTH, 'forward-auth': { url: 'http://gate' } } }),
+    [['unknown', 4_120]],
+  ],
   ['a disabled Consumer', consumer('billing', { enabled: false }), [['refused', 20]]],
   ['revoked keys', consumer('billing', { credentials: {} }), [['refused', 20]]],
   ['a limit for each gateway', limited({ limit: 2_000 }), [['limited', 100]]],

@@ -13,7 +13,7 @@ import { TargetGuard } from '../../../shared/net/target-guard.ts'
 import type { PluginSet } from '../../../shared/plugins/schema.ts'
 import { api, targets } from '../../gateway/support/definitions.ts'
 import { startImpatientWorker } from '../../gateway/support/one-worker.ts'
-import { openRaw, readUntil } from '../../gateway/support/raw-client.ts'
+import { openRaw, readToEnd, readUntil } from '../../gateway/support/raw-client.ts'
 import { deadUrl, startRawTarget, startTarget } from '../../gateway/support/target.ts'
 import { benchOf, consumer, pluginBench, T0, withKey } from '../support.ts'
 
@@ -72,13 +72,15 @@ test('the service gets a GET for its own URL, with facts that the client cannot 
     'x-forwarded-uri': '/a%20b?c=d',
     'x-forwarded-for': '127.0.0.1',
     'x-real-ip': '127.0.0.1',
+    via: '1.1 raftway',
     'x-request-id': response.headers['x-request-id'],
   })
 })
 
-test('with sendHeaders, the service gets no other header of the client', async () => {
+test('with sendHeaders, the service gets no other header of the client, except method overrides', async () => {
   const { send, service } = await setUp(byToken, { sendHeaders: ['X-Token'] })
-  expect((await send({ 'x-token': 'ann', cookie: 'a=1' })).status).toBe(200)
+  expect((await send({ 'x-token': 'ann', cookie: 'a=1', 'x-http-method': 'PUT' })).status).toBe(200)
+  expect(service.requests[0]?.headers['x-http-method']).toBe('PUT')
   expect(service.requests[0]?.headers.cookie).toBeUndefined()
 })
 
@@ -192,12 +194,25 @@ test.each<[string, number, PluginSet]>([
     200,
     { headers: { response: { remove: ['Set-Cookie'] } } },
   ],
+  [
+    'a response that a script has replaced',
+    418,
+    { script: { source: 'function responseHead() { return { status: 418 } }' } },
+  ],
   ['a transformed response', 200, { transform: { response: { template: '{}' } }, compress: {} }],
 ])('%s has the cookies of the service', async (_name, status, plugins) => {
   const { send } = await setUp(renew, {}, plugins, (_request, response) =>
     response.writeHead(status, { 'Content-Type': 'application/json' }).end('{}'),
   )
   expect(await send()).toMatchObject({ status, headers: { 'set-cookie': COOKIES } })
+})
+
+test('an error in place of a response that cannot be transformed has the cookies of the service', async () => {
+  const transform = { response: { template: '{{json .}}' } }
+  const { send } = await setUp(renew, {}, { transform }, (_request, response) =>
+    response.writeHead(200, { 'Content-Type': 'application/json' }).end('{'),
+  )
+  expect(await send()).toMatchObject({ status: 502, headers: { 'set-cookie': COOKIES } })
 })
 
 test('a 101 and a 502 have the cookies of the service', async () => {
@@ -263,21 +278,24 @@ test.each([
   expect(target.requests).toHaveLength(2)
 })
 
-test.each<PluginSet>([{}, { buffer: { bytesMax: 10 } }])('with %j, a refused upload gets no 100 Continue', async (more) => {
-  const { service, worker } = await setUp(byToken, {}, more)
-  const firstLine = async (lines: string) => {
-    const socket = await openRaw(worker.port)
-    socket.write(
-      `PUT / HTTP/1.1\r\nHost: a\r\nExpect: 100-continue\r\nContent-Length: 1\r\n${lines}\r\n`,
-    )
-    const text = await readUntil(socket, (read) => read.includes('\r\n'))
-    socket.destroy()
-    return text.slice(0, 12)
-  }
-  expect(await firstLine('')).toBe('HTTP/1.1 401')
-  expect(await firstLine('X-Token: ann\r\n')).toBe('HTTP/1.1 100')
-  expect(service.requests.map(({ headers }) => headers.expect)).toEqual([undefined, undefined])
-})
+test.each<PluginSet>([{}, { buffer: { bytesMax: 10 } }])(
+  'with %j, a refused upload gets no 100 Continue',
+  async (more) => {
+    const { service, worker } = await setUp(byToken, {}, more)
+    const firstLine = async (lines: string) => {
+      const socket = await openRaw(worker.port)
+      socket.write(
+        `PUT / HTTP/1.1\r\nHost: a\r\nExpect: 100-continue\r\nContent-Length: 1\r\n${lines}\r\n`,
+      )
+      const text = await readUntil(socket, (read) => read.includes('\r\n'))
+      socket.destroy()
+      return text.slice(0, 12)
+    }
+    expect(await firstLine('')).toBe('HTTP/1.1 401')
+    expect(await firstLine('X-Token: ann\r\n')).toBe('HTTP/1.1 100')
+    expect(service.requests.map(({ headers }) => headers.expect)).toEqual([undefined, undefined])
+  },
+)
 
 test('a permission is cached for the same data and for cacheSeconds, without its cookies', async () => {
   const { clock, send, service } = await setUp(
@@ -375,6 +393,71 @@ test('over HTTP/2, split cookies reach the service as one header, and gRPC gets 
   const [response] = (await once(session.request(head).end(), 'response')) as [object]
   expect(response).toMatchObject({ 'grpc-status': '16' })
   expect(service.requests[0]?.headersDistinct['cookie']).toEqual(['a=1; b=2'])
+})
+
+test('a URL that leads back to the same route ends as a loop', async () => {
+  const { send, target, worker } = await setUp(renew)
+  const plugins = { 'forward-auth': { url: `${worker.url}/loop`, sendHeaders: [] } }
+  worker.adopt(api('loop', '/loop', targets(target.url), { plugins }))
+  expect((await send({}, '/loop')).status).toBe(400)
+  expect(target.requests).toEqual([])
+})
+
+test('a client that disconnects during the check reaches no target, and the service can finish', async () => {
+  const asked = Promise.withResolvers<ServerResponse>()
+  const { send, target, worker } = await setUp(
+    (given, response) =>
+      given.headers['x-token'] === 'ann' ? asked.resolve(response) : byToken(given, response),
+    { copyHeaders: ['X-User'] },
+  )
+  const socket = await openRaw(worker.port)
+  socket.write('GET / HTTP/1.1\r\nHost: a\r\nX-Token: ann\r\n\r\n')
+  const response = await asked.promise
+  socket.resetAndDestroy()
+  await expect.poll(() => worker.allRecords().map(({ status }) => status)).toEqual([499])
+  await once(response.writeHead(200, { 'X-User': 'ann' }).end(), 'finish')
+  await send({ 'x-token': 'bob' })
+  expect(target.requests.map(({ headers }) => headers['x-user'])).toEqual(['bob'])
+})
+
+test('pipelined uploads keep their own bodies and users', async () => {
+  const { worker } = await setUp(byToken, { copyHeaders: ['X-User'] }, {}, (given, response) =>
+    buffer(given).then((body) =>
+      response.end(`<${String(given.headers['x-user'])} ${String(body)}>`),
+    ),
+  )
+  const upload = (token: string, more = ''): string =>
+    `PUT / HTTP/1.1\r\nHost: a\r\nX-Token: ${token}\r\n${more}Content-Length: 3\r\n\r\n${token}`
+  const socket = await openRaw(worker.port)
+  socket.write(upload('ann') + upload('bob', 'Connection: close\r\n'))
+  expect((await readToEnd(socket)).match(/<.*?>/g)).toEqual(['<ann ann>', '<bob bob>'])
+})
+
+test('scripts and limits read the header of the service, and cannot remove its cookies', async () => {
+  const source = `
+    function requestHead({ headers }) { headers.set('X-Seen', headers.get('x-user')) }
+    function responseHead(response) { response.headers.set('Set-Cookie', 'c=3') }`
+  const limits = [{ name: 'each', limit: 1, windowMs: 60_000, by: { header: 'X-User' } }]
+  const { send, target } = await setUp(
+    (given, response) => byToken(given, response.setHeader('Set-Cookie', COOKIES)),
+    { copyHeaders: ['X-User'] },
+    { script: { source }, 'rate-limit': { limits } },
+  )
+  const first = await send({ 'x-token': 'ann', 'x-user': 'a' })
+  expect(first.headers['set-cookie']?.toSorted()).toEqual([...COOKIES, 'c=3'])
+  expect(target.requests[0]?.headersDistinct).toMatchObject({
+    'x-user': ['ann'],
+    'x-seen': ['ann'],
+  })
+  expect((await send({ 'x-token': 'ann', 'x-user': 'b' })).status).toBe(429)
+})
+
+test('an error for a gRPC client has the cookies of the service', async () => {
+  const { worker } = await setUp(renew, {}, { roles: { all: ['admin'] } })
+  const session = connect(worker.url)
+  onTestFinished(() => session.destroy())
+  const sent = session.request({ ':method': 'POST', 'content-type': 'application/grpc' }).end()
+  expect(await once(sent, 'response')).toHaveProperty('0.set-cookie', COOKIES)
 })
 
 test('a service that is down refuses requests', async () => {

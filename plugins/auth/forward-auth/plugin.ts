@@ -62,10 +62,10 @@ export const compile: CompilePlugin<typeof declaration> = (options, services) =>
     around: {
       plugin: AUTHENTICATION,
       check: (inner) => (context) => {
-        const next = (reply: Reply | undefined) =>
+        const authenticate = (reply: Reply | undefined) =>
           reply ?? (context.isOver ? undefined : inner?.(context))
         const result = check(context)
-        return result instanceof Promise ? result.then(next) : next(result)
+        return result instanceof Promise ? result.then(authenticate) : authenticate(result)
       },
     },
   }

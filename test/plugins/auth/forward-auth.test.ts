@@ -157,7 +157,8 @@ test.each([302, 401, 429, 500])('a %i of the service reaches the client whole', 
   expect(response).toMatchObject({ status, headers, body })
   expect(Object.keys(response.headers).filter((name) => /hop|transfer|link/.test(name))).toEqual([])
   expect(target.requests).toEqual([])
-  if (status >= 400) expect(worker.allRecords()[0]?.reason).toMatch(/forward-auth service/)
+  const reason = status < 400 ? null : `the forward-auth service responded with ${status}`
+  expect(worker.allRecords()).toMatchObject([{ status, reason }])
 })
 
 test.each<[string, Respond]>([

@@ -62,7 +62,7 @@ const fieldsSchema = z.strictObject({
     .max(FORWARD_AUTH_HEADERS_MAX)
     .optional()
     .describe(
-      'The only headers of the client that the service gets. Default: all, except those about the body, caching and tracing.',
+      'The only headers of the client that the service gets. Default: all, except those about proxies, conditions, ranges, encodings, caching and tracing.',
     ),
   setHeaders: z
     .record(setNameSchema, templateSchema)

@@ -5,16 +5,19 @@
 import { once } from 'node:events'
 import { request, type IncomingMessage, type ServerResponse } from 'node:http'
 import { connect } from 'node:http2'
+import { createServer } from 'node:https'
 import { buffer } from 'node:stream/consumers'
 import { expect, onTestFinished, test } from 'vitest'
 import { declaration } from '../../../plugins/auth/forward-auth/options.ts'
 import type { ForwardAuthOptions } from '../../../plugins/auth/forward-auth/options.ts'
 import { TargetGuard } from '../../../shared/net/target-guard.ts'
 import type { PluginSet } from '../../../shared/plugins/schema.ts'
+import { freePort } from '../../free-port.ts'
 import { api, targets } from '../../gateway/support/definitions.ts'
 import { startImpatientWorker } from '../../gateway/support/one-worker.ts'
 import { openRaw, readToEnd, readUntil } from '../../gateway/support/raw-client.ts'
 import { deadUrl, startRawTarget, startTarget } from '../../gateway/support/target.ts'
+import { TestAuthority } from '../../gateway/support/test-authority.ts'
 import { benchOf, consumer, pluginBench, T0, withKey } from '../support.ts'
 
 type Respond = (request: IncomingMessage, response: ServerResponse) => unknown
@@ -459,6 +462,19 @@ test('an error for a gRPC client has the cookies of the service', async () => {
   onTestFinished(() => session.destroy())
   const sent = session.request({ ':method': 'POST', 'content-type': 'application/grpc' }).end()
   expect(await once(sent, 'response')).toHaveProperty('0.set-cookie', COOKIES)
+})
+
+test('the certificate of the service is verified, with the authorities of `ca`', async () => {
+  const authority = await TestAuthority.make('gate')
+  const { certificate: cert, key } = await authority.issue(['localhost'])
+  const port = await freePort()
+  await using server = createServer({ cert, key }, (_request, response) => response.end())
+  await once(server.listen(port, '127.0.0.1'), 'listening')
+  const url = `https://localhost:${port}`
+  const statuses = []
+  for (const options of [{ url }, { url, ca: authority.pem }])
+    statuses.push((await (await pluginBench({ 'forward-auth': options })).get()).status)
+  expect(statuses).toEqual([503, 200])
 })
 
 test('a service that is down refuses requests', async () => {

@@ -27,6 +27,7 @@ export const PROFILES: Readonly<Record<string, readonly string[]>> = {
     'grpc-interop',
     'kubernetes-node',
     'llama',
+    'oauth2-proxy',
     'otel-collector',
     'pebble',
     's3-versity',

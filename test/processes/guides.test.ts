@@ -83,7 +83,7 @@ describe('the commands of', () => {
     }
     const server = new Command('bash', ['-c', lines], folder)
     running.push(server)
-    await server.says(/gateway is up|role or leader changed.*"leader":"|^ACCEPT|^listening/m)
+    await server.says(/gateway is up|part of a cluster|^ACCEPT|^listening/m)
     return server.text
   }
 

@@ -21,6 +21,7 @@ const IN_CI: Readonly<Record<string, string>> = {
   caddy: 'only the full run tests certificate authorities',
   pebble: 'takes too long to compile',
   vault: 'only the full run tests secret stores',
+  'oauth2-proxy': 'takes too long to compile',
   llama: 'downloads a language model',
   's3-versity': 'takes too long to compile, and the same tests run against s3',
   'otel-collector': 'takes too long to compile',

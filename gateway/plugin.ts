@@ -22,13 +22,16 @@ export {
   effectsOf,
   markAsPersonal,
   noteError,
+  type AttemptTarget,
   type Check,
   type ChosenAddress,
   type Effects,
   type Fetching,
+  type FinalRequest,
   type Forwarder,
   type HeadEdits,
   type Metering,
+  type TargetCredential,
 } from './request/context.ts'
 export type { FetchHandler, FetchedHead } from './request/fetch-handler.ts'
 export type {

@@ -20,6 +20,7 @@ import { manifest as mcp } from './mcp/manifest.ts'
 import { manifest as model } from './model/manifest.ts'
 import { manifest as script } from './script/manifest.ts'
 import { manifest as transform } from './transform/manifest.ts'
+import { manifest as upstreamAuth } from './upstream-auth/manifest.ts'
 import type { Command } from '../shared/command/command.ts'
 
 /**
@@ -62,6 +63,14 @@ export const PLUGINS = {
   'oauth-resource': {
     declared: () => import('./auth/oauth-resource/options.ts'),
     code: () => import('./auth/oauth-resource/plugin.ts'),
+    refuses: false,
+  },
+  // Before authentication, because anyone may read its public keys. It adds the credential after all other plugins.
+  'upstream-auth': {
+    declared: () => import('./upstream-auth/options.ts'),
+    code: () => import('./upstream-auth/plugin.ts'),
+    service: () => import('./upstream-auth/service.ts'),
+    manifest: upstreamAuth,
     refuses: false,
   },
   authentication: {

@@ -23,7 +23,7 @@ const SLOW_GROUPS = {
   processes: [
     'test/extensions/{hooks,analytics/removed,analytics/processes}.test.ts',
     'test/processes/{access,adopted-keys,changes-under-load,clocks,dev,gateways-alone,guides}.test.ts',
-    'test/processes/{hostile-clients,membership,quiet-restarts,quotas,renewals,restarts,rollouts,tls}.test.ts',
+    'test/processes/{hostile-clients,membership,quiet-restarts,quotas,renewals,restarts,rollouts,tls,upstream-auth}.test.ts',
   ],
   /** Outside servers and SDKs. */
   real: ['test/**/*.real.test.ts'],

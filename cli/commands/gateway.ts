@@ -68,7 +68,7 @@ export const GATEWAY_COMMANDS = [
         'client-target-bytes',
       ],
       'Rate limits and overload': ['limit-counters', 'redis', 'redis-answer-ms', 'shed-late-ms'],
-      'What definitions may access': ['deny-targets', 'allow-files'],
+      'What definitions may access': ['deny-targets', 'allow-files', 'aws-hosts'],
       'Access log': [
         'access-log',
         'access-log-format',

@@ -164,7 +164,7 @@ export function* referredSecretIssues(
 }
 
 /** Anyone who sets the value of these Secrets can log in as any user. */
-const LOGIN_KEY = /\.plugins\.(?:jwt\.keys|oidc\.sessionSecret)\b/
+const LOGIN_KEY = /\.plugins\.(?:jwt\.keys|oidc\.sessionSecret|upstream-auth\.(?:.+\.)?jwt\.key)\b/
 
 /** `secret` is the new Secret, or null if it is deleted. The names of other teams' definitions are not revealed. */
 function referrerIssue(

@@ -51,6 +51,7 @@ export class RequestContext {
     target: null,
     token: null,
     count: 0,
+    hasCredential: false,
     startedAtMs: 0,
     upstreamMs: null,
   }
@@ -197,6 +198,8 @@ type Attempt = {
   target: string | null
   /** Identifies the target that has responded, on every gateway. Set before the phase `responseHead`. */
   token: string | null
+  /** The phase `credential` has authenticated it. */
+  hasCredential: boolean
   /** Attempts so far. */
   count: number
   /** On the clock `services.now`. */
@@ -381,6 +384,33 @@ export type Forwarder = {
   ended(context: RequestContext, writer?: ResponseWriter | null): void
 }
 
+/** The target of an attempt, as `hosts` of a Secret describe it. */
+export type AttemptTarget = {
+  readonly upstream: CompiledUpstream
+  /** The origin that the gateway connects to, or `api:NAME` for an internal API. */
+  readonly url: string
+  /** The names that are sent in Host and SNI. Behind a shared address, they select the server. */
+  readonly names: readonly string[]
+}
+
+/** A request as the target receives it, with the values of Secrets. */
+export type FinalRequest = Pick<OutgoingRequest, 'method' | 'path' | 'lines' | 'bodyLength'> & {
+  readonly host: string
+  /** Null: there is none, or it is streamed. */
+  readonly body: Buffer | null
+}
+
+/** Authenticates the gateway to the target of one attempt. */
+export type TargetCredential = {
+  /** Adds the credential to the request. Other plugins, mirrors and records never see the result. */
+  readonly sign: (request: FinalRequest) => Pick<FinalRequest, 'path' | 'lines'>
+  /**
+   * Inspects the head of the response. True: the target has rejected the credential, and another one may succeed. The request is then
+   * sent once more, unless its body was streamed.
+   */
+  readonly shouldReplay?: (status: number, fields: Fields) => boolean
+}
+
 /** The phases of a plugin after `request`, in the order in which they run. */
 export type PluginPhases = {
   /** Edits the request headers for the target. A reply ends the request. */
@@ -391,6 +421,14 @@ export type PluginPhases = {
   readonly respond?: Check
   /** Serves a request that has passed all checks, with a streamed response. Returns false to forward it. */
   readonly serve?: (context: RequestContext, forwarder: Forwarder) => boolean
+  /**
+   * Returns the credential for an attempt, or null to leave it to the next plugin. A reply fails the attempt, without counting against
+   * the target's health. With a credential, Host defaults to the target's name.
+   */
+  readonly credential?: (
+    target: AttemptTarget,
+    context: RequestContext,
+  ) => TargetCredential | Reply | null | Promise<TargetCredential | Reply>
   /** Inspects the head of a target's response, after the upstream's retries. A reply replaces the response. */
   readonly upstreamHead?: (
     status: number,
@@ -434,6 +472,8 @@ export type Effects = {
   readonly responseHeaders?: readonly string[]
   /** JSON that differs whenever it would send the target different data. Default for an operator's plugin: its options. */
   readonly requestEdits?: unknown
+  /** What its credential tells the target about the caller of a request. Empty: nothing. */
+  readonly callerOf?: (context: RequestContext) => string
   /** Its edits may depend on anything in the request. Default for an operator's plugin: true. */
   readonly runsCode?: boolean
   /** Lower-case names of request headers to which it gives a new value each time, such as the request id. */

@@ -34,6 +34,7 @@ export function compileCaller(
 ): (context: RequestContext) => string | null {
   const ignored = ignoredBy(effects)
   const runsCode = effects.some((each) => each.runsCode)
+  const signers = effects.flatMap((each) => each.callerOf ?? [])
   // Most requests of a route get the same headers.
   let last = { edits: '', hash: '' }
   return (context) => {
@@ -42,8 +43,9 @@ export function compileCaller(
     const { added } = context.outgoing
     const told = identity?.told?.text ?? ''
     const isUnedited = !runsCode && (added === told || without(added, ignored) === told)
-    if (isUnedited && calledBy === null) return caller
-    let given = editsOf(context, ignored)
+    const signed = signers.length === 0 ? '' : signers.map((each) => each(context)).join('\n')
+    if (isUnedited && calledBy === null && signed === '') return caller
+    let given = editsOf(context, ignored) + signed
     for (let outer = calledBy; outer?.route; outer = outer.calledBy) {
       given += editsOf(outer, ignoredBy(effectsOf(outer)))
     }

@@ -162,7 +162,8 @@ export class ModelCall implements Metering {
     const body = this.#body
     this.#isDeclined = true
     // The client would assume that its own key was rejected, and the message may reveal part of ours.
-    if (status === 401 && this.#current?.provider.secret !== null) return KEY_REFUSED
+    const isOurs = this.#current?.provider.secret !== null || context.attempt.hasCredential
+    if (status === 401 && isOurs) return KEY_REFUSED
     if (status >= 300 || body === null || this.endpoint?.type === 'free') return undefined
     const isStream = /^text\/event-stream\b/i.test(fields.get('content-type') ?? '')
     // Clients read such a response as a stream without events, and report no error.

@@ -18,7 +18,7 @@ const MODEL_BODY_BYTES_DEFAULT = 32 * 1_024 * 1_024
 const CALLS = new RequestState<ModelCall>()
 
 /** Serves calls to models: sends each to a provider, and reads the tokens that it used. */
-export const compile: CompilePlugin<typeof declaration> = (options, services, { api }) => {
+export const compile: CompilePlugin<typeof declaration> = (options, services, { api, plugins }) => {
   const { bodyBytesMax = MODEL_BODY_BYTES_DEFAULT, prices = {}, teamLabel = 'team' } = options
   const providers = compileProviders(options)
   const settings: CallSettings = {
@@ -28,7 +28,7 @@ export const compile: CompilePlugin<typeof declaration> = (options, services, { 
     teamLabel,
     services,
   }
-  const dropped = ['accept-encoding', 'content-type', ...callerFields(providers)]
+  const dropped = ['accept-encoding', 'content-type', ...callerFields(providers, plugins)]
   const gathered: WholeBody = { bytesMax: bodyBytesMax, whole: (body) => body }
   return {
     request(context) {

@@ -108,7 +108,8 @@ const OF_CALLER = [
 ]
 
 /** Removes a caller's account from the headers for providers that do not use it. */
-export function callerFields({ choices, ofRoute }: Providers): readonly string[] {
+export function callerFields({ choices, ofRoute }: Providers, plugins: object): readonly string[] {
+  if ('upstream-auth' in plugins) return OF_CALLER
   const isCallers = ({ provider }: Choice): boolean => provider === ofRoute
   const onlyRoute = [...(choices?.values() ?? [])].every((list) => list.every(isCallers))
   return ofRoute.secret === null && onlyRoute ? [] : OF_CALLER

@@ -23,6 +23,7 @@ const EVERY_PHASE: CompiledPlugin = {
   requestBody: () => PASSING,
   respond: () => undefined,
   serve: () => false,
+  credential: () => null,
   upstreamHead: () => undefined,
   responseBody: () => PASSING,
   responseWriter: (_context, _owner, out) => out,
@@ -159,7 +160,9 @@ test('an exception in any phase fails one request, is counted, and releases what
   const statusOf = (pair: Pair, query: string, headers = {}): Promise<number | 'broken'> => {
     sent += 1
     // The cache serves only GET, and only POST has a body.
-    const request = /requestBody|upstreamHead|beforeLimits/.test(query) ? POST : { ...GET, headers }
+    const request = /requestBody|credential|upstreamHead|beforeLimits/.test(query)
+      ? POST
+      : { ...GET, headers }
     return pairs.send(pair, { ...request, path: `${request.path}?${query}` }).then(
       ({ status }) => status,
       () => 'broken',

@@ -20,6 +20,8 @@ export const CALLERS = ['ada', 'bob'] as const
 export type Caller = (typeof CALLERS)[number]
 
 export const ISSUER = 'https://login.example.com'
+/** The token that `upstream-auth` sends to targets, in X-Target-Token. */
+export const TARGET_TOKEN = 'the-token-for-targets'
 const JWT_SECRET = 'the secret that signs the tokens of both callers'
 
 /** The parts of a request that a credential may cover. */
@@ -65,6 +67,8 @@ export async function startSamples(): Promise<Samples> {
   const provider = await startOpenIdProvider()
   const introspection = await startTarget((request, response) => {
     void text(request).then((form) => {
+      if (request.url === '/token')
+        return response.end(JSON.stringify({ access_token: TARGET_TOKEN }))
       // More claims may follow as JSON: `token-of-ada {…}`.
       const [token, more = '{}'] = (new URLSearchParams(form).get('token') ?? '').split(' ')
       const sub = CALLERS.find((caller) => token === `token-of-${caller}`)
@@ -114,6 +118,14 @@ function optionsFor(issuer: string, introspectionUrl: string, authorities: strin
   return {
     brownout: { periods: [{ from: '2020-01-01T08:00:00Z', until: '2020-01-01T10:00:00Z' }] },
     'ip-allow': { networks: ['127.0.0.0/8'] },
+    'upstream-auth': {
+      oauth: {
+        clientId: CLIENT_ID,
+        clientSecret: client.clientSecret,
+        tokenUrl: `${introspectionUrl}/token`,
+        header: 'X-Target-Token',
+      },
+    },
     authentication: { attempts: false },
     hmac: {},
     mtls: { authorities, rules: [{ field: 'dns', value: 'bob.clients.test', consumer: 'bob' }] },

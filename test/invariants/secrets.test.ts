@@ -13,6 +13,7 @@ import { sendRaw } from '../gateway/support/raw-client.ts'
 import { deadUrl, startTarget, type TestTarget } from '../gateway/support/target.ts'
 import { until } from '../gateway/support/until.ts'
 import { GET, POST, startPairs } from './pairs.ts'
+import { TARGET_TOKEN } from './samples.ts'
 
 /** The marker survives every encoding of the gateway. The rest needs each of them. */
 const MARKER = 'zq7marker'
@@ -124,6 +125,9 @@ test('with every pair of plugins, a Secret reaches only the target that its host
     expect(post?.headers['x-key']).toBe(Buffer.from(VALUE).toString('latin1'))
     expect(JSON.parse(post?.body ?? '')).toMatchObject({ model: VALUE })
     expect(`http://${post?.headers.host}`).toBe(allowed)
+    const token = pair.plugins.includes('upstream-auth') ? TARGET_TOKEN : undefined
+    expect(post?.headers['x-target-token']).toBe(token)
+    expect(JSON.stringify(responses)).not.toContain(TARGET_TOKEN)
   })
 
   pairs.worker.adopt(upstream({ ...targets(allowed), ...(await discovering(other)) }))
@@ -136,6 +140,7 @@ test('with every pair of plugins, a Secret reaches only the target that its host
   await until('spans', () => collector.seen.length > 0)
   expect(other.seen).toEqual([])
   expect(occurrences(keptBy(pairs.worker) + collector.seen.join())).toEqual([])
+  expect(keptBy(pairs.worker) + collector.seen.join()).not.toContain(TARGET_TOKEN)
 })
 
 async function workerWith(...definitions: readonly DefinitionInput[]): Promise<OneWorker> {

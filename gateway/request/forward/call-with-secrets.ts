@@ -11,7 +11,7 @@ import { encodeForUrl, encodingFor, Placeholders } from '../../../shared/process
 import type { RequestSecrets, SecretUser, Used } from '../../callers/secrets/request-secrets.ts'
 import type { Secrets } from '../../callers/secrets/secrets.ts'
 import { withReason } from '../../http/reply.ts'
-import type { RequestContext } from '../context.ts'
+import type { AttemptTarget, RequestContext, TargetCredential } from '../context.ts'
 
 /** Why a request with a Secret was not sent. `reason` is for the operator. */
 export type SecretRefusal = SecretUser & { readonly reason: string; readonly secret?: string }
@@ -23,6 +23,8 @@ type Outgoing = {
   readonly body: Buffer | null
   readonly upstream: CompiledUpstream
   readonly target: Pick<LiveTarget, 'target' | 'connection'>
+  /** A mirror has none. */
+  readonly credential?: TargetCredential | null
 }
 
 /** A script can repeat a placeholder thousands of times. */
@@ -56,11 +58,11 @@ export function callWithSecrets(
     }
   }
   // An internal API shares the placeholders, and inserts the values for its own target.
-  if (used.length === 0 || isApi(target.target)) return target.connection.call(request, handler)
+  if (used.length === 0 || isApi(target.target)) return signedCall(outgoing, handler)
   for (const [, { text }] of inPath) inUrl.add(encodeForUrl(text)).add(fieldText(text))
   const path = placeholders.open(request.path, encodeForUrl)
   const opened = { ...request, host, path, lines: placeholders.open(request.lines, fieldText) }
-  if (inBody.length === 0) return target.connection.call(opened, handler)
+  if (inBody.length === 0) return signedCall({ ...outgoing, request: opened }, handler)
   const encode = encodingFor(/^content-type:(.*)/im.exec(request.lines)?.[1] ?? '')
   const open = (bytes: Buffer): Buffer => {
     const asBytes = (value: string): string => Buffer.from(encode(value)).toString('latin1')
@@ -71,8 +73,35 @@ export function callWithSecrets(
   const isKnown =
     body?.length === request.bodyLength &&
     (context === null || context.outgoing.body !== null || context.internal.bodyFilters === null)
-  const bodyLength = isKnown ? open(body).length : null
-  return withBody(target.connection.call({ ...opened, bodyLength }, handler), open)
+  const whole = isKnown ? open(body) : null
+  const last = { ...opened, bodyLength: whole?.length ?? null }
+  return withBody(signedCall({ ...outgoing, request: last, body: whole }, handler), open)
+}
+
+/** Creates the call to a target. The credential is added last, because a signature covers the final request. */
+export function signedCall(
+  { body, credential, request, target }: Outgoing,
+  handler: UpstreamHandler,
+): UpstreamCall {
+  if (!credential) return target.connection.call(request, handler)
+  // The body that a calling API has gathered may still change while it streams.
+  const isFinal = request.context?.outgoing.body !== null
+  const { path, lines } = credential.sign({ ...request, body: isFinal ? body : null })
+  return target.connection.call({ ...request, path, lines }, handler)
+}
+
+/** Describes where a request with this Host goes. */
+export function attemptTarget(
+  target: CompiledTarget,
+  upstream: CompiledUpstream,
+  host: string,
+): AttemptTarget {
+  const serverName = upstream.tls?.serverName ?? target.serverName
+  return {
+    upstream,
+    url: urlOf(target, upstream),
+    names: target.isTls ? [host, serverName] : [host],
+  }
 }
 
 /** Behind a shared address, Host selects the server. So a client's Host is forwarded only if the Secrets allow it. */
@@ -94,9 +123,7 @@ function refusalOf(
   { host, request, target, upstream }: Outgoing & { readonly host: string },
   secrets: Pick<Secrets, 'getFor'>,
 ): SecretRefusal | null {
-  const url = urlOf(target.target, upstream)
-  const serverName = upstream.tls?.serverName ?? target.target.serverName
-  const sent = target.target.isTls ? [host, serverName] : [host]
+  const { url, names: sent } = attemptTarget(target.target, upstream, host)
   const chars = used.reduce((sum, { text }) => sum + text.length, 0)
   for (const { names, user } of new Set(used)) {
     // RFC 9110 9.3.8: the response contains the request.

@@ -80,8 +80,8 @@ export class Fetch implements Exchange {
     context.requestId = client.requestId
     context.outgoing.secrets = client.outgoing.secrets
     const { plugins } = client.internal
-    if (plugins?.upstreamHead || plugins?.attemptFailed) {
-      // These two phases run on the copy. The other response phases run for each client that gets the response.
+    if (plugins?.credential || plugins?.upstreamHead || plugins?.attemptFailed) {
+      // These three phases run on the copy. The other response phases run for each client that gets the response.
       context.internal.plugins = { ...plugins, changesResponse: false }
       context.internal.states = client.internal.states ??= new Map()
       context.identity = client.identity

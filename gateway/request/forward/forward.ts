@@ -6,7 +6,12 @@ import type { RouteHolder } from '../route-drain.ts'
 import type { Fields } from '../../../shared/http1/fields.ts'
 import { finalReply } from '../final-reply.ts'
 import { sendReply, type Reply } from '../../http/reply.ts'
-import { noteError, type RequestContext, type RoutePhases } from '../context.ts'
+import {
+  noteError,
+  type RequestContext,
+  type RoutePhases,
+  type TargetCredential,
+} from '../context.ts'
 import type { RequestServices } from '../services.ts'
 import type {
   UpstreamCall,
@@ -24,7 +29,8 @@ import { RequestTimers, type TimerName } from './request-timers.ts'
 import { responseHead } from './response-head.ts'
 import { openTunnel } from './tunnels.ts'
 import { responseWriter, whenDecided } from './filtered-response.ts'
-import { callTarget } from './upstream-request.ts'
+import type { LiveTarget } from '../../upstream/live-upstreams.ts'
+import { callTarget, credentialFor } from './upstream-request.ts'
 import { isTargetsFault, notGrpcReply, replyFor } from './upstream-replies.ts'
 import { rewriteResponse } from './rewrite-response.ts'
 
@@ -64,6 +70,10 @@ export class Forwarding implements ExchangeHandler, HedgeOwner, BodyOwner, Route
    * body.
    */
   #phase: 'waiting' | 'responding' | 'uploading' | 'tunnel' | 'over' = 'waiting'
+  /** The credential of the latest attempt. */
+  #credential: TargetCredential | null = null
+  /** The request was sent again because a target rejected its credential. */
+  #isReplayed = false
   #hedge: Hedge | null = null
   #mirror: Mirror | null = null
   /** The request takes longer than one read, so `RouteDrain` watches it. */
@@ -129,6 +139,7 @@ export class Forwarding implements ExchangeHandler, HedgeOwner, BodyOwner, Route
       this.#retry()
       return
     }
+    if (this.#credential?.shouldReplay?.(status, fields) === true && this.#replay()) return
     const { plugins } = this.#context.internal
     if (plugins !== null && this.#isDeclined(plugins, status, fields)) return
     if (this.#context.isGrpc && !isGrpcType(fields.get('content-type'))) {
@@ -281,7 +292,6 @@ export class Forwarding implements ExchangeHandler, HedgeOwner, BodyOwner, Route
   }
 
   #attempt(): void {
-    const { retry } = this.#compiled
     const nowMs = this.#services.now()
     const target = this.#attempts.next(nowMs)
     if (target === null) {
@@ -292,13 +302,35 @@ export class Forwarding implements ExchangeHandler, HedgeOwner, BodyOwner, Route
       this.#setTimer('attempt', stop)
       return
     }
+    const credential = credentialFor(this.#context, this.#compiled, target)
+    if (!(credential instanceof Promise)) {
+      this.#send(target, credential, nowMs)
+      return
+    }
+    // The wait counts neither as a call in flight nor towards `perTryMs`.
+    this.#attempts.target = null
+    // The promise never rejects.
+    void credential.then((later) =>
+      this.#phase === 'over' ? undefined : this.#send(target, later, this.#services.now()),
+    )
+  }
+
+  #send(target: LiveTarget, credential: TargetCredential | Reply | null, nowMs: number): void {
+    if (credential !== null && 'status' in credential) {
+      this.#attempts.target = null
+      this.#withhold(credential)
+      return
+    }
+    const { retry } = this.#compiled
+    this.#attempts.target = target
+    this.#credential = credential
     this.#isSent = false
     if (retry.perTryMs > 0) this.#after('attempt', retry.perTryMs, () => this.#onTryTimeout())
     if (retry.hedgeMs > 0 && mayHedge(this.#context)) {
       this.#after('hedge', retry.hedgeMs, () => this.#startHedge())
     }
     this.#context.attempt.startedAtMs = nowMs
-    const call = callTarget(this.#context, this.#compiled, target, this)
+    const call = callTarget(this.#context, this.#compiled, { live: target, credential }, this)
     if ('reply' in call) {
       this.#withhold(call.reply)
       return
@@ -307,7 +339,7 @@ export class Forwarding implements ExchangeHandler, HedgeOwner, BodyOwner, Route
     call.start()
   }
 
-  /** A Secret in the request may not be sent to the target. That says nothing about the target's health. */
+  /** The request lacks its credential, or has a Secret that the target may not get. That says nothing about the target's health. */
   #withhold(reply: Reply): void {
     this.#attempts.cancel()
     const next = this.#nextUpstream(reply)
@@ -344,6 +376,20 @@ export class Forwarding implements ExchangeHandler, HedgeOwner, BodyOwner, Route
     const delayMs = this.#attempts.leaveFailed()
     if (delayMs === 0) this.#attempt()
     else this.#after('attempt', delayMs, () => this.#attempt())
+  }
+
+  /** Sends the request once more, with a new credential. This is not a retry: the target is healthy. False: it cannot be sent again. */
+  #replay(): boolean {
+    if (this.#isReplayed || this.#isBodyGone) return false
+    this.#isReplayed = true
+    this.#call?.abort()
+    this.#dropHedge()
+    this.#timers?.stopAttempt()
+    this.#call = null
+    this.#body = null
+    this.#attempts.leave()
+    this.#attempt()
+    return true
   }
 
   /** Whether a plugin withholds this response from the client. The request has then ended, or has gone to another upstream. */
@@ -450,8 +496,11 @@ export class Forwarding implements ExchangeHandler, HedgeOwner, BodyOwner, Route
     const nowMs = this.#services.now()
     const target = this.#attempts.hedge(nowMs)
     if (target === null) return
+    const credential = credentialFor(this.#context, this.#compiled, target)
+    // A hedge that has to wait gains nothing.
+    if (credential instanceof Promise || (credential !== null && 'status' in credential)) return
     const hedge = new Hedge(this, target)
-    const call = callTarget(this.#context, this.#compiled, target, hedge)
+    const call = callTarget(this.#context, this.#compiled, { live: target, credential }, hedge)
     if ('reply' in call) {
       hedge.drop()
       return

@@ -75,7 +75,8 @@ export class Mirror implements UpstreamHandler {
 
   /** Copies a piece of the request body. */
   onBodyData(bytes: Buffer, from: number, to: number): void {
-    if (this.#target === null) return
+    // A retry sends a gathered body again.
+    if (this.#target === null || this.#isBodyWhole) return
     this.#waitingBytes += to - from
     if (this.#waitingBytes > MIRROR_WAITING_BYTES_MAX) {
       this.#giveUp()

@@ -1,9 +1,14 @@
 import { hostNamed } from '../../../shared/definitions/upstreams/host-header.ts'
 import type { CompiledTarget, CompiledUpstream } from '../../../shared/routing/types.ts'
-import { callWithSecrets, type SecretRefusal } from './call-with-secrets.ts'
+import {
+  attemptTarget,
+  callWithSecrets,
+  signedCall,
+  type SecretRefusal,
+} from './call-with-secrets.ts'
 import type { Exchange } from '../../http/exchange.ts'
 import { writeProxyHeader } from '../../http/proxy-protocol/write-proxy-header.ts'
-import type { RequestContext } from '../context.ts'
+import type { PluginPhases, RequestContext, TargetCredential } from '../context.ts'
 import { translateDestination } from './translate-addresses.ts'
 import { without } from '../../http/hop-by-hop.ts'
 import type { LiveTarget } from '../../upstream/live-upstreams.ts'
@@ -21,7 +26,7 @@ const VIA_FIELD = ['via']
 export function callTarget(
   context: RequestContext,
   upstream: CompiledUpstream,
-  live: LiveTarget,
+  { live, credential }: { readonly live: LiveTarget; readonly credential: TargetCredential | null },
   handler: UpstreamHandler,
 ): UpstreamCall | SecretRefusal {
   const { target, state } = live
@@ -30,9 +35,12 @@ export function callTarget(
   const timeouts = route === null ? null : route.traits.timeouts
   context.attempt.target = target.origin
   context.attempt.count += 1
+  context.attempt.hasCredential = credential !== null
   callBegan(state)
   const host =
-    upstream.hostHeader === 'client' ? exchange.authority : hostFor(target, upstream, exchange)
+    credential === null
+      ? hostFor(target, upstream, exchange)
+      : signedHost(target, upstream, exchange)
   const lines =
     method === 'MOVE' || method === 'COPY'
       ? translateDestination(
@@ -56,12 +64,39 @@ export function callTarget(
     context,
   }
   const { secrets } = context.outgoing
-  if (secrets === null) return live.connection.call(request, handler)
-  return callWithSecrets(
-    secrets,
-    { request, body: wholeBodyOf(context), upstream, target: live },
-    handler,
-  )
+  if (secrets === null && credential === null) return live.connection.call(request, handler)
+  const outgoing = { request, body: wholeBodyOf(context), upstream, target: live, credential }
+  return secrets === null
+    ? signedCall(outgoing, handler)
+    : callWithSecrets(secrets, outgoing, handler)
+}
+
+/** Asks the route's plugins for the credential of an attempt. Null: there is none. A promise never rejects. */
+export function credentialFor(
+  context: RequestContext,
+  upstream: CompiledUpstream,
+  live: LiveTarget,
+): ReturnType<NonNullable<PluginPhases['credential']>> {
+  const phases = context.internal.plugins?.credential ?? null
+  if (phases === null) return null
+  const { target } = live
+  const described = attemptTarget(target, upstream, signedHost(target, upstream, context.exchange))
+  for (const credentialOf of phases) {
+    const credential = credentialOf(described, context)
+    if (credential !== null) return credential
+  }
+  return null
+}
+
+/** Behind a shared address, a client could send the credential to a server of its own by choosing the Host. */
+function signedHost(
+  target: CompiledTarget,
+  upstream: CompiledUpstream,
+  exchange: Exchange,
+): string {
+  return upstream.spec.hostHeader === undefined
+    ? target.authority
+    : hostFor(target, upstream, exchange)
 }
 
 /** The body that plugins have gathered, in this API or in one that calls it. */

@@ -2,7 +2,13 @@ import type { AsyncResource } from 'node:async_hooks'
 import { OWN_NAMES } from '../../../shared/plugins/own.ts'
 import { describeError } from '../../../shared/errors.ts'
 import { Identity } from '../../callers/consumers/identity.ts'
-import type { Check, Forwarder, PluginPhases, RequestContext } from '../context.ts'
+import type {
+  Check,
+  Forwarder,
+  PluginPhases,
+  RequestContext,
+  TargetCredential,
+} from '../context.ts'
 import type { ExchangeHandler, ResponseWriter } from '../../http/exchange.ts'
 import type { FetchHandler } from '../fetch-handler.ts'
 import { errorReply, withReason, type Reply } from '../../http/reply.ts'
@@ -190,6 +196,7 @@ const isBoolean = (result: unknown): boolean => typeof result === 'boolean'
 const isBuffer = (result: unknown): boolean => Buffer.isBuffer(result)
 const isCaller = (result: unknown): boolean => result === null || result instanceof Identity
 const isUpstream = (result: unknown): boolean => result === null || 'targets' in Object(result)
+const isCredential = (result: unknown): boolean => result === null || 'sign' in Object(result)
 const isNoPromise = (result: unknown): boolean => !(result instanceof Promise)
 
 function isFilter(result: unknown): boolean {
@@ -217,6 +224,7 @@ const WRAPPERS: Wrappers = {
     guard(context).expect(() => edit(head, context), isUndefined),
   requestBody: guardedFilters,
   serve: guardedServe,
+  credential: guardedCredential,
   upstreamHead: (inspect, guard) => (status, fields, context) =>
     guard(context).expect(() => inspect(status, fields, context), isUndefined),
   attemptFailed: (choose, guard) => (context, failure) => {
@@ -268,6 +276,34 @@ function guardedAuthenticator(authenticator: Authenticator, guard: Guard): Authe
       isRevoked: (identity, context) =>
         guard(context).run(() => isRevoked(identity, context), true),
     }),
+  }
+}
+
+function guardedCredential(
+  credentialOf: NonNullable<PluginPhases['credential']>,
+  guard: Guard,
+): NonNullable<PluginPhases['credential']> {
+  return (target, context) => {
+    const scope = guard(context)
+    const wrap = (given: TargetCredential | Reply | null): TargetCredential | Reply => {
+      if (given === null || isReply(given)) return given ?? FAILED
+      return {
+        sign(request) {
+          const signed = scope.runOrFail(() => given.sign(request), request)
+          if (typeof signed?.path === 'string' && typeof signed.lines === 'string') return signed
+          scope.fail()
+          return request
+        },
+        shouldReplay: (status, fields) =>
+          scope.runOrFail(() => given.shouldReplay?.(status, fields), false) === true,
+      }
+    }
+    const result = scope.await<TargetCredential | Reply | null>(
+      () => credentialOf(target, context),
+      isCredential,
+    )
+    if (result === null) return null
+    return result instanceof Promise ? result.then(wrap) : wrap(result)
   }
 }
 

@@ -228,6 +228,7 @@ function byPhase(
     requestHead: phase('requestHead'),
     requestBody: phase('requestBody'),
     respond: late.length === 0 ? phase('respond') : [...late, ...(phase('respond') ?? [])],
+    credential: phase('credential'),
     upstreamHead: phase('upstreamHead'),
     attemptFailed: phase('attemptFailed'),
     responseHead: phase('responseHead'),

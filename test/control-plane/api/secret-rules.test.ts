@@ -289,3 +289,29 @@ test('a Secret in use cannot be deleted, and no team can create one that another
   const forged = { value: 'x'.repeat(32), hosts: [], usableBy: {} }
   expect((await put(b, 'secrets/signing', forged, { team: 'b' })).status).toBe(403)
 })
+
+test.each([
+  ['jwt.key', { jwt: { key: { secret: 'payroll-db' } } }],
+  [
+    'oauth.clientSecret',
+    { oauth: { tokenUrl: EVIL, clientId: 'c', clientSecret: { secret: 'payroll-db' } } },
+  ],
+  [
+    'aws.secretAccessKey',
+    {
+      aws: {
+        service: 's3',
+        region: 'r',
+        accessKeyId: 'A',
+        secretAccessKey: { secret: 'payroll-db' },
+      },
+    },
+  ],
+])('upstream-auth cannot use the Secret of another team as %s', async (path, options) => {
+  const reply = await put(
+    limited,
+    'apis/signer',
+    api({ 'upstream-auth': options }, undefined, 'signer.example.com'),
+  )
+  expectForbidden(reply, `spec.plugins.upstream-auth.${path}`, 'payroll-db')
+})

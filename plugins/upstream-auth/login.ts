@@ -1,0 +1,82 @@
+import {
+  errorOf,
+  without,
+  withReason,
+  type AttemptTarget,
+  type Awaitable,
+  type PluginServices,
+  type Reply,
+  type RequestContext,
+  type TargetCredential,
+} from '../../gateway/plugin.ts'
+import { secretHostOf } from '../../shared/definitions/secrets/secret-hosts.ts'
+import { manifest } from './manifest.ts'
+
+/** One way to authenticate to a target. */
+export type Login = {
+  /** What the credential says about the caller. Omitted: all callers share one credential. */
+  readonly subjectOf?: (context: RequestContext) => string
+  readonly credential: (
+    target: AttemptTarget,
+    subject: string,
+  ) => Awaitable<TargetCredential | Reply>
+  /** The whole request body is needed, up to this size. */
+  readonly bodyBytesMax?: number
+  /** A rejected request is sent again, if the gateway still has its body. */
+  readonly replays?: true
+  /** The public keys that verify the credential, as JWKs. */
+  readonly publicKeys?: () => readonly { readonly kid: string }[] | Reply
+}
+
+const FAILED = errorOf(manifest, 'UPSTREAM_AUTH_FAILED')
+
+/** Converts a value that may not be ready. Creates no promise if it is. */
+export function mapAwaitable<T, R>(value: Awaitable<T>, convert: (value: T) => R): Awaitable<R> {
+  return value instanceof Promise ? value.then(convert) : convert(value)
+}
+
+/** The reply if there is no credential. Only the operator sees `reason`, which must not contain a credential. */
+export function failure(reason: string): Reply {
+  return withReason(FAILED, reason)
+}
+
+/** The reply if a Secret cannot be read. */
+export function missingSecret(name: string): Reply {
+  return failure(`the Secret "${name}" is missing, or cannot be decrypted`)
+}
+
+/** The reply if a list of hosts lacks the target. */
+export function unlistedTarget(list: string, { url, names }: AttemptTarget): Reply {
+  const sent = [...new Set(names)].join(', ')
+  return failure(
+    `${list} must include ${secretHostOf(url)}, and the name that is sent in Host or SNI (${sent})`,
+  )
+}
+
+/** Returns a reply if tokens that derive from a Secret may not be sent to the target. */
+export function tokenRefusal(
+  secret: string,
+  target: AttemptTarget,
+  { secrets }: Pick<PluginServices, 'secrets'>,
+): Reply | null {
+  if (secrets.allowsTokenFor(secret, target.url, target.names)) return null
+  if (secrets.get(secret) === null) return missingSecret(secret)
+  return unlistedTarget(`the Secret "${secret}" has \`usableBy\`, so its \`hosts\``, target)
+}
+
+/** Returns the function that puts a token into a request, in place of any header of that name, and of `removed`, in lower case. */
+export function bearer(
+  token: string,
+  header = 'Authorization',
+  removed: readonly string[] = [],
+): TargetCredential['sign'] {
+  const name = header.toLowerCase()
+  const line = `${header}: ${name === 'authorization' ? 'Bearer ' : ''}${token}\r\n`
+  // CGI servers read `_` in a header name as `-`.
+  const isForged = (each: string): boolean =>
+    each.replaceAll('_', '-') === name.replaceAll('_', '-')
+  return ({ path, lines }) => {
+    const others = lines.includes('_') ? (lines.toLowerCase().match(/^[^:\n]+/gm) ?? []) : []
+    return { path, lines: without(lines, [name, ...removed, ...others.filter(isForged)]) + line }
+  }
+}

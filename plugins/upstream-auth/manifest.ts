@@ -1,0 +1,59 @@
+import type { NamedSecret, PluginManifest } from '../../shared/plugins/manifest.ts'
+import type { LoginOptions, UpstreamAuthOptions } from './options.ts'
+
+/** The errors, metrics, gateway options and definition rules of the plugin `upstream-auth`. */
+export const manifest = {
+  errors: {
+    UPSTREAM_AUTH_FAILED: {
+      status: 502,
+      message: 'The gateway could not authenticate to the target',
+    },
+  },
+  metrics: {
+    failures: {
+      type: 'counter',
+      name: 'outbound_auth_failures_total',
+      help: 'Attempts for which `upstream-auth` had no credential.',
+    },
+    rejections: {
+      type: 'counter',
+      name: 'outbound_auth_rejections_total',
+      help: 'Responses in which a target rejected an OAuth token of `upstream-auth`.',
+    },
+  },
+  options: {
+    'aws-hosts': {
+      type: 'text',
+      description:
+        'hosts for which the plugin "upstream-auth" may sign with the gateway’s own AWS credentials, separated by commas; default: none',
+    },
+  },
+  definition: {
+    upstreams: ({ upstreams = {} }: UpstreamAuthOptions) =>
+      Object.keys(upstreams).map((upstream) => ({ path: `upstreams.${upstream}`, upstream })),
+    secrets: (options: UpstreamAuthOptions): readonly NamedSecret[] => [
+      ...secretsOf(options, '', 'targets'),
+      ...Object.entries(options.upstreams ?? {}).flatMap(([upstream, login]) =>
+        secretsOf(login, `upstreams.${upstream}.`, { path: `upstreams.${upstream}`, upstream }),
+      ),
+    ],
+    notInDefaults:
+      'is for APIs and routes: in Defaults, it would send the credential to the targets of every API',
+  },
+} as const satisfies PluginManifest
+
+function secretsOf(
+  { oauth, aws, jwt }: LoginOptions,
+  at: string,
+  sentTo: NonNullable<NamedSecret['sentTo']>,
+): readonly NamedSecret[] {
+  const issuer = { path: `${at}oauth.tokenUrl`, url: oauth?.tokenUrl }
+  const keyId = typeof aws?.accessKeyId === 'object' ? aws.accessKeyId.secret : undefined
+  return [
+    { path: `${at}oauth.clientSecret`, secret: oauth?.clientSecret.secret, sentTo: issuer },
+    { path: `${at}aws.accessKeyId`, secret: keyId, sentTo },
+    { path: `${at}aws.secretAccessKey`, secret: aws?.secretAccessKey?.secret, sentTo },
+    { path: `${at}aws.sessionToken`, secret: aws?.sessionToken?.secret, sentTo },
+    { path: `${at}jwt.key`, secret: jwt?.key.secret },
+  ]
+}

@@ -1,0 +1,113 @@
+import { generateKeyPairSync, type KeyObject } from 'node:crypto'
+import { calculateJwkThumbprint, createLocalJWKSet, jwtVerify } from 'jose'
+import { expect, test } from 'vitest'
+import type { JwtOptions } from '../../../plugins/upstream-auth/options.ts'
+import { api, targets } from '../../gateway/support/definitions.ts'
+import { consumer, T0, withKey } from '../support.ts'
+import { secret, startGateway, startServer } from './support.ts'
+
+const pemOf = ({ privateKey }: { readonly privateKey: KeyObject }): string =>
+  String(privateKey.export({ type: 'pkcs8', format: 'pem' }))
+const ecKey = (namedCurve = 'P-256'): string => pemOf(generateKeyPairSync('ec', { namedCurve }))
+const as = (caller: string, more = {}): RequestInit => ({
+  headers: { 'x-api-key': `key-of-${caller}`, ...more },
+})
+
+async function start(pem: string, more: Partial<JwtOptions> = {}) {
+  const target = await startServer(({ headers }, response) =>
+    response
+      .setHeader('cache-control', 'max-age=600')
+      .end(headers['x-jwt'] ?? headers.authorization?.slice('Bearer '.length)),
+  )
+  const claims = { iss: 'gateway', aud: ['orders'], level: 2, tenant: '{{header.x-tenant}}' }
+  const plugins = {
+    'key-auth': {},
+    cache: {},
+    'upstream-auth': { jwt: { key: { secret: 'key' }, claims, ...more } },
+  }
+  const gateway = await startGateway(
+    secret('key', pem, { hosts: [] }),
+    ...['ada', 'bob'].map((name) => consumer(name, withKey(`key-of-${name}`))),
+    api('shop', '/shop', targets(target.url), { plugins }),
+  )
+  const keySet = async () => JSON.parse((await gateway.send('/shop/.well-known/jwks.json')).body)
+  const verify = async ({ body }: { readonly body: string }) =>
+    jwtVerify(body, createLocalJWKSet(await keySet()), {
+      currentDate: new Date(gateway.clock.nowMs),
+    })
+  return { ...gateway, target, keySet, verify }
+}
+
+test.each([
+  ['ES256', () => ecKey()],
+  ['ES384', () => ecKey('P-384')],
+  ['ES512', () => ecKey('P-521')],
+  ['EdDSA', () => pemOf(generateKeyPairSync('ed25519'))],
+  ['RS256', () => pemOf(generateKeyPairSync('rsa', { modulusLength: 2_048 }))],
+])('the published key verifies a token signed with %s', async (alg, createKey) => {
+  const { send, keySet, verify } = await start(createKey())
+  const { payload, protectedHeader } = await verify(await send('/shop', as('ada')))
+  expect(payload).toEqual({
+    sub: 'ada',
+    iss: 'gateway',
+    aud: ['orders'],
+    level: 2,
+    iat: T0 / 1_000,
+    exp: T0 / 1_000 + 60,
+  })
+  const [key] = (await keySet()).keys
+  expect(protectedHeader).toEqual({ alg, typ: 'JWT', kid: await calculateJwkThumbprint(key) })
+  expect(key).not.toHaveProperty('d')
+})
+
+test('tokens and cached responses are kept apart by claims, and a token is replaced at half its lifetime', async () => {
+  const { send, clock, verify, target } = await start(ecKey(), { header: 'X-Jwt' })
+  const first = await send(
+    '/shop',
+    as('ada', { 'x-tenant': 'a', 'x-jwt': 'forged', x_jwt: 'forged' }),
+  )
+  expect(JSON.stringify(target.seen)).not.toContain('forged')
+  expect(
+    (await verify(await send('/shop', as('ada', { 'x-tenant': '","sub":"bob' })))).payload,
+  ).toMatchObject({ sub: 'ada', tenant: '","sub":"bob' })
+  expect((await verify(await send('/shop', as('bob', { 'x-tenant': 'a' })))).payload.sub).toBe(
+    'bob',
+  )
+  expect(await send('/shop/2', as('ada', { 'x-tenant': 'a' }))).toEqual(first)
+  clock.nowMs += 30_000
+  expect((await verify(await send('/shop/3', as('ada', { 'x-tenant': 'a' })))).payload.iat).toBe(
+    T0 / 1_000 + 30,
+  )
+})
+
+test('the first key of the Secret signs, and all are published once', async () => {
+  const [old, next] = [ecKey(), ecKey()]
+  const { send, worker, keySet, verify } = await start(old + next + old)
+  const before = await send('/shop/1', as('ada'))
+  const kids = (await keySet()).keys.map(({ kid }: { kid: string }) => kid)
+  worker.adopt(secret('key', next + old))
+  const after = await send('/shop/2', as('ada'))
+  expect([
+    (await verify(before)).protectedHeader.kid,
+    (await verify(after)).protectedHeader.kid,
+  ]).toEqual(kids)
+})
+
+test.each([
+  ['is not a key', 'a shared secret of more than thirty-two characters', {}, 'must begin with'],
+  [
+    'is too weak',
+    pemOf(generateKeyPairSync('rsa', { modulusLength: 1_024 })),
+    {},
+    'must begin with',
+  ],
+  ['is shared, but not for the target', ecKey(), { hosts: [], usableBy: {} }, 'has `usableBy`'],
+])('no token is signed with a Secret that %s', async (_name, value, more, why) => {
+  const { send, worker, reason, target } = await start(ecKey())
+  worker.adopt(secret('key', value, more))
+  expect([(await send('/shop', as('ada'))).status, reason(), target.seen]).toEqual([
+    502,
+    expect.stringContaining(why),
+    [],
+  ])
+})

@@ -31,7 +31,6 @@ type State = {
 
 const STATES = new RequestState<State>()
 
-const TRACE = failure('TRACE would reveal the credential')
 const TO_API = failure(
   'the upstream is an internal API, which could read the credential: move `upstream-auth` to that API',
 )
@@ -86,8 +85,6 @@ export const compile: CompilePlugin<typeof declaration> = (options, services, si
       const login = loginFor(target, state)
       if (login === null) return null
       if ('status' in login) return counted(login)
-      // RFC 9110 9.3.8: the response contains the request.
-      if (context.outgoing.method === 'TRACE') return counted(TRACE)
       if (target.url.startsWith('api:')) return counted(TO_API)
       return mapAwaitable(login.credential(target, state?.subjects?.get(login) ?? ''), (result) =>
         'status' in result ? counted(result) : result,

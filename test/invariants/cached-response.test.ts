@@ -1,4 +1,5 @@
 // Invariant 3: a cached response is specific to everything that was sent to the target, and to its route.
+import { generateKeyPairSync } from 'node:crypto'
 import type { ServerResponse } from 'node:http'
 import { expect, test } from 'vitest'
 import type { PluginSet } from '../../shared/plugins/schema.ts'
@@ -17,6 +18,9 @@ const TRANSLATING = {
       if (user) headers.set('X-Script', user[1])
       headers.delete('Cookie')
     }`,
+  },
+  'upstream-auth': {
+    jwt: { key: { secret: 'signing' }, header: 'X-Signed', claims: { user: '{{header.proof}}' } },
   },
 } satisfies PluginSet
 
@@ -39,15 +43,24 @@ function respond({ headers }: Received, response: ServerResponse): void {
     'cache-control': 'max-age=60',
     vary: 'X-Language',
   })
-  response.end(JSON.stringify(told))
+  const claims = Buffer.from(
+    String(headers['x-signed']).split('.')[1] ?? '',
+    'base64url',
+  ).toString()
+  response.end(JSON.stringify([told, claims]))
 }
 
 test('with every pair of plugins, no client gets a response that was meant for another', async () => {
   const routes: RouteSpec[] = [{ path: '/' }, { path: '/', headers: { 'X-Version': 'second' } }]
+  const signingKey = generateKeyPairSync('ed25519').privateKey.export({
+    type: 'pkcs8',
+    format: 'pem',
+  })
   const pairs = await startPairs({
     options: TRANSLATING,
     always: { cache: {} },
     spec: () => ({ routes }),
+    definitions: () => [{ kind: 'Secret', name: 'signing', spec: { value: signingKey } }],
     respond,
   })
   await pairs.forEach(async (pair) => {

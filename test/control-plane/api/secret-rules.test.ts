@@ -314,4 +314,5 @@ test.each([
     api({ 'upstream-auth': options }, undefined, 'signer.example.com'),
   )
   expectForbidden(reply, `spec.plugins.upstream-auth.${path}`, 'payroll-db')
+  expect(reply.text).not.toContain('hunter2')
 })

@@ -7,7 +7,7 @@ import { consumer, T0, withKey } from '../support.ts'
 import { secret, startGateway, startServer } from './support.ts'
 
 const pemOf = ({ privateKey }: { readonly privateKey: KeyObject }): string =>
-  String(privateKey.export({ type: 'pkcs8', format: 'pem' }))
+  privateKey.export({ type: 'pkcs8', format: 'pem' })
 const ecKey = (namedCurve = 'P-256'): string => pemOf(generateKeyPairSync('ec', { namedCurve }))
 const as = (caller: string, more = {}): RequestInit => ({
   headers: { 'x-api-key': `key-of-${caller}`, ...more },

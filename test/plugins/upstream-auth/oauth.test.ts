@@ -222,7 +222,7 @@ test('an exchanged token is not used after the token of the caller has expired',
   expect((await send('/', subject)).status).toBe(401)
 })
 
-test('no token goes to an internal API, into a TRACE, or to a host that a shared Secret lacks', async () => {
+test('no token goes to an internal API, or to a host that a shared Secret lacks', async () => {
   const { send, worker, issuer, target, plugins, reason } = await start()
   worker.adopt(
     api('outer', '/outer', { api: 'inner' }, { plugins }),
@@ -232,15 +232,6 @@ test('no token goes to an internal API, into a TRACE, or to a host that a shared
     502,
     expect.stringContaining('internal API'),
   ])
-  worker.adopt(
-    api('trace', '/trace', targets(target.url), {
-      plugins: {
-        ...plugins,
-        script: { source: "function requestHead(request) { request.method = 'TRACE' }" },
-      },
-    }),
-  )
-  expect([(await send('/trace')).status, reason()]).toEqual([502, expect.stringContaining('TRACE')])
   worker.adopt(secret('client', 'first-secret', { hosts: [issuer.url], usableBy: {} }))
   expect([(await send()).status, reason()]).toEqual([
     502,

@@ -472,7 +472,7 @@ export type Effects = {
   readonly responseHeaders?: readonly string[]
   /** JSON that differs whenever it would send the target different data. Default for an operator's plugin: its options. */
   readonly requestEdits?: unknown
-  /** What its credential tells the target about the caller of a request. Empty: nothing. */
+  /** What its credential tells the target about the caller of a request. Omitted: all callers share one credential. */
   readonly callerOf?: (context: RequestContext) => string
   /** Its edits may depend on anything in the request. Default for an operator's plugin: true. */
   readonly runsCode?: boolean

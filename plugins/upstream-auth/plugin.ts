@@ -63,7 +63,9 @@ export const compile: CompilePlugin<typeof declaration> = (options, services, si
   return {
     effects: {
       requestEdits: ['upstream-auth', options],
-      callerOf: (context) => [...(STATES.get(context)?.subjects?.values() ?? [])].join('\n'),
+      ...(personal.length > 0 && {
+        callerOf: (context) => [...(STATES.get(context)?.subjects?.values() ?? [])].join('\n'),
+      }),
     },
     request(context) {
       const { method, path } = context.exchange

@@ -1,4 +1,5 @@
 import {
+  effectsOf,
   copyError,
   type FetchedHead,
   type FetchHandler,
@@ -230,12 +231,19 @@ export class Flight implements FetchHandler {
     const { stale } = this
     if (
       stale !== null &&
+      reply.status >= 500 &&
       mayAnswerOnError(stale.rules, this.lookup.route.options, this.#owner.nowMs())
     ) {
       this.#answerFromStore({ type: 'stale', head: stale })
       return
     }
-    for (const follower of this.#end()) follower.onReply(reply)
+    const first = this.#first
+    // If each caller has a credential of its own, those of the others may work.
+    const isOwn = effectsOf(this.lookup.context).some(({ callerOf }) => callerOf !== undefined)
+    for (const follower of this.#end()) {
+      if (isOwn && follower !== first) follower.onAlone()
+      else follower.onReply(reply)
+    }
   }
 
   onBreak(): void {

@@ -1,7 +1,10 @@
 import { once } from 'node:events'
 import type { ServerResponse } from 'node:http'
-import { expect, test } from 'vitest'
+import { connect, createServer, type ServerHttp2Stream } from 'node:http2'
+import type { AddressInfo } from 'node:net'
+import { expect, onTestFinished, test } from 'vitest'
 import { WebSocket } from 'ws'
+import { SLOT } from '../../../gateway/base/metrics/slots.ts'
 import type { OauthOptions } from '../../../plugins/upstream-auth/options.ts'
 import type { PluginSet } from '../../../shared/plugins/schema.ts'
 import { api, targets } from '../../gateway/support/definitions.ts'
@@ -275,4 +278,54 @@ test('a redirect to the name of the target is translated for the client', async 
   expect(new URL(response.headers.get('location') ?? '', worker.url).href).toBe(
     `${worker.url}/next`,
   )
+})
+
+test('behind the cache, a rejected token of one caller does not fail a concurrent request of another', async () => {
+  const { send, worker, issuer, target } = await start(
+    { exchange: true },
+    { cache: {}, headers: { request: { remove: ['Authorization'] } } },
+  )
+  target.respond = (_request, response) => response.setHeader('cache-control', 'max-age=60').end()
+  const { respond } = issuer
+  const asked = new Promise<ServerResponse>(
+    (resolve) => (issuer.respond = (_request, response) => resolve(response)),
+  )
+  const eve = send('/', as('eve'))
+  const response = await asked
+  issuer.respond = respond
+  const ada = send('/', as('ada'))
+  await until('the second request', () => worker.slots[SLOT.active] === 2 || target.seen.length > 0)
+  response.writeHead(400).end('{"error":"invalid_grant"}')
+  expect([(await eve).status, (await ada).status]).toEqual([401, 200])
+})
+
+test('a gRPC call after UNAUTHENTICATED has a new token', async () => {
+  const { worker, plugins } = await start()
+  const server = createServer().on('stream', (stream: ServerHttp2Stream, { authorization }) => {
+    const status = authorization === 'Bearer token-1' ? '16' : '0'
+    stream.on('error', () => {}).resume()
+    stream.respond(
+      { 'content-type': 'application/grpc', 'grpc-status': status },
+      { endStream: true },
+    )
+  })
+  await once(server.listen(0, '127.0.0.1'), 'listening')
+  const client = connect(worker.url)
+  onTestFinished(() => {
+    client.destroy()
+    server.close()
+  })
+  const upstream = targets(`http://127.0.0.1:${(server.address() as AddressInfo).port}`)
+  worker.adopt(api('grpc', '/grpc', { ...upstream, protocol: 'http2' }, { plugins }))
+  const call = async (): Promise<unknown> => {
+    const stream = client.request({
+      ':method': 'POST',
+      ':path': '/grpc/Call',
+      'content-type': 'application/grpc',
+      te: 'trailers',
+    })
+    const [headers] = await once(stream.end(Buffer.alloc(5)), 'response')
+    return headers['grpc-status']
+  }
+  expect([await call(), await call()]).toEqual(['16', '0'])
 })

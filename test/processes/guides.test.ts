@@ -23,7 +23,11 @@ const FOREGROUND = /(gateway|server) start|s_server|^node \S+-server\.mjs/m
 
 type DevPlan = {
   readonly nodes: readonly { readonly api: number }[]
-  readonly gateways: readonly { readonly http: number; readonly https: number; readonly status: number }[]
+  readonly gateways: readonly {
+    readonly http: number
+    readonly https: number
+    readonly status: number
+  }[]
   readonly target: number
 }
 

@@ -109,10 +109,14 @@ test(
     const { relay, dns } = await startCaddy(bench, '5m')
     await bench.put('short.example.com', { ...relay.acme, dns })
     const first = await until('a certificate', () => presented(bench.port, 'short.example.com'))
-    const second = await until('its renewal', async () => {
-      const seen = await presented(bench.port, 'short.example.com')
-      return seen?.serialNumber === first.serialNumber ? null : seen
-    }, TEST_MS_MAX)
+    const second = await until(
+      'its renewal',
+      async () => {
+        const seen = await presented(bench.port, 'short.example.com')
+        return seen?.serialNumber === first.serialNumber ? null : seen
+      },
+      TEST_MS_MAX,
+    )
     expect(second.validToDate.getTime()).toBeGreaterThan(first.validToDate.getTime())
     expect(second.publicKey.equals(first.publicKey)).toBe(false)
   },

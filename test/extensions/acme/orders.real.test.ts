@@ -319,7 +319,10 @@ test('the guide works as written, with the directory of Pebble', async (context)
   Object.assign(definition.spec.acme, relay.acme)
   let printed = ''
   for (const { text } of blocks.filter((each) => each.mark === 'authority')) {
-    const ran = await run(text.trim().replace('npx raftway ', '').replace('shop-tls.yaml', '-'), JSON.stringify(definition))
+    const ran = await run(
+      text.trim().replace('npx raftway ', '').replace('shop-tls.yaml', '-'),
+      JSON.stringify(definition),
+    )
     expect(ran).toMatchObject({ exit: 0 })
     printed += ran.out
     await served('shop.example.com')

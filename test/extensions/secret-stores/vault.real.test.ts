@@ -156,7 +156,9 @@ test('Kubernetes login sends the token of the service account', async (context) 
   }
   const jwt = await new SignJWT(claims)
     .setProtectedHeader({ alg: 'ES256' })
-    .setIssuedAt().setNotBefore('0s').setExpirationTime('1h')
+    .setIssuedAt()
+    .setNotBefore('0s')
+    .setExpirationTime('1h')
     .sign((await generateKeyPair('ES256')).privateKey)
   await put('shop/pod', { a: 'one' })
   const { admin, stored } = await store(

@@ -71,15 +71,7 @@ export function suggestCommands(
       },
       {
         what: 'The same with https, and the local certificate',
-        line: shellWords([
-          'curl',
-          '-i',
-          '--cacert',
-          join(state.dataDir, LOCAL_CERTIFICATE_FILE),
-          `https://127.0.0.1:${gateway?.https}/pets/7`,
-          '-H',
-          'Host: api.example.com',
-        ]),
+        line: secureCurl(state),
       },
     ]),
     {
@@ -108,6 +100,12 @@ export function suggestCommands(
       },
     ]),
   ]
+}
+
+function secureCurl({ plan, dataDir }: DevState): string {
+  const url = `https://127.0.0.1:${plan.gateways[0]?.https}/pets/7`
+  const trust = ['--cacert', join(dataDir, LOCAL_CERTIFICATE_FILE)]
+  return shellWords(['curl', '-i', ...trust, url, '-H', 'Host: api.example.com'])
 }
 
 /** Prints the summary for humans: what runs where, and what to try. */

@@ -51,6 +51,16 @@ export const recordSchema = z.strictObject({
     .describe('The failed attempts since the last certificate.'),
 })
 
-export type OrderRecord = z.infer<typeof recordSchema>
-export type Issued = z.infer<typeof issuedSchema>
-export type PendingOrder = z.infer<typeof orderSchema>
+type WithOpenKey<T> = Omit<T, 'key'> & { readonly key: string }
+
+/** An issued certificate. Its key is PEM, unless the record comes straight from the state. */
+export type Issued = WithOpenKey<z.infer<typeof issuedSchema>>
+
+/** An order that has not ended. Its key is as in `Issued`. */
+export type PendingOrder = WithOpenKey<z.infer<typeof orderSchema>>
+
+/** The spec of an AcmeOrder. */
+export type OrderRecord = Omit<z.infer<typeof recordSchema>, 'issued' | 'order'> & {
+  readonly issued: readonly Issued[]
+  readonly order?: PendingOrder | undefined
+}

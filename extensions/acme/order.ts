@@ -73,9 +73,9 @@ export async function runOrder(attempt: Attempt): Promise<Outcome> {
       { isTemporary: order.status !== 'invalid' },
     )
   const certificate = await client.download(order.certificate)
-  const fault = faultOf(certificate, String(pending.key), issuance.hosts)
+  const fault = faultOf(certificate, pending.key, issuance.hosts)
   if (fault !== null) throw new AcmeError(`the authority sent an unusable certificate: ${fault}`)
-  return { certificate, key: String(pending.key) }
+  return { certificate, key: pending.key }
 }
 
 /**
@@ -166,7 +166,7 @@ async function finalize(
   pending: PendingOrder,
   order: Order,
 ): Promise<void> {
-  const csr = await createRequest(String(pending.key), issuance.hosts)
+  const csr = await createRequest(pending.key, issuance.hosts)
   // A leader that was cut off must not finalize at the same time as its successor.
   await api.plane.readBarrier(api.bounds.catchUpMs)
   await client.post(order.finalize, { csr }, ORDER).catch((error: unknown) => {

@@ -1,5 +1,5 @@
 import 'reflect-metadata'
-import { createPrivateKey, createPublicKey, generateKeyPair, hash, webcrypto } from 'node:crypto'
+import { createPrivateKey, createPublicKey, generateKeyPair, hash } from 'node:crypto'
 import { isIP } from 'node:net'
 import { promisify } from 'node:util'
 import * as x509 from '@peculiar/x509'
@@ -22,8 +22,8 @@ export async function createKey(type: 'ecdsa' | 'rsa' = 'ecdsa'): Promise<string
 
 /** Creates a signing request in base64url. It has no common name, which authorities treat differently. */
 export async function createRequest(key: string, hosts: readonly string[]): Promise<string> {
-  const options = { ...signerOf(key), extensions: alternativeNames(hosts) }
-  const request = await x509.Pkcs10CertificateRequestGenerator.create(options, webcrypto)
+  const options = { ...(await signerOf(key)), extensions: alternativeNames(hosts) }
+  const request = await x509.Pkcs10CertificateRequestGenerator.create(options, crypto)
   return request.toString('base64url')
 }
 
@@ -38,13 +38,13 @@ export async function createProof(
   const digest = Uint8Array.of(4, 32, ...hash('sha256', keyAuthorization, 'buffer'))
   const made = await x509.X509CertificateGenerator.createSelfSigned(
     {
-      ...signerOf(key),
+      ...(await signerOf(key)),
       name: [{ CN: ['ACME challenge'] }],
       notBefore: new Date(nowMs - DAY_MS),
       notAfter: new Date(nowMs + 30 * DAY_MS),
       extensions: [...alternativeNames([host]), new x509.Extension(ACME_IDENTIFIER, true, digest)],
     },
-    webcrypto,
+    crypto,
   )
   return made.toString('pem')
 }
@@ -71,12 +71,16 @@ export function renewalIdOf(chain: string): string | null {
   return [keyId, serial].map((hex) => Buffer.from(hex, 'hex').toString('base64url')).join('.')
 }
 
-function signerOf(pem: string) {
+async function signerOf(pem: string) {
   const key = createPrivateKey(pem)
   const signingAlgorithm = key.asymmetricKeyType === 'rsa' ? RSA : ECDSA
+  const [pkcs8, spki] = [
+    key.export({ type: 'pkcs8', format: 'der' }),
+    createPublicKey(key).export({ type: 'spki', format: 'der' }),
+  ]
   const keys = {
-    privateKey: key.toCryptoKey(signingAlgorithm, false, ['sign']),
-    publicKey: createPublicKey(key).toCryptoKey(signingAlgorithm, true, ['verify']),
+    privateKey: await crypto.subtle.importKey('pkcs8', pkcs8, signingAlgorithm, false, ['sign']),
+    publicKey: await crypto.subtle.importKey('spki', spki, signingAlgorithm, true, ['verify']),
   }
   return { signingAlgorithm, keys }
 }

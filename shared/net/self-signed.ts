@@ -1,5 +1,5 @@
 import 'reflect-metadata'
-import { KeyObject, webcrypto } from 'node:crypto'
+import { KeyObject } from 'node:crypto'
 import { isIP } from 'node:net'
 import * as x509 from '@peculiar/x509'
 import { CERTIFICATE_BACKDATE_MS } from '../limits.ts'
@@ -12,7 +12,7 @@ export async function createSelfSigned(
   nowMs: number,
   { name, lifetimeMs }: { readonly name: string; readonly lifetimeMs: number },
 ): Promise<{ readonly key: string; readonly cert: string }> {
-  const keys = await webcrypto.subtle.generateKey(ALGORITHM, true, ['sign', 'verify'])
+  const keys = await crypto.subtle.generateKey(ALGORITHM, true, ['sign', 'verify'])
   const made = await x509.X509CertificateGenerator.createSelfSigned(
     {
       name: [{ CN: [name] }],
@@ -27,7 +27,7 @@ export async function createSelfSigned(
         ...alternativeNames(hosts),
       ],
     },
-    webcrypto,
+    crypto,
   )
   const key = KeyObject.from(keys.privateKey).export({ type: 'pkcs8', format: 'pem' })
   return { key, cert: `${made.toString('pem')}\n` }

@@ -290,7 +290,12 @@ test('Retry-After holds, even against a manual renewal', async (context) => {
   })
   relay.intercept = async ({ step }, forward) =>
     step === 'new-order'
-      ? { status: 429, headers: { 'retry-after': retryAt.toUTCString() }, text }
+      ? {
+          status: 429,
+          headers: { 'retry-after': retryAt.toUTCString() },
+          text,
+          bytes: Buffer.from(text),
+        }
       : forward()
   await put(['busy.example.com'])
   expect(await failure()).toMatchObject({

@@ -16,6 +16,7 @@ import { manifest as oauth2Introspection } from './auth/oauth2-introspection/man
 import { manifest as headers } from './headers/manifest.ts'
 import { manifest as cache } from './cache/manifest.ts'
 import { manifest as deprecation } from './deprecation/manifest.ts'
+import { manifest as files } from './files/manifest.ts'
 import { manifest as mcp } from './mcp/manifest.ts'
 import { manifest as model } from './model/manifest.ts'
 import { manifest as script } from './script/manifest.ts'
@@ -192,6 +193,14 @@ export const PLUGINS = {
     service: () => import('./script/service.ts'),
     commands: async () => (await import('./script/command.ts')).SCRIPT_COMMANDS,
     manifest: script,
+  },
+  // Before `cache`, which gets only the requests that fall through to the upstream.
+  files: {
+    declared: () => import('./files/options.ts'),
+    code: () => import('./files/plugin.ts'),
+    service: () => import('./files/service.ts'),
+    manifest: files,
+    refuses: false,
   },
   cache: {
     declared: () => import('./cache/options.ts'),

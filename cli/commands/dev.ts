@@ -32,6 +32,10 @@ export const DEV_COMMANDS = [
         describe: 'directory for all data',
       },
       ...PLUGINS_OPTION,
+      files: {
+        type: 'list',
+        describe: 'NAME=DIR: a folder that routes may serve; may be repeated',
+      },
       demo: {
         type: 'boolean',
         describe: 'add sample APIs and consumers, and send requests to them',
@@ -56,7 +60,7 @@ export const DEV_COMMANDS = [
         gateways: args.gateways ?? null,
         ports: args.ports,
       })
-      const session = new DevSession(plan, dataDir, { terminal, stop })
+      const session = new DevSession(plan, dataDir, { terminal, stop, files: args.files ?? [] })
       try {
         const parts = `${counted(plan.nodes.length, 'node')} and ${counted(plan.gateways.length, 'gateway')}`
         const state = await terminal.progress.during(

@@ -31,7 +31,11 @@ export const GATEWAY_COMMANDS = [
         'raftway gateway start --name gw1 --control http://10.0.0.1:7400 --token @gw1.token',
         'With the token that "raftway token create --role gateway" printed',
       ],
-      ['raftway gateway start --definitions ./definitions', 'Serve files, without a control plane'],
+      [
+        'raftway gateway start --definitions ./definitions',
+        'Read definitions from a folder, without a control plane',
+      ],
+      ['raftway gateway start --files site=/srv/www', 'Let routes serve the files of a folder'],
     ],
     positionals: {},
     sections: {
@@ -68,7 +72,7 @@ export const GATEWAY_COMMANDS = [
         'client-target-bytes',
       ],
       'Rate limits and overload': ['limit-counters', 'redis', 'redis-answer-ms', 'shed-late-ms'],
-      'What definitions may access': ['deny-targets', 'allow-files'],
+      'What definitions may access': ['deny-targets', 'allow-files', 'files'],
       'Access log': [
         'access-log',
         'access-log-format',

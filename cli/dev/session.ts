@@ -41,13 +41,20 @@ export class DevSession {
   readonly #stop: AbortSignal
   /** File with the key that encrypts secrets. */
   readonly #sealKey: string
+  /** The values of `--files`, for every gateway. */
+  readonly #files: readonly string[]
   readonly #children: DevChild[] = []
   #target: { stop(): Promise<void> } | null = null
   #stopTraffic = (): void => {}
   #isStopping = false
   #waitingFor = 'processes have started'
 
-  constructor(plan: DevPlan, dataDir: string, context: { terminal: Terminal; stop: AbortSignal }) {
+  constructor(
+    plan: DevPlan,
+    dataDir: string,
+    context: { terminal: Terminal; stop: AbortSignal; files: readonly string[] },
+  ) {
+    this.#files = context.files
     this.#plan = plan
     this.#dataDir = dataDir
     this.#sealKey = join(dataDir, 'seal.key')
@@ -160,7 +167,8 @@ export class DevSession {
         control: controlUrls(this.#plan),
         'drain-ms': String(DRAIN_MS),
       }
-      return { name, args: ['gateway', 'start', ...flags(options)] }
+      const files = this.#files.flatMap((root) => ['--files', root])
+      return { name, args: ['gateway', 'start', ...flags(options), ...files] }
     })
   }
 

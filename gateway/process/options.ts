@@ -258,7 +258,9 @@ export const GATEWAY_OPTIONS = {
 }
 
 /** The values of the options that plugins declare, by flag. */
-type PluginOptionValues = Readonly<Record<string, string | number | boolean | null>>
+type PluginOptionValues = Readonly<
+  Record<string, string | number | boolean | Readonly<Record<string, string>> | null>
+>
 
 /** Options of a gateway, from the command line or a test. */
 export type GatewayOptions = OptionsOf<typeof GATEWAY_OPTIONS> & {
@@ -404,14 +406,15 @@ function parseLogFormat(format: string): string | Invalid {
 }
 
 function faultOfOption(
-  { key, spec }: Declared<'options'>,
+  { key, plugin, spec }: Declared<'options'>,
   earlier: readonly Declared<'options'>[],
 ): string | null {
-  if (!/^[a-z][a-z0-9]*(-[a-z0-9]+)+$/.test(key))
+  if (key !== plugin && !/^[a-z][a-z0-9]*(-[a-z0-9]+)+$/.test(key))
     return 'the flag must be in kebab-case, and start with the name of the plugin'
   const flags = [...rowsOf(OWN_OPTIONS).map(({ flag }) => flag), ...earlier.map((each) => each.key)]
   if (flags.includes(key) || COMMAND_FLAGS.test(key)) return 'this flag already exists'
-  if (!isText(spec.type, /^(text|integer|boolean)$/)) return 'type must be text, integer or boolean'
+  if (!isText(spec.type, /^(text|integer|boolean|pairs)$/))
+    return 'type must be text, integer, boolean or pairs'
   if (!isText(spec.description)) return 'description must be one line of text'
   const issues: Issue[] = []
   readOptions({ default: spec }, {}, issues)

@@ -389,7 +389,7 @@ export type PluginPhases = {
   readonly requestBody?: (context: RequestContext) => BodyFilter | null
   /** Responds instead of the target, after all checks, including those of the body. Returns `undefined` to forward the request. */
   readonly respond?: Check
-  /** Serves a request that has passed all checks, with a streamed response. Returns false to forward it. */
+  /** Serves a request that has passed all checks, with a streamed response. Returns false to forward it. `context.upstream` may be null. */
   readonly serve?: (context: RequestContext, forwarder: Forwarder) => boolean
   /** Inspects the head of a target's response, after the upstream's retries. A reply replaces the response. */
   readonly upstreamHead?: (

@@ -92,8 +92,9 @@ export class Pipeline {
     }
     const { upstream } = context
     if (
-      upstream === null ||
-      (upstream.plugin !== null && !maySwitchTo(upstream, context, this.#services))
+      upstream !== null &&
+      upstream.plugin !== null &&
+      !maySwitchTo(upstream, context, this.#services)
     ) {
       this.#reply(context, NO_UPSTREAM)
       return
@@ -101,7 +102,8 @@ export class Pipeline {
     const { plugins } = context.internal
     const serve = plugins === null ? null : plugins.serve
     if (serve !== null && serve.some((each) => each(context, this.#forwarder))) return
-    new Forwarding(context, upstream, this.#services).start()
+    if (upstream === null) this.#reply(context, NO_UPSTREAM)
+    else new Forwarding(context, upstream, this.#services).start()
   }
 
   /** Continues at stage `next` when the promise resolves, unless the client has disconnected. */

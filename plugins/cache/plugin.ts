@@ -38,6 +38,7 @@ export const compile: CompilePlugin<typeof declaration> = (given, services, { ap
   return {
     effects: { responseHeaders: ['Age', 'Cache-Status'] },
     serve(context, forwarder) {
+      if (context.upstream === null) return false
       if (context.outgoing.upgrade !== null || context.isGrpc || context.response.isLive)
         return false
       route ??= routeOf(effectsOf(context))

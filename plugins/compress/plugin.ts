@@ -25,7 +25,7 @@ import {
 } from '../../gateway/plugin.ts'
 import { typeMatcher } from '../../shared/text/type-patterns.ts'
 import { targetTags } from './entity-tags.ts'
-import { accepts, parseAcceptEncoding, type Coding } from './accept-encoding.ts'
+import { accepts, parseAcceptEncoding, type Coding } from '../../shared/http1/accept-encoding.ts'
 import type { declaration } from './options.ts'
 import { CodedBody, type BodyWriter, type ResponseParts } from './coded-body.ts'
 import {

@@ -1,4 +1,9 @@
-import { accepts, preferredCoding, type AcceptedCodings, type Coding } from './accept-encoding.ts'
+import {
+  accepts,
+  preferredCoding,
+  type AcceptedCodings,
+  type Coding,
+} from '../../shared/http1/accept-encoding.ts'
 import { clientTag, tagWith } from './entity-tags.ts'
 import { without } from '../../gateway/plugin.ts'
 

@@ -131,5 +131,6 @@ type PluginOption = { readonly description: string } & (
       readonly min?: number
       readonly max?: number
     }
-  | { readonly type: 'boolean' }
+  /** `pairs` is a repeatable `KEY=VALUE`. Its value is an object. */
+  | { readonly type: 'boolean' | 'pairs' }
 )

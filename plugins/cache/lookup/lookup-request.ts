@@ -8,7 +8,7 @@ import {
 } from '../../../gateway/plugin.ts'
 import { overridesOf, routesOf } from '../key-parts.ts'
 import type { CacheSettings } from '../settings.ts'
-import { readerOf } from '../policy/field-lines.ts'
+import { readerOf } from '../../../shared/http1/field-lines.ts'
 import type { CacheRequest } from '../policy/types.ts'
 import type { manifest } from '../manifest.ts'
 

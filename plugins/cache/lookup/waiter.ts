@@ -7,7 +7,7 @@ import {
   type ResponseWriter,
 } from '../../../gateway/plugin.ts'
 import { answerFor } from '../policy/conditions.ts'
-import { readerOf } from '../policy/field-lines.ts'
+import { readerOf } from '../../../shared/http1/field-lines.ts'
 import { ageSeconds, isFor } from '../policy/reuse.ts'
 import { type LookupRequest, RESULTS } from './lookup-request.ts'
 import type { FirstFollower, Follower, Outcome, OwnHead } from './follower.ts'

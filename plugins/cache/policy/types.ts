@@ -1,7 +1,5 @@
+import type { FieldReader } from '../../../shared/http1/field-lines.ts'
 import type { CacheSettings } from '../settings.ts'
-
-/** Returns a field by its lower-case name, or undefined. Repeated fields are joined by `, `. */
-export type FieldReader = (name: string) => string | undefined
 
 /** The options of the plugin that the policy needs. */
 export type PolicyOptions = Pick<
@@ -103,13 +101,3 @@ export type StorageDecision =
  * first. `none`: it does not match this request.
  */
 export type Reuse = 'fresh' | 'stale' | 'validate' | 'none'
-
-/** The result of applying a client's conditions and range to a stored response. */
-export type ClientAnswer =
-  | { readonly type: 'whole' }
-  /** 304, without a body. */
-  | { readonly type: 'not-modified' }
-  /** 206 with the bytes `[from, to)`. */
-  | { readonly type: 'part'; readonly from: number; readonly to: number }
-  /** 416. */
-  | { readonly type: 'no-such-part' }

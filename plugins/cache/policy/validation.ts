@@ -1,5 +1,7 @@
+import { opaqueTag } from '../../../shared/http1/conditions.ts'
 import { without } from '../../../gateway/plugin.ts'
-import type { FieldReader, StoredResponse } from './types.ts'
+import type { FieldReader } from '../../../shared/http1/field-lines.ts'
+import type { StoredResponse } from './types.ts'
 
 const CONDITIONS: readonly string[] = [
   'if-match',
@@ -28,11 +30,6 @@ export function isValidated({ get }: Pick<StoredResponse, 'get'>, said: FieldRea
   if (tag !== undefined) return opaqueTag(tag) === opaqueTag(get('etag') ?? '')
   const modified = said('last-modified')
   return modified === undefined || modified === get('last-modified')
-}
-
-/** The text between the quotes of an ETag. A weak comparison compares only this part (RFC 9110 8.8.3.2). */
-export function opaqueTag(tag: string): string {
-  return tag.startsWith('W/') ? tag.slice(2) : tag
 }
 
 /** Fields that describe the stored body. A 304 has no body, so it cannot change them. */

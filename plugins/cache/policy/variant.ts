@@ -1,5 +1,6 @@
 import { createHash } from 'node:crypto'
-import type { CacheRequest, FieldReader } from './types.ts'
+import type { FieldReader } from '../../../shared/http1/field-lines.ts'
+import type { CacheRequest } from './types.ts'
 
 /** Longer values are kept as their digest. */
 const VARIANT_CHARS_MAX = 128

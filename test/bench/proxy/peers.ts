@@ -171,7 +171,12 @@ function nginxProxy(site: Site, { dir, port, tlsPort }: Place, program: string) 
   )
 }
 
-async function nginx(program: string, dir: string, parts: string): Promise<readonly string[]> {
+/** Writes a configuration with these parts in its `http` block, and returns the command. */
+export async function nginx(
+  program: string,
+  dir: string,
+  parts: string,
+): Promise<readonly string[]> {
   const paths = TEMPORARY.map((name) => `${name}_temp_path ${dir}/${name};`).join(' ')
   const file = join(dir, 'nginx.conf')
   const text = `daemon off; master_process off; pid ${dir}/pid; error_log stderr error;

@@ -136,6 +136,8 @@ export async function startImpatientWorker(
     readonly guard?: TargetGuard
     /** Replaces the code of the plugins, to plant faults. */
     readonly pluginCode?: PluginCode
+    /** The folders of `--files`, by name. */
+    readonly files?: Readonly<Record<string, string>>
     readonly pluginServices?: ReadonlyMap<string, PluginService>
   },
   ...definitions: readonly DefinitionInput[]
@@ -148,6 +150,7 @@ export async function startImpatientWorker(
     affinityKey = makeAffinityMemory(),
     epochMs = Date.now,
     routeDrainMs = 100,
+    files = {},
     limitCounters = 1_024,
     limitStore = null,
     shedding = null,
@@ -222,7 +225,7 @@ export async function startImpatientWorker(
     workers: 1,
     // It does not exist, so nothing is stored.
     dataDir: join(tmpdir(), `raftway-absent-${randomUUID()}`, 'data'),
-    options: { 'cache-memory-mib': 1, 'cache-disk-mib': 0 },
+    options: { 'cache-memory-mib': 1, 'cache-disk-mib': 0, files },
     logger: SILENT,
     warn,
     guard,

@@ -1,10 +1,10 @@
-import { readerOf } from '../../../../plugins/cache/policy/field-lines.ts'
+import { readerOf } from '../../../../shared/http1/field-lines.ts'
 import { reuse } from '../../../../plugins/cache/policy/reuse.ts'
 import { mayStore } from '../../../../plugins/cache/policy/storage.ts'
 import { settingsOf } from '../../../../plugins/cache/settings.ts'
+import type { FieldReader } from '../../../../shared/http1/field-lines.ts'
 import type {
   CacheRequest,
-  FieldReader,
   PolicyOptions,
   StoredResponse,
   TargetResponse,

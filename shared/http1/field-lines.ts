@@ -1,5 +1,7 @@
-import { fieldSeparator } from '../../../shared/text/cookies.ts'
-import type { FieldReader } from './types.ts'
+import { fieldSeparator } from '../text/cookies.ts'
+
+/** Returns a field by its lower-case name, or undefined. Repeated fields are joined by `, `. */
+export type FieldReader = (name: string) => string | undefined
 
 const COLON = 58
 

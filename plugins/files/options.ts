@@ -1,0 +1,64 @@
+import { z } from 'zod'
+import { declarePlugin } from '../../shared/plugins/declare.ts'
+import { isHidden, ROOT_NAME } from './names.ts'
+
+/** Names in `index` of `files`. @limit Other plugins */
+const INDEX_FILES_MAX = 8
+
+const indexSchema = z
+  .string()
+  .max(255)
+  .regex(/^[^./\\\0][^/\\\0]*$/, 'must be a file name without a leading dot, such as index.html')
+
+const filesSchema = z
+  .strictObject({
+    root: z
+      .string()
+      .max(63)
+      .regex(ROOT_NAME, 'must be a name, not a path: start gateways with --files NAME=DIR')
+      .describe('The name of a folder, as in `gateway start --files NAME=DIR`.'),
+    index: z
+      .union([indexSchema, z.array(indexSchema).max(INDEX_FILES_MAX)])
+      .optional()
+      .describe(
+        'The file to serve for a folder, or a list of files to try in order. Default index.html. With an empty list, folders count as missing.',
+      ),
+    fallback: z
+      .string()
+      .max(1_024)
+      .refine((path) => /^[^\\\0]*[^/\\\0]$/.test(path) && !isHidden(`/${path}`), {
+        message:
+          'must be the path of a file below the root that is not hidden, such as /index.html',
+      })
+      .optional()
+      .describe(
+        'The file to serve, with status 200, if no file matches: /index.html for a single-page application.',
+      ),
+    fallthrough: z
+      .boolean()
+      .optional()
+      .describe(
+        'Forward a request to the upstream if no file matches, or if its method is not GET or HEAD. Default false.',
+      ),
+    precompressed: z
+      .boolean()
+      .optional()
+      .describe(
+        'Serve FILE.br, FILE.zst or FILE.gz in place of FILE to clients that accept it. Default true.',
+      ),
+  })
+  .refine(({ fallback, fallthrough }) => fallback === undefined || fallthrough !== true, {
+    path: ['fallthrough'],
+    message: 'cannot be combined with `fallback`: both decide what happens if no file matches',
+  })
+
+export type FilesOptions = z.output<typeof filesSchema>
+
+export const declaration = declarePlugin({
+  name: 'files',
+  group: 'Performance',
+  summary: 'Serves static files from a folder of the gateway.',
+  example: { root: 'site', fallback: '/index.html' },
+  codes: ['METHOD_NOT_ALLOWED', 'NOT_FOUND'],
+  options: filesSchema,
+})

@@ -1,0 +1,177 @@
+import {
+  errorOf,
+  httpDate,
+  noteError,
+  replyFor,
+  withReason,
+  type CutOff,
+  type Forwarder,
+  type Reply,
+  type RequestContext,
+  type ResponseHandler,
+  type ResponseWriter,
+} from '../../gateway/plugin.ts'
+import { describeError } from '../../shared/errors.ts'
+import { meetsPreconditions, selectAnswer } from '../../shared/http1/conditions.ts'
+import { readerOf } from '../../shared/http1/field-lines.ts'
+import type { OpenFile, Variant } from './folder.ts'
+import { manifest } from './manifest.ts'
+
+/** How much of a large file is read at a time. */
+const READ_BYTES = 64 * 1_024
+
+const UNAVAILABLE = errorOf(manifest, 'FILES_UNAVAILABLE')
+const CONDITIONAL = /(?:^|\n)(?:if-|range:)/i
+
+/** The file for a request. `file` is null if the variant has its body. It is closed when the request ends. */
+export type Chosen = { readonly variant: Variant; readonly file: OpenFile | null }
+
+/** What a client receives: the header lines, and the bytes `[from, to)` of the file. */
+type Part = {
+  readonly status: number
+  readonly lines: string
+  readonly from: number
+  readonly to: number
+}
+
+/** Sends a file through the response phases of the route's plugins, and ends the request. */
+export class FileResponse implements ResponseHandler {
+  readonly #context: RequestContext
+  readonly #forwarder: Forwarder
+  /** Null until the response starts. */
+  #writer: ResponseWriter | null = null
+  /** Continues a stream that waits for the client. */
+  #resume: (() => void) | null = null
+  #isOver = false
+
+  constructor(context: RequestContext, forwarder: Forwarder) {
+    this.#context = context
+    this.#forwarder = forwarder
+  }
+
+  send({ variant, file }: Chosen): void {
+    const context = this.#context
+    const { status, lines, from, to } = partFor(context, variant)
+    const hasBody = to > from && context.exchange.method !== 'HEAD'
+    // A small file ends in this tick, and needs no events. But it must replace the handler of a stage that has waited.
+    if (file !== null || context.exchange.handler !== null) this.#forwarder.hold(context, this)
+    const writer = this.#forwarder.start(context, this, {
+      status,
+      lines: `${lines}Date: ${httpDate()}\r\n`,
+      length: status === 304 ? null : to - from,
+      hasAddresses: false,
+      get: readerOf(lines),
+    })
+    if (this.#isOver) return
+    this.#writer = writer
+    if (hasBody && file !== null) {
+      this.#stream(file, writer, from, to).catch((error: unknown) => {
+        const reason = `${variant.path} cannot be sent: ${describeError(error)}`
+        this.onRefused(withReason(UNAVAILABLE, reason), true)
+      })
+      return
+    }
+    if (hasBody && variant.body !== null) {
+      context.response.bytes += to - from
+      writer.write(variant.body, from, to)
+    }
+    this.#finish(writer)
+  }
+
+  onDrain(): void {
+    this.#resume?.()
+  }
+
+  onAbort(): void {
+    if (!this.#end()) return
+    this.#context.status = 0
+    this.#forwarder.ended(this.#context)
+  }
+
+  onCutOff(code: CutOff): void {
+    this.onRefused(replyFor({ code }), this.#writer?.withdraw?.() !== true)
+  }
+
+  onRefused(reply: Reply, isStarted: boolean): void {
+    if (!this.#end()) return
+    if (!isStarted) return this.#forwarder.reply(this.#context, reply)
+    noteError(this.#context, reply)
+    this.#forwarder.ended(this.#context)
+    ;(this.#writer ?? this.#context.exchange).abort()
+  }
+
+  onBodyData(): boolean {
+    return true
+  }
+
+  onBodyEnd(): void {}
+
+  onBodyPause(): void {}
+
+  /** Rejects if the file cannot be read, or was written to. A file that is renamed or deleted stays readable. */
+  async #stream(
+    { handle, stats }: OpenFile,
+    writer: ResponseWriter,
+    from: number,
+    to: number,
+  ): Promise<void> {
+    const buffer = Buffer.allocUnsafeSlow(Math.min(READ_BYTES, to - from))
+    for (let at = from; at < to;) {
+      const { bytesRead } = await handle.read(buffer, 0, Math.min(buffer.length, to - at), at)
+      at += bytesRead
+      if (at === to || bytesRead === 0) {
+        // Without the last piece, the client cannot mistake a mix of two versions for a complete file.
+        const { size, mtimeMs } = await handle.stat()
+        if (at < to || size !== stats.size || mtimeMs !== stats.mtimeMs)
+          throw new Error('it was modified meanwhile. Replace files by renaming them')
+      }
+      if (this.#isOver) return
+      this.#context.response.bytes += bytesRead
+      const isReady = writer.write(buffer, 0, bytesRead)
+      if (at === to || this.#isOver) break
+      const drained = isReady ? null : new Promise<void>((resume) => (this.#resume = resume))
+      writer.flush()
+      await drained
+      if (this.#isOver) return
+    }
+    this.#finish(writer)
+  }
+
+  #finish(writer: ResponseWriter): void {
+    if (!this.#end()) return
+    // Count first: a client that has the response must find it in the metrics.
+    this.#forwarder.ended(this.#context, writer)
+    writer.end()
+  }
+
+  /** False: it had already ended. */
+  #end(): boolean {
+    if (this.#isOver) return false
+    this.#isOver = true
+    this.#forwarder.release(this)
+    this.#resume?.()
+    return true
+  }
+}
+
+/** Applies the conditions and the range of the request, as other plugins have left them (RFC 9110 13.2.2). */
+function partFor({ outgoing }: RequestContext, { lines, size, validatorLines }: Variant): Part {
+  const whole = { status: 200, lines, from: 0, to: size }
+  if (!CONDITIONAL.test(outgoing.lines)) return whole
+  const request = readerOf(outgoing.lines)
+  const response = readerOf(`${validatorLines}Date: ${httpDate()}\r\n`)
+  const empty = { lines: validatorLines, from: 0, to: 0 }
+  if (!meetsPreconditions(request, response)) return { ...empty, status: 412 }
+  const answer = selectAnswer(outgoing.method, request, response, size)
+  if (answer.type === 'whole') return whole
+  if (answer.type === 'not-modified') return { ...empty, status: 304 }
+  if (answer.type === 'no-such-part')
+    return { ...empty, status: 416, lines: `${validatorLines}Content-Range: bytes */${size}\r\n` }
+  const { from, to } = answer
+  return {
+    status: 206,
+    lines: `${lines}Content-Range: bytes ${from}-${to - 1}/${size}\r\n`,
+    from,
+    to,
+  }
+}

@@ -29,6 +29,7 @@ export type Folder = {
   /** Absolute. It may be a link, which is followed anew for each lookup. */
   readonly dir: string
   readonly index: readonly string[]
+  readonly extensions: readonly string[]
   readonly precompressed: boolean
 }
 
@@ -106,7 +107,12 @@ async function realRoot(dir: string): Promise<string> {
 
 async function lookUpIn(root: string, folder: Folder, path: string): Promise<Found> {
   const own = path.endsWith('/') ? 'folder' : await readVariants(root, folder, path)
-  if (own !== 'folder') return own
+  if (own !== null && own !== 'folder') return own
+  for (const extension of path.endsWith('/') ? [] : folder.extensions) {
+    const page = await readVariants(root, folder, `${path}.${extension}`)
+    if (page !== null && page !== 'folder') return page
+  }
+  if (own === null) return null
   for (const name of folder.index) {
     const index = await readVariants(root, folder, `${path}/${name}`)
     if (index !== null && index !== 'folder') return { ...index, isFolder: true }

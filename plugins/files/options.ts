@@ -2,7 +2,7 @@ import { z } from 'zod'
 import { declarePlugin } from '../../shared/plugins/declare.ts'
 import { isHidden, ROOT_NAME } from './names.ts'
 
-/** Names in `index` of `files`. @limit Other plugins */
+/** Names in `index`, and in `extensions`, of `files`. @limit Other plugins */
 const INDEX_FILES_MAX = 8
 
 const indexSchema = z
@@ -23,6 +23,13 @@ const filesSchema = z
       .describe(
         'The file to serve for a folder, or a list of files to try in order. Default index.html. With an empty list, folders count as missing.',
       ),
+    extensions: z
+      .array(
+        z.string().max(32).regex(/^\w+$/, 'must be an extension without its dot, such as html'),
+      )
+      .max(INDEX_FILES_MAX)
+      .optional()
+      .describe('Extensions to try if no file matches: with [html], /about serves about.html.'),
     fallback: z
       .string()
       .max(1_024)

@@ -1,3 +1,4 @@
+import { hash } from 'node:crypto'
 import {
   errorOf,
   errorReply,
@@ -69,11 +70,16 @@ class Site {
 
   constructor(dir: string, options: FilesOptions, services: PluginServices) {
     const { root, index = 'index.html', fallback, fallthrough, precompressed = true } = options
-    this.#folder = { dir, index: [index].flat(), precompressed }
+    this.#folder = {
+      dir,
+      index: [index].flat(),
+      extensions: options.extensions ?? [],
+      precompressed,
+    }
     this.#root = root
     this.#fallback = fallback === undefined ? null : fallback.replace(/^\/*/, '/')
     this.#missing = fallthrough === true ? undefined : NO_FILE
-    this.#keyStart = `${root}/${this.#folder.index.join('/')}\0${Number(precompressed)}`
+    this.#keyStart = hash('sha256', JSON.stringify(this.#folder), 'base64').slice(0, 16)
     this.#lookups = services.service(service).lookups
     this.#warn = services.warn
   }
@@ -152,10 +158,9 @@ function withoutQuery(target: string): string {
 function lacksSlash({ exchange, route }: RequestContext, path: string): boolean {
   if (exchange.path.endsWith('/')) return false
   // `rewrite: {prefix: /}` maps both `/docs` and `/docs/` to `/`.
-  return (
-    !path.endsWith('/') ||
-    (path === '/' && route?.traits.rewritePath(`${exchange.path}/x`) === '/x')
-  )
+  const isPrefix =
+    route?.traits.match !== 'exact' && route?.path.replace(/\/$/, '') === exchange.path
+  return !path.endsWith('/') || isPrefix
 }
 
 function redirectOf({ exchange: { path, query } }: RequestContext): Reply {

@@ -2,6 +2,7 @@
 import { once } from 'node:events'
 import type { IncomingHttpHeaders, IncomingMessage, ServerResponse } from 'node:http'
 import { Agent, request as httpsRequest } from 'node:https'
+import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
 import { expect, onTestFinished } from 'vitest'
 import { DECLARATIONS } from '../../shared/plugins/declared.ts'
@@ -13,6 +14,7 @@ import { targets } from '../gateway/support/definitions.ts'
 import { startImpatientWorker, type OneWorker } from '../gateway/support/one-worker.ts'
 import { startTarget, type TestTarget } from '../gateway/support/target.ts'
 import type { Pair as KeyPair } from '../gateway/support/test-authority.ts'
+import { writeSite } from '../plugins/files/site.ts'
 import {
   CALLERS,
   HEADERS,
@@ -54,6 +56,14 @@ export const POST = {
   body: '{"jsonrpc":"2.0","id":1,"method":"ping","model":"small"}',
 } as const
 
+/** The root of `files`. Other paths fall through to the target. */
+export const FILES = {
+  'small.json': JSON.stringify('file'),
+  'large.json': JSON.stringify('file'.repeat(20_000)),
+  '.hidden.json': JSON.stringify('file'),
+  '../outside.json': JSON.stringify('file'),
+} as const
+
 /** A request as the target received it. The default target responds with it, as JSON. */
 export type Received = {
   readonly method: string
@@ -69,6 +79,8 @@ type TestResponse = {
 }
 
 type PairsOptions = {
+  /** Starts only the pairs with this plugin. */
+  readonly only?: PluginName
   /** Replaces the sample of a plugin in the pairs that have it. */
   readonly options?: PluginSet
   /** Plugins for every pair. They replace the pair's own. */
@@ -110,11 +122,14 @@ export async function startPairs(given: PairsOptions = {}): Promise<Pairs> {
     )
   })
   const always = Object.keys(given.always ?? {}) as PluginName[]
-  const pairs = NAMES.flatMap((a, at) => NAMES.slice(at + 1).map((b) => pairOf([a, b], always)))
+  const pairs = NAMES.flatMap((a, at) =>
+    NAMES.slice(at + 1).map((b) => pairOf([a, b], always)),
+  ).filter(({ plugins }) => given.only === undefined || plugins.includes(given.only))
   const options = { ...EXAMPLES, ...samples.options, ...given.options, ...given.always }
   const apis = pairs.map((pair) => apiOf(pair, options, target, given.spec?.(pair, target)))
+  const files = { site: join(await writeSite(FILES), 'www') }
   const worker = await startImpatientWorker(
-    { https: {}, limitCounters: 16_384, ...given.worker },
+    { https: {}, limitCounters: 16_384, files, ...given.worker },
     ...samples.definitions,
     ...(given.definitions?.(target) ?? []),
     ...apis,

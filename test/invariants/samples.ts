@@ -125,6 +125,7 @@ function optionsFor(issuer: string, introspectionUrl: string, authorities: strin
     'mcp-tools': { allow: [{ tools: ['search'] }] },
     reply: { status: 200, body: 'fixed' },
     model: {},
+    files: { root: 'site', fallthrough: true },
     transform: { response: { template: '{{json .}}' } },
     headers: { request: { set: { 'X-Added': '{{header.x-given}}' } } },
     deprecation: { since: '2020-01-01T00:00:00Z' },

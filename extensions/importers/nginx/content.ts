@@ -18,8 +18,9 @@ import {
   type Address,
 } from './address.ts'
 import { Unsupported } from './conditions.ts'
+import { filesPiece, triedFiles } from './files.ts'
 import { responseHeaders, savings, templateOf, type ForTarget } from './headers.ts'
-import { bothProtections, protectionOf, sizeLimit, type Context } from './protection.ts'
+import { protectionOf, sizeLimit, type Context } from './protection.ts'
 import type { Decision, Region } from './script.ts'
 import { refuseUnset, upstreamFor, type NamedUpstream } from './upstreams.ts'
 import { expand, textOf, type Run, type Value } from './values.ts'
@@ -185,7 +186,7 @@ function servedPiece(
   const handler = ofLocation(scope, (name) => HANDLERS.test(name))
   const isProxied = /^(?:proxy|grpc)_pass$/.test(handler?.name ?? '')
   if (handler === undefined || (isProxied && triedFiles(scope) !== undefined))
-    return filesPiece(decision, protection, server)
+    return filesPiece({ ...decision, region, run, server, protection, hasHandler: isProxied })
   if (!isProxied) {
     server.remarks.lost(handler.place, `${handler.name} has no counterpart`)
     return { ...closed(handler.name), isUnserved: true }
@@ -252,52 +253,6 @@ function unknownIn(scope: Scope, { remarks, unverified }: Server): string | null
     if (meaning === 'unknown') first ??= name
   }
   return first
-}
-
-const NO_FILE = /^\/?(?:dev\/null|_*|none|non[_-]?exist[ae]nt|(?:does[_-]?)?not[_-]?exists?)$/i
-
-/** The blocks of `if` and `limit_except` do not inherit `try_files`. */
-function triedFiles(scope: Scope): Directive | undefined {
-  const isInBlock = scope.isPart && scope.directives.length > 0
-  return isInBlock ? undefined : ofLocation(scope, (name) => name === 'try_files')
-}
-
-/** Static files are unsupported. If a fallback serves requests that match no file, it gets all requests. */
-function filesPiece(
-  { address, scope }: Extract<Decision, { type: 'serve' }>,
-  protection: PluginSet,
-  { remarks, search }: Server,
-): Piece {
-  const tried = triedFiles(scope)
-  const last = tried?.args.at(-1) ?? ''
-  const page = tried === undefined ? errorPage(404, scope) : undefined
-  const named = last.startsWith('@') ? last : page
-  if (named !== undefined) {
-    const place = (tried ?? closest(scope, 'error_page')[0])?.place ?? ''
-    // A file that cannot exist is a common idiom for jumping to a named location.
-    const hasFiles =
-      tried?.args.slice(0, -1).some((file) => !NO_FILE.test(file)) ??
-      closest(scope, 'root', 'alias').length > 0
-    if (hasFiles)
-      remarks.changed(
-        place,
-        `Raftway serves no files, so ${named} also gets the requests for files that exist`,
-      )
-    const piece = search.location(named, address, place)
-    if (piece.special !== undefined) return piece
-    // nginx checks the size in the first location only.
-    const { 'size-limit': _, ...inner } = piece.plugins ?? {}
-    return {
-      ...piece,
-      plugins: { ...bothProtections(protection, inner, place), ...sizeLimit(scope) },
-    }
-  }
-  if (tried !== undefined && ofLocation(scope, (name) => HANDLERS.test(name)) !== undefined)
-    throw new Unsupported(
-      tried.place,
-      'lets only requests for existing files reach the target, and Raftway does not check for files',
-    )
-  return { special: 'missing' }
 }
 
 /** Reads `proxy_pass` or `grpc_pass`: the upstream, and the address for it. Throws Unsupported if the request decides the target. */

@@ -15,7 +15,7 @@ import {
 import type { Directive } from './read/parse.ts'
 import { place, placeExact, type Item, type Placed } from './paths/placement.ts'
 import { sizeLimit, type Context } from './protection.ts'
-import { holding, partOf, type Scope } from './read/scope.ts'
+import { closest, holding, partOf, type Scope } from './read/scope.ts'
 import { forgetGroups, runScript, type Decision, type Region } from './script.ts'
 import { textOf, type Known, type MapBlock, type Run } from './values.ts'
 import { same } from '../parts/values.ts'
@@ -192,20 +192,19 @@ export class ServerRoutes {
       : piece
   }
 
-  /** The static files of a location are unsupported. nginx serves none unless a directive specifies them. */
+  /** A location without files to serve. Without `root`, nginx uses a folder that depends on how it was built. */
   #files({ directive, scope, text }: Location): Piece {
     const { remarks } = this.#shared
     if (directive !== null && this.#pages.has(text)) {
       remarks.note(`${directive.place}: error pages are left out; see \`errors\` of an API`)
       return NOT_FOUND
     }
-    const root = [...holding(scope)].find(({ args, name }) =>
-      name === 'try_files'
-        ? args.at(-1)?.startsWith('@') !== true
-        : (directive === null ? /^root$/ : /^(?:root|alias|index|autoindex)$/).test(name),
+    const isServing = [...holding(scope)].some(({ args, name }) =>
+      name === 'try_files' ? args.at(-1)?.startsWith('@') !== true : /^(?:auto)?index$/.test(name),
     )
-    if (root === undefined) return NOT_FOUND
-    remarks.lost((directive ?? root).place, 'Raftway serves no files. Specify a target that does')
+    if (directive === null || !isServing || closest(scope, 'root', 'alias').length > 0)
+      return NOT_FOUND
+    remarks.lost(directive.place, 'serves files from the default folder of nginx. Add `root`')
     return closed('files')
   }
 

@@ -46,7 +46,7 @@ function isPublicApi({ kind, spec }: ImportedDefinition): boolean {
   return kind === 'Api' && (spec as ApiSpec).internal !== true
 }
 
-/** In `Defaults`, a reply would capture the requests of all other APIs, and a Secret would be sent to their targets. */
+/** In `Defaults`, a reply or files would capture the requests of all other APIs, and a Secret would be sent to their targets. */
 function mayBeDefault([name, options]: readonly [string, unknown]): boolean {
-  return name !== 'reply' && !JSON.stringify(options).includes('{{secret.')
+  return name !== 'reply' && name !== 'files' && !JSON.stringify(options).includes('{{secret.')
 }

@@ -256,7 +256,7 @@ test('authentication, limits, CORS, headers and compression apply to files', asy
   }
   const plugins = {
     'key-auth': {},
-    'rate-limit': { limits: [{ requests: 6, per: '1h' }] },
+    'rate-limit': { limits: [{ name: 'hourly', limit: 6, windowMs: 3_600_000 }] },
     cors: { origins: ['https://a.example'] },
     headers: { response: { set: { 'Cache-Control': 'no-cache' } } },
     compress: {},

@@ -134,7 +134,7 @@ const CASES: Readonly<Record<string, Case>> = {
     lost: [3],
     status: 503,
   },
-  'files that try_files no longer finds are a change': {
+  'files without a root that try_files no longer finds are a change': {
     server: `location /x/ { try_files $uri @app; } location @app { ${PASS} }`,
     lost: [3],
     status: 200,

@@ -84,7 +84,8 @@ export const REMEDIES: Readonly<Record<ErrorCode, string>> = {
   DATA_DIRECTORY_IN_USE:
     'Only one process can use a data directory: stop the other one, or choose another `--data-dir`.',
   INTERNAL: 'A bug: the log of the node has the details.',
-  NOT_FOUND: '`raftway explain METHOD URL` explains why no route matched.',
+  NOT_FOUND:
+    '`raftway explain METHOD URL` explains why no route matched. On a route with `files`, the file is missing or hidden.',
   BAD_REQUEST: 'The request violates RFC 9112, or is ambiguous; the connection was closed.',
   AMBIGUOUS_PATH:
     'Use the canonical path: one slash between segments, the same letter case as the route, no `;`, `%2F`, `%5C` or `\\` that could be a slash. `raftway explain` shows the other route. `ambiguousPaths` of its API can allow such requests, or only count them.',

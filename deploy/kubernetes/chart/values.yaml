@@ -31,6 +31,8 @@ gateways:
   # After SIGTERM, a gateway serves on until load balancers have noticed. Then requests have `drainSeconds` to end.
   stopDelaySeconds: 10
   drainSeconds: 30
+  # Volumes for the plugin `files`, by the name of their root, such as {website: {configMap: {name: website}}}.
+  files: {}
   # More options of `raftway gateway start`.
   options: []
   resources:

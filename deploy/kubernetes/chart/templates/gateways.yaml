@@ -41,6 +41,9 @@ spec:
             - --forget-after=3m
             - --stop-delay={{ .Values.gateways.stopDelaySeconds }}s
             - --drain-ms={{ mul .Values.gateways.drainSeconds 1000 }}
+            {{- range $root, $_ := .Values.gateways.files }}
+            - --files={{ $root }}=/srv/files/{{ $root }}
+            {{- end }}
             {{- range .Values.gateways.options }}
             - {{ . | quote }}
             {{- end }}
@@ -70,6 +73,9 @@ spec:
             - { name: data, mountPath: /var/lib/raftway }
             - { name: tmp, mountPath: /tmp }
             - { name: token, mountPath: /etc/raftway/token, readOnly: true }
+            {{- range $root, $_ := .Values.gateways.files }}
+            - { name: files-{{ $root | kebabcase | replace "." "-" }}, mountPath: /srv/files/{{ $root }}, readOnly: true }
+            {{- end }}
       volumes:
         # The last config survives a restart of the container. A new pod gets it from a node.
         - name: data
@@ -78,6 +84,10 @@ spec:
           emptyDir: {}
         - name: token
           secret: { secretName: {{ $name }}, defaultMode: 288 }
+        {{- range $root, $volume := .Values.gateways.files }}
+        - name: files-{{ $root | kebabcase | replace "." "-" }}
+          {{- toYaml $volume | nindent 10 }}
+        {{- end }}
 {{- if not $isDaemonSet }}
 ---
 apiVersion: v1

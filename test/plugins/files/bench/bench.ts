@@ -15,7 +15,9 @@ const LAUNCHER = join(import.meta.dirname, '../../../../bin/raftway.js')
 const PATH = '/app.css'
 const LOAD: Load = { connections: 64, protocol: 'http', paths: [PATH], body: '', isFresh: false }
 const FIGURE = 'GET 4 KiB, 64 connections'
-const WARM_UP_SECONDS = 5
+/** V8 optimizes after a number of calls, not after a time. */
+const WARM_UP_REQUESTS = 200_000
+const WARM_UP_ROUNDS_MAX = 10
 const ROUND_SECONDS = 2
 
 type Turn = { readonly perSecond: number; readonly cpuUs: number }
@@ -34,7 +36,7 @@ export async function run(): Promise<void> {
     servers.push(await startNginx(program, 'sendfile off;'))
     // A new worker collects its heap in its first quiet second. After the warm-up, V8 would have to optimize again.
     await pause(3 * SETTLE_LOOK_MS)
-    for (const server of servers) await measure(server, wrk, WARM_UP_SECONDS)
+    for (const server of servers) await warmUp(server, wrk)
     const rounds: Turn[][] = []
     while (rounds.length < Number(process.env['BENCH_ROUNDS'] ?? 5)) {
       const round: Turn[] = []
@@ -71,6 +73,12 @@ function print(servers: readonly BenchServer[], rounds: readonly (readonly Turn[
     oursPerSecondRatio: toFaster(({ perSecond }) => perSecond),
     oursByCpuRatio: toFaster(({ cpuUs }) => 1 / cpuUs),
   })
+}
+
+async function warmUp(server: BenchServer, program: string): Promise<void> {
+  let requests = 0
+  for (let at = 0; at < WARM_UP_ROUNDS_MAX && requests < WARM_UP_REQUESTS; at++)
+    requests += (await measure(server, program, ROUND_SECONDS)).perSecond * ROUND_SECONDS
 }
 
 async function measure(server: BenchServer, program: string, seconds: number): Promise<Turn> {

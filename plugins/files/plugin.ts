@@ -115,8 +115,9 @@ class Site {
   #find(path: string, proceed: (found: Found) => Outcome): Outcome {
     const key = this.#keyStart + path
     const known = this.#lookups.get(key)
-    const found = known === undefined ? this.#lookups.add(key, lookUp(this.#folder, path)) : known
-    return found instanceof Promise ? found.then(proceed) : proceed(found)
+    if (known !== undefined) return known instanceof Promise ? known.then(proceed) : proceed(known)
+    // A slice of the request's head would keep all of it in memory.
+    return this.#lookups.add(key, lookUp(this.#folder, structuredClone(path))).then(proceed)
   }
 
   #take(

@@ -2,9 +2,9 @@ import type { PluginSet } from '../../../shared/plugins/schema.ts'
 import type { RouteSpec } from '../../../shared/definitions/api.ts'
 import { unreachable } from '../../../shared/assert.ts'
 import { refusal } from '../parts/refusal.ts'
-import { PLACE, type WithLocation } from '../source.ts'
+import { PLACE } from '../source.ts'
 import { meaningOf } from './read/directives.ts'
-import type { Placed } from './paths/placement.ts'
+import type { Piece, Server } from './piece.ts'
 import type { Directive } from './read/parse.ts'
 import { closest, holding, ofLocation, setting, type Scope } from './read/scope.ts'
 import { isJson } from '../../../shared/text/json.ts'
@@ -25,31 +25,6 @@ import type { Decision, Region } from './script.ts'
 import { refuseUnset, upstreamFor, type NamedUpstream } from './upstreams.ts'
 import { expand, textOf, type Run, type Value } from './values.ts'
 import { withoutEmpty } from '../parts/values.ts'
-
-/** What a route does with its requests. */
-export type Piece = WithLocation & {
-  readonly rewrite?: RouteSpec['rewrite']
-  readonly plugins?: PluginSet
-  readonly upstream?: NamedUpstream
-  /** `https`: to the same address over TLS. `closed`: unsupported. `missing`: 404 because nothing serves the path. */
-  readonly special?: 'https' | 'closed' | 'missing'
-  /** The location is dropped, because its content handler has no equivalent. */
-  readonly isUnserved?: true
-  /** Routes for a second routing step, applied to the URL that `rewrite` produces. */
-  readonly nested?: readonly Placed<Piece>[]
-}
-
-/** Finds what serves an address after `rewrite … last`, `try_files` or `error_page`. */
-export type Search = {
-  readonly location: (name: string, address: Address | null, place: string) => Piece
-  readonly again: (address: Address, place: string) => Piece
-}
-
-export type Server = Context & {
-  readonly search: Search
-  /** The requests come from a `rewrite`, through an internal API. */
-  readonly isRewritten: boolean
-}
 
 /** The replacement for a path that could not be converted. */
 export function closed(what: string): Piece {

@@ -3,7 +3,8 @@ import { PLACE } from '../source.ts'
 import { beginning, rewriteOf, wholePath, type Address } from './address.ts'
 import { certificateCheck } from './certificates.ts'
 import { casesOf, Unsupported, type Case } from './conditions.ts'
-import { closed, pieceOf, type Piece, type Search, type Server } from './content.ts'
+import { closed, pieceOf } from './content.ts'
+import type { Piece, Search, Server } from './piece.ts'
 import {
   expressionsFor,
   isIncomplete,

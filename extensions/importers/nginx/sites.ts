@@ -1,5 +1,6 @@
 import { Unsupported, type Case } from './conditions.ts'
-import { closed, type Piece } from './content.ts'
+import { closed } from './content.ts'
+import type { Piece } from './piece.ts'
 import {
   ANY,
   covers,

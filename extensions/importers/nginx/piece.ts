@@ -1,0 +1,32 @@
+import type { RouteSpec } from '../../../shared/definitions/api.ts'
+import type { PluginSet } from '../../../shared/plugins/schema.ts'
+import type { WithLocation } from '../source.ts'
+import type { Address } from './address.ts'
+import type { Placed } from './paths/placement.ts'
+import type { Context } from './protection.ts'
+import type { NamedUpstream } from './upstreams.ts'
+
+/** What a route does with its requests. */
+export type Piece = WithLocation & {
+  readonly rewrite?: RouteSpec['rewrite']
+  readonly plugins?: PluginSet
+  readonly upstream?: NamedUpstream
+  /** `https`: to the same address over TLS. `closed`: unsupported. `missing`: 404 because nothing serves the path. */
+  readonly special?: 'https' | 'closed' | 'missing'
+  /** The location is dropped, because its content handler has no equivalent. */
+  readonly isUnserved?: true
+  /** Routes for a second routing step, applied to the URL that `rewrite` produces. */
+  readonly nested?: readonly Placed<Piece>[]
+}
+
+/** Finds what serves an address after `rewrite … last`, `try_files` or `error_page`. */
+export type Search = {
+  readonly location: (name: string, address: Address | null, place: string) => Piece
+  readonly again: (address: Address, place: string) => Piece
+}
+
+export type Server = Context & {
+  readonly search: Search
+  /** The requests come from a `rewrite`, through an internal API. */
+  readonly isRewritten: boolean
+}

@@ -1,4 +1,5 @@
 import type { PluginManifest } from '../../shared/plugins/manifest.ts'
+import { ROOT_NAME } from './names.ts'
 import type { FilesOptions } from './options.ts'
 
 /** The errors, the gateway option and the definition rules of the plugin `files`. */
@@ -18,9 +19,14 @@ export const manifest = {
   options: {
     files: {
       type: 'pairs',
+      accepts: (name: string, dir: string) => ROOT_NAME.test(name) && dir !== '',
+      example: 'site=/srv/www',
       description:
         'NAME=DIR: a folder that routes may serve with the plugin "files"; may be repeated',
     },
   },
-  definition: { needsUpstream: ({ fallthrough }: FilesOptions) => fallthrough === true },
+  definition: {
+    fixedResponse: ({ fallthrough }: FilesOptions) => (fallthrough === true ? null : {}),
+    needsUpstream: ({ fallthrough }: FilesOptions) => fallthrough === true,
+  },
 } as const satisfies PluginManifest

@@ -2,9 +2,8 @@ import { statSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { defineService, type Awaitable } from '../../gateway/plugin.ts'
 import { BoundedMap } from '../../shared/bounded-map.ts'
-import { describeError, RaftwayError } from '../../shared/errors.ts'
+import { describeError } from '../../shared/errors.ts'
 import type { Found } from './folder.ts'
-import { ROOT_NAME } from './names.ts'
 
 /** How long a worker reuses a small file, or the fact that a file is missing. @limit Other plugins */
 const FILES_REUSED_MS_MAX = 1_000
@@ -20,11 +19,6 @@ export const service = defineService({
   inSupervisor({ options, logger }) {
     const roots = new Map<string, string>()
     for (const [name, dir] of Object.entries<string>(Object(options['files']))) {
-      if (!ROOT_NAME.test(name) || dir === '') {
-        const message = `must be NAME=DIR, such as site=/srv/www, not "${name}=${dir}"`
-        const issues = [{ path: 'pluginOptions.files', message }]
-        throw new RaftwayError('INVALID_REQUEST', `--files ${message}`, { issues })
-      }
       roots.set(name, resolve(dir))
       // A deploy may create the folder later, and the other routes must not wait for it.
       const reason = faultOfFolder(dir)

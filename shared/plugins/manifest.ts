@@ -131,6 +131,11 @@ type PluginOption = { readonly description: string } & (
       readonly min?: number
       readonly max?: number
     }
-  /** `pairs` is a repeatable `KEY=VALUE`. Its value is an object. */
-  | { readonly type: 'boolean' | 'pairs' }
+  | { readonly type: 'boolean' }
+  /** A repeatable `KEY=VALUE`. Its value is an object. The error for a pair that `accepts` rejects shows the example. */
+  | {
+      readonly type: 'pairs'
+      readonly accepts?: (key: string, value: string) => boolean
+      readonly example?: string
+    }
 )

@@ -34,7 +34,12 @@ type OptionType =
   /** `HOST:PORT` on the command line. */
   | { readonly type: 'address'; readonly default: string }
   /** A `boolean` is a flag without a value. `pairs` is a repeatable `KEY=VALUE`. */
-  | { readonly type: 'boolean' | 'pairs'; readonly default?: never }
+  | {
+      readonly type: 'boolean' | 'pairs'
+      readonly default?: never
+      readonly accepts?: (key: string, value: string) => boolean
+      readonly example?: string
+    }
 
 type Bounds<T> = { readonly default?: T; readonly min?: T; readonly max?: T }
 
@@ -172,6 +177,13 @@ function readRow(row: OptionRow, value: unknown, path: string, issues: Issue[]):
     const { max = Infinity, parse } = row
     if (value.length > max) checked(new Invalid(`may have at most ${max} items`))
     return value.map((item, at) => checked(readText(item, parse), `${path}.${at}`))
+  }
+  if (row.type === 'pairs') {
+    const bad = Object.entries<string>(Object(value)).find(
+      (pair) => row.accepts?.(...pair) === false,
+    )
+    if (bad !== undefined)
+      checked(new Invalid(`must be like ${row.example ?? 'KEY=VALUE'}, not "${bad.join('=')}"`))
   }
   if (row.type === 'choice' && !row.choices.some((choice) => choice === value)) {
     return checked(new Invalid(`must be one of ${row.choices.join(', ')}`))

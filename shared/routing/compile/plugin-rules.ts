@@ -25,7 +25,7 @@ export function fixedResponseOf(
     if (!fixed) continue
     // A refusal comes before the response of a plugin that replaces the upstream.
     if (rules.needsUpstream?.(options) !== false) return { plugin, ...fixed }
-    response ??= { plugin, ...fixed }
+    if (response?.status === undefined) response = { plugin, ...fixed }
   }
   return response
 }

@@ -3,6 +3,7 @@ import { mkdir, rename, rm, symlink, utimes, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { gunzipSync, gzipSync } from 'node:zlib'
 import { expect, onTestFinished, test } from 'vitest'
+import { readGatewayOptions } from '../../../gateway/process/options.ts'
 import { targets } from '../../gateway/support/definitions.ts'
 import { startTarget } from '../../gateway/support/target.ts'
 import { consumer, withKey } from '../support.ts'
@@ -298,4 +299,9 @@ test('a plugin that changes the body gets the whole plain file, also through an 
   })
   expect(await site.get('/a.json', sent)).toMatchObject({ status: 200, text: '{"b": 1}' })
   expect((await site.get('/a.json', sent)).headers['cache-status']).toBe('raftway; hit')
+})
+
+test('a malformed --files is an error in the options', () => {
+  const options = { definitionsDir: '.', pluginOptions: { files: { 'a/b': '/srv' } } }
+  expect(() => readGatewayOptions(options)).toThrow('must be like site=/srv/www, not "a/b=/srv"')
 })

@@ -1,20 +1,21 @@
 import { randomBytes } from 'node:crypto'
 import { once } from 'node:events'
 import { readdirSync, readlinkSync } from 'node:fs'
-import { rename, truncate, utimes, writeFile } from 'node:fs/promises'
+import { rename, symlink, truncate, utimes, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Readable } from 'node:stream'
 import { buffer } from 'node:stream/consumers'
 import { expect, onTestFinished, test } from 'vitest'
 import { connectHttp2 } from '../../gateway/support/http2-client.ts'
 import { openRaw } from '../../gateway/support/raw-client.ts'
-import { startSite, type Site } from './site.ts'
+import { startImpatientWorker } from '../../gateway/support/one-worker.ts'
+import { startSite, writeSite, type Site } from './site.ts'
 
 const LARGE = randomBytes(1_000_000)
 /** Far more than sockets buffer. The file is sparse. */
 const HUGE_BYTES = 2 ** 33
 
-function openFiles({ dir }: Site): number {
+function openFiles({ dir }: Pick<Site, 'dir'>): number {
   return readdirSync('/proc/self/fd').filter((fd) => {
     try {
       return readlinkSync(`/proc/self/fd/${fd}`).startsWith(dir)
@@ -25,7 +26,7 @@ function openFiles({ dir }: Site): number {
 }
 
 /** Starts a download that HTTP/2's flow control stops after the first window. */
-async function openHttp2({ worker }: Site, headers = {}): Promise<Readable> {
+async function openHttp2({ worker }: Pick<Site, 'worker'>, headers = {}): Promise<Readable> {
   const session = await connectHttp2(worker.url)
   onTestFinished(() => session.destroy())
   const stream = session.request({ ':path': '/a.txt', ...headers })
@@ -97,5 +98,54 @@ test('a download is cut off when its route is removed', async () => {
   download.on('error', () => {})
   site.worker.remove('Api', 'site')
   await expect.poll(() => site.worker.allRecords()).toMatchObject([{ code: 'ROUTE_REMOVED' }])
+  await expect.poll(() => openFiles(site)).toBe(0)
+})
+
+test('a client that stops reading is disconnected, and its file is closed', async () => {
+  const dir = await writeSite({ 'a.txt': '' })
+  await truncate(join(dir, 'www/a.txt'), HUGE_BYTES)
+  const worker = await startImpatientWorker(
+    { files: { site: join(dir, 'www') }, idleMs: 200 },
+    {
+      kind: 'Api',
+      name: 'site',
+      spec: { routes: [{ path: '/' }], plugins: { files: { root: 'site' } } },
+    },
+  )
+  const socket = await openRaw(worker.port)
+  onTestFinished(() => (socket.destroy(), worker.stop({ drainMs: 0 })))
+  socket
+    .on('error', () => {})
+    .pause()
+    .write('GET /a.txt HTTP/1.1\r\nHost: a\r\n\r\n')
+  const stream = await openHttp2({ worker })
+  stream.on('error', () => {})
+  await expect.poll(() => worker.allRecords()).toHaveLength(2)
+  await expect.poll(() => openFiles({ dir })).toBe(0)
+})
+
+test('a folder that is swapped with a link during lookups never leads outside the root', async () => {
+  const site = await startSite({
+    'real/a': Buffer.alloc(70_000, 'i'),
+    '../out/a': Buffer.alloc(70_000, 'o'),
+  })
+  const at = (name: string): string => join(site.dir, 'www', name)
+  await symlink('../out', at('link'))
+  let isSwapping = true
+  const swap = async (): Promise<void> => {
+    for (let count = 0; count < 400; count++) {
+      const name = count % 2 === 0 ? 'real' : 'link'
+      await rename(at(name), at('dir'))
+      await rename(at('dir'), at(name))
+    }
+    isSwapping = false
+  }
+  const read = async (): Promise<void> => {
+    do {
+      site.expire()
+      expect((await site.get('/dir/a')).text).not.toContain('ooo')
+    } while (isSwapping)
+  }
+  await Promise.all([swap(), read(), read(), read()])
   await expect.poll(() => openFiles(site)).toBe(0)
 })

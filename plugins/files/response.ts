@@ -21,7 +21,14 @@ import { manifest } from './manifest.ts'
 const READ_BYTES = 64 * 1_024
 
 const UNAVAILABLE = errorOf(manifest, 'FILES_UNAVAILABLE')
-const CONDITIONAL = /(?:^|\n)(?:if-|range:)/i
+const CONDITIONS = [
+  'range',
+  'if-match',
+  'if-none-match',
+  'if-modified-since',
+  'if-unmodified-since',
+]
+const CONDITION_SIZES = CONDITIONS.reduce((bits, { length }) => bits | (1 << length), 0)
 
 /** The file for a request. `file` is null if the variant has its body. It is closed when the request ends. */
 export type Chosen = { readonly variant: Variant; readonly file: OpenFile | null }
@@ -155,9 +162,12 @@ export class FileResponse implements ResponseHandler {
 }
 
 /** Applies the conditions and the range of the request, as other plugins have left them (RFC 9110 13.2.2). */
-function partFor({ outgoing }: RequestContext, { lines, size, validatorLines }: Variant): Part {
+function partFor(
+  { exchange, outgoing }: RequestContext,
+  { lines, size, validatorLines }: Variant,
+): Part {
   const whole = { status: 200, lines, from: 0, to: size }
-  if (!CONDITIONAL.test(outgoing.lines)) return whole
+  if (outgoing.added === '' && !exchange.fields.hasAny(CONDITIONS, CONDITION_SIZES)) return whole
   const request = readerOf(outgoing.lines)
   const response = readerOf(`${validatorLines}Date: ${httpDate()}\r\n`)
   const empty = { lines: validatorLines, from: 0, to: 0 }

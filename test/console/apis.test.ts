@@ -330,6 +330,19 @@ describe('the tabs of an API', needs('chromium'), () => {
     expect(errors).toEqual([])
   })
 
+  test('add files from the catalog, with a root', async () => {
+    await put('website', {
+      routes: [{ path: '/website/' }],
+      upstream: { targets: [{ url: target }] },
+    })
+    const page = await open('apis/website/plugins')
+    const files = await addPlugin(page, 'files')
+    await files.getByRole('textbox', { name: /^root/i }).fill('www')
+    await expectAccessible(page)
+    await save(page)
+    expect(await specOf('website')).toMatchObject({ plugins: { files: { root: 'www' } } })
+  })
+
   test('add the common plugins from a catalog in groups', async () => {
     await put('common', {
       routes: [{ path: '/common/' }],

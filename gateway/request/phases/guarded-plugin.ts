@@ -25,7 +25,14 @@ type Wrappers = {
 const FAILED = errorReply('INTERNAL.plugin')
 
 /** In these phases, built-in plugins return a promise for everything that the request waits for. So all requests can share one scope. */
-const FREQUENT = new Set(['request', 'around', 'authenticator', 'requestHead', 'responseHead'])
+const FREQUENT = new Set([
+  'request',
+  'around',
+  'authenticator',
+  'requestHead',
+  'respond',
+  'responseHead',
+])
 
 /**
  * Compiles a plugin so that an exception fails one request and not the worker. Every plugin passes through here. The exception

@@ -12,9 +12,11 @@ test('with every other plugin, a file reaches only allowed callers, and no other
     const isServed = pair.isForwarded && !pair.plugins.includes('model')
     for (const name of ['small.json', 'large.json'] as const) {
       const { body } = await pairs.send(pair, { path: `/${name}` })
-      expect(body.trim() === FILES[name], name).toBe(isServed)
+      expect(body.trim() === FILES[name], `GET /${name}`).toBe(isServed)
       const anonymous = await pairs.send(pair, { path: `/${name}`, caller: null })
-      expect(anonymous.body.trim() === FILES[name], name).toBe(isServed && !pair.hasCaller)
+      expect(anonymous.body.trim() === FILES[name], `GET /${name}`).toBe(
+        isServed && !pair.hasCaller,
+      )
     }
     expect(pairs.received(pair)).toEqual([])
     for (const path of ['/.hidden.json', '/../outside.json', '/%2e%2e%2foutside.json'])

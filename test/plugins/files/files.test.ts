@@ -22,7 +22,7 @@ test('a file is served with its type, and HEAD gets the same headers', async () 
     ['/empty.txt', 'text/plain; charset=utf-8', ''],
   ] as const) {
     const headers = { 'content-type': type, 'content-length': String(text.length) }
-    expect(await site.get(path), path).toMatchObject({ status: 200, headers, text })
+    expect(await site.get(path), `GET ${path}`).toMatchObject({ status: 200, headers, text })
     expect(await site.get(path, {}, 'HEAD')).toMatchObject({ status: 200, headers, text: '' })
   }
   for (const path of ['/none', '/app.js/', '/app.js/x', `/${'a'.repeat(5_000)}`])
@@ -44,7 +44,10 @@ test('a folder without a slash redirects to the path that the client sees', asyn
     ['/v1/docs', '/v1/docs/'],
     ['/v1', '/v1/'],
   ] as const)
-    expect(await site.get(path), path).toMatchObject({ status: 301, headers: { location } })
+    expect(await site.get(path), `GET ${path}`).toMatchObject({
+      status: 301,
+      headers: { location },
+    })
   expect((await site.get('/about')).text).toBe('docs')
   for (const path of ['/bare', '/bare/']) expect((await site.get(path)).status).toBe(404)
 })
@@ -88,7 +91,7 @@ test('conditions and ranges follow RFC 9110, for small and large files', async (
     for (const [sent, status, body] of cases) {
       const response = await site.get(`/${name}`, sent)
       const seen = [response.status, response.text === body, response.headers.etag]
-      expect(seen, JSON.stringify(sent)).toEqual([status, true, etag])
+      expect(seen, `${name} ${JSON.stringify(sent)}`).toEqual([status, true, etag])
     }
     const part = await site.get(`/${name}`, { range })
     expect(part.headers['content-range']).toBe(`bytes 2-4/${text.length}`)
@@ -156,7 +159,7 @@ test('no link and no spelling reaches a file outside the root, a hidden file or 
     /%c0%ae%c0%ae/out.txt /..;/out.txt /app.js%00 /%zz /${site.dir}/out.txt /out /up/out.txt /up /old /old/ /env /zero /loop /fifo /.env
     /%2eenv //.env /.git/config /docs/.well-known/a /.well-known/.a /.well-known/../.env /.well-known%2f..%2f.env`
   for (const path of paths.split(/\s+/))
-    expect([400, 404], path).toContain((await site.get(path)).status)
+    expect([400, 404], `GET ${path}`).toContain((await site.get(path)).status)
   expect((await site.get('/app.js', { 'accept-encoding': 'gzip' })).text).toBe('0123456789')
   expect((await site.get('/inside.js')).text).toBe('0123456789')
   expect((await site.get('/.well-known/security.txt')).text).toBe('contact')
@@ -173,7 +176,7 @@ test('no spelling of a protected folder passes through the open route', async ()
     '/./@staff/a',
     '/@%73taff/a',
   ])
-    expect([400, 401], path).toContain((await site.get(path)).status)
+    expect([400, 401], `GET ${path}`).toContain((await site.get(path)).status)
 })
 
 test('a swapped root and a swapped ConfigMap are served after a second', async () => {

@@ -131,20 +131,20 @@ test('a folder that is swapped with a link during lookups never leads outside th
   })
   const at = (name: string): string => join(site.dir, 'www', name)
   await symlink('../out', at('link'))
-  let isSwapping = true
+  const swapped = new AbortController()
   const swap = async (): Promise<void> => {
     for (let count = 0; count < 400; count++) {
       const name = count % 2 === 0 ? 'real' : 'link'
       await rename(at(name), at('dir'))
       await rename(at('dir'), at(name))
     }
-    isSwapping = false
+    swapped.abort()
   }
   const read = async (): Promise<void> => {
     do {
       site.expire()
       expect((await site.get('/dir/a')).text).not.toContain('ooo')
-    } while (isSwapping)
+    } while (!swapped.signal.aborted)
   }
   await Promise.all([swap(), read(), read(), read()])
   await expect.poll(() => openFiles(site)).toBe(0)

@@ -114,7 +114,7 @@ test(
     expect(await compare(php)).toEqual({
       lost: expect.arrayContaining([expect.stringContaining('the index index.php')]),
       // nginx fails, because PHP does not run.
- differences: ['/blog/ : refused, here 200 file blog/index.html'],
+      differences: ['/blog/ : refused, here 200 file blog/index.html'],
     })
   },
 )

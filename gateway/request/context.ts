@@ -422,7 +422,7 @@ export type PluginPhases = {
   readonly requestBody?: (context: RequestContext) => BodyFilter | null
   /** Responds instead of the target, after all checks, including those of the body. Returns `undefined` to forward the request. */
   readonly respond?: Check
-  /** Serves a request that has passed all checks, with a streamed response. Returns false to forward it. */
+  /** Serves a request that has passed all checks, with a streamed response. Returns false to forward it. `context.upstream` may be null. */
   readonly serve?: (context: RequestContext, forwarder: Forwarder) => boolean
   /**
    * Returns the credential for an attempt, or null to leave it to the next plugin. A reply fails the attempt, without counting against

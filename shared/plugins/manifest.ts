@@ -132,4 +132,10 @@ type PluginOption = { readonly description: string } & (
       readonly max?: number
     }
   | { readonly type: 'boolean' }
+  /** A repeatable `KEY=VALUE`. Its value is an object. The error for a pair that `accepts` rejects shows the example. */
+  | {
+      readonly type: 'pairs'
+      readonly accepts?: (key: string, value: string) => boolean
+      readonly example?: string
+    }
 )

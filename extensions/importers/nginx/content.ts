@@ -17,7 +17,7 @@ import {
   writtenValue,
   type Address,
 } from './address.ts'
-import { authRequest, type FindLocation } from './auth-request.ts'
+import { authRequest } from './auth-request.ts'
 import { Unsupported } from './conditions.ts'
 import { filesPiece, triedFiles } from './files.ts'
 import { responseHeaders, savings, templateOf, type ForTarget } from './headers.ts'

@@ -5,6 +5,8 @@ import type { Address } from './address.ts'
 import type { Placed } from './paths/placement.ts'
 import type { Context } from './protection.ts'
 import type { NamedUpstream } from './upstreams.ts'
+import type { FindLocation } from './auth-request.ts'
+import type { Scope } from './read/scope.ts'
 
 /** What a route does with its requests. */
 export type Piece = WithLocation & {
@@ -23,6 +25,9 @@ export type Piece = WithLocation & {
 export type Search = {
   readonly location: (name: string, address: Address | null, place: string) => Piece
   readonly again: (address: Address, place: string) => Piece
+  readonly find: FindLocation
+  /** Whether `auth_request` calls the location with this scope. */
+  readonly isAuthService: (scope: Scope) => boolean
 }
 
 export type Server = Context & {

@@ -1,0 +1,79 @@
+import { getOrCreate } from '../../../shared/get-or-create.ts'
+import { check } from '../../../shared/definitions/issues.ts'
+import { getOrCreate } from '../../../shared/get-or-create.ts'
+import type { DefinitionInput } from '../../../shared/definitions/kinds.ts'
+import { pluginsOrOffSchema } from '../../../shared/plugins/schema.ts'
+import { referencedKeys } from '../../../shared/routing/groups/references.ts'
+import { adoptionsIn } from '../../../control-plane/access/adopted-keys.ts'
+import type { Objects, RoutePlugins } from '../objects.ts'
+import { Fault, nameOf, type Output } from './output.ts'
+import { valueOf } from './references.ts'
+
+/** Plugins by name, with their options. */
+export type Plugins = Readonly<Record<string, unknown>>
+
+/** These would read what belongs to the gateway's pod, and not to the namespace. */
+const OPERATORS_ONLY = ['files']
+
+/** The options do not depend on other objects, and validating them may take milliseconds. */
+const CHECKED = new WeakMap<RoutePlugins, Fault | null>()
+
+/**
+ * Reads the plugins of a RoutePlugins. The controller may use every definition, so a namespace must not borrow its rights: `{secret: NAME}`
+ * means the key `value` of a Secret in the same namespace, and references to other definitions are refused.
+ */
+export function resolvePlugins(
+  objects: Objects,
+  output: Output,
+  namespace: string,
+  name: string,
+): Plugins | Fault {
+  const object = objects.RoutePlugins.get(`${namespace}/${name}`)
+  if (object === undefined)
+    return new Fault('BackendNotFound', `the RoutePlugins ${namespace}/${name} does not exist`)
+  const invalid = (message: string): Fault =>
+    new Fault('UnsupportedValue', `the RoutePlugins ${name} is invalid: ${message}`)
+  const given = object.spec?.plugins
+  const fault = getOrCreate(CHECKED, object, () => {
+    const checked = check(pluginsOrOffSchema, given, 'spec.plugins')
+    return checked.ok
+      ? null
+      : invalid(checked.issues.map(({ path, message }) => `${path} ${message}`).join('; '))
+  })
+  if (fault !== null) return fault
+  const secrets = new Map<string, string>()
+  const secretName = (own: string): string => {
+    const mapped = nameOf(`${namespace}.${own}`, 'Secret')
+    secrets.set(mapped, own)
+    return mapped
+  }
+  const plugins = JSON.parse(JSON.stringify(given), (key, value: unknown) => {
+    if (typeof value !== 'string') return value
+    if (key === 'secret') return secretName(value)
+    // Namespaces must not use up each other's limits.
+    if (key === 'bucket') return nameOf(`${namespace}.${value}`, 'bucket')
+    return value.replaceAll(
+      /\{\{\s*secret\.([a-z0-9.-]+)\s*\}\}/g,
+      (_all, own: string) => `{{secret.${secretName(own)}}}`,
+    )
+  }) as Plugins // The schema has accepted an object.
+  const api = { kind: 'Api', name, spec: { plugins, routes: [{ path: '/' }] } } as DefinitionInput // As above.
+  const foreign = referencedKeys(api).find(
+    (key) => !key.startsWith('Secret/') || !secrets.has(key.slice('Secret/'.length)),
+  )
+  if (foreign !== undefined)
+    return invalid(`it refers to ${foreign}, which is outside its namespace`)
+  if (adoptionsIn(api).length > 0) return invalid('it would create Consumers')
+  const refused = OPERATORS_ONLY.find((each) => Object.hasOwn(plugins, each))
+  if (refused !== undefined)
+    return invalid(`the plugin ${refused} is not available on Kubernetes routes`)
+  for (const [mapped, own] of secrets) {
+    const value = valueOf(
+      objects.Secret.get(`${namespace}/${own}`) ?? { metadata: { name: own } },
+      'value',
+    )
+    if (value === '') return invalid(`it needs the key "value" of the Secret ${namespace}/${own}`)
+    output.addShared('Secret', mapped, { value })
+  }
+  return plugins
+}

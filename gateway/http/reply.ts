@@ -25,6 +25,8 @@ export type Reply = {
   readonly issues?: readonly Issue[]
   /** The body is an error in the client's own protocol. Error formats and templates do not change it. */
   readonly isFormatted?: true
+  /** A step of a login, in place of the requested content. Header edits cannot make it cacheable. */
+  readonly isLogin?: true
   /** The status for a gRPC client. Omitted: derived from the code. */
   readonly grpcStatus?: number
 }

@@ -30,7 +30,10 @@ export function finalReply(context: RequestContext, given: Reply, services: Shar
     const { dropped: responseDropped } = context.response
     if (responseDropped !== null) lines = without(lines, responseDropped)
   }
-  let sent = { ...reply, lines: lines + context.response.lines + context.response.cookies }
+  lines += context.response.lines
+  // With the lifetime of the content, a browser would repeat the redirect after the login.
+  if (reply.isLogin === true && phase !== null) lines = without(lines, CACHE_CONTROL) + NO_STORE
+  let sent = { ...reply, lines: lines + context.response.cookies }
   const changes =
     context.internal.plugins?.[reply.code === null ? 'ownResponse' : 'ownError'] ?? null
   if (changes !== null) for (const change of changes) sent = change(context, sent)
@@ -93,6 +96,8 @@ function withHeaders(lines: string, headers: ApiErrors['headers']): string {
   return all
 }
 
+const CACHE_CONTROL = ['cache-control']
+const NO_STORE = 'Cache-Control: no-store\r\n'
 const UTF_8 = '; charset=utf-8'
 
 /** RFC 9110 12.5.5: a cache must not serve a browser's error page to an API client. */

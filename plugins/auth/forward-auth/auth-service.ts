@@ -157,7 +157,8 @@ function refusalOf(response: HttpResponse): Decision {
     ([name]) => isEditable(name) && !NOT_PASSED.includes(name) && !named.includes(name),
   )
   const reason = `the forward-auth service responded with ${status}`
-  return { type: 'refuse', reply: { status, lines: linesOf(passed), body, code: null, reason } }
+  const reply = { status, lines: linesOf(passed), body, code: null, reason }
+  return { type: 'refuse', reply: status < 400 ? { ...reply, isLogin: true } : reply }
 }
 
 /** Returns header lines, each with its CRLF. */

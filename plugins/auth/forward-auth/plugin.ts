@@ -216,7 +216,7 @@ function compileRefusal({
     }
     const cookies = reply.lines.match(/^set-cookie: [^\r]*\r\n/gm)?.join('') ?? ''
     const lines = `Location: ${location}\r\nCache-Control: no-store\r\n${cookies}`
-    return { status: 302, lines, body: Buffer.alloc(0), code: null, reason }
+    return { status: 302, lines, body: Buffer.alloc(0), code: null, reason, isLogin: true }
   }
 }
 

@@ -465,6 +465,7 @@ function redirect(location: string, lines: string): Reply {
     lines: `Location: ${location}\r\n${NO_STORE}${lines}`,
     body: Buffer.alloc(0),
     code: null,
+    isLogin: true,
   }
 }
 

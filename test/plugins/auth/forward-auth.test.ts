@@ -494,3 +494,20 @@ test.each([
 ])('the options %j are rejected', (options) => {
   expect(declaration.options.safeParse({ url: 'http://a', ...options }).success).toBe(false)
 })
+
+test.each([
+  [302, {}],
+  [401, { loginUrl: '/login' }],
+])(
+  'a redirect to the login after a %i never gets the lifetime of the content',
+  async (status, options) => {
+    const headers = { success: { set: { 'Cache-Control': 'max-age=31536000, immutable' } } }
+    const toLogin: Respond = (_request, response) =>
+      response.writeHead(status, { Location: '/login' }).end()
+    const { send } = await setUp(toLogin, options, { headers })
+    expect((await send()).headers).toMatchObject({
+      location: '/login',
+      'cache-control': 'no-store',
+    })
+  },
+)

@@ -3,6 +3,7 @@ import { isEditable } from '../parts/editable.ts'
 import { pluginIssue } from '../parts/plugin-issue.ts'
 import { withoutEmpty } from '../parts/values.ts'
 import { Unsupported } from './conditions.ts'
+import { triedFiles } from './files.ts'
 import { templateOf } from './headers.ts'
 import type { Location } from './paths/locations.ts'
 import type { Context } from './protection.ts'
@@ -47,7 +48,7 @@ export function authRequest(
   if (satisfy?.args[0] === 'any' && (hasLogin || closest(scope, 'allow', 'deny').length > 0))
     context.remarks.changed(satisfy.place, 'callers must pass auth_request and all other checks')
   const service = serviceOf(directive, run, context, find)
-  const copyHeaders = copiedHeaders(scope, run)
+  const copyHeaders = copiedHeaders(scope, run, find)
   const loginUrl = loginUrlOf(scope, run, find)
   const options = { ...service, ...withoutEmpty({ copyHeaders, loginUrl }) }
   const issue = pluginIssue('forward-auth', options)
@@ -132,10 +133,13 @@ function serviceHeaders(scope: Scope, run: Run): Record<string, string> {
 }
 
 /** Returns the service's headers that targets get. Later plugins read them like headers of the request. */
-function copiedHeaders(scope: Scope, run: Run): string[] {
-  const used = closest(scope, 'proxy_set_header', 'grpc_set_header').flatMap(({ args }) =>
-    Array.from((args[1] ?? '').matchAll(/\$\{?(\w+)/g), ([, name]) => name),
-  )
+function copiedHeaders(scope: Scope, run: Run, find: FindLocation): string[] {
+  // The variables keep their values in the location that `try_files` jumps to.
+  const last = triedFiles(scope)?.args.at(-1) ?? ''
+  const next = last.startsWith('@') ? find(last)?.scope : undefined
+  const used = [scope, next ?? scope]
+    .flatMap((each) => closest(each, 'proxy_set_header', 'grpc_set_header'))
+    .flatMap(({ args }) => Array.from((args[1] ?? '').matchAll(/\$\{?(\w+)/g), ([, name]) => name))
   const names = new Set<string>()
   for (const {
     args: [given = '', text = ''],

@@ -146,10 +146,32 @@ function isStaticIndex(name: string, own: FilesPiece, serving: Serving, place: s
     folder === null
   )
     return isName && /\.html?$/.test(name)
+  const guarded = guardedIndex(folder, name, server)
+  if (guarded !== undefined) {
+    server.remarks.lost(
+      at,
+      `${guarded} has its own checks, so folders do not get the index ${name}`,
+    )
+    return false
+  }
   const next = isName ? redirected(serving, folder + name, at) : {}
   if (next.plugins?.files !== undefined && fileOf(next, own, serving, at) !== null) return true
   server.remarks.lost(at, `another location handles the index ${name}, so folders do not get it`)
   return false
+}
+
+/** Returns the path of a subfolder's index that an exact location protects. A request for the subfolder would bypass its checks. */
+function guardedIndex(folder: string, name: string, { search }: Server): string | undefined {
+  return search.locations.find(
+    ({ kind, scope, text }) =>
+      kind === 'exact' &&
+      text.startsWith(folder) &&
+      text.slice(folder.length).endsWith(`/${name}`) &&
+      search.find(text.slice(0, -name.length)) === search.find(folder) &&
+      scope.directives.some(
+        (each) => /^(?:auth_request|auth_basic|deny)$/.test(each.name) && each.args[0] !== 'off',
+      ),
+  )?.text
 }
 
 /** Follows an internal redirect. */

@@ -2,6 +2,7 @@ import type { RouteSpec } from '../../../shared/definitions/api.ts'
 import type { PluginSet } from '../../../shared/plugins/schema.ts'
 import type { WithLocation } from '../source.ts'
 import type { Address } from './address.ts'
+import type { Location } from './paths/locations.ts'
 import type { Placed } from './paths/placement.ts'
 import type { Context } from './protection.ts'
 import type { NamedUpstream } from './upstreams.ts'
@@ -26,6 +27,7 @@ export type Search = {
   readonly location: (name: string, address: Address | null, place: string) => Piece
   readonly again: (address: Address, place: string) => Piece
   readonly find: FindLocation
+  readonly locations: readonly Location[]
   /** Whether `auth_request` calls the location with this scope. */
   readonly isAuthService: (scope: Scope) => boolean
 }

@@ -276,6 +276,7 @@ export class ServerRoutes {
         : (locate(path, true, this.#locations) ?? undefined)
     const search: Search = {
       find,
+      locations: this.#locations,
       isAuthService: (scope) =>
         this.#locations.some(
           (each) => find(setting(each.scope, 'auth_request') ?? '@')?.scope === scope,

@@ -168,3 +168,28 @@ test.each([
   expect(losses).toHaveLength(1)
   expect(JSON.stringify(definitions)).toContain('"forward-auth":{"url":"http://gate/auth"')
 })
+
+const CHECK = 'auth_request /auth; auth_request_set $user $upstream_http_x_user;'
+
+test.each([
+  `${CHECK} location / { try_files $uri @app; }`,
+  `location / { ${CHECK} try_files $uri @app; }`,
+])('files and the application behind them share one check: %s', async (files) => {
+  const { definitions, losses } = await imported(`root /srv/www; ${service()} ${files}
+    location @app { proxy_set_header X-User $user; proxy_pass http://app; }`)
+  expect(losses).toEqual([])
+  expect(JSON.stringify(definitions).match(/"forward-auth":\{[^}]*\}/g)).toEqual([
+    expect.stringContaining('"copyHeaders":["X-User"]'),
+  ])
+})
+
+test.each(['auth_request /auth;', 'deny all;'])(
+  'the index of a subfolder with "%s" is not served for its folder',
+  async (check) => {
+    const { definitions, losses } = await imported(
+      `root /srv/www; ${service()} location / { } location = /staff/index.html { ${check} }`,
+    )
+    expect(losses.map(({ text }) => text)).toEqual([expect.stringContaining('/staff/index.html')])
+    expect(JSON.stringify(definitions)).toContain('"index":[]')
+  },
+)

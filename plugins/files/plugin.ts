@@ -97,7 +97,10 @@ class Site {
     if (isHidden(path)) return this.#missing
     return this.#find(path, (found) => {
       if (found === null) return this.#fallBack(context, retries)
-      if (found.isFolder && lacksSlash(context, path)) return redirectOf(context)
+      if (found.isFolder && lacksSlash(context, path)) return redirectOf(context, '/')
+      // The disk merges slashes, but routes do not. The merged path may belong to a route with other checks.
+      if (path.includes('//') && context.exchange.path.includes('//'))
+        return redirectOf(context, '')
       return this.#take(context, path, found, retries)
     })
   }
@@ -164,9 +167,11 @@ function lacksSlash({ exchange, route }: RequestContext, path: string): boolean 
   return !path.endsWith('/') || isPrefix
 }
 
-function redirectOf({ exchange: { path, query } }: RequestContext): Reply {
+/** Redirects to the path without repeated slashes, followed by `end`. */
+function redirectOf({ exchange: { path, query } }: RequestContext, end: '/' | ''): Reply {
   // Browsers read `//name` and `/\name` as another host.
-  const location = `${path.replace(/^[/\\]+/, '/')}/${query === '' ? '' : `?${query}`}`
+  const merged = path.replace(/^[/\\]+/, '/').replaceAll(/\/{2,}/g, '/')
+  const location = `${merged}${end}${query === '' ? '' : `?${query}`}`
   return { status: 301, lines: `Location: ${location}\r\n`, body: Buffer.alloc(0), code: null }
 }
 

@@ -16,7 +16,7 @@ test('a file is served with its type, and HEAD gets the same headers', async () 
   for (const [path, type, text] of [
     ['/app.js?v=1', 'text/javascript; charset=utf-8', '0123456789'],
     ['/', 'text/html; charset=utf-8', 'home'],
-    ['/docs//', 'text/html; charset=utf-8', 'docs'],
+    ['/docs/', 'text/html; charset=utf-8', 'docs'],
     ['/%C3%A4%20b+c%25.PNG', 'image/png', 'picture'],
     ['/html', 'application/octet-stream', 'x'],
     ['/empty.txt', 'text/plain; charset=utf-8', ''],
@@ -41,6 +41,7 @@ test('a folder without a slash redirects to the path that the client sees', asyn
   for (const [path, location] of [
     ['/docs?a=1', '/docs/?a=1'],
     ['//docs', '/docs/'],
+    ['/docs//', '/docs/'],
     ['/v1/docs', '/v1/docs/'],
     ['/v1', '/v1/'],
   ] as const)
@@ -307,4 +308,24 @@ test('a plugin that changes the body gets the whole plain file, also through an 
 test('a malformed --files is an error in the options', () => {
   const options = { definitionsDir: '.', pluginOptions: { files: { 'a/b': '/srv' } } }
   expect(() => readGatewayOptions(options)).toThrow('must be like site=/srv/www, not "a/b=/srv"')
+})
+
+test('repeated slashes do not bypass the checks of an internal API', async () => {
+  const plugins = { 'key-auth': {}, files: { root: 'site' } }
+  const site = await startSite(
+    { 'a/staff/b': 'SECRET' },
+    {
+      routes: [
+        { path: '/' },
+        { path: '/a/staff', upstream: { api: 'staff' }, plugins: { files: false } },
+      ],
+    },
+    { kind: 'Api', name: 'staff', spec: { internal: true, routes: [{ path: '/' }], plugins } },
+  )
+  expect((await site.get('/a/staff/b')).status).toBe(401)
+  for (const path of ['//a/staff/b?c', '/a///staff/b?c'])
+    expect(await site.get(path), `GET ${path}`).toMatchObject({
+      status: 301,
+      headers: { location: '/a/staff/b?c' },
+    })
 })

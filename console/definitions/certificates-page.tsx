@@ -21,12 +21,19 @@ export function CertificatesPage({ path, query }: PageProps) {
     <KindPage<CertificateSpec>
       kind="Certificate"
       path={path}
+      starters={STARTERS}
       list={<CertificateList query={query} />}
     >
       {(certificate) => <CertificateOverview {...certificate} />}
     </KindPage>
   )
 }
+
+const STARTERS = [
+  { path: '', title: 'Automatic (ACME)', spec: { hosts: [''], acme: { agreeTerms: false } } },
+  { path: 'upload', title: 'Upload', spec: { certificate: '', key: '' } },
+  { path: 'store', title: 'From a store', spec: { hosts: [''], from: { file: '' } } },
+]
 
 function useStatus() {
   return useApi<{ items: readonly CertificateStatus[] }>('v1/certificate-status', {

@@ -5,6 +5,7 @@ import { Problem } from '../components/notice.tsx'
 import type { Column } from '../components/table.tsx'
 import { LazyEditor } from '../editor/lazy-editor.tsx'
 import type { DefinitionList } from '../shell/definitions.ts'
+import { Tabs } from '../components/tabs.tsx'
 import { docsHref } from '../shell/docs.ts'
 import type { PageProps, TrafficByName } from '../shell/extensions.tsx'
 import { go, href } from '../shell/router.ts'
@@ -30,6 +31,12 @@ export function addTitle(kind: string): string {
 type KindPageProps<Spec> = Pick<PageProps, 'path'> & {
   readonly kind: PageKind
   readonly list: ComponentChildren
+  /** Ways to add one, each with the spec to start from. The first is the default. */
+  readonly starters?: readonly {
+    readonly path: string
+    readonly title: string
+    readonly spec: object
+  }[]
   /** The overview of one definition. */
   readonly children: (definition: DefinitionResponse<Spec>) => ComponentChildren
 }
@@ -39,19 +46,37 @@ export function KindPage<Spec>({
   kind,
   path: [name, part = ''],
   list,
+  starters = [],
   children,
 }: KindPageProps<Spec>) {
   const { plural } = KINDS[kind]
   if (name === undefined) return <>{list}</>
   const leave = (): void => go([plural])
   if (name === ADD) {
+    const starter = starters.find(({ path }) => path === part)
     return (
       <>
         <nav aria-label="Breadcrumb" class="place">
           <a href={href([plural])}>{kind}s</a>
         </nav>
         <h1 tabIndex={-1}>{addTitle(kind)}</h1>
-        <LazyEditor kind={kind} name={null} onSaved={leave} />
+        {starters.length === 0 ? null : (
+          <Tabs
+            label="Source"
+            tabs={starters.map(({ path, title }) => ({
+              title,
+              href: href([plural, ADD, path]),
+              isCurrent: path === part,
+            }))}
+          />
+        )}
+        <LazyEditor
+          key={part}
+          kind={kind}
+          name={null}
+          onSaved={leave}
+          {...(starter && { template: { kind, name: '', spec: starter.spec } })}
+        />
       </>
     )
   }

@@ -25,7 +25,7 @@ export function redact<T extends Pick<Definition, 'kind' | 'spec'>>(
   stored: T,
   mark: MarkOfHash | null,
 ): T {
-  const definition = withoutManaged(stored)
+  const definition = asWritten(stored)
   const { kind } = definition
   const spec = mapSecrets(definition.spec, secretPathsOf(kind), (value) =>
     isSealed(value) ? { redacted: fingerprintOf(value) } : UNSEALED,
@@ -37,4 +37,13 @@ export function redact<T extends Pick<Definition, 'kind' | 'spec'>>(
           typeof hash === 'string' ? { redacted: mark(hash) } : hash,
         )
   return shown === definition.spec ? definition : { ...definition, spec: shown }
+}
+
+function asWritten<T extends Pick<Definition, 'kind' | 'spec'>>(stored: T): T {
+  if (stored.kind !== 'StagedChange') return withoutManaged(stored)
+  const { definition } = stored.spec as { readonly definition: Definition } // A deletion has no spec, and is not managed.
+  const written = withoutManaged(definition)
+  return written === definition
+    ? stored
+    : { ...stored, spec: { ...stored.spec, definition: written } }
 }

@@ -4,6 +4,8 @@ import { sendResponse } from './response.ts'
 import { type Call, type Incoming, localCall, rawCall } from './calls.ts'
 import type { ApiContext } from './context.ts'
 import type { MetricsSource } from './metrics.ts'
+import type { Kind } from '../../shared/definitions/kinds.ts'
+import { seenByName } from './definitions/shown.ts'
 
 /** Calls for health, readiness and metrics. */
 export const HEALTH_CALLS: readonly Call[] = [
@@ -13,8 +15,14 @@ export const HEALTH_CALLS: readonly Call[] = [
     return { status: 'up', version: api.version } as const
   }),
   rawCall(NODE.getReadiness, ready),
-  rawCall(NODE.getMetrics, async ({ api, response }) => {
-    const { contentType, text } = await api.metrics.text()
+  rawCall(NODE.getMetrics, async ({ api, request, response }) => {
+    const { contentType, text: all } = await api.metrics.text()
+    const sees = seenByName(api, request)
+    // A series with these two labels is about one definition.
+    const text = all.replaceAll(
+      /^\w+\{kind="(\w+)",name="([^"]+)"\}.*\n/gm,
+      (line, kind: Kind, name: string) => (sees(kind, name) ? line : ''),
+    )
     const { revision } = api.plane.state
     sendResponse(response, { status: 200, revision, contentType, body: Buffer.from(text) })
   }),

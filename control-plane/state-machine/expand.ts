@@ -111,7 +111,7 @@ function withinBound(
 const KINDS_WITH_STORED_DATA: readonly Kind[] = ['Token', 'Consumer', 'Secret', 'Certificate']
 
 /** Adds to each put what the cluster itself has stored in the definition. Yields after each operation. */
-export function* storedOperations(
+function* storedOperations(
   config: ConfigView,
   operations: readonly AskedOperation[],
   managed?: WriteRequest['managed'],

@@ -12,7 +12,7 @@ import { runToEnd } from '../../shared/steps.ts'
 import type { OperationResult, StoredChange, WriteCommand, WriteRequest } from '../ports.ts'
 import { operationText } from './command.ts'
 import { clashesOf, credentialChangesOf } from './credentials.ts'
-import { expandAction, storedOperations, type Expanded } from './expand.ts'
+import { expandAction, type Expanded } from './expand.ts'
 import { levelInSteps } from './feature-level.ts'
 import { keyReused } from './idempotency.ts'
 import { Overlay } from './overlay.ts'
@@ -194,10 +194,7 @@ export class WritePlanner {
     const expanded =
       action.type === 'end-rollout'
         ? {
-            operations: yield* storedOperations(
-              this.#overlay,
-              endingOperations(action, this.#overlay),
-            ),
+            operations: endingOperations(action, this.#overlay),
             paths: new Map<string, string>(),
           }
         : yield* expandAction({ action, scope, managed }, this.#overlay, context.configAtRollback)

@@ -9,6 +9,12 @@ import {
   type DefinitionInput,
   type Kind,
 } from '../../shared/definitions/kinds.ts'
+import {
+  managerOf,
+  sharesSource,
+  withoutManaged,
+  withStoredContents,
+} from '../../shared/definitions/managed.ts'
 import { withRevision } from '../../shared/definitions/parse.ts'
 import type { RolloutSpec, StagedChangeSpec } from '../../shared/definitions/rollout.ts'
 import { secretUsesOf } from '../../shared/definitions/secrets/secret-uses.ts'
@@ -117,9 +123,17 @@ export function endingOperations(
   if (current !== 'running' && (current === 'promoted') === (state === 'promoted')) return []
   const rollout = runningRollout(id, found)
   const staged = stagedIn(config).filter(({ spec }) => spec.rollout === id)
+  const withNewestContents = (operation: Operation): Operation => {
+    if (operation.op === 'delete') return operation
+    const { definition } = operation
+    const stable = config.get(definition.kind, definition.name)
+    return sharesSource(definition, stable)
+      ? put(withStoredContents(definition, stable))
+      : operation
+  }
   const spec = { ...rollout.spec, state, reason, needs: {}, apis: null }
   return [
-    ...(state === 'promoted' ? staged.flatMap(operationsOf) : []),
+    ...(state === 'promoted' ? staged.flatMap(operationsOf).map(withNewestContents) : []),
     ...staged.map(deletion),
     put({ kind: 'Rollout', name: id, ...(rollout.labels && { labels: rollout.labels }), spec }),
   ]
@@ -128,7 +142,15 @@ export function endingOperations(
 /** Throws ROLLOUT_RUNNING if a write changes a definition that is under a rollout, unless it ends that rollout. */
 export function assertNotStaged(changes: readonly StoredChange[], config: Config): void {
   const ended = endedBy(changes)
-  for (const { kind, name } of changes) {
+  for (const { kind, name, before, after } of changes) {
+    // A renewal must not wait. Canaries use the new contents too.
+    if (
+      before &&
+      after &&
+      managerOf(after.value) !== null &&
+      contentOf(withoutManaged(before.value)) === contentOf(withoutManaged(after.value))
+    )
+      continue
     const found = isStaged(kind) && config.get('StagedChange', stagedName({ kind, name }))
     if (found && found.kind === 'StagedChange' && !ended.has(found.name))
       throw underRollout(found.spec.rollout, `${kind} "${name}" is under`)

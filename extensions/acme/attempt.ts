@@ -14,6 +14,8 @@ export type Attempt = {
   readonly guard: TargetGuard
   readonly signal: AbortSignal
   readonly issuance: Issuance
+  /** Outlives the attempt, but not the leadership. `dueAtMs`: when the TXT records of the order with this URL have propagated. */
+  readonly memory: { published?: { readonly order: string; readonly dueAtMs: number } }
 }
 
 /** Connects to the Certificate's authority, without an account. Rejects with AcmeError. */

@@ -15,8 +15,13 @@ import {
   type ManagedError,
   withManaged,
 } from '../../shared/definitions/managed.ts'
-import { openedText } from '../../shared/definitions/secrets/opened-secret.ts'
-import { sealSecret } from '../../shared/definitions/secrets/seal.ts'
+import { isSealed } from '../../shared/definitions/secrets/secret-values.ts'
+import { sameJson } from '../../shared/routing/same-json.ts'
+import {
+  openSecret,
+  sealSecret,
+  type SecretLocation,
+} from '../../shared/definitions/secrets/seal.ts'
 import { RaftwayError } from '../../shared/errors.ts'
 import { DEFAULT_GROUP, hasGroup } from '../../shared/groups.ts'
 import { canonical } from '../../shared/text/canonical-json.ts'
@@ -54,7 +59,7 @@ export class Issuance {
   readonly #api: Api
   #recordRevision: number
 
-  /** Throws if a stored key cannot be opened. */
+  /** Throws as `openKey`. */
   constructor(api: Api, certificate: Certificate, acme: AcmeOptions) {
     const { name, spec, createdRevision } = certificate
     this.#api = api
@@ -69,15 +74,15 @@ export class Issuance {
     const stored = api.plane.state.get('AcmeOrder', name)
     this.#recordRevision = stored?.revision ?? 0
     const known = recordOf(stored)
+    const owner = { createdRevision, groups: [...this.groups] }
+    const isWider = this.groups.some((group) => !hasGroup(known?.owner.groups ?? [], group))
     // Another team may have taken the name. Keys must not reach gateways that never had them.
     const isOwn =
-      known !== null &&
-      (known.owner.createdRevision === createdRevision ||
-        this.groups.every((group) => hasGroup(known.owner.groups, group)))
-    const open = (value: unknown, path: string) =>
-      openedText(api.sealKeys, { kind: 'AcmeOrder', name, path }, value)
-    const owner = { createdRevision, groups: [...this.groups] }
-    this.record = isOwn ? { ...mapKeys(known, open), owner } : { owner, issued: [] }
+      known?.owner.createdRevision === createdRevision ||
+      (!isWider && sameJson(stored?.labels ?? {}, certificate.labels ?? {}))
+    this.record = known !== null && isOwn ? { ...this.#open(known), owner } : { owner, issued: [] }
+    // Only the certificate for the current hosts moves to new groups.
+    if (isWider) this.record = { ...this.record, issued: this.current ? [this.current] : [] }
   }
 
   /** The newest issued certificate that fits the spec, even if it has expired. */
@@ -168,6 +173,19 @@ export class Issuance {
     }
   }
 
+  /** A manual renewal gives up the keys that cannot be opened. Otherwise one node with a wrong seal key would cause new orders. */
+  #open(known: OrderRecord): OrderRecord {
+    const opened = mapKeys(known, (value, path) =>
+      openKey(this.#api, { kind: 'AcmeOrder', name: this.name, path }, value, known),
+    )
+    const { issued, order } = opened
+    return {
+      ...opened,
+      issued: issued.filter(({ key }) => key !== ''),
+      order: order?.key === '' ? undefined : order,
+    }
+  }
+
   #errorOf(waiting: string | undefined): ManagedError | undefined {
     const { failure } = this
     const iso = (ms: number): string => new Date(ms).toISOString()
@@ -184,6 +202,56 @@ export class Issuance {
       since: this.certificate.spec.status?.error?.since ?? iso(this.#api.clock.now()),
     }
   }
+}
+
+/** Opens a stored key. If the leader cannot, returns an empty text during a manual renewal, and otherwise throws. */
+export function openKey(
+  { sealKeys }: Api,
+  place: SecretLocation,
+  value: unknown,
+  { renew }: OrderRecord,
+): string {
+  const opened = isSealed(value) ? openSecret(sealKeys, place, value.sealed) : null
+  if (opened?.ok === true) return opened.value
+  if (renew === true) return ''
+  throw new Error(
+    `the key of the ${place.kind} was sealed with a key that the leader lacks: add it to --seal-key, or replace it with \`raftway certificate renew\``,
+  )
+}
+
+/** Shows an error in the status of a Certificate, without changing its AcmeOrder. Rejects as `plane.write`. */
+export async function reportError(
+  api: Api,
+  certificate: Certificate,
+  message: string,
+): Promise<void> {
+  const { name, revision, spec } = certificate
+  const error = {
+    message,
+    since: spec.status?.error?.since ?? new Date(api.clock.now()).toISOString(),
+  }
+  const fields = { ...managedFieldsOf(certificate), status: { ...spec.status, error } }
+  const put = {
+    op: 'put',
+    definition: inputOf(certificate),
+    ifRevision: revision,
+    ifChanged: true,
+  } as const
+  await write(
+    api,
+    `Certificate ${name}: ${message}`,
+    [put],
+    new Map([[definitionKey('Certificate', name), fields]]),
+  )
+}
+
+/**
+ * The name of the account for a Certificate. An authority remembers the hosts that an account has validated, so each set of groups has
+ * its own: a team that is limited to one group cannot get the certificates of another.
+ */
+export function accountOf({ spec: { acme, groups = [DEFAULT_GROUP] } }: Certificate): string {
+  const { directory = ACME_DIRECTORY_DEFAULT, email, externalAccount, dns } = acme ?? {}
+  return digestOf([directory, groups.toSorted(), email, externalAccount, dns?.authorization])
 }
 
 /** Commits a write of this extension. Rejects as `plane.write`. */
@@ -229,7 +297,7 @@ export function coversAll(chain: string, hosts: readonly string[]): boolean {
 }
 
 /** 32 hex digits that identify canonical JSON. */
-export function digestOf(value: unknown): string {
+function digestOf(value: unknown): string {
   return hash('sha256', JSON.stringify(value)).slice(0, 32)
 }
 

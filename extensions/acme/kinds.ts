@@ -37,11 +37,13 @@ export const recordSchema = z.strictObject({
     .describe('The Certificate that may use the keys.'),
   issued: z.array(issuedSchema).describe('Certificates that are still valid, newest first.'),
   order: orderSchema.optional().describe('The pending order.'),
+  account: z.string().optional().describe('The AcmeAccount of the last order.'),
   renew: z.literal(true).optional().describe('`raftway certificate renew` was called.'),
   failure: z
     .strictObject({
       request: z.string(),
-      count: z.int(),
+      outages: z.int(),
+      refusals: z.int(),
       message: z.string(),
       sinceMs: z.number(),
       retryAtMs: z.number(),

@@ -29,13 +29,13 @@ export const NODE: NodeExtension = {
       new Gauge({
         name,
         help,
-        labelNames: ['certificate'],
+        labelNames: ['kind', 'name'],
         registers,
         collect() {
           this.reset()
           for (const each of api?.plane.state.view('Certificate') ?? []) {
             const value = each.kind === 'Certificate' && each.spec.acme ? valueOf(each.spec) : null
-            if (value !== null) this.set({ certificate: each.name }, value)
+            if (value !== null) this.set({ kind: each.kind, name: each.name }, value)
           }
         },
       })

@@ -5,16 +5,14 @@
 // An order that was lost before its commit is never finalized. A committed one has one key, and an authority finalizes it once. So
 // exactly one certificate is issued, wherever a leader fails.
 import { isIP } from 'node:net'
-import { setTimeout as sleep } from 'node:timers/promises'
 import type { z } from 'zod'
 import { authorizationOf } from '../../control-plane/fleet/webhook-secret.ts'
 import { pairFault } from '../../shared/definitions/certificate-checks.ts'
-import { openedText } from '../../shared/definitions/secrets/opened-secret.ts'
 import { describeError } from '../../shared/errors.ts'
 import { CERTIFICATE_CHARS_MAX } from '../../shared/limits.ts'
 import { openClient, poll, type Attempt } from './attempt.ts'
 import { AcmeError, ORDER, problemText, type AcmeClient } from './client.ts'
-import { coversAll, digestOf, write } from './issuance.ts'
+import { accountOf, coversAll, openKey, write } from './issuance.ts'
 import type { PendingOrder } from './kinds.ts'
 import {
   awaitGateways,
@@ -30,10 +28,11 @@ import { createKey, createRequest, renewalIdOf } from './x509.ts'
 
 const PROPAGATION_SECONDS_DEFAULT = 60
 
-/** A new certificate with its key, as PEM, or what the order is waiting for. */
+/** A new certificate with its key, as PEM, what the order is waiting for, or when to continue it. */
 export type Outcome =
   | { readonly certificate: string; readonly key: string }
   | { readonly waiting: string }
+  | { readonly dueAtMs: number }
 
 type Order = z.infer<typeof ORDER>
 
@@ -58,10 +57,10 @@ export async function runOrder(attempt: Attempt): Promise<Outcome> {
     const records = pending.records.length > 0 ? pending.records : recordsFor(attempt, offers)
     const challenges = await challengesFor(attempt, offers)
     await issuance.save('ordered', { record: { order: { ...pending, records } }, challenges })
-    const late = usesGateways
-      ? await awaitGateways(attempt)
-      : await publish(attempt, recordsFor(attempt, offers))
+    const late = usesGateways ? await awaitGateways(attempt) : null
     if (late !== null) return { waiting: late }
+    const propagating = await publish(attempt, pending, recordsFor(attempt, offers))
+    if (propagating !== null) return propagating
     await validate(attempt, client, offers)
     order = await orderAfter(attempt, client, pending, 'pending')
   } else await issuance.save('ordered', { record: { order: pending } })
@@ -78,28 +77,26 @@ export async function runOrder(attempt: Attempt): Promise<Outcome> {
   return { certificate, key: pending.key }
 }
 
-/**
- * An authority remembers the hosts that an account has validated. Each set of groups therefore has its own account: a team that is
- * limited to one group cannot get the certificates of another.
- */
+/** Creates the key of the account first, if there is none that the leader can use. */
 async function logIn({ api, issuance }: Attempt, client: AcmeClient): Promise<void> {
-  const { directory, groups, acme } = issuance
-  const { email, externalAccount: external, dns } = acme
-  const name = digestOf([directory, groups.toSorted(), email, external, dns?.authorization])
-  if (api.plane.state.get('AcmeAccount', name) === undefined) {
-    const spec = {
-      directory,
-      key: issuance.seal('AcmeAccount', 'spec.key', await createKey(), name),
-    }
+  const { directory, acme, record } = issuance
+  const { email, externalAccount: external } = acme
+  const name = accountOf(issuance.certificate)
+  const stored = api.plane.state.get('AcmeAccount', name)
+  const place = { kind: 'AcmeAccount', name, path: 'spec.key' }
+  let accountKey =
+    stored?.kind === 'AcmeAccount' ? openKey(api, place, stored.spec['key'], record) : ''
+  if (accountKey === '') {
+    accountKey = await createKey()
+    const spec = { directory, key: issuance.seal(place.kind, place.path, accountKey, name) }
     const put = {
       op: 'put',
       definition: { kind: 'AcmeAccount', name, spec },
-      ifRevision: 0,
+      ifRevision: stored?.revision ?? 0,
     } as const
     await write(api, `an account key for ${directory}`, [put])
   }
-  const stored = api.plane.state.get('AcmeAccount', name)
-  const sealed = stored?.kind === 'AcmeAccount' ? stored.spec['key'] : undefined
+  issuance.record = { ...record, account: name }
   const binding = () => {
     const secrets = { state: api.plane.state, sealKeys: api.sealKeys }
     try {
@@ -109,10 +106,7 @@ async function logIn({ api, issuance }: Attempt, client: AcmeClient): Promise<vo
       throw new AcmeError(`\`acme.externalAccount.key\` cannot be used: ${describeError(error)}`)
     }
   }
-  await client.logIn(
-    openedText(api.sealKeys, { kind: 'AcmeAccount', name, path: 'spec.key' }, sealed),
-    { email, binding },
-  )
+  await client.logIn(accountKey, { email, binding })
 }
 
 /** Reads the committed order, or creates one. A new one is not committed yet. */
@@ -153,11 +147,21 @@ async function findOrder(
   return [{ url: location, request, key: await createKey(acme.keyType), records: [] }, body]
 }
 
-async function publish(attempt: Attempt, records: PendingOrder['records']): Promise<null> {
-  const seconds = attempt.issuance.acme.dns?.propagationSeconds ?? PROPAGATION_SECONDS_DEFAULT
-  await callDnsWebhook(attempt, 'present', records)
-  if (records.length > 0) await sleep(1_000 * seconds, undefined, { signal: attempt.signal })
-  return null
+/** Creates the TXT records once. Returns when they have propagated, or null if they have. */
+async function publish(
+  attempt: Attempt,
+  { url }: PendingOrder,
+  records: PendingOrder['records'],
+): Promise<Outcome | null> {
+  const { api, issuance, memory } = attempt
+  if (records.length === 0) return null
+  if (memory.published?.order !== url) {
+    await callDnsWebhook(attempt, 'present', records)
+    const seconds = issuance.acme.dns?.propagationSeconds ?? PROPAGATION_SECONDS_DEFAULT
+    memory.published = { order: url, dueAtMs: api.clock.now() + 1_000 * seconds }
+  }
+  const { dueAtMs } = memory.published
+  return dueAtMs > api.clock.now() ? { dueAtMs } : null
 }
 
 async function finalize(

@@ -6,7 +6,7 @@ import { describeError, isRaftwayError } from '../../shared/errors.ts'
 import type { TargetGuard } from '../../shared/net/target-guard.ts'
 import { openClient, type Attempt } from './attempt.ts'
 import { AcmeError } from './client.ts'
-import { Issuance, recordOf, withIssued, write } from './issuance.ts'
+import { accountOf, Issuance, recordOf, reportError, withIssued, write } from './issuance.ts'
 import type { Issued } from './kinds.ts'
 import { runOrder } from './order.ts'
 import {
@@ -24,8 +24,10 @@ import { renewalIdOf } from './x509.ts'
 
 const LOOK_MS = 200
 /** Certificates that the leader works on at the same time. @limit Certificates */
-const ATTEMPTS_MAX = 8
-/** How often an order checks again for gateways, or for the end of a rollout. */
+const ATTEMPTS_MAX = 32
+/** A slow authority must not keep the other Certificates waiting. */
+const ATTEMPT_MS_MAX = 5 * 60_000
+/** How often an order checks again for gateways. */
 const WAITING_MS = 1_000
 const MESSAGE_CHARS_MAX = 1_000
 
@@ -37,7 +39,7 @@ const WINDOW = z.object({
 })
 
 /** What the leader remembers about one Certificate. A new leader starts without it. */
-type Task = {
+type Task = Attempt['memory'] & {
   /** Milliseconds since 1970. */
   dueAtMs: number
   windowDueAtMs: number
@@ -106,7 +108,15 @@ export class Renewer {
       else {
         const abort = new AbortController()
         task.dueAtMs = Infinity
-        task.running = { abort, spec, done: this.#run(name, task, abort.signal) }
+        task.running = {
+          abort,
+          spec,
+          done: this.#run(
+            name,
+            task,
+            AbortSignal.any([abort.signal, AbortSignal.timeout(ATTEMPT_MS_MAX)]),
+          ),
+        }
       }
     }
   }
@@ -136,7 +146,7 @@ export class Renewer {
       running: null,
     }
     this.#tasks.set(name, task)
-    task.dueAtMs = 0
+    task.dueAtMs = Math.min(task.dueAtMs, this.#api.clock.now())
     return task
   }
 
@@ -150,10 +160,15 @@ export class Renewer {
       const found = api.plane.state.get('Certificate', name)
       const acme = found?.kind === 'Certificate' ? found.spec.acme : undefined
       if (found?.kind !== 'Certificate' || acme === undefined) dueAtMs = await expire(api, name)
-      else if (isUnderRollout(api, name)) dueAtMs = api.clock.now() + WAITING_MS
       else
         dueAtMs = await advance(
-          { api, guard: this.#guard, signal, issuance: new Issuance(api, found, acme) },
+          {
+            api,
+            guard: this.#guard,
+            signal,
+            memory: task,
+            issuance: new Issuance(api, found, acme),
+          },
           task,
         )
       task.failedWrites = 0
@@ -165,19 +180,31 @@ export class Renewer {
         { certificate: name, reason: describeError(error) },
         'an ACME step is retried',
       )
+      const found = api.plane.state.get('Certificate', name)
+      // If this write fails too, the cluster has no leader or no disk space, and that has its own alarms.
+      if (!isExpected && task.failedWrites > 1 && found?.kind === 'Certificate' && found.spec.acme)
+        await reportError(api, found, describeError(error)).catch(() => {})
     }
     task.dueAtMs = Math.min(task.dueAtMs, dueAtMs)
     task.running = null
   }
 }
 
-/** Its canaries would miss the challenges, and nothing may write it. */
-function isUnderRollout({ plane }: ApiContext, name: string): boolean {
-  return [...plane.state.view('StagedChange')].some(
-    ({ kind, spec }) =>
-      kind === 'StagedChange' &&
-      spec.definition.kind === 'Certificate' &&
-      spec.definition.name === name,
+/** Deletes the accounts that no Certificate uses, and no rollback would. */
+async function deleteUnusedAccounts(api: ApiContext): Promise<void> {
+  const { state } = api.plane
+  const used = new Set([
+    ...Array.from(state.view('AcmeOrder'), (each) => recordOf(each)?.account),
+    ...Array.from(
+      state.view('Certificate'),
+      (each) => each.kind === 'Certificate' && each.spec.acme && accountOf(each),
+    ),
+  ])
+  const unused = [...state.view('AcmeAccount')].filter(({ name }) => !used.has(name))
+  await write(
+    api,
+    'ACME accounts that are no longer used',
+    unused.map(({ kind, name, revision }) => ({ op: 'delete', kind, name, ifRevision: revision })),
   )
 }
 
@@ -192,6 +219,7 @@ async function expire(api: ApiContext, name: string): Promise<number> {
   await write(api, `Certificate ${name}: its order is no longer needed`, [
     { op: 'delete', kind: 'AcmeOrder', name, ifRevision: stored.revision },
   ])
+  await deleteUnusedAccounts(api)
   return 0
 }
 
@@ -233,6 +261,7 @@ async function advance(attempt: Attempt, task: Task): Promise<number> {
 async function order(attempt: Attempt, task: Task): Promise<number> {
   const { api, issuance } = attempt
   const outcome = await runOrder(attempt)
+  if ('dueAtMs' in outcome) return outcome.dueAtMs
   if ('waiting' in outcome) {
     await issuance.save(outcome.waiting, outcome)
     return api.clock.now() + WAITING_MS
@@ -254,6 +283,7 @@ async function order(attempt: Attempt, task: Task): Promise<number> {
     record: { issued, order: undefined, failure: undefined, renew: undefined },
   })
   api.logger.info({ certificate: issuance.name, expiresAt }, 'a certificate was issued')
+  await deleteUnusedAccounts(api)
   return 0
 }
 
@@ -261,16 +291,18 @@ async function fail(attempt: Attempt, error: AcmeError): Promise<number> {
   const { api, issuance } = attempt
   const { failure: last, request, record } = issuance
   const nowMs = api.clock.now()
-  const count = (last?.count ?? 0) + 1
   const isCheap = error.isTemporary && error.type !== 'rateLimited'
+  const outages = isCheap ? (last?.outages ?? 0) + 1 : 0
+  const refusals = (last?.refusals ?? 0) + (isCheap ? 0 : 1)
   const retryAtMs = Math.max(
     error.retryAtMs,
-    nowMs + (isCheap ? pauseAfterOutageMs(count) : pauseAfterRefusalMs(count)),
+    nowMs + (isCheap ? pauseAfterOutageMs(outages) : pauseAfterRefusalMs(refusals)),
   )
   const message = error.message.replaceAll(/\p{Cc}+/gu, ' ').slice(0, MESSAGE_CHARS_MAX)
   const failure = {
     request,
-    count,
+    outages,
+    refusals,
     message,
     sinceMs: last?.sinceMs ?? nowMs,
     retryAtMs,

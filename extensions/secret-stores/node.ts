@@ -1,3 +1,5 @@
+import { X509Certificate } from 'node:crypto'
+import { coversHost, hostsOfCertificate } from '../../shared/definitions/certificate-hosts.ts'
 import { Gauge } from 'prom-client'
 import type { ApiContext } from '../../control-plane/api/context.ts'
 import type { ManagedWrite, WriteHook } from '../../control-plane/api/definitions/managed.ts'
@@ -6,7 +8,7 @@ import type { NodeExtension } from '../../control-plane/api/extensions.ts'
 import { definitionKey } from '../../shared/changes.ts'
 import { inputOf, type Definition } from '../../shared/definitions/kinds.ts'
 import {
-  hasSameSource,
+  sharesSource,
   managedFieldsOf,
   type ManagedFields,
 } from '../../shared/definitions/managed.ts'
@@ -62,7 +64,7 @@ function writeHook(api: ApiContext, sources: Sources): WriteHook {
     const changed = written.filter(
       ({ definition }) =>
         definition.spec.from !== undefined &&
-        !hasSameSource(definition, api.plane.state.get(definition.kind, definition.name)),
+        !sharesSource(definition, api.plane.state.get(definition.kind, definition.name)),
     )
     const issuesOf = (reasons: readonly (string | null)[]): Issue[] =>
       changed
@@ -107,7 +109,7 @@ const NO_SEAL_KEY = 'cannot be sealed: this node was started without --seal-key'
 class Refresher {
   readonly #api: ApiContext
   readonly #sources: Sources
-  readonly #stop: () => void
+  readonly #stops: readonly (() => void)[]
   /** The keys of the definitions whose last read failed. One failure is not reported: a file may be in the middle of a replacement. */
   #failed: ReadonlySet<string> = new Set()
   #dueAtMs = 0
@@ -117,7 +119,7 @@ class Refresher {
     this.#api = api
     this.#sources = sources
     const { clock, plane, logger } = api
-    this.#stop = clock.every(LOOK_MS, () => {
+    const stopLooking = clock.every(LOOK_MS, () => {
       if (!plane.isLeader || api.isStopping()) this.#dueAtMs = 0
       else if (this.#running === null && clock.monotonic() >= this.#dueAtMs) {
         this.#dueAtMs = clock.monotonic() + refreshMs
@@ -128,10 +130,20 @@ class Refresher {
           .finally(() => (this.#running = null))
       }
     })
+    const stopWatching = plane.onApplied(({ changes }) => {
+      const isUnread = changes.some(
+        (each) =>
+          each.op === 'put' &&
+          ['Secret', 'Certificate'].includes(each.definition.kind) &&
+          managedFieldsOf(each.definition.value).status?.isUnread,
+      )
+      if (isUnread) this.#dueAtMs = 0
+    })
+    this.#stops = [stopLooking, stopWatching]
   }
 
   async close(): Promise<void> {
-    this.#stop()
+    for (const stop of this.#stops) stop()
     this.#sources.close()
     await this.#running
   }
@@ -150,17 +162,15 @@ class Refresher {
     const updates = definitions.flatMap((definition, at) => {
       const result = results[at]
       const key = definitionKey(definition.kind, definition.name)
-      if (result === undefined || (result instanceof Error && !failedBefore.has(key))) return []
+      if (
+        result === undefined ||
+        (result instanceof Error && !failedBefore.has(key) && !definition.spec.status?.isUnread)
+      )
+        return []
       const fields = fieldsAfter(api, definition, result)
       return fields === null ? [] : [{ key, definition, fields }]
     })
-    // A Certificate under a rollout cannot be written, and must not hold back the others.
-    const isStaged = api.plane.state.view('StagedChange').count > 0
-    const batches = Map.groupBy(updates, ({ definition }, at) =>
-      isStaged && definition.kind === 'Certificate'
-        ? definition.name
-        : Math.floor(at / WRITTEN_MAX),
-    )
+    const batches = Map.groupBy(updates, (_update, at) => Math.floor(at / WRITTEN_MAX))
     for (const batch of batches.values())
       await this.#write(batch).catch((error: unknown) => {
         api.logger.warn(
@@ -241,7 +251,7 @@ function fieldsAfter(
       ? value === result.value
       : certificate === result.certificate && key === result.key
   if (!isSame) return sealed(api, definition, result)
-  return known === undefined ? null : { ...before, status: undefined }
+  return before.status === undefined ? null : { ...before, status: undefined }
 }
 
 function sealed(
@@ -278,10 +288,21 @@ async function readAll(
   const results: (Contents | Error)[] = []
   const queue = definitions.entries()
   const work = async (): Promise<void> => {
-    for (const [at, { kind, spec }] of queue) results[at] = await read(kind, spec.from ?? {})
+    for (const [at, { kind, spec }] of queue)
+      results[at] = uncovered(spec, await read(kind, spec.from ?? {}))
   }
   await Promise.all(Array.from({ length: READS_MAX }, work))
   return results
+}
+
+/** Turns a certificate for other hosts into an error. Clients would reject it. */
+function uncovered({ hosts = [] }: Subject['spec'], result: Contents | Error): Contents | Error {
+  if (!('certificate' in result)) return result
+  const leaf = new X509Certificate(result.certificate)
+  const missing = hostsOfCertificate({ hosts }).filter((host) => !coversHost(leaf, host))
+  return missing.length === 0
+    ? result
+    : new Error(`its certificate does not cover ${missing.join(', ')}`)
 }
 
 function* sourced({ plane }: ApiContext): Generator<Stored> {

@@ -1,4 +1,6 @@
 import { randomBytes } from 'node:crypto'
+import type { DefinitionInput } from '../../shared/definitions/kinds.ts'
+import { sharesSource, withStoredContents } from '../../shared/definitions/managed.ts'
 import type { RolloutSpec, StagedChangeSpec } from '../../shared/definitions/rollout.ts'
 import type { CurrentTable } from '../base/current-table.ts'
 import { keyOf, nameOfKey, nameOfText, type DefinitionName } from '../base/definition-text.ts'
@@ -6,6 +8,7 @@ import type { WorkerChange } from './served-config.ts'
 import type { CheckText } from './served-consumers.ts'
 
 const ROLLOUT = '{"kind":"Rollout",'
+const CERTIFICATE = '{"kind":"Certificate",'
 const STAGED = '{"kind":"StagedChange",'
 
 type Rollout = { readonly name: string; readonly spec: RolloutSpec }
@@ -76,7 +79,7 @@ export class Canary {
     for (const text of change.puts) {
       const name = text.startsWith(ROLLOUT) || text.startsWith(STAGED) ? nameOfText(text) : null
       if (name !== null) this.#texts.set(keyOf(name), text)
-      isAffected ||= name !== null
+      isAffected ||= name !== null || (this.#overlay.size > 0 && text.startsWith(CERTIFICATE))
     }
     const before = this.#overlay
     if (isAffected) this.#overlay = this.#read(check)
@@ -113,8 +116,12 @@ export class Canary {
       // A definition that leaves `*` may stay in this group.
       if (spec.op !== 'put') overlay.set(key, overlay.get(key) ?? null)
       if (spec.op !== 'put') continue
-      const { createdRevision = revision } = JSON.parse(this.#stableText(key) ?? '{}')
-      const text = JSON.stringify({ ...spec.definition, revision, createdRevision })
+      const stable = JSON.parse(this.#stableText(key) ?? '{}')
+      const { createdRevision = revision } = stable
+      const staged = spec.definition as DefinitionInput // It was validated when the rollout started.
+      // The leader renews the stable version, and writes its challenges there.
+      const definition = sharesSource(staged, stable) ? withStoredContents(staged, stable) : staged
+      const text = JSON.stringify({ ...definition, revision, createdRevision })
       const reason = check?.(text) ?? null
       if (reason !== null) this.refusal = `quarantined ${key}: ${reason}`
       overlay.set(key, text)

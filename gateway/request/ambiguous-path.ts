@@ -1,14 +1,10 @@
 import { METHOD_OVERRIDES } from '../../shared/http1/method-overrides.ts'
-import {
-  isStricter,
-  matchRoute,
-  otherRoutes,
-  type CompiledDefaults,
-} from '../../shared/routing/table.ts'
+import { isStricter, matchRoute, otherRoutes } from '../../shared/routing/table.ts'
 import type { CompiledRoute } from '../../shared/routing/types.ts'
 import { errorReply, type Reply } from '../http/reply.ts'
 import type { RequestContext } from './context.ts'
 import type { SharedServices } from './phases/plugin.ts'
+import type { RoutingTable } from '../../shared/routing/compile/draft.ts'
 
 const AMBIGUOUS_PATH = errorReply('AMBIGUOUS_PATH')
 const AMBIGUOUS_METHOD = errorReply('AMBIGUOUS_PATH.method')
@@ -26,13 +22,12 @@ const OVERRIDES_MAX = 4
 export function refuseAmbiguousPath(
   { exchange, route }: RequestContext,
   { current, metrics }: SharedServices,
-  canRefuse: (other: CompiledRoute, chosen: CompiledRoute, defaults: CompiledDefaults) => boolean,
+  canRefuse: (other: CompiledRoute, chosen: CompiledRoute, table: RoutingTable) => boolean,
 ): Reply | undefined {
   if (route === null) return undefined
   const { table } = current
   for (const other of otherRoutes(table, exchange, route)) {
-    if (other.traits.ambiguousPaths === 'allow' || !canRefuse(other, route, table.defaults))
-      continue
+    if (other.traits.ambiguousPaths === 'allow' || !canRefuse(other, route, table)) continue
     metrics.pathWasAmbiguous(other.id)
     if (other.traits.ambiguousPaths === 'refuse') return AMBIGUOUS_PATH
   }
@@ -62,7 +57,7 @@ export function refuseMethodOverride(
     const request = { method, host, path, query, header }
     const matched = matchRoute(table, request)
     const others = matched === null ? [] : [matched, ...otherRoutes(table, request, route)]
-    const stricter = others.filter((other) => isStricter(other, route, table.defaults))
+    const stricter = others.filter((other) => isStricter(other, route, table))
     for (const { id, traits } of matched === null ? [route] : stricter) {
       if (traits.ambiguousPaths !== 'allow') metrics.pathWasAmbiguous(id)
       if (traits.ambiguousPaths === 'refuse') return AMBIGUOUS_METHOD

@@ -84,7 +84,7 @@ export function allowsDots(
     const path = resolved(reading, depth)
     if (path === null) return false
     const view = { method, host, path, query, header }
-    const isStricterThere = (other: CompiledRoute) => isStricter(other, route, table.defaults)
+    const isStricterThere = (other: CompiledRoute) => isStricter(other, route, table)
     return (
       matchRoute(table, view) === route && !otherRoutes(table, view, route).some(isStricterThere)
     )

@@ -147,7 +147,7 @@ function allowsDestination(exchange: Exchange, route: CompiledRoute, table: Rout
   if (other === null || other.api !== route.api) return false
   if (hasDotSegment(path) && !allowsDots(other, request, table)) return false
   const readings = [other, ...otherRoutes(table, request, other)]
-  if (readings.some((each) => isStricter(each, route, table.defaults))) return false
+  if (readings.some((each) => isStricter(each, route, table))) return false
   const { rewritePath } = route.traits
   if (rewritePath === KEEP_PATH.rewritePath) return true
   // A URL of another host is not translated, so the target would mistake its path for one of its own.

@@ -12,7 +12,8 @@ const ACME_HOSTS_MAX = 100
 /** `acme` of a Certificate: how the cluster gets it from a certificate authority (RFC 8555). */
 export const acmeSchema = z.strictObject({
   agreeTerms: z
-    .literal(true, "must be true: read the authority's terms of service first")
+    .boolean()
+    .refine((agrees) => agrees, "must be true: read the authority's terms of service first")
     .describe('Confirms that you agree to the terms of service of the authority.'),
   directory: remoteUrlSchema
     .refine((url) => url.startsWith('https://'), 'must be an https URL')

@@ -2,6 +2,7 @@
 // leader stores the contents in the same spec. Gateways receive the whole spec. Everyone else sees only what users wrote.
 // No schemas here, so that gateways can load this file.
 import { canonical } from '../text/canonical-json.ts'
+import { DEFAULT_GROUP, hasGroup } from '../groups.ts'
 import type { DefinitionInput } from './kinds.ts'
 import type { Sealed } from './secrets/secret-values.ts'
 
@@ -27,6 +28,8 @@ export type ManagedError = {
 export type ManagedStatus = {
   readonly challenges?: readonly Challenge[] | undefined
   readonly error?: ManagedError | undefined
+  /** The contents are not from the source in `from`, so the leader must read it now. */
+  readonly isUnread?: true | undefined
   /** ISO 8601. */
   readonly renewsAt?: string | undefined
 }
@@ -67,15 +70,14 @@ export function withoutManaged<T extends Subject>(definition: T): T {
   return managerOf(definition) === null ? definition : withManaged(definition, {})
 }
 
-/** Whether both definitions have the same `from`. */
-export function hasSameSource(a: Subject, b: Subject | undefined): boolean {
+function hasSameSource(a: Subject, b: Subject | undefined): boolean {
   const textOf = (each?: Subject) => JSON.stringify((each?.spec as Spec | undefined)?.from) // As above.
   return textOf(a) === textOf(b)
 }
 
 /**
- * Gives a managed definition the contents that are stored now, so that neither an `apply` nor a rollback changes them. A Certificate
- * that changes to `acme` keeps its certificate until the first one is issued.
+ * Gives a managed definition the contents that are stored now, so that neither an `apply` nor a rollback changes them. One that
+ * changes its source keeps them until the leader has new ones.
  */
 export function withStoredContents(
   definition: DefinitionInput,
@@ -83,12 +85,30 @@ export function withStoredContents(
 ): DefinitionInput {
   const manager = managerOf(definition)
   if (manager === null) return definition
-  // A rollback to another source restores what that source had then, until the leader reads it again.
-  if (manager !== 'acme' && !hasSameSource(definition, current)) return definition
-  if (current === undefined) return withManaged(definition, {})
-  const { status, ...contents } = managedFieldsOf(current)
+  const { status, ...contents } =
+    current === undefined || widens(definition, current) ? NO_FIELDS : managedFieldsOf(current)
+  if (sharesSource(definition, current)) return withManaged(definition, { ...contents, status })
   return withManaged(
     definition,
-    managerOf(current) === manager ? { ...contents, status } : contents,
+    manager === 'acme' ? contents : { ...contents, status: { isUnread: true } },
   )
+}
+
+/** Whether two versions of a definition are managed, and get their contents from the same place. */
+export function sharesSource(a: Subject, b: Subject | undefined): boolean {
+  return (
+    b !== undefined && managerOf(a) !== null && managerOf(a) === managerOf(b) && hasSameSource(a, b)
+  )
+}
+
+const NO_FIELDS: ManagedFields = {}
+
+/** Whether other groups would get a key that was meant for other hosts. */
+function widens(next: DefinitionInput, current: DefinitionInput): boolean {
+  if (next.kind !== 'Certificate' || current.kind !== 'Certificate' || next.spec.acme === undefined)
+    return false
+  const isGained = (next.spec.groups ?? [DEFAULT_GROUP]).some(
+    (group) => !hasGroup(current.spec.groups, group),
+  )
+  return isGained && String(next.spec.hosts) !== String(current.spec.hosts)
 }

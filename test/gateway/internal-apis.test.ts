@@ -244,6 +244,16 @@ test('an unusual path is refused if the internal API protects what it could mean
   expect(await response.text()).toContain('AMBIGUOUS_PATH')
 })
 
+test('an unusual path is refused if it could mean a route whose internal API is protected', async () => {
+  const { worker, target } = await bench({ orders: { plugins: { 'key-auth': {} } } })
+  const routes = [{ path: '/', upstream: { targets: [{ url: target.url }] } }, { path: '/staff' }]
+  worker.adopt(api('front', '/', { api: 'orders' }, { routes }))
+  const statuses = []
+  for (const path of ['/open', '/staff/a', '//staff/a', '/Staff/a'])
+    statuses.push((await fetch(worker.url + path)).status)
+  expect(statuses).toEqual([200, 401, 400, 400])
+})
+
 test('bodies of any length stream both ways, over HTTP/1.1 and HTTP/2', async () => {
   const { worker } = await bench()
   const body = Buffer.alloc(3_000_000, 'abcdefg')

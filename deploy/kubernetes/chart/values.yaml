@@ -13,6 +13,11 @@ nodes:
   analyticsSize: 5GiB
   # More options of `raftway server start`, such as [--analytics-keep=7d].
   options: []
+  # The contents of --secret-stores, and the variables and volumes that it refers to.
+  secretStores: {}
+  env: []
+  volumes: []
+  volumeMounts: []
   resources:
     requests: { cpu: 250m, memory: 512Mi }
     limits: { memory: 2Gi }

@@ -174,7 +174,7 @@ function doubtOf(
   if (moves.length > MOVES_MAX) return 'their route depends on a header or on the query'
   if (request.path.length >= TEXT_CHARS_MAX) return 'their path is too long to be stored'
   const isAmbiguous = (table: RoutingTable, route: RouteEntry): boolean =>
-    otherRoutes(table, request, route).some((other) => isStricter(other, route, table.defaults))
+    otherRoutes(table, request, route).some((other) => isStricter(other, route, table))
   return moves.some(({ from, to }) => to && isAmbiguous(after, to) && !isAmbiguous(before, from))
     ? 'their path would be ambiguous'
     : null

@@ -341,7 +341,7 @@ function hostsOfApi(api: CompiledApi | null): readonly HostPattern[] {
 }
 
 function readingsOfApi(api: CompiledApi | null): ReadingCounts {
-  return api === null ? NO_READINGS : readingsOf(api.routes, hostsOfApi(api))
+  return api === null ? NO_READINGS : readingsOf(api.routes, hostsOfApi(api), api.calls)
 }
 
 function routeCount(api: CompiledApi | null): number {

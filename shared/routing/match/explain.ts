@@ -150,9 +150,7 @@ function stricterRoute(
   request: RequestView,
   chosen: RouteEntry,
 ): StricterRoute | null {
-  const other = otherRoutes(table, request, chosen).find((each) =>
-    isStricter(each, chosen, table.defaults),
-  )
+  const other = otherRoutes(table, request, chosen).find((each) => isStricter(each, chosen, table))
   if (other === undefined) return null
   const { api, at, path, traits } = other
   return { api, route: at, path, ambiguousPaths: traits.ambiguousPaths }

@@ -1,7 +1,8 @@
 import { refusalOf, REFUSING } from '../../../plugins/list.ts'
 import type { Leniency } from '../bytes.ts'
-import { pluginsOf, type CompiledDefaults } from '../compile/compile-defaults.ts'
-import type { RoutingTable } from '../compile/draft.ts'
+import { pluginsOf } from '../compile/compile-defaults.ts'
+import { apiOf, type RoutingTable } from '../compile/draft.ts'
+import { isGuardItself } from './reading-counts.ts'
 import { levelsOf } from './host-index.ts'
 import { findAs, takesAs } from './match.ts'
 import { normalPath, isOdd, isUnusual, LENIENT_STEPS, mostLenient } from './normal-path.ts'
@@ -85,8 +86,9 @@ function* oddRoutes(table: RoutingTable, request: RequestView): Generator<RouteE
 export function isStricter(
   other: CompiledRoute,
   chosen: CompiledRoute,
-  defaults: CompiledDefaults,
+  table: RoutingTable,
 ): boolean {
+  const { defaults } = table
   const own = pluginsOf(defaults, chosen)
   // A redirect forwards no request, so `/admin` may redirect to a protected `/admin/`.
   if (own?.reply?.redirect !== undefined) return false
@@ -96,6 +98,12 @@ export function isStricter(
     other.traits.bodyBytesMax < (chosen.traits.bodyBytesMax ?? Infinity)
   )
     return true
+  if (
+    apisCalledBy(table, other).some(
+      (api) => isGuarded(table, api) && !apisCalledBy(table, chosen).includes(api),
+    )
+  )
+    return true
   const plugins = pluginsOf(defaults, other)
   const others: Readonly<Record<string, unknown>> = own ?? {}
   if (plugins === null || plugins === others) return false
@@ -103,4 +111,21 @@ export function isStricter(
     const options = refusalOf(plugins, name)
     return options !== undefined && !sameJson(options, others[name])
   })
+}
+
+/** The internal APIs that get the requests of a route. */
+function apisCalledBy(
+  table: RoutingTable,
+  { api, traits, upstreamKey }: CompiledRoute,
+): readonly string[] {
+  const { calls = [], upstreams = [] } = apiOf(table, api) ?? {}
+  if (calls.length === 0) return calls
+  const keys = traits.split?.branches.map((branch) => branch.upstreamKey) ?? [upstreamKey]
+  return upstreams.flatMap(({ key, spec }) => (keys.includes(key) ? (spec.api ?? []) : []))
+}
+
+/** Whether an internal API, or one that it calls, can refuse requests. Chains of calls are short, and have no cycles. */
+function isGuarded(table: RoutingTable, name: string): boolean {
+  const { calls = [], routes = [] } = apiOf(table, name) ?? {}
+  return routes.some(isGuardItself) || calls.some((each) => isGuarded(table, each))
 }

@@ -25,16 +25,17 @@ type OddRoute = {
 
 export const NO_READINGS: ReadingCounts = { guards: 0, unusual: 0, odd: [] }
 
-/** Returns the statistics for the routes of an API on these hosts. */
+/** Returns the statistics for the routes of an API on these hosts. `calls`: the internal APIs that it calls, which may refuse requests for it. */
 export function readingsOf(
   routes: readonly RouteEntry[],
   hosts: readonly HostPattern[],
+  calls: readonly string[],
 ): ReadingCounts {
   let guards = 0
   let unusual = 0
   const odd: OddRoute[] = []
   for (const route of routes) {
-    const isGuard = isGuardItself(route)
+    const isGuard = calls.length > 0 || isGuardItself(route)
     if (isGuard) guards++
     if (!hasUnusualPath(route)) continue
     unusual++
@@ -56,7 +57,8 @@ function hasUnusualPath({ path, traits: { match } }: RouteEntry): boolean {
   return isUnusual(match === 'prefix' && path.endsWith('/') ? path.slice(0, -1) : path)
 }
 
-function isGuardItself({ ownPlugins, traits }: CompiledRoute): boolean {
+/** Whether a route can refuse requests by its own settings. */
+export function isGuardItself({ ownPlugins, traits }: CompiledRoute): boolean {
   if (traits.bodyBytesMax !== null || traits.isHttpsOnly) return true
   return ownPlugins.merged !== null && canRefuse(ownPlugins.merged)
 }

@@ -258,7 +258,7 @@ test('a wrong host pauses the orders, and shows in the table, the metrics and We
     /acme +pending, failing[^]*shop: the authority could not validate/,
   )
   expect((await call(url, 'GET /metrics')).text).toContain(
-    'raftway_acme_failing{certificate="shop"} 1',
+    'raftway_acme_failing{kind="Certificate",name="shop"} 1',
   )
   await until('the event', () => events.length > 0)
 
@@ -333,4 +333,67 @@ test('the guide works as written, with the directory of Pebble', async (context)
     await served('shop.example.com')
   }
   expect(printed).toMatch(shown(blocks.find(({ language }) => language === 'text')?.text ?? 'none'))
+})
+
+test('a renewal continues during a rollout, and its promotion keeps the new certificate', async (context) => {
+  const { url, relay, put, served, run } = await open(context)
+  await put(['rollout.example.com'])
+  const first = await served('rollout.example.com')
+  const spec = { hosts: ['rollout.example.com'], acme: relay.acme, minVersion: '1.3' }
+  expect(
+    await run(
+      'apply -f - --rollout 50 --detach',
+      JSON.stringify({ kind: 'Certificate', name: 'shop', spec }),
+    ),
+  ).toMatchObject({ exit: 0 })
+  const rollout = await until('a canary', async () =>
+    (await call(url, 'GET /v1/rollouts')).body.items.find(({ step }: { step: number }) => step > 0),
+  )
+  expect((await call(url, 'GET /v1/stagedchanges')).text).not.toContain('"certificate"')
+  await run('certificate renew shop')
+  const second = await served('rollout.example.com', first)
+  expect(await run(`rollout promote ${rollout.id}`)).toMatchObject({ exit: 0 })
+  expect(await served('rollout.example.com')).toBe(second)
+})
+
+test('a lost seal key is reported, and a manual renewal replaces the keys', async (context) => {
+  const { put, served, run, failure, cluster } = await open(context)
+  await put(['lost.example.com'], { email: 'old@example.com' })
+  const first = await served('lost.example.com')
+  await put(['lost.example.com'])
+  const keys = readSealKeys('cd'.repeat(32))
+  await cluster.node(0).stop()
+  await cluster.node(0).start({ sealKeys: keys.ok ? keys.keys : [] })
+  expect((await failure()).message).toContain('raftway certificate renew')
+  await run('certificate renew shop')
+  await served('lost.example.com', first)
+  await until('the old account to go', () => cluster.node(0).state.view('AcmeAccount').count === 1)
+  expect(await run('secret rotate')).toMatchObject({ exit: 0 })
+})
+
+test('orders that wait for DNS do not hold back others', async (context) => {
+  const { info, url, relay, put, served } = await open(context)
+  const webhook = await startDnsWebhook(String(info['dnsUrl']))
+  const acme = { ...relay.acme, dns: { url: webhook.url, propagationSeconds: 3_600 } }
+  const operations = Array.from({ length: 33 }, (_, at) => ({
+    op: 'put',
+    kind: 'Certificate',
+    name: `slow-${at}`,
+    spec: { hosts: [`slow-${at}.example.com`], acme },
+  }))
+  await call(url, 'POST /v1/transactions', { json: { operations } })
+  await until('all records', () => webhook.records.size === operations.length)
+  await put(['fast.example.com'])
+  await served('fast.example.com')
+})
+
+test('an outage does not lengthen the pause after the first refusal', async (context) => {
+  const { relay, put, status } = await open(context, 1)
+  let outages = 0
+  relay.intercept = async (_call, forward) => (outages++ < 1 ? null : forward())
+  await put(['mixed.example.com'], { profile: 'unknown' })
+  const error = await until('the refusal', async () =>
+    (await status()).error?.message.includes('profile') ? (await status()).error : null,
+  )
+  expect(Date.parse(error.retryAt) - Date.now()).toBeLessThanOrEqual(60_000)
 })

@@ -121,6 +121,13 @@ test('a token may refer only to what a rule allows it, whatever the labels of th
     ])
   }
   expect(seen).toEqual(cases)
+  const { text } = await callAs(tokens.shop, cluster.url(0), 'GET /metrics')
+  expect(text).toContain('name="s0"')
+  const bank = await addToken(cluster, 'bank', {
+    role: 'viewer',
+    scope: { labels: { team: 'bank' } },
+  })
+  expect((await callAs(bank, cluster.url(0), 'GET /metrics')).text).not.toContain('name="s0"')
   expect(stored('s11').value).toBe(process.env['PATH'])
 })
 
@@ -141,4 +148,17 @@ test('a Certificate follows only matching pairs, and a rollback does not bring b
   expect((await admin('POST /v1/rollback', { revision: body.revision })).body).toMatchObject({
     unchanged: true,
   })
+
+  const other = await authority.issue(['other.test'])
+  await Promise.all([
+    write('mounted/tls/tls.key', other.key),
+    write('mounted/tls/tls.crt', other.certificate),
+  ])
+  await until('the wrong host', () =>
+    stored('a', 'Certificate').status?.error?.message.includes('does not cover a.test'),
+  )
+  await admin('DELETE /v1/certificates/a')
+  await admin('POST /v1/rollback', { revision: body.revision })
+  await failure('a', 'Certificate')
+  expect(pem()).toBeUndefined()
 })

@@ -40,6 +40,10 @@ spec:
   template:
     metadata:
       labels: {{- $labels | nindent 8 }}
+      {{- with .Values.nodes.secretStores }}
+      annotations:
+        raftway.dev/secret-stores: {{ toJson . | quote }}
+      {{- end }}
     spec:
       enableServiceLinks: false
       serviceAccountName: {{ $name }}-node
@@ -68,6 +72,9 @@ spec:
             - --rejoin
             - --join-token=@/etc/raftway/founding/token
             - --open-metrics
+            {{- if .Values.nodes.secretStores }}
+            - --secret-stores=/etc/raftway/stores/stores.yaml
+            {{- end }}
             {{- range .Values.nodes.options }}
             - {{ . | quote }}
             {{- end }}
@@ -84,6 +91,9 @@ spec:
             - name: RAFTWAY_ANALYTICS_SIZE
               value: {{ .Values.nodes.analyticsSize | quote }}
             {{- include "raftway.sealKey" . | nindent 12 }}
+            {{- with .Values.nodes.env }}
+            {{- toYaml . | nindent 12 }}
+            {{- end }}
           ports:
             - { name: api, containerPort: 7400 }
             - { name: peer, containerPort: 7401 }
@@ -109,7 +119,22 @@ spec:
             - { name: scripts, mountPath: /etc/raftway/scripts, readOnly: true }
             - { name: founding, mountPath: /etc/raftway/founding, readOnly: true }
             - { name: admin, mountPath: /etc/raftway/admin, readOnly: true }
+            {{- if .Values.nodes.secretStores }}
+            - { name: stores, mountPath: /etc/raftway/stores, readOnly: true }
+            {{- end }}
+            {{- with .Values.nodes.volumeMounts }}
+            {{- toYaml . | nindent 12 }}
+            {{- end }}
       volumes:
+        {{- if .Values.nodes.secretStores }}
+        # An annotation, so that a change restarts the nodes.
+        - name: stores
+          downwardAPI:
+            items: [{ path: stores.yaml, fieldRef: { fieldPath: "metadata.annotations['raftway.dev/secret-stores']" } }]
+        {{- end }}
+        {{- with .Values.nodes.volumes }}
+        {{- toYaml . | nindent 8 }}
+        {{- end }}
         - name: tmp
           emptyDir: {}
         - name: scripts

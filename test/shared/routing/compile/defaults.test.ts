@@ -117,9 +117,7 @@ test('a route that disables the protection of Defaults cannot be used to bypass 
   const judged = (path: string): boolean => {
     const route = matchRoute(table, request(path))
     if (route === null) throw new Error(`no route takes ${path}`)
-    return otherRoutes(table, request(path), route).some((other) =>
-      isStricter(other, route, table.defaults),
-    )
+    return otherRoutes(table, request(path), route).some((other) => isStricter(other, route, table))
   }
   expect(['/Admin/x', '//admin/x', '/public/x'].map(judged)).toEqual([true, true, false])
 })

@@ -15,7 +15,7 @@ function judged(specs: readonly RouteSpec[], path: string, host = ''): string {
   if (route === null) return 'nowhere'
   const { defaults } = table
   const others = otherRoutes(table, asked, route)
-  if (others.some((other) => isStricter(other, route, defaults))) return 'ambiguous'
+  if (others.some((other) => isStricter(other, route, table))) return 'ambiguous'
   return pluginsOf(defaults, route) === null ? 'open' : 'protected'
 }
 

@@ -3,4 +3,5 @@
 export { acme } from './acme/manifest.ts'
 export { analytics } from './analytics/manifest.ts'
 export { importers } from './importers/manifest.ts'
+export { kubernetes } from './kubernetes/manifest.ts'
 export { secretStores } from './secret-stores/manifest.ts'

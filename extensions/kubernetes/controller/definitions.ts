@@ -1,0 +1,168 @@
+import type { ControlClient } from '../../../cli/client.ts'
+import { listAll } from '../../../cli/commands/definitions.ts'
+import { CONFIG } from '../../../shared/api/config.ts'
+import { ApiProblem } from '../../../shared/command/failures.ts'
+import { parseDefinition } from '../../../shared/definitions/parse.ts'
+import type { Issue } from '../../../shared/errors.ts'
+import { API_BODY_BYTES_MAX, OPERATIONS_PER_TRANSACTION_MAX } from '../../../shared/limits.ts'
+import { MANAGED_LABELS, type Translated } from '../translate/output.ts'
+
+/** In the order in which they may refer to each other. */
+const KINDS = ['Secret', 'Upstream', 'Certificate', 'Listener', 'Api', 'Stream'] as const
+/** A node reports only some of the issues of a write. Each round removes at least one definition. */
+const ROUNDS_MAX = 1_000
+
+type Wanted = Translated & { readonly text: string }
+
+/** What the nodes have. `text` is null if this process has not written it. */
+type Stored = Pick<Translated, 'kind' | 'name'> & Partial<Pick<Translated, 'owner' | 'group'>> & { readonly text: string | null; readonly revision: number }
+
+type Operation = { readonly key: string; readonly wanted: Wanted | null; readonly stored: Stored | undefined }
+
+/** Makes the nodes' managed definitions equal to a translation. A definition that they refuse never holds back the others. */
+export class DefinitionWriter {
+  /** By owner: why one of its definitions is not served as written. */
+  faults: ReadonlyMap<string, string> = new Map()
+  readonly #client: ControlClient
+  #stored = new Map<string, Stored>()
+  /** By `OWNER GROUP`: the revision of its last change. */
+  readonly #revisions = new Map<string, number>()
+  /** By text: why it is refused. */
+  readonly #refused = new Map<string, string>()
+
+  constructor(client: ControlClient) {
+    this.#client = client
+  }
+
+  /** The revision that the gateways of a group need, to serve the definitions of an object. */
+  revisionOf(owner: string, group: string): number {
+    return this.#revisions.get(`${owner} ${group}`) ?? 0
+  }
+
+  /** The object that a definition belongs to. */
+  ownerOf(kind: string, name: string): string | undefined {
+    return this.#stored.get(`${kind}/${name}`)?.owner
+  }
+
+  /** Reads what the nodes have, so that the next `write` undoes changes by others, and retries what was refused. Rejects as the client. */
+  async read(): Promise<void> {
+    const stored = new Map<string, Stored>()
+    const label = Object.entries(MANAGED_LABELS).map((pair) => pair.join('='))
+    for (const kind of KINDS) {
+      for (const { name, revision } of (await listAll(this.#client, kind, { label })).items) {
+        const known = this.#stored.get(`${kind}/${name}`)
+        stored.set(`${kind}/${name}`, known?.revision === revision ? known : { kind, name, revision, text: null })
+      }
+    }
+    this.#stored = stored
+    this.#refused.clear()
+    const owners = new Set(Array.from(stored.values(), ({ owner, group }) => `${owner} ${group}`))
+    for (const key of this.#revisions.keys()) if (!owners.has(key)) this.#revisions.delete(key)
+  }
+
+  /** Writes the differences. Rejects as the client, and with REVISION_CONFLICT if someone else has written: call `read` then. */
+  async write(definitions: ReadonlyMap<string, Translated>, signal: AbortSignal): Promise<void> {
+    const all = new Map(Array.from(definitions, ([key, each]) => [key, withText(each)]))
+    for (let round = 0; round < ROUNDS_MAX; round++) {
+      const wanted = this.#usable(all)
+      const operations = this.#differences(wanted)
+      const invalid = operations.filter(({ wanted: each }) => each !== null && !this.#isValid(each))
+      if (invalid.length > 0) continue
+      if (operations.length === 0) return
+      signal.throwIfAborted()
+      await this.#commit(firstBatch(operations))
+    }
+    throw new Error('the nodes keep refusing definitions')
+  }
+
+  /** Replaces what is refused, or refers to something refused. An API then responds with 500, so that no other route gets its requests. */
+  #usable(all: ReadonlyMap<string, Wanted>): ReadonlyMap<string, Wanted> {
+    const faults = new Map<string, string>()
+    this.faults = faults
+    if (this.#refused.size === 0) return all
+    const usable = new Map(all)
+    /** By the name of a shared definition. */
+    const broken = new Map<string, string>()
+    const shared = KINDS.flatMap((kind) => [...all].filter(([, each]) => each.kind === kind && each.owner === ''))
+    for (const [key, each] of [...shared, ...[...all].filter(([, { owner }]) => owner !== '')]) {
+      const reason = this.#refused.get(each.text) ?? broken.entries().find(([name]) => each.text.includes(name))?.[1]
+      if (reason === undefined) continue
+      if (each.owner === '') broken.set(each.name, reason)
+      else faults.set(each.owner, reason)
+      const closed = each.kind === 'Api' && each.owner !== '' ? withText(closedApi(each)) : null
+      if (closed === null || this.#refused.has(closed.text)) usable.delete(key)
+      else usable.set(key, closed)
+    }
+    return usable
+  }
+
+  #differences(wanted: ReadonlyMap<string, Wanted>): readonly Operation[] {
+    const puts: Operation[] = []
+    const deletes: Operation[] = []
+    for (const [key, each] of wanted) if (this.#stored.get(key)?.text !== each.text) puts.push({ key, wanted: each, stored: this.#stored.get(key) })
+    for (const [key, stored] of this.#stored) if (!wanted.has(key)) deletes.push({ key, wanted: null, stored })
+    // This order matters only if they need several transactions.
+    const rank = ({ wanted: each, stored }: Operation): number => 2 * KINDS.indexOf((each ?? stored)?.kind ?? 'Api') + (each?.owner === '' ? 0 : 1)
+    return [...puts.sort((a, b) => rank(a) - rank(b)), ...deletes.sort((a, b) => rank(b) - rank(a))]
+  }
+
+  #isValid({ text }: Wanted): boolean {
+    const parsed = parseDefinition(JSON.parse(text))
+    if (!parsed.ok) this.#refused.set(text, issueText(parsed.issues[0]))
+    return parsed.ok
+  }
+
+  /** Notes the definitions that the nodes refuse. Nothing is written then. */
+  async #commit(batch: readonly Operation[]): Promise<void> {
+    const operations = batch.map(({ wanted, stored }) => {
+      const ifRevision = stored?.revision ?? 0
+      return wanted === null ? { op: 'delete', kind: stored?.kind, name: stored?.name, ifRevision } : { op: 'put', ...JSON.parse(wanted.text), ifRevision, ifChanged: true }
+    })
+    const owners = [...new Set(batch.flatMap(({ wanted, stored }) => (wanted ?? stored)?.owner || []))]
+    const message = `Kubernetes: ${owners[0] ?? 'clean up'}${owners.length > 1 ? ` and ${owners.length - 1} more` : ''}`
+    const written = await this.#client.call(CONFIG.transact, { body: { operations, message } }).catch((error: unknown) => this.#noteRefusal(batch, error))
+    if (written === null) return
+    const changed = new Set(written.results.map(({ kind, name }) => `${kind}/${name}`))
+    for (const { key, wanted, stored } of batch) {
+      const revision = changed.has(key) ? written.revision : (stored?.revision ?? 0)
+      const { owner = '', group = '' } = wanted ?? stored ?? {}
+      this.#revisions.set(`${owner} ${group}`, Math.max(revision, this.revisionOf(owner, group)))
+      if (wanted === null) this.#stored.delete(key)
+      else this.#stored.set(key, { kind: wanted.kind, name: wanted.name, text: wanted.text, owner, group, revision })
+    }
+  }
+
+  #noteRefusal(batch: readonly Operation[], error: unknown): null {
+    const known = this.#refused.size
+    for (const { path, message } of error instanceof ApiProblem && error.code !== 'REVISION_CONFLICT' ? error.issues : []) {
+      const [, at, rest = ''] = /^operations\.(\d+)\.?(.*)$/.exec(path) ?? []
+      const { wanted, key = '' } = batch[Number(at)] ?? {}
+      if (wanted) this.#refused.set(wanted.text, issueText({ path: rest, message }))
+      // A definition that users wrote refers to it. It stays until the next `read`.
+      else if (this.#stored.delete(key)) return null
+    }
+    if (this.#refused.size === known) throw error
+    return null
+  }
+}
+
+function withText(definition: Translated): Wanted {
+  const { kind, name, labels, spec } = definition
+  return { ...definition, text: JSON.stringify({ kind, name, labels, spec }) }
+}
+
+function closedApi(api: Translated): Translated {
+  const { routes, plugins: _plugins, upstream: _upstream, ...spec } = api.spec as Readonly<Record<string, unknown>> & { readonly routes: readonly Record<string, unknown>[] } // It is an API.
+  const closed = routes.map(({ path, match, methods, headers, query, priority }) => ({ path, match, methods, headers, query, priority }))
+  return { ...api, spec: { ...spec, routes: closed, plugins: { reply: { status: 500 } } } }
+}
+
+function issueText({ path = '', message = '' }: Partial<Issue> = {}): string {
+  return `Raftway refuses its translation: ${path} ${message}`
+}
+
+/** Nearly always all operations: a route that moves between two APIs needs one transaction. */
+function firstBatch(operations: readonly Operation[]): readonly Operation[] {
+  let bytes = 0
+  return operations.slice(0, OPERATIONS_PER_TRANSACTION_MAX).filter(({ wanted }) => (bytes += (wanted?.text.length ?? 0) + 200) < API_BODY_BYTES_MAX / 2)
+}

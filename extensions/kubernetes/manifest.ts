@@ -1,0 +1,5 @@
+/** A controller for the Gateway API and for Ingress. It is a client of the nodes, and adds nothing to them. */
+export const kubernetes = {
+  name: 'kubernetes',
+  commands: { controller: async () => (await import('./command.ts')).COMMANDS },
+} as const

@@ -3,4 +3,4 @@
 export { acme } from './acme/manifest.ts'
 export { analytics } from './analytics/manifest.ts'
 export { importers } from './importers/manifest.ts'
-export { secretStores } from './secret-stores/manifest.ts'
+export { secrets } from './secrets/manifest.ts'

@@ -17,7 +17,10 @@ test('every definition in the pages is valid, and so is every fragment of an API
   const documents = textsIn('yaml').flatMap((text) => parseAllDocuments(text))
   const values = documents.map((document) => document.toJS() as Readonly<Record<string, unknown>>)
   // Definitions may reference OpenAPI documents as files.
-  const given = values.filter((value) => !('openapi' in value))
+  // Others are the file of --secret-stores, or values of the chart.
+  const given = values.filter(
+    (value) => !['openapi', 'allow', 'nodes'].some((member) => member in value),
+  )
   const issues = given.flatMap((value) => {
     const part = { routes: [{ path: '/' }], upstream: 'pets', ...value }
     const parsed = parseDefinition('kind' in value ? value : { kind: 'Api', name: 'a', spec: part })
@@ -26,7 +29,7 @@ test('every definition in the pages is valid, and so is every fragment of an API
   expect(given.length).toBeGreaterThan(15)
   // The pages use an ellipsis or a variable for certificates and keys, and a file for documents.
   const isKnown =
-    /^spec\.(certificate|key|ocsp|clients\.authorities|plugins\.mtls\.authorities|plugins\.tenant|plugins\.(validate|reply)\.openapi)$/
+    /^spec\.(certificate|key|ocsp|acme\.trust|clients\.authorities|plugins\.mtls\.authorities|plugins\.tenant|plugins\.(validate|reply)\.openapi)$/
   expect(issues.filter(({ path }) => !isKnown.test(path))).toEqual([])
 })
 

@@ -44,7 +44,8 @@ export function missingRight(holder: RightsHolder, need: Need): string | null {
   if (kind !== undefined && right === 'write' && isAccessKind(kind) && role !== 'admin')
     return `only an admin may write a ${kind}`
   const writer = kind === undefined || right !== 'write' ? null : writerOf(kind)
-  if (writer !== null) return `only ${writer} writes a ${kind}`
+  if (writer !== null)
+    return `only ${writer} writes ${/^[AEIOU]/.test(kind ?? '') ? 'an' : 'a'} ${kind}`
   if (scope !== undefined && (right === 'watch' || right === 'rollback'))
     return outOfScope(right, scope)
   if (kinds === null) return null

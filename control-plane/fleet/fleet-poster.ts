@@ -10,7 +10,7 @@ import { sendWebhook, webhookRetryMs } from '../../shared/net/webhook.ts'
 import type { TargetGuard } from '../../shared/net/target-guard.ts'
 import type { Clock } from '../clock.ts'
 import type { ControlPlane, FleetEvent, FleetEventState, HistoryRecord } from '../ports.ts'
-import { authorizationOf } from './webhook-secret.ts'
+import { authorizationOf } from '../base/secret-values.ts'
 import { idOf, type Delivered } from './next-memory.ts'
 
 /** Maximum config changes per Webhook call, and definitions listed per change. */

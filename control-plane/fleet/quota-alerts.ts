@@ -10,7 +10,7 @@ import { readCounted } from '../../shared/callers/quota-count.ts'
 import { periodEnd } from '../../shared/callers/quota-period.ts'
 import { sleep, type Clock } from '../clock.ts'
 import type { ControlPlane, UsageStep } from '../ports.ts'
-import { authorizationOf } from './webhook-secret.ts'
+import { authorizationOf } from '../base/secret-values.ts'
 import { entitlementsOf } from './consumer-usage.ts'
 
 /** Unsent alerts of one node. Beyond this, alerts are dropped and the loss is logged. */

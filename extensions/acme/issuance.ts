@@ -9,12 +9,8 @@ import {
   hostsOfCertificate,
 } from '../../shared/definitions/certificate-hosts.ts'
 import { inputOf, type Definition, secretPathsOf } from '../../shared/definitions/kinds.ts'
-import {
-  managedFieldsOf,
-  type Challenge,
-  type ManagedError,
-  withManaged,
-} from '../../shared/definitions/managed.ts'
+import { managedFieldsOf, withManaged } from '../../shared/definitions/managed.ts'
+import type { Challenge, ManagedError } from '../../shared/definitions/managed-status.ts'
 import { isSealed } from '../../shared/definitions/secrets/secret-values.ts'
 import { sameJson } from '../../shared/routing/same-json.ts'
 import {

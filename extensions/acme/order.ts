@@ -6,7 +6,7 @@
 // exactly one certificate is issued, wherever a leader fails.
 import { isIP } from 'node:net'
 import type { z } from 'zod'
-import { authorizationOf } from '../../control-plane/fleet/webhook-secret.ts'
+import { authorizationOf } from '../../control-plane/base/secret-values.ts'
 import { pairFault } from '../../shared/definitions/certificate-checks.ts'
 import { describeError } from '../../shared/errors.ts'
 import { CERTIFICATE_CHARS_MAX } from '../../shared/limits.ts'

@@ -1,4 +1,4 @@
-import { isIP } from 'node:net'
+import { parseAddress } from '../addresses/ip-address.ts'
 import { z } from 'zod'
 import type { Issue } from '../errors.ts'
 import { CERTIFICATE_CHARS_MAX } from '../limits.ts'
@@ -88,7 +88,10 @@ export function acmeIssues(acme: AcmeOptions, hosts: readonly string[]): readonl
   add('hosts', hosts.length > ACME_HOSTS_MAX && TOO_MANY)
   for (const [at, host] of hosts.entries()) {
     add(`hosts.${at}`, !isDns && host.startsWith('*.') && NEEDS_DNS)
-    add(`hosts.${at}`, isDns && isIP(host) !== 0 && 'is an address: use http-01 or tls-alpn-01')
+    add(
+      `hosts.${at}`,
+      isDns && parseAddress(host) !== null && 'is an address: use http-01 or tls-alpn-01',
+    )
     add(`hosts.${at}`, host.includes('_') && 'contains "_", which authorities do not accept')
   }
   return issues

@@ -1,8 +1,8 @@
-import { isIPv6 } from 'node:net'
+import { parseAddress } from '../addresses/ip-address.ts'
 import { z } from 'zod'
 import type { Issue } from '../errors.ts'
 import { acmeIssues, acmeSchema } from './acme.ts'
-import type { ManagedStatus } from './managed.ts'
+import type { ManagedStatus } from './managed-status.ts'
 import { certificateSourceSchema } from './secrets/source.ts'
 import { CERTIFICATE_CHARS_MAX, HOST_CHARS_MAX } from '../limits.ts'
 import { pairFault, pemFault } from './certificate-checks.ts'
@@ -29,7 +29,7 @@ const fieldsSchema = z.strictObject({
         .string()
         .max(HOST_CHARS_MAX)
         .refine(
-          (host) => NAME.test(host) || (isIPv6(host) && !host.includes('%')),
+          (host) => NAME.test(host) || parseAddress(host) !== null,
           'must be a host name, an IP address, or "*.x" for one label before x',
         ),
     )

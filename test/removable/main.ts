@@ -12,7 +12,7 @@ const PARTS = [
   'extensions/acme',
   'extensions/analytics',
   'extensions/importers',
-  'extensions/secret-stores',
+  'extensions/secrets',
 ]
 
 const wanted = process.argv

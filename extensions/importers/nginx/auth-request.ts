@@ -1,3 +1,4 @@
+import type { FindLocation } from './piece.ts'
 import type { PluginSet } from '../../../shared/plugins/schema.ts'
 import { isEditable } from '../parts/editable.ts'
 import { pluginIssue } from '../parts/plugin-issue.ts'
@@ -13,9 +14,6 @@ import { closest, holding, milliseconds, setting, type Scope } from './read/scop
 import { expand, textOf, type Run } from './values.ts'
 
 type Options = NonNullable<PluginSet['forward-auth']>
-
-/** Returns the location of a path, or of a name with `@`. */
-export type FindLocation = (path: string) => Location | undefined
 
 /** The longest timeout of `forward-auth`. */
 const TIMEOUT_MS_MAX = 30_000

@@ -6,7 +6,7 @@ import type { Location } from './paths/locations.ts'
 import type { Placed } from './paths/placement.ts'
 import type { Context } from './protection.ts'
 import type { NamedUpstream } from './upstreams.ts'
-import type { FindLocation } from './auth-request.ts'
+import type { Location } from './paths/locations.ts'
 import type { Scope } from './read/scope.ts'
 
 /** What a route does with its requests. */
@@ -21,6 +21,9 @@ export type Piece = WithLocation & {
   /** Routes for a second routing step, applied to the URL that `rewrite` produces. */
   readonly nested?: readonly Placed<Piece>[]
 }
+
+/** Returns the location of a path, or of a name with `@`. */
+export type FindLocation = (path: string) => Location | undefined
 
 /** Finds what serves an address after `rewrite … last`, `try_files` or `error_page`. */
 export type Search = {

@@ -1,7 +1,7 @@
 import { z } from 'zod'
 import { DESCRIPTION_CHARS_MAX, HOST_CHARS_MAX, SECRET_CHARS_MAX } from '../../limits.ts'
 import { labelsSchema } from '../common.ts'
-import type { ManagedStatus } from '../managed.ts'
+import type { ManagedStatus } from '../managed-status.ts'
 import { secretSourceSchema } from './source.ts'
 import { readSecretHost } from './secret-hosts.ts'
 

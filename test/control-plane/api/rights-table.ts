@@ -19,7 +19,7 @@ export const MAY: Readonly<Record<string, readonly Role[] | 'open'>> = {
         [`GET /v1/${plural}/{name}`, READERS],
       ]
       if (kind === 'Rollout') return []
-      if (kind === 'Purge' || kind === 'StagedChange') return reading
+      if (['Purge', 'StagedChange', 'AcmeAccount', 'AcmeOrder'].includes(kind)) return reading
       return [
         ...reading,
         [`PUT /v1/${plural}/{name}`, writers],
@@ -44,6 +44,8 @@ export const MAY: Readonly<Record<string, readonly Role[] | 'open'>> = {
   'POST /v1/rollouts/{id}/promote': WRITERS,
   'POST /v1/rollouts/{id}/abort': WRITERS,
   'GET /v1/certificate-status': READERS,
+  'GET /v1/secret-status': READERS,
+  'POST /v1/certificates/{name}/renew': WRITERS,
   'GET /v1/gateways': READERS,
   'GET /v1/targets': READERS,
   'DELETE /v1/gateways/{name}': ['admin'],

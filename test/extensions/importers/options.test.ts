@@ -94,7 +94,9 @@ test('nginx: clients get its pages whatever they accept', async () => {
 })
 
 test('nginx: a reply stays in its API, because in Defaults it would close all others', () => {
-  expect(defaultPlugins(imported(importNginx, 'server { root /var/www; }'))).toEqual([])
+  expect(
+    defaultPlugins(imported(importNginx, 'server { location / { fastcgi_pass 127.0.0.1:9000; } }')),
+  ).toEqual([])
 })
 
 test('OpenAPI: clients get the errors of Google, and an open operation stays open', async () => {

@@ -113,6 +113,8 @@ test('kinds declare whether they grant access, and where their secrets are', () 
     'Secret',
     'Certificate',
     'StagedChange',
+    'AcmeAccount',
+    'AcmeOrder',
   ])
 })
 

@@ -48,7 +48,7 @@ export const NODE: NodeExtension = {
   },
   start(api, { options }) {
     // The node has validated them against the table.
-    const { stores, refreshMs } = options['secretStores'] as SecretStoreOptions
+    const { stores, refreshMs } = options['secrets'] as SecretStoreOptions
     const sources = new Sources(stores, () => api.clock.monotonic())
     api.writeHooks.push(writeHook(api, sources))
     const refresher = new Refresher(api, sources, refreshMs)

@@ -24,8 +24,8 @@ export async function openStores(
   }
   for (const [name, text] of Object.entries({ ...files, 'stores.yaml': JSON.stringify(stores) }))
     await write(name, text)
-  const secretStores = { stores: join(cluster.dir, 'stores.yaml'), refreshMs: 100 }
-  await cluster.found(count, { auth: 'on', sealKeys: SEAL_KEYS, secretStores })
+  const secrets = { stores: join(cluster.dir, 'stores.yaml'), refreshMs: 100 }
+  await cluster.found(count, { auth: 'on', sealKeys: SEAL_KEYS, secrets })
   const admin = (line: string, json?: object) =>
     callAs(cluster.adminToken, cluster.url(0), line, { json })
   const stored = (name: string, kind: 'Secret' | 'Certificate' = 'Secret') => {

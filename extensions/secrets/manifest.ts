@@ -1,6 +1,6 @@
 /** Reads the Secrets and Certificates that have `from`, on the leader: from Vault or OpenBao, files, or the environment. */
-export const secretStores = {
-  name: 'secretStores',
+export const secrets = {
+  name: 'secrets',
   nodeOptions: async () => (await import('./options.ts')).SECRET_STORE_OPTIONS,
   node: async () => (await import('./node.ts')).NODE,
 } as const

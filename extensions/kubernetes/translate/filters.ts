@@ -4,8 +4,6 @@ import { Fault } from './output.ts'
 import { resolvePlugins, type Plugins } from './plugins.ts'
 import type { RouteContext } from './rules.ts'
 
-const ALL_METHODS = ['GET', 'HEAD', 'POST', 'PUT', 'PATCH', 'DELETE', 'OPTIONS']
-
 /** What the filters of a rule, or of one of its backends, amount to. */
 export type Filters = {
   readonly plugins: Plugins
@@ -77,7 +75,7 @@ function corsOf({ allowOrigins = [], allowMethods = [], allowHeaders = [], expos
   return {
     // With credentials, browsers need the origin itself. No origin matches the last one.
     origins: isAny ? [allowCredentials === true ? { regex: '.+' } : '*'] : allowOrigins.length > 0 ? allowOrigins : ['https://none.invalid'],
-    methods: allowMethods.includes('*') ? ALL_METHODS : allowMethods.length > 0 ? allowMethods : ['GET', 'HEAD', 'POST'],
+    methods: allowMethods.length > 0 ? allowMethods : ['GET', 'HEAD', 'POST'],
     headers: allowHeaders.includes('*') ? undefined : allowHeaders,
     exposed: exposesAll ? undefined : exposeHeaders,
     exposedOnly: !exposesAll,

@@ -6,13 +6,14 @@ import type { ControlClient } from './client.ts'
 /** Definitions that get their own warning. The rest are counted. */
 const WARNINGS_MAX = 10
 
-/** Warns about APIs and Streams whose groups have no gateway. Does nothing if the gateways cannot be listed. */
+/** Warns about APIs, Listeners and Streams whose groups have no gateway. Does nothing if the gateways cannot be listed. */
 export async function warnOfUnserved(
   { client, terminal }: { readonly client: ControlClient; readonly terminal: Terminal },
   definitions: readonly DefinitionInput[],
 ): Promise<void> {
   const served = definitions.flatMap(({ kind, name, spec }) => {
-    const isServed = kind === 'Stream' || (kind === 'Api' && spec.internal !== true)
+    const isServed =
+      kind === 'Listener' || kind === 'Stream' || (kind === 'Api' && spec.internal !== true)
     return isServed ? { title: `${kind}/${name}`, groups: spec.groups ?? [DEFAULT_GROUP] } : []
   })
   if (served.length === 0) return

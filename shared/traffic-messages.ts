@@ -91,6 +91,8 @@ export const TRAFFIC_MESSAGES = {
   'BAD_REQUEST.unsendable': 'the request cannot be forwarded',
   'MISDIRECTED_REQUEST.certificate':
     'this connection has no valid client certificate for this host: open a new connection for this host',
+  'MISDIRECTED_REQUEST.server-name':
+    'this connection was opened for another server name: open a new connection for this host',
   'MISDIRECTED_REQUEST.scheme':
     'the scheme of the request target differs from that of the connection',
   TARGET_LINE_TOO_LONG: ({ bytesMax }: Values<'bytesMax'>) =>

@@ -25,6 +25,7 @@ import { colours, type Colours } from '../../shared/command/colour.ts'
 import { DEFAULT_GROUP, GROUP_NAME } from '../../shared/groups.ts'
 import { runToEnd } from '../../shared/steps.ts'
 import { tableOfGroup } from '../../shared/routing/groups/group-table.ts'
+import { portOfUrl } from '../../shared/routing/listeners.ts'
 
 // The URL determines which of the call's two response types is returned.
 const EXPLAIN_REQUEST = { ...CONFIG.explain, response: routeExplanationSchema }
@@ -258,7 +259,12 @@ function hostOf(header: string | undefined): string | undefined {
 }
 
 function viewOf({ headers, ...request }: AskedRequest): ExplainedRequest {
-  return { ...request, atMs: Date.now(), header: (name) => headers.get(name) }
+  return {
+    ...request,
+    localPort: portOfUrl(request.url),
+    atMs: Date.now(),
+    header: (name) => headers.get(name),
+  }
 }
 
 type Matched = NonNullable<RouteExplanation['matched']>

@@ -48,6 +48,7 @@ export const GATEWAY_COMMANDS = [
         'http2',
         'status',
         'status-hosts',
+        'listener-ports',
         'stream-ports',
         'stream-host',
       ],

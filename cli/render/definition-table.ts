@@ -26,6 +26,10 @@ const COLUMNS: Readonly<Partial<Record<Kind, readonly Column[]>>> = {
     { head: 'TARGETS', cell: ({ spec }) => few(targetsOf(spec)) },
     { head: 'BALANCE', cell: ({ spec }) => textAt(spec, 'balance') || 'round-robin' },
   ],
+  Listener: [
+    { head: 'PORT', cell: ({ spec }) => numberAt(spec, 'port') },
+    { head: 'PROTOCOL', cell: ({ spec }) => textAt(spec, 'protocol') },
+  ],
   Stream: [
     { head: 'PORT', cell: ({ spec }) => numberAt(spec, 'port') },
     { head: 'SNI', cell: ({ spec }) => few(listAt(spec, 'sni').map(String)) || 'any' },

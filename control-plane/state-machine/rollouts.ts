@@ -287,7 +287,8 @@ function* affectedApis(
   changes: readonly StoredChange[],
   config: Config,
 ): Generator<undefined, string[] | null> {
-  if (changes.some(({ kind }) => ['Defaults', 'Plan', 'Certificate'].includes(kind))) return null
+  if (changes.some(({ kind }) => ['Defaults', 'Listener', 'Plan', 'Certificate'].includes(kind)))
+    return null
   const users = new Map<string, string[]>()
   for (const api of config.listOf('Api')) {
     for (const key of referencedKeys(api)) {

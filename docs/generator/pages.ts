@@ -240,6 +240,7 @@ export const EXAMPLES: Readonly<Partial<Record<Kind, Example>>> = {
       plugins: { 'key-auth': {} },
     },
   },
+  Listener: { name: 'partners', spec: { port: 8443, protocol: 'https' } },
   Stream: {
     name: 'postgres',
     spec: { port: 5432, upstream: { targets: [{ url: 'tcp://10.0.0.9:5432' }] } },

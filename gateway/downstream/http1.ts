@@ -101,18 +101,16 @@ export class Http1Listener {
   }
 
   /** Resolves with the port once the server accepts connections. */
-  async listen(address: ListenAddress): Promise<number> {
-    const port = await this.#port.open(address)
-    if (this.#tls !== null) this.#tls.port = port
-    return port
+  listen(address: ListenAddress): Promise<number> {
+    return this.#port.open(address)
   }
 
   /**
    * Stops accepting, and resolves when every connection is closed. Responses start to include `Connection: close` shortly after the
    * port closes. Clients reconnect immediately, and by then the other workers have closed the port too. Idle connections whose client
-   * was not told stay open for `quietMs`: a request may already be in flight.
+   * was not told stay open for `quietMs`: a request may already be in flight. `onPortClosed` is called when the port is free.
    */
-  async drain({ quietMs, drainMs }: DrainTimes): Promise<void> {
+  async drain({ quietMs, drainMs }: DrainTimes, onPortClosed?: () => void): Promise<void> {
     // The header keeps its longer time. With `timeout=1`, undici reconnects immediately, while the port is closing.
     this.#keepAlive.ms = Math.min(this.#keepAlive.ms, quietMs)
     const timers = [
@@ -124,7 +122,9 @@ export class Http1Listener {
       setTimeout(() => this.#closeAll(), drainMs + DRAIN_LAST_REPLY_MS),
     ]
     await this.#port.takeBacklog(quietMs / DRAIN_TELL_SHARE / 2)
-    await this.#port.close()
+    const closed = this.#port.close()
+    onPortClosed?.()
+    await closed
     for (const timer of timers) clearTimeout(timer)
   }
 

@@ -83,3 +83,20 @@ export class ListeningPort {
     return server
   }
 }
+
+/** The last operation that was queued for each port in this thread. */
+const QUEUES = new Map<number, Promise<unknown>>()
+
+/**
+ * Opens or closes a port after all earlier operations on it have finished. Otherwise a port that changes its protocol could be
+ * opened while its old sockets still accept connections.
+ */
+export function queueOnPort<T>(port: number, operation: () => Promise<T>): Promise<T> {
+  const result = (QUEUES.get(port) ?? Promise.resolve()).then(operation)
+  const onDone = (): void => {
+    if (QUEUES.get(port) === done) QUEUES.delete(port)
+  }
+  const done = result.then(onDone, onDone)
+  QUEUES.set(port, done)
+  return result
+}

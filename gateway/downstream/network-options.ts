@@ -33,6 +33,12 @@ export const NETWORK_OPTIONS = {
     default: 'on',
     description: 'whether clients may use HTTP/2: on both listeners, on none, or on one',
   },
+  listenerPorts: {
+    type: 'list',
+    max: 64,
+    parse: mustBe('a port or a range of ports, such as 8000-8999', parsePortRange),
+    description: 'ports that Listeners may use, such as 80,443,8000-8999; default none',
+  },
   streamPorts: {
     type: 'list',
     max: 64,
@@ -46,7 +52,7 @@ export const NETWORK_OPTIONS = {
       'an address or a host name',
       (host) => host.length <= HOST_CHARS_MAX && /^[\w.:-]+$/.test(host),
     ),
-    description: 'listen address for Stream ports',
+    description: 'listen address for the ports of Listeners and Streams',
   },
   statusHosts: {
     type: 'list',

@@ -1,19 +1,30 @@
 import type { DrainTimes, Http1Listener } from '../downstream/http1.ts'
 import type { Tunnels } from '../request/forward/tunnels.ts'
 
+/** How long a closing port leaves idle connections open: at most this long, and at most 1/DRAIN_QUIET_SHARE of its drain time. */
+const DRAIN_QUIET_MS_MAX = 1_000
+const DRAIN_QUIET_SHARE = 20
+
+/** The times for a drain that may take `drainMs`. */
+export function drainTimesOf(drainMs: number): DrainTimes {
+  return { quietMs: Math.min(DRAIN_QUIET_MS_MAX, drainMs / DRAIN_QUIET_SHARE), drainMs }
+}
+
 /** The listeners of a worker, and its tunnels. */
 export type Traffic = {
   readonly http: Http1Listener
   readonly https: Http1Listener | null
+  /** The ports of Listeners and Streams. */
+  readonly ports?: { drain(times: DrainTimes): Promise<void> }
   readonly tunnels: Tunnels
 }
 
 /** Stops accepting, and resolves when all connections are closed. Requests in progress are aborted after `drainMs`. */
 export async function drainTraffic(
-  { http, https, tunnels }: Traffic,
+  { http, https, ports, tunnels }: Traffic,
   times: DrainTimes,
 ): Promise<void> {
   const timer = setTimeout(() => tunnels.cutOff('GATEWAY_STOPPING'), times.drainMs)
-  await Promise.all([http.drain(times), https?.drain(times)])
+  await Promise.all([http.drain(times), https?.drain(times), ports?.drain(times)])
   clearTimeout(timer)
 }

@@ -31,17 +31,12 @@ import type { Address, GatewaySettings } from './options.ts'
 import { serviceFailure } from '../request/phases/service.ts'
 import { type Measured, sumTraffic } from '../../shared/protocols/rollout-protocol.ts'
 import type { MeasuredStep, RolloutEnd } from '../base/metrics/recent-traffic.ts'
+import { drainTimesOf } from './drain.ts'
 
 /** How long the status port waits for a worker's report on its targets. */
 const TARGETS_ASK_MS_MAX = 1_000
 /** How often the key for TLS session tickets changes. The previous key stays valid for the same time. */
 export const TICKET_KEY_MS = 12 * 3_600_000
-/**
- * How long a stopping gateway leaves idle connections open: at most this long, and at most 1/DRAIN_QUIET_SHARE of its
- * drain time.
- */
-const DRAIN_QUIET_MS_MAX = 1_000
-const DRAIN_QUIET_SHARE = 20
 /** How long a worker may take beyond the drain time before it is terminated. */
 const DRAIN_GRACE_MS = 3_000
 const WORKER_RESTART_MS_MIN = 50
@@ -86,7 +81,7 @@ export class WorkerPool {
   readonly #timers = new Set<NodeJS.Timeout>()
   /** 0 until the first worker has taken a free port. */
   #ports: Ports = { http: 0, https: null }
-  /** Shared by all workers, so that any of them accepts a ticket. Null without an https port. */
+  /** Shared by all workers, so that any of them accepts a ticket. Null if no port can use TLS. */
   readonly #ticketKeys: TicketKeyMaker | null
   readonly #redisTroubles: RedisTroubles
   #isShared = true
@@ -107,7 +102,8 @@ export class WorkerPool {
   constructor(parts: PoolDependencies) {
     this.#parts = parts
     this.#workers = parts.settings.workers
-    this.#ticketKeys = parts.settings.https === null ? null : new TicketKeyMaker(TICKET_KEY_MS)
+    const hasTls = parts.settings.https !== null || parts.settings.network.listenerPorts.length > 0
+    this.#ticketKeys = hasTls ? new TicketKeyMaker(TICKET_KEY_MS) : null
     this.#redisTroubles = new RedisTroubles(parts.alarms)
     this.metrics = makeMetrics(parts.settings.workers, parts.settings.metrics)
     const seed = [randomInt(2 ** 32), randomInt(2 ** 32)] as const
@@ -245,7 +241,7 @@ export class WorkerPool {
     if (this.#links.size === 0) return
     const { promise, resolve } = Promise.withResolvers<void>()
     this.#whenGone = resolve
-    const quietMs = Math.min(DRAIN_QUIET_MS_MAX, drainMs / DRAIN_QUIET_SHARE)
+    const { quietMs } = drainTimesOf(drainMs)
     for (const link of this.#links.values()) void this.#drain(link, quietMs)
     const telling = setTimeout(() => {
       this.#parts.logger.warn({ drainMs }, 'aborting requests in flight')

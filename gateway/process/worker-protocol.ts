@@ -37,9 +37,9 @@ export type WorkerStart = {
   /** Which request events a Webhook needs. */
   readonly events: Int32Array
   readonly denied: DenyList
-  /** Null: no https port. */
+  /** Null: no port can use TLS. */
   readonly tls: { readonly ticketKeys: TicketMemory } | null
-  /** Ports that Streams may not use. */
+  /** Ports that Listeners and Streams may not use. */
   readonly ownPorts: readonly number[]
 }
 
@@ -107,7 +107,7 @@ export type WorkerCalls = {
 
 /** The functions of the supervisor, which a worker calls. */
 export type SupervisorCalls = {
-  /** Confirms a step. Null: only the details have changed, because Stream ports were opened or failed to open. */
+  /** Confirms a step. Null: only the details have changed, because ports of Listeners or Streams were opened or failed to open. */
   applied(step: Applied | null, details: WorkerDetails): void
   /** Writes complete lines to the access log, and then returns their memory. */
   writeRecords(lines: Uint8Array<ArrayBuffer>, records: number): Promise<Uint8Array<ArrayBuffer>>

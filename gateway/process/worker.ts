@@ -43,7 +43,7 @@ import { RequestHold } from '../request/request-hold.ts'
 import { RequestIds } from '../request/request-id.ts'
 import type { RedisSettings } from '../callers/redis/redis-settings.ts'
 import { Secrets } from '../callers/secrets/secrets.ts'
-import { WorkerStreams } from './worker-streams.ts'
+import { WorkerPorts } from './worker-ports.ts'
 import { Tunnels } from '../request/forward/tunnels.ts'
 import { activeChecks } from '../upstream/health/health-checks.ts'
 import { Connections } from '../upstream/connections/connections.ts'
@@ -169,14 +169,15 @@ function makeWorker(host: Host, optional: Optional) {
     traffic: new RecentTraffic(now()),
   }
   const listeners = listenersOf(new Pipeline(live), live, deadlines, start)
-  const streams = new WorkerStreams({
+  const ports = new WorkerPorts({
     ...live,
+    ...listeners,
     start,
     guard,
     deadlines,
     onApplied: (...args) => tell('applied', ...args),
   })
-  const rest = { adopter, services, connections, listeners, streams, reportUsage }
+  const rest = { adopter, services, connections, listeners, ports, reportUsage }
   return { ...host, ...live, ...own, ...counting, ...rest }
 }
 
@@ -250,7 +251,7 @@ function runWorker(parts: Parts, code: Optional['pluginCode']): WorkerCalls {
   let drained: Promise<void> | null = null
   const stopLooking = alignedInterval(SERIES_LOOK_MS, () => {
     parts.metrics.look(parts.current)
-    parts.streams.lookAtSeries()
+    parts.ports.lookAtSeries()
   })
   return {
     change(step) {
@@ -292,8 +293,7 @@ function learnCounts(
 }
 
 function change(parts: Parts, message: Change, puts: readonly string[]): void {
-  const { adopter, consumers, current, routeDrain, metrics, secrets, services, streams, tls } =
-    parts
+  const { adopter, consumers, current, routeDrain, metrics, secrets, services, ports, tls } = parts
   if (message.consumers !== null) consumers.adopt(message.to.step, message.consumers)
   const closed = secrets.adopt(puts, message.deletes)
   services.onConfig(puts)
@@ -305,15 +305,15 @@ function change(parts: Parts, message: Change, puts: readonly string[]): void {
   metrics.configChanged(now(), current)
   if (changesRoutes(puts, message.deletes)) parts.traffic.routesChanged(now())
   routeDrain.look()
-  streams.adopt()
-  if (!message.isPartial) streams.applied(message.to, quarantined)
+  ports.adopt()
+  if (!message.isPartial) ports.applied(message.to, quarantined)
 }
 
 async function drain(parts: Parts, quietMs: number): Promise<void> {
   const { connections, limitStore, listeners, records, services } = parts
-  const { streams, tracer, tunnels, upstreams } = parts
+  const { ports, tracer, tunnels, upstreams } = parts
   const times = { quietMs, drainMs: parts.start.settings.drainMs }
-  await Promise.all([drainTraffic({ ...listeners, tunnels }, times), streams.drain()])
+  await drainTraffic({ ...listeners, ports, tunnels }, times)
   await services.close()
   upstreams.close()
   await connections.close()
@@ -327,7 +327,11 @@ function textsOf({ puts }: Change): readonly string[] {
   return puts instanceof Uint8Array ? linesOf(new Uint8Array(puts)) : puts
 }
 
-type Listeners = { readonly http: Http1Listener; readonly https: Http1Listener | null }
+type Listeners = {
+  readonly http: Http1Listener
+  readonly https: Http1Listener | null
+  readonly createListener: (protocol: 'http' | 'https') => Http1Listener
+}
 
 function listenersOf(
   { serve }: Pipeline,
@@ -359,12 +363,14 @@ function listenersOf(
     proxyProtocol: settings.network.proxyProtocol,
   }
   const http2 = http2DependenciesOf(settings.network.http2, metrics)
-  const https = tls === null ? null : new Http1Listener({ ...parts, tls, http2: http2.https })
-  return { http: new Http1Listener({ ...parts, http2: http2.http }), https }
+  const createListener: Listeners['createListener'] = (protocol) =>
+    new Http1Listener({ ...parts, tls: protocol === 'https' ? tls : null, http2: http2[protocol] })
+  const https = settings.https === null ? null : createListener('https')
+  return { http: createListener('http'), https, createListener }
 }
 
 async function listen(
-  { listeners, start, streams }: Parts,
+  { listeners, ports, start, tls }: Parts,
   addresses: Addresses,
   isShared: boolean,
 ): ReturnType<WorkerCalls['listen']> {
@@ -375,15 +381,16 @@ async function listen(
       addresses.https === null
         ? null
         : ((await https?.listen({ ...addresses.https, isShared })) ?? null)
-    const ports = { http: httpPort, https: httpsPort }
-    // A ready gateway also has its Stream ports open, so the gateway that had them before can now be stopped.
-    await streams.open(ports, isShared)
+    const own = { http: httpPort, https: httpsPort }
+    if (tls !== null) tls.port = httpsPort
+    // A ready gateway also has the ports of its Listeners and Streams open, so the gateway that had them before can now be stopped.
+    await ports.open(own, isShared)
     setImmediate(() => {
       flushCompileCache()
       // Collect garbage now. Later it would delay requests, so a thread leaves that to V8.
       if (start.settings.workers > 1) settleHeap(Infinity)
     })
-    return ports
+    return own
   } catch (error) {
     const code = error instanceof Error && 'code' in error ? String(error.code) : ''
     return { code, reason: describeError(error) }

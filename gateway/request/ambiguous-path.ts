@@ -42,7 +42,7 @@ export function refuseMethodOverride(
   { exchange, route }: RequestContext,
   { current: { table }, metrics }: SharedServices,
 ): Reply | undefined {
-  const { fields, host, path, query } = exchange
+  const { fields, host, localPort, path, query } = exchange
   const hasField = fields.hasAny(METHOD_OVERRIDES, OVERRIDE_SIZES)
   if (route === null || (!hasField && !MAY_NAME_METHOD.test(query))) return undefined
   const pairs = [...new URLSearchParams(query)]
@@ -54,7 +54,7 @@ export function refuseMethodOverride(
   if (methods.size > OVERRIDES_MAX) return AMBIGUOUS_METHOD
   const header = (name: string): string | undefined => exchange.header(name)
   for (const method of methods) {
-    const request = { method, host, path, query, header }
+    const request = { method, host, localPort, path, query, header }
     const matched = matchRoute(table, request)
     const others = matched === null ? [] : [matched, ...otherRoutes(table, request, route)]
     const stricter = others.filter((other) => isStricter(other, route, table))

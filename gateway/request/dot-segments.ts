@@ -78,12 +78,12 @@ export function allowsDots(
   const readings = new Set([request.path])
   for (const step of STEPS) for (const path of Array.from(readings)) readings.add(step(path))
   const depth = route.path.split('/').filter((segment) => segment !== '').length
-  const { method, host, query } = request
+  const { method, host, localPort, query } = request
   const header = (name: string): string | undefined => request.header(name)
   return [...readings].every((reading) => {
     const path = resolved(reading, depth)
     if (path === null) return false
-    const view = { method, host, path, query, header }
+    const view = { method, host, localPort, path, query, header }
     const isStricterThere = (other: CompiledRoute) => isStricter(other, route, table)
     return (
       matchRoute(table, view) === route && !otherRoutes(table, view, route).some(isStricterThere)

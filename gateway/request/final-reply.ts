@@ -75,7 +75,7 @@ function written(context: RequestContext, reply: Reply, services: SharedServices
     issues: reply.issues,
     requestId: context.requestId ?? '',
     baseUrl: `${exchange.isTls ? 'https' : 'http'}://${exchange.authority}`,
-    httpsUrl: httpsUrl(exchange, tls?.port ?? null),
+    httpsUrl: httpsUrl(exchange, tls?.redirectPort(route) ?? null),
   }
   const { body, message, cacheControl } = writeError(facts, format, errors)
   const bytes = Buffer.from(body)

@@ -9,6 +9,7 @@ import type { CompiledRoute } from '../../shared/routing/types.ts'
 import {
   bodyTooLarge,
   DOT_SEGMENT,
+  errorReply,
   NO_CONFIG,
   NO_TRACE,
   NOT_FOUND,
@@ -25,6 +26,8 @@ import type { RequestServices } from './services.ts'
 import { allowsDots, hasDotSegment } from './dot-segments.ts'
 import { refuseAmbiguousPath, refuseMethodOverride } from './ambiguous-path.ts'
 
+const OTHER_SERVER_NAME = errorReply('MISDIRECTED_REQUEST.server-name')
+
 /** Finds the route and its upstream in the current table: 404 NOT_FOUND, 503 NO_CONFIG, 400 AMBIGUOUS_PATH, 413 BODY_TOO_LARGE. */
 export function matchStage(context: RequestContext, services: RequestServices): StageResult {
   const { exchange } = context
@@ -38,6 +41,8 @@ export function matchStage(context: RequestContext, services: RequestServices): 
   if (exchange.method === 'TRACE') return NO_TRACE
   const challenge = services.challenges.replyTo(exchange.path)
   if (challenge !== undefined) return challenge
+  if (exchange.tls !== null && context.calledBy === null && services.tls?.isMisdirected(exchange))
+    return OTHER_SERVER_NAME
   const hasDots = hasDotSegment(exchange.path)
   if (!current.hasConfig) return hasDots ? refuseDots(context, services) : NO_CONFIG
   const { table } = current
@@ -100,13 +105,13 @@ function routeOfOptions(
   if (method === undefined || exchange.header('origin') === undefined) {
     return matchRoute(table, exchange)
   }
-  const { host, path, query } = exchange
+  const { host, localPort, path, query } = exchange
   const header = (name: string): string | undefined => exchange.header(name)
   const announced = (header('access-control-request-headers') ?? '').toLowerCase().split(/\s*,\s*/)
   const mayMeet = (name: string, candidate: CompiledRoute): boolean =>
     announced.includes(name) &&
     (plugins.of(candidate)?.allowsOrigin ?? []).some((allows) => allows(context))
-  const route = matchRoute(table, { method, host, path, query, header, mayMeet })
+  const route = matchRoute(table, { method, host, localPort, path, query, header, mayMeet })
   if (route === null || !plugins.of(route)?.allowsOrigin) return matchRoute(table, exchange)
   context.isPreflight = true
   return route
@@ -123,8 +128,8 @@ function isChosenByHeader(
     isRead = true
     return exchange.header(name)
   }
-  const { method, host, path, query } = exchange
-  matchRoute(table, { method, host, path, query, header })
+  const { method, host, localPort, path, query } = exchange
+  matchRoute(table, { method, host, localPort, path, query, header })
   const branches = route.traits.split?.branches ?? []
   return isRead || branches.some(({ cookies, headers }) => cookies.length + headers.length > 0)
 }
@@ -141,8 +146,15 @@ function allowsDestination(exchange: Exchange, route: CompiledRoute, table: Rout
   if (given === undefined) return true
   const [, scheme = '', authority, path] = DESTINATION.exec(given) ?? []
   if (path === undefined) return false
-  const { host, method } = exchange
-  const request = { method, host, path, query: '', header: (name: string) => exchange.header(name) }
+  const { host, localPort, method } = exchange
+  const request = {
+    method,
+    host,
+    localPort,
+    path,
+    query: '',
+    header: (name: string) => exchange.header(name),
+  }
   const other = matchRoute(table, request)
   if (other === null || other.api !== route.api) return false
   if (hasDotSegment(path) && !allowsDots(other, request, table)) return false

@@ -163,9 +163,9 @@ function removeConsoleCookies(fields: Fields): void {
 function secureStage(context: RequestContext, { tls }: RequestServices): StageResult {
   const { calledBy, exchange, route } = context
   if (!exchange.isTls && route?.traits.isHttpsOnly === true && exchange.host !== '') {
-    return httpsRedirect(exchange, tls?.port ?? null)
+    return httpsRedirect(exchange, tls?.redirectPort(route) ?? null)
   }
-  if (tls === null || calledBy !== null || !tls.certificates.requiresClient(exchange.host))
+  if (tls === null || calledBy !== null || !tls.certificates.requiresClient(exchange))
     return undefined
   return tls.certificates.clientOf(exchange) === null ? MISDIRECTED : undefined
 }

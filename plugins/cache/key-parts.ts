@@ -18,6 +18,7 @@ export function routesOf(context: RequestContext): string {
     key = `\n>${digest(JSON.stringify([api, traits.match, path, conditions])).slice(0, 16)}`
     ROUTE_KEYS.set(route, key)
   }
+  if (route.traits.ports !== null) key += `:${context.exchange.localPort}`
   return calledBy === null ? key : key + routesOf(calledBy)
 }
 

@@ -16,9 +16,9 @@ const NO_HOST = errorReply('HTTPS_REQUIRED')
 
 /** Requires TLS for all requests. During a transition, only for new or missing credentials. */
 export const compile: CompilePlugin<typeof declaration> = ({ action, from }, { tls }) => {
-  const refuse = ({ exchange }: RequestContext): Reply => {
+  const refuse = ({ exchange, route }: RequestContext): Reply => {
     if (exchange.host === '') return NO_HOST
-    const port = tls?.port ?? null
+    const port = tls?.redirectPort(route) ?? null
     return action === 'redirect' ? httpsRedirect(exchange, port) : refusal(exchange, port)
   }
   if (from === undefined) {

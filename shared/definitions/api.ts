@@ -16,6 +16,7 @@ import {
   methodsSchema,
   millisecondsSchema,
   servingGroupsSchema,
+  servingPortsSchema,
 } from './common.ts'
 import { headerNameSchema } from './key-source.ts'
 import { patternSchema } from './pattern.ts'
@@ -258,6 +259,9 @@ export const apiSpecSchema = z
         'Host names. `.example.com` is example.com and everything below it, `*.example.com` only what is below. Omitted: ' +
           'any host.',
       ),
+    ports: servingPortsSchema.describe(
+      'Serve this API only on these ports of a gateway: those of Listeners, --http or --https. Omitted: all ports.',
+    ),
     routes: z
       .array(routeSchema)
       .min(1)
@@ -299,6 +303,10 @@ export const apiSpecSchema = z
   })
   .refine(({ internal, hosts }) => internal !== true || hosts === undefined, {
     path: ['hosts'],
+    message: 'is for APIs that clients reach, but this one is `internal`',
+  })
+  .refine(({ internal, ports }) => internal !== true || ports === undefined, {
+    path: ['ports'],
     message: 'is for APIs that clients reach, but this one is `internal`',
   })
   .refine(({ internal, https }) => internal !== true || https === undefined, {

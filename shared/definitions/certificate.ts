@@ -7,7 +7,7 @@ import { certificateSourceSchema } from './secrets/source.ts'
 import { CERTIFICATE_CHARS_MAX, HOST_CHARS_MAX } from '../limits.ts'
 import { pairFault, pemFault } from './certificate-checks.ts'
 import { secretSchema } from './secrets/secret.ts'
-import { servingGroupsSchema } from './common.ts'
+import { servingGroupsSchema, servingPortsSchema } from './common.ts'
 
 /** Hosts of one Certificate. @limit Definitions */
 const HOSTS_PER_CERTIFICATE_MAX = 256
@@ -39,6 +39,9 @@ const fieldsSchema = z.strictObject({
     .describe(
       'Host names that use this certificate. Required with `acme` and `from`. Omitted: those in the certificate.',
     ),
+  ports: servingPortsSchema.describe(
+    'Use this certificate, and apply its `clients`, only on these ports of a gateway. Omitted: all ports.',
+  ),
   certificate: pemSchema
     .optional()
     .describe('The certificate, followed by its intermediate certificates, as PEM.'),

@@ -56,10 +56,24 @@ export const groupsSchema = z
     'must not list other groups with "*", which already means all groups',
   )
 
-/** The `groups` field of an API, Stream or Certificate. */
+/** The `groups` field of an API, Listener, Stream or Certificate. */
 export const servingGroupsSchema = groupsSchema
   .optional()
   .describe('The gateway groups that serve it. ["*"]: all groups. Omitted: [default].')
+
+/** Ports in `ports` of one API or Certificate. @limit Definitions */
+const SERVING_PORTS_MAX = 256
+
+/** A TCP port. */
+export const portSchema = z.int().min(1).max(65_535)
+
+/** The `ports` field of an API or Certificate. */
+export const servingPortsSchema = z
+  .array(portSchema)
+  .min(1)
+  .max(SERVING_PORTS_MAX)
+  .refine((ports) => new Set(ports).size === ports.length, 'lists a port twice')
+  .optional()
 
 const LABEL = '[A-Za-z0-9_]([A-Za-z0-9_-]{0,61}[A-Za-z0-9_])?'
 const HOST = new RegExp(`^(\\*?\\.)?${LABEL}(\\.${LABEL})*$`)

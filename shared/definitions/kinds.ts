@@ -6,6 +6,7 @@ import type { ApiSpec } from './api.ts'
 import type { CertificateSpec } from './certificate.ts'
 import type { DefaultsSpec } from './defaults.ts'
 import type { ConsumerSpec } from './consumers/consumer.ts'
+import type { ListenerSpec } from './listener.ts'
 import type { PlanSpec } from './consumers/plan.ts'
 import type { PurgeSpec } from './purge.ts'
 import type { RolloutSpec, StagedChangeSpec } from './rollout.ts'
@@ -79,6 +80,10 @@ export const KINDS = {
   Api: {
     plural: 'apis',
     summary: 'Hosts and routes that gateways serve, and where their requests go.',
+  },
+  Listener: {
+    plural: 'listeners',
+    summary: 'An HTTP or HTTPS port that gateways open and close without a restart.',
   },
   Stream: {
     plural: 'streams',
@@ -167,6 +172,7 @@ export type DefinitionInput =
   | Named<'Defaults', DefaultsSpec>
   | Named<'Api', ApiSpec>
   | Named<'Upstream', UpstreamSpec>
+  | Named<'Listener', ListenerSpec>
   | Named<'Stream', StreamSpec>
   | Named<'Plan', PlanSpec>
   | Named<'Consumer', ConsumerSpec>

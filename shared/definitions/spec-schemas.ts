@@ -4,6 +4,7 @@ import { apiSpecSchema } from './api.ts'
 import { certificateSpecSchema } from './certificate.ts'
 import { consumerSpecSchema } from './consumers/consumer.ts'
 import { defaultsSpecSchema } from './defaults.ts'
+import { listenerSpecSchema } from './listener.ts'
 import { planSpecSchema } from './consumers/plan.ts'
 import { purgeSpecSchema } from './purge.ts'
 import { secretSpecSchema } from './secrets/secret.ts'
@@ -20,6 +21,7 @@ export const SPEC_SCHEMAS: Readonly<Record<Kind, z.ZodType>> = {
   Upstream: namedUpstreamSchema,
   Defaults: defaultsSpecSchema,
   Api: apiSpecSchema,
+  Listener: listenerSpecSchema,
   Stream: streamSpecSchema,
   Plan: planSpecSchema,
   Consumer: consumerSpecSchema,

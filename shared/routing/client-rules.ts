@@ -1,4 +1,5 @@
 import { hostsOfCertificate } from '../definitions/certificate-hosts.ts'
+import type { CertificateSpec } from '../definitions/certificate.ts'
 import type { Definition } from '../definitions/kinds.ts'
 import type { CompileIssue } from './types.ts'
 import { DEFAULT_GROUP, hasGroup } from '../groups.ts'
@@ -41,7 +42,7 @@ export function wildcardOf(host: string): string {
 
 /**
  * Reports Certificates that would silently disable client authentication: their `clients` differ from those of another one for the
- * same group and host, or they take a host from a wildcard that requires client certificates. `kept` are the stored Certificates that stay as
+ * same group, port and host, or they take a host from a wildcard that requires client certificates. `kept` are the stored Certificates that stay as
  * they are. Conflicts among them are not reported, so that they do not block other writes.
  */
 export function clientRuleIssues(
@@ -51,16 +52,29 @@ export function clientRuleIssues(
   const all = [...kept, ...written].filter((each) => each.kind === 'Certificate')
   if (all.every(({ spec }) => spec.clients === undefined)) return []
   const groups = new Set(all.flatMap(({ spec }) => spec.groups ?? DEFAULT_GROUP))
-  const issues = [...groups].flatMap((group) =>
-    issuesInGroup(
-      all.filter(({ spec }) => hasGroup(spec.groups, group)),
-      written,
-    ),
-  )
+  const issues = [...groups].flatMap((group) => {
+    const inGroup = all.filter(({ spec }) => hasGroup(spec.groups, group))
+    return [...byPort(inGroup).values()].flatMap((onPort) => issuesOnPort(onPort, written))
+  })
   return [...new Map(issues.map((issue) => [issue.name, issue])).values()]
 }
 
-function issuesInGroup(
+/** Represents all ports that no Certificate lists. */
+export const OTHER_PORTS = 0
+
+/** The Certificates that apply to each listed port, and to OTHER_PORTS, in their given order. */
+export function byPort<T extends { readonly spec: Pick<CertificateSpec, 'ports'> }>(
+  all: readonly T[],
+): ReadonlyMap<number, readonly T[]> {
+  const ports = new Set([OTHER_PORTS, ...all.flatMap(({ spec }) => spec.ports ?? [])])
+  return new Map(
+    ports
+      .values()
+      .map((port) => [port, all.filter(({ spec }) => spec.ports?.includes(port) ?? true)]),
+  )
+}
+
+function issuesOnPort(
   all: readonly Extract<Definition, { kind: 'Certificate' }>[],
   written: readonly Definition[],
 ): readonly CompileIssue[] {

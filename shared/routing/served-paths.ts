@@ -36,6 +36,10 @@ export function outsideOf(definition: DefinitionInput, served: ServedPaths): rea
   switch (definition.kind) {
     case 'Api':
       return outsideOfApi(definition.spec, served)
+    case 'Listener': {
+      const message = `would open a port for all hosts, but this token may serve only ${served.text}`
+      return [{ path: 'spec.port', message }]
+    }
     case 'Stream': {
       const { sni } = definition.spec
       if (sni === undefined) return [required('spec.sni', served)]

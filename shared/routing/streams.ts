@@ -149,7 +149,7 @@ export function matchStream(port: StreamPort, serverName: string | null): Compil
 }
 
 /** Yields the patterns that match a name, the most specific first, in the same order as for APIs. */
-export function* patternsOf(serverName: string | null): Generator<string> {
+export function* patternsOf(serverName: string | null): Generator<string, undefined> {
   if (serverName !== null) {
     yield serverName
     yield `.${serverName}`

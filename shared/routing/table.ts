@@ -16,6 +16,7 @@ export const EMPTY_TABLE: RoutingTable = {
   apis: null,
   upstreams: null,
   users: null,
+  listeners: new Map(),
   streams: new Map(),
   plans: new Map(),
   pending: null,

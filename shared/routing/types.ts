@@ -19,6 +19,8 @@ export type RequestView = {
   readonly host: string
   readonly path: string
   readonly query: string
+  /** The port of the gateway that the request arrived on. Undefined: unknown, so `ports` of APIs are ignored. */
+  readonly localPort?: number | undefined
   /** Returns a header by lower-case name. Several of the same name are joined by `, `. */
   header(name: string): string | undefined
   /** For CORS preflights, which list headers without their values: whether a route's condition on this header counts as met. */
@@ -262,6 +264,8 @@ export type CompiledRoute = {
 /** A route's settings other than its path, upstream and plugins. Routes with equal settings share one object, even across APIs. */
 export type RouteSettings = {
   readonly match: Match
+  /** The ports of a gateway on which the route is served. Null: all. */
+  readonly ports: readonly number[] | null
   /** Null: all requests go to `upstreamKey`. Otherwise `upstreamKey` is one of several. */
   readonly split: CompiledSplit | null
   readonly mirror: CompiledMirror | null
@@ -306,7 +310,7 @@ export type OwnPlugins = {
 }
 
 /** Kinds that affect routing. */
-type RoutingKind = 'Defaults' | 'Api' | 'Upstream' | 'Stream' | 'Plan'
+type RoutingKind = 'Defaults' | 'Api' | 'Upstream' | 'Listener' | 'Stream' | 'Plan'
 
 /** A change to a definition of one of these kinds. */
 export type RoutingChange =

@@ -21,6 +21,7 @@ import { seenBy, seenByName, type Sees } from './shown.ts'
 import { runInSlices } from '../../../shared/process/slices.ts'
 import { Issues } from '../input.ts'
 import { definitionKey } from '../../../shared/changes.ts'
+import { portOfUrl } from '../../../shared/routing/listeners.ts'
 
 /** `GET /v1/explain`: the route that a request would match, or the Stream for a connection, and why the next candidates do not match. */
 export const EXPLAIN_CALL = localCall(CONFIG.explain, async ({ api, request, query }) => {
@@ -143,6 +144,7 @@ export function readView({
   return {
     method: method.toUpperCase(),
     host: authority.toLowerCase().replace(/\.?(:\d*)?$/, ''),
+    localPort: portOfUrl(url),
     path: parts?.[2] ?? '/',
     query: parts?.[3] ?? '',
     header: (name) => headers.get(name),

@@ -113,6 +113,8 @@ async function authorize({ api, request }: TestCall, view: RequestView, group: s
   const found = state.get('Api', matched?.api ?? '')
   const mayChange =
     found?.kind === 'Api' &&
+    // Only the gateway knows the port of the request. Another API may match on it.
+    found.spec.ports === undefined &&
     seenByName(api, request)('Api', found.name) &&
     (groups === undefined || (groupsOf(found) ?? []).every((each) => hasGroup(groups, each))) &&
     (scope?.hosts === undefined || outsideOf(found, readPlaces(scope.hosts)).length === 0)

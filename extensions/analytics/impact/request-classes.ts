@@ -135,6 +135,11 @@ class Probe implements RequestView {
     return ''
   }
 
+  get localPort(): undefined {
+    this.isAsked = true
+    return undefined
+  }
+
   header(): undefined {
     this.isAsked = true
   }

@@ -8,7 +8,7 @@ import type { ImportedDefinition } from '../source.ts'
 import { importedYaml } from '../yaml.ts'
 
 /** These kinds would send data to other systems, or open ports. */
-const LEFT_OUT = ['Sink', 'Stream', 'Webhook']
+const LEFT_OUT = ['Listener', 'Sink', 'Stream', 'Webhook']
 const START_MS_MAX = 30_000
 const LOOK_MS = 20
 

@@ -4,12 +4,10 @@ import { STREAM_CONNECTIONS_MAX } from '../../../shared/limits.ts'
 import { streamPort, type CompiledStream } from '../../../shared/routing/streams.ts'
 import type { CompiledUpstream, Quarantined } from '../../../shared/routing/types.ts'
 import type { Networks } from '../../../shared/addresses/networks.ts'
-import { whyNotOpen, type PortRules } from './port-rules.ts'
+import { queueOnPort } from '../listening-port.ts'
+import { PORT_RETRY_MS, whyNotOpen, type PortRules } from './port-rules.ts'
 import { StreamConnection, type StreamConnectionDependencies } from './stream-connection.ts'
 import { StreamListener, type Arrival } from './stream-listener.ts'
-
-/** How often to retry ports that could not be opened. */
-const STREAM_RETRY_MS = 1_000
 
 export type StreamPortsDependencies = StreamConnectionDependencies & {
   readonly host: string
@@ -68,6 +66,11 @@ export class StreamPorts {
         connection.drain(this.#dependencies.drainMs, 'ROUTE_REMOVED')
     }
     this.#reconcile()
+  }
+
+  /** Whether a Stream has this port open, or is opening it. */
+  has(port: number): boolean {
+    return this.#listeners.has(port)
   }
 
   /** Whether every port was tried. */
@@ -158,7 +161,8 @@ export class StreamPorts {
       onRefused: (code) => metrics.failed(null, code),
     })
     this.#listeners.set(port, listener)
-    listener.listen({ host, port, isShared: this.#isShared ?? false }).then(
+    const address = { host, port, isShared: this.#isShared ?? false }
+    queueOnPort(port, () => listener.listen(address)).then(
       () => this.#onOpened(port, listener),
       (error: unknown) => this.#onFailed(port, listener, error),
     )
@@ -183,13 +187,13 @@ export class StreamPorts {
     this.#retry ??= setTimeout(() => {
       this.#retry = null
       this.#reconcile()
-    }, STREAM_RETRY_MS).unref()
+    }, PORT_RETRY_MS).unref()
     if (isChanged) this.#dependencies.onSettled()
   }
 
   #close(port: number, listener: StreamListener): void {
     this.#listeners.delete(port)
-    void listener.close()
+    void queueOnPort(port, () => listener.close())
   }
 
   #take({ socket, stream, endpoints, serverName }: Arrival): void {

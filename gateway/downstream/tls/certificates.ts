@@ -2,9 +2,11 @@ import { createHash, X509Certificate } from 'node:crypto'
 import { isIP } from 'node:net'
 import { createServer, type Server, type TLSSocket } from 'node:tls'
 import {
+  byPort,
   clientRulesText,
   DEFAULT_HOST,
   differingClients,
+  OTHER_PORTS,
   servedHosts,
   wildcardOf,
 } from '../../../shared/routing/client-rules.ts'
@@ -38,7 +40,7 @@ export type ShownCertificate = {
 }
 
 /** The parts of a request that decide whether its client certificate is valid. */
-type CertifiedRequest = Pick<Exchange, 'host' | 'tls'>
+type CertifiedRequest = Pick<Exchange, 'host' | 'localPort' | 'tls'>
 
 /** From the most lenient to the strictest. */
 const MODES = ['none', 'ask', 'require'] as const
@@ -65,14 +67,19 @@ type Entry = {
   shown: (ShownCertificate & { readonly entries: readonly Entry[] })[]
 }
 
-/** The Certificates of one host, which have the same `clients`. The one that is valid longest comes first. */
+/** The Certificates of one host, which have the same `clients`. Those with `ports` come first, then the one that is valid longest. */
 type Group = [Entry, ...Entry[]]
+
+/** The Certificates of one port, by host. */
+type Hosts = ReadonlyMap<string, Group>
+
+const NO_HOSTS: Hosts = new Map()
 
 /** Hosts that share a Certificate may pair it with different ones. */
 const COMBINATIONS_MAX = 16
 
 /**
- * The Certificates of a worker, by host. A new one is used from the next handshake on. Sessions can be resumed across
+ * The Certificates of a worker, by port and host. A new one is used from the next handshake on. Sessions can be resumed across
  * renewals. They cannot be resumed with another Certificate, or after the rules for client certificates changed.
  */
 export class Certificates {
@@ -86,14 +93,14 @@ export class Certificates {
   readonly #unusable = new Map<string, Quarantined>()
   readonly #epochMs: () => number
   readonly #fallback: Entry | null
-  #byHost = new Map<string, Group>()
+  #byPort: ReadonlyMap<number, Hosts> = new Map()
   #challenges: ReadonlyMap<string, Server> = new Map()
   /** Certificates that are ignored for a host, because their `clients` differ from another one's. */
   #conflicts: readonly Quarantined[] = []
   /** Whether any host requires a client certificate. */
   #requiresAny = false
-  /** An IP address that has a Certificate. Null: there is none. */
-  #someAddress: string | null = null
+  /** An IP address that has a Certificate, for the ports that have one. */
+  readonly #someAddress = new WeakMap<Hosts, string>()
 
   constructor(parts: {
     readonly keys: SealKeys
@@ -137,15 +144,15 @@ export class Certificates {
    * Returns the certificates for a handshake: those of the host, else the default ones, else null. Of each key type, it selects the
    * one that is valid now and expires last.
    */
-  find(serverName: string | null): ShownCertificate | null {
-    const group = this.#groupOf(serverName ?? DEFAULT_HOST)
+  find(serverName: string | null, port: number): ShownCertificate | null {
+    const group = this.#groupOf(serverName ?? DEFAULT_HOST, port)
     if (group === undefined) return this.#fallback && this.#shown([this.#fallback])
     const nowMs = this.#epochMs()
     const isValid = (entry: Entry): boolean =>
       entry.validFromMs <= nowMs && nowMs <= entry.validToMs
     const valid = group.some(isValid)
       ? group.filter(isValid)
-      : this.#wildcardsOf(serverName ?? '').filter(
+      : this.#wildcardsOf(serverName ?? '', port).filter(
           (entry) => isValid(entry) && entry.rules === group[0].rules,
         )
     const [first = group[0], ...others] = valid.filter(
@@ -163,24 +170,25 @@ export class Certificates {
    * Like `find`, for a client that calls an IP address and therefore sends no server name (RFC 6066 3). Behind NAT, the address
    * of the listener is not the one that it called. So without a default, any Certificate for an address is better than none.
    */
-  findByAddress(localAddress: string): ShownCertificate | null {
+  findByAddress(localAddress: string, port: number): ShownCertificate | null {
     const address = localAddress.replace(/^::ffff:/, '')
-    if (this.#byHost.has(address)) return this.find(address)
-    return this.find(this.#byHost.has(DEFAULT_HOST) ? null : this.#someAddress)
+    const hosts = this.#hostsOn(port)
+    if (hosts.has(address)) return this.find(address, port)
+    return this.find(hosts.has(DEFAULT_HOST) ? null : (this.#someAddress.get(hosts) ?? null), port)
   }
 
-  /** Whether this host requires a client certificate. */
-  requiresClient(host: string): boolean {
-    return this.#requiresAny && this.#groupOf(host)?.[0].mode === 'require'
+  /** Whether the host of a request requires a client certificate on its port. */
+  requiresClient({ host, localPort }: CertifiedRequest): boolean {
+    return this.#requiresAny && this.#groupOf(host, localPort)?.[0].mode === 'require'
   }
 
   /**
    * Returns the client certificate of a request, if it is valid now for the request's host. One connection may carry requests
    * for several hosts, and may outlive the certificate or the trust in its authority.
    */
-  clientOf({ host, tls }: CertifiedRequest): TlsFacts['client'] {
+  clientOf({ host, localPort, tls }: CertifiedRequest): TlsFacts['client'] {
     if (tls === null || tls.client === null || tls.client.validToMs < this.#epochMs()) return null
-    const group = this.#groupOf(host)
+    const group = this.#groupOf(host, localPort)
     if (group === undefined || !isFor(group, host, tls)) return null
     return group[0].authorities?.trust(tls.client) === true ? tls.client : null
   }
@@ -190,21 +198,25 @@ export class Certificates {
    * for another host and this host asks for a certificate.
    */
   needsOwnHandshake(request: CertifiedRequest): boolean {
-    const { host, tls } = request
+    const { host, localPort, tls } = request
     if (tls === null) return false
     if (tls.client !== null) return this.clientOf(request) === null
-    const group = this.#groupOf(host)
+    const group = this.#groupOf(host, localPort)
     return group !== undefined && group[0].mode !== 'none' && !isFor(group, host, tls)
   }
 
-  #groupOf(named: string): Group | undefined {
+  #hostsOn(port: number): Hosts {
+    return this.#byPort.get(port) ?? this.#byPort.get(OTHER_PORTS) ?? NO_HOSTS
+  }
+
+  #groupOf(named: string, port: number): Group | undefined {
     const host = withoutDot(named)
-    const hosts = this.#byHost
+    const hosts = this.#hostsOn(port)
     return hosts.get(host) ?? hosts.get(wildcardOf(host)) ?? hosts.get(DEFAULT_HOST)
   }
 
-  #wildcardsOf(host: string): readonly Entry[] {
-    return this.#byHost.get(wildcardOf(withoutDot(host))) ?? []
+  #wildcardsOf(host: string, port: number): readonly Entry[] {
+    return this.#hostsOn(port).get(wildcardOf(withoutDot(host))) ?? []
   }
 
   #put(text: string): void {
@@ -334,20 +346,32 @@ export class Certificates {
     const entries = Array.from(this.#entries.values()).toSorted(
       (a, b) =>
         MODES.indexOf(b.mode) - MODES.indexOf(a.mode) ||
+        Number(a.spec.ports === undefined) - Number(b.spec.ports === undefined) ||
         b.validToMs - a.validToMs ||
         (a.name < b.name ? -1 : 1),
     )
     const conflicts = new Map<string, Quarantined>()
-    this.#byHost = new Map()
+    this.#byPort = new Map(
+      byPort(entries)
+        .entries()
+        .map(([port, here]) => [port, this.#indexPort(here, conflicts)]),
+    )
+    this.#challenges = new Map(entries.flatMap(({ challenges }) => [...challenges]))
+    this.#conflicts = [...conflicts.values()]
+    this.#requiresAny = entries.some(({ mode }) => mode === 'require')
+  }
+
+  #indexPort(entries: readonly Entry[], conflicts: Map<string, Quarantined>): Hosts {
+    const byHost = new Map<string, Group>()
     for (const entry of entries) {
       for (const host of entry.hosts) {
         // Many certificates list an address incidentally. Only an explicit `hosts` entry may override a default that requires client
         // certificates.
         const isIncidental =
           isIP(host) !== 0 && entry.spec.hosts === undefined && entry.mode !== 'require'
-        if (isIncidental && this.#byHost.get(DEFAULT_HOST)?.[0].mode === 'require') continue
-        const group = this.#byHost.get(host)
-        if (group === undefined) this.#byHost.set(host, [entry])
+        if (isIncidental && byHost.get(DEFAULT_HOST)?.[0].mode === 'require') continue
+        const group = byHost.get(host)
+        if (group === undefined) byHost.set(host, [entry])
         else if (group[0].rules === entry.rules) group.push(entry)
         else {
           const reason = `spec.clients: ${differingClients(group[0].name, host)}`
@@ -355,10 +379,9 @@ export class Certificates {
         }
       }
     }
-    this.#someAddress = [...this.#byHost.keys()].find((host) => isIP(host) !== 0) ?? null
-    this.#challenges = new Map(entries.flatMap(({ challenges }) => [...challenges]))
-    this.#conflicts = [...conflicts.values()]
-    this.#requiresAny = entries.some(({ mode }) => mode === 'require')
+    const address = byHost.keys().find((host) => isIP(host) !== 0)
+    if (address !== undefined) this.#someAddress.set(byHost, address)
+    return byHost
   }
 }
 

@@ -5,7 +5,9 @@ import type { CounterSink } from '../../base/metrics/counters.ts'
 import type { Socket } from 'node:net'
 import type { TLSSocket } from 'node:tls'
 import type { SealKeys } from '../../../shared/definitions/secrets/seal.ts'
-import type { TlsFacts } from '../../http/exchange.ts'
+import { patternsOf } from '../../../shared/routing/streams.ts'
+import type { CompiledRoute } from '../../../shared/routing/types.ts'
+import type { Exchange, TlsFacts } from '../../http/exchange.ts'
 import { clientFactsOf } from './authorities.ts'
 import { TLS_HANDSHAKE_MS_MAX, Certificates, type ShownCertificate } from './certificates.ts'
 import { readClientHello } from './client-hello.ts'
@@ -43,8 +45,10 @@ const UNRECOGNIZED_NAME = Buffer.from([21, 3, 3, 0, 2, 2, 112])
  */
 export class TlsAcceptor {
   readonly certificates: Certificates
-  /** The port of the listener, 0 before it listens. */
-  port = 0
+  /** The port of `--https`. Null if there is none, or before it is open. */
+  port: number | null = null
+  /** The open ports of https Listeners, each with its `serverNames` in lower case. */
+  listeners: ReadonlyMap<number, ReadonlySet<string>> = new Map()
   readonly #counts: CounterSink
   readonly #epochMs: () => number
   readonly #warn: AcceptorHost['warn']
@@ -68,6 +72,29 @@ export class TlsAcceptor {
       onSecure: (socket) => this.#onSecure(socket),
       onFailure: (socket, error) => this.#onFailure(socket, error),
     })
+  }
+
+  /**
+   * The https port for redirects of a route: that of `--https`, else 443, else the lowest. Ports that serve the route come first.
+   * Null: none is open.
+   */
+  redirectPort(route: CompiledRoute | null): number | null {
+    const defined = [...this.listeners.keys()].sort(
+      (a, b) => Number(b === 443) - Number(a === 443) || a - b,
+    )
+    const open = this.port === null ? defined : [this.port, ...defined]
+    return open.find((port) => route?.traits.ports?.includes(port)) ?? open[0] ?? null
+  }
+
+  /** Whether the host of a request belongs to another of the Listener's `serverNames` than its connection (RFC 9110 15.5.20). */
+  isMisdirected({ host, localPort, tls }: Exchange): boolean {
+    if (tls === null || tls.serverName === host) return false
+    const names = this.listeners.get(localPort)
+    if (names === undefined || names.size === 0) return false
+    const patternOf = (name: string | null) =>
+      patternsOf(name?.replace(/\.$/, '') ?? null).find((pattern) => names.has(pattern))
+    const wanted = patternOf(host)
+    return wanted !== undefined && wanted !== patternOf(tls.serverName)
   }
 
   /** Waits for the ClientHello, then starts the handshake. Closes the connection if either fails. */
@@ -109,8 +136,8 @@ export class TlsAcceptor {
       }
       const found =
         hello.serverName === null
-          ? this.certificates.findByAddress(socket.localAddress ?? '')
-          : this.certificates.find(hello.serverName)
+          ? this.certificates.findByAddress(socket.localAddress ?? '', socket.localPort ?? 0)
+          : this.certificates.find(hello.serverName, socket.localPort ?? 0)
       if (found === null) {
         this.#logFailure(
           { client, serverName: hello.serverName },

@@ -19,7 +19,7 @@ import type { AffinityMemory } from '../../base/affinity-key.ts'
 import type { Calls, ServiceLink, SupervisorHost, SupervisorPart, WorkerEvents } from './service.ts'
 import type { ClientCertificateFacts, Exchange } from '../../http/exchange.ts'
 import type { Subrequest, Subresponse } from '../forward/subrequest.ts'
-import type { CompiledUpstream } from '../../../shared/routing/types.ts'
+import type { CompiledRoute, CompiledUpstream } from '../../../shared/routing/types.ts'
 import { definitionKey } from '../../../shared/changes.ts'
 import { upstreamOf } from '../../../shared/routing/table.ts'
 
@@ -35,7 +35,7 @@ export type SharedServices = {
   readonly random: Random
   /** Null: the gateway sheds no load. */
   readonly shedding: Shedding | null
-  /** Null: there is no https port. */
+  /** Null: there is no https port, and Listeners cannot open one. */
   readonly tls: TlsServices | null
   /** Logs a warning, at most once per hour for the same fields. */
   readonly warn: (fields: object, message: string) => void
@@ -44,12 +44,13 @@ export type SharedServices = {
 /** The properties of the https port that requests need. */
 type TlsServices = {
   readonly certificates: {
-    requiresClient(host: string): boolean
+    requiresClient(exchange: Exchange): boolean
     clientOf(exchange: Exchange): ClientCertificateFacts | null
     needsOwnHandshake(exchange: Exchange): boolean
   }
-  /** For redirects. */
-  readonly port: number
+  /** The https port for redirects of a route. Null: none is open. */
+  redirectPort(route: CompiledRoute | null): number | null
+  isMisdirected(exchange: Exchange): boolean
 }
 
 /** The services that a worker provides to plugins. */

@@ -2,16 +2,21 @@ import { refusalOf, REFUSING } from '../../../plugins/list.ts'
 import { DEFAULTS_KEY } from '../../changes.ts'
 import { QUARANTINE_REASON_CHARS_MAX } from '../../limits.ts'
 import { adoptStreams, streamsUsing } from './apply-streams.ts'
-import { compileNamedUpstream, lastOfEach, missingUpstreams, unfitUpstreams } from './apply.ts'
+import {
+  isSelfContained,
+  lastOfEach,
+  missingUpstreams,
+  putSelfContained,
+  unfitUpstreams,
+} from './apply.ts'
 import { issuesOfReturnPaths } from './return-paths.ts'
 import {
   compileDefaults,
   NO_DEFAULTS,
   pluginsOf,
   type CompiledDefaults,
-  type DefaultsDefinition,
 } from './compile-defaults.ts'
-import { compileApi, type ApiDefinition, type UpstreamDefinition } from './compile-api.ts'
+import { compileApi } from './compile-api.ts'
 import {
   apiOf,
   isHeld,
@@ -87,7 +92,15 @@ export function* adoptInSteps(
   }
 }
 
-const PHASES = ['Plan', 'put Upstream', 'Defaults', 'Api', 'Stream', 'delete Upstream'] as const
+const PHASES = [
+  'Listener',
+  'Plan',
+  'put Upstream',
+  'Defaults',
+  'Api',
+  'Stream',
+  'delete Upstream',
+] as const
 
 type Phase = (typeof PHASES)[number]
 
@@ -96,17 +109,17 @@ function phaseOf(change: RoutingChange): Phase {
   return kind === 'Upstream' ? `${change.op} Upstream` : kind
 }
 
-type PlanDefinition = Extract<Definition, { kind: 'Plan' }>
+type OneByOneKind = 'Api' | 'Upstream' | 'Listener' | 'Plan' | 'Defaults'
 
 /** All changes except those to Streams, which are applied together. */
 type OneByOne =
   | {
       readonly op: 'put'
-      readonly definition: ApiDefinition | UpstreamDefinition | PlanDefinition | DefaultsDefinition
+      readonly definition: Extract<Definition, { kind: OneByOneKind }>
     }
   | {
       readonly op: 'delete'
-      readonly kind: 'Api' | 'Upstream' | 'Plan' | 'Defaults'
+      readonly kind: OneByOneKind
       readonly name: string
     }
 
@@ -124,6 +137,10 @@ function* adoptOne(
   if (change.op === 'delete') {
     if (change.kind === 'Api') {
       draft.replaceApi(change.name, null)
+      return null
+    }
+    if (change.kind === 'Listener') {
+      draft.replaceListener(change.name, null)
       return null
     }
     if (change.kind === 'Plan') {
@@ -145,12 +162,8 @@ function* adoptOne(
     return null
   }
   const { definition } = change
-  if (definition.kind === 'Plan') {
-    draft.replacePlan(definition.name, definition.spec)
-    return null
-  }
-  if (definition.kind === 'Upstream') {
-    draft.replaceUpstream(key, compileNamedUpstream(definition, table))
+  if (isSelfContained(definition)) {
+    putSelfContained(draft, definition)
     return null
   }
   if (definition.kind === 'Defaults') {

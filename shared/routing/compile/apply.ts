@@ -33,6 +33,7 @@ import {
 import { NOT_FOR_APIS, tcpTargetAt } from './tcp-targets.ts'
 import { upstreamsOfPlugins } from './plugin-rules.ts'
 import { shareGroup } from '../../groups.ts'
+import { portConflicts, sharePort } from '../listeners.ts'
 
 /**
  * The table after a transaction, or every reason to refuse it. `upstreamsChanged` has the keys that were added, changed
@@ -81,12 +82,8 @@ export function* applyInSteps(
       streams.push(name)
       continue
     }
-    if (definition.kind === 'Plan') {
-      draft.replacePlan(definition.name, definition.spec)
-      continue
-    }
-    if (definition.kind === 'Upstream') {
-      draft.replaceUpstream(key, compileNamedUpstream(definition, table))
+    if (isSelfContained(definition)) {
+      putSelfContained(draft, definition)
       continue
     }
     if (definition.kind === 'Defaults') {
@@ -117,11 +114,30 @@ export function* applyInSteps(
   issues.push(...missingForDefaults(draft.table, latest))
   issues.push(...unfitForApis(draft.table, latest))
   issues.push(...issuesOfStreams(draft.table, streams))
+  if (streams.length > 0 || draft.table.listeners !== table.listeners)
+    issues.push(...portConflicts(draft.table, (...id) => latest.has(definitionKey(...id))))
   issues.push(...neededUpstreams(draft.table, latest))
   issues.push(...issuesOfCalls(draft.table, latest))
   issues.push(...(yield* unreachableRoutes(draft.table, draft.sharingPath)))
   if (issues.length > 0) return { ok: false, issues }
   return { ok: true, table: draft.finish(), upstreamsChanged: draft.upstreamsChanged }
+}
+
+type SelfContained = Extract<Definition, { kind: 'Listener' | 'Plan' | 'Upstream' }>
+
+/** Whether a definition always compiles, and refers to no others. */
+export function isSelfContained(definition: Definition): definition is SelfContained {
+  const { kind } = definition
+  return kind === 'Listener' || kind === 'Plan' || kind === 'Upstream'
+}
+
+/** Adds or replaces such a definition. */
+export function putSelfContained(draft: TableDraft, definition: SelfContained): void {
+  const { kind, name } = definition
+  if (kind === 'Listener') draft.replaceListener(name, definition)
+  else if (kind === 'Plan') draft.replacePlan(name, definition.spec)
+  else
+    draft.replaceUpstream(definitionKey(kind, name), compileNamedUpstream(definition, draft.table))
 }
 
 function takeAway(
@@ -131,6 +147,7 @@ function takeAway(
 ): void {
   if (kind === 'Api') draft.replaceApi(name, null)
   else if (kind === 'Stream') draft.replaceStream(name, null)
+  else if (kind === 'Listener') draft.replaceListener(name, null)
   else if (kind === 'Plan') draft.replacePlan(name, null)
   else if (kind === 'Defaults') draft.replaceDefaults(NO_DEFAULTS)
   else draft.replaceUpstream(key, null)
@@ -148,7 +165,7 @@ export function lastOfEach(
 /** Other kinds, such as Token, do not affect routing. */
 function isRouting(change: DefinitionChange): change is RoutingChange {
   const { kind } = change.op === 'put' ? change.definition : change
-  return ['Api', 'Upstream', 'Defaults', 'Stream', 'Plan'].includes(kind)
+  return ['Api', 'Upstream', 'Defaults', 'Listener', 'Stream', 'Plan'].includes(kind)
 }
 
 /** The key of the definition that a change concerns. */
@@ -159,7 +176,7 @@ function changeKey(change: DefinitionChange): string {
 }
 
 /** Compiles a named Upstream. Returns the object in the table if the spec is the same. */
-export function compileNamedUpstream(
+function compileNamedUpstream(
   { name, spec }: UpstreamDefinition,
   table: RoutingTable,
 ): CompiledUpstream {
@@ -266,7 +283,7 @@ function neededUpstreams(
 }
 
 /**
- * Finds routes that can never match, because another route with the same group, host and path matches all their requests. Also finds duplicate
+ * Finds routes that can never match, because another route with the same group, port, host and path matches all their requests. Also finds duplicate
  * default versions, which would never receive an unversioned request. Compares only pairs with a route of `newcomers`, because all
  * others were checked before. Yields after each newcomer, like `applyInSteps`.
  */
@@ -290,6 +307,7 @@ function* unreachableRoutes(
     for (const other of neighboursOf(pathsOf(table.hosts, host), route)) {
       if (other === route || (other.api !== route.api && !shareGroup(groups, groupsOf(other))))
         continue
+      if (!sharePort(route.traits.ports, other.traits.ports)) continue
       if (takesAllOf(other, route)) note({ later: route, first: other, host })
       else if (takesAllOf(route, other)) note({ later: other, first: route, host })
       else if (areSameDefault(route, other)) {

@@ -190,11 +190,12 @@ const ANY_HOSTS: readonly HostPattern[] = [ANY_HOST]
 
 function settingsOf(definition: ApiDefinition, before: CompiledApi | undefined): ApiSettings {
   const { name, spec } = definition
-  const { ambiguousPaths, errors, https, records, upstream, version } = spec
+  const { ambiguousPaths, errors, https, ports, records, upstream, version } = spec
   const isPlain =
     ambiguousPaths === undefined &&
     errors === undefined &&
     https === undefined &&
+    ports === undefined &&
     records === undefined &&
     version === undefined
   return {
@@ -205,6 +206,7 @@ function settingsOf(definition: ApiDefinition, before: CompiledApi | undefined):
         : upstream === undefined
           ? null
           : definitionKey('Api', name),
+    ports: ports ?? null,
     recordSample: records?.sample ?? null,
     isHttpsOnly: https === 'redirect',
     ambiguousPaths: ambiguousPaths ?? 'refuse',
@@ -230,6 +232,7 @@ function reused(
     old.traits.recordSample === (route.records?.sample ?? api.recordSample) &&
     old.traits.isHttpsOnly === api.isHttpsOnly &&
     old.traits.ambiguousPaths === (route.ambiguousPaths ?? api.ambiguousPaths) &&
+    sameJson(old.traits.ports, api.ports) &&
     old.ownPlugins === ownPlugins &&
     old.traits.ownErrors === api.ownErrors &&
     sameJson(before.definition.spec.version, api.version) &&

@@ -21,6 +21,7 @@ export type ApiSettings = {
   readonly name: string
   /** Null: the API has no upstream. */
   readonly upstreamKey: string | null
+  readonly ports: readonly number[] | null
   readonly recordSample: number | null
   readonly isHttpsOnly: boolean
   readonly ambiguousPaths: AmbiguousPaths
@@ -99,6 +100,7 @@ function compileTraits(
   const { version } = api
   return {
     match: spec.match ?? 'prefix',
+    ports: api.ports,
     end: compiledPath.end,
     regex: compiledPath.regex,
     methods: spec.methods === undefined ? null : withHead(spec.methods),

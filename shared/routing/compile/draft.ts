@@ -20,6 +20,7 @@ import { compareText } from '../match/routes.ts'
 import { sameJson } from '../same-json.ts'
 import type { CompiledStream } from '../streams.ts'
 import type { CompiledUpstream, RoutingChange } from '../types.ts'
+import type { ListenerDefinition } from '../listeners.ts'
 
 /** A quarantined change, and what it waits for. */
 export type Pending = {
@@ -50,6 +51,8 @@ export type RoutingTable = {
   readonly upstreams: HashMap<CompiledUpstream>
   /** By name of an Upstream, or by key of an internal API. */
   readonly users: HashMap<Users>
+  /** By name. The map is replaced when a Listener changes, and only then. */
+  readonly listeners: ReadonlyMap<string, ListenerDefinition>
   /** By name. */
   readonly streams: ReadonlyMap<string, CompiledStream>
   /** By name. The map is replaced when a Plan changes, and only then. */
@@ -136,6 +139,8 @@ export class TableDraft {
   readonly #table: Mutable<RoutingTable>
   /** Null until a Stream changes. */
   #streams: Map<string, CompiledStream> | null = null
+  /** Null until a Listener changes. */
+  #listeners: Map<string, ListenerDefinition> | null = null
   /** Null until a Plan changes. */
   #plans: Map<string, PlanSpec> | null = null
 
@@ -222,6 +227,16 @@ export class TableDraft {
     const key = definitionKey('Stream', name)
     this.#changedKeys.push(key)
     if (after?.inline?.isWatched === true) this.#watchedKeys.push(key)
+  }
+
+  /** Replaces a Listener, or removes it if `after` is null. */
+  replaceListener(name: string, after: ListenerDefinition | null): void {
+    const table = this.#table
+    table.definitionCount += count(after) - count(table.listeners.get(name) ?? null)
+    this.#listeners ??= new Map(table.listeners)
+    table.listeners = this.#listeners
+    if (after === null) this.#listeners.delete(name)
+    else this.#listeners.set(name, after)
   }
 
   /** Replaces a Plan, or removes it if `after` is null. */

@@ -18,9 +18,12 @@ export function* tableOfGroup(
   const streams = new Map(
     table.streams.entries().filter(([, { definition }]) => hasGroup(definition.spec.groups, group)),
   )
-  if (own.length === apis.length) return { ...table, streams }
+  const listeners = new Map(
+    table.listeners.entries().filter(([, { spec }]) => hasGroup(spec.groups, group)),
+  )
+  if (own.length === apis.length) return { ...table, listeners, streams }
   const { defaults, upstreams, plans } = table
-  const draft = new TableDraft({ ...EMPTY_TABLE, defaults, upstreams, plans, streams })
+  const draft = new TableDraft({ ...EMPTY_TABLE, defaults, upstreams, plans, listeners, streams })
   for (const api of own) {
     draft.replaceApi(api.definition.name, api)
     yield

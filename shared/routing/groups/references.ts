@@ -36,7 +36,8 @@ export function selects({ apis, labels }: ApiSelector, api: DefinitionInput): bo
 export function groupsOf({ kind, spec }: DefinitionInput): readonly string[] | null {
   if (kind === 'StagedChange' || (kind === 'Rollout' && spec.state === 'running'))
     return spec.groups
-  if (kind !== 'Api' && kind !== 'Stream' && kind !== 'Certificate') return null
+  if (kind !== 'Api' && kind !== 'Listener' && kind !== 'Stream' && kind !== 'Certificate')
+    return null
   if (kind === 'Api' && spec.internal === true) return spec.groups ?? null
   return spec.groups ?? [DEFAULT_GROUP]
 }

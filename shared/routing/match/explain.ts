@@ -29,7 +29,7 @@ import { isStricter, otherRoutes } from './other-readings.ts'
 import { explainPattern, matchesAnyValue, matchesPattern } from './predicates.ts'
 import { queryValues } from './query-parameters.ts'
 import type { RouteEntry } from './route-entry.ts'
-import { compareRoutes, explainOrder } from './routes.ts'
+import { acceptsPort, compareRoutes, explainOrder } from './routes.ts'
 import { hostsOf, levelsOf, type HostIndex } from './host-index.ts'
 import { routesAt, routesIn, type PathIndex, type Slot } from './path-index.ts'
 
@@ -106,7 +106,7 @@ export function* explainInSteps(
 }
 
 /**
- * Returns the routes that a request may match if its headers and query are unknown, in the order in which they are tried. The last one
+ * Returns the routes that a request may match if its port, headers and query are unknown, in the order in which they are tried. The last one
  * has no such conditions, or is null for no route.
  */
 export function possibleRoutes(
@@ -116,10 +116,10 @@ export function possibleRoutes(
   const walk = walkOf(request)
   const routes: RouteEntry[] = []
   for (const { route, at } of candidatesOf(table.hosts, walk)) {
-    const { methods, headers, query } = route.traits
+    const { methods, headers, ports, query } = route.traits
     if (!acceptsRest(route, walk, at) || methods?.includes(request.method) === false) continue
     routes.push(route)
-    if (headers.length + query.length === 0) return routes
+    if (headers.length + query.length === 0 && ports === null) return routes
   }
   return [...routes, null]
 }
@@ -176,6 +176,8 @@ function described({ route, host }: Candidate, reason: string): ExplainedCandida
 /** Returns why the candidate does not match, or null if it does. */
 function whyNot({ route, at }: Candidate, walk: Walk): string | null {
   const { request } = walk
+  if (!acceptsPort(route, request))
+    return `port ${request.localPort} is not ${route.traits.ports?.join(' or ')}`
   if (!acceptsRest(route, walk, at)) return `path ${request.path} does not match`
   if (route.traits.methods !== null && !route.traits.methods.includes(request.method)) {
     return `method ${request.method} is not ${route.traits.methods.join(' or ')}`

@@ -54,8 +54,14 @@ export function explainOrder(winner: RouteEntry, loser: RouteEntry): string {
   return `equally specific, and route ${winner.at} comes first by the text of its path and conditions`
 }
 
-/** Whether a request has the method, headers and query parameters that the route requires. */
+/** Whether the route is served on the port of a request. Ports are not a condition: they do not affect the order of routes. */
+export function acceptsPort({ traits: { ports } }: RouteEntry, request: RequestView): boolean {
+  return ports === null || request.localPort === undefined || ports.includes(request.localPort)
+}
+
+/** Whether a request has the port, method, headers and query parameters that the route requires. */
 export function acceptsRequest(route: RouteEntry, request: RequestView): boolean {
+  if (!acceptsPort(route, request)) return false
   if (route.predicateCount === 0) return true
   if (route.traits.methods !== null && !route.traits.methods.includes(request.method)) return false
   for (const { name, pattern } of route.traits.headers) {

@@ -321,6 +321,7 @@ export async function startImpatientWorker(
   if (definitions.length > 0) adopt(...definitions)
   const port = await listener.listen({ host: '127.0.0.1', port: 0, isShared: false })
   const httpsPort = (await https?.listen({ host: '127.0.0.1', port: 0, isShared: false })) ?? null
+  if (tls !== null) tls.port = httpsPort
   return {
     port,
     httpsPort,

@@ -10,26 +10,34 @@ import type { Recorder } from '../request/records/recorder.ts'
 import type { LiveUpstreams } from '../upstream/live-upstreams.ts'
 import type { Applied, Ports, WorkerStart, SupervisorCalls } from './worker-protocol.ts'
 import { StreamPorts } from '../downstream/streams/stream-ports.ts'
+import type { DrainTimes } from '../downstream/http1.ts'
+import { ListenerPorts, type ListenerPortsDependencies } from '../downstream/listener-ports.ts'
+import { drainTimesOf } from './drain.ts'
 
-/** The dependencies of a worker's Streams. */
-export type WorkerStreamsDependencies = {
+/** The dependencies of a worker's Listeners and Streams. */
+export type WorkerPortsDependencies = {
   readonly start: WorkerStart
   readonly current: CurrentTable
   readonly upstreams: LiveUpstreams
   readonly guard: TargetGuard
   readonly deadlines: Deadlines
   readonly records: Recorder
+  readonly tls: ListenerPortsDependencies['tls']
+  readonly createListener: ListenerPortsDependencies['createListener']
   readonly onApplied: SupervisorCalls['applied']
 }
 
 /**
- * The Streams of a worker thread, and their reports to the supervisor. A config step is reported as applied only when every port was
+ * The Listeners and Streams of a worker thread, and their reports to the supervisor. A config step is reported as applied only when every port was
  * tried. So a client that waits for the step can rely on the ports, or is told why one is closed.
  */
-export class WorkerStreams {
-  readonly #dependencies: WorkerStreamsDependencies
+export class WorkerPorts {
+  readonly #dependencies: WorkerPortsDependencies
   readonly #metrics: StreamMetrics
-  readonly #ports: StreamPorts
+  readonly #streams: StreamPorts
+  readonly #listeners: ListenerPorts
+  /** The ports that the Streams of the current table request. */
+  #streamPorts: ReadonlySet<number> = new Set()
   readonly #own: Set<number>
   /** The applied step that is not reported yet. */
   #untold: Applied | null = null
@@ -37,31 +45,44 @@ export class WorkerStreams {
   /** Definitions that are quarantined for other reasons. */
   #quarantined: readonly Quarantined[] = []
 
-  constructor(dependencies: WorkerStreamsDependencies) {
+  constructor(dependencies: WorkerPortsDependencies) {
     const { start, current, upstreams, guard, deadlines, records } = dependencies
     const { metrics, index } = start
     const { network, drainMs } = start.settings
     this.#dependencies = dependencies
     this.#metrics = new StreamMetrics(metrics, index)
     this.#own = new Set(start.ownPorts)
-    this.#ports = new StreamPorts({
+    this.#streams = new StreamPorts({
       deadlines,
       upstreams,
       guard,
       metrics: this.#metrics,
       record: (record, ms) => records.addConnection(record, ms),
       host: network.streamHost,
-      rules: { allowed: network.streamPorts, own: this.#own },
+      rules: { flag: '--stream-ports', allowed: network.streamPorts, own: this.#own },
       trusted: trustedProxiesOf(network)?.networks ?? null,
       drainMs,
       revision: () => current.revision,
       upstreamOf: (key) => upstreamOf(current.table, key),
+      onSettled: () => {
+        // A Stream that has moved releases its old port only now.
+        this.#listeners.adopt(current.table.listeners)
+        this.#onPortsTried()
+      },
+    })
+    this.#listeners = new ListenerPorts({
+      host: network.streamHost,
+      rules: { flag: '--listener-ports', allowed: network.listenerPorts, own: this.#own },
+      drainTimes: drainTimesOf(drainMs),
+      tls: dependencies.tls,
+      createListener: dependencies.createListener,
+      isStreamPort: (port) => this.#streamPorts.has(port) || this.#streams.has(port),
       onSettled: () => this.#onPortsTried(),
     })
   }
 
   /**
-   * Call this when the worker listens on its own ports. Opens the ports of the Streams, and resolves once each was
+   * Call this when the worker listens on its own ports. Opens the ports of the Listeners and Streams, and resolves once each was
    * tried.
    */
   async open({ http, https }: Ports, isShared: boolean): Promise<void> {
@@ -69,15 +90,20 @@ export class WorkerStreams {
     if (https !== null) this.#own.add(https)
     const { promise, resolve } = Promise.withResolvers<void>()
     this.#whenTried = resolve
-    this.#ports.open(isShared)
-    if (!this.#ports.isSettled) await promise
+    this.#streams.open(isShared)
+    this.#listeners.open(isShared)
+    if (!this.#isSettled) await promise
     this.#whenTried = null
   }
 
   /** The routing table was swapped. */
   adopt(): void {
-    const { streams } = this.#dependencies.current.table
-    this.#ports.adopt(streams)
+    const { listeners, streams } = this.#dependencies.current.table
+    this.#streamPorts = new Set(streams.values().map(({ port }) => port))
+    // Ports move in both directions: Listeners first release those that Streams need, then take those that Streams released.
+    this.#listeners.adopt(listeners)
+    this.#streams.adopt(streams)
+    this.#listeners.adopt(listeners)
     this.#metrics.configChanged(this.#dependencies.deadlines.now(), (name) => streams.has(name))
   }
 
@@ -91,22 +117,31 @@ export class WorkerStreams {
   applied(step: Applied, quarantined: readonly Quarantined[]): void {
     this.#quarantined = quarantined
     this.#untold = step
-    if (this.#ports.isSettled) this.#tell()
+    if (this.#isSettled) this.#tell()
   }
 
-  drain(): Promise<void> {
-    return this.#ports.drain()
+  /** Stops accepting, and resolves when every connection is closed. */
+  async drain(times: DrainTimes): Promise<void> {
+    await Promise.all([this.#listeners.drain(times), this.#streams.drain()])
+  }
+
+  get #isSettled(): boolean {
+    return this.#streams.isSettled && this.#listeners.isSettled
   }
 
   #onPortsTried(): void {
-    if (!this.#ports.isSettled) return
+    if (!this.#isSettled) return
     this.#whenTried?.()
     this.#tell()
   }
 
   #tell(): void {
     const { current, onApplied } = this.#dependencies
-    const quarantined = [...this.#quarantined, ...this.#ports.quarantined].slice(0, QUARANTINED_MAX)
+    const quarantined = [
+      ...this.#quarantined,
+      ...this.#listeners.quarantined,
+      ...this.#streams.quarantined,
+    ].slice(0, QUARANTINED_MAX)
     const details = { routes: current.table.routeCount, quarantined }
     const step = this.#untold
     this.#untold = null

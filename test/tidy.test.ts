@@ -198,6 +198,7 @@ const PURE = [
   'gateway/request/forward/',
   'gateway/request/records/',
   'gateway/upstream/discovery/endpoint-list.ts',
+  'gateway/upstream/discovery/endpoint-slices.ts',
   'gateway/upstream/discovery/known-endpoints.ts',
   'gateway/upstream/dns/dns-answer.ts',
   'gateway/upstream/balance.ts',

@@ -73,7 +73,13 @@ export const GATEWAY_COMMANDS = [
         'client-target-bytes',
       ],
       'Rate limits and overload': ['limit-counters', 'redis', 'redis-answer-ms', 'shed-late-ms'],
-      'What definitions may access': ['deny-targets', 'allow-files', 'files', 'aws-hosts'],
+      'What definitions may access': [
+        'deny-targets',
+        'allow-files',
+        'files',
+        'aws-hosts',
+        'kubeconfig',
+      ],
       'Access log': [
         'access-log',
         'access-log-format',

@@ -1,4 +1,4 @@
-import { readFileSync } from 'node:fs'
+import { existsSync, readFileSync } from 'node:fs'
 import { availableParallelism } from 'node:os'
 import { deniedNetworks } from '../../shared/addresses/denied-targets.ts'
 import type { SealKeys } from '../../shared/definitions/secrets/seal.ts'
@@ -112,6 +112,12 @@ const OWN_OPTIONS = {
     flag: 'definitions',
     type: 'text',
     description: 'serve definitions from this file or folder, without a control plane',
+  },
+  kubeconfig: {
+    type: 'text',
+    parse: mustBe('a kubeconfig file that exists', (file) => existsSync(file)),
+    description:
+      'kubeconfig file for Upstreams with discover.kubernetes; default the service account of the pod',
   },
   readyCheck: {
     type: 'text',

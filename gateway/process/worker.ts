@@ -133,7 +133,12 @@ function makeWorker(host: Host, optional: Optional) {
   const guard = new TargetGuard(start.denied, (denial) => log('warn', denial, TARGET_DENIED))
   const connections = new Connections(deadlines, guard)
   const random = new Random(randomInt(2 ** 32))
-  const upstreams = liveUpstreams(connections, guard, random, warn)
+  const upstreams = liveUpstreams(
+    connections,
+    { guard, kubeconfig: settings.kubeconfig },
+    random,
+    warn,
+  )
   const current = new CurrentTable()
   const adopter = new TableAdopter(current, upstreams)
   const consumers = new Consumers(start.consumerStore)
@@ -448,12 +453,13 @@ function after(ms: number, run: () => void): () => void {
 
 function liveUpstreams(
   connections: Connections,
-  guard: TargetGuard,
+  { guard, kubeconfig }: { readonly guard: TargetGuard; readonly kubeconfig: string | null },
   random: Random,
   warn: SupervisorCalls['warn'],
 ): LiveUpstreams {
   const watchTargets = activeChecks({ probe: targetProbe(guard), now, random })
-  const discover: Discover = (options, onChange) => new Discovery(options, { guard, now, onChange })
+  const discover: Discover = (options, onChange) =>
+    new Discovery(options, { guard, kubeconfig, now, onChange })
   return new LiveUpstreams(connections, {
     random,
     now,

@@ -9,10 +9,11 @@ import { Breaker } from './breaker.ts'
 import { RetryBudget } from './retry-budget.ts'
 import { Selector, type HealthCandidate } from './selector.ts'
 import { LONG_AGO, newTargetState } from './target-state.ts'
-import type {
-  UpstreamConnection,
-  UpstreamConnections,
-  UpstreamFailure,
+import {
+  TIMED_OUT,
+  type UpstreamConnection,
+  type UpstreamConnections,
+  type UpstreamFailure,
 } from './connections/upstream-connection.ts'
 
 /** Runtime state of one target of one upstream. `state` survives every config change that keeps the target. */
@@ -138,6 +139,11 @@ export class LiveUpstreams {
     return newest
   }
 
+  /** Whether discovery has changed the targets of an upstream that a request holds, while its definition stayed the same. */
+  isRetargeted(held: LiveUpstream): boolean {
+    return held.isRetired && this.#live.get(held.compiled.key)?.compiled === held.compiled
+  }
+
   /** Whether the upstream was built. If not, a change does not concern it. */
   has(key: string): boolean {
     return this.#live.has(key)
@@ -154,12 +160,13 @@ export class LiveUpstreams {
 
   /** Keeps the last failure of a target for the status page, and reports it from time to time. */
   noteFailure(
-    { compiled }: LiveUpstream,
+    { compiled, discovery }: LiveUpstream,
     from: LiveTarget | null,
     { code, detail: reason }: Pick<UpstreamFailure, 'detail'> & Partial<UpstreamFailure>,
   ): void {
     // A request that cannot be sent says nothing about the target.
     if (code === 'BAD_REQUEST' || from === null) return
+    if (code === 'UPSTREAM_UNREACHABLE' || reason === TIMED_OUT.connect) discovery?.refresh()
     const { state, target } = from
     const nowMs = this.#dependencies.now()
     state.lastFailure = { epochMs: Date.now(), reason }
@@ -277,6 +284,11 @@ function targetsOf(
   const endpoints = discovery?.endpoints ?? []
   if (discovery === null || endpoints.length === 0) return compiled.targets
   return endpoints.map((endpoint) => discoveredTarget(endpoint, discovery.options.isTls))
+}
+
+/** Returns the targets of `live` that are the same as `earlier` ones, which may belong to a version that it replaced. */
+export function sameTargets(live: LiveUpstream, earlier: readonly LiveTarget[]): LiveTarget[] {
+  return earlier.map((old) => live.targets.find(({ state }) => state === old.state) ?? old)
 }
 
 /** The target's token in the sticky cookie. It is the same on every gateway and does not reveal the address. */

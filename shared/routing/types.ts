@@ -124,8 +124,20 @@ export type KeySource = {
 }
 
 /** How to discover the targets of an upstream, and how to connect to them. */
-export type DiscoveryOptions = {
-  readonly isTls: boolean
+export type DiscoveryOptions = { readonly isTls: boolean } & (
+  | PollingOptions
+  | ({ readonly type: 'kubernetes' } & ServiceOptions)
+)
+
+/** A port of a Kubernetes Service. */
+export type ServiceOptions = {
+  readonly namespace: string
+  readonly service: string
+  /** Its name. Null: the unnamed port, or the only one. */
+  readonly port: string | null
+}
+
+type PollingOptions = {
   readonly portDefault: number
   /** Shortest time between two lookups. It is the polling interval if the source has no TTL. */
   readonly ttlMsMin: number

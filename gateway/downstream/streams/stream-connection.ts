@@ -15,7 +15,12 @@ import { REFUSED } from '../../upstream/breaker.ts'
 import { failureOf } from '../../upstream/connections/dial.ts'
 import { TIMED_OUT, type UpstreamFailure } from '../../upstream/connections/upstream-connection.ts'
 import { usualReason } from '../../../shared/traffic-messages.ts'
-import type { LiveTarget, LiveUpstream, LiveUpstreams } from '../../upstream/live-upstreams.ts'
+import {
+  sameTargets,
+  type LiveTarget,
+  type LiveUpstream,
+  type LiveUpstreams,
+} from '../../upstream/live-upstreams.ts'
 import { callBegan, callEnded } from '../../upstream/target-state.ts'
 
 const CONNECT_TIMEOUT: UpstreamFailure = {
@@ -150,7 +155,11 @@ export class StreamConnection implements SpliceOwner {
   #attempt(): void {
     const { endpoints, upstream } = this.#taken
     const nowMs = this.#dependencies.deadlines.now()
-    const target = this.#live.selector.choose(endpoints.source.address, this.#tried, nowMs)
+    const { upstreams } = this.#dependencies
+    // A retry must not go to a target that was removed since the first attempt.
+    if (upstreams.isRetargeted(this.#live)) this.#live = upstreams.renew(this.#live)
+    const tried = sameTargets(this.#live, this.#tried)
+    const target = this.#live.selector.choose(endpoints.source.address, tried, nowMs)
     if (target === null) {
       const { discovery } = this.#live
       if (discovery?.mayWait === true) this.#awaitTargets(discovery)

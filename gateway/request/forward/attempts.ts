@@ -1,7 +1,7 @@
 import type { CompiledUpstream } from '../../../shared/routing/types.ts'
 import { BreakerPass } from '../../upstream/breaker-pass.ts'
 import type { UpstreamFailure } from '../../upstream/connections/upstream-connection.ts'
-import type { LiveTarget, LiveUpstream } from '../../upstream/live-upstreams.ts'
+import { sameTargets, type LiveTarget, type LiveUpstream } from '../../upstream/live-upstreams.ts'
 import {
   isIdempotent,
   mayRetry,
@@ -16,6 +16,9 @@ import { keyOf } from '../../../shared/routing/match/request-key.ts'
 import type { Exchange } from '../../http/exchange.ts'
 import { isTargetsFault, noTargetReply, openReply, replyFor } from './upstream-replies.ts'
 import { stuckTarget } from './sticky.ts'
+
+/** How long a retry waits for the DNS lookup that its failed connection caused. */
+const REFRESH_WAIT_MS = 250
 
 const NONE_FAILED: readonly LiveTarget[] = []
 
@@ -36,6 +39,7 @@ export class Attempts {
   #failed = NONE_FAILED
   /** Null: the upstream has no circuit breaker. */
   #pass: BreakerPass | null = null
+  #hasAwaitedRefresh = false
 
   constructor(context: RequestContext, compiled: CompiledUpstream, services: RequestServices) {
     this.#context = context
@@ -53,7 +57,16 @@ export class Attempts {
 
   /** Chooses the target of the next attempt. Returns null if none is available. */
   next(nowMs: number): LiveTarget | null {
-    if (this.#live.discovery !== null) this.#context.internal.discovered = this.#live.targets
+    if (this.#live.discovery !== null) {
+      if (this.#mustAwaitRefresh) return null
+      const { upstreams } = this.#services
+      // A retry must not go to a target that was removed since the first attempt.
+      if (upstreams.isRetargeted(this.#live)) {
+        this.#live = upstreams.renew(this.#live)
+        this.#failed = sameTargets(this.#live, this.#failed)
+      }
+      this.#context.internal.discovered = this.#live.targets
+    }
     const { exchange, outgoing } = this.#context
     this.target =
       outgoing.pinned === null
@@ -63,12 +76,13 @@ export class Attempts {
   }
 
   /**
-   * When `next` found no target: waits until discovery has found the first ones, then calls `onFound`. Calls `onFailed` if
+   * When `next` found no target: waits until discovery has found the first or newer ones, then calls `onFound`. Calls `onFailed` if
    * that takes too long, or if there is nothing to wait for. Returns a function that stops the wait.
    */
   awaitTargets(onFound: () => void, onFailed: (reply: Reply) => void): () => void {
     const { discovery } = this.#live
-    if (discovery?.mayWait !== true) {
+    const isRefresh = this.#mustAwaitRefresh
+    if (discovery === null || !(isRefresh || discovery.mayWait)) {
       onFailed(this.#context.outgoing.pinned?.lost ?? noTargetReply(this.#live))
       return () => {}
     }
@@ -77,13 +91,15 @@ export class Attempts {
       stopTimer()
       stopWaiting()
     }
-    const stopTimer = after(this.#compiled.connectMs, () => {
+    this.#hasAwaitedRefresh ||= isRefresh
+    const stopTimer = after(isRefresh ? REFRESH_WAIT_MS : this.#compiled.connectMs, () => {
       stopWaiting()
-      onFailed(noTargetReply(this.#live))
+      if (isRefresh) onFound()
+      else onFailed(noTargetReply(this.#live))
     })
     const stopWaiting = discovery.whenKnown(() => {
       stopTimer()
-      this.#live = upstreams.renew(this.#live)
+      if (!isRefresh) this.#live = upstreams.renew(this.#live)
       onFound()
     })
     return stop
@@ -209,6 +225,11 @@ export class Attempts {
   get isRepeatable(): boolean {
     const { isRepeatable, method } = this.#context.outgoing
     return isRepeatable || isIdempotent(method)
+  }
+
+  get #mustAwaitRefresh(): boolean {
+    const isRetry = this.#failed.length > 0
+    return isRetry && !this.#hasAwaitedRefresh && this.#live.discovery?.isRefreshing === true
   }
 
   get #hasSession(): boolean {

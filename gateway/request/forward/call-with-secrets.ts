@@ -147,12 +147,13 @@ function isApi({ origin }: CompiledTarget): boolean {
   return origin.startsWith('api:')
 }
 
-/** A target from DNS counts by its name, unless the definition also chooses the DNS server. */
+/** A target from DNS counts by its name, unless the definition also chooses the DNS server. A pod counts by its Service. */
 function urlOf(
   { authority, isTls, origin }: CompiledTarget,
   { discovery }: CompiledUpstream,
 ): string {
-  const isByName = discovery?.type === 'dns' && discovery.server === null
+  const isByName =
+    discovery?.type === 'kubernetes' || (discovery?.type === 'dns' && discovery.server === null)
   return isByName ? `${isTls ? 'https' : 'http'}://${authority}` : origin
 }
 

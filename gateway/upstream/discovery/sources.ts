@@ -23,7 +23,7 @@ type OptionsOf<T extends DiscoveryOptions['type']> = Extract<DiscoveryOptions, {
  * Returns the lookup for these options. `guard` applies to URLs and files only, because responses of DNS servers are not shown to
  * anyone.
  */
-export function sourceOf(options: DiscoveryOptions, guard: TargetGuard): Ask {
+export function sourceOf(options: OptionsOf<'dns' | 'http' | 'file'>, guard: TargetGuard): Ask {
   switch (options.type) {
     case 'dns':
       return (signal) => findByDns(options, signal)

@@ -43,7 +43,9 @@ const dnsSchema = z.strictObject({
   family: z.enum(['any', 'ipv4', 'ipv6']).optional().describe('Default any.'),
   ttlMsMin: intervalSchema
     .optional()
-    .describe('The minimum time between two lookups, even if the TTL is shorter. Default 1000.'),
+    .describe(
+      'The minimum time between two lookups, even if the TTL is shorter. A failed connection causes an earlier one. Default 1000.',
+    ),
 })
 
 const httpSchema = z.strictObject({
@@ -70,6 +72,19 @@ const fileSchema = z.strictObject({
   intervalMs: intervalSchema.optional().describe('How often the file is read. Default 1000.'),
 })
 
+const labelSchema = z
+  .string()
+  .max(63)
+  .regex(/^[a-z0-9]([a-z0-9-]*[a-z0-9])?$/, 'must be a Kubernetes name: a-z, 0-9 and "-"')
+
+const kubernetesSchema = z.strictObject({
+  namespace: labelSchema.describe('The namespace of the Service.'),
+  service: labelSchema.describe('The name of the Service.'),
+  port: labelSchema
+    .optional()
+    .describe('The name of a port of the Service. Default: the unnamed port, or the only one.'),
+})
+
 /** Targets that gateways discover. They can change without a change to the definition. */
 export const discoverSchema = z
   .strictObject({
@@ -88,11 +103,18 @@ export const discoverSchema = z
     dns: dnsSchema.optional().describe('Find targets by DNS.'),
     http: httpSchema.optional().describe('Find targets in JSON from a URL.'),
     file: fileSchema.optional().describe('Find targets in a JSON file on the gateway.'),
+    kubernetes: kubernetesSchema
+      .optional()
+      .describe('Use the ready pods of a Kubernetes Service, from its EndpointSlices.'),
   })
   .refine(
-    ({ dns, http, file }) =>
-      [dns, http, file].filter((source) => source !== undefined).length === 1,
-    'must have exactly one of `dns`, `http` and `file`',
+    ({ dns, http, file, kubernetes }) =>
+      [dns, http, file, kubernetes].filter((source) => source !== undefined).length === 1,
+    'must have exactly one of `dns`, `http`, `file` and `kubernetes`',
   )
+  .refine(({ port, kubernetes }) => port === undefined || kubernetes === undefined, {
+    path: ['port'],
+    message: 'does not apply to `kubernetes`: set `kubernetes.port` to the name of the port',
+  })
 
 export type DiscoverSpec = z.infer<typeof discoverSchema>

@@ -114,7 +114,7 @@ export const upstreamSpecSchema = z
       ),
     discover: discoverSchema
       .optional()
-      .describe('Find targets by DNS, over HTTP or in a file, and follow changes.'),
+      .describe('Find targets by DNS, over HTTP, in a file or in Kubernetes, and follow changes.'),
     balance: z
       .enum(BALANCES)
       .optional()

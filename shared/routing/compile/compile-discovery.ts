@@ -11,7 +11,11 @@ export function compileDiscovery(spec: DiscoverSpec | undefined): DiscoveryOptio
   if (spec === undefined) return null
   const isTls = spec.scheme === 'https'
   const portDefault = spec.port ?? (isTls ? 443 : 80)
-  const { dns, http, file } = spec
+  const { dns, http, file, kubernetes } = spec
+  if (kubernetes !== undefined) {
+    const { namespace, service, port = null } = kubernetes
+    return { type: 'kubernetes', isTls, namespace, service, port }
+  }
   if (dns !== undefined) {
     return {
       type: 'dns',

@@ -1,0 +1,149 @@
+// Loaded on demand: most gateways do not run in Kubernetes.
+import { describeError } from '../../../shared/errors.ts'
+import { getOrCreate } from '../../../shared/get-or-create.ts'
+import { KubernetesClient, readConnection } from '../../../shared/kubernetes/client.ts'
+import { Informer, keyOf } from '../../../shared/kubernetes/informer.ts'
+import type { ServiceOptions } from '../../../shared/routing/types.ts'
+import { joinSlices, type EndpointSlice } from './endpoint-slices.ts'
+import type { Finding } from './known-endpoints.ts'
+
+const SERVICE_LABEL = 'kubernetes.io/service-name'
+/** An unused watch stays open this long, so that an Upstream that replaces another one starts with its endpoints. */
+const UNUSED_MS = 1_000
+const CREDENTIALS_RETRY_MS = 5_000
+/** Shorter than the default, because a silent connection hides the changes of pods. */
+const WATCH_SECONDS = 20
+
+type Watcher = { readonly options: ServiceOptions; readonly onFinding: (finding: Finding) => void }
+
+/** The watches of this thread, by namespace and kubeconfig file. */
+const WATCHES = new Map<string, NamespaceWatch>()
+
+/**
+ * Reports the endpoints of a Service, and every change. Calls `onFinding` at once if they are known. With null for `kubeconfig`, it uses
+ * the service account of the pod. Returns a function that stops the reports.
+ */
+export function watchService(
+  options: ServiceOptions,
+  kubeconfig: string | null,
+  onFinding: Watcher['onFinding'],
+): () => void {
+  const key = `${options.namespace} ${kubeconfig ?? ''}`
+  const create = () => new NamespaceWatch(options.namespace, kubeconfig, () => WATCHES.delete(key))
+  return getOrCreate(WATCHES, key, create).add({ options, onFinding })
+}
+
+/** Watches the EndpointSlices of one namespace. A change costs time only for the upstreams of its Service. */
+class NamespaceWatch {
+  /** Both are by the name of the Service. */
+  readonly #watchers = new Map<string, Set<Watcher>>()
+  readonly #slices = new Map<string, Map<string, EndpointSlice>>()
+  /** Services whose watchers have not seen the last change. */
+  readonly #changed = new Set<string>()
+  readonly #onClosed: () => void
+  #open: { readonly client: KubernetesClient; readonly informer: Informer<EndpointSlice> } | null =
+    null
+  #failure: string | null = null
+  #unusedTimer: NodeJS.Timeout | undefined
+  #isClosed = false
+
+  constructor(namespace: string, kubeconfig: string | null, onClosed: () => void) {
+    this.#onClosed = onClosed
+    // `#connect` handles every failure itself.
+    void this.#connect(namespace, kubeconfig)
+  }
+
+  add(watcher: Watcher): () => void {
+    const { service } = watcher.options
+    const watchers = getOrCreate(this.#watchers, service, () => new Set<Watcher>())
+    clearTimeout(this.#unusedTimer)
+    watchers.add(watcher)
+    this.#report(watcher)
+    return () => {
+      if (watchers.delete(watcher) && watchers.size === 0) this.#watchers.delete(service)
+      if (this.#watchers.size > 0) return
+      clearTimeout(this.#unusedTimer)
+      this.#unusedTimer = setTimeout(() => this.#close(), UNUSED_MS).unref()
+    }
+  }
+
+  async #connect(namespace: string, kubeconfig: string | null): Promise<void> {
+    try {
+      const connection = await readConnection(kubeconfig, process.env)
+      if (this.#isClosed) return
+      const client = new KubernetesClient(connection)
+      const informer = new Informer<EndpointSlice>(client, {
+        path: `/apis/discovery.k8s.io/v1/namespaces/${namespace}/endpointslices`,
+        query: { labelSelector: SERVICE_LABEL },
+        watchSeconds: WATCH_SECONDS,
+        trim,
+        onChange: (before, after) => this.#onChange(before, after),
+        onSynced: () => this.#setFailure(null),
+        onError: (error) => this.#setFailure(describeError(error)),
+      })
+      this.#open = { client, informer }
+    } catch (error) {
+      if (this.#isClosed) return
+      this.#setFailure(describeError(error))
+      setTimeout(() => void this.#connect(namespace, kubeconfig), CREDENTIALS_RETRY_MS).unref()
+    }
+  }
+
+  #onChange(before: EndpointSlice | undefined, after: EndpointSlice | undefined): void {
+    // A list changes many slices at once, and requests must not see a part of that.
+    if (this.#changed.size === 0) queueMicrotask(() => this.#reportChanged())
+    for (const slice of [before, after]) {
+      if (slice === undefined) continue
+      const service = slice.metadata.labels?.[SERVICE_LABEL] ?? ''
+      const slices = getOrCreate(this.#slices, service, () => new Map<string, EndpointSlice>())
+      if (slice === after) slices.set(keyOf(slice), slice)
+      else if (slices.delete(keyOf(slice)) && slices.size === 0) this.#slices.delete(service)
+      this.#changed.add(service)
+    }
+  }
+
+  #setFailure(failure: string | null): void {
+    if (failure !== null && failure === this.#failure) return
+    this.#failure = failure
+    for (const service of this.#watchers.keys()) this.#changed.add(service)
+    this.#reportChanged()
+  }
+
+  #reportChanged(): void {
+    for (const service of this.#changed)
+      for (const watcher of this.#watchers.get(service) ?? []) this.#report(watcher)
+    this.#changed.clear()
+  }
+
+  #report({ options, onFinding }: Watcher): void {
+    let reason = this.#failure
+    if (this.#open?.informer.isSynced === true) {
+      const slices = [...(this.#slices.get(options.service)?.values() ?? [])]
+      const { endpoints, fault } = joinSlices(slices, options)
+      onFinding({ type: 'found', endpoints, ttlMs: 0 })
+      reason ??= fault
+    }
+    if (reason !== null) onFinding({ type: 'failed', reason })
+  }
+
+  #close(): void {
+    this.#isClosed = true
+    this.#onClosed()
+    // Neither rejects.
+    void this.#open?.informer.close()
+    void this.#open?.client.close()
+  }
+}
+
+function trim({ metadata, addressType, ports, endpoints }: EndpointSlice): EndpointSlice {
+  return {
+    metadata: { ...metadata, annotations: {} },
+    addressType,
+    ports,
+    endpoints: endpoints?.map(({ addresses, conditions, targetRef }) => ({
+      addresses,
+      conditions,
+      targetRef: { uid: targetRef?.uid },
+    })),
+  }
+}

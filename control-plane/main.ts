@@ -148,6 +148,7 @@ class ServerProcess {
   readonly #logger: Logger
   readonly #alarms: Alarms
   readonly #announceToken: (token: string) => void
+  readonly #adminSecret: string | undefined
   readonly #sealKeys: SealKeys
   readonly #bounds: ApiBounds
   readonly #store: NodeStore
@@ -174,7 +175,7 @@ class ServerProcess {
 
   constructor(
     options: CheckedServerOptions,
-    { logger, announceToken = () => {}, sealKeys = [], bounds }: ServerOptions,
+    { logger, announceToken = () => {}, adminSecret, sealKeys = [], bounds }: ServerOptions,
     found: OpenedStore & { readonly space: DiskSpace },
   ) {
     const { store, space, lost } = found
@@ -185,6 +186,7 @@ class ServerProcess {
     this.#common = { auth, sealKeyIds: sealKeys.map(({ id }) => id) }
     this.#lookup = systemLookup(options.dnsServer)
     this.#announceToken = announceToken
+    this.#adminSecret = adminSecret
     this.#sealKeys = sealKeys
     this.#bounds = { ...DEFAULT_BOUNDS, ...bounds }
     this.#logger = logger
@@ -330,6 +332,7 @@ class ServerProcess {
         newSecret: () => randomBytes(TOKEN_SECRET_BYTES).toString('base64url'),
         fingerprint: () => this.#security?.credentials.fingerprint ?? '',
         announce: this.#announceToken,
+        adminSecret: this.#adminSecret,
         checkMs: this.#options.tickMs,
       },
       onFatal: (error) => this.#ended.resolve(error),

@@ -13,6 +13,8 @@ const SLOW_GROUPS = {
     'test/docs/site.test.ts',
   ],
   chaos: ['test/processes/chaos/chaos.test.ts', 'test/processes/take-over.test.ts'],
+  /** The official conformance suite of the Gateway API. */
+  conformance: ['test/extensions/kubernetes/conformance/*.test.ts'],
   /** Clusters on several machines, which are made of namespaces. */
   machines: ['test/processes/{drill,kubernetes}.test.ts', 'test/deploy/compose.test.ts'],
   packages: [

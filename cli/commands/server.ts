@@ -8,7 +8,7 @@ import { EXIT } from '../../shared/command/exit-codes.ts'
 import { UsageError, offline } from '../../shared/command/failures.ts'
 import { OUTPUT_OPTION, printResult } from '../../shared/command/output.ts'
 import { CONFIRMATION, explainRecovery, isTyped, tellRecovery } from '../recovery.ts'
-import { ADMIN_TOKEN_OPTION, adminTokenHandler } from '../start/admin-token-file.ts'
+import { ADMIN_TOKEN_OPTION, adminTokenHandler, derivedAdminToken } from '../start/admin-token-file.ts'
 import { configureHeap } from '../start/heap.ts'
 import { LOG_OPTION, processLogger } from '../start/log.ts'
 import { flagsOf, readFlags, refuseOptions } from '../start/option-values.ts'
@@ -46,7 +46,7 @@ const START = defineCommand({
       'remove-dead-min',
       'forget-gateways-after',
     ],
-    Access: ['auth', 'insecure', 'admin-token-file', 'open-metrics', 'seal-key', 'deny-targets'],
+    Access: ['auth', 'insecure', 'admin-token-file', 'derive-admin-token', 'open-metrics', 'seal-key', 'deny-targets'],
     TLS: ['tls', 'api-cert', 'api-key', 'cert-lifetime'],
     'Single sign-on': ['openid-issuer', 'openid-client-id', 'openid-client-secret', 'openid-roles'],
     'Backups and disk': [
@@ -70,9 +70,10 @@ const START = defineCommand({
     const given = readFlags(NODE_OPTIONS, args)
     const { dataDir, joinToken, apiKey, openId } = given
     const logger = processLogger(args['log-level'], { node: given.name ?? nameOfHost() })
+    const token = joinToken && (await readJoinToken(joinToken, dataDir ?? ''))
     const options = {
       ...given,
-      joinToken: joinToken && (await readJoinToken(joinToken, dataDir ?? '')),
+      joinToken: token,
       openId: {
         ...openId,
         clientSecret:
@@ -81,6 +82,7 @@ const START = defineCommand({
       logger,
       sealKeys: await readSealKeyOption(args['seal-key'], terminal.env),
       announceToken: adminTokenHandler(args['admin-token-file'], terminal, logger),
+      ...(args['derive-admin-token'] === true && derivedAdminToken(token)),
     }
     const sealKeyFile = args['seal-key'] ?? terminal.env['RAFTWAY_SEAL_KEY_FILE']
     await warnOfReaders([sealKeyFile, joinToken, apiKey, openId?.clientSecret], logger)

@@ -1,14 +1,22 @@
+import { createHmac } from 'node:crypto'
 import { writeFileSync } from 'node:fs'
+import { parseToken } from '../../shared/callers/token-text.ts'
+import { UsageError } from '../../shared/command/failures.ts'
 import { describeError } from '../../shared/errors.ts'
 import type { Logger } from '../../shared/logger.ts'
 import type { OptionSpecs, Terminal } from '../../shared/command/command.ts'
 
-/** The option for where the first admin token goes. */
+/** The options for the first admin token. */
 export const ADMIN_TOKEN_OPTION = {
   'admin-token-file': {
     type: 'string',
     describe:
       'write the first admin token into this file, which only its owner can read; default: print it',
+  },
+  'derive-admin-token': {
+    type: 'boolean',
+    describe:
+      'derive the first admin token from the founding token in --join-token, and never show it; for installers such as the Helm chart',
   },
 } as const satisfies OptionSpecs
 
@@ -32,4 +40,19 @@ export function adminTokenHandler(
       print(token)
     }
   }
+}
+
+/**
+ * Returns the node options for `--derive-admin-token`. The holder of a founding token can already issue any certificate of the cluster,
+ * so it gains no rights. deploy/kubernetes/chart/files/setup.js derives the same secret. Throws UsageError for any other token.
+ */
+export function derivedAdminToken(joinToken: string | null | undefined): {
+  readonly adminSecret: string
+  readonly announceToken: () => void
+} {
+  const founding = parseToken(joinToken ?? '')
+  if (founding?.letter !== 'f')
+    throw new UsageError('--derive-admin-token requires a founding token in --join-token')
+  const hmac = createHmac('sha256', founding.secret).update('raftway bootstrap token')
+  return { adminSecret: hmac.digest('base64url'), announceToken: () => {} }
 }

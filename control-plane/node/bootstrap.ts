@@ -11,6 +11,8 @@ import type { FeatureGate } from './feature-gate.ts'
 export type BootstrapPort = {
   /** 256 random bits as base64url, new on each call. */
   newSecret(): string
+  /** The secret of the token. Default: a random one. */
+  readonly adminSecret?: string | undefined
   /** Fingerprint of the cluster authority's certificate; empty without TLS. */
   fingerprint(): string
   /** Shows the token. It is never stored, so this is the only time. */
@@ -50,7 +52,7 @@ export function keepBootstrapped(
     // Only after applying an entry of its own term does a leader know that no token exists (Raft thesis 6.4).
     const isSure = raw.role === 'leader' && applier.term === raw.term
     if (!isSure || applier.state.access !== null || proposedIn === raw.term) return
-    const secret = port.newSecret()
+    const secret = port.adminSecret ?? port.newSecret()
     const fingerprint = port.fingerprint()
     port.announce(formatToken({ letter: 't', name: BOOTSTRAP_NAME, secret, fingerprint }))
     const access = {

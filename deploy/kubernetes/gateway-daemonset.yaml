@@ -22,7 +22,7 @@ spec:
         app.kubernetes.io/instance: raftway
         app.kubernetes.io/component: gateway
     spec:
-      automountServiceAccountToken: false
+      serviceAccountName: raftway-gateway
       enableServiceLinks: false
       terminationGracePeriodSeconds: 50
       securityContext:
@@ -43,6 +43,7 @@ spec:
             - --token-file=/etc/raftway/token/token
             - --data-dir=/var/lib/raftway/data
             - --http=0.0.0.0:8080
+            - --https=0.0.0.0:8443
             - --status=0.0.0.0:8081
             - --forget-after=3m
             - --stop-delay=10s
@@ -50,27 +51,27 @@ spec:
           env:
             - name: POD_NAME
               valueFrom: { fieldRef: { fieldPath: metadata.name } }
+            - { name: RAFTWAY_WORKERS, value: "1" }
           ports:
-            - name: http
-              containerPort: 8080
-              hostPort: 80
+            - {"containerPort":8080,"hostPort":80,"name":"http"}
+            - {"containerPort":8443,"hostPort":443,"name":"https"}
             - { name: status, containerPort: 8081 }
           livenessProbe:
             httpGet: { path: /healthz, port: status }
-            initialDelaySeconds: 10
+            initialDelaySeconds: 30
             periodSeconds: 10
             timeoutSeconds: 5
             failureThreshold: 6
           readinessProbe:
             httpGet: { path: /readyz, port: status }
-            periodSeconds: 2
+            periodSeconds: 1
             timeoutSeconds: 5
           resources:
             limits:
               memory: 1Gi
             requests:
-              cpu: 500m
-              memory: 256Mi
+              cpu: 100m
+              memory: 128Mi
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true

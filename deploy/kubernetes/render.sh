@@ -9,3 +9,4 @@ render() {
 }
 render >"$out/raftway.yaml"
 render --set gateways.kind=DaemonSet --show-only templates/gateways.yaml >"$out/gateway-daemonset.yaml"
+render --api-versions gateway.networking.k8s.io/v1 --show-only templates/gateway-class.yaml >"$out/gateway-class.yaml"

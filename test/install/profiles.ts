@@ -24,6 +24,7 @@ export const PROFILES: Readonly<Record<string, readonly string[]>> = {
   full: [
     ...CI,
     'caddy',
+    'gateway-api-conformance',
     'grpc-interop',
     'kubernetes-node',
     'llama',

@@ -5,6 +5,24 @@ import { conda, goInstall, pip, type Recipe } from './recipe.ts'
 
 const CLIENTS = join(import.meta.dirname, '../clients')
 
+// Leaves the suite, the CRDs of its version, and an image of its backend. The suite's go.mod requires a version of gateway-api that
+// does not exist, hence the replacement.
+const GATEWAY_API_CONFORMANCE = `
+export GOTOOLCHAIN=go1.27.3 CGO_ENABLED=0 GOFLAGS=-mod=mod
+api=sigs.k8s.io/gateway-api
+go mod init suite
+go mod edit -go=1.27.0 -require=$api/conformance@v1.7.0 -replace=$api=$api@v1.7.0 -require=$api-conformance-images@v0.2.0
+go test -c -o conformance $api/conformance
+go build -o echo-basic $api-conformance-images/echo-basic
+cp -r --no-preserve=mode "$(go list -m -f '{{.Dir}}' $api)/config/crd/standard" crds
+tar --mode=755 -cf layer.tar echo-basic
+echo '{"os":"linux","architecture":"'$(go env GOARCH)'","config":{"Entrypoint":["/echo-basic"],"User":"65532:65532"},
+  "rootfs":{"type":"layers","diff_ids":["sha256:'$(sha256sum layer.tar | cut -c-64)'"]}}' > config.json
+image=registry.k8s.io/gateway-api/conformance/echo-basic
+echo '[{"Config":"config.json","RepoTags":["'$image':v0.1.0","'$image':v0.2.0"],"Layers":["layer.tar"]}]' > manifest.json
+tar -cf echo-basic.tar manifest.json config.json layer.tar
+rm manifest.json config.json layer.tar echo-basic`
+
 type Tool = Recipe & {
   /** The name by which tests look up a program → its path in the recipe's folder. */
   readonly programs: Readonly<Record<string, string>>
@@ -79,6 +97,12 @@ export const TOOLS: readonly Tool[] = [
     version: '1.64.0',
     steps: [goInstall('google.golang.org/grpc/interop/{client,server}@v1.64.0')],
     programs: { 'grpc-interop-client': 'client', 'grpc-interop-server': 'server' },
+  },
+  {
+    name: 'gateway-api-conformance',
+    version: '1.7.0',
+    steps: [{ using: 'go', script: GATEWAY_API_CONFORMANCE }],
+    programs: { 'gateway-api-conformance': 'conformance' },
   },
 ]
 

@@ -14,6 +14,7 @@ const ALWAYS: Readonly<Record<string, string>> = {
 
 /** Missing need → why CI does not install it. */
 const IN_CI: Readonly<Record<string, string>> = {
+  'gateway-api-conformance': 'takes too long to compile',
   'grpc-interop-client': 'takes too long to compile',
   'grpc-interop-server': 'takes too long to compile',
   'kubernetes-node': 'takes too long to run',

@@ -30,8 +30,26 @@ gateway. Gateways skip names that do not resolve.
 {{- join "," $urls }}
 {{- end }}
 
-{{/* The key that encrypts Secrets. Without it, nodes refuse Secrets and Certificates. */}}
-{{- define "raftway.sealKey" -}}
-- name: RAFTWAY_SEAL_KEY
-  valueFrom: { secretKeyRef: { name: {{ .Release.Name }}-seal, key: key, optional: true } }
+{{/* The name of an object without a namespace. Arguments: the root, and a suffix. */}}
+{{- define "raftway.clusterName" -}}
+{{ (first .).Release.Name }}:{{ (first .).Release.Namespace }}:{{ last . }}
+{{- end }}
+
+{{/* The fields of a pod that select its machine and pull its image. Arguments: the root, and the values of the component. */}}
+{{- define "raftway.placement" -}}
+{{- $fields := merge (dict "imagePullSecrets" (first .).Values.imagePullSecrets) (pick (last .) "nodeSelector" "tolerations" "affinity" "priorityClassName") }}
+{{- range $field, $value := $fields }}
+{{- if $value }}
+{{- dict $field $value | toYaml | nindent 6 }}
+{{- end }}
+{{- end }}
+{{- end }}
+
+{{/* The items of a list for all pods, then those of one component. Arguments: the root, its values, the list's name, the indent. */}}
+{{- define "raftway.extra" -}}
+{{- $list := index . 2 }}
+{{- $items := concat (get (first .).Values $list | default list) (get (index . 1) $list | default list) }}
+{{- if $items }}
+{{- toYaml $items | nindent (last .) }}
+{{- end }}
 {{- end }}

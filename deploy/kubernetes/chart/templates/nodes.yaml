@@ -49,6 +49,7 @@ spec:
       serviceAccountName: {{ $name }}-node
       terminationGracePeriodSeconds: 90
       securityContext: {{- include "raftway.podSecurityContext" . | nindent 8 }}
+      {{- include "raftway.placement" (list . .Values.nodes) }}
       topologySpreadConstraints:
         - maxSkew: 1
           topologyKey: kubernetes.io/hostname
@@ -71,6 +72,7 @@ spec:
             - --expect=$(FOUNDERS)
             - --rejoin
             - --join-token=@/etc/raftway/founding/token
+            - --derive-admin-token
             - --open-metrics
             {{- if .Values.nodes.secretStores }}
             - --secret-stores=/etc/raftway/stores/stores.yaml
@@ -90,10 +92,9 @@ spec:
               value: {{ ternary "on" "off" .Values.nodes.analytics | quote }}
             - name: RAFTWAY_ANALYTICS_SIZE
               value: {{ .Values.nodes.analyticsSize | quote }}
-            {{- include "raftway.sealKey" . | nindent 12 }}
-            {{- with .Values.nodes.env }}
-            {{- toYaml . | nindent 12 }}
-            {{- end }}
+            - name: RAFTWAY_SEAL_KEY
+              valueFrom: { secretKeyRef: { name: {{ $name }}-seal, key: key } }
+            {{- include "raftway.extra" (list . .Values.nodes "env" 12) }}
           ports:
             - { name: api, containerPort: 7400 }
             - { name: peer, containerPort: 7401 }
@@ -122,9 +123,7 @@ spec:
             {{- if .Values.nodes.secretStores }}
             - { name: stores, mountPath: /etc/raftway/stores, readOnly: true }
             {{- end }}
-            {{- with .Values.nodes.volumeMounts }}
-            {{- toYaml . | nindent 12 }}
-            {{- end }}
+            {{- include "raftway.extra" (list . .Values.nodes "volumeMounts" 12) }}
       volumes:
         {{- if .Values.nodes.secretStores }}
         # An annotation, so that a change restarts the nodes.
@@ -132,9 +131,7 @@ spec:
           downwardAPI:
             items: [{ path: stores.yaml, fieldRef: { fieldPath: "metadata.annotations['raftway.dev/secret-stores']" } }]
         {{- end }}
-        {{- with .Values.nodes.volumes }}
-        {{- toYaml . | nindent 8 }}
-        {{- end }}
+        {{- include "raftway.extra" (list . .Values.nodes "volumes" 8) }}
         - name: tmp
           emptyDir: {}
         - name: scripts
@@ -171,7 +168,8 @@ metadata:
   name: {{ $name }}-scripts
   labels: {{- $labels | nindent 4 }}
 data:
-  leave.js: | {{- .Files.Get "files/leave.js" | nindent 4 }}
+  leave.js: | {{- .Files.Get "files/leave.js" | trim | nindent 4 }}
+  setup.js: | {{- .Files.Get "files/setup.js" | trim | nindent 4 }}
 ---
 apiVersion: v1
 kind: ServiceAccount

@@ -1,21 +1,22 @@
 {{- if .Values.serviceMonitor }}
-{{- $gateway := include "raftway.labels" (dict "root" . "component" "gateway") }}
+{{- range $component := include "raftway.gatewayComponents" . | fromJsonArray }}
+{{- $gateway := include "raftway.labels" (dict "root" $ "component" $component) }}
 # Apart from the Service for traffic, which may be open to the world.
 apiVersion: v1
 kind: Service
 metadata:
-  name: {{ .Release.Name }}-gateway-status
+  name: {{ $.Release.Name }}-{{ $component }}-status
   labels: {{- $gateway | nindent 4 }}
 spec:
   clusterIP: None
   selector: {{- $gateway | nindent 4 }}
   ports:
-    - { name: status, port: 8081 }
+    - { name: status, port: 8081, targetPort: status }
 ---
 apiVersion: monitoring.coreos.com/v1
 kind: ServiceMonitor
 metadata:
-  name: {{ .Release.Name }}-gateway
+  name: {{ $.Release.Name }}-{{ $component }}
   labels: {{- $gateway | nindent 4 }}
 spec:
   selector:
@@ -23,6 +24,7 @@ spec:
   endpoints:
     - port: status
 ---
+{{- end }}
 apiVersion: monitoring.coreos.com/v1
 kind: ServiceMonitor
 metadata:

@@ -8,7 +8,11 @@ import { EXIT } from '../../shared/command/exit-codes.ts'
 import { UsageError, offline } from '../../shared/command/failures.ts'
 import { OUTPUT_OPTION, printResult } from '../../shared/command/output.ts'
 import { CONFIRMATION, explainRecovery, isTyped, tellRecovery } from '../recovery.ts'
-import { ADMIN_TOKEN_OPTION, adminTokenHandler, derivedAdminToken } from '../start/admin-token-file.ts'
+import {
+  ADMIN_TOKEN_OPTION,
+  adminTokenHandler,
+  derivedAdminToken,
+} from '../start/admin-token-file.ts'
 import { configureHeap } from '../start/heap.ts'
 import { LOG_OPTION, processLogger } from '../start/log.ts'
 import { flagsOf, readFlags, refuseOptions } from '../start/option-values.ts'
@@ -46,7 +50,15 @@ const START = defineCommand({
       'remove-dead-min',
       'forget-gateways-after',
     ],
-    Access: ['auth', 'insecure', 'admin-token-file', 'derive-admin-token', 'open-metrics', 'seal-key', 'deny-targets'],
+    Access: [
+      'auth',
+      'insecure',
+      'admin-token-file',
+      'derive-admin-token',
+      'open-metrics',
+      'seal-key',
+      'deny-targets',
+    ],
     TLS: ['tls', 'api-cert', 'api-key', 'cert-lifetime'],
     'Single sign-on': ['openid-issuer', 'openid-client-id', 'openid-client-secret', 'openid-roles'],
     'Backups and disk': [

@@ -16,35 +16,72 @@ export const COMMANDS = [
     usage: 'controller',
     section: 'Run',
     summary: 'Run the Kubernetes controller for the Gateway API and Ingress',
-    examples: [['raftway controller --control http://127.0.0.1:7400 --kubeconfig ~/.kube/config', 'Outside the cluster. The Helm chart runs it in a pod']],
+    examples: [
+      [
+        'raftway controller --control http://127.0.0.1:7400 --kubeconfig ~/.kube/config',
+        'Outside the cluster. The Helm chart runs it in a pod',
+      ],
+    ],
     positionals: {},
     options: {
-      kubeconfig: { type: 'string', describe: 'kubeconfig file, whose current context is used; default the service account of the pod' },
-      namespace: { type: 'string', describe: 'namespace for its Lease and for gateways; default that of the pod or the context' },
-      'gateway-template': { type: 'string', describe: 'YAML file with the Deployment and the Service for each Gateway; without it, you run the gateways' },
-      'address-pool': { type: 'string', describe: 'networks whose addresses Gateways may request, such as 203.0.113.0/28; default none' },
+      kubeconfig: {
+        type: 'string',
+        describe:
+          'kubeconfig file, whose current context is used; default the service account of the pod',
+      },
+      namespace: {
+        type: 'string',
+        describe:
+          'namespace for its Lease and for gateways; default that of the pod or the context',
+      },
+      'gateway-template': {
+        type: 'string',
+        describe:
+          'YAML file with the Deployment and the Service for each Gateway; without it, you run the gateways',
+      },
+      'address-pool': {
+        type: 'string',
+        describe:
+          'networks whose addresses Gateways may request, such as 203.0.113.0/28; default none',
+      },
       status: { type: 'string', describe: 'HOST:PORT for /healthz and /readyz; default none' },
       ...CONTROL_OPTION,
       ...LOG_OPTION,
     },
     run: async (args, terminal) => {
       const logger = processLogger(args['log-level'], { controller: 'kubernetes' })
-      const [{ KubernetesClient, readConnection }, { Controller }] = await Promise.all([import('../../shared/kubernetes/client.ts'), import('./controller/controller.ts')])
+      const [{ KubernetesClient, readConnection }, { Controller }] = await Promise.all([
+        import('../../shared/kubernetes/client.ts'),
+        import('./controller/controller.ts'),
+      ])
       const addressPool = readPool(args['address-pool'] ?? '')
       const template = await readTemplate(args['gateway-template'])
       const address = args.status === undefined ? undefined : parseHostPort(args.status)
       if (address === null) throw new UsageError('--status must be HOST:PORT, such as 0.0.0.0:8081')
-      const connection = await readConnection(args.kubeconfig ?? null, terminal.env).catch((error: unknown) => {
-        throw new UsageError(describeError(error))
-      })
+      const connection = await readConnection(args.kubeconfig ?? null, terminal.env).catch(
+        (error: unknown) => {
+          throw new UsageError(describeError(error))
+        },
+      )
       const around = { env: terminal.env, say: (message: string) => logger.debug({}, message) }
       return withClient(args, around, (control) =>
         runUntilStopped(terminal, logger, async () => {
           let isReady = (): boolean => false
-          const server = createServer(({ url }, response) => response.writeHead(url === '/healthz' ? 200 : url !== '/readyz' ? 404 : isReady() ? 200 : 503).end())
+          const server = createServer(({ url }, response) =>
+            response
+              .writeHead(url === '/healthz' ? 200 : url !== '/readyz' ? 404 : isReady() ? 200 : 503)
+              .end(),
+          )
           if (address !== undefined) await once(server.listen(address), 'listening')
           const client = new KubernetesClient(connection)
-          const controller = new Controller({ client, control, namespace: args.namespace ?? client.namespace, template, addressPool, logger })
+          const controller = new Controller({
+            client,
+            control,
+            namespace: args.namespace ?? client.namespace,
+            template,
+            addressPool,
+            logger,
+          })
           isReady = () => controller.isReady
           return {
             async stop() {
@@ -66,7 +103,9 @@ function readPool(text: string): BlockList {
     try {
       pool.addSubnet(address, Number(bits), isIP(address) === 6 ? 'ipv6' : 'ipv4')
     } catch {
-      throw new UsageError(`--address-pool must list networks such as 203.0.113.0/28, not "${network}"`)
+      throw new UsageError(
+        `--address-pool must list networks such as 203.0.113.0/28, not "${network}"`,
+      )
     }
   }
   return pool
@@ -78,5 +117,7 @@ async function readTemplate(file: string | undefined): Promise<string | null> {
     throw new UsageError(`cannot read --gateway-template ${file}: ${describeFileError(error)}`)
   })
   if (text.includes('__NAME__') && text.includes('__GROUP__')) return text
-  throw new UsageError(`--gateway-template ${file} must contain __NAME__ and __GROUP__, or all Gateways would share their pods`)
+  throw new UsageError(
+    `--gateway-template ${file} must contain __NAME__ and __GROUP__, or all Gateways would share their pods`,
+  )
 }

@@ -34,7 +34,9 @@ const corsSchema = z
       ),
     methods: methodsSchema
       .optional()
-      .describe('Methods that pages may use. "*": any. Omitted: GET, HEAD, POST, PUT, PATCH and DELETE.'),
+      .describe(
+        'Methods that pages may use. "*": any. Omitted: GET, HEAD, POST, PUT, PATCH and DELETE.',
+      ),
     headers: headersSchema.optional().describe('Headers that pages may send. Omitted: any.'),
     exposed: headersSchema
       .optional()

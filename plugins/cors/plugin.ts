@@ -114,7 +114,9 @@ function allowsAnnounced({ headers, methods = METHODS }: CorsOptions, exchange: 
       .match(/[^\s,]+/g) ?? []
   const allowed = headers?.map((name) => name.toLowerCase())
   // Browsers always allow the safelisted methods.
-  const hasMethod = ['GET', 'HEAD', 'POST', ...methods].some((each) => each === method || each === '*')
+  const hasMethod = ['GET', 'HEAD', 'POST', ...methods].some(
+    (each) => each === method || each === '*',
+  )
   return hasMethod && announced.every((name) => allowed?.includes(name) ?? true)
 }
 
@@ -165,7 +167,8 @@ function compilePreflight(
   options: CorsOptions,
   vary: string,
 ): (context: RequestContext, permission: string) => Reply {
-  const listed = options.methods?.includes('*') === true ? null : (options.methods ?? METHODS).join(', ')
+  const listed =
+    options.methods?.includes('*') === true ? null : (options.methods ?? METHODS).join(', ')
   // Browsers ignore it here, but the Gateway API requires it.
   const exposed = options.exposedOnly === true ? exposeLine(options.exposed ?? []) : ''
   const { maxAgeSeconds: seconds } = options

@@ -57,19 +57,49 @@ export class Controller {
   constructor(options: ControllerOptions) {
     const { client, namespace, template, logger, leaseSeconds = 15 } = options
     this.#options = options
-    const onError = (error: unknown): void => logger.warn({ reason: describeError(error) }, 'the API server cannot be watched; retrying')
+    const onError = (error: unknown): void =>
+      logger.warn({ reason: describeError(error) }, 'the API server cannot be watched; retrying')
     const onSynced = (): void => this.#translation.wake()
     const kinds = Object.entries(RESOURCES).map(([kind, resource]) => {
-      const onChange = (before?: KubeObject, after?: KubeObject): void => this.#onChange(kind, before, after)
-      return [kind, new Informer(client, { path: pathOf(resource), isOptional: resource[0] !== 'v1', ...SELECTIONS[kind], onChange, onSynced, onError })] as const
+      const onChange = (before?: KubeObject, after?: KubeObject): void =>
+        this.#onChange(kind, before, after)
+      return [
+        kind,
+        new Informer(client, {
+          path: pathOf(resource),
+          isOptional: resource[0] !== 'v1',
+          ...SELECTIONS[kind],
+          onChange,
+          onSynced,
+          onError,
+        }),
+      ] as const
     })
-    this.#objects = Object.fromEntries(kinds.map(([kind, { objects }]) => [kind, objects])) as unknown as Objects // Each path has the objects of its kind.
+    this.#objects = Object.fromEntries(
+      kinds.map(([kind, { objects }]) => [kind, objects]),
+    ) as unknown as Objects // Each path has the objects of its kind.
     const onChange = (): void => [this.#planes, this.#statuses].forEach((each) => each.wake())
     const query = { labelSelector: GROUP_LABEL }
-    this.#deployments = template === null ? null : new Informer(client, { path: pathOf(DEPLOYMENTS, { namespace }), query, onChange, onSynced, onError })
-    this.#informers = [...kinds.map(([, informer]) => informer), ...(this.#deployments ? [this.#deployments] : [])]
+    this.#deployments =
+      template === null
+        ? null
+        : new Informer(client, {
+            path: pathOf(DEPLOYMENTS, { namespace }),
+            query,
+            onChange,
+            onSynced,
+            onError,
+          })
+    this.#informers = [
+      ...kinds.map(([, informer]) => informer),
+      ...(this.#deployments ? [this.#deployments] : []),
+    ]
     const identity = `${hostname()}-${randomBytes(4).toString('hex')}`
-    this.#done = whileLeading({ client, namespace, identity, leaseSeconds, logger }, this.#stop.signal, (signal) => this.#lead(signal))
+    this.#done = whileLeading(
+      { client, namespace, identity, leaseSeconds, logger },
+      this.#stop.signal,
+      (signal) => this.#lead(signal),
+    )
   }
 
   /** Whether it has listed all objects. Before that, a translation would delete routes. */
@@ -85,10 +115,18 @@ export class Controller {
 
   #onChange(kind: string, before: KubeObject | undefined, after: KubeObject | undefined): void {
     // The controller's own statuses, and the Secrets and ConfigMaps that it does not read, change nothing in a translation.
-    const inputOf = ({ metadata, ...rest }: KubeObject) => JSON.stringify([metadata.uid, metadata.labels, metadata.annotations, { ...rest, status: undefined, apiVersion: undefined, kind: undefined }])
-    if (before === undefined || after === undefined || inputOf(before) !== inputOf(after)) this.#translation.wake()
+    const inputOf = ({ metadata, ...rest }: KubeObject) =>
+      JSON.stringify([
+        metadata.uid,
+        metadata.labels,
+        metadata.annotations,
+        { ...rest, status: undefined, apiVersion: undefined, kind: undefined },
+      ])
+    if (before === undefined || after === undefined || inputOf(before) !== inputOf(after))
+      this.#translation.wake()
     else this.#statuses.wake()
-    if (kind === 'Service' && (after ?? before)?.metadata.labels?.[GROUP_LABEL] !== undefined) this.#planes.wake()
+    if (kind === 'Service' && (after ?? before)?.metadata.labels?.[GROUP_LABEL] !== undefined)
+      this.#planes.wake()
   }
 
   /** Three loops, so that slow statuses or pods never delay a route. Never rejects. */
@@ -96,17 +134,27 @@ export class Controller {
     const { client, control, logger } = this.#options
     const objects = this.#objects
     const definitions = new DefinitionWriter(control)
-    const planes = new DataPlanes({ ...this.#options, deployments: this.#deployments?.objects ?? new Map(), services: objects.Service })
+    const planes = new DataPlanes({
+      ...this.#options,
+      deployments: this.#deployments?.objects ?? new Map(),
+      services: objects.Service,
+    })
     const statuses = new StatusWriter({ client, objects, definitions, logger })
     /** The last translation whose definitions the nodes have. */
     let written: Output | null = null
     let readAtMs = -Infinity
     let appliedAtMs = performance.now()
-    const loop = (what: string, wakeup: Wakeup, run: () => Promise<number>) => repeat(wakeup, signal, run, (error) => logger.warn({ reason: describeError(error) }, `${what} cannot be written; retrying`))
+    const loop = (what: string, wakeup: Wakeup, run: () => Promise<number>) =>
+      repeat(wakeup, signal, run, (error) =>
+        logger.warn({ reason: describeError(error) }, `${what} cannot be written; retrying`),
+      )
     await Promise.all([
       loop('definitions', this.#translation, async () => {
         if (!this.isReady) return RESYNC_MS
-        const lastReadMs = performance.now() - readAtMs < RESYNC_MS ? readAtMs : (await definitions.read(), performance.now())
+        const lastReadMs =
+          performance.now() - readAtMs < RESYNC_MS
+            ? readAtMs
+            : (await definitions.read(), performance.now())
         // After a failure, the state of the nodes is unknown.
         readAtMs = -Infinity
         const output = translate(objects)
@@ -133,9 +181,18 @@ export class Controller {
         const output = written
         if (output === null) return RESYNC_MS
         const { items } = await control.call(GATEWAYS.listGateways)
-        const gateways = Map.groupBy(items.filter(({ connected }) => connected), ({ group }) => group)
-        const fleet = { gateways, planes: new Map(output.planes.map((plane) => [plane.group, planes.stateOf(plane)])) }
-        const isWaiting = await statuses.write(output, fleet, { signal, isOutdated: () => written !== output })
+        const gateways = Map.groupBy(
+          items.filter(({ connected }) => connected),
+          ({ group }) => group,
+        )
+        const fleet = {
+          gateways,
+          planes: new Map(output.planes.map((plane) => [plane.group, planes.stateOf(plane)])),
+        }
+        const isWaiting = await statuses.write(output, fleet, {
+          signal,
+          isOutdated: () => written !== output,
+        })
         return isWaiting ? GATEWAYS_POLL_MS_MIN : GATEWAYS_POLL_MS
       }),
     ])
@@ -143,9 +200,30 @@ export class Controller {
 }
 
 /** Releases of Helm are large, and of ConfigMaps only the CA certificates are read. */
-const SELECTIONS: Readonly<Record<string, { readonly query?: Record<string, string>; readonly trim?: (object: DataObject) => DataObject } | undefined>> = {
-  Secret: { query: { fieldSelector: 'type!=helm.sh/release.v1,type!=kubernetes.io/service-account-token' }, trim: ({ metadata, type = '', data = {} }) => ({ metadata: { ...metadata, annotations: {} }, type, data }) },
-  ConfigMap: { trim: ({ metadata, data }) => ({ metadata: { ...metadata, annotations: {} }, data: { 'ca.crt': data?.['ca.crt'] ?? '' } }) },
+const SELECTIONS: Readonly<
+  Record<
+    string,
+    | {
+        readonly query?: Record<string, string>
+        readonly trim?: (object: DataObject) => DataObject
+      }
+    | undefined
+  >
+> = {
+  Secret: {
+    query: { fieldSelector: 'type!=helm.sh/release.v1,type!=kubernetes.io/service-account-token' },
+    trim: ({ metadata, type = '', data = {} }) => ({
+      metadata: { ...metadata, annotations: {} },
+      type,
+      data,
+    }),
+  },
+  ConfigMap: {
+    trim: ({ metadata, data }) => ({
+      metadata: { ...metadata, annotations: {} },
+      data: { 'ca.crt': data?.['ca.crt'] ?? '' },
+    }),
+  },
 } satisfies Partial<Record<KindName, object>>
 
 /** Remembers that something has changed, until its loop has run. */
@@ -171,8 +249,13 @@ class Wakeup {
 }
 
 /** Calls `run` whenever woken. It returns the longest time until the next call. */
-async function repeat(wakeup: Wakeup, signal: AbortSignal, run: () => Promise<number>, onError: (error: unknown) => void): Promise<void> {
-  for (let failures = 0; !signal.aborted; ) {
+async function repeat(
+  wakeup: Wakeup,
+  signal: AbortSignal,
+  run: () => Promise<number>,
+  onError: (error: unknown) => void,
+): Promise<void> {
+  for (let failures = 0; !signal.aborted;) {
     try {
       const pauseMs = await run()
       failures = 0

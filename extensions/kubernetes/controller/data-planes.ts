@@ -21,10 +21,26 @@ const APPLIED_ANNOTATION = 'raftway.dev/applied'
 const TOKEN_PREFIX = 'kubernetes-gateways-'
 
 type Metadata = Partial<KubeObject['metadata']>
-type Manifest = { readonly apiVersion: string; readonly kind: string; readonly metadata: Metadata & { readonly name: string }; readonly spec?: { readonly template?: { readonly metadata?: Metadata } } }
+type Manifest = {
+  readonly apiVersion: string
+  readonly kind: string
+  readonly metadata: Metadata & { readonly name: string }
+  readonly spec?: { readonly template?: { readonly metadata?: Metadata } }
+}
 
 export type Deployment = KubeObject & { readonly status?: { readonly readyReplicas?: number } }
-type ServiceState = { readonly spec: { readonly type?: string; readonly clusterIPs?: readonly string[]; readonly ports?: readonly { readonly port: number }[] }; readonly status?: { readonly loadBalancer?: { readonly ingress?: readonly { readonly ip?: string; readonly hostname?: string }[] } } }
+type ServiceState = {
+  readonly spec: {
+    readonly type?: string
+    readonly clusterIPs?: readonly string[]
+    readonly ports?: readonly { readonly port: number }[]
+  }
+  readonly status?: {
+    readonly loadBalancer?: {
+      readonly ingress?: readonly { readonly ip?: string; readonly hostname?: string }[]
+    }
+  }
+}
 
 /** What clients can use of a group's gateways. */
 export type PlaneState = {
@@ -52,7 +68,10 @@ export type PlaneOptions = {
 export class DataPlanes {
   readonly #options: PlaneOptions
   /** By group: the digest of what was applied, and the uid of its Deployment. */
-  readonly #applied = new Map<string, { readonly digest: string; readonly uid: string | undefined }>()
+  readonly #applied = new Map<
+    string,
+    { readonly digest: string; readonly uid: string | undefined }
+  >()
   readonly #failures = new Map<string, string>()
   /** The revisions of the groups' Tokens, by name. Null until they are read. */
   #tokens: Map<string, number> | null = null
@@ -71,17 +90,26 @@ export class DataPlanes {
   async write(planes: readonly DataPlane[], signal: AbortSignal): Promise<boolean> {
     const { client, control, template, deployments } = this.#options
     if (template === null) return true
-    const tokens = (this.#tokens ??= new Map((await listAll(control, 'Token', {})).items.flatMap(({ name, revision }) => (name.startsWith(TOKEN_PREFIX) ? [[name, revision]] : []))))
+    const tokens = (this.#tokens ??= new Map(
+      (await listAll(control, 'Token', {})).items.flatMap(({ name, revision }) =>
+        name.startsWith(TOKEN_PREFIX) ? [[name, revision]] : [],
+      ),
+    ))
     this.#failures.clear()
-    for (const plane of planes) await this.#apply(plane, tokens, signal).catch((error: unknown) => this.#failures.set(plane.group, describeError(error)))
+    for (const plane of planes)
+      await this.#apply(plane, tokens, signal).catch((error: unknown) =>
+        this.#failures.set(plane.group, describeError(error)),
+      )
     const groups = new Set(planes.map(({ group }) => group))
     for (const { metadata } of deployments.values()) {
       const group = metadata.labels?.[GROUP_LABEL] ?? ''
       if (groups.has(group)) continue
       this.#applied.delete(group)
-      await client.call('DELETE', pathOf(DEPLOYMENTS, metadata), { signal }).catch((error: unknown) => {
-        if (!hasStatus(error, 404)) throw error
-      })
+      await client
+        .call('DELETE', pathOf(DEPLOYMENTS, metadata), { signal })
+        .catch((error: unknown) => {
+          if (!hasStatus(error, 404)) throw error
+        })
     }
     const wanted = new Set(planes.map(({ group }) => tokenNameOf(group)))
     for (const name of tokens.keys()) {
@@ -96,18 +124,41 @@ export class DataPlanes {
   stateOf({ group, ports, addresses: asked = [] }: DataPlane): PlaneState {
     const { template, deployments, services, namespace } = this.#options
     if (template === null) return { addresses: asked, readyCount: null, fault: undefined }
-    const isOwn = ({ metadata }: KubeObject): boolean => metadata.namespace === namespace && metadata.labels?.[GROUP_LABEL] === group
+    const isOwn = ({ metadata }: KubeObject): boolean =>
+      metadata.namespace === namespace && metadata.labels?.[GROUP_LABEL] === group
     const { spec, status } = (services.values().find(isOwn) ?? { spec: {} }) as ServiceState // It has these members.
-    const balanced = status?.loadBalancer?.ingress?.flatMap(({ ip, hostname }) => ip ?? hostname ?? []) ?? []
+    const balanced =
+      status?.loadBalancer?.ingress?.flatMap(({ ip, hostname }) => ip ?? hostname ?? []) ?? []
     const unusable = asked.find((address) => !this.#isUsable(address))
-    const addresses = asked.length > 0 ? asked.filter((each) => this.#isUsable(each)) : spec.type === 'LoadBalancer' ? balanced : (spec.clusterIPs ?? [])
+    const addresses =
+      asked.length > 0
+        ? asked.filter((each) => this.#isUsable(each))
+        : spec.type === 'LoadBalancer'
+          ? balanced
+          : (spec.clusterIPs ?? [])
     const failure = this.#failures.get(group)
     const fault =
       (failure === undefined ? undefined : new Fault('NoResources', failure)) ??
-      (unusable === undefined ? undefined : new Fault('AddressNotUsable', `${unusable} is not in --address-pool of the controller`)) ??
-      (ports.every((port) => spec.ports?.some((each) => each.port === port)) ? undefined : new Fault('Pending', 'its Service does not have all ports yet')) ??
-      (addresses.length > 0 ? undefined : new Fault('AddressNotAssigned', 'its Service has no address yet. Without a load balancer, use the Service type ClusterIP or NodePort'))
-    return { addresses, readyCount: deployments.values().find(isOwn)?.status?.readyReplicas ?? 0, fault }
+      (unusable === undefined
+        ? undefined
+        : new Fault(
+            'AddressNotUsable',
+            `${unusable} is not in --address-pool of the controller`,
+          )) ??
+      (ports.every((port) => spec.ports?.some((each) => each.port === port))
+        ? undefined
+        : new Fault('Pending', 'its Service does not have all ports yet')) ??
+      (addresses.length > 0
+        ? undefined
+        : new Fault(
+            'AddressNotAssigned',
+            'its Service has no address yet. Without a load balancer, use the Service type ClusterIP or NodePort',
+          ))
+    return {
+      addresses,
+      readyCount: deployments.values().find(isOwn)?.status?.readyReplicas ?? 0,
+      fault,
+    }
   }
 
   #isUsable(address: string): boolean {
@@ -123,27 +174,51 @@ export class DataPlanes {
     const { name } = deployment.metadata
     const existing = deployments.get(`${namespace}/${name}`)?.metadata
     const digest = hash('sha256', JSON.stringify(manifests))
-    const hasService = others.every(({ kind, metadata }) => kind !== 'Service' || services.has(`${namespace}/${metadata.name}`))
+    const hasService = others.every(
+      ({ kind, metadata }) => kind !== 'Service' || services.has(`${namespace}/${metadata.name}`),
+    )
     const known = this.#applied.get(group)
     if (known?.digest === digest && known.uid === existing?.uid && hasService) return
     const apply = (manifest: Manifest, more: object = {}) => {
-      const path = pathOf([manifest.apiVersion, `${manifest.kind.toLowerCase()}s`], { namespace, name: manifest.metadata.name })
+      const path = pathOf([manifest.apiVersion, `${manifest.kind.toLowerCase()}s`], {
+        namespace,
+        name: manifest.metadata.name,
+      })
       const body = { ...manifest, metadata: { ...manifest.metadata, ...more } }
-      return client.call<KubeObject>('PATCH', `${path}?fieldManager=raftway&force=true`, { body, type: 'application/apply-patch+yaml', signal })
+      return client.call<KubeObject>('PATCH', `${path}?fieldManager=raftway&force=true`, {
+        body,
+        type: 'application/apply-patch+yaml',
+        signal,
+      })
     }
     // The annotation shows that the Secret has the Token of this revision. It is written last.
     const tokenName = tokenNameOf(group)
-    const marked = (revision: string) => ({ annotations: { ...deployment.metadata.annotations, [APPLIED_ANNOTATION]: revision } })
+    const marked = (revision: string) => ({
+      annotations: { ...deployment.metadata.annotations, [APPLIED_ANNOTATION]: revision },
+    })
     const mark = existing?.annotations?.[APPLIED_ANNOTATION] ?? ''
     const { uid } = (await apply(deployment, marked(mark))).metadata
     const ownerReferences = [{ apiVersion: 'apps/v1', kind: 'Deployment', name, uid }]
     if (mark !== String(tokens.get(tokenName)) || uid !== existing?.uid) {
-      if (tokens.has(tokenName)) await control.call(definitionContracts('Token').delete, { params: { name: tokenName } })
+      if (tokens.has(tokenName))
+        await control.call(definitionContracts('Token').delete, { params: { name: tokenName } })
       tokens.delete(tokenName)
-      const spec = { role: 'gateway', groups: [group], description: `The gateways of ${group}, on Kubernetes` }
-      const { token, revision } = await control.call(CLUSTER.issueToken, { params: { name: tokenName }, body: { spec } })
+      const spec = {
+        role: 'gateway',
+        groups: [group],
+        description: `The gateways of ${group}, on Kubernetes`,
+      }
+      const { token, revision } = await control.call(CLUSTER.issueToken, {
+        params: { name: tokenName },
+        body: { spec },
+      })
       tokens.set(tokenName, revision)
-      const secret = { apiVersion: 'v1', kind: 'Secret', metadata: { name, labels: { [GROUP_LABEL]: group } }, data: { token: Buffer.from(token ?? '').toString('base64') } }
+      const secret = {
+        apiVersion: 'v1',
+        kind: 'Secret',
+        metadata: { name, labels: { [GROUP_LABEL]: group } },
+        data: { token: Buffer.from(token ?? '').toString('base64') },
+      }
       await apply(secret, { ownerReferences })
       await apply(deployment, marked(String(revision)))
     }
@@ -156,13 +231,24 @@ export class DataPlanes {
     const { group, source, ports, addresses = [] } = plane
     const { name, namespace } = source.object.metadata
     const label = `${name.replaceAll('.', '-').slice(0, 16).replace(/-+$/, '')}-${hash('sha256', group).slice(0, 12)}`
-    const text = (this.#options.template ?? '').replaceAll('__NAME__', label).replaceAll('__GROUP__', group)
+    const text = (this.#options.template ?? '')
+      .replaceAll('__NAME__', label)
+      .replaceAll('__GROUP__', group)
     const own = {
       [GROUP_LABEL]: group,
-      ...(namespace !== undefined && name.length <= 63 && { [`${GATEWAY_API}/gateway-name`]: name, 'raftway.dev/gateway-namespace': namespace }),
+      ...(namespace !== undefined &&
+        name.length <= 63 && {
+          [`${GATEWAY_API}/gateway-name`]: name,
+          'raftway.dev/gateway-namespace': namespace,
+        }),
     }
     // A tenant's labels could make a pod pass for a node, or for another Gateway's, in selectors and network policies.
-    const asked = (all: Readonly<Record<string, string>> = {}) => Object.fromEntries(Object.entries(all).filter(([key]) => !/^(app\.kubernetes\.io|([\w.-]+\.)?raftway\.dev)\//.test(key)))
+    const asked = (all: Readonly<Record<string, string>> = {}) =>
+      Object.fromEntries(
+        Object.entries(all).filter(
+          ([key]) => !/^(app\.kubernetes\.io|([\w.-]+\.)?raftway\.dev)\//.test(key),
+        ),
+      )
     const labelled = ({ labels, annotations, ...rest }: Metadata = {}, isService = false) => ({
       ...rest,
       labels: { ...asked(plane.labels), ...labels, ...own },
@@ -176,11 +262,30 @@ export class DataPlanes {
       const { kind, spec } = manifest
       const more =
         kind === 'Service'
-          ? { ports: ports.map((port) => ({ name: `tcp-${port}`, port, targetPort: port, protocol: 'TCP' })), ...(externalIPs.length > 0 && { externalIPs }) }
-          : spec?.template && { template: { ...spec.template, metadata: labelled(spec.template.metadata) } }
-      return { ...manifest, metadata: { ...labelled(manifest.metadata, kind === 'Service'), name: manifest.metadata.name }, spec: { ...spec, ...more } }
+          ? {
+              ports: ports.map((port) => ({
+                name: `tcp-${port}`,
+                port,
+                targetPort: port,
+                protocol: 'TCP',
+              })),
+              ...(externalIPs.length > 0 && { externalIPs }),
+            }
+          : spec?.template && {
+              template: { ...spec.template, metadata: labelled(spec.template.metadata) },
+            }
+      return {
+        ...manifest,
+        metadata: {
+          ...labelled(manifest.metadata, kind === 'Service'),
+          name: manifest.metadata.name,
+        },
+        spec: { ...spec, ...more },
+      }
     })
-    return manifests.sort((a, b) => Number(b.kind === 'Deployment') - Number(a.kind === 'Deployment'))
+    return manifests.sort(
+      (a, b) => Number(b.kind === 'Deployment') - Number(a.kind === 'Deployment'),
+    )
   }
 }
 

@@ -15,9 +15,17 @@ const ROUNDS_MAX = 1_000
 type Wanted = Translated & { readonly text: string }
 
 /** What the nodes have. `text` is null if this process has not written it. */
-type Stored = Pick<Translated, 'kind' | 'name'> & Partial<Pick<Translated, 'owner' | 'group'>> & { readonly text: string | null; readonly revision: number }
+type Stored = Pick<Translated, 'kind' | 'name'> &
+  Partial<Pick<Translated, 'owner' | 'group'>> & {
+    readonly text: string | null
+    readonly revision: number
+  }
 
-type Operation = { readonly key: string; readonly wanted: Wanted | null; readonly stored: Stored | undefined }
+type Operation = {
+  readonly key: string
+  readonly wanted: Wanted | null
+  readonly stored: Stored | undefined
+}
 
 /** Makes the nodes' managed definitions equal to a translation. A definition that they refuse never holds back the others. */
 export class DefinitionWriter {
@@ -51,7 +59,10 @@ export class DefinitionWriter {
     for (const kind of KINDS) {
       for (const { name, revision } of (await listAll(this.#client, kind, { label })).items) {
         const known = this.#stored.get(`${kind}/${name}`)
-        stored.set(`${kind}/${name}`, known?.revision === revision ? known : { kind, name, revision, text: null })
+        stored.set(
+          `${kind}/${name}`,
+          known?.revision === revision ? known : { kind, name, revision, text: null },
+        )
       }
     }
     this.#stored = stored
@@ -83,9 +94,13 @@ export class DefinitionWriter {
     const usable = new Map(all)
     /** By the name of a shared definition. */
     const broken = new Map<string, string>()
-    const shared = KINDS.flatMap((kind) => [...all].filter(([, each]) => each.kind === kind && each.owner === ''))
+    const shared = KINDS.flatMap((kind) =>
+      [...all].filter(([, each]) => each.kind === kind && each.owner === ''),
+    )
     for (const [key, each] of [...shared, ...[...all].filter(([, { owner }]) => owner !== '')]) {
-      const reason = this.#refused.get(each.text) ?? broken.entries().find(([name]) => each.text.includes(name))?.[1]
+      const reason =
+        this.#refused.get(each.text) ??
+        broken.entries().find(([name]) => each.text.includes(name))?.[1]
       if (reason === undefined) continue
       if (each.owner === '') broken.set(each.name, reason)
       else faults.set(each.owner, reason)
@@ -99,10 +114,14 @@ export class DefinitionWriter {
   #differences(wanted: ReadonlyMap<string, Wanted>): readonly Operation[] {
     const puts: Operation[] = []
     const deletes: Operation[] = []
-    for (const [key, each] of wanted) if (this.#stored.get(key)?.text !== each.text) puts.push({ key, wanted: each, stored: this.#stored.get(key) })
-    for (const [key, stored] of this.#stored) if (!wanted.has(key)) deletes.push({ key, wanted: null, stored })
+    for (const [key, each] of wanted)
+      if (this.#stored.get(key)?.text !== each.text)
+        puts.push({ key, wanted: each, stored: this.#stored.get(key) })
+    for (const [key, stored] of this.#stored)
+      if (!wanted.has(key)) deletes.push({ key, wanted: null, stored })
     // This order matters only if they need several transactions.
-    const rank = ({ wanted: each, stored }: Operation): number => 2 * KINDS.indexOf((each ?? stored)?.kind ?? 'Api') + (each?.owner === '' ? 0 : 1)
+    const rank = ({ wanted: each, stored }: Operation): number =>
+      2 * KINDS.indexOf((each ?? stored)?.kind ?? 'Api') + (each?.owner === '' ? 0 : 1)
     return [...puts.sort((a, b) => rank(a) - rank(b)), ...deletes.sort((a, b) => rank(b) - rank(a))]
   }
 
@@ -116,11 +135,17 @@ export class DefinitionWriter {
   async #commit(batch: readonly Operation[]): Promise<void> {
     const operations = batch.map(({ wanted, stored }) => {
       const ifRevision = stored?.revision ?? 0
-      return wanted === null ? { op: 'delete', kind: stored?.kind, name: stored?.name, ifRevision } : { op: 'put', ...JSON.parse(wanted.text), ifRevision, ifChanged: true }
+      return wanted === null
+        ? { op: 'delete', kind: stored?.kind, name: stored?.name, ifRevision }
+        : { op: 'put', ...JSON.parse(wanted.text), ifRevision, ifChanged: true }
     })
-    const owners = [...new Set(batch.flatMap(({ wanted, stored }) => (wanted ?? stored)?.owner || []))]
+    const owners = [
+      ...new Set(batch.flatMap(({ wanted, stored }) => (wanted ?? stored)?.owner || [])),
+    ]
     const message = `Kubernetes: ${owners[0] ?? 'clean up'}${owners.length > 1 ? ` and ${owners.length - 1} more` : ''}`
-    const written = await this.#client.call(CONFIG.transact, { body: { operations, message } }).catch((error: unknown) => this.#noteRefusal(batch, error))
+    const written = await this.#client
+      .call(CONFIG.transact, { body: { operations, message } })
+      .catch((error: unknown) => this.#noteRefusal(batch, error))
     if (written === null) return
     const changed = new Set(written.results.map(({ kind, name }) => `${kind}/${name}`))
     for (const { key, wanted, stored } of batch) {
@@ -128,13 +153,24 @@ export class DefinitionWriter {
       const { owner = '', group = '' } = wanted ?? stored ?? {}
       this.#revisions.set(`${owner} ${group}`, Math.max(revision, this.revisionOf(owner, group)))
       if (wanted === null) this.#stored.delete(key)
-      else this.#stored.set(key, { kind: wanted.kind, name: wanted.name, text: wanted.text, owner, group, revision })
+      else
+        this.#stored.set(key, {
+          kind: wanted.kind,
+          name: wanted.name,
+          text: wanted.text,
+          owner,
+          group,
+          revision,
+        })
     }
   }
 
   #noteRefusal(batch: readonly Operation[], error: unknown): null {
     const known = this.#refused.size
-    for (const { path, message } of error instanceof ApiProblem && error.code !== 'REVISION_CONFLICT' ? error.issues : []) {
+    for (const { path, message } of error instanceof ApiProblem &&
+    error.code !== 'REVISION_CONFLICT'
+      ? error.issues
+      : []) {
       const [, at, rest = ''] = /^operations\.(\d+)\.?(.*)$/.exec(path) ?? []
       const { wanted, key = '' } = batch[Number(at)] ?? {}
       if (wanted) this.#refused.set(wanted.text, issueText({ path: rest, message }))
@@ -152,8 +188,22 @@ function withText(definition: Translated): Wanted {
 }
 
 function closedApi(api: Translated): Translated {
-  const { routes, plugins: _plugins, upstream: _upstream, ...spec } = api.spec as Readonly<Record<string, unknown>> & { readonly routes: readonly Record<string, unknown>[] } // It is an API.
-  const closed = routes.map(({ path, match, methods, headers, query, priority }) => ({ path, match, methods, headers, query, priority }))
+  const {
+    routes,
+    plugins: _plugins,
+    upstream: _upstream,
+    ...spec
+  } = api.spec as Readonly<Record<string, unknown>> & {
+    readonly routes: readonly Record<string, unknown>[]
+  } // It is an API.
+  const closed = routes.map(({ path, match, methods, headers, query, priority }) => ({
+    path,
+    match,
+    methods,
+    headers,
+    query,
+    priority,
+  }))
   return { ...api, spec: { ...spec, routes: closed, plugins: { reply: { status: 500 } } } }
 }
 
@@ -164,5 +214,7 @@ function issueText({ path = '', message = '' }: Partial<Issue> = {}): string {
 /** Nearly always all operations: a route that moves between two APIs needs one transaction. */
 function firstBatch(operations: readonly Operation[]): readonly Operation[] {
   let bytes = 0
-  return operations.slice(0, OPERATIONS_PER_TRANSACTION_MAX).filter(({ wanted }) => (bytes += (wanted?.text.length ?? 0) + 200) < API_BODY_BYTES_MAX / 2)
+  return operations
+    .slice(0, OPERATIONS_PER_TRANSACTION_MAX)
+    .filter(({ wanted }) => (bytes += (wanted?.text.length ?? 0) + 200) < API_BODY_BYTES_MAX / 2)
 }

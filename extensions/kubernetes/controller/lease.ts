@@ -8,7 +8,13 @@ import { pathOf } from '../objects.ts'
 const LEASES = ['coordination.k8s.io/v1', 'leases'] as const
 const NAME = 'raftway-controller'
 
-type Lease = KubeObject & { readonly spec: { readonly holderIdentity?: string; readonly leaseDurationSeconds?: number; readonly renewTime?: string } }
+type Lease = KubeObject & {
+  readonly spec: {
+    readonly holderIdentity?: string
+    readonly leaseDurationSeconds?: number
+    readonly renewTime?: string
+  }
+}
 
 export type LeaseOptions = {
   readonly client: KubernetesClient
@@ -23,10 +29,18 @@ export type LeaseOptions = {
  * Runs `work` whenever this process holds the Lease, until `stop` aborts. `work` gets a signal that aborts before another process can take
  * over, and must not reject. Expiry is measured by this process's clock, from when it saw the Lease change.
  */
-export async function whileLeading(options: LeaseOptions, stop: AbortSignal, work: (signal: AbortSignal) => Promise<void>): Promise<void> {
+export async function whileLeading(
+  options: LeaseOptions,
+  stop: AbortSignal,
+  work: (signal: AbortSignal) => Promise<void>,
+): Promise<void> {
   const { leaseSeconds, logger } = options
   const election = new Election(options)
-  let term: { readonly lost: AbortController; readonly done: Promise<void>; readonly timer: NodeJS.Timeout } | null = null
+  let term: {
+    readonly lost: AbortController
+    readonly done: Promise<void>
+    readonly timer: NodeJS.Timeout
+  } | null = null
   const resign = async (): Promise<void> => {
     clearTimeout(term?.timer)
     term?.lost.abort()
@@ -35,7 +49,8 @@ export async function whileLeading(options: LeaseOptions, stop: AbortSignal, wor
   }
   while (!stop.aborted) {
     const isHeld = await election.write(options.identity, stop).catch((error: unknown) => {
-      if (!stop.aborted) logger.warn({ reason: describeError(error) }, 'the Lease cannot be written')
+      if (!stop.aborted)
+        logger.warn({ reason: describeError(error) }, 'the Lease cannot be written')
       return null
     })
     if (term !== null && (isHeld === false || term.lost.signal.aborted)) {
@@ -44,7 +59,11 @@ export async function whileLeading(options: LeaseOptions, stop: AbortSignal, wor
     } else if (isHeld === true && term === null) {
       logger.info({}, 'this controller leads')
       const lost = new AbortController()
-      term = { lost, done: work(lost.signal), timer: setTimeout(() => lost.abort(), (2_000 * leaseSeconds) / 3) }
+      term = {
+        lost,
+        done: work(lost.signal),
+        timer: setTimeout(() => lost.abort(), (2_000 * leaseSeconds) / 3),
+      }
     } else if (isHeld === true) term?.timer.refresh()
     await sleep((1_000 * leaseSeconds) / 8, undefined, { signal: stop }).catch(() => {})
   }
@@ -66,7 +85,10 @@ class Election {
   async write(holderIdentity: string, stop?: AbortSignal): Promise<boolean> {
     const { client, namespace, identity, leaseSeconds } = this.#options
     // A late response must not start or extend a term that has ended for the others.
-    const signal = AbortSignal.any([AbortSignal.timeout(Math.floor((1_000 * leaseSeconds) / 4)), ...(stop ? [stop] : [])])
+    const signal = AbortSignal.any([
+      AbortSignal.timeout(Math.floor((1_000 * leaseSeconds) / 4)),
+      ...(stop ? [stop] : []),
+    ])
     const path = pathOf(LEASES, { namespace, name: NAME })
     const lease = await client.call<Lease>('GET', path, { signal }).catch((error: unknown) => {
       if (!hasStatus(error, 404)) throw error
@@ -74,11 +96,22 @@ class Election {
     const version = lease?.metadata.resourceVersion ?? ''
     if (version !== this.#seen.version) this.#seen = { version, atMs: performance.now() }
     const { holderIdentity: holder = '', leaseDurationSeconds = leaseSeconds } = lease?.spec ?? {}
-    if (holder !== '' && holder !== identity && performance.now() - this.#seen.atMs < 1_000 * leaseDurationSeconds) return false
-    const spec = { holderIdentity, leaseDurationSeconds: leaseSeconds, renewTime: new Date().toISOString().replace('Z', '000Z') }
+    if (
+      holder !== '' &&
+      holder !== identity &&
+      performance.now() - this.#seen.atMs < 1_000 * leaseDurationSeconds
+    )
+      return false
+    const spec = {
+      holderIdentity,
+      leaseDurationSeconds: leaseSeconds,
+      renewTime: new Date().toISOString().replace('Z', '000Z'),
+    }
     const body = { metadata: lease?.metadata ?? { name: NAME }, spec }
     try {
-      await (lease ? client.call('PUT', path, { body, signal }) : client.call('POST', pathOf(LEASES, { namespace }), { body, signal }))
+      await (lease
+        ? client.call('PUT', path, { body, signal })
+        : client.call('POST', pathOf(LEASES, { namespace }), { body, signal }))
       return true
     } catch (error) {
       if (hasStatus(error, 409)) return false

@@ -6,7 +6,14 @@ import { keyOf, type KubeObject } from '../../../shared/kubernetes/informer.ts'
 import type { Logger } from '../../../shared/logger.ts'
 import { canonicalJson } from '../../../shared/text/canonical-json.ts'
 import { pathOf, RESOURCES, type Objects } from '../objects.ts'
-import { conditionOf, Fault, idOf, type Condition, type Output, type Source } from '../translate/output.ts'
+import {
+  conditionOf,
+  Fault,
+  idOf,
+  type Condition,
+  type Output,
+  type Source,
+} from '../translate/output.ts'
 import type { PlaneState } from './data-planes.ts'
 import type { DefinitionWriter } from './definitions.ts'
 import { nextStatus, type StoredStatus } from './status.ts'
@@ -17,9 +24,17 @@ const WRITES_MAX = 8
 const PATIENCE_MS = 1_000
 
 /** What is known about the gateways, by group. */
-export type Fleet = { readonly gateways: ReadonlyMap<string, readonly Gateway[]>; readonly planes: ReadonlyMap<string, PlaneState> }
+export type Fleet = {
+  readonly gateways: ReadonlyMap<string, readonly Gateway[]>
+  readonly planes: ReadonlyMap<string, PlaneState>
+}
 
-type Options = { readonly client: KubernetesClient; readonly objects: Objects; readonly definitions: DefinitionWriter; readonly logger: Logger }
+type Options = {
+  readonly client: KubernetesClient
+  readonly objects: Objects
+  readonly definitions: DefinitionWriter
+  readonly logger: Logger
+}
 
 /** Writes statuses and Events, and only those that differ from what is stored. */
 export class StatusWriter {
@@ -37,14 +52,26 @@ export class StatusWriter {
   }
 
   /** Returns whether another call is needed soon, even if nothing changes. Stops early once `isOutdated` returns true. Never rejects. */
-  async write(output: Output, fleet: Fleet, { signal, isOutdated }: { readonly signal: AbortSignal; readonly isOutdated: () => boolean }): Promise<boolean> {
+  async write(
+    output: Output,
+    fleet: Fleet,
+    { signal, isOutdated }: { readonly signal: AbortSignal; readonly isOutdated: () => boolean },
+  ): Promise<boolean> {
     const { client, objects, logger } = this.#options
     const waitingSince = new Map<string, number>()
     const now = new Date().toISOString().replace(/\.\d+/, '')
     const writes = [...output.statuses].flatMap(([id, { kind, object: translated, status }]) => {
-      const object: (KubeObject & { readonly status?: unknown }) | undefined = objects[kind].get(keyOf(translated))
+      const object: (KubeObject & { readonly status?: unknown }) | undefined = objects[kind].get(
+        keyOf(translated),
+      )
       // A newer generation gets its status after its translation.
-      if (object === undefined || this.#written.has(object) || object.metadata.uid !== translated.metadata.uid || object.metadata.generation !== translated.metadata.generation) return []
+      if (
+        object === undefined ||
+        this.#written.has(object) ||
+        object.metadata.uid !== translated.metadata.uid ||
+        object.metadata.generation !== translated.metadata.generation
+      )
+        return []
       const source = { kind, object }
       let isWaiting = false
       const settle = (condition: Condition, wasTrue: boolean): Condition => {
@@ -54,11 +81,19 @@ export class StatusWriter {
         return conditionOf(condition.type, fault)
       }
       const stored = (object.status ?? {}) as StoredStatus // The API server has validated it.
-      const next = nextStatus(source, status, stored, { settle, now, addressesOf: (group) => fleet.planes.get(group)?.addresses ?? [] })
+      const next = nextStatus(source, status, stored, {
+        settle,
+        now,
+        addressesOf: (group) => fleet.planes.get(group)?.addresses ?? [],
+      })
       const since = this.#waitingSince.get(id) ?? performance.now()
       if (isWaiting) waitingSince.set(id, since)
       const text = JSON.stringify(next)
-      if (this.#settled.get(object) === text || (isWaiting && performance.now() - since < PATIENCE_MS)) return []
+      if (
+        this.#settled.get(object) === text ||
+        (isWaiting && performance.now() - since < PATIENCE_MS)
+      )
+        return []
       if (canonicalJson(next) !== canonicalJson(stored)) return { source, next }
       this.#settled.set(object, text)
       return []
@@ -68,15 +103,22 @@ export class StatusWriter {
     // The newest objects come last, and someone is most likely to wait for those.
     const queue = writes.reverse().values()
     const work = async (): Promise<void> => {
-      for (const { source: { kind, object }, next } of queue) {
+      for (const {
+        source: { kind, object },
+        next,
+      } of queue) {
         const body = { ...object, apiVersion: RESOURCES[kind][0], kind, status: next }
         try {
-          await client.call('PUT', `${pathOf(RESOURCES[kind], object.metadata)}/status`, { body, signal })
+          await client.call('PUT', `${pathOf(RESOURCES[kind], object.metadata)}/status`, {
+            body,
+            signal,
+          })
           this.#written.add(object)
         } catch (error) {
           // After a conflict, the informer delivers the newer version.
           if (hasStatus(error, 404, 409)) this.#written.add(object)
-          else if (!isFailing && !signal.aborted) logger.warn({ reason: describeError(error) }, 'a status cannot be written')
+          else if (!isFailing && !signal.aborted)
+            logger.warn({ reason: describeError(error) }, 'a status cannot be written')
           isFailing ||= !hasStatus(error, 404, 409)
         }
         if (isOutdated() || signal.aborted) return
@@ -87,22 +129,41 @@ export class StatusWriter {
     return waitingSince.values().some((since) => performance.now() - since < 10 * PATIENCE_MS)
   }
 
-  #faultOf(source: Source, { type, status, awaits: group }: Condition, { gateways, planes }: Fleet): Fault | undefined {
+  #faultOf(
+    source: Source,
+    { type, status, awaits: group }: Condition,
+    { gateways, planes }: Fleet,
+  ): Fault | undefined {
     const { definitions } = this.#options
     const id = idOf(source)
     const refusal = definitions.faults.get(id)
     const isRoute = source.kind.endsWith('Route')
-    if (refusal !== undefined && status === 'True' && (group !== undefined || (isRoute && type === 'Accepted'))) return new Fault(isRoute ? 'UnsupportedValue' : 'Invalid', refusal)
+    if (
+      refusal !== undefined &&
+      status === 'True' &&
+      (group !== undefined || (isRoute && type === 'Accepted'))
+    )
+      return new Fault(isRoute ? 'UnsupportedValue' : 'Invalid', refusal)
     if (group === undefined) return undefined
     const plane = planes.get(group)
-    if (!isRoute && plane?.fault !== undefined) return plane.fault.reason === 'Pending' ? BEHIND : plane.fault
+    if (!isRoute && plane?.fault !== undefined)
+      return plane.fault.reason === 'Pending' ? BEHIND : plane.fault
     const own = gateways.get(group) ?? []
-    if (own.length === 0 || plane?.readyCount === 0) return new Fault('Pending', `no gateway of the group ${group} is ready`)
-    const quarantined = own.flatMap((each) => each.quarantined).find(({ kind, name }) => definitions.ownerOf(kind, name) === id)
-    if (quarantined !== undefined) return new Fault('Invalid', `a gateway cannot use the ${quarantined.kind} ${quarantined.name}: ${quarantined.reason}`)
+    if (own.length === 0 || plane?.readyCount === 0)
+      return new Fault('Pending', `no gateway of the group ${group} is ready`)
+    const quarantined = own
+      .flatMap((each) => each.quarantined)
+      .find(({ kind, name }) => definitions.ownerOf(kind, name) === id)
+    if (quarantined !== undefined)
+      return new Fault(
+        'Invalid',
+        `a gateway cannot use the ${quarantined.kind} ${quarantined.name}: ${quarantined.reason}`,
+      )
     const revision = definitions.revisionOf(id, group)
     // A pod that is ready but not connected may serve an old config.
-    const isServed = own.length >= (plane?.readyCount ?? 0) && own.every((each) => each.revision !== null && each.revision >= revision)
+    const isServed =
+      own.length >= (plane?.readyCount ?? 0) &&
+      own.every((each) => each.revision !== null && each.revision >= revision)
     return isServed ? undefined : BEHIND
   }
 
@@ -118,12 +179,30 @@ export class StatusWriter {
       const { name, namespace = 'default', uid, generation } = object.metadata
       const eventName = `${name.slice(0, 200).replace(/[.-]+$/, '')}.${hash('sha256', JSON.stringify([uid, generation, reason, message])).slice(0, 16)}`
       const time = new Date().toISOString()
-      const involvedObject = { apiVersion: RESOURCES[kind][0], kind, name, namespace: object.metadata.namespace, uid }
-      const body = { metadata: { name: eventName }, involvedObject, type: 'Warning', reason, message, source: { component: 'raftway' }, count: 1, firstTimestamp: time, lastTimestamp: time }
+      const involvedObject = {
+        apiVersion: RESOURCES[kind][0],
+        kind,
+        name,
+        namespace: object.metadata.namespace,
+        uid,
+      }
+      const body = {
+        metadata: { name: eventName },
+        involvedObject,
+        type: 'Warning',
+        reason,
+        message,
+        source: { component: 'raftway' },
+        count: 1,
+        firstTimestamp: time,
+        lastTimestamp: time,
+      }
       try {
-        if (!this.#events.has(eventName)) await client.call('POST', pathOf(['v1', 'events'], { namespace }), { body, signal })
+        if (!this.#events.has(eventName))
+          await client.call('POST', pathOf(['v1', 'events'], { namespace }), { body, signal })
       } catch (error) {
-        if (!hasStatus(error, 409) && !signal.aborted) logger.warn({ reason: describeError(error) }, 'an Event cannot be written')
+        if (!hasStatus(error, 409) && !signal.aborted)
+          logger.warn({ reason: describeError(error) }, 'an Event cannot be written')
       }
       current.add(eventName)
     }

@@ -16,31 +16,69 @@ export type Filters = {
 }
 
 /** Reads filters. A fault means that their requests must fail: a filter may never be skipped. A missing mirror is only noted. */
-export function readFilters(context: RouteContext, filters: readonly Filter[] = []): Filters | Fault {
+export function readFilters(
+  context: RouteContext,
+  filters: readonly Filter[] = [],
+): Filters | Fault {
   // The values become templates, which could read Secrets.
-  if (filters.length > 0 && JSON.stringify(filters).includes('{{')) return new Fault('UnsupportedValue', 'a filter contains "{{": use the plugin `headers` in a RoutePlugins for variables')
-  const one = <Field extends keyof Filter>(field: Field): Filter[Field] | undefined => filters.find((each) => each[field] !== undefined)?.[field]
-  const [request, response, cors] = [one('requestHeaderModifier'), one('responseHeaderModifier'), one('cors')]
-  const unknown = filters.find((each) => Object.keys(each).length === 1 || each.type === 'ExternalAuth')
-  if (unknown !== undefined) return new Fault('UnsupportedValue', `the filter ${unknown.type} is not supported`)
+  if (filters.length > 0 && JSON.stringify(filters).includes('{{'))
+    return new Fault(
+      'UnsupportedValue',
+      'a filter contains "{{": use the plugin `headers` in a RoutePlugins for variables',
+    )
+  const one = <Field extends keyof Filter>(field: Field): Filter[Field] | undefined =>
+    filters.find((each) => each[field] !== undefined)?.[field]
+  const [request, response, cors] = [
+    one('requestHeaderModifier'),
+    one('responseHeaderModifier'),
+    one('cors'),
+  ]
+  const unknown = filters.find(
+    (each) => Object.keys(each).length === 1 || each.type === 'ExternalAuth',
+  )
+  if (unknown !== undefined)
+    return new Fault('UnsupportedValue', `the filter ${unknown.type} is not supported`)
   let plugins: Plugins = {
-    ...((request ?? response) && { headers: { request: request && editsOf(request), response: response && editsOf(response) } }),
+    ...((request ?? response) && {
+      headers: { request: request && editsOf(request), response: response && editsOf(response) },
+    }),
     ...(cors && { cors: corsOf(cors) }),
   }
   const extensions = filters.flatMap(({ extensionRef }) => extensionRef ?? [])
   for (const { group, kind, name } of extensions) {
     const isOurs = group === 'raftway.dev' && kind === 'RoutePlugins'
     const added = isOurs
-      ? resolvePlugins(context.objects, context.output, context.route.object.metadata.namespace ?? '', name)
-      : new Fault('InvalidKind', `an ExtensionRef must refer to a RoutePlugins of the group raftway.dev, not to a ${kind}`)
+      ? resolvePlugins(
+          context.objects,
+          context.output,
+          context.route.object.metadata.namespace ?? '',
+          name,
+        )
+      : new Fault(
+          'InvalidKind',
+          `an ExtensionRef must refer to a RoutePlugins of the group raftway.dev, not to a ${kind}`,
+        )
     if (added instanceof Fault) return context.unresolved(added)
     const twice = Object.keys(added).find((plugin) => Object.hasOwn(plugins, plugin))
-    if (twice !== undefined) return new Fault('IncompatibleFilters', `the RoutePlugins ${name} and another filter both set the plugin ${twice}: keep one`)
+    if (twice !== undefined)
+      return new Fault(
+        'IncompatibleFilters',
+        `the RoutePlugins ${name} and another filter both set the plugin ${twice}: keep one`,
+      )
     plugins = { ...plugins, ...added }
   }
   const [rewrite, redirect] = [one('urlRewrite'), one('requestRedirect')]
-  const mirrors = filters.flatMap(({ requestMirror }) => (requestMirror ? mirrorOf(context, requestMirror) : []))
-  return { plugins, mayProtect: extensions.length > 0, mirrors, path: (rewrite ?? redirect)?.path, hostname: rewrite?.hostname, redirect }
+  const mirrors = filters.flatMap(({ requestMirror }) =>
+    requestMirror ? mirrorOf(context, requestMirror) : [],
+  )
+  return {
+    plugins,
+    mayProtect: extensions.length > 0,
+    mirrors,
+    path: (rewrite ?? redirect)?.path,
+    hostname: rewrite?.hostname,
+    redirect,
+  }
 }
 
 /** `rewrite` of a route. `rest`: the part of the route's path that follows the prefix which the filter replaces. */
@@ -51,17 +89,36 @@ export function rewriteOf({ path }: Filters, rest: string): object | undefined {
 }
 
 /** Options of the plugin `reply` for a redirect. Without a scheme, the port is that of the listener. */
-export function redirectOf(redirect: NonNullable<Filters['redirect']>, listener: { readonly protocol: string; readonly port: number }): object {
-  const { scheme = listener.protocol.toLowerCase(), hostname = '{{request.host}}', statusCode = 302 } = redirect
+export function redirectOf(
+  redirect: NonNullable<Filters['redirect']>,
+  listener: { readonly protocol: string; readonly port: number },
+): object {
+  const {
+    scheme = listener.protocol.toLowerCase(),
+    hostname = '{{request.host}}',
+    statusCode = 302,
+  } = redirect
   const usual = scheme === 'https' ? 443 : 80
   const port = redirect.port ?? (redirect.scheme === undefined ? listener.port : usual)
-  return { status: statusCode, redirect: `${scheme}://${hostname}${port === usual ? '' : `:${port}`}{{request.uri}}` }
+  return {
+    status: statusCode,
+    redirect: `${scheme}://${hostname}${port === usual ? '' : `:${port}`}{{request.uri}}`,
+  }
 }
 
 /** The first entry counts if several have the same name. */
-export function byName<T>(entries: readonly NameMatch[] | undefined, valueOf: (entry: NameMatch) => T, nameOf = (name: string) => name.toLowerCase()): Record<string, T> | undefined {
-  const firsts = entries?.filter((entry, at) => entries.findIndex(({ name }) => nameOf(name) === nameOf(entry.name)) === at) ?? []
-  return firsts.length === 0 ? undefined : Object.fromEntries(firsts.map((entry) => [nameOf(entry.name), valueOf(entry)]))
+export function byName<T>(
+  entries: readonly NameMatch[] | undefined,
+  valueOf: (entry: NameMatch) => T,
+  nameOf = (name: string) => name.toLowerCase(),
+): Record<string, T> | undefined {
+  const firsts =
+    entries?.filter(
+      (entry, at) => entries.findIndex(({ name }) => nameOf(name) === nameOf(entry.name)) === at,
+    ) ?? []
+  return firsts.length === 0
+    ? undefined
+    : Object.fromEntries(firsts.map((entry) => [nameOf(entry.name), valueOf(entry)]))
 }
 
 function editsOf({ set, add, remove }: HeaderModifier): object {
@@ -69,12 +126,23 @@ function editsOf({ set, add, remove }: HeaderModifier): object {
   return { set: values(set), add: values(add), remove }
 }
 
-function corsOf({ allowOrigins = [], allowMethods = [], allowHeaders = [], exposeHeaders = [], allowCredentials, maxAge = 5 }: NonNullable<Filter['cors']>): object {
+function corsOf({
+  allowOrigins = [],
+  allowMethods = [],
+  allowHeaders = [],
+  exposeHeaders = [],
+  allowCredentials,
+  maxAge = 5,
+}: NonNullable<Filter['cors']>): object {
   const isAny = allowOrigins.includes('*')
   const exposesAll = exposeHeaders.includes('*')
   return {
     // With credentials, browsers need the origin itself. No origin matches the last one.
-    origins: isAny ? [allowCredentials === true ? { regex: '.+' } : '*'] : allowOrigins.length > 0 ? allowOrigins : ['https://none.invalid'],
+    origins: isAny
+      ? [allowCredentials === true ? { regex: '.+' } : '*']
+      : allowOrigins.length > 0
+        ? allowOrigins
+        : ['https://none.invalid'],
     methods: allowMethods.length > 0 ? allowMethods : ['GET', 'HEAD', 'POST'],
     headers: allowHeaders.includes('*') ? undefined : allowHeaders,
     exposed: exposesAll ? undefined : exposeHeaders,
@@ -84,9 +152,14 @@ function corsOf({ allowOrigins = [], allowMethods = [], allowHeaders = [], expos
   }
 }
 
-function mirrorOf(context: RouteContext, { backendRef, percent, fraction }: NonNullable<Filter['requestMirror']>): readonly object[] {
+function mirrorOf(
+  context: RouteContext,
+  { backendRef, percent, fraction }: NonNullable<Filter['requestMirror']>,
+): readonly object[] {
   const backend = resolveBackend(context.objects, context.route, backendRef)
-  const upstream = backend instanceof Fault ? context.unresolved(backend) : context.upstreamOf(backend, {})
-  const share = fraction === undefined ? percent : (100 * fraction.numerator) / (fraction.denominator ?? 100)
+  const upstream =
+    backend instanceof Fault ? context.unresolved(backend) : context.upstreamOf(backend, {})
+  const share =
+    fraction === undefined ? percent : (100 * fraction.numerator) / (fraction.denominator ?? 100)
   return upstream instanceof Fault || share === 0 ? [] : [{ upstream, percent: share }]
 }

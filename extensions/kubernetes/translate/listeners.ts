@@ -1,5 +1,11 @@
 import { GROUP_NAME } from '../../../shared/groups.ts'
-import { GATEWAY_API, type Gateway, type ListenerSet, type ListenerSpec, type Objects } from '../objects.ts'
+import {
+  GATEWAY_API,
+  type Gateway,
+  type ListenerSet,
+  type ListenerSpec,
+  type Objects,
+} from '../objects.ts'
 import { conditionOf, Fault, nameOf, type Output, type Source, type Status } from './output.ts'
 import { resolveAuthorities, resolvePair, type Pair } from './references.ts'
 
@@ -38,78 +44,166 @@ export function groupOf({ metadata: { namespace, name } }: Gateway): string {
 }
 
 /** Reads the listeners of `owner`. Those in `earlier` win conflicts with them. Among themselves, all parties to a conflict lose. */
-export function readListeners(objects: Objects, gateway: Source<Gateway>, owner: Listener['owner'], earlier: readonly Listener[]): readonly Listener[] {
+export function readListeners(
+  objects: Objects,
+  gateway: Source<Gateway>,
+  owner: Listener['owner'],
+  earlier: readonly Listener[],
+): readonly Listener[] {
   const { listeners } = owner.object.spec
-  const rivals = [...earlier.filter(({ refusal }) => refusal === undefined), ...listeners.filter(({ protocol }) => Object.hasOwn(ROUTE_KINDS, protocol))]
+  const rivals = [
+    ...earlier.filter(({ refusal }) => refusal === undefined),
+    ...listeners.filter(({ protocol }) => Object.hasOwn(ROUTE_KINDS, protocol)),
+  ]
   return listeners.map((spec) => {
     const { protocol, hostname = '', allowedRoutes } = spec
     const possible = ROUTE_KINDS[protocol] ?? []
-    const asked = allowedRoutes?.kinds?.map(({ group = GATEWAY_API, kind = '' }) => (group === GATEWAY_API ? kind : `${group}/${kind}`)) ?? []
+    const asked =
+      allowedRoutes?.kinds?.map(({ group = GATEWAY_API, kind = '' }) =>
+        group === GATEWAY_API ? kind : `${group}/${kind}`,
+      ) ?? []
     const unknown = asked.find((kind) => !possible.includes(kind))
-    const kindFault = unknown === undefined ? undefined : new Fault('InvalidRouteKinds', `a listener for ${protocol} cannot have a ${unknown}`)
+    const kindFault =
+      unknown === undefined
+        ? undefined
+        : new Fault('InvalidRouteKinds', `a listener for ${protocol} cannot have a ${unknown}`)
     const tls = protocol === 'HTTPS' ? readTls(objects, gateway, owner, spec) : { pairs: [] }
-    const conflict = possible.length === 0 ? undefined : conflictOf(spec, rivals.filter((each) => each !== spec && each.port === spec.port))
+    const conflict =
+      possible.length === 0
+        ? undefined
+        : conflictOf(
+            spec,
+            rivals.filter((each) => each !== spec && each.port === spec.port),
+          )
     const refusal = conflict ?? refusalOf(spec) ?? tls.refusal
     const kinds = asked.length === 0 ? possible : possible.filter((kind) => asked.includes(kind))
-    const isValid = refusal === undefined && kinds.length > 0 && (protocol !== 'HTTPS' || tls.pairs.length > 0)
+    const isValid =
+      refusal === undefined && kinds.length > 0 && (protocol !== 'HTTPS' || tls.pairs.length > 0)
     const { pairs, clients } = tls
-    return { ...spec, owner, hostname, kinds, pairs, clients, conflict, refusal, unresolved: tls.unresolved ?? kindFault, isValid, routes: new Set() }
+    return {
+      ...spec,
+      owner,
+      hostname,
+      kinds,
+      pairs,
+      clients,
+      conflict,
+      refusal,
+      unresolved: tls.unresolved ?? kindFault,
+      isValid,
+      routes: new Set(),
+    }
   })
 }
 
 function conflictOf(spec: ListenerSpec, others: readonly ListenerSpec[]): Fault | undefined {
-  const typeOf = ({ protocol, tls }: ListenerSpec): string => (protocol === 'TLS' ? `TLS ${tls?.mode}` : protocol)
+  const typeOf = ({ protocol, tls }: ListenerSpec): string =>
+    protocol === 'TLS' ? `TLS ${tls?.mode}` : protocol
   const different = others.find((each) => typeOf(each) !== typeOf(spec))
-  if (different !== undefined) return new Fault('ProtocolConflict', `port ${spec.port} also has a listener for ${typeOf(different)}: choose another port`)
+  if (different !== undefined)
+    return new Fault(
+      'ProtocolConflict',
+      `port ${spec.port} also has a listener for ${typeOf(different)}: choose another port`,
+    )
   if (!others.some(({ hostname = '' }) => hostname === (spec.hostname ?? ''))) return undefined
-  return new Fault('HostnameConflict', `port ${spec.port} has another listener for the same hostname`)
+  return new Fault(
+    'HostnameConflict',
+    `port ${spec.port} has another listener for the same hostname`,
+  )
 }
 
 function refusalOf({ protocol, port, tls }: ListenerSpec): Fault | undefined {
-  if (!Object.hasOwn(ROUTE_KINDS, protocol)) return new Fault('UnsupportedProtocol', `${protocol} is not supported: use HTTP, HTTPS, TLS or TCP`)
-  if (RESERVED_PORTS.includes(port)) return new Fault('PortUnavailable', `gateways use port ${port} themselves: choose another one`)
-  if (protocol === 'TLS' && tls?.mode !== 'Passthrough') return new Fault('UnsupportedValue', 'a TLS listener must have the mode Passthrough')
+  if (!Object.hasOwn(ROUTE_KINDS, protocol))
+    return new Fault(
+      'UnsupportedProtocol',
+      `${protocol} is not supported: use HTTP, HTTPS, TLS or TCP`,
+    )
+  if (RESERVED_PORTS.includes(port))
+    return new Fault('PortUnavailable', `gateways use port ${port} themselves: choose another one`)
+  if (protocol === 'TLS' && tls?.mode !== 'Passthrough')
+    return new Fault('UnsupportedValue', 'a TLS listener must have the mode Passthrough')
   return undefined
 }
 
 type Tls = Pick<Listener, 'pairs'> & Partial<Pick<Listener, 'clients' | 'refusal' | 'unresolved'>>
 
-function readTls(objects: Objects, gateway: Source<Gateway>, owner: Source, { port, tls }: ListenerSpec): Tls {
+function readTls(
+  objects: Objects,
+  gateway: Source<Gateway>,
+  owner: Source,
+  { port, tls }: ListenerSpec,
+): Tls {
   const invalid = 'InvalidCertificateRef'
-  const results = (tls?.certificateRefs ?? []).map((ref) => resolvePair(objects, owner, ref, invalid))
+  const results = (tls?.certificateRefs ?? []).map((ref) =>
+    resolvePair(objects, owner, ref, invalid),
+  )
   const pairs = results.flatMap((each) => (each instanceof Fault ? [] : each))
-  const unresolved = results.length === 0 ? new Fault(invalid, 'an HTTPS listener needs tls.certificateRefs') : results.find((each) => each instanceof Fault)
+  const unresolved =
+    results.length === 0
+      ? new Fault(invalid, 'an HTTPS listener needs tls.certificateRefs')
+      : results.find((each) => each instanceof Fault)
   const { frontend } = gateway.object.spec.tls ?? {}
-  const { validation } = frontend?.perPort?.find((each) => each.port === port)?.tls ?? frontend?.default ?? {}
+  const { validation } =
+    frontend?.perPort?.find((each) => each.port === port)?.tls ?? frontend?.default ?? {}
   if (validation === undefined) return { pairs, unresolved }
   const { pem, fault } = resolveAuthorities(objects, gateway, validation.caCertificateRefs)
   return {
     pairs,
-    unresolved: fault?.reason === 'InvalidKind' ? new Fault('InvalidCACertificateKind', fault.message) : (fault ?? unresolved),
-    refusal: pem === '' ? new Fault('NoValidCACertificate', 'no certificate in caCertificateRefs can verify clients') : undefined,
-    clients: { mode: validation.mode === 'AllowInsecureFallback' ? 'ask' : 'require', authorities: pem },
+    unresolved:
+      fault?.reason === 'InvalidKind'
+        ? new Fault('InvalidCACertificateKind', fault.message)
+        : (fault ?? unresolved),
+    refusal:
+      pem === ''
+        ? new Fault(
+            'NoValidCACertificate',
+            'no certificate in caCertificateRefs can verify clients',
+          )
+        : undefined,
+    clients: {
+      mode: validation.mode === 'AllowInsecureFallback' ? 'ask' : 'require',
+      authorities: pem,
+    },
   }
 }
 
 /** Adds the Listeners and the Certificates of a Gateway. Streams open the ports for TLS and TCP themselves. */
-export function addListeners(output: Output, gateway: Source<Gateway>, listeners: readonly Listener[]): void {
+export function addListeners(
+  output: Output,
+  gateway: Source<Gateway>,
+  listeners: readonly Listener[],
+): void {
   const group = groupOf(gateway.object)
   const valid = listeners.filter(({ isValid, protocol }) => isValid && protocol.startsWith('HTTP'))
   for (const [port, own] of Map.groupBy(valid, (each) => each.port)) {
     const isSecure = own[0]?.protocol === 'HTTPS'
-    const serverNames = isSecure && own.length > 1 ? own.map(({ hostname }) => hostname || '*').sort() : undefined
-    output.addOwned(gateway, group, { kind: 'Listener', name: nameOf(`${group}.${port}`, port), spec: { port, protocol: isSecure ? 'https' : 'http', serverNames } })
+    const serverNames =
+      isSecure && own.length > 1 ? own.map(({ hostname }) => hostname || '*').sort() : undefined
+    output.addOwned(gateway, group, {
+      kind: 'Listener',
+      name: nameOf(`${group}.${port}`, port),
+      spec: { port, protocol: isSecure ? 'https' : 'http', serverNames },
+    })
   }
   for (const { owner, port, hostname, pairs, clients } of valid) {
     // Without `hosts`, a certificate would also be served for its own names, which may belong to other listeners.
-    const hosts = hostname === '' ? { hosts: ['default.invalid'], default: true } : { hosts: [hostname] }
+    const hosts =
+      hostname === '' ? { hosts: ['default.invalid'], default: true } : { hosts: [hostname] }
     for (const [at, pair] of pairs.entries())
-      output.addOwned(owner, group, { kind: 'Certificate', name: nameOf(`${group}.${hostname || port}`, [port, hostname, at]), spec: { ...hosts, ports: [port], ...pair, clients } })
+      output.addOwned(owner, group, {
+        kind: 'Certificate',
+        name: nameOf(`${group}.${hostname || port}`, [port, hostname, at]),
+        spec: { ...hosts, ports: [port], ...pair, clients },
+      })
   }
 }
 
 /** The status of listeners. `fault`: why their Gateway is not accepted. */
-export function listenerStatuses(listeners: readonly Listener[], group: string, fault?: Fault): NonNullable<Status['listeners']> {
+export function listenerStatuses(
+  listeners: readonly Listener[],
+  group: string,
+  fault?: Fault,
+): NonNullable<Status['listeners']> {
   return listeners.map(({ name, routes, kinds, conflict, refusal, unresolved, isValid }) => ({
     name,
     attachedRoutes: routes.size,
@@ -117,10 +211,18 @@ export function listenerStatuses(listeners: readonly Listener[], group: string, 
     conditions: [
       conditionOf('Accepted', refusal),
       conditionOf('ResolvedRefs', unresolved),
-      { type: 'Conflicted', status: conflict ? 'True' : 'False', reason: conflict?.reason ?? 'NoConflicts', message: conflict?.message ?? '' },
+      {
+        type: 'Conflicted',
+        status: conflict ? 'True' : 'False',
+        reason: conflict?.reason ?? 'NoConflicts',
+        message: conflict?.message ?? '',
+      },
       isValid && fault === undefined
         ? { ...conditionOf('Programmed'), awaits: group }
-        : conditionOf('Programmed', conflict ?? new Fault('Invalid', (refusal ?? unresolved ?? fault)?.message ?? '')),
+        : conditionOf(
+            'Programmed',
+            conflict ?? new Fault('Invalid', (refusal ?? unresolved ?? fault)?.message ?? ''),
+          ),
     ],
   }))
 }

@@ -3,7 +3,16 @@ import { keyOf } from '../../../shared/kubernetes/informer.ts'
 import { GATEWAY_API, type Gateway, type Objects, type ParentRef, type Route } from '../objects.ts'
 import { resolveBackend, weighted, type BackendPolicies } from './backends.ts'
 import type { Listener } from './listeners.ts'
-import { byAge, conditionOf, Fault, idOf, nameOf, Output, type Condition, type Source } from './output.ts'
+import {
+  byAge,
+  conditionOf,
+  Fault,
+  idOf,
+  nameOf,
+  Output,
+  type Condition,
+  type Source,
+} from './output.ts'
 import { addApis, type Candidate } from './precedence.ts'
 import { allowsNamespace, covers, specificityOf } from './references.ts'
 import { readRules, type RouteContext, type RuleMatch } from './rules.ts'
@@ -39,66 +48,160 @@ type Binding = {
 }
 
 /** Attaches all routes, and adds their definitions and statuses. `parents` are by `idOf` of the Gateway or the ListenerSet. */
-export function addRoutes(objects: Objects, output: Output, parents: ReadonlyMap<string, ServedGateway>, policies: BackendPolicies): void {
+export function addRoutes(
+  objects: Objects,
+  output: Output,
+  parents: ReadonlyMap<string, ServedGateway>,
+  policies: BackendPolicies,
+): void {
   const bindings = new Map<ServedGateway, Map<Route, Binding>>()
   const attached = ROUTE_KINDS.flatMap((kind) =>
     Array.from(objects[kind].values(), (object) => {
       const route = { kind, object }
       const refs = (object.spec.parentRefs ?? []).flatMap((parentRef) => {
-        const { group = GATEWAY_API, kind: parentKind = 'Gateway', namespace = object.metadata.namespace, name } = parentRef
+        const {
+          group = GATEWAY_API,
+          kind: parentKind = 'Gateway',
+          namespace = object.metadata.namespace,
+          name,
+        } = parentRef
         const parentId = `${parentKind} ${namespace}/${name}`
         const gateway = group === GATEWAY_API ? parents.get(parentId) : undefined
         if (gateway === undefined) return []
-        const found = attach(objects, route, parentRef, gateway.listeners.filter(({ owner }) => idOf(owner) === parentId))
-        const create = (): Binding => ({ route, attachments: [], unresolved: [], invalid: [], shadowed: new Set(), reachable: 0 })
-        const binding = getOrCreate(getOrCreate(bindings, gateway, () => new Map()), object, create)
-        const served = found instanceof Fault || gateway.fault ? [] : found.filter((each) => isServed(each, gateway))
+        const found = attach(
+          objects,
+          route,
+          parentRef,
+          gateway.listeners.filter(({ owner }) => idOf(owner) === parentId),
+        )
+        const create = (): Binding => ({
+          route,
+          attachments: [],
+          unresolved: [],
+          invalid: [],
+          shadowed: new Set(),
+          reachable: 0,
+        })
+        const binding = getOrCreate(
+          getOrCreate(bindings, gateway, () => new Map()),
+          object,
+          create,
+        )
+        const served =
+          found instanceof Fault || gateway.fault
+            ? []
+            : found.filter((each) => isServed(each, gateway))
         // Two references may select the same listener.
-        binding.attachments.push(...served.filter((each) => !binding.attachments.some(({ listener, host }) => listener === each.listener && host === each.host)))
-        return { parentRef, gateway, binding, refusal: found instanceof Fault ? found : undefined, hasListener: served.length > 0 }
+        binding.attachments.push(
+          ...served.filter(
+            (each) =>
+              !binding.attachments.some(
+                ({ listener, host }) => listener === each.listener && host === each.host,
+              ),
+          ),
+        )
+        return {
+          parentRef,
+          gateway,
+          binding,
+          refusal: found instanceof Fault ? found : undefined,
+          hasListener: served.length > 0,
+        }
       })
       return { route, refs }
     }),
   )
   for (const gateway of new Set(parents.values())) {
     const own = [...(bindings.get(gateway)?.values() ?? [])]
-    const isStream = ({ route }: Binding): boolean => route.kind === 'TLSRoute' || route.kind === 'TCPRoute'
-    const contextOf = (binding: Binding) => routeContext({ objects, output, policies }, gateway, binding)
-    addHttpRoutes(output, gateway, own.filter((each) => !isStream(each)), contextOf)
+    const isStream = ({ route }: Binding): boolean =>
+      route.kind === 'TLSRoute' || route.kind === 'TCPRoute'
+    const contextOf = (binding: Binding) =>
+      routeContext({ objects, output, policies }, gateway, binding)
+    addHttpRoutes(
+      output,
+      gateway,
+      own.filter((each) => !isStream(each)),
+      contextOf,
+    )
     addStreams(output, gateway.group, own.filter(isStream), contextOf)
   }
   for (const { route, refs } of attached)
-    output.setStatus(route, { parents: refs.map((each) => ({ parentRef: each.parentRef, conditions: conditionsOf(each) })) })
+    output.setStatus(route, {
+      parents: refs.map((each) => ({ parentRef: each.parentRef, conditions: conditionsOf(each) })),
+    })
 }
 
 /** Finds the listeners and hosts that a reference gives to a route, and counts the route there. */
-function attach(objects: Objects, route: Source<Route>, { sectionName, port }: ParentRef, listeners: readonly Listener[]): readonly Attachment[] | Fault {
-  const selected = listeners.filter((each) => (sectionName ?? each.name) === each.name && (port ?? each.port) === each.port)
-  if (selected.length === 0) return new Fault('NoMatchingParent', 'the parent has no such listener: check sectionName and port')
-  const allowed = selected.filter(
-    ({ kinds, allowedRoutes, owner }) => kinds.includes(route.kind) && allowsNamespace(objects, allowedRoutes?.namespaces ?? { from: 'Same' }, owner.object, route.object),
+function attach(
+  objects: Objects,
+  route: Source<Route>,
+  { sectionName, port }: ParentRef,
+  listeners: readonly Listener[],
+): readonly Attachment[] | Fault {
+  const selected = listeners.filter(
+    (each) => (sectionName ?? each.name) === each.name && (port ?? each.port) === each.port,
   )
-  if (allowed.length === 0) return new Fault('NotAllowedByListeners', `allowedRoutes of the listeners exclude a ${route.kind} from this namespace`)
+  if (selected.length === 0)
+    return new Fault(
+      'NoMatchingParent',
+      'the parent has no such listener: check sectionName and port',
+    )
+  const allowed = selected.filter(
+    ({ kinds, allowedRoutes, owner }) =>
+      kinds.includes(route.kind) &&
+      allowsNamespace(
+        objects,
+        allowedRoutes?.namespaces ?? { from: 'Same' },
+        owner.object,
+        route.object,
+      ),
+  )
+  if (allowed.length === 0)
+    return new Fault(
+      'NotAllowedByListeners',
+      `allowedRoutes of the listeners exclude a ${route.kind} from this namespace`,
+    )
   const { hostnames = [] } = route.object.spec
   const attachments = allowed.flatMap((listener) => {
-    const own = (hostnames.length === 0 ? [''] : hostnames.toSorted((a, b) => specificityOf(b) - specificityOf(a))).flatMap((name) => {
-      const host = covers(listener.hostname, name) ? name : covers(name, listener.hostname) ? listener.hostname : null
+    const own = (
+      hostnames.length === 0
+        ? ['']
+        : hostnames.toSorted((a, b) => specificityOf(b) - specificityOf(a))
+    ).flatMap((name) => {
+      const host = covers(listener.hostname, name)
+        ? name
+        : covers(name, listener.hostname)
+          ? listener.hostname
+          : null
       return host === null ? [] : { listener, host, tier: specificityOf(name) }
     })
     return own.filter(({ host }, at) => own.findIndex((each) => each.host === host) === at)
   })
   for (const { listener } of attachments) listener.routes.add(idOf(route))
-  return attachments.length > 0 ? attachments : new Fault('NoMatchingListenerHostname', 'none of the hostnames matches a listener')
+  return attachments.length > 0
+    ? attachments
+    : new Fault('NoMatchingListenerHostname', 'none of the hostnames matches a listener')
 }
 
 /** A host belongs to the most specific listener of its port. */
 function isServed({ listener, host }: Attachment, { listeners }: ServedGateway): boolean {
   const isCloser = (each: Listener): boolean =>
-    each.port === listener.port && !each.conflict && covers(each.hostname, host) && specificityOf(each.hostname) > specificityOf(listener.hostname)
+    each.port === listener.port &&
+    !each.conflict &&
+    covers(each.hostname, host) &&
+    specificityOf(each.hostname) > specificityOf(listener.hostname)
   return listener.isValid && !listeners.some(isCloser)
 }
 
-function routeContext({ objects, output, policies }: { readonly objects: Objects; readonly output: Output; readonly policies: BackendPolicies }, gateway: ServedGateway, binding: Binding): RouteContext {
+function routeContext(
+  {
+    objects,
+    output,
+    policies,
+  }: { readonly objects: Objects; readonly output: Output; readonly policies: BackendPolicies },
+  gateway: ServedGateway,
+  binding: Binding,
+): RouteContext {
   // A route that is not served still reports its references, but must leave no definitions.
   const own = binding.attachments.length === 0 ? new Output() : output
   const unresolved = (fault: Fault): Fault => (binding.unresolved.push(fault), fault)
@@ -113,26 +216,54 @@ function routeContext({ objects, output, policies }: { readonly objects: Objects
       const verified = policies.tlsFor(backend, gateway.source.object)
       if (verified instanceof Fault) return verified
       if (verified !== undefined && clientSecret instanceof Fault) return clientSecret
-      const tls = verified && { ...verified, clientCertificate: clientSecret && { secret: clientSecret } }
-      const isHttp2 = binding.route.kind === 'GRPCRoute' || HTTP2_PROTOCOLS.includes(backend.port.appProtocol ?? '')
-      return addUpstream(own, backend.service, backend.port, { ...options, tls, protocol: isHttp2 ? 'http2' : undefined })
+      const tls = verified && {
+        ...verified,
+        clientCertificate: clientSecret && { secret: clientSecret },
+      }
+      const isHttp2 =
+        binding.route.kind === 'GRPCRoute' ||
+        HTTP2_PROTOCOLS.includes(backend.port.appProtocol ?? '')
+      return addUpstream(own, backend.service, backend.port, {
+        ...options,
+        tls,
+        protocol: isHttp2 ? 'http2' : undefined,
+      })
     },
   }
 }
 
-function addHttpRoutes(output: Output, gateway: ServedGateway, bindings: readonly Binding[], contextOf: (binding: Binding) => RouteContext): void {
+function addHttpRoutes(
+  output: Output,
+  gateway: ServedGateway,
+  bindings: readonly Binding[],
+  contextOf: (binding: Binding) => RouteContext,
+): void {
   const owners = new Map<Candidate, Binding>()
   for (const binding of bindings) {
     const rules: readonly RuleMatch[] = readRules(contextOf(binding))
     for (const { listener, host, tier } of binding.attachments)
       for (const { match, place, action } of rules)
-        owners.set({ source: binding.route, port: listener.port, host, tier, match, place, action: (rest) => action(listener, rest) }, binding)
+        owners.set(
+          {
+            source: binding.route,
+            port: listener.port,
+            host,
+            tier,
+            match,
+            place,
+            action: (rest) => action(listener, rest),
+          },
+          binding,
+        )
   }
   const shadowed = addApis(output, gateway.group, [...owners.keys(), ...isolationOf(gateway)])
   for (const [candidate, binding] of owners) {
     const winner = shadowed.get(candidate)
     if (winner === undefined) binding.reachable++
-    else binding.shadowed.add(`${candidate.place} is hidden by ${winner.place} of ${idOf(winner.source)}`)
+    else
+      binding.shadowed.add(
+        `${candidate.place} is hidden by ${winner.place} of ${idOf(winner.source)}`,
+      )
   }
 }
 
@@ -140,7 +271,14 @@ function addHttpRoutes(output: Output, gateway: ServedGateway, bindings: readonl
 function isolationOf({ source, listeners }: ServedGateway): readonly Candidate[] {
   const open = listeners.filter(({ isValid, protocol }) => isValid && protocol.startsWith('HTTP'))
   return listeners
-    .filter((each) => !each.conflict && open.some((other) => other !== each && other.port === each.port && covers(other.hostname, each.hostname)))
+    .filter(
+      (each) =>
+        !each.conflict &&
+        open.some(
+          (other) =>
+            other !== each && other.port === each.port && covers(other.hostname, each.hostname),
+        ),
+    )
     .map(({ port, hostname, name }) => ({
       source,
       port,
@@ -153,24 +291,53 @@ function isolationOf({ source, listeners }: ServedGateway): readonly Candidate[]
 }
 
 /** Each host of a port goes to one route: that with the most specific hostname, and then the oldest. */
-function addStreams(output: Output, group: string, bindings: readonly Binding[], contextOf: (binding: Binding) => RouteContext): void {
-  const claims = bindings.flatMap((binding) => binding.attachments.map(({ listener: { port }, host, tier }) => ({ binding, port, host, tier })))
+function addStreams(
+  output: Output,
+  group: string,
+  bindings: readonly Binding[],
+  contextOf: (binding: Binding) => RouteContext,
+): void {
+  const claims = bindings.flatMap((binding) =>
+    binding.attachments.map(({ listener: { port }, host, tier }) => ({
+      binding,
+      port,
+      host,
+      tier,
+    })),
+  )
   claims.sort((a, b) => b.tier - a.tier || byAge(a.binding.route.object, b.binding.route.object))
-  const won = Array.from(Map.groupBy(claims, ({ port, host }) => `${port} ${host}`).values()).flatMap(([winner, ...losers]) => {
-    for (const { binding, port, host } of losers) if (winner) binding.shadowed.add(`${host || 'any host'} on port ${port} is taken by ${idOf(winner.binding.route)}`)
+  const won = Array.from(
+    Map.groupBy(claims, ({ port, host }) => `${port} ${host}`).values(),
+  ).flatMap(([winner, ...losers]) => {
+    for (const { binding, port, host } of losers)
+      if (winner)
+        binding.shadowed.add(
+          `${host || 'any host'} on port ${port} is taken by ${idOf(winner.binding.route)}`,
+        )
     return winner ?? []
   })
   const byBinding = Map.groupBy(won, ({ binding }) => binding)
   for (const binding of bindings) {
     const { route } = binding
     const context = contextOf(binding)
-    const branches = weighted(route.object.spec.rules?.flatMap(({ backendRefs = [] }) => backendRefs)).map((ref) => {
+    const branches = weighted(
+      route.object.spec.rules?.flatMap(({ backendRefs = [] }) => backendRefs),
+    ).map((ref) => {
       const backend = resolveBackend(context.objects, route, ref)
       if (backend instanceof Fault) context.unresolved(backend)
-      return { weight: ref.weight, upstream: backend instanceof Fault ? undefined : addUpstream(context.output, backend.service, backend.port) }
+      return {
+        weight: ref.weight,
+        upstream:
+          backend instanceof Fault
+            ? undefined
+            : addUpstream(context.output, backend.service, backend.port),
+      }
     })
     const [only] = branches
-    const destination = branches.length === 1 && only?.upstream ? { upstream: only.upstream } : { split: { branches: only ? branches : [{ weight: 1 }] } }
+    const destination =
+      branches.length === 1 && only?.upstream
+        ? { upstream: only.upstream }
+        : { split: { branches: only ? branches : [{ weight: 1 }] } }
     for (const [port, own] of Map.groupBy(byBinding.get(binding) ?? [], (each) => each.port)) {
       const sni = route.kind === 'TCPRoute' ? undefined : own.map(({ host }) => host).sort()
       const name = nameOf(keyOf(route.object).replace('/', '.'), [route.kind, group, port])
@@ -180,25 +347,49 @@ function addStreams(output: Output, group: string, bindings: readonly Binding[],
   }
 }
 
-type Parent = { readonly gateway: ServedGateway; readonly binding: Binding; readonly refusal: Fault | undefined; readonly hasListener: boolean }
+type Parent = {
+  readonly gateway: ServedGateway
+  readonly binding: Binding
+  readonly refusal: Fault | undefined
+  readonly hasListener: boolean
+}
 
 function conditionsOf({ gateway, binding, refusal, hasListener }: Parent): readonly Condition[] {
   const { unresolved, invalid, shadowed, reachable, route } = binding
   const faulty = new Set(invalid.map(({ message }) => message.split(':', 1)[0]))
   // A missing reference alone does not make a route unacceptable.
-  const [first] = invalid.filter(({ reason }) => reason === 'UnsupportedValue' || reason === 'IncompatibleFilters')
-  const isWhollyInvalid = first !== undefined && faulty.size >= (route.object.spec.rules?.length ?? 0)
+  const [first] = invalid.filter(
+    ({ reason }) => reason === 'UnsupportedValue' || reason === 'IncompatibleFilters',
+  )
+  const isWhollyInvalid =
+    first !== undefined && faulty.size >= (route.object.spec.rules?.length ?? 0)
   const unaccepted = refusal ?? (isWhollyInvalid ? first : undefined)
   const hidden = [...shadowed].slice(0, 10).join('; ')
   const unserved =
     unaccepted ??
-    (hasListener ? undefined : new Fault('Invalid', 'no valid listener serves its hostnames: see the status of the parent')) ??
+    (hasListener
+      ? undefined
+      : new Fault(
+          'Invalid',
+          'no valid listener serves its hostnames: see the status of the parent',
+        )) ??
     (reachable === 0 && hidden !== '' ? new Fault('Shadowed', hidden) : undefined)
   return [
     conditionOf('Accepted', unaccepted),
     conditionOf('ResolvedRefs', unresolved[0]),
-    ...(first && !unaccepted ? [{ type: 'PartiallyInvalid', status: 'True', reason: 'UnsupportedValue', message: `Dropped Rule: ${first.message}` } as const] : []),
+    ...(first && !unaccepted
+      ? [
+          {
+            type: 'PartiallyInvalid',
+            status: 'True',
+            reason: 'UnsupportedValue',
+            message: `Dropped Rule: ${first.message}`,
+          } as const,
+        ]
+      : []),
     ...(hidden !== '' && !unaccepted ? [conditionOf('Shadowed', null, hidden)] : []),
-    unserved ? conditionOf('Programmed', unserved) : { ...conditionOf('Programmed'), awaits: gateway.group },
+    unserved
+      ? conditionOf('Programmed', unserved)
+      : { ...conditionOf('Programmed'), awaits: gateway.group },
   ]
 }

@@ -22,17 +22,27 @@ export type RouteContext = {
 }
 
 /** A match of a rule. `action` returns the other members of its route: see `Candidate`. */
-export type RuleMatch = { readonly match: RouteMatch; readonly place: string; readonly action: (listener: Listener, rest: string) => object }
+export type RuleMatch = {
+  readonly match: RouteMatch
+  readonly place: string
+  readonly action: (listener: Listener, rest: string) => object
+}
 
 /** Translates the rules of an HTTPRoute or a GRPCRoute. Requests that match a faulty rule fail, so that no other rule gets them. */
 export function readRules(context: RouteContext): readonly RuleMatch[] {
   return (context.route.object.spec.rules ?? []).flatMap((rule, at) => {
     const place = `rule ${at + 1}`
-    const invalid = ({ reason, message }: Fault): void => context.invalid(new Fault(reason, `${place}: ${message}`))
+    const invalid = ({ reason, message }: Fault): void =>
+      context.invalid(new Fault(reason, `${place}: ${message}`))
     const action = actionOf({ ...context, invalid }, rule)
     return (rule.matches?.length ? rule.matches : [{}]).flatMap((given) => {
       const match = matchOf(given)
-      if (!(match instanceof Fault)) return { match, place, action: (listener: Listener, rest: string) => action(match, listener, rest) }
+      if (!(match instanceof Fault))
+        return {
+          match,
+          place,
+          action: (listener: Listener, rest: string) => action(match, listener, rest),
+        }
       invalid(match)
       return []
     })
@@ -43,7 +53,8 @@ function matchOf({ path, method, headers, queryParams }: Match): RouteMatch | Fa
   const regexes: string[] = []
   // Envoy, and so most implementations, match the whole value.
   const whole = (regex: string): string => (regexes.push(regex), `^(?:${regex})$`)
-  const patternOf = ({ type, value }: NameMatch) => (type === 'RegularExpression' ? { regex: whole(value) } : value)
+  const patternOf = ({ type, value }: NameMatch) =>
+    type === 'RegularExpression' ? { regex: whole(value) } : value
   const match = {
     ...(typeof method === 'object' ? grpcPathOf(method, whole) : httpPathOf(path ?? {}, whole)),
     methods: typeof method === 'string' ? ([method] as const) : undefined,
@@ -54,21 +65,33 @@ function matchOf({ path, method, headers, queryParams }: Match): RouteMatch | Fa
     for (const regex of regexes) RE2JS.compile(regex)
     return match
   } catch (error) {
-    return new Fault('UnsupportedValue', `a regular expression is not valid RE2: ${describeError(error)}`)
+    return new Fault(
+      'UnsupportedValue',
+      `a regular expression is not valid RE2: ${describeError(error)}`,
+    )
   }
 }
 
 type PathMatch = Pick<RouteMatch, 'path' | 'match'>
 
-function httpPathOf({ type, value = '/' }: NonNullable<Match['path']>, whole: (regex: string) => string): PathMatch {
+function httpPathOf(
+  { type, value = '/' }: NonNullable<Match['path']>,
+  whole: (regex: string) => string,
+): PathMatch {
   if (type === 'RegularExpression') return { path: whole(value), match: 'regex' }
   return { path: value, match: type === 'Exact' ? 'exact' : 'prefix' }
 }
 
-function grpcPathOf({ type, service, method }: Exclude<Match['method'], string | undefined>, whole: (regex: string) => string): PathMatch {
-  if (type === 'RegularExpression') return { path: whole(`/(?:${service ?? '[^/]+'})/(?:${method ?? '[^/]+'})`), match: 'regex' }
+function grpcPathOf(
+  { type, service, method }: Exclude<Match['method'], string | undefined>,
+  whole: (regex: string) => string,
+): PathMatch {
+  if (type === 'RegularExpression')
+    return { path: whole(`/(?:${service ?? '[^/]+'})/(?:${method ?? '[^/]+'})`), match: 'regex' }
   if (service === undefined) return { path: `^/[^/]+/${method}$`, match: 'regex' }
-  return method === undefined ? { path: `/${service}`, match: 'prefix' } : { path: `/${service}/${method}`, match: 'exact' }
+  return method === undefined
+    ? { path: `/${service}`, match: 'prefix' }
+    : { path: `/${service}/${method}`, match: 'exact' }
 }
 
 type Action = (match: RouteMatch, listener: Listener, rest: string) => object
@@ -79,7 +102,10 @@ function actionOf(context: RouteContext, rule: Rule): Action {
   const filters = readFilters(context, rule.filters)
   const { timeouts, retries } = timingOf(rule)
   const hostHeader = filters instanceof Fault ? undefined : filters.hostname
-  const branches = weighted(rule.backendRefs).map((ref) => ({ weight: ref.weight, target: targetOf(context, ref, { retries, hostHeader }) }))
+  const branches = weighted(rule.backendRefs).map((ref) => ({
+    weight: ref.weight,
+    target: targetOf(context, ref, { retries, hostHeader }),
+  }))
   // A backend without traffic must exist too.
   for (const ref of rule.backendRefs ?? []) if (ref.weight === 0) targetOf(context, ref, null)
   if (filters instanceof Fault) {
@@ -90,13 +116,24 @@ function actionOf(context: RouteContext, rule: Rule): Action {
     const route = { ...routeOf(filters, listener, rest), timeouts }
     if (filters.redirect !== undefined) return route
     if (branches.every(({ target }) => target === null))
-      return { ...route, mirror: undefined, plugins: { ...filters.plugins, reply: filters.plugins['reply'] ?? failure.reply } }
+      return {
+        ...route,
+        mirror: undefined,
+        plugins: { ...filters.plugins, reply: filters.plugins['reply'] ?? failure.reply },
+      }
     const upstreams = branches.map(({ weight, target }) => ({
       weight,
-      upstream: target?.(match, listener) ?? internalApi(context, [{ path: '/', plugins: failure }]),
+      upstream:
+        target?.(match, listener) ?? internalApi(context, [{ path: '/', plugins: failure }]),
     }))
-    const isGuarded = route.ambiguousPaths === undefined || rule.backendRefs?.some((ref) => ref.filters?.some(({ extensionRef }) => extensionRef)) === true
-    const destination = upstreams.length === 1 ? { upstream: upstreams[0]?.upstream } : { split: { branches: upstreams } }
+    const isGuarded =
+      route.ambiguousPaths === undefined ||
+      rule.backendRefs?.some((ref) => ref.filters?.some(({ extensionRef }) => extensionRef)) ===
+        true
+    const destination =
+      upstreams.length === 1
+        ? { upstream: upstreams[0]?.upstream }
+        : { split: { branches: upstreams } }
     return { ...route, ...destination, ambiguousPaths: isGuarded ? undefined : 'allow' }
   }
 }
@@ -115,31 +152,57 @@ function routeOf(filters: Filters, listener: Listener, rest: string) {
 }
 
 /** Returns a function for the `upstream` of a backend, or null if its requests must fail. With null options, only checks the reference. */
-function targetOf(context: RouteContext, ref: BackendRef, options: { readonly retries: object | undefined; readonly hostHeader: string | undefined } | null) {
+function targetOf(
+  context: RouteContext,
+  ref: BackendRef,
+  options: { readonly retries: object | undefined; readonly hostHeader: string | undefined } | null,
+) {
   const backend = resolveBackend(context.objects, context.route, ref)
   if (backend instanceof Fault) context.unresolved(backend)
   if (backend instanceof Fault || options === null) return null
   const filters = readFilters(context, ref.filters)
   if (filters instanceof Fault) return void context.invalid(filters) ?? null
   const name = filters.hostname ?? options.hostHeader
-  const upstream = context.upstreamOf(backend, { ...options, hostHeader: name === 'client' || name === 'target' ? `=${name}` : name })
+  const upstream = context.upstreamOf(backend, {
+    ...options,
+    hostHeader: name === 'client' || name === 'target' ? `=${name}` : name,
+  })
   if (upstream instanceof Fault) return null
   if (!ref.filters?.length) return () => upstream
   return ({ path }: RouteMatch, listener: Listener) => {
     const route = { path: '/', upstream, ...routeOf(filters, listener, '') }
     // A rewrite of the rule may have left another prefix.
     const hasPrefix = filters.path?.replacePrefixMatch !== undefined && path !== '/'
-    return internalApi(context, hasPrefix ? [{ ...route, path }, { ...route, rewrite: undefined }] : [route])
+    return internalApi(
+      context,
+      hasPrefix
+        ? [
+            { ...route, path },
+            { ...route, rewrite: undefined },
+          ]
+        : [route],
+    )
   }
 }
 
 /** Filters of one backend run in an internal API. */
-function internalApi({ output, route }: RouteContext, routes: readonly object[]): { readonly api: string } {
+function internalApi(
+  { output, route }: RouteContext,
+  routes: readonly object[],
+): { readonly api: string } {
   const { namespace, name } = route.object.metadata
-  return { api: output.addShared('Api', nameOf(`${namespace}.${name}`, routes), { internal: true, routes }) }
+  return {
+    api: output.addShared('Api', nameOf(`${namespace}.${name}`, routes), {
+      internal: true,
+      routes,
+    }),
+  }
 }
 
-function timingOf({ timeouts, retry }: Rule): { readonly timeouts: object | undefined; readonly retries: object | undefined } {
+function timingOf({ timeouts, retry }: Rule): {
+  readonly timeouts: object | undefined
+  readonly retries: object | undefined
+} {
   const [requestMs, perTryMs] = [msOf(timeouts?.request), msOf(timeouts?.backendRequest)]
   const totalMs = retry === undefined ? (perTryMs ?? requestMs) : requestMs
   const baseMs = msOf(retry?.backoff)
@@ -158,6 +221,8 @@ const UNITS_MS: Readonly<Record<string, number>> = { h: 3_600_000, m: 60_000, s:
 
 /** Reads a duration such as `1m30s` (GEP-2257). Zero means no limit. */
 function msOf(duration = ''): number | undefined {
-  const ms = duration.matchAll(/(\d+)(ms|h|m|s)/g).reduce((sum, [, count, unit = '']) => sum + Number(count) * (UNITS_MS[unit] ?? 0), 0)
+  const ms = duration
+    .matchAll(/(\d+)(ms|h|m|s)/g)
+    .reduce((sum, [, count, unit = '']) => sum + Number(count) * (UNITS_MS[unit] ?? 0), 0)
   return ms === 0 ? undefined : Math.min(ms, TIMEOUT_MS_MAX)
 }

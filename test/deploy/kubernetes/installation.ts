@@ -49,7 +49,10 @@ export async function importImage({ shell, ctr }: Kubernetes): Promise<void> {
  */
 export async function installChart(
   { dir, shell }: Kubernetes,
-  { settings, bundle }: { readonly settings: readonly string[]; readonly bundle?: string | undefined },
+  {
+    settings,
+    bundle,
+  }: { readonly settings: readonly string[]; readonly bundle?: string | undefined },
 ): Promise<void> {
   const resources = { requests: { cpu: '10m', memory: '64Mi' } }
   const values = {
@@ -59,7 +62,9 @@ export async function installChart(
     controller: { resources, gateways: { resources, replicas: 1, service: 'ClusterIP' } },
     ...(bundle !== undefined && {
       volumes: [{ name: 'bundle', hostPath: { path: resolve(bundle), type: 'Directory' } }],
-      volumeMounts: [{ name: 'bundle', mountPath: '/usr/lib/raftway/dist/raftway', readOnly: true }],
+      volumeMounts: [
+        { name: 'bundle', mountPath: '/usr/lib/raftway/dist/raftway', readOnly: true },
+      ],
     }),
   }
   await writeFile(join(dir, 'values.json'), JSON.stringify(values))

@@ -63,7 +63,11 @@ export async function startStreams(
     metrics: new StreamMetrics(memory, 0),
     record: (record) => records.push(record),
     host: '127.0.0.1',
-    rules: options.rules ?? { flag: '--stream-ports', allowed: [{ from: 1, to: 65_535 }], own: new Set() },
+    rules: options.rules ?? {
+      flag: '--stream-ports',
+      allowed: [{ from: 1, to: 65_535 }],
+      own: new Set(),
+    },
     trusted: options.trusted === undefined ? null : new Networks(options.trusted),
     drainMs: options.drainMs ?? 5_000,
     revision: () => current.revision,

@@ -3,7 +3,11 @@ import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { dirname, join } from 'node:path'
 import { MANIFEST } from '../../../../deploy/packages/program.ts'
-import { importImage, installChart, type Kubernetes } from '../../../deploy/kubernetes/installation.ts'
+import {
+  importImage,
+  installChart,
+  type Kubernetes,
+} from '../../../deploy/kubernetes/installation.ts'
 import { pathOf } from '../../../programs.ts'
 
 /** The profiles that the report covers. */

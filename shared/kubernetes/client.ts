@@ -90,7 +90,7 @@ export class KubernetesClient {
     const response = await request(`${this.#connection.server}${path}`, {
       dispatcher: this.#agent,
       method,
-      signal,
+      signal: signal ?? null,
       body: body === undefined ? null : JSON.stringify(body),
       headers: {
         accept: 'application/json',

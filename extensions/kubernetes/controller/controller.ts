@@ -9,7 +9,7 @@ import { describeError } from '../../../shared/errors.ts'
 import type { KubernetesClient } from '../../../shared/kubernetes/client.ts'
 import { Informer, type KubeObject } from '../../../shared/kubernetes/informer.ts'
 import type { Logger } from '../../../shared/logger.ts'
-import { pathOf, RESOURCES, type DataObject, type KindName, type Objects } from '../objects.ts'
+import { pathOf, RESOURCES, type DataObject, type Objects } from '../objects.ts'
 import { translateGateways } from '../translate/gateways.ts'
 import { Output } from '../translate/output.ts'
 import { DataPlanes, DEPLOYMENTS, GROUP_LABEL, type Deployment } from './data-planes.ts'
@@ -224,7 +224,7 @@ const SELECTIONS: Readonly<
       data: { 'ca.crt': data?.['ca.crt'] ?? '' },
     }),
   },
-} satisfies Partial<Record<KindName, object>>
+}
 
 /** Remembers that something has changed, until its loop has run. */
 class Wakeup {

@@ -83,7 +83,7 @@ export function addRoutes(
           reachable: 0,
         })
         const binding = getOrCreate(
-          getOrCreate(bindings, gateway, () => new Map()),
+          getOrCreate(bindings, gateway, () => new Map<Route, Binding>()),
           object,
           create,
         )

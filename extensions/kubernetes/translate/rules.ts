@@ -161,7 +161,10 @@ function targetOf(
   if (backend instanceof Fault) context.unresolved(backend)
   if (backend instanceof Fault || options === null) return null
   const filters = readFilters(context, ref.filters)
-  if (filters instanceof Fault) return void context.invalid(filters) ?? null
+  if (filters instanceof Fault) {
+    context.invalid(filters)
+    return null
+  }
   const name = filters.hostname ?? options.hostHeader
   const upstream = context.upstreamOf(backend, {
     ...options,

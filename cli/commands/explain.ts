@@ -124,8 +124,14 @@ async function explainRecorded(
   const { group = record.group, revision = record.revision } = args
   const rollout = (args.revision === undefined && record.rollout) || undefined
   if (args.output !== 'json') terminal.out(renderRecord(record))
+  // Records do not contain the port. With the host in a header, the ports of APIs are ignored.
+  const onAnyPort = request && {
+    ...request,
+    url: url.slice(origin.length),
+    headers: new Map([...request.headers, ['host', host]]),
+  }
   const explanation =
-    request && (await decide(request, { ...args, group, revision, rollout }, terminal))
+    onAnyPort && (await decide(onAnyPort, { ...args, group, revision, rollout }, terminal))
   if (args.output === 'json')
     printJson(terminal, { matched: null, candidates: [], ...explanation, request: record })
   if (request === null || explanation === null) return EXIT.notFound

@@ -207,12 +207,14 @@ function routeText(route: unknown): string {
 }
 
 function upstreamsOf(spec: unknown): string {
-  const all = [spec, ...listAt(spec, 'routes')].map((part) => {
-    const upstream = memberAt(part, 'upstream')
-    if (typeof upstream === 'string') return upstream
-    const called = textAt(upstream, 'api')
-    return called === '' ? few(targetsOf(upstream)) : `Api/${called}`
-  })
+  const all = [spec, ...listAt(spec, 'routes'), ...listAt(memberAt(spec, 'split'), 'branches')].map(
+    (part) => {
+      const upstream = memberAt(part, 'upstream')
+      if (typeof upstream === 'string') return upstream
+      const called = textAt(upstream, 'api')
+      return called === '' ? few(targetsOf(upstream)) : `Api/${called}`
+    },
+  )
   return few([...new Set(all.filter((text) => text !== ''))])
 }
 

@@ -54,7 +54,7 @@ function useUsers(): ReadonlyMap<string, readonly string[]> {
         ...spec.routes.flatMap((route) => [
           route,
           ...(route.split?.branches ?? []),
-          route.mirror ?? {},
+          ...[route.mirror ?? []].flat(),
         ]),
       ]
       for (const used of new Set(

@@ -131,13 +131,13 @@ function makeWorker(host: Host, optional: Optional) {
   const log: SupervisorCalls['log'] = (...args) => tell('log', ...args)
   const deadlines = new Deadlines(now)
   const guard = new TargetGuard(start.denied, (denial) => log('warn', denial, TARGET_DENIED))
-  const connections = new Connections(deadlines, guard)
+  const secrets = new Secrets(sealKeys)
+  const connections = new Connections(deadlines, guard, secrets)
   const random = new Random(randomInt(2 ** 32))
-  const upstreams = liveUpstreams(connections, guard, random, warn)
+  const upstreams = liveUpstreams(connections, { guard, secrets }, random, warn)
   const current = new CurrentTable()
   const adopter = new TableAdopter(current, upstreams)
   const consumers = new Consumers(start.consumerStore)
-  const secrets = new Secrets(sealKeys)
   const metrics = new WorkerMetrics(memory, index)
   const counters = new Counters(start.counters, index)
   const { usage, sharedCounts, events, reportUsage } = usageOf(host, counters.seed)
@@ -455,11 +455,11 @@ function after(ms: number, run: () => void): () => void {
 
 function liveUpstreams(
   connections: Connections,
-  guard: TargetGuard,
+  { guard, secrets }: { readonly guard: TargetGuard; readonly secrets: Secrets },
   random: Random,
   warn: SupervisorCalls['warn'],
 ): LiveUpstreams {
-  const watchTargets = activeChecks({ probe: targetProbe(guard), now, random })
+  const watchTargets = activeChecks({ probe: targetProbe(guard, secrets), now, random })
   const discover: Discover = (options, onChange) => new Discovery(options, { guard, now, onChange })
   return new LiveUpstreams(connections, {
     random,

@@ -79,7 +79,7 @@ export class RequestContext {
     upstreamKey: null,
     upstreamPlugin: null,
     failovers: 0,
-    mirror: null,
+    mirrors: null,
     discovered: null,
     bodyFilters: null,
     gathering: null,
@@ -245,8 +245,8 @@ type Internal = {
   /** The plugin of that upstream. */
   upstreamPlugin: string | null
   failovers: number
-  /** Receives a copy of the request. */
-  mirror: CompiledUpstream | null
+  /** Each receives a copy of the request. */
+  mirrors: readonly CompiledUpstream[] | null
   /** All targets of the upstream, if they were discovered. */
   discovered: readonly { readonly target: CompiledTarget }[] | null
   /** Filters for the streamed request body. */

@@ -57,7 +57,7 @@ export function matchStage(context: RequestContext, services: RequestServices): 
   context.route = route
   if (context.calledBy !== null && isChosenByHeader(context, route, table)) markAsPersonal(context)
   const { ownPlugins, traits, upstreamKey } = route
-  const { bodyBytesMax, mirror, split, varyLine } = traits
+  const { bodyBytesMax, mirrors, split, varyLine } = traits
   if (varyLine !== null) context.response.lines = varyLine
   const hasPlugins = ownPlugins.merged !== null || table.defaults.plugins !== null
   context.internal.plugins = hasPlugins ? plugins.of(route) : null
@@ -79,8 +79,10 @@ export function matchStage(context: RequestContext, services: RequestServices): 
     context.internal.plugins = plugins.withUpstream(route, upstream.plugin)
     context.internal.upstreamPlugin = upstream.plugin
   }
-  if (mirror !== null && random.next() < mirror.share * 0x1_0000_0000) {
-    context.internal.mirror = upstreamOf(table, mirror.upstreamKey) ?? null
+  if (mirrors !== null) {
+    context.internal.mirrors = mirrors
+      .filter(({ share }) => random.next() < share * 0x1_0000_0000)
+      .flatMap((mirror) => upstreamOf(table, mirror.upstreamKey) ?? [])
   }
   return undefined
 }

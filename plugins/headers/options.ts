@@ -36,7 +36,7 @@ const headersSchema = z.strictObject({
     .describe(
       'Headers for the target. Values may contain {{client.address}}, {{consumer.name}}, {{consumer.labels.NAME}}, {{claims.NAME}}, ' +
         '{{claims}} (all of them, as JSON in base64url), {{header.NAME}}, {{query.NAME}}, {{path.NAME}}, {{request.id}}, ' +
-        '{{request.method}}, {{request.scheme}}, {{request.origin}} (scheme and host), {{request.path}}, {{request.uri}} (path and query) and {{secret.NAME}}. A header whose variables are all ' +
+        '{{request.method}}, {{request.scheme}}, {{request.host}} (without port), {{request.origin}} (scheme and host), {{request.path}}, {{request.uri}} (path and query) and {{secret.NAME}}. A header whose variables are all ' +
         'empty is not sent.',
     ),
   response: editsOf(openTemplateSchema)

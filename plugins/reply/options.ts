@@ -9,7 +9,8 @@ import { parseValueTemplate } from '../../shared/text/value-template.ts'
 import { bodyFault } from './body.ts'
 
 /** Where the host of an address ends and its path begins. It may be the host that the client called. */
-const HOST = /^(?:https?:\/\/[^/?#\\{}\s]+|\{\{\s*request\.origin\s*\}\})/i
+const HOST =
+  /^(?:(?:https?|\{\{\s*request\.scheme\s*\}\}):\/\/(?:[^/?#\\{}\s]+|\{\{\s*request\.host\s*\}\}(?::\d+)?)|\{\{\s*request\.origin\s*\}\})/i
 
 /** Length of the body template of `reply`. @limit Other plugins */
 const REPLY_BODY_CHARS_MAX = 64 * 1_024
@@ -50,7 +51,7 @@ const replySchema = z
       .describe(
         'Where to redirect the client: a path, or a URL with http or https. Values of variables are percent-encoded. ' +
           '`https://new.example{{request.uri}}` keeps path and query, with the changes of `rewrite`. {{request.origin}} is the ' +
-          'scheme and host that the client called.',
+          'scheme and host that the client called. `https://{{request.host}}:8443` keeps only the host name, and {{request.scheme}} the scheme.',
       ),
     openapi: z
       .string()
@@ -115,8 +116,8 @@ export const declaration = declarePlugin({
 export type ReplyOptions = z.infer<typeof replySchema>
 
 /**
- * Returns why an address is invalid for a redirect, in one sentence, or null. Clients control most variables, so no variable may
- * determine the host.
+ * Returns why an address is invalid for a redirect, in one sentence, or null. Clients control most variables, so only the host
+ * that they called may determine the host.
  */
 function redirectFault(text: string): string | null {
   const parsed = parseValueTemplate(text)
@@ -132,7 +133,7 @@ function redirectFault(text: string): string | null {
   const [host] = HOST.exec(text) ?? []
   if (host === undefined) {
     return /^https?:\/\//i.test(text)
-      ? 'must have a fixed host after http:// or https://'
+      ? 'must have a fixed host or {{request.host}} after http:// or https://'
       : 'must begin with "/", http:// or https://'
   }
   const rest = text.slice(host.length)

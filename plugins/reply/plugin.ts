@@ -115,7 +115,8 @@ function compileRedirect(text: string): (context: RequestContext) => string | nu
 function textOf(variable: Variable, context: RequestContext): string {
   const { name, of } = variable
   const { exchange, route } = context
-  if (name === 'request.origin') return variableValue(variable, context) ?? ''
+  if (name === 'request.origin' || name === 'request.host')
+    return variableValue(variable, context) ?? ''
   // With the changes that the route makes in `rewrite`.
   if (name === 'request.uri') return sent(context.outgoing.path)
   if (name === 'path' && route?.traits.match === 'template') {

@@ -174,7 +174,9 @@ const routeSchema = z
       ),
     mirror: mirrorSchema
       .optional()
-      .describe('Sends a copy of requests to another upstream. Its responses are dropped.'),
+      .describe(
+        'Sends a copy of requests to another upstream, or to each one in a list. Their responses are dropped.',
+      ),
     records: recordsSchema.optional().describe('Replaces the setting of the API for this route.'),
     ambiguousPaths: z
       .enum(AMBIGUOUS_PATHS)

@@ -179,13 +179,21 @@ function withoutStoredContents(kind: Kind, spec: unknown): unknown {
 function withoutShortForms(kind: Kind, spec: unknown): unknown {
   if ((kind !== 'Api' && kind !== 'Stream') || !isObject(spec)) return spec
   const whole = withUpstream(spec)
-  return kind === 'Api' ? changed(whole, 'routes', (routes) => each(routes, routeWith)) : whole
+  return kind === 'Api'
+    ? changed(whole, 'routes', (routes) => each(routes, routeWith))
+    : withBranches(whole)
 }
 
 function routeWith(route: unknown): unknown {
   if (!isObject(route)) return route
-  const own = changed(withUpstream(route), 'mirror', withUpstream)
-  return changed(own, 'split', (split) =>
+  const own = changed(withUpstream(route), 'mirror', (mirror) =>
+    Array.isArray(mirror) ? each(mirror, withUpstream) : withUpstream(mirror),
+  )
+  return withBranches(own)
+}
+
+function withBranches(holder: unknown): unknown {
+  return changed(holder, 'split', (split) =>
     changed(split, 'branches', (branches) => each(branches, withUpstream)),
   )
 }

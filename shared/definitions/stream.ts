@@ -1,20 +1,45 @@
 import { z } from 'zod'
-import { STREAM_CONNECTIONS_MAX } from '../limits.ts'
-import { hostSchema, millisecondsSchema, servingGroupsSchema } from './common.ts'
+import { STREAM_CONNECTIONS_MAX, TARGET_WEIGHT_MAX } from '../limits.ts'
+import { hostSchema, millisecondsSchema, portSchema, servingGroupsSchema } from './common.ts'
+import { SPLIT_BRANCHES_MAX } from './upstreams/split.ts'
 import { hasOwnTargets, ONLY_IN_APIS, PROXY_HEADERS, upstreamSchema } from './upstreams/upstream.ts'
 
 /** Hosts of one Stream. @limit Definitions */
 const HOSTS_PER_STREAM_MAX = 256
 
+const branchSchema = z
+  .strictObject({
+    upstream: upstreamSchema
+      .optional()
+      .describe(
+        'The name of an Upstream, or its spec. Omitted: the connections of this branch are closed.',
+      ),
+    weight: z
+      .int()
+      .min(0)
+      .max(TARGET_WEIGHT_MAX)
+      .optional()
+      .describe('The share of connections, relative to the other branches. Default 1.'),
+  })
+  .refine(({ upstream }) => upstream === undefined || hasOwnTargets(upstream), {
+    path: ['upstream', 'api'],
+    message: ONLY_IN_APIS,
+  })
+
+const splitSchema = z
+  .strictObject({ branches: z.array(branchSchema).min(1).max(SPLIT_BRANCHES_MAX) })
+  .refine(({ branches }) => branches.some(({ weight }) => weight !== 0), {
+    path: ['branches'],
+    message: 'one of them must have a weight above 0',
+  })
+
 /** The spec of a Stream: a port, and the upstream to which its connections are forwarded unchanged. */
 export const streamSpecSchema = z
   .strictObject({
     groups: servingGroupsSchema,
-    port: z
-      .int()
-      .min(1)
-      .max(65_535)
-      .describe('The TCP port that gateways open. Their option --stream-ports must allow it.'),
+    port: portSchema.describe(
+      'The TCP port that gateways open. Their option --stream-ports must allow it.',
+    ),
     sni: z
       .array(hostSchema)
       .min(1)
@@ -25,9 +50,16 @@ export const streamSpecSchema = z
           '`*.example.com` only what is below. Nothing is decrypted. Omitted: all connections that no other Stream of the ' +
           'port takes.',
       ),
-    upstream: upstreamSchema.describe(
-      'The name of an Upstream, or its spec. Connections are plain TCP to the host and port of a target.',
-    ),
+    upstream: upstreamSchema
+      .optional()
+      .describe(
+        'The name of an Upstream, or its spec. Connections are plain TCP to the host and port of a target.',
+      ),
+    split: splitSchema
+      .optional()
+      .describe(
+        'In place of `upstream`: splits connections between several upstreams, at random by weight.',
+      ),
     proxyProtocol: z
       .enum(PROXY_HEADERS)
       .optional()
@@ -50,7 +82,15 @@ export const streamSpecSchema = z
         `Concurrent connections in one worker of a gateway. Default ${STREAM_CONNECTIONS_MAX}.`,
       ),
   })
-  .refine(({ upstream }) => hasOwnTargets(upstream), {
+  .refine(({ upstream, split }) => upstream !== undefined || split !== undefined, {
+    path: ['upstream'],
+    message: 'is required, unless `split` is set',
+  })
+  .refine(({ upstream, split }) => upstream === undefined || split === undefined, {
+    path: ['split'],
+    message: 'cannot be combined with `upstream`: give one branch all of the weight instead',
+  })
+  .refine(({ upstream }) => upstream === undefined || hasOwnTargets(upstream), {
     path: ['upstream', 'api'],
     message: ONLY_IN_APIS,
   })

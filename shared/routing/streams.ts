@@ -1,5 +1,5 @@
 import { definitionKey } from '../changes.ts'
-import type { ProxyHeaderSent } from '../definitions/upstreams/upstream.ts'
+import type { ProxyHeaderSent, UpstreamSpec } from '../definitions/upstreams/upstream.ts'
 import type { Definition } from '../definitions/kinds.ts'
 import { STREAM_CONNECTIONS_MAX } from '../limits.ts'
 import { compileUpstream } from './compile/compile-upstream.ts'
@@ -20,10 +20,10 @@ export type CompiledStream = {
   readonly port: number
   /** Never empty. Contains only `any` if the Stream specifies no hosts. */
   readonly hosts: readonly HostPattern[]
-  /** Key of the upstream in the table. */
-  readonly upstreamKey: string
-  /** Null if the upstream is a definition of its own. */
-  readonly inline: CompiledUpstream | null
+  /** A Stream without a split has one. `upstreamKey` is a key in the table. Null: the connections are closed. */
+  readonly branches: readonly { readonly upstreamKey: string | null; readonly weight: number }[]
+  /** The upstreams that are not definitions of their own. */
+  readonly inlines: readonly CompiledUpstream[]
   readonly proxyProtocol: ProxyHeaderSent
   readonly acceptsProxyProtocol: boolean
   readonly idleMs: number
@@ -48,18 +48,25 @@ export function compileStream(
 ): CompiledStream {
   const { name, spec } = definition
   if (before !== undefined && sameJson(before.definition.spec, spec)) return before
-  const key = definitionKey('Stream', name)
-  const { upstream } = spec
-  const isNamed = typeof upstream === 'string'
-  const old = before?.inline ?? null
-  const isSame = old !== null && !isNamed && sameJson(old.spec, upstream)
-  const inline = isNamed ? null : isSame ? old : compileUpstream(key, upstream)
+  const inlines: CompiledUpstream[] = []
+  const keyOf = (upstream: string | UpstreamSpec, suffix: string): string => {
+    if (typeof upstream === 'string') return definitionKey('Upstream', upstream)
+    const key = definitionKey('Stream', name) + suffix
+    const old = before?.inlines.find((each) => each.key === key && sameJson(each.spec, upstream))
+    inlines.push(old ?? compileUpstream(key, upstream))
+    return key
+  }
+  const given = spec.split?.branches ?? [{ upstream: spec.upstream }]
+  const branches = given.map(({ upstream, weight = 1 }, at) => ({
+    upstreamKey: upstream === undefined ? null : keyOf(upstream, spec.split ? `/split/${at}` : ''),
+    weight,
+  }))
   return {
     name,
     port: spec.port,
     hosts: spec.sni === undefined ? ANY_HOSTS : spec.sni.map(parseHost),
-    upstreamKey: isNamed ? definitionKey('Upstream', upstream) : key,
-    inline,
+    branches,
+    inlines,
     proxyProtocol: spec.proxyProtocol ?? 'none',
     acceptsProxyProtocol: spec.acceptProxyProtocol ?? false,
     idleMs: spec.idleMs ?? STREAM_IDLE_MS_DEFAULT,
@@ -69,6 +76,22 @@ export function compileStream(
 }
 
 const ANY_HOSTS: readonly HostPattern[] = [ANY_HOST]
+
+/** Returns the upstream key of the branch at a point on the combined weights, 0 ≤ point < 1. Null: close the connection. */
+export function upstreamKeyAt({ branches }: CompiledStream, point: number): string | null {
+  let left = Math.floor(point * branches.reduce((sum, { weight }) => sum + weight, 0))
+  return branches.find(({ weight }) => (left -= weight) < 0)?.upstreamKey ?? null
+}
+
+/** Describes the upstream of a Stream, or every branch with its weight. */
+export function describeUpstreams({ branches }: CompiledStream): string {
+  return branches
+    .map(
+      ({ upstreamKey, weight }) =>
+        `${upstreamKey ?? 'closed'}${branches.length > 1 ? ` x${weight}` : ''}`,
+    )
+    .join(' | ')
+}
 
 /** Reports host names that a Stream lists twice. */
 export function issuesOfStream({ name, hosts }: CompiledStream): readonly CompileIssue[] {

@@ -268,7 +268,7 @@ export type RouteSettings = {
   readonly ports: readonly number[] | null
   /** Null: all requests go to `upstreamKey`. Otherwise `upstreamKey` is one of several. */
   readonly split: CompiledSplit | null
-  readonly mirror: CompiledMirror | null
+  readonly mirrors: readonly CompiledMirror[] | null
   /** Null: the timeouts of the upstream apply. */
   readonly timeouts: RouteTimeouts | null
   /** Largest request body in bytes. Null: no limit. */

@@ -9,6 +9,7 @@ const PLAIN = [
   'client.address',
   'consumer.name',
   'claims',
+  'request.host',
   'request.id',
   'request.method',
   'request.origin',

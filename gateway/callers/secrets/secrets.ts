@@ -12,6 +12,8 @@ import type { Quarantined } from '../../../shared/routing/types.ts'
 import { keyOf, nameOfKey, nameOfText, type DefinitionName } from '../../base/definition-text.ts'
 import { openedText } from '../../../shared/definitions/secrets/opened-secret.ts'
 
+const KINDS_OF_TRAFFIC = ['Api', 'Defaults', 'Upstream', 'Stream']
+
 /**
  * The Secrets that a worker can decrypt, by name. A Secret that cannot be decrypted is reported as quarantined. So is every API with a
  * plugin that needs a missing one: such a plugin refuses all requests.
@@ -21,7 +23,7 @@ export class Secrets {
   readonly #opened = new Map<string, Opened>()
   /** Name → why the Secret cannot be decrypted. */
   readonly #unusable = new Map<string, string>()
-  /** Key of an API or Defaults → the Secrets that its plugins need. */
+  /** Key of a definition → the Secrets that its plugins and upstreams need. */
   readonly #needs = new Map<string, readonly SecretUse[]>()
   #version = 0
   #quarantined: readonly Quarantined[] = []
@@ -70,7 +72,7 @@ export class Secrets {
       if (named?.kind === 'Secret') {
         this.#put(text)
         isChanged = true
-      } else if (named?.kind === 'Api' || named?.kind === 'Defaults') {
+      } else if (named !== null && KINDS_OF_TRAFFIC.includes(named.kind)) {
         isChanged = this.#need(keyOf(named), text) || isChanged
       }
     }
@@ -113,11 +115,14 @@ export class Secrets {
   *#findUnusable(): Generator<Quarantined> {
     for (const [name, reason] of this.#unusable) yield { kind: 'Secret', name, reason }
     for (const [key, needed] of this.#needs) {
-      const reason = needed.map((use) => this.#whyUnusable(use)).find((why) => why !== null)
-      if (reason === undefined) continue
+      const use = needed.find((each) => this.#whyUnusable(each) !== null)
+      if (use === undefined) continue
+      const user = use.path.endsWith('.tls.clientCertificate')
+        ? '`tls.clientCertificate`'
+        : 'a plugin'
       yield {
         ...nameOfKey(key),
-        reason: `a plugin needs the Secret ${reason}: requests are refused`,
+        reason: `${user} needs the Secret ${this.#whyUnusable(use)}: requests are refused`,
       }
     }
   }

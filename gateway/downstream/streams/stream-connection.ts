@@ -273,14 +273,14 @@ export class StreamConnection implements SpliceOwner {
   }
 
   #record(target: LiveTarget | null): void {
-    const { stream, endpoints, revision, serverName } = this.#taken
+    const { stream, endpoints, revision, serverName, upstream } = this.#taken
     this.#dependencies.record?.(
       {
         client: endpoints.source.address,
         stream: stream.name,
         port: stream.port,
         serverName,
-        upstream: stream.upstreamKey,
+        upstream: upstream.key,
         target: (target ?? this.#tried.at(-1))?.target.origin ?? null,
         attempts: this.#tried.length + (target === null ? 0 : 1),
         code: this.#code,

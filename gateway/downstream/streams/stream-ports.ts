@@ -1,7 +1,7 @@
 import type { Socket } from 'node:net'
 import { describeError } from '../../../shared/errors.ts'
 import { STREAM_CONNECTIONS_MAX } from '../../../shared/limits.ts'
-import { streamPort, type CompiledStream } from '../../../shared/routing/streams.ts'
+import { streamPort, upstreamKeyAt, type CompiledStream } from '../../../shared/routing/streams.ts'
 import type { CompiledUpstream, Quarantined } from '../../../shared/routing/types.ts'
 import type { Networks } from '../../../shared/addresses/networks.ts'
 import { queueOnPort } from '../listening-port.ts'
@@ -198,7 +198,8 @@ export class StreamPorts {
 
   #take({ socket, stream, endpoints, serverName }: Arrival): void {
     const { metrics, revision, upstreamOf } = this.#dependencies
-    const upstream = upstreamOf(stream.upstreamKey)
+    const key = upstreamKeyAt(stream, Math.random())
+    const upstream = key === null ? undefined : upstreamOf(key)
     const ofStream = this.#connections.get(stream.name) ?? new Set()
     if (upstream === undefined || ofStream.size >= stream.connectionsMax) {
       metrics.failed(stream.name, upstream === undefined ? 'UPSTREAM_UNHEALTHY' : 'OVERLOADED')

@@ -63,5 +63,7 @@ export function tlsSourceOf(
   guard: TargetGuard,
 ): TlsSource {
   const name = host.replace(/^\[(.*)\]$/, '$1')
-  return new TlsSource(tls ?? null, isIP(name) === 0 ? name : host, guard, () => performance.now())
+  return new TlsSource(tls ?? null, isIP(name) === 0 ? name : host, guard, {
+    now: () => performance.now(),
+  })
 }

@@ -74,7 +74,7 @@ export class Fetch implements Exchange {
     context.internal.copyOf = client
     context.route = client.route
     context.upstream = upstream
-    context.internal.mirror = client.internal.mirror
+    context.internal.mirrors = client.internal.mirrors
     context.outgoing.method = client.outgoing.method
     context.outgoing.path = client.outgoing.path
     context.requestId = client.requestId

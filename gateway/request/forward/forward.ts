@@ -75,7 +75,7 @@ export class Forwarding implements ExchangeHandler, HedgeOwner, BodyOwner, Route
   /** The request was sent again because a target rejected its credential. */
   #isReplayed = false
   #hedge: Hedge | null = null
-  #mirror: Mirror | null = null
+  #mirrors: readonly Mirror[] | null = null
   /** The request takes longer than one read, so `RouteDrain` watches it. */
   #isHeld = false
   /** Null: no option needs a timer. */
@@ -91,7 +91,7 @@ export class Forwarding implements ExchangeHandler, HedgeOwner, BodyOwner, Route
 
   start(): void {
     const { exchange, isGrpc, route } = this.#context
-    const { mirror: mirrorUpstream } = this.#context.internal
+    const { mirrors } = this.#context.internal
     const { upgrade } = this.#context.outgoing
     exchange.attach(this)
     const { refusal } = this.#attempts
@@ -99,8 +99,8 @@ export class Forwarding implements ExchangeHandler, HedgeOwner, BodyOwner, Route
       this.#fail(refusal)
       return
     }
-    if (mirrorUpstream !== null && upgrade === null) {
-      this.#mirror = Mirror.start(this.#context, mirrorUpstream, this.#services)
+    if (mirrors !== null && upgrade === null) {
+      this.#mirrors = mirrors.flatMap((to) => Mirror.start(this.#context, to, this.#services) ?? [])
     }
     const requestMs = route?.traits.timeouts?.requestMs ?? this.#compiled.requestMs
     if (requestMs > 0) this.#after('request', requestMs, () => this.#onRequestTimeout())
@@ -117,7 +117,7 @@ export class Forwarding implements ExchangeHandler, HedgeOwner, BodyOwner, Route
     const call = this.#call
     if (bodyLength === 0 || this.#body !== null || call === null) return
     // Read the body only when a target is ready for it, so that a retry stays possible.
-    this.#body = new RequestBody(this, this.#context, { call, mirror: this.#mirror })
+    this.#body = new RequestBody(this, this.#context, { call, mirrors: this.#mirrors })
     if (gathered === null) exchange.startBody()
     else this.#body.writeWhole(gathered)
   }
@@ -133,9 +133,9 @@ export class Forwarding implements ExchangeHandler, HedgeOwner, BodyOwner, Route
     this.#context.attempt.upstreamMs = firstByteMs
     metrics.upstreamResponded(this.#compiled.key, status, firstByteMs)
     if (status >= 500) this.#attempts.noteStatus(status)
-    if (status >= 500 && this.#mayRetryStatus(status)) {
+    if (status >= 400 && this.#mayRetryStatus(status)) {
       this.#call?.abort()
-      this.#attempts.judge(false)
+      this.#attempts.judge(status < 500)
       this.#retry()
       return
     }
@@ -434,7 +434,7 @@ export class Forwarding implements ExchangeHandler, HedgeOwner, BodyOwner, Route
     this.#context.record({ upstream: upstream.key })
     internal.failovers += 1
     // A mirror gets one copy.
-    internal.mirror = null
+    internal.mirrors = null
     new Forwarding(this.#context, upstream, this.#services).start()
   }
 
@@ -558,7 +558,7 @@ export class Forwarding implements ExchangeHandler, HedgeOwner, BodyOwner, Route
     if (this.#isHeld) this.#release()
     if (this.#hedge !== null) this.#dropHedge()
     this.#timers?.stopAll()
-    this.#mirror?.onRequestOver()
+    if (this.#mirrors !== null) for (const mirror of this.#mirrors) mirror.onRequestOver()
     this.#call = null
     this.#attempts.end()
   }

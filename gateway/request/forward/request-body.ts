@@ -13,9 +13,9 @@ export type BodyOwner = {
 }
 
 /** Receivers of a request body. */
-type BodyReceivers = { readonly call: UpstreamCall; readonly mirror: Mirror | null }
+type BodyReceivers = { readonly call: UpstreamCall; readonly mirrors: readonly Mirror[] | null }
 
-/** Streams a request body through its filters to the target, and to the mirror if there is one. */
+/** Streams a request body through its filters to the target, and to its mirrors. */
 export class RequestBody {
   readonly #owner: BodyOwner
   readonly #context: RequestContext
@@ -76,12 +76,14 @@ export class RequestBody {
     }
     this.#isWhole = true
     const lines = trailers === null ? '' : requestTrailers(this.#context, trailers)
-    this.#receivers.mirror?.onBodyEnd(lines)
-    this.#receivers.call.end(lines)
+    const { call, mirrors } = this.#receivers
+    if (mirrors !== null) for (const mirror of mirrors) mirror.onBodyEnd(lines)
+    call.end(lines)
   }
 
   #pass(bytes: Buffer, from: number, to: number): boolean {
-    this.#receivers.mirror?.onBodyData(bytes, from, to)
-    return this.#receivers.call.write(bytes, from, to)
+    const { call, mirrors } = this.#receivers
+    if (mirrors !== null) for (const mirror of mirrors) mirror.onBodyData(bytes, from, to)
+    return call.write(bytes, from, to)
   }
 }

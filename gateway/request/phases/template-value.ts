@@ -80,6 +80,8 @@ export function variableValue({ name, of }: Variable, context: RequestContext): 
       return route === null || route.traits.match !== 'template'
         ? null
         : pathValue(route.path, exchange.path, of)
+    case 'request.host':
+      return hostOf(context)
     case 'request.id':
       return context.requestId
     case 'request.method':
@@ -95,6 +97,12 @@ export function variableValue({ name, of }: Variable, context: RequestContext): 
     default:
       return null
   }
+}
+
+/** The host as in a URL. An internal API has a host of its own, so it gets the one that the client called. */
+function hostOf({ calledBy, exchange: { host } }: RequestContext): string {
+  if (calledBy !== null) return hostOf(calledBy)
+  return host.includes(':') ? `[${host}]` : host
 }
 
 /** With `require: all`, a key may precede the token. */

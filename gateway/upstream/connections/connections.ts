@@ -10,6 +10,7 @@ import type {
   UpstreamHandler,
   UpstreamRequest,
 } from './upstream-connection.ts'
+import { NO_SECRETS, type TlsSecrets } from './target-tls.ts'
 
 /** This thread's connections to one target, whatever the protocol. */
 type Pool = {
@@ -29,12 +30,14 @@ type SharedPool = {
 export class Connections implements UpstreamConnections {
   readonly #deadlines: Deadlines
   readonly #guard: TargetGuard
+  readonly #secrets: TlsSecrets
   readonly #pools = new Map<string, SharedPool>()
   /** Closed pools whose last calls are still in flight. */
   readonly #closing = new Set<Pool>()
   #whenClosed: (() => void) | null = null
 
-  constructor(deadlines: Deadlines, guard: TargetGuard) {
+  constructor(deadlines: Deadlines, guard: TargetGuard, secrets = NO_SECRETS) {
+    this.#secrets = secrets
     this.#deadlines = deadlines
     this.#guard = guard
   }
@@ -76,6 +79,7 @@ export class Connections implements UpstreamConnections {
     const parts = {
       deadlines: this.#deadlines,
       guard: this.#guard,
+      secrets: this.#secrets,
       onEmpty: () => this.#onEmpty(pool),
       onUnreachable: () => {},
     }

@@ -1,4 +1,3 @@
-import type { TargetGuard } from '../../../shared/net/target-guard.ts'
 import type { CompiledTarget, CompiledUpstream } from '../../../shared/routing/types.ts'
 import type { ByteStream } from '../../http/exchange.ts'
 import type { Fields } from '../../../shared/http1/fields.ts'
@@ -11,6 +10,7 @@ import type {
   UpstreamHandler,
   UpstreamRequest,
 } from './upstream-connection.ts'
+import type { PoolDependencies } from './pool-settings.ts'
 
 /** How long to remember that a target chose HTTP/1.1 in the TLS handshake. */
 const PROTOCOL_LEARNT_MS = 600_000
@@ -32,9 +32,7 @@ export class EitherPool {
   constructor(
     target: CompiledTarget,
     upstream: CompiledUpstream,
-    parts: {
-      readonly deadlines: Deadlines
-      readonly guard: TargetGuard
+    parts: PoolDependencies & {
       readonly onEmpty: () => void
     },
   ) {

@@ -1,9 +1,7 @@
-import type { TargetGuard } from '../../../shared/net/target-guard.ts'
 import { CALLS_WAITING_PER_TARGET_MAX, REPLAYS_MAX } from '../../base/limits.ts'
 import type { CompiledTarget, CompiledUpstream } from '../../../shared/routing/types.ts'
-import type { Deadlines } from '../../base/deadlines.ts'
 import { failureOf } from './dial.ts'
-import { PoolSettings } from './pool-settings.ts'
+import { PoolSettings, type PoolDependencies } from './pool-settings.ts'
 import { Http2Call } from './http2-call.ts'
 import { TargetSession } from './target-session.ts'
 import type {
@@ -36,9 +34,7 @@ export class Http2Pool {
   constructor(
     target: CompiledTarget,
     upstream: CompiledUpstream,
-    parts: {
-      readonly deadlines: Deadlines
-      readonly guard: TargetGuard
+    parts: PoolDependencies & {
       readonly onEmpty: () => void
       readonly onHttp1: (() => void) | null
     },

@@ -1,9 +1,7 @@
-import type { TargetGuard } from '../../../shared/net/target-guard.ts'
 import { CALLS_WAITING_PER_TARGET_MAX, REPLAYS_MAX } from '../../base/limits.ts'
 import type { CompiledTarget, CompiledUpstream } from '../../../shared/routing/types.ts'
-import type { Deadlines } from '../../base/deadlines.ts'
 import { failureOf } from './dial.ts'
-import { PoolSettings } from './pool-settings.ts'
+import { PoolSettings, type PoolDependencies } from './pool-settings.ts'
 import { Http1Call } from './http1-call.ts'
 import { TargetConnection } from './target-connection.ts'
 import type {
@@ -41,9 +39,7 @@ export class TargetPool {
   constructor(
     target: CompiledTarget,
     upstream: CompiledUpstream,
-    parts: {
-      readonly deadlines: Deadlines
-      readonly guard: TargetGuard
+    parts: PoolDependencies & {
       readonly onEmpty: () => void
       /** A connection attempt failed. */
       readonly onUnreachable: () => void

@@ -1,11 +1,13 @@
 import { readFileSync, statSync } from 'node:fs'
 import { isIP } from 'node:net'
-import type { SecureContext } from 'node:tls'
+import type { PeerCertificate, SecureContext } from 'node:tls'
 import type { UpstreamTls } from '../../../shared/definitions/upstreams/upstream-tls.ts'
 import { AUTHORITY_NAME, identityOf, readCertificate } from '../../../shared/callers/certificate.ts'
 import type { TargetGuard } from '../../../shared/net/target-guard.ts'
 import { RaftwayError } from '../../../shared/errors.ts'
 import { CERTIFICATES_CHARS_MAX } from '../../../shared/limits.ts'
+import type { CompiledTarget } from '../../../shared/routing/types.ts'
+import { tryParseJson } from '../../../shared/text/json.ts'
 
 /** Age at which files of client certificates are read again, when a new connection is made. */
 const CLIENT_CERTIFICATE_MS = 60_000
@@ -15,50 +17,102 @@ export type TargetTls = {
   readonly secureContext?: SecureContext
   readonly rejectUnauthorized: boolean
   readonly servername?: string
+  readonly checkServerIdentity?: (host: string, certificate: PeerCertificate) => Error | undefined
+}
+
+/** The Secrets of a worker. */
+export type TlsSecrets = {
+  getFor(name: string, url: string, names: readonly string[]): string | null
+}
+
+/** For connections that cannot use Secrets. */
+export const NO_SECRETS: TlsSecrets = { getFor: () => null }
+
+/** The PEM of a client certificate in a Secret. Null: the upstream has none, or the Secret cannot be used for this target. */
+export function secretPairOf(
+  tls: UpstreamTls | null,
+  target: CompiledTarget,
+  secrets: TlsSecrets,
+): string | null {
+  const given = tls?.clientCertificate
+  if (given === undefined || !('secret' in given)) return null
+  return secrets.getFor(given.secret, target.origin, [tls?.serverName ?? target.serverName])
 }
 
 /**
  * Builds the TLS options. The target's certificate must match `serverName`, unless the upstream overrides that. Throws the system's
- * error if a certificate file cannot be read or used. Throws UPSTREAM_DENIED for a file that the guard denies, and for the certificate
- * of a node or gateway.
+ * error if a certificate file cannot be read or used. Throws UPSTREAM_DENIED for a file that the guard denies, for an unusable Secret,
+ * and for the certificate of a node or gateway. `secretPair`: see `secretPairOf`.
  */
 export function targetTls(
   tls: UpstreamTls | null,
   serverName: string,
   guard: TargetGuard,
+  secretPair: string | null = null,
 ): TargetTls {
   const name = tls?.serverName ?? serverName
-  const verified = { rejectUnauthorized: tls?.verify ?? true }
+  const altNames = tls?.subjectAltNames
+  const verified: TargetTls = {
+    rejectUnauthorized: tls?.verify ?? true,
+    ...(altNames && { checkServerIdentity: (_host, { raw }) => altNameFault(raw, altNames) }),
+  }
   // SNI does not allow an IP address (RFC 6066 3). The certificate is then checked against the address.
   const named = isIP(name) === 0 ? { ...verified, servername: name } : verified
   if (tls?.ca === undefined && tls?.clientCertificate === undefined) return named
   const { ca, clientCertificate } = tls
   const secureContext = process.getBuiltinModule('node:tls').createSecureContext({
     ...(ca === undefined ? {} : { ca }),
-    ...(clientCertificate === undefined ? {} : readPair(clientCertificate, guard)),
+    ...(clientCertificate === undefined ? {} : readPair(clientCertificate, guard, secretPair)),
   })
   return { ...named, secureContext }
 }
 
-type PairFiles = NonNullable<UpstreamTls['clientCertificate']>
+/** Returns an error unless the certificate has one of the names. */
+function altNameFault(der: Buffer, names: readonly string[]): Error | undefined {
+  const certificate = readCertificate(der)
+  // Node writes a value with special characters as a JSON string, in which commas are escaped.
+  const listed = (certificate?.subjectAltName ?? '')
+    .split(', ')
+    .map((entry) => entry.replace(/(?<=^\w+:)".*"$/, (quoted) => String(tryParseJson(quoted))))
+  const hasName = (name: string): boolean =>
+    name.includes(':')
+      ? listed.includes(`URI:${name}`)
+      : listed.includes(`DNS:${name}`) || certificate?.checkHost(name, HOST_CHECK) !== undefined
+  if (names.some(hasName)) return undefined
+  const error = new Error(
+    `the certificate has none of the names in tls.subjectAltNames: ${names.join(', ')}`,
+  )
+  return Object.assign(error, { code: 'ERR_TLS_CERT_ALTNAME_INVALID' })
+}
 
-/**
- * Reads a client certificate whose files a definition specifies. The certificate of a node or gateway is refused: with it, clients
- * could call the control plane as that process.
- */
+const HOST_CHECK = { subject: 'never', partialWildcards: false } as const
+
+/** Reads the client certificate that a definition specifies. */
 function readPair(
-  { certFile, keyFile }: PairFiles,
+  given: NonNullable<UpstreamTls['clientCertificate']>,
   guard: TargetGuard,
-): {
-  readonly cert: Buffer
-  readonly key: Buffer
-} {
-  const cert = readSmallFile(guard.filePath(certFile))
-  const certificate = readCertificate(cert)
-  const isOfCluster = certificate?.issuer === `CN=${AUTHORITY_NAME}`
-  if (!isOfCluster) return { cert, key: readSmallFile(guard.filePath(keyFile)) }
+  secretPair: string | null,
+): { readonly cert: Buffer | string; readonly key: Buffer | string } {
+  if ('certFile' in given) {
+    const cert = readSmallFile(guard.filePath(given.certFile))
+    refuseClusterCertificate(cert, given.certFile)
+    return { cert, key: readSmallFile(guard.filePath(given.keyFile)) }
+  }
+  const source = `the Secret "${given.secret}"`
+  if (secretPair === null) {
+    const detail = `${source} of tls.clientCertificate is missing, or its \`hosts\` do not include this target`
+    throw new RaftwayError('UPSTREAM_DENIED', detail)
+  }
+  refuseClusterCertificate(Buffer.from(secretPair), source)
+  return { cert: secretPair, key: secretPair }
+}
+
+/** With the certificate of a node or gateway, clients could call the control plane as that process. */
+function refuseClusterCertificate(pem: Buffer, source: string): void {
+  const certificate = readCertificate(pem)
+  if (certificate?.issuer !== `CN=${AUTHORITY_NAME}`) return
   const role = identityOf(certificate)?.role ?? 'member'
-  const detail = `${certFile} is the certificate of a ${role} of a Raftway cluster, which no definition may use: specify another one`
+  const detail = `${source} is the certificate of a ${role} of a Raftway cluster, which no definition may use: specify another one`
   throw new RaftwayError('UPSTREAM_DENIED', detail)
 }
 
@@ -70,16 +124,29 @@ function readSmallFile(path: string): Buffer {
   throw new Error(`${path} has more than ${CERTIFICATES_CHARS_MAX} bytes (CERTIFICATES_CHARS_MAX)`)
 }
 
-/** TLS options shared by all connections of a pool. A client certificate from files is read again from time to time. */
+/** TLS options shared by all connections of a pool. A client certificate from files is read again from time to time,
+ * and one from a Secret when it changes. */
 export class TlsSource {
+  /** See `secretPairOf`. */
+  readonly secretPair: () => string | null
   readonly #tls: UpstreamTls | null
   readonly #serverName: string
   readonly #guard: TargetGuard
   readonly #now: () => number
   #made: TargetTls | null = null
   #madeAtMs = 0
+  #madeWith: string | null = null
 
-  constructor(tls: UpstreamTls | null, serverName: string, guard: TargetGuard, now: () => number) {
+  constructor(
+    tls: UpstreamTls | null,
+    serverName: string,
+    guard: TargetGuard,
+    {
+      now,
+      secretPair = () => null,
+    }: { readonly now: () => number; readonly secretPair?: () => string | null },
+  ) {
+    this.secretPair = secretPair
     this.#guard = guard
     this.#tls = tls
     this.#serverName = serverName
@@ -88,9 +155,15 @@ export class TlsSource {
 
   /** Throws like `targetTls`. */
   get(): TargetTls {
+    const secretPair = this.secretPair()
     const isOld = this.#now() - this.#madeAtMs > CLIENT_CERTIFICATE_MS
-    if (this.#made === null || (isOld && this.#tls?.clientCertificate !== undefined)) {
-      this.#made = targetTls(this.#tls, this.#serverName, this.#guard)
+    if (
+      this.#made === null ||
+      secretPair !== this.#madeWith ||
+      (isOld && this.#tls?.clientCertificate !== undefined)
+    ) {
+      this.#made = targetTls(this.#tls, this.#serverName, this.#guard, secretPair)
+      this.#madeWith = secretPair
       this.#madeAtMs = this.#now()
     }
     return this.#made

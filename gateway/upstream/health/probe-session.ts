@@ -3,11 +3,12 @@ import type { TargetGuard } from '../../../shared/net/target-guard.ts'
 import type { ActiveCheck, CompiledTarget } from '../../../shared/routing/types.ts'
 import { writeProxyHeader } from '../../http/proxy-protocol/write-proxy-header.ts'
 import { dial, type DialOptions } from '../connections/dial.ts'
-import { targetTls } from '../connections/target-tls.ts'
+import { secretPairOf, targetTls, type TlsSecrets } from '../connections/target-tls.ts'
 
 /** One check: the target, its settings and its time limit. */
 export type Checked = {
   readonly guard: TargetGuard
+  readonly secrets: TlsSecrets
   readonly target: CompiledTarget
   readonly check: ActiveCheck
   readonly signal: AbortSignal
@@ -23,7 +24,7 @@ export function isOnOtherPort({ target, check }: Pick<Checked, 'target' | 'check
 
 /** Opens a separate connection, so that a busy pool does not look like an unhealthy target. */
 export function connect(
-  { guard, target, check }: Checked,
+  { guard, secrets, target, check }: Checked,
   protocols: DialOptions['protocols'],
 ): Socket {
   const sent = isOnOtherPort({ target, check }) ? 'none' : check.proxyProtocol
@@ -33,7 +34,10 @@ export function connect(
       guard,
       onread: null,
       session: null,
-      tls: { get: () => targetTls(check.tls, target.serverName, guard) },
+      tls: {
+        get: () =>
+          targetTls(check.tls, target.serverName, guard, secretPairOf(check.tls, target, secrets)),
+      },
       protocols,
       // The connection belongs to the gateway, not to a client.
       proxyHeader: sent === 'none' ? null : writeProxyHeader(sent, NOBODY),

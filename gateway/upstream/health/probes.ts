@@ -6,10 +6,11 @@ import { probeGrpc } from './grpc-probe.ts'
 import type { Probe } from './health-checks.ts'
 import { probeHttp } from './http-probe.ts'
 import type { Checked } from './probe-session.ts'
+import { NO_SECRETS } from '../connections/target-tls.ts'
 
 /** Returns the probe that checks targets according to their settings. */
-export function targetProbe(guard: TargetGuard): Probe {
-  return (target, check, signal) => probeTarget({ guard, target, check, signal })
+export function targetProbe(guard: TargetGuard, secrets = NO_SECRETS): Probe {
+  return (target, check, signal) => probeTarget({ guard, secrets, target, check, signal })
 }
 
 async function probeTarget(asked: Checked): Promise<string | null> {

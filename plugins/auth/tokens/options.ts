@@ -1,6 +1,6 @@
 import { z } from 'zod'
 import { nameSchema } from '../../../shared/definitions/common.ts'
-import { upstreamTlsSchema } from '../../../shared/definitions/upstreams/upstream-tls.ts'
+import { clientTlsSchema } from '../../../shared/definitions/upstreams/upstream-tls.ts'
 import { cookieNameSchema, headerNameSchema } from '../../../shared/definitions/key-source.ts'
 import { SUBJECT_CHARS_MAX, URL_CHARS_MAX } from '../../../shared/limits.ts'
 
@@ -14,7 +14,7 @@ export const SCOPES_MAX = 256
 const REMOTE_TIMEOUT_MS_MAX = 30_000
 const REMOTE_CACHE_SECONDS_MAX = 604_800
 
-export const remoteCaSchema = upstreamTlsSchema.shape.ca.describe(
+export const remoteCaSchema = clientTlsSchema.shape.ca.describe(
   'Authorities that may sign the certificate of the issuer, as PEM. Default: those of the gateway’s system.',
 )
 

@@ -4,6 +4,7 @@ import type { Definition, DefinitionInput } from '../kinds.ts'
 import { destinationsOf } from '../sinks/destinations.ts'
 import type { NamedSecret } from '../../plugins/manifest.ts'
 import { RULES, withRules } from '../../plugins/manifests.ts'
+import { placesOf, placesOfStream } from '../../routing/compile/upstream-locations.ts'
 
 // No schemas here, so that gateways can load this file.
 
@@ -37,19 +38,43 @@ export function secretUsesOf(definition: Definition | DefinitionInput): readonly
     collectAll({ value: spec, path: 'spec' }, found)
     sendTo(destinationsOf(spec), found, uses)
   }
+  if (kind === 'Upstream') collectUpstream(spec, 'spec', uses)
+  if (kind === 'Stream') {
+    for (const { path, upstream } of placesOfStream(spec))
+      collectUpstream(upstream, `spec.${path}`, uses)
+  }
   if (kind !== 'Api' && kind !== 'Defaults') return uses
   if (kind === 'Defaults') {
     collectPlugins({ value: spec.plugins, path: 'spec.plugins' }, [], uses)
     return uses
   }
   collectPlugins({ value: spec.plugins, path: 'spec.plugins' }, targetsOfApi(spec), uses)
+  collectUpstream(spec.upstream, 'spec.upstream', uses)
   for (const [at, route] of spec.routes.entries()) {
+    for (const { path, upstream } of placesOf(route))
+      collectUpstream(upstream, `spec.routes.${at}.${path}`, uses)
     if (route.plugins === undefined) continue
     const path = `spec.routes.${at}`
     const root = { value: route.plugins, path: `${path}.plugins` }
     collectPlugins(root, targetsOfRoute(route, path, spec), uses)
   }
   return uses
+}
+
+/** The key of a client certificate stays in the gateway, but `hosts` still decide which targets may see the identity. */
+function collectUpstream(upstream: ApiPart['upstream'], path: string, uses: SecretUse[]): void {
+  if (typeof upstream !== 'object') return
+  const certificate = upstream.tls?.clientCertificate
+  if (certificate === undefined || !('secret' in certificate)) return
+  const targets = (upstream.targets ?? []).map(({ url }, at) => ({
+    url,
+    path: `${path}.targets.${at}.url`,
+  }))
+  sendTo(
+    targets,
+    [{ secret: certificate.secret, path: `${path}.tls.clientCertificate`, sentTo: null }],
+    uses,
+  )
 }
 
 function usesOfAcme({

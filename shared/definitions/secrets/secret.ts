@@ -11,7 +11,15 @@ const SEALED_CHARS_MAX = 3 * SECRET_CHARS_MAX * 2
 const SECRET_HOSTS_MAX = 64
 
 /** The kinds of definitions that can reference a Secret. */
-export const KINDS_NAMING_SECRETS = ['Api', 'Defaults', 'Webhook', 'Sink', 'Certificate'] as const
+export const KINDS_NAMING_SECRETS = [
+  'Api',
+  'Defaults',
+  'Webhook',
+  'Sink',
+  'Certificate',
+  'Upstream',
+  'Stream',
+] as const
 
 /** The message for an invalid secret. It never quotes the value. */
 export const SECRET_MESSAGE = `must be text of 1 to ${SECRET_CHARS_MAX} characters, or the redacted form from an export`

@@ -3,7 +3,7 @@ import { HOST_CHARS_MAX, URL_CHARS_MAX } from '../../limits.ts'
 import { RECORD_FIELDS } from '../../records/access-record.ts'
 import { headerNameSchema } from '../key-source.ts'
 import { remoteUrlSchema, secretNameSchema } from '../common.ts'
-import { upstreamTlsSchema } from '../upstreams/upstream-tls.ts'
+import { clientTlsSchema } from '../upstreams/upstream-tls.ts'
 
 const SINK_BROKERS_MAX = 100
 /** Names of topics, tables, indexes, buckets and users. */
@@ -24,12 +24,12 @@ const tableSchema = z
     'must be letters, digits and "_", with a schema or database and a "." before it if it is not in the default one',
   )
 
-const tls = upstreamTlsSchema
+const tls = clientTlsSchema
   .optional()
   .describe('How to verify the server, and which certificate to present to it.')
 
 const tlsOrOff = z
-  .union([upstreamTlsSchema, z.literal(false)])
+  .union([clientTlsSchema, z.literal(false)])
   .optional()
   .describe(
     'How to verify the server. Omitted: TLS, with the authorities of the gateway’s system. false: not encrypted.',

@@ -37,7 +37,7 @@ export const retriesSchema = z.strictObject({
         'is retried only if its method is idempotent and no body was sent. Default 1.',
     ),
   statuses: z
-    .array(z.int().min(500).max(599))
+    .array(z.int().min(400).max(599))
     .min(1)
     .max(RETRY_STATUSES_MAX)
     .optional()

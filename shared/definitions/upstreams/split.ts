@@ -7,7 +7,9 @@ import { upstreamSchema } from './upstream.ts'
 /** Header conditions of one route, and likewise its query conditions. @limit Routing */
 export const PREDICATES_PER_ROUTE_MAX = 16
 /** Branches of a traffic split. @limit Upstreams */
-const SPLIT_BRANCHES_MAX = 32
+export const SPLIT_BRANCHES_MAX = 32
+/** Mirrors of one route. @limit Upstreams */
+const MIRRORS_PER_ROUTE_MAX = 8
 
 const whenSchema = z
   .strictObject({
@@ -51,8 +53,7 @@ export const splitSchema = z
     message: 'one of them must have a weight above 0, for requests that no `when` matches',
   })
 
-/** Copies requests to another upstream. */
-export const mirrorSchema = z.strictObject({
+const oneMirrorSchema = z.strictObject({
   upstream: upstreamSchema.describe('The name of an Upstream, or its spec.'),
   percent: z
     .number()
@@ -61,6 +62,12 @@ export const mirrorSchema = z.strictObject({
     .optional()
     .describe('The share of requests that are copied. Default 100.'),
 })
+
+/** Copies requests to other upstreams. */
+export const mirrorSchema = z.union([
+  oneMirrorSchema,
+  z.array(oneMirrorSchema).min(1).max(MIRRORS_PER_ROUTE_MAX),
+])
 
 export type SplitSpec = z.infer<typeof splitSchema>
 export type MirrorSpec = z.infer<typeof mirrorSchema>

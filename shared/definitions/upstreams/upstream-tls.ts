@@ -1,8 +1,12 @@
 import { z } from 'zod'
 import { CERTIFICATES_CHARS_MAX, HOST_CHARS_MAX } from '../../limits.ts'
 import { pemFault } from '../certificate-checks.ts'
+import { secretNameSchema } from '../common.ts'
 
 const FILE_PATH_CHARS_MAX = 4_096
+/** Names in `tls.subjectAltNames`. @limit Upstreams */
+const ALT_NAMES_MAX = 16
+const ALT_NAME_CHARS_MAX = 2_048
 
 const fileSchema = z
   .string()
@@ -11,8 +15,13 @@ const fileSchema = z
   .startsWith('/', 'must be an absolute path')
   .refine((path) => !path.includes('\0'), 'must not contain NUL')
 
-/** How gateways verify TLS targets, and which certificate they present. */
-export const upstreamTlsSchema = z.strictObject({
+const pairFilesSchema = z.strictObject({
+  certFile: fileSchema.describe('The certificate and its intermediate certificates, as PEM.'),
+  keyFile: fileSchema.describe('Its private key, as PEM.'),
+})
+
+/** How gateways verify a TLS server, and which certificate they present. */
+export const clientTlsSchema = z.strictObject({
   ca: z
     .string()
     .max(CERTIFICATES_CHARS_MAX)
@@ -37,15 +46,42 @@ export const upstreamTlsSchema = z.strictObject({
     .boolean()
     .optional()
     .describe('Verify the certificates of targets. Default true. Use false only for tests.'),
-  clientCertificate: z
-    .strictObject({
-      certFile: fileSchema.describe('The certificate and its intermediate certificates, as PEM.'),
-      keyFile: fileSchema.describe('Its private key, as PEM.'),
-    })
+  clientCertificate: pairFilesSchema
     .optional()
     .describe(
       'The client certificate of the gateway: files on each gateway, below a folder of `--allow-files`. They are read again every minute.',
     ),
 })
+
+/** The same for the targets of an upstream, which have more options. */
+export const upstreamTlsSchema = clientTlsSchema
+  .extend({
+    subjectAltNames: z
+      .array(
+        z
+          .string()
+          .max(ALT_NAME_CHARS_MAX)
+          .regex(
+            /^(?:(?:\*\.)?[\w.-]+|[A-Za-z][A-Za-z0-9+.-]*:[\x21-\x7e]+)$/,
+            'must be a DNS name or a URI',
+          ),
+      )
+      .min(1)
+      .max(ALT_NAMES_MAX)
+      .optional()
+      .describe(
+        'DNS names or URIs, such as a SPIFFE ID. The certificate of a target must have one of them. `serverName` is then only the SNI.',
+      ),
+    clientCertificate: z
+      .union([pairFilesSchema, secretNameSchema])
+      .optional()
+      .describe(
+        'The client certificate of the gateway. Either a Secret with the chain and the private key as PEM, or files on each gateway, below a folder of `--allow-files`. Files are read again every minute.',
+      ),
+  })
+  .refine(({ subjectAltNames, verify }) => subjectAltNames === undefined || verify !== false, {
+    path: ['subjectAltNames'],
+    message: 'cannot be checked with `verify: false`: remove one of them',
+  })
 
 export type UpstreamTls = z.infer<typeof upstreamTlsSchema>

@@ -11,6 +11,7 @@ import {
 import type { CompileIssue, RoutingChange } from '../types.ts'
 import { suggest } from '../../text/suggest.ts'
 import { valuesOf } from '../hash-map.ts'
+import { placesOfStream } from './upstream-locations.ts'
 
 type StreamsByPort = ReadonlyMap<number, readonly CompiledStream[]>
 
@@ -37,7 +38,7 @@ const NO_PORTS: StreamsByPort = new Map()
 export function streamsUsing(table: RoutingTable, upstream: string): readonly CompiledStream[] {
   const key = definitionKey('Upstream', upstream)
   return [...table.streams.values()]
-    .filter(({ upstreamKey }) => upstreamKey === key)
+    .filter(({ branches }) => branches.some(({ upstreamKey }) => upstreamKey === key))
     .toSorted((a, b) => (a.name < b.name ? -1 : 1))
 }
 
@@ -50,7 +51,11 @@ export function neededByStreams(
   const message = `no Upstream "${upstream}": it would be deleted, but is needed here`
   return streamsUsing(table, upstream)
     .filter(({ name }) => !isChanged(name))
-    .map(({ name }) => ({ kind: 'Stream', name, path: 'spec.upstream', message }))
+    .flatMap(({ name, definition }) =>
+      placesOfStream(definition.spec)
+        .filter((place) => place.upstream === upstream)
+        .map(({ path }) => ({ kind: 'Stream', name, path: `spec.${path}`, message })),
+    )
 }
 
 /**
@@ -116,12 +121,14 @@ function whyNot(table: RoutingTable, stream: CompiledStream): readonly CompileIs
 
 function missingUpstream(
   table: RoutingTable,
-  { name, definition, upstreamKey }: CompiledStream,
+  { name, definition }: CompiledStream,
 ): readonly CompileIssue[] {
-  const { upstream } = definition.spec
-  if (typeof upstream !== 'string' || upstreamAt(table, upstreamKey) !== undefined) return []
-  const message = `no Upstream "${upstream}"${guessUpstream(table, upstream)}`
-  return [{ kind: 'Stream', name, path: 'spec.upstream', message }]
+  return placesOfStream(definition.spec).flatMap(({ path, upstream }) => {
+    if (typeof upstream !== 'string') return []
+    if (upstreamAt(table, definitionKey('Upstream', upstream)) !== undefined) return []
+    const message = `no Upstream "${upstream}"${guessUpstream(table, upstream)}`
+    return [{ kind: 'Stream', name, path: `spec.${path}`, message }]
+  })
 }
 
 function streamsByPort(table: RoutingTable): StreamsByPort {

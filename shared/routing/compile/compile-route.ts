@@ -109,8 +109,7 @@ function compileTraits(
     timeouts: spec.timeouts ?? null,
     bodyBytesMax: spec.bodyBytesMax ?? null,
     split,
-    // The mirror's location comes last.
-    mirror: spec.mirror === undefined ? null : compileMirror(spec.mirror, keys.at(-1) ?? ''),
+    mirrors: spec.mirror === undefined ? null : compileMirrors(spec.mirror, keys),
     recordSample: spec.records?.sample ?? api.recordSample,
     isHttpsOnly: api.isHttpsOnly,
     varyLine: version?.header === undefined ? null : `Vary: ${version.header}\r\n`,
@@ -228,7 +227,11 @@ function compileSplit(
   return { branches, total, isKeyed: spec.on !== undefined, on: compileKeySource(spec.on) }
 }
 
-/** Compiles a mirror. */
-function compileMirror(spec: MirrorSpec, upstreamKey: string): CompiledMirror {
-  return { upstreamKey, share: (spec.percent ?? 100) / 100 }
+/** `keys` are those of all upstreams of the route. The mirrors come last. */
+function compileMirrors(spec: MirrorSpec, keys: readonly string[]): readonly CompiledMirror[] {
+  const all = [spec].flat()
+  return all.map(({ percent = 100 }, at) => ({
+    upstreamKey: keys.at(at - all.length) ?? '',
+    share: percent / 100,
+  }))
 }

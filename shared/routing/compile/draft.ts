@@ -76,7 +76,8 @@ export function apiOf(table: RoutingTable, name: string): CompiledApi | undefine
 /** Returns an upstream by key, named or inline. */
 export function upstreamAt(table: RoutingTable, key: string): CompiledUpstream | undefined {
   if (key.startsWith(INLINE_STREAM)) {
-    return table.streams.get(key.slice(INLINE_STREAM.length))?.inline ?? undefined
+    const [, name = ''] = key.split('/')
+    return table.streams.get(name)?.inlines.find((upstream) => upstream.key === key)
   }
   if (!key.startsWith(INLINE)) return find(table.upstreams, hashOf(key), (each) => each.key === key)
   // `Api/petstore` or `Api/petstore/2`. Names have no slash.
@@ -98,8 +99,7 @@ const INLINE_STREAM = definitionKey('Stream', '')
 export function allUpstreams(table: RoutingTable): CompiledUpstream[] {
   const apis = [...valuesOf(table.apis)]
   const inline = apis.flatMap(({ upstreams }) => upstreams.map(compiledInline))
-  for (const stream of table.streams.values())
-    if (stream.inline !== null) inline.push(stream.inline)
+  for (const stream of table.streams.values()) inline.push(...stream.inlines)
   return [...valuesOf(table.upstreams), ...inline].sort((a, b) => compareText(a.key, b.key))
 }
 
@@ -223,10 +223,10 @@ export class TableDraft {
     if (after === null) this.#streams.delete(name)
     else this.#streams.set(name, after)
     table.definitionCount += count(after) - count(before)
-    if (before?.inline === after?.inline) return
-    const key = definitionKey('Stream', name)
-    this.#changedKeys.push(key)
-    if (after?.inline?.isWatched === true) this.#watchedKeys.push(key)
+    const gone = difference(before?.inlines ?? [], after?.inlines ?? [])
+    const come = difference(after?.inlines ?? [], before?.inlines ?? [])
+    this.#changedKeys.push(...new Set([...gone, ...come].map(({ key }) => key)))
+    for (const { key, isWatched } of come) if (isWatched) this.#watchedKeys.push(key)
   }
 
   /** Replaces a Listener, or removes it if `after` is null. */

@@ -1,17 +1,18 @@
 import type { RouteSpec } from '../../definitions/api.ts'
+import type { StreamSpec } from '../../definitions/stream.ts'
 import type { UpstreamSpec } from '../../definitions/upstreams/upstream.ts'
 import { definitionKey } from '../../changes.ts'
 
-/** A location where a route defines or references an upstream. */
+/** A location where a route or Stream defines or references an upstream. */
 export type UpstreamLocation = {
-  /** Path below the route. */
+  /** Path below the route, or below the spec of the Stream. */
   readonly path: string
   /** Appended to the key of the route, to form the key of an inline upstream. */
   readonly suffix: string
   readonly upstream: string | UpstreamSpec
 }
 
-/** Lists the upstreams of a route: its own, the branches of its split, and its mirror. */
+/** Lists the upstreams of a route: its own, the branches of its split, and its mirrors. */
 export function placesOf({ upstream, split, mirror }: RouteSpec): readonly UpstreamLocation[] {
   // Most routes have at most one.
   const own = upstream === undefined ? NOWHERE : [{ path: 'upstream', suffix: '', upstream }]
@@ -21,11 +22,29 @@ export function placesOf({ upstream, split, mirror }: RouteSpec): readonly Upstr
     suffix: `/split/${at}`,
     upstream: branch.upstream,
   }))
-  const copies =
-    mirror === undefined
-      ? NOWHERE
-      : [{ path: 'mirror.upstream', suffix: '/mirror', upstream: mirror.upstream }]
+  const copies = [mirror ?? []].flat().map((copy, at) => {
+    const steps = Array.isArray(mirror) ? ['mirror', at] : ['mirror']
+    return {
+      path: `${steps.join('.')}.upstream`,
+      suffix: `/${steps.join('/')}`,
+      upstream: copy.upstream,
+    }
+  })
   return [...own, ...branches, ...copies]
+}
+
+/** Lists the upstreams of a Stream: its own, or those of the branches of its split. */
+export function placesOfStream({ upstream, split }: StreamSpec): readonly UpstreamLocation[] {
+  if (upstream !== undefined) return [{ path: 'upstream', suffix: '', upstream }]
+  return (split?.branches ?? []).flatMap((branch, at) =>
+    branch.upstream === undefined
+      ? []
+      : {
+          path: `split.branches.${at}.upstream`,
+          suffix: `/split/${at}`,
+          upstream: branch.upstream,
+        },
+  )
 }
 
 const NOWHERE: readonly UpstreamLocation[] = []

@@ -9,6 +9,7 @@ import { placesOfCalls } from '../compile/api-calls.ts'
 import { referencesOf } from '../compile/compile-api.ts'
 import { upstreamsOfPlugins } from '../compile/plugin-rules.ts'
 import { DEFAULT_GROUP } from '../../groups.ts'
+import { placesOfStream } from '../compile/upstream-locations.ts'
 
 /** The key that stands for all Consumers. A group receives all of them, with all Plans, or none. */
 export const CONSUMERS = 'Consumer/*'
@@ -51,7 +52,10 @@ export function referencedKeys(definition: DefinitionInput): string[] {
   const add = (upstreams: readonly { readonly upstream: string }[]): void => {
     for (const { upstream } of upstreams) keys.push(definitionKey('Upstream', upstream))
   }
-  if (kind === 'Stream' && typeof spec.upstream === 'string') add([{ upstream: spec.upstream }])
+  if (kind === 'Stream') {
+    for (const { upstream } of placesOfStream(spec))
+      if (typeof upstream === 'string') add([{ upstream }])
+  }
   if (kind === 'Defaults') add(upstreamsOfPlugins(spec.plugins, ''))
   if (kind === 'Defaults') add(optionalUpstreamsOf(spec))
   if (kind !== 'Api') return keys

@@ -1,6 +1,6 @@
 import { EXPLAIN_CANDIDATES_MAX } from '../../limits.ts'
 import type { RoutingTable } from '../compile/draft.ts'
-import { patternsOf, type CompiledStream } from '../streams.ts'
+import { describeUpstreams, patternsOf, type CompiledStream } from '../streams.ts'
 
 /** A connection: its port, and the server name that the client requests. Null: no name, or no TLS. */
 export type StreamView = { readonly port: number; readonly serverName: string | null }
@@ -71,7 +71,7 @@ export function explainStream(
             host: winner.host,
             reason: '',
             port,
-            upstream: winner.stream.upstreamKey,
+            upstream: describeUpstreams(winner.stream),
           },
     candidates: losers.slice(0, EXPLAIN_CANDIDATES_MAX),
   }

@@ -519,7 +519,11 @@ describe('a port that cannot be opened', () => {
 
   test('may be forbidden by the operator, or in use by the gateway itself', async () => {
     const [port, own] = [await freePort(), await freePort()]
-    const rules = { allowed: [{ from: own, to: own }], own: new Set([own]) }
+    const rules = {
+      flag: '--stream-ports' as const,
+      allowed: [{ from: own, to: own }],
+      own: new Set([own]),
+    }
     const streams = await start({ rules })
     const target = await echo('db')
     await streams.adopt(stream('db', port, [target]), stream('own', own, [target]))

@@ -119,6 +119,27 @@ describe('by DNS', () => {
     expect(statuses.filter((status) => status !== 200)).toEqual([])
   })
 
+  test('queries again when a connection fails, and the retry goes to the new address', async () => {
+    const target = await box('127.0.0.1')
+    let addresses = ['127.0.0.2', '127.0.0.3']
+    const server = await dns(({ name }) => ({ answers: addresses.map((ip) => a(name, ip, 3_600)) }))
+    const gateway = await worker(byName(server, target.port))
+    await until('the first result', () => (report(gateway)?.discovery?.foundAgoMs ?? 0) > 250)
+    addresses = ['127.0.0.1']
+    const bodies = await Promise.all(Array.from({ length: 10 }, () => ask(gateway)))
+    expect(new Set(bodies)).toEqual(new Set(['127.0.0.1']))
+    expect(server.questions).toHaveLength(2)
+  })
+
+  test('limits the queries that failed connections cause', async () => {
+    const { port } = await box('127.0.0.1')
+    const server = await dns(({ name }) => ({ answers: [a(name, '127.0.0.2', 3_600)] }))
+    const startedMs = performance.now()
+    const gateway = await worker(byName(server, port))
+    for (let i = 0; i < 30; i++) expect(await ask(gateway)).toContain('UPSTREAM_UNREACHABLE')
+    expect(server.questions.length).toBeLessThanOrEqual(1 + (performance.now() - startedMs) / 250)
+  })
+
   test('keeps the known addresses while the server fails, however long', async () => {
     const target = await box('127.0.0.1')
     let reply: DnsReply | null = { answers: [a('db.example', '127.0.0.1')] }

@@ -1,4 +1,3 @@
-import { getOrCreate } from '../../../shared/get-or-create.ts'
 import { check } from '../../../shared/definitions/issues.ts'
 import { getOrCreate } from '../../../shared/get-or-create.ts'
 import type { DefinitionInput } from '../../../shared/definitions/kinds.ts'

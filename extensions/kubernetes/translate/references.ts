@@ -1,4 +1,3 @@
-import { getOrCreate } from '../../../shared/get-or-create.ts'
 import { pairFault, pemFault } from '../../../shared/definitions/certificate-checks.ts'
 import { getOrCreate } from '../../../shared/get-or-create.ts'
 import type { KubeObject } from '../../../shared/kubernetes/informer.ts'

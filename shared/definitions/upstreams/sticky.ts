@@ -2,7 +2,8 @@ import { z } from 'zod'
 import { PATH_CHARS_MAX } from '../../limits.ts'
 import { cookieNameSchema, headerNameSchema } from '../key-source.ts'
 
-const STICKY_SECONDS_MAX = 31_536_000
+/** The longest life of a sticky cookie. */
+export const STICKY_SECONDS_MAX = 31_536_000
 
 /** Keeps a client on one target: by a cookie that the gateway sets, or by a response header that clients send back. */
 export const stickySchema = z

@@ -135,6 +135,8 @@ export async function startImpatientWorker(
     readonly shedding?: Shedding
     /** Decides where connections to targets lead. */
     readonly guard?: TargetGuard
+    /** The cluster for `discover.kubernetes`. */
+    readonly kubeconfig?: string
     /** Replaces the code of the plugins, to plant faults. */
     readonly pluginCode?: PluginCode
     /** The folders of `--files`, by name. */
@@ -156,6 +158,7 @@ export async function startImpatientWorker(
     limitStore = null,
     shedding = null,
     guard = OPEN_GUARD,
+    kubeconfig = null,
     pluginCode = await loadPluginCode(),
     pluginServices = await loadPluginServices(),
     trusted,
@@ -168,7 +171,8 @@ export async function startImpatientWorker(
   const connections = new Connections(deadlines, guard)
   const random = new Random(1)
   const watchTargets = activeChecks({ probe: targetProbe(guard), now, random })
-  const discover: Discover = (options, onChange) => new Discovery(options, { guard, now, onChange })
+  const discover: Discover = (options, onChange) =>
+    new Discovery(options, { guard, kubeconfig, now, onChange })
   const warnings: object[] = []
   const warn = (fields: object, message: string): void => void warnings.push({ ...fields, message })
   const upstreams = new LiveUpstreams(connections, { random, now, watchTargets, discover })

@@ -268,10 +268,13 @@ test.for([
   [{ retries: { attempts: 1, statuses: [404] } }, 'spec.retries.statuses.0: must be at least 500'],
   [{ hedge: { afterMs: 0 } }, 'spec.hedge.afterMs: must be at least 1'],
   [{ breaker: { probe: 1 } }, 'spec.breaker.probe: unknown field, did you mean "probes"?'],
-  [{ discover: {} }, 'spec.discover: must have exactly one of `dns`, `http` and `file`'],
+  [
+    { discover: {} },
+    'spec.discover: must have exactly one of `dns`, `http`, `file` and `kubernetes`',
+  ],
   [
     { discover: { dns: { name: 'a' }, file: { path: '/x' } } },
-    'spec.discover: must have exactly one of `dns`, `http` and `file`',
+    'spec.discover: must have exactly one of `dns`, `http`, `file` and `kubernetes`',
   ],
   [
     { discover: { dns: { name: 'a b' } } },

@@ -1,0 +1,164 @@
+import { keyOf } from '../../../shared/kubernetes/informer.ts'
+import { NAME_CHARS_MAX } from '../../../shared/limits.ts'
+import { quoteRegex } from '../../../shared/routing/compile/regex.ts'
+import { INGRESS_CONTROLLER, type Ingress, type IngressClass, type Objects } from '../objects.ts'
+import { byAge, idOf, nameOf, type Output, type Source } from '../translate/output.ts'
+import { addApis, type Candidate } from '../translate/precedence.ts'
+import { addCertificates } from './certificates.ts'
+import { ALL_PATHS, pathsOf, rankPaths, type IngressPath } from './paths.ts'
+import { actionOf, errorAction, type Surroundings, type Warn } from './routes.ts'
+
+const DEFAULT_CLASS = 'ingressclass.kubernetes.io/is-default-class'
+const LEGACY_CLASS = 'kubernetes.io/ingress.class'
+const PORTS = { http: 80, https: 443 }
+const NOT_FOUND = errorAction(404, 'NOT_FOUND', 'no route matches the request')
+
+/** Adds the gateways and definitions for each of our IngressClasses, and the statuses and Events of their Ingresses. */
+export function translateIngresses(objects: Objects, output: Output): void {
+  const classes = [...objects.IngressClass.values()]
+    .filter(({ spec }) => spec.controller === INGRESS_CONTROLLER)
+    .sort(byAge)
+  const fallback = classes.find(({ metadata }) => metadata.annotations?.[DEFAULT_CLASS] === 'true')
+  const byClass = Map.groupBy(
+    objects.Ingress.values(),
+    ({ metadata, spec }) =>
+      spec.ingressClassName ?? metadata.annotations?.[LEGACY_CLASS] ?? fallback?.metadata.name,
+  )
+  const raised = new Set<string>()
+  const warn: Warn = (source, reason, message) => {
+    const key = `${idOf(source)} ${message}`
+    if (!raised.has(key)) output.events.push({ ...source, reason, message })
+    raised.add(key)
+  }
+  for (const object of classes) {
+    const group = addPlane(object, output)
+    const sources = (byClass.get(object.metadata.name) ?? [])
+      .sort(byAge)
+      .map((ingress): Source<Ingress> => ({ kind: 'Ingress', object: ingress }))
+    for (const source of sources) output.setStatus(source, { addressesOf: group })
+    const hasTls = addCertificates(sources, group, { objects, output, warn })
+    const paths = sources.flatMap((source) => pathsOf(source.object))
+    addApis(output, group, candidatesOf(paths, { objects, output, warn, hasTls }))
+  }
+}
+
+/** Returns the name of the group. */
+function addPlane(object: IngressClass, output: Output): string {
+  const source: Source = { kind: 'IngressClass', object }
+  const plain = `ingress-${object.metadata.name}`
+  const isUsable = plain.length <= NAME_CHARS_MAX && !plain.includes('.')
+  const group = isUsable ? plain : nameOf(plain.replaceAll('.', '-'), plain)
+  output.planes.push({ group, source, ports: Object.values(PORTS) })
+  for (const [protocol, port] of Object.entries(PORTS)) {
+    const name = nameOf(`${group}-${protocol}`, source.kind)
+    output.addOwned(source, group, { kind: 'Listener', name, spec: { port, protocol } })
+  }
+  return group
+}
+
+/** `all` are ordered by age. */
+function candidatesOf(all: readonly IngressPath[], around: Surroundings): readonly Candidate[] {
+  const { warn } = around
+  for (const { source, settings } of all)
+    for (const { reason, message, closes } of settings.problems)
+      if (!closes) warn(source, reason, message)
+  const mains = oldestOf(
+    all.filter(({ settings }) => !settings.canary),
+    warn,
+  )
+  const canaries = canariesOf(all, mains, warn)
+  const byHost = Map.groupBy(mains.values(), ({ host }) => host)
+  const anyHost = byHost.get('') ?? []
+  const common = anyHost.find(
+    ({ role, source }) => role === 'default' && !source.object.spec.rules?.length,
+  )
+  const hasCatchAll = anyHost.some((path) => path !== common)
+  return Array.from(byHost).flatMap(([host, own]) => {
+    const hasRoot = own.some((path) => path.role === 'rule' && isRoot(path))
+    const served = own.filter(({ role }) => role !== 'default' || !hasRoot)
+    const candidates = rankPaths(served).flatMap(([path, match, priority]) => {
+      const action = actionOf(path, canaries.get(path), around)
+      return action === null ? [] : candidateOf(path, match, { ...action, priority })
+    })
+    // Raftway would continue with the routes of a less specific host. In ingress-nginx, only the default backend follows.
+    const wildcard = host.replace(/^[^.]+/, '*')
+    const isCovered = host !== '' && (hasCatchAll || (wildcard !== host && byHost.has(wildcard)))
+    const owner = common ?? own[0]
+    if (!isCovered || served.some(isRoot) || owner === undefined) return candidates
+    const action = common && actionOf(common, canaries.get(common), around)
+    return [...candidates, candidateOf({ ...owner, host }, ALL_PATHS, action ?? NOT_FOUND)]
+  })
+}
+
+function isRoot({ match }: IngressPath): boolean {
+  return match.match === 'prefix' && match.path === '/'
+}
+
+function candidateOf(
+  { source, host, path }: IngressPath,
+  match: IngressPath['match'],
+  action: object,
+): Candidate {
+  // Raftway's wildcard matches any number of labels, and that of an Ingress exactly one.
+  const headers = host.startsWith('*.')
+    ? { host: { regex: `(?i)^[^.]+${quoteRegex(host.slice(1))}\\.?(?::\\d*)?$` } }
+    : undefined
+  const place = `the path ${path}`
+  return {
+    source,
+    port: null,
+    host,
+    tier: 0,
+    match: { ...match, headers },
+    place,
+    action: () => action,
+  }
+}
+
+/** Keeps the first path for each host and match. */
+function oldestOf(paths: readonly IngressPath[], warn: Warn): ReadonlyMap<string, IngressPath> {
+  const kept = new Map<string, IngressPath>()
+  for (const path of paths) {
+    const { host, match, role, source } = path
+    const key = `${host} ${role === 'default' ? role : match.match} ${match.path}`
+    const winner = kept.get(key)?.source.object
+    if (winner === undefined) kept.set(key, path)
+    else
+      warn(
+        source,
+        'Conflict',
+        `${placeOf(path)} is ignored, because the Ingress ${keyOf(winner)} already has it`,
+      )
+  }
+  return kept
+}
+
+/** Returns the canary of each main path that has one. A canary repeats the host and the path, but not the annotations that change their meaning. */
+function canariesOf(
+  all: readonly IngressPath[],
+  mains: ReadonlyMap<string, IngressPath>,
+  warn: Warn,
+): ReadonlyMap<IngressPath, IngressPath> {
+  // With the namespace, so that a canary cannot take the traffic of another one.
+  const keyOfPath = ({ source, host, role, path }: IngressPath) =>
+    `${source.object.metadata.namespace} ${host} ${role} ${path}`
+  const byPath = Map.groupBy(mains.values(), keyOfPath)
+  const canaries = new Map<IngressPath, IngressPath>()
+  for (const canary of all.filter(({ settings }) => settings.canary)) {
+    const free = byPath.get(keyOfPath(canary))?.filter((each) => !canaries.has(each))
+    const main = free?.find(({ match }) => match.match === canary.match.match) ?? free?.[0]
+    const fault = free ? 'an older canary has it' : 'no other Ingress in this namespace serves it'
+    if (main !== undefined) canaries.set(main, canary)
+    else
+      warn(
+        canary.source,
+        'Conflict',
+        `the canary for ${placeOf(canary)} is ignored, because ${fault}`,
+      )
+  }
+  return canaries
+}
+
+function placeOf({ host, path, role }: IngressPath): string {
+  return `${role === 'default' ? 'the default backend' : `the path ${path}`} of ${host || 'all hosts'}`
+}

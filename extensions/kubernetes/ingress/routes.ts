@@ -1,0 +1,181 @@
+import { BoundedMap } from '../../../shared/bounded-map.ts'
+import { parseDefinition, withRevision } from '../../../shared/definitions/parse.ts'
+import { compileApi } from '../../../shared/routing/compile/compile-api.ts'
+import { runToEnd } from '../../../shared/steps.ts'
+import type { Ingress, Objects } from '../objects.ts'
+import { Fault, nameOf, Output, type Source } from '../translate/output.ts'
+import { resolvePlugins, type Plugins } from '../translate/plugins.ts'
+import { addUpstream } from '../translate/upstreams.ts'
+import type { IngressPath } from './paths.ts'
+
+const PLUGINS_ANNOTATION = 'raftway.dev/plugins'
+/** Authorities validate a host over plain HTTP, before it has a certificate. */
+const ACME_PATH = '/.well-known/acme-challenge/'
+const CHECKED_MAX = 100_000
+
+/** Raises an Event. */
+export type Warn = (source: Source<Ingress>, reason: string, message: string) => void
+
+/** What the translation of a path needs to know about the other objects. */
+export type Surroundings = {
+  readonly objects: Objects
+  readonly output: Output
+  readonly warn: Warn
+  readonly hasTls: (path: IngressPath) => boolean
+}
+
+/** The members of a route that responds with an error. */
+export function errorAction(status: number, code: string, message: string): object {
+  // Single braces only: a body is a template.
+  const body = JSON.stringify({ error: { code, message } }).replace('}}', '} }')
+  return { plugins: { reply: { status, body } } }
+}
+
+const CLOSED = errorAction(
+  503,
+  'UPSTREAM_UNHEALTHY',
+  'the path is unavailable: see the events of its Ingress',
+)
+
+/** Returns the members of a path's route other than its match. With a fault, that route responds with 503. Null: no such route is valid. */
+export function actionOf(
+  path: IngressPath,
+  canary: IngressPath | undefined,
+  around: Surroundings,
+): object | null {
+  const { output, warn } = around
+  const attempt = (withCanary?: IngressPath): object | Fault => {
+    // A path that turns out to be invalid must leave no definitions behind.
+    const own = new Output()
+    const action = openAction(path, withCanary, { ...around, output: own })
+    if (action instanceof Fault) return action
+    const fault = [apiOf(path, action), ...own.definitions.values()].map(faultOf).find(Boolean)
+    if (fault) return new Fault('InvalidSetting', `the path ${path.path} is invalid: ${fault}`)
+    for (const [key, definition] of own.definitions) output.definitions.set(key, definition)
+    return action
+  }
+  const split = canary && attempt(canary)
+  if (split !== undefined && !(split instanceof Fault)) return split
+  const action = attempt()
+  if (!(action instanceof Fault)) {
+    if (canary && split)
+      warn(canary.source, split.reason, `${split.message}. The canary is ignored`)
+    return action
+  }
+  const isClosable = faultOf(apiOf(path, CLOSED)) === ''
+  const effect = isClosable ? 'Requests get 503' : 'The path is ignored'
+  warn(path.source, action.reason, `${action.message}. ${effect}`)
+  return isClosable ? CLOSED : null
+}
+
+function openAction(
+  path: IngressPath,
+  canary: IngressPath | undefined,
+  around: Surroundings,
+): object | Fault {
+  const { settings, rewrite, role } = path
+  const closing = [path, ...(canary ? [canary] : [])]
+    .flatMap((each) => [each.problem, ...each.settings.problems])
+    .filter((problem) => problem?.closes)
+  if (closing[0])
+    return new Fault(closing[0].reason, closing.map((each) => each?.message).join('; '))
+  if (role === 'root') return { plugins: { reply: { status: 302, redirect: settings.appRoot } } }
+  const plugins = pluginsOf(path, around)
+  if (plugins instanceof Fault) return plugins
+  const common = {
+    // A redirect refers to the path that the client sent.
+    rewrite: settings.plugins['reply'] ? undefined : rewrite,
+    bodyBytesMax: settings.bodyBytesMax,
+    plugins: Object.keys(plugins).length > 0 ? plugins : undefined,
+  }
+  // Redirects often name a Service that does not exist.
+  if (plugins['reply']) return common
+  const upstream = upstreamOf(path, path, around)
+  if (upstream instanceof Fault) return upstream
+  if (canary?.settings.canary === undefined) return { ...common, upstream }
+  const other = upstreamOf(canary, path, around)
+  if (other instanceof Fault) return other
+  const { rules, weight, total } = canary.settings.canary
+  const branches = [
+    ...rules.map(({ when, isCanary }) => ({ upstream: isCanary ? other : upstream, when })),
+    { upstream: other, weight },
+    { upstream, weight: total - weight },
+  ]
+  return { ...common, split: { branches, on: settings.cookie && { client: true } } }
+}
+
+function pluginsOf(path: IngressPath, { objects, output, hasTls }: Surroundings): Plugins | Fault {
+  const { settings, redirectOrigin } = path
+  const { namespace = '', annotations } = path.source.object.metadata
+  const name = annotations?.[PLUGINS_ANNOTATION]
+  const added = name === undefined ? {} : resolvePlugins(objects, output, namespace, name.trim())
+  if (added instanceof Fault) return new Fault('InvalidPlugins', added.message)
+  const twice = Object.keys(added).find((plugin) => Object.hasOwn(settings.plugins, plugin))
+  if (twice !== undefined)
+    return new Fault(
+      'InvalidPlugins',
+      `both the RoutePlugins ${name} and an annotation configure the plugin ${twice}: remove one`,
+    )
+  const needsHttps = settings.redirectsAlways || (settings.redirectsWithTls && hasTls(path))
+  const isChallenge = `${path.path}/`.startsWith(ACME_PATH)
+  return {
+    ...(needsHttps && !isChallenge && { 'require-https': { action: 'redirect' } }),
+    ...(redirectOrigin && { reply: { status: 302, redirect: `${redirectOrigin}{{request.uri}}` } }),
+    ...settings.plugins,
+    ...added,
+  }
+}
+
+/** A canary has its own Service and cookie, and the other settings of `main`. */
+function upstreamOf(
+  { source, backend, settings, match }: IngressPath,
+  main: IngressPath,
+  { objects, output }: Surroundings,
+): string | Fault {
+  const missing = (message: string) => new Fault('BackendNotFound', message)
+  if (backend.service === undefined) return missing('a backend must be a Service')
+  const { name, port: wanted = {} } = backend.service
+  const key = `${source.object.metadata.namespace}/${name}`
+  const service = objects.Service.get(key)
+  if (service === undefined) return missing(`the Service ${key} does not exist`)
+  // Such a name can lead to the Services of other namespaces.
+  if (service.spec.type === 'ExternalName')
+    return missing(`the Service ${key} has the type ExternalName, which is not supported`)
+  const port = service.spec.ports?.find(
+    ({ protocol = 'TCP', ...each }) =>
+      protocol === 'TCP' && (wanted.name ? each.name === wanted.name : each.port === wanted.number),
+  )
+  if (port === undefined)
+    return missing(`the Service ${key} has no TCP port ${wanted.name ?? wanted.number}`)
+  const { cookie } = settings
+  const path = cookie?.path ?? (match.match === 'prefix' ? match.path.replace(/;.*/, '') : '/')
+  const sticky = cookie && { cookie: { ...cookie, path } }
+  return addUpstream(output, service, port, { ...main.settings.upstream, sticky })
+}
+
+type Unchecked = { readonly kind: string; readonly name: string; readonly spec: object }
+
+function apiOf({ host, match }: IngressPath, action: object): Unchecked {
+  const spec = { hosts: host === '' ? undefined : [host], routes: [{ ...match, ...action }] }
+  return { kind: 'Api', name: 'ingress', spec }
+}
+
+/** By a digest of the definition. Validating all paths again after each change would take too long. */
+const CHECKED = new BoundedMap<string, string>(CHECKED_MAX)
+
+/** Why nodes would reject a definition. Empty if it is valid. */
+function faultOf({ kind, name, spec }: Unchecked): string {
+  const key = nameOf(kind, spec)
+  const known = CHECKED.get(key)
+  if (known !== undefined) return known
+  const parsed = parseDefinition(JSON.parse(JSON.stringify({ kind, name, spec })))
+  const definition = parsed.ok
+    ? withRevision(parsed.value, { revision: 1, createdRevision: 1 })
+    : null
+  const compiled = definition?.kind === 'Api' ? runToEnd(compileApi(definition, undefined)) : null
+  const fault = (parsed.ok ? (compiled?.issues ?? []) : parsed.issues)
+    .map(({ path, message }) => `${path.replace(/^spec\.(?:routes\.0\.)?/, '')} ${message}`)
+    .join('; ')
+  CHECKED.set(key, fault)
+  return fault
+}

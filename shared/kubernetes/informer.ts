@@ -1,5 +1,6 @@
 // No schemas here, so that gateways can load this file.
 import { createInterface } from 'node:readline'
+import type { Readable } from 'node:stream'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { backoffMs, withJitter } from '../backoff.ts'
 import { hasStatus, KubernetesError, type KubernetesClient } from './client.ts'
@@ -137,16 +138,22 @@ export class Informer<T extends KubeObject> {
   async #watch(from: string): Promise<string> {
     const { watchSeconds = WATCH_SECONDS } = this.#options
     // A quiet collection may get no bookmarks, so only the missing end shows that a connection is dead.
-    const signal = AbortSignal.any([this.#stop.signal, AbortSignal.timeout(1_250 * watchSeconds)])
+    const silence = new AbortController()
+    const timer = setTimeout(
+      () => silence.abort(new Error(`watch ${this.#options.path}: the connection is silent`)),
+      1_250 * watchSeconds,
+    )
+    const signal = AbortSignal.any([this.#stop.signal, silence.signal])
     const query = {
       watch: 'true',
       resourceVersion: from,
       allowWatchBookmarks: 'true',
       timeoutSeconds: String(watchSeconds),
     }
-    const body = await this.#client.open('GET', this.#pathWith(query), { signal })
+    let body: Readable | undefined
     let version = from
     try {
+      body = await this.#client.open('GET', this.#pathWith(query), { signal })
       for await (const line of createInterface({ input: body })) {
         const { type, object } = JSON.parse(line) as WatchEvent<T> // The API server has validated it.
         if (type === 'ERROR')
@@ -158,7 +165,8 @@ export class Informer<T extends KubeObject> {
         if (type !== 'BOOKMARK') this.#set(keyOf(object), type === 'DELETED' ? undefined : object)
       }
     } finally {
-      body.on('error', () => {}).destroy()
+      clearTimeout(timer)
+      body?.on('error', () => {}).destroy()
     }
     signal.throwIfAborted()
     return version

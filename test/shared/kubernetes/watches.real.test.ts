@@ -318,7 +318,7 @@ describe('discovery', () => {
     const { discover, kubeconfig, publish } = await cluster(context)
     const pod = await startPod('one', context)
     await publish('cart', pod)
-    const guard = new TargetGuard({ ...GUARD_RULES, networks: [pod.host] }, () => {})
+    const guard = new TargetGuard({ networks: [pod.host], ownPorts: [], allowedFolders: [] }, () => {})
     const gateway = await worker(
       { kubeconfig, guard },
       api('cart', '/', { ...discover('cart'), ...PATIENT }),

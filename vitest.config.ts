@@ -65,6 +65,8 @@ export default defineConfig({
       slowProject('chaos', 2, 1),
       // One file at a time: they all write into dist/.
       slowProject('packages', 3, 1),
+      // Alone: it writes into dist/ too, and its pods need the whole machine.
+      slowProject('conformance', 4, 1),
     ],
   },
 })

@@ -2,6 +2,7 @@ import { isLeftAlone, kindOf, type Kind } from '../shared/definitions/kinds.ts'
 import type { ArgumentsOf, OptionSpecs } from '../shared/command/command.ts'
 import { readKind } from './parse/kind-argument.ts'
 import type { Comparable } from '../shared/text/comparable.ts'
+import { hasManager } from '../shared/definitions/managed-by.ts'
 
 /** Options that select definitions. */
 export const SELECTION_OPTIONS = {
@@ -55,7 +56,7 @@ export function selectionOf(args: SelectionArguments): Selection {
 /**
  * Selects what pruning may delete. These are the kinds in `--kinds`, or otherwise the kinds in the files except
  * Consumers and Secrets. All must have the requested labels. Tokens and Revocations are deleted only if `--kinds` names
- * them.
+ * them. Definitions that another program manages are never deleted.
  */
 export function prunable(args: SelectionArguments, files: readonly Comparable[]): Selection {
   const named = kindsOf(args)
@@ -65,7 +66,7 @@ export function prunable(args: SelectionArguments, files: readonly Comparable[])
     const known = kindOf(kind)
     const isKept = known === null || isLeftAlone(known) || NOT_FROM_FILES.includes(known)
     const isMeant = named === null ? usual.has(kind) && !isKept : named.has(kind)
-    return isMeant && hasLabels(definition, args.label)
+    return isMeant && !hasManager(definition) && hasLabels(definition, args.label)
   }
 }
 

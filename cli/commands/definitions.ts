@@ -13,6 +13,7 @@ import { definitionTable, type Status } from '../render/definition-table.ts'
 import { kindsOf, SELECTION_OPTIONS, selectionOf } from '../selection.ts'
 import { writeOnce, WRITE_OPTIONS, reportWrite, type WaitArguments } from '../rollout.ts'
 import { UsageError } from '../../shared/command/failures.ts'
+import { hasManager, MANAGED_BY_LABEL } from '../../shared/definitions/managed-by.ts'
 
 /** A table for humans, YAML for editing, or JSON for programs. */
 export const SHOW_OPTIONS = {
@@ -99,7 +100,7 @@ export const EXPORT_COMMANDS = [
       all: {
         type: 'boolean',
         describe:
-          'include Tokens and Revocations; applying them elsewhere grants the same access there',
+          `include definitions with the label ${MANAGED_BY_LABEL}, and Tokens and Revocations; applying those elsewhere grants the same access there`,
       },
       ...CONTROL_OPTION,
       output: {
@@ -117,7 +118,8 @@ export const EXPORT_COMMANDS = [
         query: { revision: args.revision },
       })
       const writable = config.definitions.filter(({ kind }) => !UNWRITABLE.has(kind))
-      const selected = writable.filter(selectionOf(args))
+      const matching = writable.filter(selectionOf(args))
+      const selected = matching.filter((each) => args.all === true || !hasManager(each))
       const named = kindsOf(args)
       const definitions = selected.filter(
         ({ kind }) => args.all === true || named?.has(kind) === true || !ACCESS_KINDS.has(kind),
@@ -129,6 +131,9 @@ export const EXPORT_COMMANDS = [
         left === 0 ? '' : `; ${left} of kind Token or Revocation left out, --all prints them`
       const what = definitions.length === 1 ? 'definition' : 'definitions'
       terminal.say(`${definitions.length} ${what} at revision ${config.revision}${rest}`)
+      const managed = matching.length - selected.length
+      if (managed > 0)
+        terminal.say(`${managed} with the label ${MANAGED_BY_LABEL} left out, --all prints them`)
       return EXIT.ok
     },
   }),

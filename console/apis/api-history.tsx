@@ -5,6 +5,7 @@ import { Ago } from '../components/time.tsx'
 import { DifferenceList } from '../history/differences.tsx'
 import { useApi } from '../shell/api.ts'
 import { href } from '../shell/router.ts'
+import { useIsManaged } from '../definitions/managed.tsx'
 
 const CHANGES_SHOWN = 25
 
@@ -39,6 +40,7 @@ type ChangeProps = { readonly name: string; readonly change: Revision; readonly 
 function Change({ name, change, isLatest }: ChangeProps) {
   const { revision, at, author, message } = change
   const [isOpen, setOpen] = useState(isLatest)
+  const isManaged = useIsManaged()
   return (
     <details
       class="panel"
@@ -60,7 +62,7 @@ function Change({ name, change, isLatest }: ChangeProps) {
             empty="No differences."
           />
           <a href={href(['history', String(revision)])}>
-            Open revision {revision} to review or revert it
+            Open revision {revision} to review {isManaged ? 'it' : 'or revert it'}
           </a>
         </div>
       ) : null}

@@ -30,6 +30,7 @@ import {
 } from './api-summary.ts'
 import { curlText } from './curl-text.ts'
 import { Fact } from '../definitions/definition-view.tsx'
+import { useMayEdit } from '../definitions/managed.tsx'
 
 type DefaultsSpec = { readonly plugins?: Readonly<Record<string, unknown>> }
 
@@ -186,7 +187,7 @@ function CurlLine({ spec }: { readonly spec: ApiSpec }) {
 
 /** A button that makes an API require a key. */
 function ProtectButton({ api }: { readonly api: DefinitionResponse<ApiSpec> }) {
-  const mayWrite = useMay('write')
+  const mayWrite = useMayEdit()
   /** The API as it was when the dialog opened. */
   const [stored, setStored] = useState<DefinitionResponse<ApiSpec> | null>(null)
   if (!mayWrite) return null

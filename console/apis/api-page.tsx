@@ -15,6 +15,8 @@ import { ApiHistory } from './api-history.tsx'
 import { ApiOverview } from './api-overview.tsx'
 import { TargetHealth } from './target-health.tsx'
 import { TestRequest } from './test-request.tsx'
+import { ManagedNotice, ManagedProvider } from '../definitions/managed.tsx'
+import { hasManager } from '../../shared/definitions/managed-by.ts'
 
 const TABS = {
   '': 'Overview',
@@ -31,7 +33,7 @@ type PartProps = Pick<PageProps, 'query'> & { readonly part: string }
 export function ApiPage({ name, part, query }: PartProps & { readonly name: string }) {
   const path = `v1/apis/${encodeURIComponent(name)}`
   const { data, error } = useApi<DefinitionResponse<ApiSpec>>(path, { on: ['Api'] })
-  const mayWrite = useMay('write')
+  const mayWrite = useMay('write') && !hasManager(data)
   const isGone = error?.status === 404
   const tabs = Object.entries(TABS).map(([id, title]) => ({
     title,
@@ -39,7 +41,7 @@ export function ApiPage({ name, part, query }: PartProps & { readonly name: stri
     isCurrent: id === part,
   }))
   return (
-    <>
+    <ManagedProvider value={hasManager(data)}>
       <nav aria-label="Breadcrumb" class="place">
         <a href={href(['apis'])}>APIs</a>
       </nav>
@@ -63,6 +65,7 @@ export function ApiPage({ name, part, query }: PartProps & { readonly name: stri
           </div>
         )}
       </div>
+      {isGone ? null : <ManagedNotice definition={data} />}
       {isGone ? (
         <Gone kind="Api" name={name} />
       ) : (
@@ -71,7 +74,7 @@ export function ApiPage({ name, part, query }: PartProps & { readonly name: stri
           {data === null ? <Waiting error={error} /> : <Part api={data} {...{ part, query }} />}
         </>
       )}
-    </>
+    </ManagedProvider>
   )
 }
 

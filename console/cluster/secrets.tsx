@@ -11,6 +11,7 @@ import type { SecretStatus } from '../../shared/api/certificates.ts'
 import { Renewal } from '../definitions/certificates-page.tsx'
 import { call, useApi } from '../shell/api.ts'
 import { useMay } from '../shell/session.tsx'
+import { hasManager, managedBy } from '../../shared/definitions/managed-by.ts'
 
 type Secret = DefinitionResponse<SecretSpec>
 
@@ -41,7 +42,7 @@ export function Secrets() {
   const action: Column<Secret> = {
     id: 'actions',
     title: 'Actions',
-    cell: (secret) => (
+    cell: (secret) => hasManager(secret) ? <span class="muted">Managed by {managedBy(secret)?.manager}</span> : (
       <>
         {secret.spec.from === undefined ? (
           <button type="button" class="plain" onClick={() => setAsked({ what: 'write', secret })}>

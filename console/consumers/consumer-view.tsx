@@ -7,7 +7,6 @@ import { saveDefinition } from '../editor/save/write.ts'
 import { Panels } from '../shell/extensions.tsx'
 import { useDefinitions } from '../shell/definitions.ts'
 import { go } from '../shell/router.ts'
-import { useMay } from '../shell/session.tsx'
 import type { ResponseOf } from '../../shared/api/contract.ts'
 import type { CONSUMERS } from '../../shared/api/consumers.ts'
 import { TextField } from '../components/field.tsx'
@@ -23,13 +22,16 @@ import { StateBadge } from './consumer-list.tsx'
 import { Keys } from './keys.tsx'
 import { NewSecret } from './new-secret.tsx'
 import { DefinitionView, Fact } from '../definitions/definition-view.tsx'
+import { useMayEdit } from '../definitions/managed.tsx'
+import { useMay } from '../shell/session.tsx'
+import { hasManager } from '../../shared/definitions/managed-by.ts'
 
 const PARTS = { '': 'Overview', edit: 'Edit' }
 
 /** Everything about one Consumer. */
 export function ConsumerView({ name, part }: { readonly name: string; readonly part: string }) {
   const mayWrite = useMay('write')
-  const actions = (consumer: StoredConsumer) => (mayWrite ? <Actions consumer={consumer} /> : null)
+  const actions = (consumer: StoredConsumer) => (mayWrite && !hasManager(consumer) ? <Actions consumer={consumer} /> : null)
   return (
     <DefinitionView kind="Consumer" parts={PARTS} {...{ name, part, actions }}>
       {(consumer) => <Overview consumer={consumer} />}
@@ -140,7 +142,7 @@ type PasswordsProps = { readonly consumer: string; readonly names: readonly stri
 
 /** User names for basic authentication. The node generates the passwords. */
 function Passwords({ consumer, names }: PasswordsProps) {
-  const mayWrite = useMay('write')
+  const mayWrite = useMayEdit()
   const [isAdding, setAdding] = useState(false)
   const [revoked, setRevoked] = useState<string | null>(null)
   const [made, setMade] = useState<Made | null>(null)

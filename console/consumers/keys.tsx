@@ -9,10 +9,10 @@ import { Ago } from '../components/time.tsx'
 import { toast } from '../components/toast.tsx'
 import { useDefinitions } from '../shell/definitions.ts'
 import { useKeyUses } from '../shell/extensions.tsx'
-import { useMay } from '../shell/session.tsx'
 import { StateBadge } from './consumer-list.tsx'
 import { changeCredential, keyText, stateOf, type MadeKey } from './consumer.ts'
 import { NewSecret } from './new-secret.tsx'
+import { useMayEdit } from '../definitions/managed.tsx'
 
 type PendingAction = { readonly action: 'create' | 'rotate' | 'revoke'; readonly key: string }
 
@@ -24,7 +24,7 @@ export function Keys({
   readonly consumer: string
   readonly keys: readonly ApiKey[]
 }) {
-  const mayWrite = useMay('write')
+  const mayWrite = useMayEdit()
   const uses = useKeyUses(consumer)
   const [asked, setAsked] = useState<PendingAction | null>(null)
   const [made, setMade] = useState<MadeKey | null>(null)

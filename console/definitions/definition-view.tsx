@@ -6,6 +6,8 @@ import { LazyEditor } from '../editor/lazy-editor.tsx'
 import { useApi } from '../shell/api.ts'
 import { go, href } from '../shell/router.ts'
 import { Gone } from './gone.tsx'
+import { ManagedNotice, ManagedProvider } from './managed.tsx'
+import { hasManager, type Labelled } from '../../shared/definitions/managed-by.ts'
 
 type DefinitionViewProps<T> = {
   readonly kind: Kind
@@ -18,7 +20,7 @@ type DefinitionViewProps<T> = {
 }
 
 /** The page of one definition. */
-export function DefinitionView<T>(props: DefinitionViewProps<T>) {
+export function DefinitionView<T extends Labelled>(props: DefinitionViewProps<T>) {
   const { kind, name, parts, part, actions, children } = props
   const { plural } = KINDS[kind]
   const title = kind === 'Api' ? 'API' : kind
@@ -31,7 +33,7 @@ export function DefinitionView<T>(props: DefinitionViewProps<T>) {
   }))
   const editor = <LazyEditor kind={kind} name={name} onSaved={() => go([plural, name])} />
   return (
-    <>
+    <ManagedProvider value={hasManager(data)}>
       <nav aria-label="Breadcrumb" class="place">
         <a href={href([plural])}>{`${title}s`}</a>
       </nav>
@@ -39,6 +41,7 @@ export function DefinitionView<T>(props: DefinitionViewProps<T>) {
         <h1 tabIndex={-1}>{name}</h1>
         {data === null || isGone ? null : actions(data)}
       </div>
+      {isGone ? null : <ManagedNotice definition={data} />}
       {isGone ? (
         <Gone kind={kind} name={name} />
       ) : (
@@ -47,7 +50,7 @@ export function DefinitionView<T>(props: DefinitionViewProps<T>) {
           {data === null ? <Waiting error={error} /> : part === 'edit' ? editor : children(data)}
         </>
       )}
-    </>
+    </ManagedProvider>
   )
 }
 

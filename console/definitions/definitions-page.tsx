@@ -12,6 +12,8 @@ import { useMay } from '../shell/session.tsx'
 import { DeleteButton } from './delete-button.tsx'
 import { Gone } from './gone.tsx'
 import { ADD, addTitle } from './kind-page.tsx'
+import { ManagedNotice, ManagedProvider } from './managed.tsx'
+import { hasManager } from '../../shared/definitions/managed-by.ts'
 
 /** Kinds that have a page of their own. */
 const ELSEWHERE: readonly Kind[] = [
@@ -103,7 +105,7 @@ function OneDefinition({ kind, name }: { readonly kind: Kind; readonly name: str
   const isGone = error?.status === 404
   const leave = (): void => go(['definitions', plural])
   return (
-    <>
+    <ManagedProvider value={hasManager(data)}>
       <nav aria-label="Breadcrumb" class="place">
         <a href={href(['definitions', plural])}>{titleOf(kind)}</a>
       </nav>
@@ -116,12 +118,13 @@ function OneDefinition({ kind, name }: { readonly kind: Kind; readonly name: str
           </DeleteButton>
         )}
       </div>
+      {isGone ? null : <ManagedNotice definition={data} />}
       {isGone ? (
         <Gone kind={kind} name={name} />
       ) : (
         <LazyEditor kind={kind} name={isNew ? null : name} onSaved={leave} />
       )}
-    </>
+    </ManagedProvider>
   )
 }
 

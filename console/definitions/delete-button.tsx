@@ -7,7 +7,7 @@ import { Confirm } from '../components/dialog.tsx'
 import { toast } from '../components/toast.tsx'
 import { call } from '../shell/api.ts'
 import { announce } from '../shell/live.ts'
-import { useMay } from '../shell/session.tsx'
+import { useMayEdit } from './managed.tsx'
 
 export type DeleteButtonProps = {
   readonly kind: Kind
@@ -19,7 +19,7 @@ export type DeleteButtonProps = {
 
 /** Deletes a definition after confirmation. */
 export function DeleteButton({ kind, name, children, onDeleted }: DeleteButtonProps) {
-  const mayWrite = useMay('write')
+  const mayWrite = useMayEdit()
   const [isOpen, setOpen] = useState(false)
   if (!mayWrite) return null
   const remove = async (): Promise<void> => {

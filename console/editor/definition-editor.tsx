@@ -6,7 +6,6 @@ import { Notice, Problem, Waiting } from '../components/notice.tsx'
 import { formatCounted } from '../components/format.ts'
 import { toast } from '../components/toast.tsx'
 import { useApi, type Issue } from '../shell/api.ts'
-import { useMay } from '../shell/session.tsx'
 import { loadSchemas } from './schema/load-schemas.ts'
 import type { Schemas } from './schema/schema.ts'
 import { firstValue } from './schema/shape.ts'
@@ -28,6 +27,7 @@ import { membersOf } from '../../shared/text/json.ts'
 import type { Section } from './compact/spec-form.tsx'
 import { inDocumentedOrder, placedEdit } from './schema/key-order.ts'
 import { withCode } from './form/with-code.tsx'
+import { useIsManaged, useMayEdit } from '../definitions/managed.tsx'
 import './editor.css'
 
 export type DefinitionEditorProps = {
@@ -63,7 +63,7 @@ function Editor({ kind, name, section, template, schemas, current, onSaved }: Ed
   const first = inDocumentedOrder(schemas, current ?? template ?? emptyDefinition(schemas, kind))
   const edited = useDraft({ kind, name, first, current })
   const { draft, stored, value, isChanged, isTyped, isOutdated } = edited
-  const mayWrite = useMay('write')
+  const mayWrite = useMayEdit()
   const [dialog, setDialog] = useState<'review' | 'conflict' | null>(null)
   const checked = mayWrite && draft.faults.length === 0 && isTyped ? draft.value : null
   const { issues, error } = useIssues(checked, { kind, name })
@@ -136,6 +136,7 @@ type FooterProps = {
 }
 
 function Footer({ mayWrite, faults, issues, isTyped, isReady, onReview, onDiscard }: FooterProps) {
+  if (useIsManaged()) return null
   if (!mayWrite) {
     return <p class="muted">Your token can read definitions, but not change them.</p>
   }
@@ -194,7 +195,7 @@ function EditorViews(props: EditorViewsProps) {
 }
 
 function FormPart({ kind, section, isNew, schemas, draft, issues, onChange }: EditorViewsProps) {
-  const mayWrite = useMay('write')
+  const mayWrite = useMayEdit()
   const { path } = useRoute()
   const schema = schemas[`${kind}Input`]
   if (schema === undefined) return <Notice type="error">The node has no schema for {kind}.</Notice>

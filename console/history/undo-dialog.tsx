@@ -39,7 +39,7 @@ const TEXTS = {
   },
 } as const
 
-type Preview = WrittenMany & { readonly kept?: readonly string[] }
+type Preview = WrittenMany & { readonly kept?: readonly string[]; readonly managed?: readonly string[] }
 
 /** Shows what a rollback or a revert would change, carries it out, and waits until the gateways serve it. */
 export function UndoDialog({ type, revision, current, onClose }: UndoProps) {
@@ -95,7 +95,7 @@ export function UndoDialog({ type, revision, current, onClose }: UndoProps) {
 type ChangesProps = { readonly undo: Undo; readonly current: number; readonly preview: Preview }
 
 function Changes({ undo: { type, revision }, current, preview }: ChangesProps) {
-  const { results, kept = [] } = preview
+  const { results, kept = [], managed } = preview
   const range =
     type === 'revert' ? { from: revision, to: revision - 1 } : { from: current, to: revision }
   const only = new Set(results.map(({ kind, name }) => `${kind}/${name}`))
@@ -103,6 +103,9 @@ function Changes({ undo: { type, revision }, current, preview }: ChangesProps) {
     <>
       {kept.length === 0 ? null : (
         <Notice type="warning">Changes of access are not reverted: {kept.join(', ')}.</Notice>
+      )}
+      {managed === undefined ? null : (
+        <Notice type="warning">Managed by another program, and not reverted: {managed.join(', ')}.</Notice>
       )}
       <DifferenceList {...range} only={only} empty={TEXTS[type].empty} />
     </>

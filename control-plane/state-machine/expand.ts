@@ -20,6 +20,7 @@ import { isInScope } from '../../shared/definitions/token-scope.ts'
 import { mapInSteps } from '../../shared/steps.ts'
 import { ADOPTED_PREFIX } from '../../shared/protocols/adoption-protocol.ts'
 import type { AskedOperation, Operation, WriteRequest } from '../ports.ts'
+import { hasManager } from '../../shared/definitions/managed-by.ts'
 
 /** The config that an action is applied to. */
 export type ConfigView = {
@@ -46,7 +47,8 @@ export type Expanded = {
  * - `edit` becomes a put with a revision guard
  *
  * `replace` and `rollback` delete no definitions that control access. A rollback does not change them at all: it could
- * restore a revoked token, or delete the token that it uses. A rollback needs `configAtRollback` (see `rolledBack`).
+ * restore a revoked token, or delete the token that it uses. The same applies to definitions that another
+ * program manages, now or at that revision. A rollback needs `configAtRollback` (see `rolledBack`).
  * Throws INVALID_REQUEST. Yields after each definition.
  */
 export function* expandAction(
@@ -90,7 +92,12 @@ export function* expandAction(
       const definitions = restored.map((each) =>
         managerOf(each) === null ? each : asStored(config, each),
       )
-      return withinBound(yield* difference(config, definitions), new Map())
+      const skipped = new Set(then.filter(hasManager).map(({ kind, name }) => definitionKey(kind, name)))
+      const operations = (yield* difference(config, definitions)).filter((operation) => {
+        const { kind, name } = subject(operation)
+        return !skipped.has(definitionKey(kind, name)) && !hasManager(config.get(kind, name))
+      })
+      return withinBound(operations, new Map())
     }
     default:
       return unreachable(action)
@@ -260,6 +267,7 @@ function* rolledBack(
 }
 
 function mayPrune(definition: Definition, scope: WriteRequest['scope']): boolean {
+  if (hasManager(definition)) return false
   if (scope === undefined) return true
   // It affects the APIs of all teams, regardless of its labels.
   if (definition.kind === 'Defaults') return false

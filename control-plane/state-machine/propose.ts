@@ -16,7 +16,7 @@ import { expandAction, type Expanded } from './expand.ts'
 import { levelInSteps } from './feature-level.ts'
 import { keyReused } from './idempotency.ts'
 import { Overlay } from './overlay.ts'
-import { orphanedNameIssues, refuseOutOfScope } from './scope-rules.ts'
+import { managedByIssues, orphanedNameIssues, refuseOutOfScope } from './scope-rules.ts'
 import { missingSecretIssues, referredSecretIssues, secretRuleIssues } from './secret-rules.ts'
 import { definitionChange, ROUTES_AT_ONCE, type ReplicatedState } from './state.ts'
 import { runTransaction, type Refusal } from './transaction.ts'
@@ -218,7 +218,7 @@ export class WritePlanner {
     context: PlanContext,
     expanded: Expanded,
   ): Generator<undefined, Plan> {
-    const { scope } = request
+    const { scope, groups } = request
     const level = yield* levelInSteps(expanded.operations)
     const command: WriteCommand = {
       type: 'write',
@@ -240,9 +240,11 @@ export class WritePlanner {
     const { revision, results, changes } = transaction
     yield
     const find = (kind: Kind, name: string): Definition | undefined => this.#overlay.get(kind, name)
-    const ofOthers =
-      request.groups && (yield* groupRuleIssues(changes, request.groups, this.#overlay))
-    if (ofOthers?.length) throw forbiddenError(ofOthers, expanded)
+    const ofOthers = [
+      ...(scope === undefined && groups === undefined ? [] : managedByIssues(changes)),
+      ...(groups === undefined ? [] : yield* groupRuleIssues(changes, groups, this.#overlay)),
+    ]
+    if (ofOthers.length > 0) throw forbiddenError(ofOthers, expanded)
     const { mayHaveRollouts } = this.#overlay
     if (mayHaveRollouts) assertNotStaged(changes, this.#overlay)
     const mayWriteSecrets = request.mayWriteSecrets === true

@@ -12,6 +12,7 @@ import { placesOfCalls } from '../../shared/routing/compile/api-calls.ts'
 import type { CompileIssue } from '../../shared/routing/types.ts'
 import type { StoredChange, WriteRequest, WriteScope } from '../ports.ts'
 import { outsideOf, readPlaces } from '../../shared/routing/served-paths.ts'
+import { hasManager, MANAGED_BY_LABEL } from '../../shared/definitions/managed-by.ts'
 
 type Find = (kind: Kind, name: string) => Definition | undefined
 
@@ -77,6 +78,17 @@ export function orphanedNameIssues(
     const names = apisNamedBy(each, scope).filter((name) => deleted.has(name))
     return names.map((name) => ({ kind: 'Api', name, path: '', message }) as const)
   })
+}
+
+/**
+ * Issues of a write by a token with a scope or groups. With the label, it could pose as the manager, or hide a definition from
+ * pruning, rollbacks and exports.
+ */
+export function managedByIssues(changes: readonly StoredChange[]): readonly CompileIssue[] {
+  const message = `has the label ${MANAGED_BY_LABEL}, so a token with a scope or groups may not write it: change its source, or omit the label`
+  return changes
+    .filter(({ before, after }) => hasManager(before?.value) || hasManager(after?.value))
+    .map(({ kind, name }) => ({ kind, name, path: '', message }))
 }
 
 /** The APIs that a Sink or Webhook selects by name alone. */

@@ -148,6 +148,10 @@ const revertedSchema = writtenManySchema.extend({
   kept: z
     .array(z.string())
     .describe('Definitions whose change of access was not undone, such as `Consumer/alice`.'),
+  managed: z
+    .array(z.string())
+    .optional()
+    .describe('Definitions that were skipped because they have the label `raftway.dev/managed-by`. Omitted: none.'),
 })
 
 /** One line of a watch. Gateways receive additional line types. */

@@ -471,3 +471,22 @@ describe('a request', needs('chromium'), () => {
     await decision.getByText('/v2/7').waitFor()
   })
 })
+
+test('a managed API is read-only, and names the object to edit', needs('chromium'), async () => {
+  const labels = {
+    'raftway.dev/managed-by': 'kubernetes',
+    'kubernetes/kind': 'HTTPRoute',
+    'kubernetes/namespace': 'store',
+    'kubernetes/name': 'cart',
+  }
+  await put('managed', { routes: [{ path: '/managed/' }], upstream: target }, { labels })
+  const page = await open('apis/managed')
+  await page.getByText('HTTPRoute store/cart').waitFor()
+  await page.getByText(/^curl /).waitFor()
+  const buttons = page.getByRole('button', { name: /^(Delete|Require a key|Review and save)$/ })
+  expect(await buttons.count()).toBe(0)
+  await page.getByRole('link', { name: 'View definition' }).click()
+  const yaml = page.getByLabel('Definition as YAML')
+  expect(await yaml.getAttribute('aria-readonly')).toBe('true')
+  expect(await buttons.count()).toBe(0)
+})

@@ -15,12 +15,12 @@ import { DnsServer } from '../control-plane/cluster/dns-server.ts'
 import { argumentsOf, FOLDER, resourcesOf } from '../deploy/kubernetes/manifests.ts'
 import { freePort } from '../free-port.ts'
 import { TestAuthority } from '../gateway/support/test-authority.ts'
-import { LAUNCHER, pasteWell } from './command.ts'
+import { Command, LAUNCHER, pasteWell } from './command.ts'
 import { Load, Process, until } from './processes.ts'
 
 const RESOURCES = resourcesOf('raftway.yaml')
 const SET = RESOURCES.find(({ kind }) => kind === 'StatefulSet')
-const GATEWAYS = RESOURCES.find(({ kind }) => kind === 'Deployment')
+const GATEWAYS = RESOURCES.find(({ kind, metadata }) => kind === 'Deployment' && metadata.name === 'raftway-gateway')
 const STOP_DELAY_MS = 2_000
 /** How long the Service sends requests to a pod that is not ready any more. */
 const NOTICE_MS = 500
@@ -96,12 +96,13 @@ function startNode(ordinal: number, address: string): Process {
 let gateways = 0
 async function startGateway(nodes: readonly Process[]): Promise<Process & { port: number }> {
   const name = `raftway-gateway-${gateways++}`
-  const [port, status] = [await freePort(), await freePort()]
+  const [port, tls, status] = [await freePort(), await freePort(), await freePort()]
   const args = argumentsOf(GATEWAYS, { POD_NAME: name }).map((word) =>
     word
       .replace(/^--control=.*/, `--control=${nodes.map(({ url }) => url).join(',')}`)
       .replace(/^--stop-delay=.*/, `--stop-delay=${STOP_DELAY_MS}ms`)
       .replace('0.0.0.0:8080', `127.0.0.1:${port}`)
+      .replace('0.0.0.0:8443', `127.0.0.1:${tls}`)
       .replace('0.0.0.0:8081', `127.0.0.1:${status}`)
       .replace('/var/lib/raftway', join(dir, name))
       .replace('/etc/raftway/token', join(dir, 'gateway-token')),
@@ -140,27 +141,72 @@ async function startService(pods: readonly (Process & { port: number })[]): Prom
   return `http://127.0.0.1:${(server.address() as AddressInfo).port}`
 }
 
-/** The parts of the Kubernetes API that `leave.js` calls. */
-async function startKubernetes(set: {
-  replicas: number
-  failures: number
-}): Promise<NodeJS.ProcessEnv> {
+/** Plays the Kubernetes API for the scripts of the chart. `respond` returns the status and the body. */
+async function startApi(
+  respond: (line: string, body: string) => readonly [number, object],
+): Promise<NodeJS.ProcessEnv> {
   const authority = await TestAuthority.make('kubernetes')
   const { certificate, key } = await authority.issue(['127.0.0.1'])
   await writeFile(join(dir, 'ca.crt'), authority.pem)
   await writeFile(join(dir, 'token'), 'of-the-service-account')
-  const server = createHttps({ cert: certificate, key }, ({ url, headers }, response) => {
-    const isKnown =
-      url === '/apis/apps/v1/namespaces/raftway/statefulsets/raftway' &&
-      headers.authorization === 'Bearer of-the-service-account'
-    response.statusCode = set.failures-- > 0 ? 503 : isKnown ? 200 : 403
-    response.end(JSON.stringify({ metadata: {}, spec: { replicas: set.replicas } }))
+  const server = createHttps({ cert: certificate, key }, (incoming, response) => {
+    const { method, url, headers } = incoming
+    void incoming.toArray().then((pieces) => {
+      const isKnown = headers.authorization === 'Bearer of-the-service-account'
+      const [status, body] = isKnown ? respond(`${method} ${url}`, pieces.join('')) : [403, {}]
+      return response.writeHead(status).end(JSON.stringify(body))
+    })
   })
   server.listen(0, '127.0.0.1')
   await once(server, 'listening')
   closing.push(() => server.close())
   const { port } = server.address() as AddressInfo
   return { KUBERNETES_SERVICE_HOST: '127.0.0.1', KUBERNETES_SERVICE_PORT: String(port) }
+}
+
+/** The parts of the Kubernetes API that `leave.js` calls. */
+function startKubernetes(set: { replicas: number; failures: number }): Promise<NodeJS.ProcessEnv> {
+  return startApi((line) => {
+    const isKnown = line === 'GET /apis/apps/v1/namespaces/raftway/statefulsets/raftway'
+    const status = set.failures-- > 0 ? 503 : isKnown ? 200 : 403
+    return [status, { metadata: {}, spec: { replicas: set.replicas } }]
+  })
+}
+
+/** Runs the setup Job where the founding token and `existing` are in Secrets. Returns the value in each Secret. */
+async function runSetup(
+  nodes: readonly Process[],
+  existing: ReadonlyMap<string, string> = new Map(),
+): Promise<ReadonlyMap<string, string>> {
+  const founding = await readFile(join(dir, 'founding/token'), 'utf8')
+  const secrets = new Map([...existing, ['raftway-founding', founding]])
+  const kubernetes = await startApi((line, body) => {
+    if (line === 'POST /api/v1/namespaces/raftway/secrets') {
+      const { metadata, stringData } = JSON.parse(body) as {
+        metadata: { name: string }
+        stringData: Record<string, string>
+      }
+      secrets.set(metadata.name, Object.values(stringData).join())
+      return [201, {}]
+    }
+    const value = secrets.get(line.replace('GET /api/v1/namespaces/raftway/secrets/', ''))
+    return value === undefined ? [404, {}] : [200, { data: { token: btoa(value), key: btoa(value) } }]
+  })
+  const text = (await readFile(join(FOLDER, 'chart/files/setup.js'), 'utf8'))
+    .replace('/var/run/secrets/kubernetes.io/serviceaccount', dir)
+    .replace('/usr/bin/raftway', LAUNCHER)
+  await writeFile(join(dir, 'setup.cjs'), text)
+  const job = new Command(process.execPath, ['setup.cjs'], dir, {
+    ...process.env,
+    ...kubernetes,
+    RELEASE: 'raftway',
+    NAMESPACE: 'raftway',
+    GATEWAY_GROUP: 'default',
+    RAFTWAY_CONTROL: nodes.map(({ url }) => url).join(','),
+  })
+  expect({ ...(await job.ended), text: job.text }).toMatchObject({ code: 0 })
+  expect(job.text).not.toMatch(/rw[tjf]_/)
+  return secrets
 }
 
 /** Stops the pod of a node as the kubelet does: first the hook, then SIGTERM. */
@@ -186,12 +232,13 @@ async function stopNode(pod: Process, kubernetes: NodeJS.ProcessEnv): Promise<vo
 
 test('a rolling update loses no request, and only a smaller StatefulSet removes members', async () => {
   const set = { replicas: 3, failures: 0 }
-  const kubernetes = await startKubernetes(set)
   const nodes = [0, 1, 2].map((ordinal) => startNode(ordinal, `127.0.1.${ordinal + 1}`))
   await Promise.all(nodes.map(ready))
-  const token = await until('the admin token', () =>
-    nodes.map(({ output }) => /bootstrap admin token: (\S+)/.exec(output)?.[1]).find(Boolean),
-  )
+  const secrets = await runSetup(nodes)
+  const token = secrets.get('raftway-admin') ?? ''
+  expect(await runSetup(nodes, secrets)).toEqual(secrets)
+  const kubernetes = await startKubernetes(set)
+  for (const { output } of nodes) expect(output).not.toMatch(/rw[tjf]_/)
   await mkdir(join(dir, 'admin'))
   await writeFile(join(dir, 'admin/token'), token, { mode: 0o600 })
   const raftway = (line: string): Promise<string> => {
@@ -208,9 +255,7 @@ test('a rolling update loses no request, and only a smaller StatefulSet removes 
   const all = ['raftway-0', 'raftway-1', 'raftway-2']
   expect(await members()).toEqual(all)
 
-  const pass = await raftway(
-    "token create --role gateway --name gateways --names 'raftway-gateway-*'",
-  )
+  const pass = secrets.get('raftway-gateway') ?? ''
   await mkdir(join(dir, 'gateway-token'))
   await writeFile(join(dir, 'gateway-token/token'), pass, { mode: 0o600 })
   const pods = [await startGateway(nodes), await startGateway(nodes)]

@@ -18,6 +18,7 @@ import type { Draft } from '../text/draft.ts'
 import { placeIssues } from '../text/positions.ts'
 import { suggest, type Suggestions } from '../text/suggestions.ts'
 import { loadNames } from '../load-names.ts'
+import { useIsManaged } from '../../definitions/managed.tsx'
 
 type YamlViewProps = {
   readonly kind: Kind
@@ -31,6 +32,7 @@ type YamlViewProps = {
 export function YamlView({ kind, schemas, draft, issues, onChange }: YamlViewProps) {
   const host = useRef<HTMLDivElement>(null)
   const view = useRef<EditorView | null>(null)
+  const isManaged = useIsManaged()
   const change = useRef(onChange)
   change.current = onChange
   useLayoutEffect(() => {
@@ -50,6 +52,7 @@ export function YamlView({ kind, schemas, draft, issues, onChange }: YamlViewPro
           THEME,
           autocompletion({ override: [(context) => complete(context, { kind, schemas })] }),
           EditorView.lineWrapping,
+          EditorState.readOnly.of(isManaged),
           EditorView.contentAttributes.of({ 'aria-label': 'Definition as YAML' }),
           EditorView.updateListener.of((update) => {
             if (update.docChanged) change.current(update.state.doc.toString())

@@ -14,6 +14,7 @@ import type { ApiContext } from '../context.ts'
 import { manyWritten, type Planner } from '../write.ts'
 import { seenBy, type Sees } from './shown.ts'
 import { withoutManaged } from '../../../shared/definitions/managed.ts'
+import { hasManager } from '../../../shared/definitions/managed-by.ts'
 
 /** What the reverted revisions did to one definition. `revision` is the last of them that changed it. */
 type Reverted = HistoryChange & { readonly revision: number }
@@ -23,14 +24,17 @@ type Reverted = HistoryChange & { readonly revision: number }
  * definitions has changed since.
  *
  * Like a rollback, it never restores access: revoked keys stay revoked, deleted Consumers stay deleted, and Secrets stay as they are.
+ * It skips definitions that another program manages.
  */
 export const planRevert: Planner<typeof CONFIG.revert> = async ({ api, request }, body) => {
   // A new leader may not have applied them yet.
   await api.plane.readBarrier(api.bounds.catchUpMs)
   const revisions = new Set([body.revisions ?? body.revision ?? []].flat())
   const all = await combinedChanges(api, revisions, seenBy(api, request))
-  const steps = all.flatMap((change) => undoing(api, change).map((step) => ({ change, step })))
-  const kept = all.filter(isKept).map(({ kind, name }) => definitionKey(kind, name))
+  const own = all.filter((change) => !isManaged(change))
+  const managed = all.filter(isManaged).map(({ kind, name }) => definitionKey(kind, name))
+  const steps = own.flatMap((change) => undoing(api, change).map((step) => ({ change, step })))
+  const kept = own.filter(isKept).map(({ kind, name }) => definitionKey(kind, name))
   return {
     action: { type: 'operations', operations: steps.map(({ step }) => step) },
     message: body.message,
@@ -41,7 +45,7 @@ export const planRevert: Planner<typeof CONFIG.revert> = async ({ api, request }
       ),
     answer(written) {
       const response = manyWritten(written)
-      return { ...response, body: { ...response.body, kept } }
+      return { ...response, body: { ...response.body, kept, ...(managed.length > 0 && { managed }) } }
     },
   }
 }
@@ -111,6 +115,10 @@ function restored(before: Definition, after: Definition | null): Definition | nu
   if (before.kind !== 'Consumer') return before
   if (after?.kind !== 'Consumer') return null
   return { ...before, spec: withAccessOf(before.spec, after.spec) }
+}
+
+function isManaged({ before, after }: HistoryChange): boolean {
+  return hasManager(before) || hasManager(after)
 }
 
 /** Whether the change stays, at least in part. */

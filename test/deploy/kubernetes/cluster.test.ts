@@ -1,43 +1,34 @@
 // Goal: scaling and lost disks destroy neither data nor traffic on Kubernetes. Method: the chart and the image on a real
 // cluster with one machine. The tests share one installation, and run from the least to the most destructive.
 // To save a minute: TEST_PACKAGES=DIR has a finished image.
-import { globSync } from 'node:fs'
 import { mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest'
 import { blocksOf } from '../../pages.ts'
-import { LAUNCHER, pasteWell, ROOT } from '../../processes/command.ts'
 import { sharedServer } from '../../servers/shared-server.ts'
 import { needs } from '../../skips/needs.ts'
+import { IMAGE, importImage, installChart, kubernetesOf, SHOW_PODS, type Kubernetes } from './installation.ts'
 import { FOLDER } from './manifests.ts'
 
-const IMAGE = 'localhost/raftway:test'
 const NODES = '-l app.kubernetes.io/component=node'
 const API = `{"kind":"Api","name":"a","spec":{"routes":[{"path":"/"}],"plugins":{"reply":{"status":200,"body":"BODY"}}}}`
 
 const server = sharedServer('kubernetes-node')
 let dir = ''
+let cluster: Kubernetes
 let adminToken = ''
 
 /** Runs a shell command in which `kubectl` and `helm` reach the cluster. */
 function shell(line: string): Promise<string> {
-  const { bin, kubeconfig } = server.info() ?? {}
-  const env = `export PATH=${bin}:$PATH KUBECONFIG=${kubeconfig} KUBECACHEDIR=${dir}/cache`
-  return pasteWell(`${env}; ${line}`, dir)
+  return cluster.shell(line)
 }
 
 /** Repeats a check until it passes. If it never does, the error shows the pods and their logs. */
 async function eventually(check: () => Promise<void>): Promise<void> {
   await vi.waitFor(check, { timeout: 180_000, interval: 1_000 }).catch(async (cause: unknown) => {
-    const logs = 'kubectl logs -l app.kubernetes.io/name=raftway --prefix --ignore-errors --tail=15'
-    throw new Error(await shell(`kubectl get pods; ${logs} || true`), { cause })
+    throw new Error(await shell(`${SHOW_PODS} || true`), { cause })
   })
-}
-
-/** A command prefix of the server. */
-function prefix(name: 'ctr' | 'enter'): string {
-  return [server.info()?.[name] ?? []].flat().join(' ')
 }
 
 /** Runs `raftway` in the first node's pod. */
@@ -81,29 +72,37 @@ async function scale(count: number): Promise<void> {
 
 async function upgrade(count: number): Promise<void> {
   const values = `--reuse-values --force-conflicts --set nodes.replicas=${count}`
-  await shell(`helm upgrade raftway ${FOLDER}/chart ${values}`)
+  await shell(`helm upgrade raftway ${FOLDER}/chart ${values} --wait --wait-for-jobs --timeout 10m`)
   await hasVoters(count)
 }
 
-async function readAdminToken(): Promise<void> {
-  const logs = () => shell(`kubectl logs ${NODES} --tail=-1`)
-  await eventually(async () => expect(await logs()).toContain('admin token: '))
-  adminToken = /admin token: (\S+)/.exec(await logs())?.[1] ?? ''
+async function secretOf(name: string, key = 'token'): Promise<string> {
+  return atob(await shell(`kubectl get secret raftway-${name} -o jsonpath={.data.${key}}`))
+}
+
+function allSecrets(): Promise<readonly string[]> {
+  const tokens = ['founding', 'admin', 'gateway', 'controller'].map((name) => secretOf(name))
+  return Promise.all([...tokens, secretOf('seal', 'key')])
+}
+
+/** Types the block of docs/operate/kubernetes.md that contains `part`, after `adapt` has changed it. */
+async function typeBlock(part: string, adapt = (text: string) => text): Promise<void> {
+  const block = blocksOf('docs/operate/kubernetes.md').find(({ text }) => text.includes(part))
+  const options = `--control https://127.0.0.1:7400 --token ${adminToken}`
+  const inPod = `raftway() { kubectl exec -i raftway-0 -- /usr/bin/raftway "$@" ${options}; }`
+  const commands = adapt(block?.text ?? 'false').replaceAll('-n raftway ', '')
+  await shell(`set -e; exec </dev/null; ${inPod}\n${commands}`)
 }
 
 async function served(): Promise<string> {
   const address = '$(kubectl get service raftway-gateway -o jsonpath={.spec.clusterIP})'
-  return shell(`${prefix('enter')} curl -sS --noproxy '*' --max-time 20 http://${address}/`)
+  return shell(`${cluster.enter} curl -sS --noproxy '*' --max-time 20 http://${address}/`)
 }
 
 /** Proves that the cluster accepts writes, and that the gateway follows it. */
 async function expectChangeServed(body: string): Promise<void> {
   await raftway('apply -f -', API.replace('BODY', body))
   await eventually(async () => expect(await served()).toBe(body))
-}
-
-async function createSecret(name: string, token: string): Promise<void> {
-  await shell(`kubectl create secret generic raftway-${name} --from-literal=token=${token.trim()}`)
 }
 
 /** Types the commands of the documentation, with images that exist here, and applications that are slow to start. */
@@ -115,16 +114,9 @@ async function installSidecars(): Promise<void> {
     .replaceAll("'httpd ", "'sleep 15; httpd ")
   await mkdir(join(dir, 'deploy/kubernetes'), { recursive: true })
   await writeFile(join(dir, 'deploy/kubernetes/sidecar.yaml'), manifest)
-  const block = blocksOf('docs/operate/kubernetes.md').find(({ text }) =>
-    text.includes('sidecar.yaml'),
+  await typeBlock('sidecar.yaml', (text) =>
+    text.replace('deploy/kubernetes/sidecar-apis.yaml', `- < ${FOLDER}/sidecar-apis.yaml`),
   )
-  const commands = block?.text.replace(
-    'deploy/kubernetes/sidecar-apis.yaml',
-    `- < ${FOLDER}/sidecar-apis.yaml`,
-  )
-  const options = `--control https://127.0.0.1:7400 --token ${adminToken}`
-  const inPod = `raftway() { kubectl exec -i raftway-0 -- /usr/bin/raftway "$@" ${options}; }`
-  await shell(`set -e; exec </dev/null; ${inPod}\n${commands}`)
 }
 
 /** A curl command for a Service of sidecar.yaml. */
@@ -132,7 +124,7 @@ async function curlOf(service: string, path: string): Promise<string> {
   const address = await shell(
     `kubectl -n store get service ${service} -o jsonpath={.spec.clusterIP}`,
   )
-  return `${prefix('enter')} curl -s --noproxy '*' --max-time 20 'http://${address}${path}'`
+  return `${cluster.enter} curl -s --noproxy '*' --max-time 20 'http://${address}${path}'`
 }
 
 /** Sends requests while `work` runs: through the public gateway, which keeps its connections, and on a new connection each. */
@@ -151,36 +143,19 @@ async function statusesDuring(work: () => Promise<void>): Promise<readonly strin
   return (await Promise.all(loads)).flatMap((text) => text.trim().split('\n'))
 }
 
-async function importImage(): Promise<void> {
-  const given = process.env['TEST_PACKAGES']
-  if (given === undefined) await pasteWell('npm run package -- image', ROOT)
-  const [archive] = globSync(join(given ?? join(ROOT, 'dist/packages'), '*.oci.tar'))
-  const names = `--base-name localhost/raftway --index-name ${IMAGE}`
-  await shell(`${prefix('ctr')} images import ${names} ${archive}`)
-}
-
 describe(
   'the chart',
   { ...needs('root', 'buildah', 'mmdebstrap', 'curl'), timeout: 900_000 },
   () => {
     beforeAll(async () => {
-      if (server.info() === null) return
+      const info = server.info()
+      if (info === null) return
       dir = await mkdtemp(join(tmpdir(), 'raftway-chart-'))
-      await importImage()
-      const founding = `${process.execPath} ${LAUNCHER} token create --role node --founding`
-      await createSecret('founding', await shell(founding))
-      const values = [
-        `image=${IMAGE},gateways.replicas=1,gateways.options={--workers=1}`,
-        // All pods must fit on one small machine, which may also be busy.
-        'nodes.resources.requests.cpu=10m,nodes.resources.requests.memory=64Mi',
-        'gateways.resources.requests.cpu=10m,nodes.options={--election-ms=1500}',
-      ]
-      await shell(`helm install raftway ${FOLDER}/chart --set '${values.join(',')}'`)
-      await nodesReady(3)
-      await readAdminToken()
-      const gateways = "token create --role gateway --name gateways --names 'raftway-gateway-*'"
-      await createSecret('gateway', await raftway(gateways))
-      await createSecret('admin', await raftway('token create --role admin --name kubernetes'))
+      cluster = kubernetesOf(info, dir)
+      await importImage(cluster)
+      // The controller's pods would disturb the counts. test/extensions/kubernetes/ runs them.
+      await installChart(cluster, { settings: ['controller.replicas=0'] })
+      adminToken = await secretOf('admin')
       await expectChangeServed('first')
     }, 900_000)
 
@@ -188,6 +163,16 @@ describe(
 
     afterAll(async () => {
       if (dir !== '') await rm(dir, { recursive: true, force: true })
+    })
+
+    test('no secret is in a log or in the release, and an upgrade keeps them all', async () => {
+      const secrets = await allSecrets()
+      const logs = 'kubectl logs -l app.kubernetes.io/name=raftway --tail=-1'
+      const shown = await shell(`${logs}; helm get all raftway`)
+      expect(shown).toContain('created the Secret raftway-admin')
+      expect(secrets.filter((secret) => shown.includes(secret))).toEqual([])
+      await upgrade(3)
+      expect(await allSecrets()).toEqual(secrets)
     })
 
     test('sidecar.yaml serves each group its own APIs, and a rolling update loses no request', async () => {
@@ -232,7 +217,7 @@ describe(
       const volumes = await columnOf('pvc', '.metadata.uid')
       const staying = async (): Promise<readonly string[]> => {
         const pods =
-          "pods -l 'statefulset.kubernetes.io/pod-name notin (raftway-1,raftway-2,raftway-3,raftway-4)'"
+          "pods -l 'statefulset.kubernetes.io/pod-name notin (raftway-1,raftway-2,raftway-3,raftway-4),!job-name'"
         return columnOf(pods, '.status.containerStatuses[0].containerID')
       }
       const containers = await staying()
@@ -249,7 +234,10 @@ describe(
 
     test('nodes that cannot leave keep their volumes, and restore the majority when they return', async () => {
       const [before, volumes] = [await clusterState(), await columnOf('pvc', '.metadata.uid')]
-      await raftway('delete token kubernetes')
+      // Pods that start without the Secret have no admin token.
+      await scale(0)
+      await shell('kubectl delete secret raftway-admin')
+      await scale(3)
       await scale(1)
       expect(await shell('kubectl get events')).toContain('FailedPreStopHook')
       await scale(3)
@@ -258,19 +246,31 @@ describe(
       await expectChangeServed('after the failed leave')
     })
 
+    test('a node that has lost its volume joins as a new member', async () => {
+      await typeBlock('delete pod raftway-2')
+      await hasVoters(3)
+      await expectChangeServed('after a lost volume')
+    })
+
+    test('one volume is enough to recover the cluster', async () => {
+      await shell('kubectl delete pvc data-raftway-3 data-raftway-4 --ignore-not-found')
+      await typeBlock('--force-new-cluster')
+      await hasVoters(3)
+      await expectChangeServed('after the recovery')
+    })
+
     test('when the nodes return with empty disks, the gateway keeps serving until it is confirmed', async () => {
       await expectChangeServed('old cluster')
-      const tokens = await raftway('export --kinds Token')
       await scale(0)
       await shell('kubectl delete pvc --all')
       await scale(3)
-      await readAdminToken()
       // The new cluster lists the gateway only when it knows its token.
       await eventually(async () =>
         expect(await shell('kubectl logs deploy/raftway-gateway')).toContain('another cluster'),
       )
       expect(await served()).toBe('old cluster')
-      await raftway('apply -f - --access', tokens)
+      await upgrade(3)
+      expect(await secretOf('admin')).toBe(adminToken)
       await eventually(async () =>
         expect(await raftway('gateways')).toMatch(/ yes .* of another cluster/),
       )

@@ -31,9 +31,17 @@ export type Resource = {
   }
 }
 
+/** The objects in a file, followed by those in the controller's gateway template. */
 export function resourcesOf(file: (typeof FILES)[number]): readonly Resource[] {
-  const documents = parseAllDocuments(readFileSync(join(FOLDER, file), 'utf8'))
-  return documents.flatMap((document) => (document.toJS() as Resource | null) ?? [])
+  return parseResources(readFileSync(join(FOLDER, file), 'utf8'))
+}
+
+/** Like `resourcesOf`, for rendered text. In the template, the name is `from-template`. */
+export function parseResources(text: string): readonly Resource[] {
+  const resources = parseAllDocuments(text).flatMap((each) => (each.toJS() as Resource | null) ?? [])
+  const templates = resources.flatMap(({ data }) => data?.['gateway.yaml'] ?? [])
+  const filled = templates.map((each) => each.replaceAll(/__NAME__|__GROUP__/g, 'from-template'))
+  return [...resources, ...filled.flatMap(parseResources)]
 }
 
 /** The command line of a container, without the variables of its pod. */

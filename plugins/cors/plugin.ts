@@ -114,7 +114,9 @@ function allowsAnnounced({ headers, methods = METHODS }: CorsOptions, exchange: 
       .match(/[^\s,]+/g) ?? []
   const allowed = headers?.map((name) => name.toLowerCase())
   // Browsers always allow the safelisted methods.
-  const hasMethod = ['GET', 'HEAD', 'POST', ...methods].includes(method)
+  const hasMethod = ['GET', 'HEAD', 'POST', ...methods].some(
+    (each) => each === method || each === '*',
+  )
   return hasMethod && announced.every((name) => allowed?.includes(name) ?? true)
 }
 
@@ -165,7 +167,10 @@ function compilePreflight(
   options: CorsOptions,
   vary: string,
 ): (context: RequestContext, permission: string) => Reply {
-  const methods = `Access-Control-Allow-Methods: ${(options.methods ?? METHODS).join(', ')}\r\n`
+  const listed =
+    options.methods?.includes('*') === true ? null : (options.methods ?? METHODS).join(', ')
+  // Browsers ignore it here, but the Gateway API requires it.
+  const exposed = options.exposedOnly === true ? exposeLine(options.exposed ?? []) : ''
   const { maxAgeSeconds: seconds } = options
   const age = seconds === undefined ? '' : `Access-Control-Max-Age: ${seconds}\r\n`
   const headers = options.headers?.join(', ')
@@ -175,13 +180,14 @@ function compilePreflight(
   return (context, permission) => {
     const { exchange } = context
     if (permission === '') return answer(varied)
+    const methods = `Access-Control-Allow-Methods: ${listed ?? exchange.header('access-control-request-method')}\r\n`
     const asked = headers ?? exchange.header('access-control-request-headers') ?? ''
     const allowed = asked === '' ? '' : `Access-Control-Allow-Headers: ${asked}\r\n`
     const isPrivate =
       options.privateNetwork === true &&
       exchange.header('access-control-request-private-network') === 'true'
     const network = isPrivate ? 'Access-Control-Allow-Private-Network: true\r\n' : ''
-    return answer(permission + methods + allowed + network + age + varied)
+    return answer(permission + methods + allowed + exposed + network + age + varied)
   }
 }
 

@@ -1,13 +1,13 @@
-import { isIPv6 } from 'node:net'
+import { parseAddress } from '../addresses/ip-address.ts'
 import { z } from 'zod'
 import type { Issue } from '../errors.ts'
 import { acmeIssues, acmeSchema } from './acme.ts'
-import type { ManagedStatus } from './managed.ts'
+import type { ManagedStatus } from './managed-status.ts'
 import { certificateSourceSchema } from './secrets/source.ts'
 import { CERTIFICATE_CHARS_MAX, HOST_CHARS_MAX } from '../limits.ts'
 import { pairFault, pemFault } from './certificate-checks.ts'
 import { secretSchema } from './secrets/secret.ts'
-import { servingGroupsSchema } from './common.ts'
+import { servingGroupsSchema, servingPortsSchema } from './common.ts'
 
 /** Hosts of one Certificate. @limit Definitions */
 const HOSTS_PER_CERTIFICATE_MAX = 256
@@ -29,7 +29,7 @@ const fieldsSchema = z.strictObject({
         .string()
         .max(HOST_CHARS_MAX)
         .refine(
-          (host) => NAME.test(host) || (isIPv6(host) && !host.includes('%')),
+          (host) => NAME.test(host) || parseAddress(host) !== null,
           'must be a host name, an IP address, or "*.x" for one label before x',
         ),
     )
@@ -39,6 +39,9 @@ const fieldsSchema = z.strictObject({
     .describe(
       'Host names that use this certificate. Required with `acme` and `from`. Omitted: those in the certificate.',
     ),
+  ports: servingPortsSchema.describe(
+    'Use this certificate, and apply its `clients`, only on these ports of a gateway. Omitted: all ports.',
+  ),
   certificate: pemSchema
     .optional()
     .describe('The certificate, followed by its intermediate certificates, as PEM.'),

@@ -144,8 +144,8 @@ function corsOf({
         ? allowOrigins
         : ['https://none.invalid'],
     methods: allowMethods.length > 0 ? allowMethods : ['GET', 'HEAD', 'POST'],
-    headers: allowHeaders.includes('*') ? undefined : allowHeaders,
-    exposed: exposesAll ? undefined : exposeHeaders,
+    headers: allowHeaders.includes('*') ? undefined : allowHeaders.length > 0 ? allowHeaders : ['Accept'],
+    exposed: exposesAll || exposeHeaders.length === 0 ? undefined : exposeHeaders,
     exposedOnly: !exposesAll,
     credentials: allowCredentials,
     maxAgeSeconds: Math.min(maxAge, 86_400),

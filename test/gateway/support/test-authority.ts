@@ -37,7 +37,7 @@ export class TestAuthority {
     return new TestAuthority(certificate, keys)
   }
 
-  /** A certificate for these names and addresses. The first one is its subject. Its key is ECDSA, unless `rsaBits` is given. */
+  /** A certificate for these names, addresses and URIs. The first one is its subject. Its key is ECDSA, unless `rsaBits` is given. */
   async issue(
     names: readonly string[],
     days = 1,
@@ -57,7 +57,13 @@ export class TestAuthority {
       signingAlgorithm: CURVE,
       extensions: [
         new x509.SubjectAlternativeNameExtension(
-          names.map((value) => ({ type: isIP(value) === 0 ? 'dns' : 'ip', value }) as const),
+          names.map(
+            (value) =>
+              ({
+                type: value.includes('://') ? 'url' : isIP(value) === 0 ? 'dns' : 'ip',
+                value,
+              }) as const,
+          ),
           !hasSubject,
         ),
       ],

@@ -13,7 +13,7 @@ import { routesIn } from '../../../shared/routing/match/path-index.ts'
 import type { RouteEntry } from '../../../shared/routing/match/route-entry.ts'
 import { compareRoutes } from '../../../shared/routing/match/routes.ts'
 import { describeSplit } from '../../../shared/routing/split.ts'
-import type { CompiledStream } from '../../../shared/routing/streams.ts'
+import { describeUpstreams, type CompiledStream } from '../../../shared/routing/streams.ts'
 import type { CompiledUpstream } from '../../../shared/routing/types.ts'
 import { unreachable } from '../../../shared/assert.ts'
 
@@ -39,11 +39,12 @@ function byPortAndName(a: CompiledStream, b: CompiledStream): number {
   return a.port - b.port || (a.name < b.name ? -1 : 1)
 }
 
-function printStream({ name, port, hosts, upstreamKey, ...options }: CompiledStream): string {
+function printStream(stream: CompiledStream): string {
+  const { name, port, hosts, ...options } = stream
   const parts = [`port ${port} ${hosts.map(({ text }) => text).join(',')}`]
   if (options.acceptsProxyProtocol) parts.push('takes PROXY')
   if (options.proxyProtocol !== 'none') parts.push(`sends PROXY ${options.proxyProtocol}`)
-  return `${parts.join(' | ')} -> ${upstreamKey} (${name}); idle ${options.idleMs} ms`
+  return `${parts.join(' | ')} -> ${describeUpstreams(stream)} (${name}); idle ${options.idleMs} ms`
 }
 
 function printRoute(route: RouteEntry): string {
@@ -56,9 +57,9 @@ function printRoute(route: RouteEntry): string {
   return `${parts.join(' | ')} -> ${goesTo(route)} (${route.id})`
 }
 
-function goesTo({ upstreamKey, traits: { split, mirror } }: RouteEntry): string {
+function goesTo({ upstreamKey, traits: { split, mirrors } }: RouteEntry): string {
   const upstreams = split === null ? upstreamKey : describeSplit(split)
-  return mirror === null ? upstreams : `${upstreams}, mirror ${mirror.upstreamKey}`
+  return [upstreams, ...(mirrors ?? []).map((mirror) => mirror.upstreamKey)].join(', mirror ')
 }
 
 function printPredicate(what: string, { name, pattern }: Predicate): string {

@@ -94,7 +94,7 @@ describe('a split', () => {
       'Api/x/0/split/0',
       'Api/x/0/split/1',
     ])
-    expect(route.traits.mirror).toEqual({ upstreamKey: 'Api/x/0/mirror', share: 1 })
+    expect(route.traits.mirrors).toEqual([{ upstreamKey: 'Api/x/0/mirror', share: 1 }])
     for (const key of ['Api/x/0/split/0', 'Api/x/0/split/1', 'Api/x/0/mirror']) {
       expect(upstreamOf(result.table, key)?.key).toBe(key)
     }

@@ -282,7 +282,7 @@ test('every mirror gets one copy of a request that is retried after a 4xx status
     start(() => 200),
   ])
   const mirror = copies.map(({ url }) => ({ upstream: targets(url) }))
-  const upstream = { ...targets(main.url), retry: { statuses: [429] } }
+  const upstream = { ...targets(main.url), retries: { attempts: 1, statuses: [429] } }
   await apply(
     api('copied', '/', upstream, { hosts: ['copied.test'], routes: [{ path: '/', mirror }] }),
   )

@@ -265,7 +265,7 @@ test.for([
     'spec.health.active.statuses: applies only to checks of type http',
   ],
   [{ retries: { statuses: [503] } }, 'spec.retries.attempts: is required'],
-  [{ retries: { attempts: 1, statuses: [404] } }, 'spec.retries.statuses.0: must be at least 500'],
+  [{ retries: { attempts: 1, statuses: [399] } }, 'spec.retries.statuses.0: must be at least 400'],
   [{ hedge: { afterMs: 0 } }, 'spec.hedge.afterMs: must be at least 1'],
   [{ breaker: { probe: 1 } }, 'spec.breaker.probe: unknown field, did you mean "probes"?'],
   [{ discover: {} }, 'spec.discover: must have exactly one of `dns`, `http` and `file`'],

@@ -49,6 +49,8 @@ type Call = {
   /** Default application/json. */
   readonly type?: string
   readonly signal?: AbortSignal | undefined
+  /** Uses a new connection. When one has fallen silent, the idle ones are probably dead too. */
+  readonly isFresh?: boolean
 }
 
 /** Calls the API server of a Kubernetes cluster. Close it, or the process will not exit. */
@@ -56,18 +58,21 @@ export class KubernetesClient {
   readonly namespace: string
   readonly #connection: Connection
   readonly #agent: Agent
+  readonly #freshAgent: Agent
   #token: { readonly text: Promise<string | null>; readonly untilMs: number } | null = null
 
   constructor(connection: Connection) {
     this.namespace = connection.namespace
     this.#connection = connection
     // With HTTP/1.1, each watch has its own connection, and one that falls silent takes no others with it.
-    this.#agent = new Agent({
+    const options = {
       connect: connection.tls,
       allowH2: false,
       bodyTimeout: 0,
       headersTimeout: CALL_MS_MAX,
-    })
+    }
+    this.#agent = new Agent(options)
+    this.#freshAgent = new Agent({ ...options, pipelining: 0 })
   }
 
   /** Returns the parsed response, which the caller must trust. Rejects with KubernetesError, or with the error of the connection. */
@@ -84,11 +89,11 @@ export class KubernetesClient {
   async open(
     method: string,
     path: string,
-    { body, type = 'application/json', signal }: Call,
+    { body, type = 'application/json', signal, isFresh }: Call,
   ): Promise<Dispatcher.ResponseData['body']> {
     const token = await this.#readToken()
     const response = await request(`${this.#connection.server}${path}`, {
-      dispatcher: this.#agent,
+      dispatcher: isFresh ? this.#freshAgent : this.#agent,
       method,
       signal: signal ?? null,
       body: body === undefined ? null : JSON.stringify(body),
@@ -107,8 +112,8 @@ export class KubernetesClient {
   }
 
   /** Calls in flight fail. */
-  close(): Promise<void> {
-    return this.#agent.destroy()
+  async close(): Promise<void> {
+    await Promise.all([this.#agent.destroy(), this.#freshAgent.destroy()])
   }
 
   #readToken(): Promise<string | null> {

@@ -1,5 +1,4 @@
 // No schemas here, so that gateways can load this file.
-import { createInterface } from 'node:readline'
 import type { Readable } from 'node:stream'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { backoffMs, withJitter } from '../backoff.ts'
@@ -114,6 +113,7 @@ export class Informer<T extends KubeObject> {
       })
       const { items, metadata } = await this.#client.call<Page<T>>('GET', path, {
         signal: this.#stop.signal,
+        isFresh: true,
       })
       for (const item of items ?? []) found.set(keyOf(item), item)
       next = metadata.continue ?? ''
@@ -153,8 +153,8 @@ export class Informer<T extends KubeObject> {
     let body: Readable | undefined
     let version = from
     try {
-      body = await this.#client.open('GET', this.#pathWith(query), { signal })
-      for await (const line of createInterface({ input: body })) {
+      body = await this.#client.open('GET', this.#pathWith(query), { signal, isFresh: true })
+      for await (const line of linesOf(body)) {
         const { type, object } = JSON.parse(line) as WatchEvent<T> // The API server has validated it.
         if (type === 'ERROR')
           throw new KubernetesError(
@@ -183,5 +183,17 @@ export class Informer<T extends KubeObject> {
 
   #pathWith(query: Readonly<Record<string, string>>): string {
     return `${this.#options.path}?${new URLSearchParams({ ...this.#options.query, ...query })}`
+  }
+}
+
+/** Not `readline`: it emits the error of a destroyed input again, when nothing listens any more. */
+async function* linesOf(body: AsyncIterable<Uint8Array>): AsyncGenerator<string> {
+  const decoder = new TextDecoder()
+  let rest = ''
+  for await (const piece of body) {
+    const lines = decoder.decode(piece, { stream: true }).split('\n')
+    lines[0] = rest + (lines[0] ?? '')
+    rest = lines.pop() ?? ''
+    yield* lines
   }
 }

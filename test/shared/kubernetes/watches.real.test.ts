@@ -7,6 +7,7 @@ import { createServer, type ServerResponse } from 'node:http'
 import type { Socket } from 'node:net'
 import { networkInterfaces, tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { pipeline } from 'node:stream/promises'
 import { pino } from 'pino'
 import { afterAll, describe, expect, onTestFinished, test, type TestContext } from 'vitest'
 import { startGateway } from '../../../gateway/main.ts'
@@ -22,6 +23,7 @@ import { TargetGuard } from '../../../shared/net/target-guard.ts'
 import { freePort } from '../../free-port.ts'
 import { api } from '../../gateway/support/definitions.ts'
 import { startImpatientWorker, type OneWorker } from '../../gateway/support/one-worker.ts'
+import { startTarget } from '../../gateway/support/target.ts'
 import { until } from '../../gateway/support/until.ts'
 import { Relay } from '../../nodes/relay.ts'
 import { sharedServer } from '../../servers/shared-server.ts'
@@ -52,9 +54,9 @@ async function cluster(context: TestContext) {
   await admin.call('POST', '/api/v1/namespaces', { body: { metadata: { name: namespace } } })
   const path = `/api/v1/namespaces/${namespace}/secrets`
   const create = (name: string) => admin.call('POST', path, { body: { metadata: { name } } })
-  const inform = (options: Partial<InformerOptions<KubeObject>> = {}) => {
+  const inform = (options: Partial<InformerOptions<KubeObject>> = {}, through = client) => {
     const seen = { changes: [] as string[], errors: [] as unknown[], lists: 0 }
-    const informer = new Informer(client, {
+    const informer = new Informer(through, {
       path,
       onChange: (before, after) =>
         seen.changes.push(`${before?.metadata.name ?? ''}>${after?.metadata.name ?? ''}`),
@@ -79,7 +81,10 @@ async function cluster(context: TestContext) {
         body: {
           apiVersion: 'discovery.k8s.io/v1',
           kind: 'EndpointSlice',
-          metadata: { labels: { 'kubernetes.io/service-name': service } },
+          metadata: {
+            name: `${service}-${pod.port}`,
+            labels: { 'kubernetes.io/service-name': service },
+          },
           addressType: 'IPv4',
           ports: [{ name: 'http', port: pod.port }],
           endpoints: [{ addresses: [pod.host], conditions }],
@@ -89,7 +94,6 @@ async function cluster(context: TestContext) {
   const discover = (service: string) => ({ discover: { kubernetes: { namespace, service } } })
   return {
     admin,
-    client,
     create,
     discover,
     inform,
@@ -158,44 +162,48 @@ describe('an informer', () => {
     expect(optional.errors.filter((error) => hasStatus(error, 404))).toEqual([])
   })
 
-  test('survives a restart of the API server, and a version that is too old', async (context) => {
-    const { admin, client, create, inform, path } = await cluster(context)
+  test('lists again after 410, which is not a failure', async (context) => {
+    const { admin, create, inform } = await cluster(context)
+    let watches = 0
+    // Replaces the version of the first watch with one that the server no longer has.
+    const proxy = await startTarget(({ url = '' }, response) => {
+      const isFirst = url.includes('watch=') && watches++ === 0
+      const path = isFirst ? url.replace(/resourceVersion=\d+/, 'resourceVersion=1') : url
+      void admin
+        .open('GET', path, {})
+        .then((body) => pipeline(body, response))
+        .catch(() => {})
+    })
+    const client = new KubernetesClient({
+      server: proxy.url,
+      namespace: '',
+      tls: {},
+      readToken: () => Promise.resolve(null),
+    })
+    onTestFinished(() => client.close().then(() => proxy.close()))
+    await create('first')
+    const seen = inform({}, client)
+    await until('the second watch', () => watches === 2)
+    await create('second')
+    await until('the change', () => seen.changes.length > 1)
+    expect(seen).toMatchObject({ changes: ['>first', '>second'], lists: 2, errors: [] })
+  })
+
+  test('keeps its objects while the API server restarts, and catches up', async (context) => {
+    const { admin, create, inform, path, relay } = await cluster(context)
     await Promise.all([create('stays'), create('goes')])
     const seen = inform()
     await until('the list', () => seen.informer.isSynced)
-    // The watch of the second one starts only after the restart, with a version from before.
-    const restarted = Promise.withResolvers<void>()
-    const held = new KubernetesClient(
-      await readConnection(server.of(context)['kubeconfig'] ?? '', {}),
-    )
-    const open = held.open.bind(held)
-    held.open = async (...args) => {
-      if (args[1].includes('watch=')) await restarted.promise
-      return open(...args)
-    }
-    const late = { lists: 0, errors: [] as unknown[] }
-    const informer = new Informer(held, {
-      path,
-      onChange() {},
-      onSynced: () => late.lists++,
-      onError: (error) => late.errors.push(error),
-    })
-    onTestFinished(async () => void (await Promise.all([informer.close(), held.close()])))
-    await until('its list', () => informer.isSynced)
-    await create('between')
-    await until('the change', () => seen.informer.objects.size === 3)
     await server.stop()
     await until('a failure', () => seen.errors.length > 0)
-    expect(seen.informer.objects.size).toBe(3)
+    relay.close()
     await server.start()
     await admin.call('DELETE', `${path}/goes`)
-    await client.call('GET', path)
-    restarted.resolve()
-    await until('both', () => seen.informer.objects.size === 2 && late.lists === 2)
-    expect(seen.changes.slice(2)).toEqual(['>between', 'goes>'])
-    expect([...informer.objects.keys()].sort()).toEqual([...seen.informer.objects.keys()].sort())
-    // 410 is not a failure.
-    expect(late.errors).toEqual([])
+    await create('new')
+    expect(seen.informer.objects.size).toBe(2)
+    await relay.open()
+    await until('the changes', () => seen.changes.length > 3)
+    expect(seen.changes.slice(2)).toEqual(['>new', 'goes>'])
   }, 240_000)
 })
 
@@ -318,7 +326,10 @@ describe('discovery', () => {
     const { discover, kubeconfig, publish } = await cluster(context)
     const pod = await startPod('one', context)
     await publish('cart', pod)
-    const guard = new TargetGuard({ networks: [pod.host], ownPorts: [], allowedFolders: [] }, () => {})
+    const guard = new TargetGuard(
+      { networks: [pod.host], ownPorts: [], allowedFolders: [] },
+      () => {},
+    )
     const gateway = await worker(
       { kubeconfig, guard },
       api('cart', '/', { ...discover('cart'), ...PATIENT }),

@@ -7,7 +7,11 @@ import { text } from 'node:stream/consumers'
 import { afterAll, describe, expect, onTestFinished, test } from 'vitest'
 import { stringify } from 'yaml'
 import { translateIngresses } from '../../../../extensions/kubernetes/ingress/ingresses.ts'
-import { INGRESS_CONTROLLER, RESOURCES, type Objects } from '../../../../extensions/kubernetes/objects.ts'
+import {
+  INGRESS_CONTROLLER,
+  RESOURCES,
+  type Objects,
+} from '../../../../extensions/kubernetes/objects.ts'
 import { Output } from '../../../../extensions/kubernetes/translate/output.ts'
 import type { DefinitionInput } from '../../../../shared/definitions/kinds.ts'
 import { parseDefinition, withRevision } from '../../../../shared/definitions/parse.ts'
@@ -26,7 +30,10 @@ const authority = await TestAuthority.make('ingress')
 const pods = await Promise.all(
   SERVICES.map((name) =>
     startTarget(({ url, headers }, response) => {
-      if (url === '/auth') response.writeHead(headers['cookie'] ? 200 : 401, { 'X-User': String(headers['x-original-url']) })
+      if (url === '/auth')
+        response.writeHead(headers['cookie'] ? 200 : 401, {
+          'X-User': String(headers['x-original-url']),
+        })
       response.end([name, url, headers['x-user'] ?? []].flat().join(' '))
     }),
   ),
@@ -36,15 +43,30 @@ afterAll(() => Promise.all(pods.map((pod) => pod.close())))
 let created = 0
 
 /** Each one is newer than the one before. A path is `HOST PATH TYPE SERVICE`, with `-` for any host. */
-function ingress(id: string, paths: readonly string[], annotations: Texts = {}, spec: object = {}): Given {
+function ingress(
+  id: string,
+  paths: readonly string[],
+  annotations: Texts = {},
+  spec: object = {},
+): Given {
   const [name = '', namespace = 'shop'] = id.split('@')
   const rules = paths.map((line) => {
     const [host, path, pathType = 'Prefix', service = 'a'] = line.split(' ')
-    return { host: host === '-' ? undefined : host, http: { paths: [{ path, pathType, backend: backend(service) }] } }
+    return {
+      host: host === '-' ? undefined : host,
+      http: { paths: [{ path, pathType, backend: backend(service) }] },
+    }
   })
-  const full = Object.entries(annotations).map(([key, value]) => [key.includes('/') ? key : NGINX + key, value])
+  const full = Object.entries(annotations).map(([key, value]) => [
+    key.includes('/') ? key : NGINX + key,
+    value,
+  ])
   const creationTimestamp = new Date(1_000 * created++).toISOString()
-  return { kind: 'Ingress', metadata: { name, namespace, creationTimestamp, annotations: Object.fromEntries(full) }, spec: { rules, ...spec } }
+  return {
+    kind: 'Ingress',
+    metadata: { name, namespace, creationTimestamp, annotations: Object.fromEntries(full) },
+    spec: { rules, ...spec },
+  }
 }
 
 function backend(service: string): object {
@@ -52,25 +74,40 @@ function backend(service: string): object {
   return { service: { name, port: /^\d/.test(port) ? { number: Number(port) } : { name: port } } }
 }
 
-function ingressClass(name: string, annotations: Texts = {}, controller = INGRESS_CONTROLLER): Given {
+function ingressClass(
+  name: string,
+  annotations: Texts = {},
+  controller = INGRESS_CONTROLLER,
+): Given {
   return { kind: 'IngressClass', metadata: { name, annotations }, spec: { controller } }
 }
 
 async function tlsSecret(name: string, ...hosts: readonly string[]): Promise<Given> {
   const { certificate, key } = await authority.issue(hosts)
-  return { kind: 'Secret', metadata: { name, namespace: 'shop' }, data: { 'tls.crt': btoa(certificate), 'tls.key': btoa(key) } }
+  return {
+    kind: 'Secret',
+    metadata: { name, namespace: 'shop' },
+    data: { 'tls.crt': btoa(certificate), 'tls.key': btoa(key) },
+  }
 }
 
 const CLUSTER: readonly Given[] = [
   ingressClass('raftway', { 'ingressclass.kubernetes.io/is-default-class': 'true' }),
   ...['shop', 'other'].flatMap((namespace) =>
-    SERVICES.map((name) => ({ kind: 'Service', metadata: { name, namespace }, spec: { ports: [{ name: 'web', port: 80 }] } })),
+    SERVICES.map((name) => ({
+      kind: 'Service',
+      metadata: { name, namespace },
+      spec: { ports: [{ name: 'web', port: 80 }] },
+    })),
   ),
 ]
 
 function translate(...given: readonly Given[]) {
   const all = [...CLUSTER, ...given].toReversed()
-  const maps = Object.keys(RESOURCES).map((kind) => [kind, new Map(all.filter((each) => each.kind === kind).map((each) => [keyOf(each), each]))])
+  const maps = Object.keys(RESOURCES).map((kind) => [
+    kind,
+    new Map(all.filter((each) => each.kind === kind).map((each) => [keyOf(each), each])),
+  ])
   const output = new Output()
   translateIngresses(Object.fromEntries(maps) as Objects, output)
   const definitions = Array.from(output.definitions.values(), ({ kind, name, labels, spec }) => {
@@ -78,7 +115,9 @@ function translate(...given: readonly Given[]) {
     if (!parsed.ok) throw new Error(JSON.stringify(parsed.issues))
     return parsed.value
   })
-  const compiled = compileTable(definitions.map((each) => withRevision(each, { revision: 1, createdRevision: 1 })))
+  const compiled = compileTable(
+    definitions.map((each) => withRevision(each, { revision: 1, createdRevision: 1 })),
+  )
   expect(compiled.ok ? [] : compiled.issues).toEqual([])
   const events = output.events.map(({ object, reason }) => `${object.metadata.name} ${reason}`)
   return { output, definitions, events }
@@ -94,18 +133,35 @@ function withTargets(definition: DefinitionInput): DefinitionInput {
 async function serve(...given: readonly Given[]) {
   const { definitions, events } = translate(...given)
   const served = definitions.filter(({ kind }) => kind === 'Api' || kind === 'Upstream')
-  const { port, stop } = await startOneWorker(...served.map(withTargets)).then((worker) => ({ port: worker.port, stop: () => worker.stop() }))
+  const { port, stop } = await startOneWorker(...served.map(withTargets)).then((worker) => ({
+    port: worker.port,
+    stop: () => worker.stop(),
+  }))
   onTestFinished(stop)
   const send = (address: string, headers: Texts = {}, body?: string) =>
-    new Promise<{ readonly summary: string; readonly headers: IncomingHttpHeaders }>((resolve, reject) => {
-      const [, host, path] = /^([^/]+)(.*)$/.exec(address) ?? []
-      const options = { host: '127.0.0.1', port, path, agent: false, method: body ? 'POST' : 'GET', headers: { host, ...headers } }
-      request(options, (response) => {
-        const { statusCode, headers: got } = response
-        const other = [statusCode, got.location ?? []].flat().join(' ')
-        text(response).then((echo) => resolve({ summary: statusCode === 200 ? echo : other, headers: got }), reject)
-      }).on('error', reject).end(body)
-    })
+    new Promise<{ readonly summary: string; readonly headers: IncomingHttpHeaders }>(
+      (resolve, reject) => {
+        const [, host, path] = /^([^/]+)(.*)$/.exec(address) ?? []
+        const options = {
+          host: '127.0.0.1',
+          port,
+          path,
+          agent: false,
+          method: body ? 'POST' : 'GET',
+          headers: { host, ...headers },
+        }
+        request(options, (response) => {
+          const { statusCode, headers: got } = response
+          const other = [statusCode, got.location ?? []].flat().join(' ')
+          text(response).then(
+            (echo) => resolve({ summary: statusCode === 200 ? echo : other, headers: got }),
+            reject,
+          )
+        })
+          .on('error', reject)
+          .end(body)
+      },
+    )
   const get = async (...args: Parameters<typeof send>) => (await send(...args)).summary
   /** Expects `SERVICE PATH`, or a status and a location, for each address. */
   const check = async (expected: Texts) => {
@@ -119,13 +175,36 @@ async function serve(...given: readonly Given[]) {
 test('a typical cluster is translated as in the golden file', async () => {
   const { definitions, output } = translate(
     await tlsSecret('site', 'shop.example.com'),
-    ingress('site', ['shop.example.com / Prefix a:web', '*.example.com /static'], { 'proxy-body-size': '8m', affinity: 'cookie', 'limit-rps': '10' }, { tls: [{ secretName: 'site', hosts: ['shop.example.com'] }] }),
-    ingress('next', ['shop.example.com / Prefix b'], { canary: 'true', 'canary-weight': '10', 'canary-by-header': 'X-Next' }),
-    ingress('api', ['api.example.com /v1(/|$)(.*) ImplementationSpecific c'], { 'rewrite-target': '/$2', 'enable-cors': 'true', 'auth-url': 'https://$host/auth', 'auth-signin': 'https://$host/start?rd=$escaped_request_uri', 'proxy-connect-timeout': '2', 'proxy-read-timeout': '120', 'proxy-send-timeout': '300', 'upstream-vhost': 'api.internal', 'backend-protocol': 'GRPCS' }),
+    ingress(
+      'site',
+      ['shop.example.com / Prefix a:web', '*.example.com /static'],
+      { 'proxy-body-size': '8m', affinity: 'cookie', 'limit-rps': '10' },
+      { tls: [{ secretName: 'site', hosts: ['shop.example.com'] }] },
+    ),
+    ingress('next', ['shop.example.com / Prefix b'], {
+      canary: 'true',
+      'canary-weight': '10',
+      'canary-by-header': 'X-Next',
+    }),
+    ingress('api', ['api.example.com /v1(/|$)(.*) ImplementationSpecific c'], {
+      'rewrite-target': '/$2',
+      'enable-cors': 'true',
+      'auth-url': 'https://$host/auth',
+      'auth-signin': 'https://$host/start?rd=$escaped_request_uri',
+      'proxy-connect-timeout': '2',
+      'proxy-read-timeout': '120',
+      'proxy-send-timeout': '300',
+      'upstream-vhost': 'api.internal',
+      'backend-protocol': 'GRPCS',
+    }),
   )
   expect(output.events).toEqual([])
   expect(output.planes).toMatchObject([{ group: 'ingress-raftway', ports: [80, 443] }])
-  const golden = stringify(definitions, (key, value: unknown) => (key === 'certificate' || key === 'key' ? 'PEM' : value), { lineWidth: 0, aliasDuplicateObjects: false })
+  const golden = stringify(
+    definitions,
+    (key, value: unknown) => (key === 'certificate' || key === 'key' ? 'PEM' : value),
+    { lineWidth: 0, aliasDuplicateObjects: false },
+  )
   await expect(golden).toMatchFileSnapshot('typical.golden')
 })
 
@@ -138,7 +217,13 @@ test('an Ingress belongs to its class, its legacy class, or the default class', 
     ingress('legacy', ['x /'], legacy),
     ingress('foreign', ['x /'], legacy, { ingressClassName: 'nginx' }),
   )
-  expect(Object.fromEntries(output.statuses.values().map(({ object, status }) => [object.metadata.name, status.addressesOf]))).toEqual({
+  expect(
+    Object.fromEntries(
+      output.statuses
+        .values()
+        .map(({ object, status }) => [object.metadata.name, status.addressesOf]),
+    ),
+  ).toEqual({
     default: 'ingress-raftway',
     legacy: expect.stringMatching(/^ingress-in-house-\w+$/),
   })
@@ -147,15 +232,38 @@ test('an Ingress belongs to its class, its legacy class, or the default class', 
 describe('routing', () => {
   test('path types, ports, and a missing Service', async () => {
     const { check, events } = await serve(
-      ingress('one', ['x /foo/ Prefix a:web', 'x /foo Exact b', 'x /bar ImplementationSpecific c', 'x /gone Prefix gone', 'x /port Prefix a:81']),
+      ingress('one', [
+        'x /foo/ Prefix a:web',
+        'x /foo Exact b',
+        'x /bar ImplementationSpecific c',
+        'x /gone Prefix gone',
+        'x /port Prefix a:81',
+      ]),
     )
-    await check({ 'x/foo': 'b /foo', 'x/foo/1': 'a /foo/1', 'x/food': '404', 'x/bars': 'c /bars', 'x/gone': '503', 'x/port': '503', 'y/foo': '404' })
+    await check({
+      'x/foo': 'b /foo',
+      'x/foo/1': 'a /foo/1',
+      'x/food': '404',
+      'x/bars': 'c /bars',
+      'x/gone': '503',
+      'x/port': '503',
+      'y/foo': '404',
+    })
     expect(events).toEqual(['one BackendNotFound', 'one BackendNotFound'])
   })
 
   test('a wildcard matches one label, and a host does not continue with the paths of another', async () => {
-    const { check } = await serve(ingress('one', ['*.x.com /', 'own.x.com /own Prefix b', '- / Prefix c']))
-    await check({ 'a.x.com/': 'a /', 'A.X.com.:80/': 'a /', 'a.b.x.com/': 'c /', 'x.com/': 'c /', 'own.x.com/own': 'b /own', 'own.x.com/': '404' })
+    const { check } = await serve(
+      ingress('one', ['*.x.com /', 'own.x.com /own Prefix b', '- / Prefix c']),
+    )
+    await check({
+      'a.x.com/': 'a /',
+      'A.X.com.:80/': 'a /',
+      'a.b.x.com/': 'c /',
+      'x.com/': 'c /',
+      'own.x.com/own': 'b /own',
+      'own.x.com/': '404',
+    })
   })
 
   test('a default backend serves the hosts of its Ingress, or all hosts without rules', async () => {
@@ -164,11 +272,21 @@ describe('routing', () => {
       ingress('all', [], {}, { defaultBackend: backend('c') }),
       ingress('plain', ['y /a', '- /any']),
     )
-    await check({ 'x/a': 'a /a', 'x/': 'b /', 'y/': 'c /', 'y/any': 'c /any', 'z/': 'c /', 'z/any': 'a /any' })
+    await check({
+      'x/a': 'a /a',
+      'x/': 'b /',
+      'y/': 'c /',
+      'y/any': 'c /any',
+      'z/': 'c /',
+      'z/any': 'a /any',
+    })
   })
 
   test('the oldest Ingress keeps a path', async () => {
-    const { check, events } = await serve(ingress('old', ['x /a']), ingress('new@other', ['x /%61/ Prefix b', 'x /b Prefix b']))
+    const { check, events } = await serve(
+      ingress('old', ['x /a']),
+      ingress('new@other', ['x /%61/ Prefix b', 'x /b Prefix b']),
+    )
     await check({ 'x/a': 'a /a', 'x/b': 'b /b' })
     expect(events).toEqual(['new Conflict'])
   })
@@ -176,19 +294,30 @@ describe('routing', () => {
   test('expressions ignore case, and the longest path wins', async () => {
     const { check } = await serve(
       ingress('plain', ['x /', 'x /shop', 'x /api/v1/a-long-plain-path']),
-      ingress('rewrite', ['x /api(/|$)(.*) ImplementationSpecific b'], { 'rewrite-target': '/$2$3' }),
+      ingress('rewrite', ['x /api(/|$)(.*) ImplementationSpecific b'], {
+        'rewrite-target': '/$2$3',
+      }),
       ingress('regex', ['x /.*/admin ImplementationSpecific c'], { 'use-regex': 'true' }),
       ingress('whole', ['x /old'], { 'rewrite-target': '/new' }),
       ingress('away', ['x /docs/(.*)'], { 'rewrite-target': 'https://docs.example.com/v2/$1' }),
     )
     await check({
-      'x/API/v1?q=1': 'b /v1?q=1', 'x/api': 'b /', 'x/apis': 'a /apis', 'x/api/v1/a-long-plain-path': 'a /api/v1/a-long-plain-path',
-      'x/shop/admin/1': 'c /shop/admin/1', 'x/shop/1': 'a /shop/1', 'x/old/1': 'a /new', 'x/docs/a': '302 https://docs.example.com/v2/a',
+      'x/API/v1?q=1': 'b /v1?q=1',
+      'x/api': 'b /',
+      'x/apis': 'a /apis',
+      'x/api/v1/a-long-plain-path': 'a /api/v1/a-long-plain-path',
+      'x/shop/admin/1': 'c /shop/admin/1',
+      'x/shop/1': 'a /shop/1',
+      'x/old/1': 'a /new',
+      'x/docs/a': '302 https://docs.example.com/v2/a',
     })
   })
 
   test('an expression that RE2 lacks closes the start of its path', async () => {
-    const { check, events } = await serve(ingress('open', ['x /']), ingress('bad', ['x /admin/(?!login)'], { 'use-regex': 'true' }))
+    const { check, events } = await serve(
+      ingress('open', ['x /']),
+      ingress('bad', ['x /admin/(?!login)'], { 'use-regex': 'true' }),
+    )
     await check({ 'x/admin/users': '503', 'x/shop': 'a /shop' })
     expect(events).toEqual(['bad InvalidPath'])
   })
@@ -204,13 +333,25 @@ describe('annotations', () => {
       ingress('pending', ['pending /'], {}, { tls: [{ secretName: 'none', hosts: ['pending'] }] }),
       ingress('force', ['force /'], { 'force-ssl-redirect': 'true' }),
       ingress('root', ['root /'], { 'app-root': '/app' }),
-      ingress('moved', ['moved / Prefix gone'], { 'permanent-redirect': 'https://new.example$request_uri' }),
-      ingress('away', ['away /'], { 'temporal-redirect': 'https://new.example/', 'temporal-redirect-code': '307' }),
+      ingress('moved', ['moved / Prefix gone'], {
+        'permanent-redirect': 'https://new.example$request_uri',
+      }),
+      ingress('away', ['away /'], {
+        'temporal-redirect': 'https://new.example/',
+        'temporal-redirect-code': '307',
+      }),
     )
     await check({
-      'tls/a': '301 https://tls/a', 'tls/b': '301 https://tls/b', 'tls/.well-known/acme-challenge/t': 'a /.well-known/acme-challenge/t', 'off/': 'a /',
-      'pending/': '301 https://pending/', 'force/': '301 https://force/', 'root/': '302 /app', 'root/app': 'a /app',
-      'moved/a?b': '301 https://new.example/a?b', 'away/a': '307 https://new.example/',
+      'tls/a': '301 https://tls/a',
+      'tls/b': '301 https://tls/b',
+      'tls/.well-known/acme-challenge/t': 'a /.well-known/acme-challenge/t',
+      'off/': 'a /',
+      'pending/': '301 https://pending/',
+      'force/': '301 https://force/',
+      'root/': '302 /app',
+      'root/app': 'a /app',
+      'moved/a?b': '301 https://new.example/a?b',
+      'away/a': '307 https://new.example/',
     })
     expect(events).toEqual(['pending InvalidCertificate'])
   })
@@ -218,12 +359,22 @@ describe('annotations', () => {
   test('a host keeps the oldest certificate that covers it', async () => {
     const tls = (secretName: string) => ({ tls: [{ secretName, hosts: ['x'] }] })
     const { definitions, events } = translate(
-      ...(await Promise.all([tlsSecret('wrong', 'y'), tlsSecret('one', 'x'), tlsSecret('two', 'x')])),
+      ...(await Promise.all([
+        tlsSecret('wrong', 'y'),
+        tlsSecret('one', 'x'),
+        tlsSecret('two', 'x'),
+      ])),
       ingress('foreign@other', [], {}, tls('one')),
       ...['wrong', 'one', 'two'].map((name) => ingress(name, [], {}, tls(name))),
     )
-    expect(definitions.filter(({ kind }) => kind === 'Certificate')).toMatchObject([{ labels: { 'kubernetes/name': 'one' } }])
-    expect(events).toEqual(['foreign InvalidCertificate', 'wrong InvalidCertificate', 'two Conflict'])
+    expect(definitions.filter(({ kind }) => kind === 'Certificate')).toMatchObject([
+      { labels: { 'kubernetes/name': 'one' } },
+    ])
+    expect(events).toEqual([
+      'foreign InvalidCertificate',
+      'wrong InvalidCertificate',
+      'two Conflict',
+    ])
   })
 
   test('address ranges, body size, rate limit, CORS and affinity', async () => {
@@ -231,22 +382,47 @@ describe('annotations', () => {
       ingress('allowed', ['allowed /'], { 'whitelist-source-range': '10.0.0.0/8, 127.0.0.1' }),
       ingress('others', ['others /'], { 'allowlist-source-range': '10.0.0.0/8' }),
       ingress('denied', ['denied /'], { 'denylist-source-range': '127.0.0.0/8' }),
-      ingress('limit', ['limit /a', 'limit /b'], { 'limit-rpm': '1', 'limit-burst-multiplier': '2' }),
-      ingress('web', ['web /'], { 'proxy-body-size': '1k', affinity: 'cookie', 'session-cookie-name': 'pod', 'enable-cors': 'true', 'cors-allow-origin': 'https://*.x.com' }),
+      ingress('limit', ['limit /a', 'limit /b'], {
+        'limit-rpm': '1',
+        'limit-burst-multiplier': '2',
+      }),
+      ingress('web', ['web /'], {
+        'proxy-body-size': '1k',
+        affinity: 'cookie',
+        'session-cookie-name': 'pod',
+        'enable-cors': 'true',
+        'cors-allow-origin': 'https://*.x.com',
+      }),
     )
-    await check({ 'allowed/': 'a /', 'others/': '403', 'denied/': '403', 'limit/a': 'a /a', 'limit/b': 'a /b', 'limit/a/1': '429' })
-    expect([await get('web/', {}, 'x'.repeat(1_024)), await get('web/', {}, 'x'.repeat(1_025))]).toEqual(['a /', '413'])
+    await check({
+      'allowed/': 'a /',
+      'others/': '403',
+      'denied/': '403',
+      'limit/a': 'a /a',
+      'limit/b': 'a /b',
+      'limit/a/1': '429',
+    })
+    expect([
+      await get('web/', {}, 'x'.repeat(1_024)),
+      await get('web/', {}, 'x'.repeat(1_025)),
+    ]).toEqual(['a /', '413'])
     expect((await send('web/', { origin: 'https://a.x.com' })).headers).toMatchObject({
       'access-control-allow-origin': 'https://a.x.com',
       'access-control-allow-credentials': 'true',
       'set-cookie': [expect.stringMatching(/^pod=/)],
     })
-    expect((await send('web/', { origin: 'https://a.b.x.com' })).headers).not.toHaveProperty('access-control-allow-origin')
+    expect((await send('web/', { origin: 'https://a.b.x.com' })).headers).not.toHaveProperty(
+      'access-control-allow-origin',
+    )
   })
 
   test('auth-url decides, and auth-signin gets the original URL', async () => {
     const { get } = await serve(
-      ingress('one', ['x /'], { 'auth-url': `${pods[2]?.url}/auth`, 'auth-signin': 'https://$host/start', 'auth-response-headers': 'X-User' }),
+      ingress('one', ['x /'], {
+        'auth-url': `${pods[2]?.url}/auth`,
+        'auth-signin': 'https://$host/start',
+        'auth-response-headers': 'X-User',
+      }),
     )
     expect(await get('x/a?b=1')).toBe('302 https://x/start?rd=http:%2F%2Fx%2Fa%3Fb%3D1')
     expect(await get('x/a', { cookie: 'session=1', 'x-user': 'forged' })).toBe('a /a http://x/a')
@@ -257,23 +433,37 @@ describe('annotations', () => {
     const { check, events, get } = await serve(
       ingress('thief@other', ['x / Prefix c'], { canary: 'true', 'canary-weight': '100' }),
       ingress('none', ['x / Prefix b', 'closed / Prefix b'], canary),
-      ingress('all', ['y / Prefix b'], { ...canary, 'canary-weight': '100', 'canary-by-header-value': 'yes' }),
+      ingress('all', ['y / Prefix b'], {
+        ...canary,
+        'canary-weight': '100',
+        'canary-by-header-value': 'yes',
+      }),
       ingress('broken', ['z / Prefix gone'], { canary: 'true', 'canary-weight': '100' }),
       ingress('main', ['x /', 'y /', 'z /']),
       ingress('closed', ['closed /'], { 'allowlist-source-range': '10.0.0.1' }),
     )
     await check({ 'x/': 'a /', 'y/': 'b /', 'z/': 'a /' })
-    expect(await Promise.all([
-      get('x/', { 'x-c': 'always' }), get('x/', { cookie: 'c=always' }), get('x/', { 'x-c': 'never', cookie: 'c=always' }),
-      get('y/', { cookie: 'c=never' }), get('y/', { 'x-c': 'yes', cookie: 'c=never' }), get('closed/', { 'x-c': 'always' }),
-    ])).toEqual(['b /', 'b /', 'a /', 'a /', 'b /', '403'])
+    expect(
+      await Promise.all([
+        get('x/', { 'x-c': 'always' }),
+        get('x/', { cookie: 'c=always' }),
+        get('x/', { 'x-c': 'never', cookie: 'c=always' }),
+        get('y/', { cookie: 'c=never' }),
+        get('y/', { 'x-c': 'yes', cookie: 'c=never' }),
+        get('closed/', { 'x-c': 'always' }),
+      ]),
+    ).toEqual(['b /', 'b /', 'a /', 'a /', 'b /', '403'])
     expect(events).toEqual(['thief Conflict', 'broken BackendNotFound'])
   })
 
   test('RoutePlugins come from the same namespace', async () => {
     const deny = { 'raftway.dev/plugins': 'deny' }
     const { check } = await serve(
-      { kind: 'RoutePlugins', metadata: { name: 'deny', namespace: 'shop' }, spec: { plugins: { 'ip-deny': { networks: ['127.0.0.1'] } } } },
+      {
+        kind: 'RoutePlugins',
+        metadata: { name: 'deny', namespace: 'shop' },
+        spec: { plugins: { 'ip-deny': { networks: ['127.0.0.1'] } } },
+      },
       ingress('own', ['own /'], deny),
       ingress('foreign@other', ['foreign /'], deny),
       ingress('twice', ['twice /'], { ...deny, 'denylist-source-range': '10.0.0.1' }),
@@ -283,18 +473,41 @@ describe('annotations', () => {
 
   test('an annotation that is unsupported or invalid closes only its own paths, unless it is harmless', async () => {
     const closing: readonly Texts[] = [
-      ...['auth-type', 'auth-tls-secret', 'auth-signin', 'configuration-snippet', 'enable-modsecurity', 'satisfy', 'unknown'].map((name) => ({ [name]: 'x' })),
+      ...[
+        'auth-type',
+        'auth-tls-secret',
+        'auth-signin',
+        'configuration-snippet',
+        'enable-modsecurity',
+        'satisfy',
+        'unknown',
+      ].map((name) => ({ [name]: 'x' })),
       ...['', '10.0.0.0/33'].map((value) => ({ 'whitelist-source-range': value })),
       ...['', 'http://$http_x/auth', 'ftp://x'].map((value) => ({ 'auth-url': value })),
-      ...['rewrite-target', 'app-root', 'permanent-redirect', 'upstream-vhost'].map((name) => ({ [name]: '/{{secret.x}}' })),
+      ...['rewrite-target', 'app-root', 'permanent-redirect', 'upstream-vhost'].map((name) => ({
+        [name]: '/{{secret.x}}',
+      })),
       { 'auth-url': 'http://x', 'auth-signin': '/{{header.cookie}}' },
       { 'rewrite-target': '/{$5{header.x}$5}' },
-      { 'proxy-body-size': '1mb' }, { 'limit-rps': 'ten' }, { 'backend-protocol': 'FCGI' }, { 'force-ssl-redirect': 'yes' },
+      { 'proxy-body-size': '1mb' },
+      { 'limit-rps': 'ten' },
+      { 'backend-protocol': 'FCGI' },
+      { 'force-ssl-redirect': 'yes' },
     ]
     const harmless = [{ 'proxy-buffering': 'on' }, { 'proxy-read-timeout': '60s' }]
     const all = [...closing, ...harmless]
-    const { check, events } = await serve(ingress('open', ['x /']), ...all.map((each, at) => ingress(`i${at}`, [`x /p${at}/`], each)))
-    await check({ 'x/': 'a /', ...Object.fromEntries(all.map((_, at) => [`x/p${at}`, at < closing.length ? '503' : `a /p${at}`])) })
-    expect(events.map((event) => event.split(' ')[0]).sort()).toEqual(all.map((_, at) => `i${at}`).sort())
+    const { check, events } = await serve(
+      ingress('open', ['x /']),
+      ...all.map((each, at) => ingress(`i${at}`, [`x /p${at}/`], each)),
+    )
+    await check({
+      'x/': 'a /',
+      ...Object.fromEntries(
+        all.map((_, at) => [`x/p${at}`, at < closing.length ? '503' : `a /p${at}`]),
+      ),
+    })
+    expect(events.map((event) => event.split(' ')[0]).sort()).toEqual(
+      all.map((_, at) => `i${at}`).sort(),
+    )
   })
 })

@@ -99,8 +99,7 @@ export const EXPORT_COMMANDS = [
       ...SELECTION_OPTIONS,
       all: {
         type: 'boolean',
-        describe:
-          `include definitions with the label ${MANAGED_BY_LABEL}, and Tokens and Revocations; applying those elsewhere grants the same access there`,
+        describe: `include definitions with the label ${MANAGED_BY_LABEL}, and Tokens and Revocations; applying those elsewhere grants the same access there`,
       },
       ...CONTROL_OPTION,
       output: {

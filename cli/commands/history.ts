@@ -152,7 +152,9 @@ export const REVERT_COMMANDS = [
         if (answer.kept.length > 0)
           terminal.say(`changes of access are not reverted: ${printable(someOf(answer.kept))}`)
         if (answer.managed !== undefined)
-          terminal.say(`managed by another program, and not reverted: ${printable(someOf(answer.managed))}`)
+          terminal.say(
+            `managed by another program, and not reverted: ${printable(someOf(answer.managed))}`,
+          )
         if (answer.unchanged) terminal.say(`nothing to undo in revision ${revision}`)
         else if (isDry) terminal.say('dry run: nothing was changed')
         else terminal.say(`reverted revision ${revision}, in revision ${answer.revision}`)

@@ -42,22 +42,25 @@ export function Secrets() {
   const action: Column<Secret> = {
     id: 'actions',
     title: 'Actions',
-    cell: (secret) => hasManager(secret) ? <span class="muted">Managed by {managedBy(secret)?.manager}</span> : (
-      <>
-        {secret.spec.from === undefined ? (
-          <button type="button" class="plain" onClick={() => setAsked({ what: 'write', secret })}>
-            Replace
+    cell: (secret) =>
+      hasManager(secret) ? (
+        <span class="muted">Managed by {managedBy(secret)?.manager}</span>
+      ) : (
+        <>
+          {secret.spec.from === undefined ? (
+            <button type="button" class="plain" onClick={() => setAsked({ what: 'write', secret })}>
+              Replace
+            </button>
+          ) : null}
+          <button
+            type="button"
+            class="plain danger"
+            onClick={() => setAsked({ what: 'delete', name: secret.name })}
+          >
+            Delete
           </button>
-        ) : null}
-        <button
-          type="button"
-          class="plain danger"
-          onClick={() => setAsked({ what: 'delete', name: secret.name })}
-        >
-          Delete
-        </button>
-      </>
-    ),
+        </>
+      ),
   }
   return (
     <>

@@ -31,7 +31,8 @@ const PARTS = { '': 'Overview', edit: 'Edit' }
 /** Everything about one Consumer. */
 export function ConsumerView({ name, part }: { readonly name: string; readonly part: string }) {
   const mayWrite = useMay('write')
-  const actions = (consumer: StoredConsumer) => (mayWrite && !hasManager(consumer) ? <Actions consumer={consumer} /> : null)
+  const actions = (consumer: StoredConsumer) =>
+    mayWrite && !hasManager(consumer) ? <Actions consumer={consumer} /> : null
   return (
     <DefinitionView kind="Consumer" parts={PARTS} {...{ name, part, actions }}>
       {(consumer) => <Overview consumer={consumer} />}

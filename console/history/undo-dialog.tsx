@@ -39,7 +39,10 @@ const TEXTS = {
   },
 } as const
 
-type Preview = WrittenMany & { readonly kept?: readonly string[]; readonly managed?: readonly string[] }
+type Preview = WrittenMany & {
+  readonly kept?: readonly string[]
+  readonly managed?: readonly string[]
+}
 
 /** Shows what a rollback or a revert would change, carries it out, and waits until the gateways serve it. */
 export function UndoDialog({ type, revision, current, onClose }: UndoProps) {
@@ -105,7 +108,9 @@ function Changes({ undo: { type, revision }, current, preview }: ChangesProps) {
         <Notice type="warning">Changes of access are not reverted: {kept.join(', ')}.</Notice>
       )}
       {managed === undefined ? null : (
-        <Notice type="warning">Managed by another program, and not reverted: {managed.join(', ')}.</Notice>
+        <Notice type="warning">
+          Managed by another program, and not reverted: {managed.join(', ')}.
+        </Notice>
       )}
       <DifferenceList {...range} only={only} empty={TEXTS[type].empty} />
     </>

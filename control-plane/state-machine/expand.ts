@@ -92,7 +92,9 @@ export function* expandAction(
       const definitions = restored.map((each) =>
         managerOf(each) === null ? each : asStored(config, each),
       )
-      const skipped = new Set(then.filter(hasManager).map(({ kind, name }) => definitionKey(kind, name)))
+      const skipped = new Set(
+        then.filter(hasManager).map(({ kind, name }) => definitionKey(kind, name)),
+      )
       const operations = (yield* difference(config, definitions)).filter((operation) => {
         const { kind, name } = subject(operation)
         return !skipped.has(definitionKey(kind, name)) && !hasManager(config.get(kind, name))

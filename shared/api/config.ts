@@ -151,7 +151,9 @@ const revertedSchema = writtenManySchema.extend({
   managed: z
     .array(z.string())
     .optional()
-    .describe('Definitions that were skipped because they have the label `raftway.dev/managed-by`. Omitted: none.'),
+    .describe(
+      'Definitions that were skipped because they have the label `raftway.dev/managed-by`. Omitted: none.',
+    ),
 })
 
 /** One line of a watch. Gateways receive additional line types. */

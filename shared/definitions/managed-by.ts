@@ -18,7 +18,9 @@ export function managedBy({
 }: Labelled): { readonly manager: string; readonly source: string | null } | null {
   const manager = labels[MANAGED_BY_LABEL]
   if (manager === undefined) return null
-  const [kind, namespace, name] = ['kind', 'namespace', 'name'].map((key) => labels[`${manager}/${key}`])
+  const [kind, namespace, name] = ['kind', 'namespace', 'name'].map(
+    (key) => labels[`${manager}/${key}`],
+  )
   if (kind === undefined || name === undefined) return { manager, source: null }
   return { manager, source: `${kind} ${namespace === undefined ? '' : `${namespace}/`}${name}` }
 }

@@ -50,8 +50,16 @@ test('pruning and replacing the config keep it, and export omits it', async () =
 
 test.each(['', ' --access'])('rollback%s does not create, change or delete it', async (option) => {
   const names = ['changed', 'deleted', 'released']
-  const first = await apply(...names.map((name) => api(name, 1, MANAGED)), api('own', 1), api('taken', 1))
-  await apply(...['changed', 'added', 'taken'].map((name) => api(name, 2, MANAGED)), api('own', 2), api('released', 2))
+  const first = await apply(
+    ...names.map((name) => api(name, 1, MANAGED)),
+    api('own', 1),
+    api('taken', 1),
+  )
+  await apply(
+    ...['changed', 'added', 'taken'].map((name) => api(name, 2, MANAGED)),
+    api('own', 2),
+    api('released', 2),
+  )
   await run('delete api deleted')
   await run(`rollback ${first}${option}`)
   expect(await paths()).toEqual(['added-2', 'changed-2', 'own-1', 'released-2', 'taken-2'])
@@ -78,7 +86,10 @@ test.each([{ scope: { labels: { team: 'a' } } }, { groups: ['default'] }])(
       await call('DELETE /v1/apis/managed', undefined, token),
     ]
     for (const reply of refused)
-      expect(reply).toMatchObject({ status: 403, text: expect.stringContaining('raftway.dev/managed-by') })
+      expect(reply).toMatchObject({
+        status: 403,
+        text: expect.stringContaining('raftway.dev/managed-by'),
+      })
     await put(api('own', 1))
     expect(await paths()).toEqual(['managed-1', 'own-1'])
   },

@@ -20,7 +20,9 @@ import { Load, Process, until } from './processes.ts'
 
 const RESOURCES = resourcesOf('raftway.yaml')
 const SET = RESOURCES.find(({ kind }) => kind === 'StatefulSet')
-const GATEWAYS = RESOURCES.find(({ kind, metadata }) => kind === 'Deployment' && metadata.name === 'raftway-gateway')
+const GATEWAYS = RESOURCES.find(
+  ({ kind, metadata }) => kind === 'Deployment' && metadata.name === 'raftway-gateway',
+)
 const STOP_DELAY_MS = 2_000
 /** How long the Service sends requests to a pod that is not ready any more. */
 const NOTICE_MS = 500
@@ -190,7 +192,9 @@ async function runSetup(
       return [201, {}]
     }
     const value = secrets.get(line.replace('GET /api/v1/namespaces/raftway/secrets/', ''))
-    return value === undefined ? [404, {}] : [200, { data: { token: btoa(value), key: btoa(value) } }]
+    return value === undefined
+      ? [404, {}]
+      : [200, { data: { token: btoa(value), key: btoa(value) } }]
   })
   const text = (await readFile(join(FOLDER, 'chart/files/setup.js'), 'utf8'))
     .replace('/var/run/secrets/kubernetes.io/serviceaccount', dir)

@@ -45,7 +45,10 @@ export const planRevert: Planner<typeof CONFIG.revert> = async ({ api, request }
       ),
     answer(written) {
       const response = manyWritten(written)
-      return { ...response, body: { ...response.body, kept, ...(managed.length > 0 && { managed }) } }
+      return {
+        ...response,
+        body: { ...response.body, kept, ...(managed.length > 0 && { managed }) },
+      }
     },
   }
 }

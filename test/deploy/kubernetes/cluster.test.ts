@@ -8,7 +8,14 @@ import { afterAll, beforeAll, beforeEach, describe, expect, onTestFinished, test
 import { blocksOf } from '../../pages.ts'
 import { sharedServer } from '../../servers/shared-server.ts'
 import { needs } from '../../skips/needs.ts'
-import { IMAGE, importImage, installChart, kubernetesOf, SHOW_PODS, type Kubernetes } from './installation.ts'
+import {
+  IMAGE,
+  importImage,
+  installChart,
+  kubernetesOf,
+  SHOW_PODS,
+  type Kubernetes,
+} from './installation.ts'
 import { FOLDER } from './manifests.ts'
 
 const NODES = '-l app.kubernetes.io/component=node'

@@ -17,7 +17,12 @@ const VERSIONS = ['1.33', '1.35', '1.37']
 
 /** Renders the chart as the release `edge`, with arguments of `--set`. */
 function render(...values: readonly string[]): string {
-  const args = ['template', 'edge', join(FOLDER, 'chart'), ...values.flatMap((each) => ['--set', each])]
+  const args = [
+    'template',
+    'edge',
+    join(FOLDER, 'chart'),
+    ...values.flatMap((each) => ['--set', each]),
+  ]
   return execFileSync(pathOf('helm'), args, { encoding: 'utf8', stdio: 'pipe' })
 }
 
@@ -69,19 +74,24 @@ test('only nodes get the seal key', () => {
   expect(withKey[0]?.env).toContainEqual({ name: 'RAFTWAY_SEAL_KEY', valueFrom })
 })
 
-test.each(['raftway-gateway', 'from-template'])('the termination grace period of %s is longer than the shutdown of its gateway', (name) => {
-  const gateway = resourcesOf('raftway.yaml').find(({ kind, metadata }) => kind === 'Deployment' && metadata.name === name)
-  const option = (flag: string): number =>
-    Number.parseInt(
-      argumentsOf(gateway, {})
-        .find((word) => word.startsWith(flag))
-        ?.split('=')[1] ?? '',
-      10,
+test.each(['raftway-gateway', 'from-template'])(
+  'the termination grace period of %s is longer than the shutdown of its gateway',
+  (name) => {
+    const gateway = resourcesOf('raftway.yaml').find(
+      ({ kind, metadata }) => kind === 'Deployment' && metadata.name === name,
     )
-  const ownMs = 1_000 * option('--stop-delay') + option('--drain-ms')
-  const pod = gateway?.spec?.template?.spec
-  expect(1_000 * (pod?.terminationGracePeriodSeconds ?? 0)).toBeGreaterThan(ownMs)
-})
+    const option = (flag: string): number =>
+      Number.parseInt(
+        argumentsOf(gateway, {})
+          .find((word) => word.startsWith(flag))
+          ?.split('=')[1] ?? '',
+        10,
+      )
+    const ownMs = 1_000 * option('--stop-delay') + option('--drain-ms')
+    const pod = gateway?.spec?.template?.spec
+    expect(1_000 * (pod?.terminationGracePeriodSeconds ?? 0)).toBeGreaterThan(ownMs)
+  },
+)
 
 test(
   'the plain YAML matches the rendered chart (deploy/kubernetes/render.sh)',
@@ -100,7 +110,9 @@ test(
 
 test('the number of nodes is in no pod template, so scaling restarts no pod', needs('helm'), () => {
   const templatesOf = (replicas: number): unknown[] =>
-    parseResources(render(`nodes.replicas=${replicas}`)).flatMap(({ kind, spec }) => (kind === 'Job' ? [] : (spec?.template ?? [])))
+    parseResources(render(`nodes.replicas=${replicas}`)).flatMap(({ kind, spec }) =>
+      kind === 'Job' ? [] : (spec?.template ?? []),
+    )
   const templates = templatesOf(3)
   expect(templates).toHaveLength(4)
   for (const replicas of [0, 1, 5]) expect(templatesOf(replicas)).toEqual(templates)
@@ -122,7 +134,8 @@ test('the chart is valid with every value overridden', needs('helm'), () => {
       (each) => `${each}.nodeSelector.pool=edge,${each}.tolerations[0].key=edge`,
     ),
     ...['gateways', 'controller.gateways'].map(
-      (each) => `${each}.autoscaling.enabled=true,${each}.externalTrafficPolicy=Local,${each}.serviceAnnotations.a=b`,
+      (each) =>
+        `${each}.autoscaling.enabled=true,${each}.externalTrafficPolicy=Local,${each}.serviceAnnotations.a=b`,
     ),
     'serviceMonitor=true,networkPolicy=false',
   ]
@@ -145,11 +158,15 @@ test('the chart is valid with every value overridden', needs('helm'), () => {
       tolerations: [{ key: 'edge' }],
       volumes: expect.arrayContaining([{ name: 'v' }]),
       containers: [
-        { env: expect.arrayContaining([{ name: 'A' }]), volumeMounts: expect.arrayContaining([{ name: 'v' }]) },
+        {
+          env: expect.arrayContaining([{ name: 'A' }]),
+          volumeMounts: expect.arrayContaining([{ name: 'v' }]),
+        },
       ],
     })
   for (const name of ['edge-gateway', 'from-template']) {
-    const find = (kind: string) => resources.find((each) => each.kind === kind && each.metadata.name === name)
+    const find = (kind: string) =>
+      resources.find((each) => each.kind === kind && each.metadata.name === name)
     expect(find('Deployment')).not.toHaveProperty('spec.replicas')
     expect(find('HorizontalPodAutoscaler')).toMatchObject({ spec: { minReplicas: 2 } })
     expect(find('Service')).toMatchObject({
@@ -159,18 +176,31 @@ test('the chart is valid with every value overridden', needs('helm'), () => {
   }
 })
 
-test('an unknown value is rejected, and disabled components leave nothing behind', needs('helm'), () => {
-  expect(() => render('gateways.replica=3')).toThrow('replica')
-  const kinds = parseResources(render('gateways.enabled=false,controller.enabled=false')).map(({ kind }) => kind)
-  expect(kinds.filter((kind) => /Deployment|Cluster|Class|Custom/.test(kind))).toEqual([])
-})
+test(
+  'an unknown value is rejected, and disabled components leave nothing behind',
+  needs('helm'),
+  () => {
+    expect(() => render('gateways.replica=3')).toThrow('replica')
+    const kinds = parseResources(render('gateways.enabled=false,controller.enabled=false')).map(
+      ({ kind }) => kind,
+    )
+    expect(kinds.filter((kind) => /Deployment|Cluster|Class|Custom/.test(kind))).toEqual([])
+  },
+)
 
 test.each([
   ['raftway-gateway', 8080, 8082],
   ['raftway-managed-gateway', 18_999, 19_002],
 ])('the network policy %s opens the status port only to admin pods', (name, below, above) => {
-  const policy = resourcesOf('raftway.yaml').find(({ kind, metadata }) => kind === 'NetworkPolicy' && metadata.name === name)
+  const policy = resourcesOf('raftway.yaml').find(
+    ({ kind, metadata }) => kind === 'NetworkPolicy' && metadata.name === name,
+  )
   const from = [{ podSelector: { matchLabels: { 'raftway.dev/admin': 'true' } } }]
-  const ports = [{ port: 1, endPort: below }, { port: above, endPort: 65_535 }]
-  expect(policy).toMatchObject({ spec: { ingress: [{ ports }, { from, ports: [{ port: 'status' }] }] } })
+  const ports = [
+    { port: 1, endPort: below },
+    { port: above, endPort: 65_535 },
+  ]
+  expect(policy).toMatchObject({
+    spec: { ingress: [{ ports }, { from, ports: [{ port: 'status' }] }] },
+  })
 })

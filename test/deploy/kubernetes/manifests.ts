@@ -38,7 +38,9 @@ export function resourcesOf(file: (typeof FILES)[number]): readonly Resource[] {
 
 /** Like `resourcesOf`, for rendered text. In the template, the name is `from-template`. */
 export function parseResources(text: string): readonly Resource[] {
-  const resources = parseAllDocuments(text).flatMap((each) => (each.toJS() as Resource | null) ?? [])
+  const resources = parseAllDocuments(text).flatMap(
+    (each) => (each.toJS() as Resource | null) ?? [],
+  )
   const templates = resources.flatMap(({ data }) => data?.['gateway.yaml'] ?? [])
   const filled = templates.map((each) => each.replaceAll(/__NAME__|__GROUP__/g, 'from-template'))
   return [...resources, ...filled.flatMap(parseResources)]

@@ -9,6 +9,7 @@ import { describeError } from '../../../shared/errors.ts'
 import type { KubernetesClient } from '../../../shared/kubernetes/client.ts'
 import { Informer, type KubeObject } from '../../../shared/kubernetes/informer.ts'
 import type { Logger } from '../../../shared/logger.ts'
+import { translateIngresses } from '../ingress/ingresses.ts'
 import { pathOf, RESOURCES, type DataObject, type Objects } from '../objects.ts'
 import { translateGateways } from '../translate/gateways.ts'
 import { Output } from '../translate/output.ts'
@@ -39,6 +40,7 @@ export type ControllerOptions = {
 export function translate(objects: Objects): Output {
   const output = new Output()
   translateGateways(objects, output)
+  translateIngresses(objects, output)
   return output
 }
 

@@ -19,6 +19,7 @@ const SLOW_GROUPS = {
   machines: ['test/processes/{drill,kubernetes}.test.ts', 'test/deploy/compose.test.ts'],
   packages: [
     'test/deploy/{kubernetes/cluster,packages/packages}.test.ts',
+    'test/extensions/kubernetes/guide.test.ts',
     'test/processes/{fresh-clone,package}.test.ts',
   ],
   /** Long scenarios with several processes. `npm test` keeps the shorter ones, including a failover under load. */

@@ -19,7 +19,7 @@ test('every definition in the pages is valid, and so is every fragment of an API
   // Definitions may reference OpenAPI documents as files.
   // Others are the file of --secret-stores, or values of the chart.
   const given = values.filter(
-    (value) => !['openapi', 'allow', 'nodes'].some((member) => member in value),
+    (value) => !['openapi', 'allow', 'nodes', 'apiVersion'].some((member) => member in value),
   )
   const issues = given.flatMap((value) => {
     const part = { routes: [{ path: '/' }], upstream: 'pets', ...value }
@@ -43,7 +43,7 @@ const ROOT = join(import.meta.dirname, '..')
  * Marks of shell blocks that a test runs: `guides.test.ts` and, for README, `dev.test.ts`, `drill.test.ts` on the box with this name,
  * or `packages.test.ts` on a fresh machine.
  */
-const TYPED = /^(dev|admin|n[1-4]|gw|spare|machine|authority)$/
+const TYPED = /^(dev|admin|n[1-4]|gw|spare|machine|authority|kubernetes)$/
 
 test('every shell block in the pages is run by a test, or says why not', () => {
   const blocks = PAGES.flatMap((page) => blocksOf(page)).filter(({ language }) => language === 'sh')

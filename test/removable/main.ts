@@ -12,6 +12,7 @@ const PARTS = [
   'extensions/acme',
   'extensions/analytics',
   'extensions/importers',
+  'extensions/kubernetes',
   'extensions/secrets',
 ]
 

@@ -15,7 +15,7 @@ import { Command, LAUNCHER, paste, ROOT } from './command.ts'
 /** Ports of the second gateway, of Streams, and of targets that the guides start. */
 const FURTHER_PORTS = [
   8090, 8091, 8100, 8101, 8102, 8110, 8111, 8120, 8121, 8130, 8131, 8140, 8141, 7443, 9101, 9102,
-  9443,
+  9443, 7080,
 ]
 
 /** Matches blocks that run until Ctrl-C. */

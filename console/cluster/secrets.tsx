@@ -11,6 +11,7 @@ import type { SecretStatus } from '../../shared/api/certificates.ts'
 import { Renewal } from '../definitions/certificates-page.tsx'
 import { call, useApi } from '../shell/api.ts'
 import { useMay } from '../shell/session.tsx'
+import { hasManager, managedBy } from '../../shared/definitions/managed-by.ts'
 
 type Secret = DefinitionResponse<SecretSpec>
 
@@ -41,22 +42,25 @@ export function Secrets() {
   const action: Column<Secret> = {
     id: 'actions',
     title: 'Actions',
-    cell: (secret) => (
-      <>
-        {secret.spec.from === undefined ? (
-          <button type="button" class="plain" onClick={() => setAsked({ what: 'write', secret })}>
-            Replace
+    cell: (secret) =>
+      hasManager(secret) ? (
+        <span class="muted">Managed by {managedBy(secret)?.manager}</span>
+      ) : (
+        <>
+          {secret.spec.from === undefined ? (
+            <button type="button" class="plain" onClick={() => setAsked({ what: 'write', secret })}>
+              Replace
+            </button>
+          ) : null}
+          <button
+            type="button"
+            class="plain danger"
+            onClick={() => setAsked({ what: 'delete', name: secret.name })}
+          >
+            Delete
           </button>
-        ) : null}
-        <button
-          type="button"
-          class="plain danger"
-          onClick={() => setAsked({ what: 'delete', name: secret.name })}
-        >
-          Delete
-        </button>
-      </>
-    ),
+        </>
+      ),
   }
   return (
     <>

@@ -134,7 +134,12 @@ function makeWorker(host: Host, optional: Optional) {
   const secrets = new Secrets(sealKeys)
   const connections = new Connections(deadlines, guard, secrets)
   const random = new Random(randomInt(2 ** 32))
-  const upstreams = liveUpstreams(connections, { guard, secrets }, random, warn)
+  const upstreams = liveUpstreams(
+    connections,
+    { guard, secrets, kubeconfig: settings.kubeconfig },
+    random,
+    warn,
+  )
   const current = new CurrentTable()
   const adopter = new TableAdopter(current, upstreams)
   const consumers = new Consumers(start.consumerStore)
@@ -455,12 +460,13 @@ function after(ms: number, run: () => void): () => void {
 
 function liveUpstreams(
   connections: Connections,
-  { guard, secrets }: { readonly guard: TargetGuard; readonly secrets: Secrets },
+  { guard, secrets, kubeconfig }: { readonly guard: TargetGuard; readonly secrets: Secrets; readonly kubeconfig: string | null },
   random: Random,
   warn: SupervisorCalls['warn'],
 ): LiveUpstreams {
   const watchTargets = activeChecks({ probe: targetProbe(guard, secrets), now, random })
-  const discover: Discover = (options, onChange) => new Discovery(options, { guard, now, onChange })
+  const discover: Discover = (options, onChange) =>
+    new Discovery(options, { guard, kubeconfig, now, onChange })
   return new LiveUpstreams(connections, {
     random,
     now,

@@ -1,5 +1,5 @@
 // No schemas here, so that gateways can load this file.
-import { createInterface } from 'node:readline'
+import type { Readable } from 'node:stream'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { backoffMs, withJitter } from '../backoff.ts'
 import { hasStatus, KubernetesError, type KubernetesClient } from './client.ts'
@@ -113,6 +113,7 @@ export class Informer<T extends KubeObject> {
       })
       const { items, metadata } = await this.#client.call<Page<T>>('GET', path, {
         signal: this.#stop.signal,
+        isFresh: true,
       })
       for (const item of items ?? []) found.set(keyOf(item), item)
       next = metadata.continue ?? ''
@@ -137,17 +138,23 @@ export class Informer<T extends KubeObject> {
   async #watch(from: string): Promise<string> {
     const { watchSeconds = WATCH_SECONDS } = this.#options
     // A quiet collection may get no bookmarks, so only the missing end shows that a connection is dead.
-    const signal = AbortSignal.any([this.#stop.signal, AbortSignal.timeout(1_250 * watchSeconds)])
+    const silence = new AbortController()
+    const timer = setTimeout(
+      () => silence.abort(new Error(`watch ${this.#options.path}: the connection is silent`)),
+      1_250 * watchSeconds,
+    )
+    const signal = AbortSignal.any([this.#stop.signal, silence.signal])
     const query = {
       watch: 'true',
       resourceVersion: from,
       allowWatchBookmarks: 'true',
       timeoutSeconds: String(watchSeconds),
     }
-    const body = await this.#client.open('GET', this.#pathWith(query), { signal })
+    let body: Readable | undefined
     let version = from
     try {
-      for await (const line of createInterface({ input: body })) {
+      body = await this.#client.open('GET', this.#pathWith(query), { signal, isFresh: true })
+      for await (const line of linesOf(body)) {
         const { type, object } = JSON.parse(line) as WatchEvent<T> // The API server has validated it.
         if (type === 'ERROR')
           throw new KubernetesError(
@@ -158,7 +165,8 @@ export class Informer<T extends KubeObject> {
         if (type !== 'BOOKMARK') this.#set(keyOf(object), type === 'DELETED' ? undefined : object)
       }
     } finally {
-      body.on('error', () => {}).destroy()
+      clearTimeout(timer)
+      body?.on('error', () => {}).destroy()
     }
     signal.throwIfAborted()
     return version
@@ -175,5 +183,17 @@ export class Informer<T extends KubeObject> {
 
   #pathWith(query: Readonly<Record<string, string>>): string {
     return `${this.#options.path}?${new URLSearchParams({ ...this.#options.query, ...query })}`
+  }
+}
+
+/** Not `readline`: it emits the error of a destroyed input again, when nothing listens any more. */
+async function* linesOf(body: AsyncIterable<Uint8Array>): AsyncGenerator<string> {
+  const decoder = new TextDecoder()
+  let rest = ''
+  for await (const piece of body) {
+    const lines = decoder.decode(piece, { stream: true }).split('\n')
+    lines[0] = rest + (lines[0] ?? '')
+    rest = lines.pop() ?? ''
+    yield* lines
   }
 }

@@ -12,7 +12,7 @@ const CI = [
   ['actionlint', 'docker-compose', 'h2spec', 'helm', 'kubernetes-validate', 'mcp-go'],
   ['old-node', 'openapi-python-client', 'python-sdks', 'redis-server'],
   // Servers.
-  ['clickhouse-engine', 'kafka', 'opensearch', 'postgres', 's3', 'syslog'],
+  ['clickhouse-engine', 'kafka', 'kubernetes', 'opensearch', 'postgres', 's3', 'syslog'],
 ].flat()
 
 /** The programs of docs/guides/recipes.md. */
@@ -24,6 +24,7 @@ export const PROFILES: Readonly<Record<string, readonly string[]>> = {
   full: [
     ...CI,
     'caddy',
+    'gateway-api-conformance',
     'grpc-interop',
     'kubernetes-node',
     'llama',

@@ -123,20 +123,21 @@ export class ListenerPorts {
   }
 
   #open(definition: ListenerDefinition, isShared: boolean): void {
-    const { createListener, host, onSettled } = this.#dependencies
+    const { createListener, host } = this.#dependencies
     const { port, protocol } = definition.spec
     const held = { listener: createListener(protocol), definition, isOpen: false }
     this.#ports.set(port, held)
     queueOnPort(port, () => held.listener.listen({ host, port, isShared })).then(
-      () => {
-        if (this.#ports.get(port) !== held) return
-        held.isOpen = true
-        this.#failures.delete(port)
-        this.#reconcile()
-        onSettled()
-      },
+      () => this.#ports.get(port) === held && this.#onOpened(port, held),
       (error: unknown) => this.#ports.get(port) === held && this.#onFailed(port, error),
     )
+  }
+
+  #onOpened(port: number, held: Port): void {
+    held.isOpen = true
+    this.#failures.delete(port)
+    this.#reconcile()
+    this.#dependencies.onSettled()
   }
 
   #onFailed(port: number, error: unknown): void {

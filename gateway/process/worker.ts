@@ -460,7 +460,11 @@ function after(ms: number, run: () => void): () => void {
 
 function liveUpstreams(
   connections: Connections,
-  { guard, secrets, kubeconfig }: { readonly guard: TargetGuard; readonly secrets: Secrets; readonly kubeconfig: string | null },
+  {
+    guard,
+    secrets,
+    kubeconfig,
+  }: { readonly guard: TargetGuard; readonly secrets: Secrets; readonly kubeconfig: string | null },
   random: Random,
   warn: SupervisorCalls['warn'],
 ): LiveUpstreams {

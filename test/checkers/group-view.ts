@@ -81,7 +81,8 @@ function put(view: Map<string, string>, definition: Definition): void {
 function isServedBy({ kind, spec }: Definition, group: string): boolean {
   if (kind === 'Sink') return spec.only?.apis === undefined && spec.only?.labels === undefined
   if (kind === 'Webhook') return spec.apis === undefined && spec.events.includes('auth-failed')
-  if (kind !== 'Api' && kind !== 'Listener' && kind !== 'Stream' && kind !== 'Certificate') return kind === 'Defaults'
+  if (kind !== 'Api' && kind !== 'Listener' && kind !== 'Stream' && kind !== 'Certificate')
+    return kind === 'Defaults'
   const groups = spec.groups ?? ('internal' in spec ? [] : ['default'])
   return groups.includes(group) || groups.includes('*')
 }

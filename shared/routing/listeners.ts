@@ -1,7 +1,7 @@
 import type { Definition } from '../definitions/kinds.ts'
 import { shareGroup } from '../groups.ts'
 import { ISSUES_MAX } from '../limits.ts'
-import type { RoutingTable } from './compile/draft.ts'
+import type { CompiledStream } from './streams.ts'
 import type { CompileIssue } from './types.ts'
 
 export type ListenerDefinition = Extract<Definition, { kind: 'Listener' }>
@@ -11,7 +11,13 @@ export type ListenerDefinition = Extract<Definition, { kind: 'Listener' }>
  * Stream.
  */
 export function portConflicts(
-  { listeners, streams }: RoutingTable,
+  {
+    listeners,
+    streams,
+  }: {
+    readonly listeners: ReadonlyMap<string, ListenerDefinition>
+    readonly streams: ReadonlyMap<string, CompiledStream>
+  },
   isWritten: (kind: 'Listener' | 'Stream', name: string) => boolean,
 ): readonly CompileIssue[] {
   if (listeners.size === 0) return []

@@ -4,7 +4,7 @@ import type { Definition, DefinitionInput } from '../kinds.ts'
 import { destinationsOf } from '../sinks/destinations.ts'
 import type { NamedSecret } from '../../plugins/manifest.ts'
 import { RULES, withRules } from '../../plugins/manifests.ts'
-import { placesOf, placesOfStream } from '../../routing/compile/upstream-locations.ts'
+import { placesOf, placesOfStream } from '../upstreams/upstream-locations.ts'
 
 // No schemas here, so that gateways can load this file.
 

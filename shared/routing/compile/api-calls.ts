@@ -5,7 +5,7 @@ import { suggest } from '../../text/suggest.ts'
 import { valuesOf } from '../hash-map.ts'
 import type { CompileIssue, RoutingChange } from '../types.ts'
 import { apiOf, callersOf, type RoutingTable } from './draft.ts'
-import { placesOf } from './upstream-locations.ts'
+import { placesOf } from '../../definitions/upstreams/upstream-locations.ts'
 
 type Changes = ReadonlyMap<string, RoutingChange>
 

@@ -11,7 +11,7 @@ import {
 import type { CompileIssue, RoutingChange } from '../types.ts'
 import { suggest } from '../../text/suggest.ts'
 import { valuesOf } from '../hash-map.ts'
-import { placesOfStream } from './upstream-locations.ts'
+import { placesOfStream } from '../../definitions/upstreams/upstream-locations.ts'
 
 type StreamsByPort = ReadonlyMap<number, readonly CompiledStream[]>
 

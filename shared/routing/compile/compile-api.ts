@@ -11,7 +11,7 @@ import type { CompiledUpstream, CompileIssue, OwnPlugins, Report } from '../type
 import { ANY_HOST, internalHost, parseHost, type HostPattern } from '../match/hosts.ts'
 import { sizeOfRegex, sizeOfRegexesIn } from './regex-size.ts'
 import type { RouteEntry } from '../match/route-entry.ts'
-import { keyAt, placesOf } from './upstream-locations.ts'
+import { keyAt, placesOf } from '../../definitions/upstreams/upstream-locations.ts'
 import { sameJson } from '../same-json.ts'
 import { NOT_FOR_APIS, tcpTargetAt } from './tcp-targets.ts'
 

@@ -11,7 +11,7 @@ import { conditionMark } from '../../definitions/route-name.ts'
 import { compileRegex } from './regex.ts'
 import { asTargetText, withoutTrailingSlash } from './rewrite.ts'
 import { parseTemplate } from './template.ts'
-import { keyAt, placesOf } from './upstream-locations.ts'
+import { keyAt, placesOf } from '../../definitions/upstreams/upstream-locations.ts'
 
 /** Distinct settings that routes of an API share in memory. */
 const SHARED_TRAITS_MAX = 256

@@ -9,7 +9,7 @@ import { placesOfCalls } from '../compile/api-calls.ts'
 import { referencesOf } from '../compile/compile-api.ts'
 import { upstreamsOfPlugins } from '../compile/plugin-rules.ts'
 import { DEFAULT_GROUP } from '../../groups.ts'
-import { placesOfStream } from '../compile/upstream-locations.ts'
+import { placesOfStream } from '../../definitions/upstreams/upstream-locations.ts'
 
 /** The key that stands for all Consumers. A group receives all of them, with all Plans, or none. */
 export const CONSUMERS = 'Consumer/*'

@@ -1,6 +1,6 @@
-import type { RouteSpec } from '../../definitions/api.ts'
-import type { StreamSpec } from '../../definitions/stream.ts'
-import type { UpstreamSpec } from '../../definitions/upstreams/upstream.ts'
+import type { RouteSpec } from '../api.ts'
+import type { StreamSpec } from '../stream.ts'
+import type { UpstreamSpec } from './upstream.ts'
 import { definitionKey } from '../../changes.ts'
 
 /** A location where a route or Stream defines or references an upstream. */

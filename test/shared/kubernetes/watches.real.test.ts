@@ -40,8 +40,9 @@ async function cluster(context: TestContext) {
   const relay = await Relay.to(Number(port))
   const sockets = new Set<Socket>()
   relay.onConnection = (near) => {
-    sockets.add(near.once('close', () => sockets.delete(near)))
-    near.pipe(relay.dial(near)).pipe(near)
+    const far = relay.dial(near)
+    sockets.add(far.once('close', () => sockets.delete(far)))
+    near.pipe(far).pipe(near)
   }
   const kubeconfig = join(folder, namespace)
   writeFileSync(kubeconfig, readFileSync(direct, 'utf8').replace(`:${port}`, `:${relay.port}`))
@@ -128,7 +129,7 @@ describe('an informer', () => {
     await until('the list', () => seen.informer.isSynced)
     await create('first')
     await until('the watch', () => seen.changes.length === 1)
-    for (const socket of sockets) socket.cork()
+    for (const socket of sockets) socket.unpipe().pause()
     await create('second')
     await until('the change', () => seen.changes.length === 2)
     expect(seen.lists).toBeGreaterThan(1)
@@ -164,6 +165,9 @@ describe('an informer', () => {
 
   test('lists again after 410, which is not a failure', async (context) => {
     const { admin, create, inform } = await cluster(context)
+    // The server keeps no versions from before its start.
+    await server.stop()
+    await server.start()
     let watches = 0
     // Replaces the version of the first watch with one that the server no longer has.
     const proxy = await startTarget(({ url = '' }, response) => {
@@ -187,7 +191,7 @@ describe('an informer', () => {
     await create('second')
     await until('the change', () => seen.changes.length > 1)
     expect(seen).toMatchObject({ changes: ['>first', '>second'], lists: 2, errors: [] })
-  })
+  }, 240_000)
 
   test('keeps its objects while the API server restarts, and catches up', async (context) => {
     const { admin, create, inform, path, relay } = await cluster(context)
@@ -275,6 +279,7 @@ describe('discovery', () => {
       old.stop()
       held.end('complete')
       expect(await inFlight).toBe('complete')
+      await publish('cart', old, { ready: false })
       old = pod
     }
     load.isOver = true
@@ -374,6 +379,7 @@ describe('discovery', () => {
       http: '127.0.0.1:0',
       status: '127.0.0.1:0',
       drainMs: 100,
+      network: { streamPorts: [String(port)] },
     }
     for (const workers of [1, 2]) {
       const gateway = await startGateway({ ...options, workers }, pino({ level: 'silent' }))

@@ -182,7 +182,7 @@ export class Informer<T extends KubeObject> {
   }
 
   #pathWith(query: Readonly<Record<string, string>>): string {
-    return `${this.#options.path}?${new URLSearchParams({ ...this.#options.query, ...query })}`
+    return `${this.#options.path}?${new URLSearchParams({ ...this.#options.query, ...query }).toString()}`
   }
 }
 

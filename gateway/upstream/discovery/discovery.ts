@@ -3,13 +3,14 @@ import { CALLS_WAITING_PER_TARGET_MAX } from '../../base/limits.ts'
 import { describeError } from '../../../shared/errors.ts'
 import type { DiscoveryOptions, ServiceOptions } from '../../../shared/routing/types.ts'
 import { KnownEndpoints, type Endpoint, type Finding } from './known-endpoints.ts'
+import type * as watches from './namespace-watch.ts'
 import { sourceOf, type Ask } from './sources.ts'
 
 /** Shortest time between a DNS lookup and one that a failed connection causes. @limit Upstreams */
 const DNS_REFRESH_MS_MIN = 250
 
 /** Kept, because thousands of upstreams may start at once, and each `import` resolves the path again. */
-let namespaceWatch: Promise<typeof import('./namespace-watch.ts')> | undefined
+let namespaceWatch: Promise<typeof watches> | undefined
 
 /** Starts discovery for an upstream. `onChange` is called whenever the known endpoints change. */
 export type Discover = (options: DiscoveryOptions, onChange: () => void) => Discovery

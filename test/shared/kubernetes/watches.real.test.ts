@@ -227,7 +227,7 @@ async function startPod(name: string, context: TestContext) {
   )
   const port = await freePort()
   await new Promise<void>((resolve) => pod.listen(port, host, resolve))
-  onTestFinished(() => void pod.close().closeAllConnections())
+  onTestFinished(() => pod.close().closeAllConnections())
   return { host, port, held, stop: () => pod.close() }
 }
 

@@ -164,12 +164,12 @@ async function serve(...given: readonly Given[]) {
     )
   const get = async (...args: Parameters<typeof send>) => (await send(...args)).summary
   /** Expects `SERVICE PATH`, or a status and a location, for each address. */
-  const check = async (expected: Texts) => {
+  const expectResponses = async (expected: Texts) => {
     const got: Record<string, string> = {}
     for (const address of Object.keys(expected)) got[address] = await get(address)
     expect(got).toEqual(expected)
   }
-  return { events, send, get, check }
+  return { events, send, get, expectResponses }
 }
 
 test('a typical cluster is translated as in the golden file', async () => {
@@ -231,7 +231,7 @@ test('an Ingress belongs to its class, its legacy class, or the default class', 
 
 describe('routing', () => {
   test('path types, ports, and a missing Service', async () => {
-    const { check, events } = await serve(
+    const { expectResponses, events } = await serve(
       ingress('one', [
         'x /foo/ Prefix a:web',
         'x /foo Exact b',
@@ -240,7 +240,7 @@ describe('routing', () => {
         'x /port Prefix a:81',
       ]),
     )
-    await check({
+    await expectResponses({
       'x/foo': 'b /foo',
       'x/foo/1': 'a /foo/1',
       'x/food': '404',
@@ -253,10 +253,10 @@ describe('routing', () => {
   })
 
   test('a wildcard matches one label, and a host does not continue with the paths of another', async () => {
-    const { check } = await serve(
+    const { expectResponses } = await serve(
       ingress('one', ['*.x.com /', 'own.x.com /own Prefix b', '- / Prefix c']),
     )
-    await check({
+    await expectResponses({
       'a.x.com/': 'a /',
       'A.X.com.:80/': 'a /',
       'a.b.x.com/': 'c /',
@@ -267,12 +267,12 @@ describe('routing', () => {
   })
 
   test('a default backend serves the hosts of its Ingress, or all hosts without rules', async () => {
-    const { check } = await serve(
+    const { expectResponses } = await serve(
       ingress('own', ['x /a'], {}, { defaultBackend: backend('b') }),
       ingress('all', [], {}, { defaultBackend: backend('c') }),
       ingress('plain', ['y /a', '- /any']),
     )
-    await check({
+    await expectResponses({
       'x/a': 'a /a',
       'x/': 'b /',
       'y/': 'c /',
@@ -283,16 +283,16 @@ describe('routing', () => {
   })
 
   test('the oldest Ingress keeps a path', async () => {
-    const { check, events } = await serve(
+    const { expectResponses, events } = await serve(
       ingress('old', ['x /a']),
       ingress('new@other', ['x /%61/ Prefix b', 'x /b Prefix b']),
     )
-    await check({ 'x/a': 'a /a', 'x/b': 'b /b' })
+    await expectResponses({ 'x/a': 'a /a', 'x/b': 'b /b' })
     expect(events).toEqual(['new Conflict'])
   })
 
   test('expressions ignore case, and the longest path wins', async () => {
-    const { check } = await serve(
+    const { expectResponses } = await serve(
       ingress('plain', ['x /', 'x /shop', 'x /api/v1/a-long-plain-path']),
       ingress('rewrite', ['x /api(/|$)(.*) ImplementationSpecific b'], {
         'rewrite-target': '/$2$3',
@@ -301,7 +301,7 @@ describe('routing', () => {
       ingress('whole', ['x /old'], { 'rewrite-target': '/new' }),
       ingress('away', ['x /docs/(.*)'], { 'rewrite-target': 'https://docs.example.com/v2/$1' }),
     )
-    await check({
+    await expectResponses({
       'x/API/v1?q=1': 'b /v1?q=1',
       'x/api': 'b /',
       'x/apis': 'a /apis',
@@ -314,18 +314,18 @@ describe('routing', () => {
   })
 
   test('an expression that RE2 lacks closes the start of its path', async () => {
-    const { check, events } = await serve(
+    const { expectResponses, events } = await serve(
       ingress('open', ['x /']),
       ingress('bad', ['x /admin/(?!login)'], { 'use-regex': 'true' }),
     )
-    await check({ 'x/admin/users': '503', 'x/shop': 'a /shop' })
+    await expectResponses({ 'x/admin/users': '503', 'x/shop': 'a /shop' })
     expect(events).toEqual(['bad InvalidPath'])
   })
 })
 
 describe('annotations', () => {
   test('redirects', async () => {
-    const { check, events } = await serve(
+    const { expectResponses, events } = await serve(
       await tlsSecret('site', 'tls', 'off'),
       ingress('tls', ['tls /'], {}, { tls: [{ secretName: 'site' }] }),
       ingress('same-host', ['tls /b', 'tls /.well-known/acme-challenge/t Exact']),
@@ -341,7 +341,7 @@ describe('annotations', () => {
         'temporal-redirect-code': '307',
       }),
     )
-    await check({
+    await expectResponses({
       'tls/a': '301 https://tls/a',
       'tls/b': '301 https://tls/b',
       'tls/.well-known/acme-challenge/t': 'a /.well-known/acme-challenge/t',
@@ -378,7 +378,7 @@ describe('annotations', () => {
   })
 
   test('address ranges, body size, rate limit, CORS and affinity', async () => {
-    const { check, get, send } = await serve(
+    const { expectResponses, get, send } = await serve(
       ingress('allowed', ['allowed /'], { 'whitelist-source-range': '10.0.0.0/8, 127.0.0.1' }),
       ingress('others', ['others /'], { 'allowlist-source-range': '10.0.0.0/8' }),
       ingress('denied', ['denied /'], { 'denylist-source-range': '127.0.0.0/8' }),
@@ -394,7 +394,7 @@ describe('annotations', () => {
         'cors-allow-origin': 'https://*.x.com',
       }),
     )
-    await check({
+    await expectResponses({
       'allowed/': 'a /',
       'others/': '403',
       'denied/': '403',
@@ -430,7 +430,7 @@ describe('annotations', () => {
 
   test('a canary gets requests by header, then cookie, then weight, behind the checks of the main Ingress', async () => {
     const canary = { canary: 'true', 'canary-by-header': 'X-C', 'canary-by-cookie': 'c' }
-    const { check, events, get } = await serve(
+    const { expectResponses, events, get } = await serve(
       ingress('thief@other', ['x / Prefix c'], { canary: 'true', 'canary-weight': '100' }),
       ingress('none', ['x / Prefix b', 'closed / Prefix b'], canary),
       ingress('all', ['y / Prefix b'], {
@@ -442,7 +442,7 @@ describe('annotations', () => {
       ingress('main', ['x /', 'y /', 'z /']),
       ingress('closed', ['closed /'], { 'allowlist-source-range': '10.0.0.1' }),
     )
-    await check({ 'x/': 'a /', 'y/': 'b /', 'z/': 'a /' })
+    await expectResponses({ 'x/': 'a /', 'y/': 'b /', 'z/': 'a /' })
     expect(
       await Promise.all([
         get('x/', { 'x-c': 'always' }),
@@ -458,7 +458,7 @@ describe('annotations', () => {
 
   test('RoutePlugins come from the same namespace', async () => {
     const deny = { 'raftway.dev/plugins': 'deny' }
-    const { check } = await serve(
+    const { expectResponses } = await serve(
       {
         kind: 'RoutePlugins',
         metadata: { name: 'deny', namespace: 'shop' },
@@ -468,7 +468,7 @@ describe('annotations', () => {
       ingress('foreign@other', ['foreign /'], deny),
       ingress('twice', ['twice /'], { ...deny, 'denylist-source-range': '10.0.0.1' }),
     )
-    await check({ 'own/': '403', 'foreign/': '503', 'twice/': '503' })
+    await expectResponses({ 'own/': '403', 'foreign/': '503', 'twice/': '503' })
   })
 
   test('an annotation that is unsupported or invalid closes only its own paths, unless it is harmless', async () => {
@@ -496,17 +496,17 @@ describe('annotations', () => {
     ]
     const harmless = [{ 'proxy-buffering': 'on' }, { 'proxy-read-timeout': '60s' }]
     const all = [...closing, ...harmless]
-    const { check, events } = await serve(
+    const { expectResponses, events } = await serve(
       ingress('open', ['x /']),
       ...all.map((each, at) => ingress(`i${at}`, [`x /p${at}/`], each)),
     )
-    await check({
+    await expectResponses({
       'x/': 'a /',
       ...Object.fromEntries(
         all.map((_, at) => [`x/p${at}`, at < closing.length ? '503' : `a /p${at}`]),
       ),
     })
-    expect(events.map((event) => event.split(' ')[0]).sort()).toEqual(
+    expect(events.map((event) => event.split(' ')[0] ?? '').sort()).toEqual(
       all.map((_, at) => `i${at}`).sort(),
     )
   })

@@ -17,9 +17,9 @@ test('every definition in the pages is valid, and so is every fragment of an API
   const documents = textsIn('yaml').flatMap((text) => parseAllDocuments(text))
   const values = documents.map((document) => document.toJS() as Readonly<Record<string, unknown>>)
   // Definitions may reference OpenAPI documents as files.
-  // Others are the file of --secret-stores, or values of the chart.
+  // Others are the file of --secret-stores, values of the chart, or Kubernetes objects.
   const given = values.filter(
-    (value) => !['openapi', 'allow', 'nodes'].some((member) => member in value),
+    (value) => !['openapi', 'allow', 'nodes', 'apiVersion'].some((member) => member in value),
   )
   const issues = given.flatMap((value) => {
     const part = { routes: [{ path: '/' }], upstream: 'pets', ...value }

@@ -217,6 +217,7 @@ const PURE = [
 const IO_ALLOWED = [
   'shared/definitions/certificate-checks.ts',
   'shared/documents/',
+  'shared/kubernetes/',
   'shared/net/',
   'shared/process/',
   'shared/plugins/own.ts',
@@ -478,11 +479,11 @@ test('no test sets an upper bound on elapsed time, which a busy machine would ex
 })
 
 test.each([
-  // Nodes call each other with their own certificates, and stream the responses.
+  // Nodes call each other with their own certificates, and stream the responses. So do clients of Kubernetes.
   [
     'httpRequest',
     /'undici'|(await|return|=) fetch\(/,
-    /^(shared\/net\/http-client|control-plane\/api\/cluster\/|console\/|.*\.tsx$|.*\/console\/)/,
+    /^(shared\/(net\/http-client|kubernetes\/client)|control-plane\/api\/cluster\/|console\/|.*\.tsx$|.*\/console\/)/,
   ],
   ['backoffMs', /(MS\w*|Ms) \* 2 \*\*|Math\.min\(.*(Ms \* 2\b|\b2 \* \w+Ms)/, /^shared\/backoff/],
   ['BoundedMap', /\.size >=? [\w.#]+\) [\w.#]+\.clear\(\)|const \[oldest\] = .*\.keys\(\)/, /^$/],

@@ -26,7 +26,7 @@ export type Settings = Readonly<ReturnType<typeof readKnown>> & {
 }
 
 /** Which requests go to a canary. */
-export type Canary = {
+type Canary = {
   /** The first one that matches decides. */
   readonly rules: readonly { readonly when: object; readonly isCanary: boolean }[]
   readonly weight: number

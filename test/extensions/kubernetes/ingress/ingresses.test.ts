@@ -1,3 +1,4 @@
+/* oxlint-disable vitest/expect-expect */
 /**
  * Goal: Ingresses behave as they do with ingress-nginx. Method: every translation is validated and compiled. A real worker serves it, with
  * one echo server in place of the pods, and a golden file records the definitions of a typical cluster.

@@ -254,8 +254,10 @@ describe(
     })
 
     test('a node that has lost its volume joins as a new member', async () => {
+      const before = await clusterState()
       await typeBlock('delete pod raftway-2')
       await hasVoters(3)
+      expect(await clusterState()).toEqual(before)
       await expectChangeServed('after a lost volume')
     })
 
@@ -263,6 +265,7 @@ describe(
       await shell('kubectl delete pvc data-raftway-3 data-raftway-4 --ignore-not-found')
       await typeBlock('--force-new-cluster')
       await hasVoters(3)
+      expect(await raftway('export')).toContain('after a lost volume')
       await expectChangeServed('after the recovery')
     })
 

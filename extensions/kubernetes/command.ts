@@ -2,11 +2,13 @@ import { once } from 'node:events'
 import { readFile } from 'node:fs/promises'
 import { createServer } from 'node:http'
 import { BlockList, isIP } from 'node:net'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { CONTROL_OPTION, withClient } from '../../cli/client-options.ts'
 import { LOG_OPTION, processLogger } from '../../cli/start/log.ts'
 import { runUntilStopped } from '../../cli/start/run-until-stopped.ts'
+import { backoffMs } from '../../shared/backoff.ts'
 import { defineCommand } from '../../shared/command/command.ts'
-import { UsageError } from '../../shared/command/failures.ts'
+import { ApiProblem, UsageError } from '../../shared/command/failures.ts'
 import { describeError, describeFileError } from '../../shared/errors.ts'
 import { parseHostPort } from '../../shared/process/options.ts'
 
@@ -64,34 +66,47 @@ export const COMMANDS = [
         },
       )
       const around = { env: terminal.env, say: (message: string) => logger.debug({}, message) }
-      return withClient(args, around, (control) =>
-        runUntilStopped(terminal, logger, async () => {
-          let isReady = (): boolean => false
-          const server = createServer(({ url }, response) =>
-            response
-              .writeHead(url === '/healthz' ? 200 : url !== '/readyz' ? 404 : isReady() ? 200 : 503)
-              .end(),
-          )
-          if (address !== undefined) await once(server.listen(address), 'listening')
-          const client = new KubernetesClient(connection)
-          const controller = new Controller({
-            client,
-            control,
-            namespace: args.namespace ?? client.namespace,
-            template,
-            addressPool,
-            logger,
-          })
-          isReady = () => controller.isReady
-          return {
-            async stop() {
-              server.close().closeAllConnections()
-              await controller.stop()
-              await client.close()
-            },
-          }
-        }),
-      )
+      const run = () =>
+        withClient(args, around, (control) =>
+          runUntilStopped(terminal, logger, async () => {
+            let isReady = (): boolean => false
+            const server = createServer(({ url }, response) =>
+              response
+                .writeHead(
+                  url === '/healthz' ? 200 : url !== '/readyz' ? 404 : isReady() ? 200 : 503,
+                )
+                .end(),
+            )
+            if (address !== undefined) await once(server.listen(address), 'listening')
+            const client = new KubernetesClient(connection)
+            const controller = new Controller({
+              client,
+              control,
+              namespace: args.namespace ?? client.namespace,
+              template,
+              addressPool,
+              logger,
+            })
+            isReady = () => controller.isReady
+            return {
+              async stop() {
+                server.close().closeAllConnections()
+                await controller.stop()
+                await client.close()
+              },
+            }
+          }),
+        )
+      // Nodes and controller are installed together, and Kubernetes restarts a failed pod ever more slowly.
+      for (let failures = 0; ; failures++) {
+        try {
+          return await run()
+        } catch (error) {
+          if (!(error instanceof ApiProblem) || error.code !== 'UNREACHABLE') throw error
+          logger.warn({ reason: describeError(error) }, 'the nodes cannot be reached; retrying')
+          await sleep(backoffMs(failures, 100, 5_000))
+        }
+      }
     },
   }),
 ]

@@ -20,6 +20,7 @@ export type KubeObject = {
     readonly resourceVersion?: string
     readonly generation?: number
     readonly creationTimestamp?: string
+    readonly deletionTimestamp?: string
     readonly labels?: Readonly<Record<string, string>>
     readonly annotations?: Readonly<Record<string, string>>
   }

@@ -37,7 +37,7 @@ export type ControllerOptions = {
 }
 
 /** Translates all objects to definitions, statuses and data planes. */
-export function translate(objects: Objects): Output {
+function translate(objects: Objects): Output {
   const output = new Output()
   translateGateways(objects, output)
   translateIngresses(objects, output)

@@ -17,7 +17,8 @@ export const DEPLOYMENTS = ['apps/v1', 'deployments'] as const
 /** The label of everything that the controller creates for a gateway group. */
 export const GROUP_LABEL = 'raftway.dev/gateway-group'
 
-const APPLIED_ANNOTATION = 'raftway.dev/applied'
+/** On a Secret: the uid of its Deployment, and the revision of the Token that it holds. */
+const TOKEN_ANNOTATION = 'raftway.dev/token'
 const TOKEN_PREFIX = 'kubernetes-gateways-'
 
 type Metadata = Partial<KubeObject['metadata']>
@@ -101,17 +102,17 @@ export class DataPlanes {
         this.#failures.set(plane.group, describeError(error)),
       )
     const groups = new Set(planes.map(({ group }) => group))
+    const wanted = new Set([...groups].map(tokenNameOf))
     for (const { metadata } of deployments.values()) {
       const group = metadata.labels?.[GROUP_LABEL] ?? ''
-      if (groups.has(group)) continue
+      // Gateways need their token to report that they stop. The Deployment stays until they have.
+      wanted.add(tokenNameOf(group))
+      if (groups.has(group) || metadata.deletionTimestamp !== undefined) continue
       this.#applied.delete(group)
       await client
-        .call('DELETE', pathOf(DEPLOYMENTS, metadata), { signal })
-        .catch((error: unknown) => {
-          if (!hasStatus(error, 404)) throw error
-        })
+        .call('DELETE', `${pathOf(DEPLOYMENTS, metadata)}?propagationPolicy=Foreground`, { signal })
+        .catch(ignoreMissing)
     }
-    const wanted = new Set(planes.map(({ group }) => tokenNameOf(group)))
     for (const name of tokens.keys()) {
       if (wanted.has(name)) continue
       signal.throwIfAborted()
@@ -173,57 +174,60 @@ export class DataPlanes {
     if (deployment?.kind !== 'Deployment') throw new Error('--gateway-template has no Deployment')
     const { name } = deployment.metadata
     const existing = deployments.get(`${namespace}/${name}`)?.metadata
+    // Whatever it came to own now would be deleted with it.
+    if (existing?.deletionTimestamp !== undefined)
+      throw new Error('the pods of a deleted Gateway of this name are still stopping')
     const digest = hash('sha256', JSON.stringify(manifests))
     const hasService = others.every(
       ({ kind, metadata }) => kind !== 'Service' || services.has(`${namespace}/${metadata.name}`),
     )
     const known = this.#applied.get(group)
     if (known?.digest === digest && known.uid === existing?.uid && hasService) return
-    const apply = (manifest: Manifest, more: object = {}) => {
-      const path = pathOf([manifest.apiVersion, `${manifest.kind.toLowerCase()}s`], {
-        namespace,
-        name: manifest.metadata.name,
-      })
-      const body = { ...manifest, metadata: { ...manifest.metadata, ...more } }
-      return client.call<KubeObject>('PATCH', `${path}?fieldManager=raftway&force=true`, {
-        body,
-        type: 'application/apply-patch+yaml',
-        signal,
-      })
-    }
-    // The annotation shows that the Secret has the Token of this revision. It is written last.
+    const { uid } = (await this.#patch(deployment, {}, signal)).metadata
+    const owned = { ownerReferences: [{ apiVersion: 'apps/v1', kind: 'Deployment', name, uid }] }
     const tokenName = tokenNameOf(group)
-    const marked = (revision: string) => ({
-      annotations: { ...deployment.metadata.annotations, [APPLIED_ANNOTATION]: revision },
-    })
-    const mark = existing?.annotations?.[APPLIED_ANNOTATION] ?? ''
-    const { uid } = (await apply(deployment, marked(mark))).metadata
-    const ownerReferences = [{ apiVersion: 'apps/v1', kind: 'Deployment', name, uid }]
-    if (mark !== String(tokens.get(tokenName)) || uid !== existing?.uid) {
+    // Read from the API server: a copy that lags would revoke the token of running gateways.
+    const stored = await client
+      .call<KubeObject>('GET', pathOf(['v1', 'secrets'], { namespace, name }), { signal })
+      .catch(ignoreMissing)
+    if (stored?.metadata.annotations?.[TOKEN_ANNOTATION] !== `${uid}/${tokens.get(tokenName)}`) {
       if (tokens.has(tokenName))
         await control.call(definitionContracts('Token').delete, { params: { name: tokenName } })
       tokens.delete(tokenName)
-      const spec = {
-        role: 'gateway',
-        groups: [group],
-        description: `The gateways of ${group}, on Kubernetes`,
-      }
+      const description = `The gateways of ${group}, on Kubernetes`
       const { token, revision } = await control.call(CLUSTER.issueToken, {
         params: { name: tokenName },
-        body: { spec },
+        body: { spec: { role: 'gateway', groups: [group], description } },
       })
       tokens.set(tokenName, revision)
       const secret = {
         apiVersion: 'v1',
         kind: 'Secret',
-        metadata: { name, labels: { [GROUP_LABEL]: group } },
+        metadata: {
+          name,
+          labels: { [GROUP_LABEL]: group },
+          annotations: { [TOKEN_ANNOTATION]: `${uid}/${revision}` },
+        },
         data: { token: Buffer.from(token ?? '').toString('base64') },
       }
-      await apply(secret, { ownerReferences })
-      await apply(deployment, marked(String(revision)))
+      await this.#patch(secret, owned, signal)
     }
-    for (const each of others) await apply(each, { ownerReferences })
+    for (const each of others) await this.#patch(each, owned, signal)
     this.#applied.set(group, { digest, uid })
+  }
+
+  /** A server-side apply. */
+  #patch(manifest: Manifest, metadata: object, signal: AbortSignal): Promise<KubeObject> {
+    const { client, namespace } = this.#options
+    const path = pathOf([manifest.apiVersion, `${manifest.kind.toLowerCase()}s`], {
+      namespace,
+      name: manifest.metadata.name,
+    })
+    return client.call<KubeObject>('PATCH', `${path}?fieldManager=raftway&force=true`, {
+      body: { ...manifest, metadata: { ...manifest.metadata, ...metadata } },
+      type: 'application/apply-patch+yaml',
+      signal,
+    })
   }
 
   /** The Deployment comes first. */
@@ -291,4 +295,8 @@ export class DataPlanes {
 
 function tokenNameOf(group: string): string {
   return TOKEN_PREFIX + hash('sha256', group).slice(0, 32)
+}
+
+function ignoreMissing(error: unknown): undefined {
+  if (!hasStatus(error, 404)) throw error
 }

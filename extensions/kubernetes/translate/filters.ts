@@ -1,8 +1,20 @@
-import type { Filter, HeaderModifier, NameMatch, PathModifier } from '../objects.ts'
-import { resolveBackend } from './backends.ts'
-import { Fault } from './output.ts'
+import type { Filter, HeaderModifier, NameMatch, Objects, PathModifier, Route } from '../objects.ts'
+import { resolveBackend, type Backend } from './backends.ts'
+import { Fault, type Output, type Source } from './output.ts'
 import { resolvePlugins, type Plugins } from './plugins.ts'
-import type { RouteContext } from './rules.ts'
+
+/** The translation of one route for one Gateway. */
+export type RouteContext = {
+  readonly objects: Objects
+  readonly output: Output
+  readonly route: Source<Route>
+  /** Notes a reference that cannot be resolved, and returns the fault. */
+  readonly unresolved: (fault: Fault) => Fault
+  /** Notes a rule that cannot be served as it is written. */
+  readonly invalid: (fault: Fault) => void
+  /** Returns the name of the Upstream, or why its requests must fail. */
+  readonly upstreamOf: (backend: Backend, options: object) => string | Fault
+}
 
 /** What the filters of a rule, or of one of its backends, amount to. */
 export type Filters = {
@@ -144,7 +156,11 @@ function corsOf({
         ? allowOrigins
         : ['https://none.invalid'],
     methods: allowMethods.length > 0 ? allowMethods : ['GET', 'HEAD', 'POST'],
-    headers: allowHeaders.includes('*') ? undefined : allowHeaders.length > 0 ? allowHeaders : ['Accept'],
+    headers: allowHeaders.includes('*')
+      ? undefined
+      : allowHeaders.length > 0
+        ? allowHeaders
+        : ['Accept'],
     exposed: exposesAll || exposeHeaders.length === 0 ? undefined : exposeHeaders,
     exposedOnly: !exposesAll,
     credentials: allowCredentials,

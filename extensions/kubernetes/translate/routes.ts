@@ -15,7 +15,8 @@ import {
 } from './output.ts'
 import { addApis, type Candidate } from './precedence.ts'
 import { allowsNamespace, covers, specificityOf } from './references.ts'
-import { readRules, type RouteContext, type RuleMatch } from './rules.ts'
+import type { RouteContext } from './filters.ts'
+import { readRules, type RuleMatch } from './rules.ts'
 import { addUpstream } from './upstreams.ts'
 
 const ROUTE_KINDS = ['HTTPRoute', 'GRPCRoute', 'TLSRoute', 'TCPRoute'] as const

@@ -1,25 +1,19 @@
 import { RE2JS } from 're2js'
 import { describeError } from '../../../shared/errors.ts'
 import { RETRIES_MAX, TIMEOUT_MS_MAX } from '../../../shared/limits.ts'
-import type { BackendRef, Match, NameMatch, Objects, Route, Rule } from '../objects.ts'
-import { resolveBackend, weighted, type Backend } from './backends.ts'
-import { byName, readFilters, redirectOf, rewriteOf, type Filters } from './filters.ts'
+import type { BackendRef, Match, NameMatch, Rule } from '../objects.ts'
+import { resolveBackend, weighted } from './backends.ts'
+import {
+  byName,
+  readFilters,
+  redirectOf,
+  rewriteOf,
+  type Filters,
+  type RouteContext,
+} from './filters.ts'
 import type { Listener } from './listeners.ts'
-import { Fault, nameOf, type Output, type Source } from './output.ts'
+import { Fault, nameOf } from './output.ts'
 import type { RouteMatch } from './precedence.ts'
-
-/** The translation of one route for one Gateway. */
-export type RouteContext = {
-  readonly objects: Objects
-  readonly output: Output
-  readonly route: Source<Route>
-  /** Notes a reference that cannot be resolved, and returns the fault. */
-  readonly unresolved: (fault: Fault) => Fault
-  /** Notes a rule that cannot be served as it is written. */
-  readonly invalid: (fault: Fault) => void
-  /** Returns the name of the Upstream, or why its requests must fail. */
-  readonly upstreamOf: (backend: Backend, options: object) => string | Fault
-}
 
 /** A match of a rule. `action` returns the other members of its route: see `Candidate`. */
 export type RuleMatch = {

@@ -42,9 +42,6 @@ const SOCKETS_A_PORT = 2
 /** How long a closing port keeps accepting while connections keep arriving. */
 const CLOSING_MS_MAX = 50
 
-/** The fatal alert `unrecognized_name` (RFC 6066 3), in a record that every TLS version understands. */
-const UNRECOGNIZED_NAME = Uint8Array.of(21, 3, 3, 0, 2, 2, 112)
-
 /** One TCP port and its Streams. Finds the Stream for each connection. */
 export class StreamListener {
   readonly #listening = new ListeningPort(SOCKETS_A_PORT, (socket) => this.#accept(socket))
@@ -114,7 +111,7 @@ export class StreamListener {
   /** Reads the TLS server name if the choice of the Stream depends on it. */
   #look(socket: Socket, endpoints: ProxyEndpoints): void {
     if (!this.#port.needsName) {
-      this.#choose({ socket, endpoints, serverName: null, isTls: false })
+      this.#choose({ socket, endpoints, serverName: null })
       return
     }
     let read: HelloRead = { type: 'other' }
@@ -134,15 +131,14 @@ export class StreamListener {
           this.#refuse(socket, 'BAD_REQUEST')
           return
         }
-        const isTls = read.type === 'hello'
         const serverName = read.type === 'hello' ? read.serverName : null
-        this.#choose({ socket, endpoints, serverName, isTls })
+        this.#choose({ socket, endpoints, serverName })
       },
       onGivenUp: (reason) => {
         done()
         // A silent client may wait for the server to speak first. It has no server name.
         const isSilent = reason === 'late' && read.type === 'other'
-        if (isSilent) this.#choose({ socket, endpoints, serverName: null, isTls: false })
+        if (isSilent) this.#choose({ socket, endpoints, serverName: null })
         else this.#refuse(socket, reason === 'late' ? 'REQUEST_TIMEOUT' : 'BAD_REQUEST')
       },
     })
@@ -153,17 +149,15 @@ export class StreamListener {
     readonly socket: Socket
     readonly endpoints: ProxyEndpoints
     readonly serverName: string | null
-    readonly isTls: boolean
   }): void {
-    const { socket, endpoints, serverName, isTls } = asked
+    const { socket, endpoints, serverName } = asked
     const stream = matchStream(this.#port, serverName)
     if (stream !== null) {
       this.#dependencies.onArrival({ socket, stream, endpoints, serverName })
       return
     }
-    this.#dependencies.onRefused('NOT_FOUND')
-    if (isTls) socket.end(UNRECOGNIZED_NAME)
-    socket.destroySoon()
+    // No TLS alert: the Gateway API requires that the connection is just closed.
+    this.#refuse(socket, 'NOT_FOUND')
   }
 
   #refuse(socket: Socket, code: ErrorCode): void {

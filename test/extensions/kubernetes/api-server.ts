@@ -9,9 +9,14 @@ import { pasteWell, ROOT } from '../../processes/command.ts'
 import { manifestsOf, type Manifest } from './support.ts'
 
 /** The API server refuses loopback addresses in EndpointSlices. Undefined if this machine has no other. */
-export const ADDRESS = Object.values(networkInterfaces()).flat().find((each) => each?.family === 'IPv4' && !each.internal)?.address
+export const ADDRESS = Object.values(networkInterfaces())
+  .flat()
+  .find((each) => each?.family === 'IPv4' && !each.internal)?.address
 
-const PATHS: Readonly<Record<string, readonly [string, string]>> = { ...RESOURCES, EndpointSlice: ['discovery.k8s.io/v1', 'endpointslices'] }
+const PATHS: Readonly<Record<string, readonly [string, string]>> = {
+  ...RESOURCES,
+  EndpointSlice: ['discovery.k8s.io/v1', 'endpointslices'],
+}
 
 /** The test server `kubernetes`, with the custom resources that the controller reads. */
 export class ApiServer {
@@ -22,10 +27,17 @@ export class ApiServer {
   }
 
   /** `info` is what the server prints when it is ready. */
-  static async open({ bin, kubeconfig = '', gatewayApi }: Readonly<Record<string, string>>): Promise<ApiServer> {
+  static async open({
+    bin,
+    kubeconfig = '',
+    gatewayApi,
+  }: Readonly<Record<string, string>>): Promise<ApiServer> {
     const kubectl = `${bin}/kubectl --kubeconfig ${kubeconfig} --cache-dir ${kubeconfig}.cache`
     const own = `${bin}/helm template raftway ${FOLDER}/chart --show-only templates/route-plugins.yaml`
-    await pasteWell(`${own} | ${kubectl} apply --server-side -f - -f ${gatewayApi}/standard && ${kubectl} wait crd --all --for condition=Established --timeout 5m`, ROOT)
+    await pasteWell(
+      `${own} | ${kubectl} apply --server-side -f - -f ${gatewayApi}/standard && ${kubectl} wait crd --all --for condition=Established --timeout 5m`,
+      ROOT,
+    )
     return new ApiServer(new KubernetesClient(await readConnection(kubeconfig, {})))
   }
 
@@ -33,12 +45,20 @@ export class ApiServer {
   async apply(text: string): Promise<void> {
     for (const manifest of manifestsOf(text)) {
       const body = { apiVersion: PATHS[manifest.kind]?.[0], ...manifest }
-      await this.client.call('PATCH', `${this.#pathOf(manifest)}?fieldManager=test&force=true`, { body, type: 'application/apply-patch+yaml' })
+      await this.client.call('PATCH', `${this.#pathOf(manifest)}?fieldManager=test&force=true`, {
+        body,
+        type: 'application/apply-patch+yaml',
+      })
     }
   }
 
   // oxlint-disable-next-line typescript/no-explicit-any -- each kind has its own shape
-  call(method: 'GET' | 'DELETE', kind: KindName, name: string, namespace = 'default'): Promise<any> {
+  call(
+    method: 'GET' | 'DELETE',
+    kind: KindName,
+    name: string,
+    namespace = 'default',
+  ): Promise<any> {
     return this.client.call(method, this.#pathOf({ kind, metadata: { name, namespace } }))
   }
 
@@ -63,13 +83,20 @@ endpoints: [{addresses: [${ADDRESS}], conditions: {ready: true}}]`)
 }
 
 /** An HTTPRoute in `default` for one path. `more` continues its rule. */
-export function routeText(name: string, { path = `/${name}`, service = 'web', more = '', parents = '[{name: edge}]' } = {}): string {
+export function routeText(
+  name: string,
+  { path = `/${name}`, service = 'web', more = '', parents = '[{name: edge}]' } = {},
+): string {
   const rule = `{matches: [{path: {value: "${path}"}}], backendRefs: [{name: ${service}, port: 80}], ${more}}`
   return `{kind: HTTPRoute, metadata: {name: ${name}, namespace: default}, spec: {parentRefs: ${parents}, rules: [${rule}]}}`
 }
 
 /** A GatewayClass and a Gateway of it in `default`, both with this name, and with HTTP listeners on these ports. */
-export function gatewayText(name: string, controllerName: string, ...ports: readonly number[]): string {
+export function gatewayText(
+  name: string,
+  controllerName: string,
+  ...ports: readonly number[]
+): string {
   const listeners = ports.map((port) => `{name: p${port}, port: ${port}, protocol: HTTP}`)
   return `
 {kind: GatewayClass, metadata: {name: ${name}}, spec: {controllerName: ${controllerName}}}

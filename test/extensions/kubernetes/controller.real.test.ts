@@ -36,11 +36,21 @@ beforeAll(async () => {
   const control = new ControlClient({ urls: [cluster.url(0)], token: null, say: () => {} })
   stack.defer(() => control.close())
   for (const log of [new LineLogger(), new LineLogger()]) {
-    const controller = new Controller({ client: api.client, control, namespace: 'default', template: null, addressPool: new BlockList(), leaseSeconds: 8, logger: log })
+    const controller = new Controller({
+      client: api.client,
+      control,
+      namespace: 'default',
+      template: null,
+      addressPool: new BlockList(),
+      leaseSeconds: 8,
+      logger: log,
+    })
     stack.defer(() => controller.stop())
     controllers.push({ controller, log })
   }
-  await api.apply(`${gatewayText('edge', 'raftway.dev/gateway', ports[0])}\n---\n${routeText('first')}`)
+  await api.apply(
+    `${gatewayText('edge', 'raftway.dev/gateway', ports[0])}\n---\n${routeText('first')}`,
+  )
 }, 240_000)
 
 beforeEach((context) => {
@@ -50,14 +60,25 @@ beforeEach((context) => {
 
 afterAll(() => stack.disposeAsync())
 
-type Condition = { type: string; status: string; reason: string; message: string; observedGeneration: number }
+type Condition = {
+  type: string
+  status: string
+  reason: string
+  message: string
+  observedGeneration: number
+}
 
 /** Waits until a route has a condition for its current generation. */
 function condition(name: string, type: string, status: string): Promise<Condition> {
   return until(`${type}=${status} of ${name}`, async () => {
     const route = await api.call('GET', 'HTTPRoute', name)
     const conditions: Condition[] = route.status?.parents[0]?.conditions ?? []
-    return conditions.find((each) => each.type === type && each.status === status && each.observedGeneration === route.metadata.generation)
+    return conditions.find(
+      (each) =>
+        each.type === type &&
+        each.status === status &&
+        each.observedGeneration === route.metadata.generation,
+    )
   })
 }
 
@@ -67,9 +88,23 @@ async function statusOf(path: string, port = ports[0]): Promise<number> {
 
 test('a route is programmed only when a gateway serves it', async () => {
   await condition('first', 'Accepted', 'True')
-  expect((await condition('first', 'Programmed', 'False')).message).toBe('no gateway of the group default.edge is ready')
-  const own = { name: 'gw', group: 'default.edge', dataDir: await cluster.directory(), workers: 1, http: '127.0.0.1:0', status: '127.0.0.1:0', drainMs: 0 }
-  const network = { listenerPorts: ports.map(String), streamHost: '127.0.0.1', kubeconfig: server.info()?.['kubeconfig'] }
+  expect((await condition('first', 'Programmed', 'False')).message).toBe(
+    'no gateway of the group default.edge is ready',
+  )
+  const own = {
+    name: 'gw',
+    group: 'default.edge',
+    dataDir: await cluster.directory(),
+    workers: 1,
+    http: '127.0.0.1:0',
+    status: '127.0.0.1:0',
+    drainMs: 0,
+  }
+  const network = {
+    listenerPorts: ports.map(String),
+    streamHost: '127.0.0.1',
+    kubeconfig: server.info()?.['kubeconfig'],
+  }
   gateway = await startGateway({ ...own, ...network, controlUrls: [cluster.url(0)] }, SILENT)
   stack.defer(() => gateway.stop())
   await condition('first', 'Programmed', 'True')
@@ -83,7 +118,12 @@ test('a route is programmed only when a gateway serves it', async () => {
 
 test('a listener is added without a restart, and pods change without a revision', async () => {
   await api.apply(gatewayText('edge', 'raftway.dev/gateway', ...ports))
-  await until('the new port', () => fetch(`http://127.0.0.1:${ports[1]}/first`).then(({ ok }) => ok, () => false))
+  await until('the new port', () =>
+    fetch(`http://127.0.0.1:${ports[1]}/first`).then(
+      ({ ok }) => ok,
+      () => false,
+    ),
+  )
   const { revision } = cluster.node(0).state
   const { metadata } = await api.call('GET', 'HTTPRoute', 'first')
   stack.defer(await api.addService('web'))
@@ -92,20 +132,34 @@ test('a listener is added without a restart, and pods change without a revision'
   await api.apply(routeText('unattached', { parents: '[{name: edge, sectionName: none}]' }))
   await condition('unattached', 'Accepted', 'False')
   expect(cluster.node(0).state.revision).toBe(revision)
-  expect((await api.call('GET', 'HTTPRoute', 'first')).metadata.resourceVersion).toBe(metadata.resourceVersion)
+  expect((await api.call('GET', 'HTTPRoute', 'first')).metadata.resourceVersion).toBe(
+    metadata.resourceVersion,
+  )
   expect(await api.call('GET', 'HTTPRoute', 'of-others')).not.toHaveProperty('status')
 })
 
 test('a route that Raftway refuses fails alone, and says why', async () => {
-  const more = 'filters: [{type: RequestHeaderModifier, requestHeaderModifier: {set: [{name: Transfer-Encoding, value: x}]}}]'
-  await api.apply(`${routeText('refused', { path: '/first/refused', more })}\n---\n${routeText('later')}`)
-  expect((await condition('refused', 'Accepted', 'False')).message).toContain('Raftway refuses its translation')
+  const more =
+    'filters: [{type: RequestHeaderModifier, requestHeaderModifier: {set: [{name: Transfer-Encoding, value: x}]}}]'
+  await api.apply(
+    `${routeText('refused', { path: '/first/refused', more })}\n---\n${routeText('later')}`,
+  )
+  expect((await condition('refused', 'Accepted', 'False')).message).toContain(
+    'Raftway refuses its translation',
+  )
   await condition('later', 'Programmed', 'True')
-  expect([await statusOf('/first/refused'), (await fetch(`http://127.0.0.1:${ports[0]}/later`)).status]).toEqual([500, 200])
+  expect([
+    await statusOf('/first/refused'),
+    (await fetch(`http://127.0.0.1:${ports[0]}/later`)).status,
+  ]).toEqual([500, 200])
 })
 
 test('a route that conflicts with a definition of users fails alone', async () => {
-  const spec = { groups: ['default.edge'], routes: [{ path: '/taken' }], plugins: { reply: { status: 204 } } }
+  const spec = {
+    groups: ['default.edge'],
+    routes: [{ path: '/taken' }],
+    plugins: { reply: { status: 204 } },
+  }
   await call(cluster.url(0), 'PUT /v1/apis/by-hand', { json: { spec } })
   await api.apply(`${routeText('taken')}\n---\n${routeText('free')}`)
   await condition('taken', 'Accepted', 'False')
@@ -113,21 +167,27 @@ test('a route that conflicts with a definition of users fails alone', async () =
 })
 
 test('plugins protect a route, and it fails while they are missing', async () => {
-  const more = 'filters: [{type: ExtensionRef, extensionRef: {group: raftway.dev, kind: RoutePlugins, name: keys}}]'
+  const more =
+    'filters: [{type: ExtensionRef, extensionRef: {group: raftway.dev, kind: RoutePlugins, name: keys}}]'
   await api.apply(routeText('guarded', { more }))
   await condition('guarded', 'Programmed', 'True')
   expect(await statusOf('/guarded')).toBe(500)
-  await api.apply('{kind: RoutePlugins, metadata: {name: keys, namespace: default}, spec: {plugins: {key-auth: {}}}}')
+  await api.apply(
+    '{kind: RoutePlugins, metadata: {name: keys, namespace: default}, spec: {plugins: {key-auth: {}}}}',
+  )
   await expect.poll(() => statusOf('/guarded')).toBe(401)
 })
 
 test('one controller leads, and the other continues without rewriting anything', async () => {
-  const leads = ({ log }: (typeof controllers)[number]) => log.lines.some((line) => line.startsWith('this controller leads'))
+  const leads = ({ log }: (typeof controllers)[number]) =>
+    log.lines.some((line) => line.startsWith('this controller leads'))
   const leaders = controllers.filter(leads)
   expect(leaders).toHaveLength(1)
   const { revision } = cluster.node(0).state
   await leaders[0]?.controller.stop()
   await api.call('DELETE', 'HTTPRoute', 'later')
-  await expect.poll(async () => (await fetch(`http://127.0.0.1:${ports[0]}/later`)).status).toBe(404)
+  await expect
+    .poll(async () => (await fetch(`http://127.0.0.1:${ports[0]}/later`)).status)
+    .toBe(404)
   expect(cluster.node(0).state.revision).toBe(revision + 1)
 })

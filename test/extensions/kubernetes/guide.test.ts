@@ -24,23 +24,30 @@ until [ "$(kubectl get pods -l app=shop -o name | wc -l)" = 2 ]; do sleep 1; don
 touch done; wait
 echo "responses: $(sort -u responses)."`
 
-test('the guide leads to an HTTPRoute with TLS and an API key', { ...needs('root', 'buildah', 'mmdebstrap'), timeout: 1_200_000 }, async (context) => {
-  const info = server.of(context)
-  const dir = await mkdtemp(join(tmpdir(), 'raftway-guide-'))
-  onTestFinished(() => rm(dir, { recursive: true, force: true }))
-  const cluster = kubernetesOf(info, dir)
-  await importImage(cluster)
-  await symlink(join(ROOT, 'deploy'), join(dir, 'deploy'))
-  const blocks = blocksOf('docs/guides/gateway-api.md')
-  for (const { mark, text } of blocks.filter(({ language }) => language === 'yaml')) await writeFile(join(dir, mark), text)
-  const commands = blocks
-    .flatMap(({ mark, text }) => (mark === 'kubernetes' ? text : []))
-    .join('')
-    .replace(/https:\S+standard-install.yaml/, `${info['gatewayApi']}/standard`)
-    .replace('registry.example.com/raftway:0.1.0', IMAGE)
-    .replace('busybox:1.37', 'localhost/busybox:1')
-    .replace('curl -s', `${cluster.enter} curl --noproxy '*' -s`)
-  const printed = await cluster.shell(`set -e\n${commands}${ROLLING_UPDATE}`)
-  expect(printed).toMatch(shown(blocks.find(({ language }) => language === 'text')?.text ?? 'none'))
-  expect(printed).toContain('responses: hello.')
-})
+test(
+  'the guide leads to an HTTPRoute with TLS and an API key',
+  { ...needs('root', 'buildah', 'mmdebstrap'), timeout: 1_200_000 },
+  async (context) => {
+    const info = server.of(context)
+    const dir = await mkdtemp(join(tmpdir(), 'raftway-guide-'))
+    onTestFinished(() => rm(dir, { recursive: true, force: true }))
+    const cluster = kubernetesOf(info, dir)
+    await importImage(cluster)
+    await symlink(join(ROOT, 'deploy'), join(dir, 'deploy'))
+    const blocks = blocksOf('docs/guides/gateway-api.md')
+    for (const { mark, text } of blocks.filter(({ language }) => language === 'yaml'))
+      await writeFile(join(dir, mark), text)
+    const commands = blocks
+      .flatMap(({ mark, text }) => (mark === 'kubernetes' ? text : []))
+      .join('')
+      .replace(/https:\S+standard-install.yaml/, `${info['gatewayApi']}/standard`)
+      .replace('registry.example.com/raftway:0.1.0', IMAGE)
+      .replace('busybox:1.37', 'localhost/busybox:1')
+      .replace('curl -s', `${cluster.enter} curl --noproxy '*' -s`)
+    const printed = await cluster.shell(`set -e\n${commands}${ROLLING_UPDATE}`)
+    expect(printed).toMatch(
+      shown(blocks.find(({ language }) => language === 'text')?.text ?? 'none'),
+    )
+    expect(printed).toContain('responses: hello.')
+  },
+)

@@ -16,8 +16,14 @@ export function manifestsOf(text: string): Manifest[] {
 
 /** Translates objects of the Gateway API. Earlier ones are older. */
 export function translated(manifests: readonly Manifest[]): Output {
-  const aged = manifests.map((each, at) => ({ ...each, metadata: { ...each.metadata, creationTimestamp: new Date(1_000 * at).toISOString() } }))
-  const maps = Object.keys(RESOURCES).map((kind) => [kind, new Map(aged.filter((each) => each.kind === kind).map((each) => [keyOf(each), each]))])
+  const aged = manifests.map((each, at) => ({
+    ...each,
+    metadata: { ...each.metadata, creationTimestamp: new Date(1_000 * at).toISOString() },
+  }))
+  const maps = Object.keys(RESOURCES).map((kind) => [
+    kind,
+    new Map(aged.filter((each) => each.kind === kind).map((each) => [keyOf(each), each])),
+  ])
   const output = new Output()
   translateGateways(Object.fromEntries(maps) as Objects, output)
   return output

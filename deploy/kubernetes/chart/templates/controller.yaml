@@ -146,7 +146,7 @@ rules:
   - { apiGroups: [coordination.k8s.io], resources: [leases], verbs: [create] }
   - { apiGroups: [coordination.k8s.io], resources: [leases], resourceNames: [raftway-controller], verbs: [get, update] }
   - { apiGroups: [apps], resources: [deployments], verbs: [list, watch, create, patch, delete] }
-  - { apiGroups: [''], resources: [services, secrets], verbs: [create, patch] }
+  - { apiGroups: [''], resources: [services, secrets], verbs: [get, create, patch] }
   - { apiGroups: [policy], resources: [poddisruptionbudgets], verbs: [create, patch] }
   - { apiGroups: [autoscaling], resources: [horizontalpodautoscalers], verbs: [create, patch] }
 ---

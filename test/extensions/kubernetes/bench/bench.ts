@@ -25,22 +25,45 @@ type Bench = { readonly api: ApiServer; readonly kubeconfig: string; readonly po
 /** Prints the median time of each implementation, and the ratios. */
 export async function run(): Promise<void> {
   const traefik = programOf('traefik')
-  if (traefik === null) return printFigure({ bench: 'kubernetes', missing: 'npm run test:install -- traefik' })
+  if (traefik === null)
+    return printFigure({ bench: 'kubernetes', missing: 'npm run test:install -- traefik' })
   await using stack = new AsyncDisposableStack()
-  const server = spawn(process.execPath, [join(ROOT, 'test/servers/main.ts'), 'kubernetes', '--with-stdin'], { stdio: ['pipe', 'pipe', 'inherit'] })
+  const server = spawn(
+    process.execPath,
+    [join(ROOT, 'test/servers/main.ts'), 'kubernetes', '--with-stdin'],
+    { stdio: ['pipe', 'pipe', 'inherit'] },
+  )
   stack.defer(() => stop(server))
   const info = JSON.parse(String(await once(createInterface(server.stdout), 'line')))
   const api = await ApiServer.open(info)
   stack.defer(() => api.client.close())
   stack.defer(await api.addService('web'))
   const bench = { api, kubeconfig: String(info.kubeconfig), port: await freePort() }
-  await api.apply([gatewayText('raftway', 'raftway.dev/gateway', bench.port), gatewayText('traefik', TRAEFIK, bench.port), routeText('first', { parents })].join('\n---\n'))
+  await api.apply(
+    [
+      gatewayText('raftway', 'raftway.dev/gateway', bench.port),
+      gatewayText('traefik', TRAEFIK, bench.port),
+      routeText('first', { parents }),
+    ].join('\n---\n'),
+  )
   const ours = await measureRaftway(bench)
-  for (const [settings, flags] of [['default settings', []], ['throttle off', ['--providers.providersThrottleDuration=0s']]] as const) {
-    const args = [`--entrypoints.web.address=127.0.0.1:${bench.port}`, '--providers.kubernetesgateway', '--global.checknewversion=false', ...flags]
+  for (const [settings, flags] of [
+    ['default settings', []],
+    ['throttle off', ['--providers.providersThrottleDuration=0s']],
+  ] as const) {
+    const args = [
+      `--entrypoints.web.address=127.0.0.1:${bench.port}`,
+      '--providers.kubernetesgateway',
+      '--global.checknewversion=false',
+      ...flags,
+    ]
     const child = spawn(traefik, args, { env: { KUBECONFIG: bench.kubeconfig }, stdio: 'ignore' })
     const theirs = await measure(bench, `traefik, ${settings}`, TRAEFIK).finally(() => stop(child))
-    printFigure({ bench: 'kubernetes', figure: `our time divided by that of traefik, ${settings}`, ratio: Number((ours / theirs).toFixed(3)) })
+    printFigure({
+      bench: 'kubernetes',
+      figure: `our time divided by that of traefik, ${settings}`,
+      ratio: Number((ours / theirs).toFixed(3)),
+    })
   }
 }
 
@@ -51,28 +74,69 @@ async function measureRaftway(bench: Bench): Promise<number> {
   const fleet = await Fleet.open()
   stack.defer(() => fleet.close())
   await fleet.form(3)
-  await fleet.gateway(['--group', 'default.raftway', '--listener-ports', String(port), '--stream-host', '127.0.0.1', '--kubeconfig', kubeconfig, '--access-log', 'off'])
+  await fleet.gateway([
+    '--group',
+    'default.raftway',
+    '--listener-ports',
+    String(port),
+    '--stream-host',
+    '127.0.0.1',
+    '--kubeconfig',
+    kubeconfig,
+    '--access-log',
+    'off',
+  ])
   const control = fleet.nodes.map(({ url }) => url).join()
-  const controller = spawn(process.execPath, [LAUNCHER, 'controller', '--control', control, '--kubeconfig', kubeconfig, '--log-level', 'warn'], { stdio: ['ignore', 'ignore', 'inherit'] })
+  const controller = spawn(
+    process.execPath,
+    [
+      LAUNCHER,
+      'controller',
+      '--control',
+      control,
+      '--kubeconfig',
+      kubeconfig,
+      '--log-level',
+      'warn',
+    ],
+    { stdio: ['ignore', 'ignore', 'inherit'] },
+  )
   stack.defer(() => stop(controller))
   await served(port, 'first')
   const load = new Load([`http://127.0.0.1:${port}/first`], 1)
   const names = Array.from({ length: ROUTES - 1 }, (_, at) => `route-${at}`).values()
-  await Promise.all(Array.from({ length: 8 }, async () => {
-    for (const name of names) await api.apply(routeText(name, { parents }))
-  }))
+  await Promise.all(
+    Array.from({ length: 8 }, async () => {
+      for (const name of names) await api.apply(routeText(name, { parents }))
+    }),
+  )
   await served(port, `route-${ROUTES - 2}`)
   await load.stop()
-  printFigure({ bench: 'kubernetes', figure: `requests while ${ROUTES} routes are added`, responses: load.answers, failed: load.failures.length })
+  printFigure({
+    bench: 'kubernetes',
+    figure: `requests while ${ROUTES} routes are added`,
+    responses: load.answers,
+    failed: load.failures.length,
+  })
   return await measure(bench, 'raftway', 'raftway.dev/gateway')
 }
 
-async function measure({ api, port }: Bench, server: string, controllerName: string): Promise<number> {
-  type List = { readonly items: readonly { readonly status?: { readonly parents: readonly { readonly controllerName: string }[] } }[] }
+async function measure(
+  { api, port }: Bench,
+  server: string,
+  controllerName: string,
+): Promise<number> {
+  type List = {
+    readonly items: readonly {
+      readonly status?: { readonly parents: readonly { readonly controllerName: string }[] }
+    }[]
+  }
   await served(port, 'first')
   await wait(2_000, async () => {
     const { items } = await api.client.call<List>('GET', pathOf(RESOURCES.HTTPRoute))
-    return items.every(({ status }) => status?.parents.some((each) => each.controllerName === controllerName))
+    return items.every(({ status }) =>
+      status?.parents.some((each) => each.controllerName === controllerName),
+    )
   })
   const times: number[] = []
   for (let round = 0; round < ROUNDS; round++) {
@@ -85,7 +149,13 @@ async function measure({ api, port }: Bench, server: string, controllerName: str
     times.push(performance.now() - startedMs)
   }
   const medianMs = percentile(times, 0.5)
-  printFigure({ bench: 'kubernetes', figure: `a new HTTPRoute beside ${ROUTES}`, server, medianMs: Math.round(medianMs), maxMs: Math.round(Math.max(...times)) })
+  printFigure({
+    bench: 'kubernetes',
+    figure: `a new HTTPRoute beside ${ROUTES}`,
+    server,
+    medianMs: Math.round(medianMs),
+    maxMs: Math.round(Math.max(...times)),
+  })
   return medianMs
 }
 

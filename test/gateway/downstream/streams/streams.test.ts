@@ -255,15 +255,15 @@ describe('server names of TLS clients', () => {
     expect(streams.records.map(({ serverName }) => serverName)).toContain('b.a.example')
   })
 
-  test('get an alert if no Stream has them, and other connections go to the Stream without names', async () => {
+  test('are closed if no Stream has them, and other connections go to the Stream without names', async () => {
     const streams = await start()
     const [port, a] = [await freePort(), await tlsTarget('a.example')]
     await streams.adopt(stream('a', port, [a.port], { sni: ['a.example'] }))
-    const alert = await new Promise<string>((resolve) => {
+    const failure = await new Promise<string>((resolve) => {
       const socket = connectTls({ port, host: '127.0.0.1', servername: 'other.example' })
       socket.on('error', (error) => resolve('code' in error ? String(error.code) : error.message))
     })
-    expect(alert).toBe('ERR_SSL_TLSV1_UNRECOGNIZED_NAME')
+    expect(failure).toBe('ECONNRESET')
     expect(await talk(port, 'no TLS')).toBe('')
     expect(errors(streams, '', 'NOT_FOUND')).toBe(2)
     await streams.adopt(stream('rest', port, [await echo('rest')]))

@@ -197,7 +197,7 @@ export class DataPlanes {
       const description = `The gateways of ${group}, on Kubernetes`
       const { token, revision } = await control.call(CLUSTER.issueToken, {
         params: { name: tokenName },
-        body: { spec: { role: 'gateway', groups: [group], description } },
+        body: { spec: { role: 'gateway', groups: [group], names: [`${name}-*`], description } },
       })
       tokens.set(tokenName, revision)
       const secret = {

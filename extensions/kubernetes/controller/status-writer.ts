@@ -57,7 +57,7 @@ export class StatusWriter {
     fleet: Fleet,
     { signal, isOutdated }: { readonly signal: AbortSignal; readonly isOutdated: () => boolean },
   ): Promise<boolean> {
-    const { client, objects, logger } = this.#options
+    const { objects } = this.#options
     const waitingSince = new Map<string, number>()
     const now = new Date().toISOString().replace(/\.\d+/, '')
     const writes = [...output.statuses].flatMap(([id, { kind, object: translated, status }]) => {
@@ -99,9 +99,20 @@ export class StatusWriter {
       return []
     })
     this.#waitingSince = waitingSince
+    await this.#put(writes, signal, isOutdated)
+    await this.#writeEvents(output, signal)
+    return waitingSince.values().some((since) => performance.now() - since < 10 * PATIENCE_MS)
+  }
+
+  async #put(
+    writes: readonly { readonly source: Source; readonly next: object }[],
+    signal: AbortSignal,
+    isOutdated: () => boolean,
+  ): Promise<void> {
+    const { client, logger } = this.#options
     let isFailing = false
     // The newest objects come last, and someone is most likely to wait for those.
-    const queue = writes.reverse().values()
+    const queue = writes.toReversed().values()
     const work = async (): Promise<void> => {
       for (const {
         source: { kind, object },
@@ -125,8 +136,6 @@ export class StatusWriter {
       }
     }
     await Promise.all(Array.from({ length: WRITES_MAX }, work))
-    await this.#writeEvents(output, signal)
-    return waitingSince.values().some((since) => performance.now() - since < 10 * PATIENCE_MS)
   }
 
   #faultOf(
@@ -153,7 +162,11 @@ export class StatusWriter {
       return new Fault('Pending', `no gateway of the group ${group} is ready`)
     const quarantined = own
       .flatMap((each) => each.quarantined)
-      .find(({ kind, name }) => definitions.ownerOf(kind, name) === id)
+      // A closed port may be the one that a route needs.
+      .find(
+        ({ kind, name }) =>
+          definitions.ownerOf(kind, name) === id || (isRoute && kind === 'Listener'),
+      )
     if (quarantined !== undefined)
       return new Fault(
         'Invalid',

@@ -47,33 +47,8 @@ export function nextStatus(
   facts: StatusFacts,
 ): object {
   const { conditions, listeners, parents, ancestors, addressesOf, ...plain } = wanted
-  const merge = (
-    own: readonly Condition[],
-    { conditions: before = [] }: WithConditions = {},
-  ): readonly StoredCondition[] => {
-    const { generation } = object.metadata
-    const merged = own.map((each) => {
-      const old = before.find(({ type }) => type === each.type)
-      const { type, status, reason, message } = facts.settle(
-        each,
-        old?.status === 'True' && old.observedGeneration === generation,
-      )
-      const lastTransitionTime = old?.status === status ? old.lastTransitionTime : facts.now
-      return {
-        type,
-        status,
-        reason,
-        message: message.slice(0, MESSAGE_CHARS_MAX),
-        observedGeneration: generation,
-        lastTransitionTime,
-      }
-    })
-    return inStoredOrder(
-      [...merged, ...before.filter(({ type }) => !OWN_TYPES.has(type))],
-      before,
-      ({ type }) => type,
-    )
-  }
+  const merge = (own: readonly Condition[], { conditions: before = [] }: WithConditions = {}) =>
+    mergeConditions(own, before, object.metadata.generation, facts)
   const mergeEntries = (
     own: readonly (Omit<Entry, 'conditions'> & { readonly conditions: readonly Condition[] })[],
     before: readonly Entry[] = [],
@@ -151,4 +126,33 @@ function inStoredOrder<T>(
   const rank = (item: T): number =>
     keys.includes(keyOf(item)) ? keys.indexOf(keyOf(item)) : keys.length
   return items.sort((a, b) => rank(a) - rank(b))
+}
+
+function mergeConditions(
+  own: readonly Condition[],
+  before: readonly StoredCondition[],
+  generation: number | undefined,
+  facts: StatusFacts,
+): readonly StoredCondition[] {
+  const merged = own.map((each) => {
+    const old = before.find(({ type }) => type === each.type)
+    const { type, status, reason, message } = facts.settle(
+      each,
+      old?.status === 'True' && old.observedGeneration === generation,
+    )
+    const lastTransitionTime = old?.status === status ? old.lastTransitionTime : facts.now
+    return {
+      type,
+      status,
+      reason,
+      message: message.slice(0, MESSAGE_CHARS_MAX),
+      observedGeneration: generation,
+      lastTransitionTime,
+    }
+  })
+  return inStoredOrder(
+    [...merged, ...before.filter(({ type }) => !OWN_TYPES.has(type))],
+    before,
+    ({ type }) => type,
+  )
 }

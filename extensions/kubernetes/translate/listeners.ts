@@ -51,13 +51,18 @@ export function readListeners(
   earlier: readonly Listener[],
 ): readonly Listener[] {
   const { listeners } = owner.object.spec
+  const winners = earlier.filter(({ refusal }) => refusal === undefined)
+  // One that has lost to an earlier listener is no longer in the way of its siblings.
   const rivals = [
-    ...earlier.filter(({ refusal }) => refusal === undefined),
-    ...listeners.filter(({ protocol }) => Object.hasOwn(ROUTE_KINDS, protocol)),
+    ...winners,
+    ...listeners.filter(
+      (each) => Object.hasOwn(ROUTE_KINDS, each.protocol) && !conflictOf(each, winners),
+    ),
   ]
   return listeners.map((spec) => {
     const { protocol, hostname = '', allowedRoutes } = spec
     const possible = ROUTE_KINDS[protocol] ?? []
+    const ownRefusal = refusalOf(spec)
     const asked =
       allowedRoutes?.kinds?.map(({ group = GATEWAY_API, kind = '' }) =>
         group === GATEWAY_API ? kind : `${group}/${kind}`,
@@ -68,15 +73,10 @@ export function readListeners(
         ? undefined
         : new Fault('InvalidRouteKinds', `a listener for ${protocol} cannot have a ${unknown}`)
     const tls = protocol === 'HTTPS' ? readTls(objects, gateway, owner, spec) : { pairs: [] }
-    const conflict =
-      possible.length === 0
-        ? undefined
-        : conflictOf(
-            spec,
-            rivals.filter((each) => each !== spec && each.port === spec.port),
-          )
-    const refusal = conflict ?? refusalOf(spec) ?? tls.refusal
-    const kinds = asked.length === 0 ? possible : possible.filter((kind) => asked.includes(kind))
+    const conflict = possible.length === 0 ? undefined : conflictOf(spec, rivals)
+    const refusal = conflict ?? ownRefusal ?? tls.refusal
+    const supported = ownRefusal?.reason === 'UnsupportedValue' ? [] : possible
+    const kinds = supported.filter((kind) => asked.length === 0 || asked.includes(kind))
     const isValid =
       refusal === undefined && kinds.length > 0 && (protocol !== 'HTTPS' || tls.pairs.length > 0)
     const { pairs, clients } = tls
@@ -96,7 +96,8 @@ export function readListeners(
   })
 }
 
-function conflictOf(spec: ListenerSpec, others: readonly ListenerSpec[]): Fault | undefined {
+function conflictOf(spec: ListenerSpec, rivals: readonly ListenerSpec[]): Fault | undefined {
+  const others = rivals.filter((each) => each !== spec && each.port === spec.port)
   const typeOf = ({ protocol, tls }: ListenerSpec): string =>
     protocol === 'TLS' ? `TLS ${tls?.mode}` : protocol
   const different = others.find((each) => typeOf(each) !== typeOf(spec))

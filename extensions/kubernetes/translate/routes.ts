@@ -75,18 +75,10 @@ export function addRoutes(
           parentRef,
           gateway.listeners.filter(({ owner }) => idOf(owner) === parentId),
         )
-        const create = (): Binding => ({
-          route,
-          attachments: [],
-          unresolved: [],
-          invalid: [],
-          shadowed: new Set(),
-          reachable: 0,
-        })
         const binding = getOrCreate(
           getOrCreate(bindings, gateway, () => new Map<Route, Binding>()),
           object,
-          create,
+          () => emptyBinding(route),
         )
         const served =
           found instanceof Fault || gateway.fault
@@ -114,22 +106,24 @@ export function addRoutes(
   )
   for (const gateway of new Set(parents.values())) {
     const own = [...(bindings.get(gateway)?.values() ?? [])]
-    const isStream = ({ route }: Binding): boolean =>
-      route.kind === 'TLSRoute' || route.kind === 'TCPRoute'
     const contextOf = (binding: Binding) =>
       routeContext({ objects, output, policies }, gateway, binding)
-    addHttpRoutes(
-      output,
-      gateway,
-      own.filter((each) => !isStream(each)),
-      contextOf,
-    )
+    const requests = own.filter((each) => !isStream(each))
+    addHttpRoutes(output, gateway, requests, contextOf)
     addStreams(output, gateway.group, own.filter(isStream), contextOf)
   }
   for (const { route, refs } of attached)
     output.setStatus(route, {
       parents: refs.map((each) => ({ parentRef: each.parentRef, conditions: conditionsOf(each) })),
     })
+}
+
+function emptyBinding(route: Binding['route']): Binding {
+  return { route, attachments: [], unresolved: [], invalid: [], shadowed: new Set(), reachable: 0 }
+}
+
+function isStream({ route }: Binding): boolean {
+  return route.kind === 'TLSRoute' || route.kind === 'TCPRoute'
 }
 
 /** Finds the listeners and hosts that a reference gives to a route, and counts the route there. */

@@ -385,6 +385,7 @@ test('orders that wait for DNS do not hold back others', async (context) => {
   await until('all records', () => webhook.records.size === operations.length)
   await put(['fast.example.com'])
   await served('fast.example.com')
+  expect(relay.issuedCount).toBe(1)
 })
 
 test('an outage does not lengthen the pause after the first refusal', async (context) => {

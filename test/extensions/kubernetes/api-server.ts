@@ -52,12 +52,12 @@ export class ApiServer {
     }
   }
 
-  // oxlint-disable-next-line typescript/no-explicit-any -- each kind has its own shape
   call(
     method: 'GET' | 'DELETE',
     kind: KindName,
     name: string,
     namespace = 'default',
+    // oxlint-disable-next-line typescript/no-explicit-any -- each kind has its own shape
   ): Promise<any> {
     return this.client.call(method, this.#pathOf({ kind, metadata: { name, namespace } }))
   }

@@ -100,12 +100,12 @@ test('a route is programmed only when a gateway serves it', async () => {
     status: '127.0.0.1:0',
     drainMs: 0,
   }
-  const network = {
-    listenerPorts: ports.map(String),
-    streamHost: '127.0.0.1',
-    kubeconfig: server.info()?.['kubeconfig'],
-  }
-  gateway = await startGateway({ ...own, ...network, controlUrls: [cluster.url(0)] }, SILENT)
+  const network = { listenerPorts: ports.map(String), streamHost: '127.0.0.1' }
+  const kubeconfig = server.info()?.['kubeconfig']
+  gateway = await startGateway(
+    { ...own, network, kubeconfig, controlUrls: [cluster.url(0)] },
+    SILENT,
+  )
   stack.defer(() => gateway.stop())
   await condition('first', 'Programmed', 'True')
   expect(await (await fetch(`http://127.0.0.1:${ports[0]}/first`)).text()).toBe('web')
@@ -162,8 +162,9 @@ test('a route that conflicts with a definition of users fails alone', async () =
   }
   await call(cluster.url(0), 'PUT /v1/apis/by-hand', { json: { spec } })
   await api.apply(`${routeText('taken')}\n---\n${routeText('free')}`)
-  await condition('taken', 'Accepted', 'False')
+  expect((await condition('taken', 'Accepted', 'False')).message).toContain('by-hand')
   await condition('free', 'Programmed', 'True')
+  expect([await statusOf('/taken'), await statusOf('/free')]).toEqual([204, 200])
 })
 
 test('plugins protect a route, and it fails while they are missing', async () => {
@@ -176,6 +177,13 @@ test('plugins protect a route, and it fails while they are missing', async () =>
     '{kind: RoutePlugins, metadata: {name: keys, namespace: default}, spec: {plugins: {key-auth: {}}}}',
   )
   await expect.poll(() => statusOf('/guarded')).toBe(401)
+})
+
+test('a route is not programmed while a port of its Gateway is closed', async () => {
+  await api.apply(gatewayText('edge', 'raftway.dev/gateway', ...ports, await freePort()))
+  expect((await condition('first', 'Programmed', 'False')).message).toContain('--listener-ports')
+  await api.apply(gatewayText('edge', 'raftway.dev/gateway', ...ports))
+  await condition('first', 'Programmed', 'True')
 })
 
 test('one controller leads, and the other continues without rewriting anything', async () => {

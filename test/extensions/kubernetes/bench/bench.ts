@@ -58,7 +58,9 @@ export async function run(): Promise<void> {
       ...flags,
     ]
     const child = spawn(traefik, args, { env: { KUBECONFIG: bench.kubeconfig }, stdio: 'ignore' })
-    const theirs = await measure(bench, `traefik, ${settings}`, TRAEFIK).finally(() => stop(child))
+    await using stack = new AsyncDisposableStack()
+    stack.defer(() => stop(child))
+    const theirs = await measure(bench, `traefik, ${settings}`, TRAEFIK)
     printFigure({
       bench: 'kubernetes',
       figure: `our time divided by that of traefik, ${settings}`,

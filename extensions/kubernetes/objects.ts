@@ -48,11 +48,11 @@ export type ListenerSpec = {
   }
 }
 
-export type FrontendTls = {
+type FrontendTls = {
   readonly validation?: { readonly caCertificateRefs: readonly Ref[]; readonly mode?: string }
 }
 
-export type GatewayClass = With<{ readonly controllerName: string; readonly parametersRef?: Ref }>
+type GatewayClass = With<{ readonly controllerName: string; readonly parametersRef?: Ref }>
 
 export type Gateway = With<{
   readonly gatewayClassName: string
@@ -142,7 +142,7 @@ export type Route = With<{
   readonly rules?: readonly Rule[]
 }>
 
-export type ReferenceGrant = With<{
+type ReferenceGrant = With<{
   readonly from: readonly Omit<Ref, 'name'>[]
   readonly to: readonly Partial<Ref>[]
 }>
@@ -198,7 +198,7 @@ export type Ingress = With<{
 }>
 
 /** The type of the objects of each kind. */
-export type Kinds = {
+type Kinds = {
   readonly Namespace: KubeObject
   readonly Service: Service
   readonly Secret: DataObject

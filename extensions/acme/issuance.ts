@@ -129,6 +129,8 @@ export class Issuance {
     const hasStatus = Object.values(status).some((each) => each !== undefined)
     const fields = {
       ...managedFieldsOf(certificate),
+      // Gateways would quarantine the Certificate, and with it the challenges for its replacement.
+      ...(this.#isKeyLost && { certificate: undefined, key: undefined }),
       ...contents,
       status: hasStatus ? status : undefined,
     }
@@ -167,6 +169,13 @@ export class Issuance {
       if (kind === 'AcmeOrder') this.#recordRevision = revision
       else this.certificate = { ...withManaged(certificate, fields), revision }
     }
+  }
+
+  get #isKeyLost(): boolean {
+    const { key } = this.certificate.spec
+    const place = { kind: 'Certificate', name: this.name, path: 'spec.key' }
+    if (this.record.renew !== true || !isSealed(key)) return false
+    return !openSecret(this.#api.sealKeys, place, key.sealed).ok
   }
 
   /** A manual renewal gives up the keys that cannot be opened. Otherwise one node with a wrong seal key would cause new orders. */

@@ -1,6 +1,5 @@
 // Goal: `npm start` runs a whole cluster, every command that it prints works, and no process is left behind. Method:
 // run the real command, paste its output into shells, and check the process ids that it names.
-// @module-tag smoke
 import { mkdir, mkdtemp, readFile, rm, symlink, writeFile } from 'node:fs/promises'
 import { createServer } from 'node:net'
 import { tmpdir } from 'node:os'

@@ -356,7 +356,12 @@ export async function filesBelow(dir: string): Promise<ReadonlyMap<string, strin
   for (const entry of entries) {
     if (!entry.isFile()) continue
     const path = join(entry.parentPath, entry.name)
-    files.set(path.slice(dir.length + 1), await readFile(path, 'utf8'))
+    try {
+      files.set(path.slice(dir.length + 1), await readFile(path, 'utf8'))
+    } catch (error) {
+      // A running process may have renamed a temporary file.
+      if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw error
+    }
   }
   return files
 }

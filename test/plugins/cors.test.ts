@@ -192,6 +192,27 @@ describe('a preflight', () => {
     expect(bench.reached).toEqual([])
   })
 
+  test('names the requested method for "*", which browsers would take literally with credentials', async () => {
+    const cors = {
+      origins: [APP],
+      methods: ['*'],
+      credentials: true,
+      exposed: ['X-Total'],
+      exposedOnly: true,
+    }
+    const { head } = await preflight(
+      await pluginBench({ cors }),
+      APP,
+      'Access-Control-Request-Method: PURGE',
+    )
+    expect(corsLines(head)).toEqual(
+      expect.arrayContaining([
+        'Access-Control-Allow-Methods: PURGE',
+        'Access-Control-Expose-Headers: X-Total',
+      ]),
+    )
+  })
+
   test('allows the requested headers if the options name none', async () => {
     const bench = await pluginBench({ cors: { origins: ['*'] } })
     const { head } = await preflight(

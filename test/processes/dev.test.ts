@@ -72,7 +72,7 @@ describe('a cluster of three with a gateway', () => {
     await symlink(LAUNCHER, join(here, 'node_modules/.bin/raftway'))
     // The examples use the port of the running target.
     await symlink(join(folder, 'examples'), join(here, 'examples'))
-    const traffic = /gw1 .* http:\/\/(127\.0\.0\.1:\d+), status/.exec(summary)?.[1] ?? ''
+    const traffic = /gw1 .* http:\/\/(127\.0\.0\.1:\d+), https/.exec(summary)?.[1] ?? ''
     const type = async (block: string): Promise<string> => {
       const lines = block.replaceAll('127.0.0.1:8080', traffic)
       return pasteWell(`export RAFTWAY_CONTROL=${controlOf(summary)}\nset -e\n${lines}`, here)
@@ -109,10 +109,11 @@ describe('a cluster of three with a gateway', () => {
     }
     const outOf = (part: string): string =>
       [...ran]
-        .filter(([line]) => line.includes(part))
+        .filter(([line]) => new RegExp(part).test(line))
         .map(([, out]) => out)
         .at(-1) ?? ''
-    expect(outOf("-H 'Host: api")).toMatch(/^HTTP\/1\.1 200 [^]*"path": "\/v2\/7"/)
+    expect(outOf('http://.*Host: api')).toMatch(/^HTTP\/1\.1 200 [^]*"path": "\/v2\/7"/)
+    expect(outOf('https://')).toMatch(/^HTTP\/2 200 [^]*"path": "\/v2\/7"/)
     expect(outOf("-H 'Host: cart")).toMatch(/^HTTP\/1\.1 200 [^]*"host": "localhost:\d+"/)
     expect(outOf('apply')).toContain('Api/cart created')
     expect(outOf('explain')).toContain('Api/petstore route 0')

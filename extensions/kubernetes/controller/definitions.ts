@@ -104,11 +104,26 @@ export class DefinitionWriter {
       if (reason === undefined) continue
       if (each.owner === '') broken.set(each.name, reason)
       else faults.set(each.owner, reason)
-      const closed = each.kind === 'Api' && each.owner !== '' ? withText(closedApi(each)) : null
-      if (closed === null || this.#refused.has(closed.text)) usable.delete(key)
+      const closed = each.kind === 'Api' && each.owner !== '' ? this.#closed(each) : null
+      if (closed === null) usable.delete(key)
       else usable.set(key, closed)
     }
     return usable
+  }
+
+  /** The API with 500 for all routes, except those that the nodes refuse even so. Null if none is left. */
+  #closed(api: Translated): Wanted | null {
+    const { routes, ...spec } = closedSpec(api)
+    for (let left = routes; left.length > 0;) {
+      const closed = withText({ ...api, spec: { ...spec, routes: left } })
+      const reason = this.#refused.get(closed.text)
+      if (reason === undefined) return closed
+      // The nodes blame either this route, or one that it would hide.
+      const [, own, hiding] = /: spec\.routes\.(\d+)| route (\d+) matches/.exec(reason) ?? []
+      const at = Number(own ?? hiding)
+      left = at < left.length ? left.toSpliced(at, 1) : []
+    }
+    return null
   }
 
   #differences(wanted: ReadonlyMap<string, Wanted>): readonly Operation[] {
@@ -171,8 +186,12 @@ export class DefinitionWriter {
     error.code !== 'REVISION_CONFLICT'
       ? error.issues
       : []) {
-      const [, at, rest = ''] = /^operations\.(\d+)\.?(.*)$/.exec(path) ?? []
-      const { wanted, key = '' } = batch[Number(at)] ?? {}
+      const [, at, rest = path] = /^operations\.(\d+)\.?(.*)$/.exec(path) ?? []
+      // The nodes may blame a definition that the batch does not contain. Then the message names the cause.
+      const cause =
+        batch[Number(at)] ??
+        batch.find(({ wanted, stored }) => message.includes(`"${(wanted ?? stored)?.name}"`))
+      const { wanted, key = '' } = cause ?? {}
       if (wanted) this.#refused.set(wanted.text, issueText({ path: rest, message }))
       // A definition that users wrote refers to it. It stays until the next `read`.
       else if (this.#stored.delete(key)) return null
@@ -187,7 +206,7 @@ function withText(definition: Translated): Wanted {
   return { ...definition, text: JSON.stringify({ kind, name, labels, spec }) }
 }
 
-function closedApi(api: Translated): Translated {
+function closedSpec(api: Translated) {
   const {
     routes,
     plugins: _plugins,
@@ -204,7 +223,7 @@ function closedApi(api: Translated): Translated {
     query,
     priority,
   }))
-  return { ...api, spec: { ...spec, routes: closed, plugins: { reply: { status: 500 } } } }
+  return { ...spec, routes: closed, plugins: { reply: { status: 500 } } }
 }
 
 function issueText({ path = '', message = '' }: Partial<Issue> = {}): string {

@@ -161,10 +161,41 @@ test('a route that conflicts with a definition of users fails alone', async () =
     plugins: { reply: { status: 204 } },
   }
   await call(cluster.url(0), 'PUT /v1/apis/by-hand', { json: { spec } })
-  await api.apply(`${routeText('taken')}\n---\n${routeText('free')}`)
+  const taken = routeText('taken').replace('matches: [', '$&{path: {value: /first/other}}, ')
+  await api.apply(`${taken}\n---\n${routeText('free')}`)
   expect((await condition('taken', 'Accepted', 'False')).message).toContain('by-hand')
   await condition('free', 'Programmed', 'True')
   expect([await statusOf('/taken'), await statusOf('/free')]).toEqual([204, 200])
+  // The route `first` must not get the requests of its other rules.
+  expect(await statusOf('/first/other')).toBe(500)
+})
+
+test('a definition of users that a change would break holds back no other route', async () => {
+  stack.defer(await api.addService('lent'))
+  await api.apply(routeText('lender', { service: 'lent' }))
+  await condition('lender', 'Programmed', 'True')
+  const listed = await (await fetch(`${cluster.url(0)}/v1/upstreams`)).text()
+  const [upstream] = /default\.lent-\w+/.exec(listed) ?? []
+  const spec = { groups: ['default.edge'], routes: [{ path: '/hidden' }], upstream }
+  // Of two equal routes, the nodes blame the one whose API has the later name.
+  await call(cluster.url(0), 'PUT /v1/apis/written-by-hand', { json: { spec } })
+  await api.call('DELETE', 'HTTPRoute', 'lender')
+  await api.apply(`${routeText('hidden')}\n---\n${routeText('next')}`)
+  await condition('next', 'Programmed', 'True')
+  expect((await condition('hidden', 'Accepted', 'False')).message).toContain('written-by-hand')
+  expect(await (await fetch(`http://127.0.0.1:${ports[0]}/hidden`)).text()).toBe('lent')
+})
+
+test('an Ingress becomes definitions, and an unsupported annotation an Event', async () => {
+  await api.apply(`
+{kind: IngressClass, metadata: {name: own}, spec: {controller: raftway.dev/ingress}}
+---
+kind: Ingress
+metadata: {name: shop, namespace: default, annotations: {nginx.ingress.kubernetes.io/satisfy: any}}
+spec: {ingressClassName: own, defaultBackend: {service: {name: web, port: {number: 80}}}}`)
+  const events = () => api.client.call('GET', '/api/v1/namespaces/default/events')
+  await expect.poll(async () => JSON.stringify(await events())).toContain('Requests get 503')
+  expect(await (await fetch(`${cluster.url(0)}/v1/apis`)).text()).toContain('ingress-own')
 })
 
 test('plugins protect a route, and it fails while they are missing', async () => {

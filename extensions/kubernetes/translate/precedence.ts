@@ -1,13 +1,27 @@
 // Raftway orders routes by host, path, number of conditions and priority. The Gateway API also starts with host and path, but then ranks
 // a method above any number of headers, and a route's own hostname above the path. Where the two orders differ, we add a route that has the
 // conditions of both, and the action of the one that must win.
+import { BoundedMap } from '../../../shared/bounded-map.ts'
 import { getOrCreate } from '../../../shared/get-or-create.ts'
 import type { PatternSpec } from '../../../shared/definitions/pattern.ts'
-import { HOSTS_PER_API_MAX, ROUTES_PER_API_MAX } from '../../../shared/limits.ts'
+import { PREDICATES_PER_ROUTE_MAX } from '../../../shared/definitions/upstreams/split.ts'
+import {
+  DEFINITION_BYTES_MAX,
+  HOSTS_PER_API_MAX,
+  REGEX_SIZE_PER_API_MAX,
+  ROUTES_PER_API_MAX,
+} from '../../../shared/limits.ts'
+import { sizeOfRegex, sizeOfRegexesIn } from '../../../shared/routing/compile/regex-size.ts'
+import { compileRegex } from '../../../shared/routing/compile/regex.ts'
+import { asTargetText } from '../../../shared/routing/compile/rewrite.ts'
+import { normalPath } from '../../../shared/routing/match/normal-path.ts'
 import { byAge, idOf, nameOf, type Output, type Source } from './output.ts'
 
 /** Routes for one path, with the combined ones. Beyond it, Raftway's own order applies among the less specific routes. */
 const COMBINED_MAX = 256
+const REGEXES_MAX = 10_000
+/** A Raftway route for GET also matches HEAD. */
+const GET = { regex: '^(?:GET|HEAD)$' }
 
 /** Which requests a route matches. Header names are in lower case. */
 export type RouteMatch = {
@@ -48,7 +62,7 @@ export function addApis(
   const shadowed = new Map<Candidate, Candidate>()
   const routes = new Map<
     string,
-    { readonly source: Source; readonly sites: Map<string, object[]> }
+    { readonly source: Source; readonly sites: Map<string, RouteMatch[]> }
   >()
   for (const [site, own] of Map.groupBy(candidates, ({ port, host }) => `${port} ${host}`)) {
     const lowestTier = own.reduce((least, { tier }) => Math.min(least, tier), Infinity)
@@ -63,7 +77,7 @@ export function addApis(
         const rest =
           match.path === candidate.match.path
             ? ''
-            : match.path.slice(barePath(candidate.match).length)
+            : pathOf(match).slice(barePath(candidate.match).length)
         const route = {
           ...match,
           priority: ordered.length - at - 1 || undefined,
@@ -120,12 +134,14 @@ function orderPath(
     const combined = stronger
       .flatMap((each) => combine(placed.match, each.match) ?? [])
       .map((both) => ({ ...placed, match: both }))
-    // Of two routes with the same conditions, only the first one is reachable.
-    return [placed, ...combined, ...later].filter(
-      (each, at, all) =>
-        all.findIndex(
-          (other) => implies(other.match, each.match) && implies(each.match, other.match),
-        ) === at,
+    const added = [placed, ...combined]
+    // A route is unreachable behind one that has as many conditions, and matches all its requests.
+    return [...added, ...later].filter(
+      (each, at) =>
+        !added.some(
+          ({ match: other }, before) =>
+            before < at && countOf(other) === countOf(each.match) && implies(each.match, other),
+        ),
     )
   }, [])
 }
@@ -135,7 +151,7 @@ function byPrecedence(a: Candidate, b: Candidate): number {
     tier,
     match.match === 'exact' ? 1 : 0,
     barePath(match).length,
-    match.methods?.length ?? 0,
+    match.methods?.[0] === 'HEAD' ? 2 : (match.methods?.length ?? 0),
     Object.keys(match.headers ?? {}).length,
     Object.keys(match.query ?? {}).length,
   ]
@@ -147,34 +163,35 @@ function byPrecedence(a: Candidate, b: Candidate): number {
   )
 }
 
+/** The path as gateways compare it: `/%61` is `/a`. */
+function pathOf({ path, match }: RouteMatch): string {
+  return match === 'regex' || !path.includes('%') ? path : normalPath(asTargetText(path))
+}
+
 /** `/a/` and `/a` are the same prefix. */
-function barePath({ path, match }: RouteMatch): string {
-  return match === 'prefix' ? path.replace(/\/$/, '') : path
+function barePath(match: RouteMatch): string {
+  return match.match === 'prefix' ? pathOf(match).replace(/\/$/, '') : pathOf(match)
 }
 
 function coversPath(outer: RouteMatch, inner: RouteMatch): boolean {
   if (outer.match !== 'prefix') return false
   const prefix = barePath(outer)
-  return prefix === '' || (inner.match !== 'regex' && `${inner.path}/`.startsWith(`${prefix}/`))
+  return prefix === '' || (inner.match !== 'regex' && `${pathOf(inner)}/`.startsWith(`${prefix}/`))
 }
 
 function conditionsOf({
   methods,
   headers = {},
   query = {},
-}: RouteMatch): ReadonlyMap<string, string> {
+}: RouteMatch): ReadonlyMap<string, PatternSpec> {
   return new Map([
-    ...(methods ?? []).map((method) => ['method', method] as const),
-    ...Object.entries(headers).map(
-      ([name, pattern]) => [`header ${name}`, JSON.stringify(pattern)] as const,
-    ),
-    ...Object.entries(query).map(
-      ([name, pattern]) => [`query ${name}`, JSON.stringify(pattern)] as const,
-    ),
+    ...(methods ?? []).map((method) => ['method', method === 'GET' ? GET : method] as const),
+    ...Object.entries(headers).map(([name, pattern]) => [`header ${name}`, pattern] as const),
+    ...Object.entries(query).map(([name, pattern]) => [`query ${name}`, pattern] as const),
   ])
 }
 
-const CONDITIONS = new WeakMap<RouteMatch, ReadonlyMap<string, string>>()
+const CONDITIONS = new WeakMap<RouteMatch, ReadonlyMap<string, PatternSpec>>()
 
 function countOf(match: RouteMatch): number {
   return getOrCreate(CONDITIONS, match, conditionsOf).size
@@ -183,12 +200,28 @@ function countOf(match: RouteMatch): number {
 /** Whether every request that meets the conditions of `a` meets those of `b`. */
 function implies(a: RouteMatch, b: RouteMatch): boolean {
   const own = getOrCreate(CONDITIONS, a, conditionsOf)
-  return getOrCreate(CONDITIONS, b, conditionsOf)
-    .entries()
-    .every(([key, value]) => own.get(key) === value)
+  for (const [key, wide] of getOrCreate(CONDITIONS, b, conditionsOf))
+    if (!coversPattern(wide, own.get(key))) return false
+  return true
 }
 
-/** The conditions of both. Null if they differ for the same header, parameter or method. */
+/** It must find every case that nodes find, because they refuse an API with an unreachable route. */
+function coversPattern(wide: PatternSpec, narrow: PatternSpec | undefined): boolean {
+  if (typeof wide === 'string' || narrow === undefined) return wide === narrow
+  if (!('regex' in wide)) return 'present' in wide
+  if (typeof narrow !== 'string') return 'regex' in narrow && narrow.regex === wide.regex
+  const compiled = regexOf(wide.regex)
+  return compiled.ok && compiled.regex.test(narrow)
+}
+
+const REGEXES = new BoundedMap<string, ReturnType<typeof compileRegex>>(REGEXES_MAX)
+
+/** `compileRegex` with a cache, because every change of any object translates all routes again. */
+export function regexOf(source: string): ReturnType<typeof compileRegex> {
+  return REGEXES.get(source) ?? REGEXES.set(source, compileRegex(source))
+}
+
+/** The conditions of both. Null if they differ for the same header, parameter or method, or are too many for a route. */
 function combine(a: RouteMatch, b: RouteMatch): RouteMatch | null {
   const merged = (x?: RouteMatch['headers'], y?: RouteMatch['headers']) =>
     (x ?? y) && { ...y, ...x }
@@ -198,11 +231,12 @@ function combine(a: RouteMatch, b: RouteMatch): RouteMatch | null {
     headers: merged(a.headers, b.headers),
     query: merged(a.query, b.query),
   }
-  return implies(both, b) ? both : null
+  const counts = [both.headers, both.query].map((each = {}) => Object.keys(each).length)
+  return implies(both, b) && Math.max(...counts) <= PREDICATES_PER_ROUTE_MAX ? both : null
 }
 
 /** Hosts and ports with the same routes share an API. `sites` are by `PORT HOST`. */
-function apiSpecsOf(sites: ReadonlyMap<string, readonly object[]>): readonly object[] {
+function apiSpecsOf(sites: ReadonlyMap<string, readonly RouteMatch[]>): readonly object[] {
   const all = Array.from(sites, ([site, routes]) => {
     const [port = '', host = ''] = site.split(' ')
     return { port, host, routes, text: sites.size === 1 ? '' : JSON.stringify(routes) }
@@ -220,13 +254,37 @@ function apiSpecsOf(sites: ReadonlyMap<string, readonly object[]>): readonly obj
     const { routes = [], ports = [] } = same[0] ?? {}
     const hosts = same.map(({ host = '' }) => host).sort()
     return chunks(hosts, HOSTS_PER_API_MAX).flatMap((some) =>
-      chunks(routes, ROUTES_PER_API_MAX).map((part) => ({
+      partsOf(routes).map((part) => ({
         hosts: some[0] === '' ? undefined : some,
         ports: ports.some(Number.isNaN) ? undefined : ports,
         routes: part,
       })),
     )
   })
+}
+
+/** Splits routes into lists that fit an API. Other objects add combined routes, and must not be able to make it too large. */
+function partsOf(routes: readonly RouteMatch[]): readonly (readonly RouteMatch[])[] {
+  if (routes.length === 1) return [routes]
+  const parts: RouteMatch[][] = []
+  let used = Infinity
+  for (const route of routes) {
+    const regexSize =
+      sizeOfRegexesIn(route) + (route.match === 'regex' ? sizeOfRegex(route.path) : 0)
+    // Half of the bytes are left for the other members.
+    const share = Math.max(
+      1 / ROUTES_PER_API_MAX,
+      regexSize / REGEX_SIZE_PER_API_MAX,
+      (2 * JSON.stringify(route).length) / DEFINITION_BYTES_MAX,
+    )
+    used += share
+    if (used > 1) {
+      parts.push([])
+      used = share
+    }
+    parts.at(-1)?.push(route)
+  }
+  return parts
 }
 
 function chunks<T>(items: readonly T[], size: number): readonly (readonly T[])[] {

@@ -1,6 +1,11 @@
-import { RE2JS } from 're2js'
-import { describeError } from '../../../shared/errors.ts'
-import { RETRIES_MAX, TIMEOUT_MS_MAX } from '../../../shared/limits.ts'
+import type { PatternSpec } from '../../../shared/definitions/pattern.ts'
+import {
+  PATH_CHARS_MAX,
+  PREDICATE_CHARS_MAX,
+  REGEX_CHARS_MAX,
+  RETRIES_MAX,
+  TIMEOUT_MS_MAX,
+} from '../../../shared/limits.ts'
 import type { BackendRef, Match, NameMatch, Rule } from '../objects.ts'
 import { resolveBackend, weighted } from './backends.ts'
 import {
@@ -13,7 +18,7 @@ import {
 } from './filters.ts'
 import type { Listener } from './listeners.ts'
 import { Fault, nameOf } from './output.ts'
-import type { RouteMatch } from './precedence.ts'
+import { regexOf, type RouteMatch } from './precedence.ts'
 
 /** A match of a rule. `action` returns the other members of its route: see `Candidate`. */
 export type RuleMatch = {
@@ -30,56 +35,81 @@ export function readRules(context: RouteContext): readonly RuleMatch[] {
       context.invalid(new Fault(reason, `${place}: ${message}`))
     const action = actionOf({ ...context, invalid }, rule)
     return (rule.matches?.length ? rule.matches : [{}]).flatMap((given) => {
-      const match = matchOf(given)
-      if (!(match instanceof Fault))
+      const { match, fault } = matchOf(given)
+      if (fault === undefined)
         return {
           match,
           place,
           action: (listener: Listener, rest: string) => action(match, listener, rest),
         }
-      invalid(match)
-      return []
+      invalid(new Fault('UnsupportedValue', fault))
+      // Otherwise a rule without these plugins would get the requests.
+      return hasPlugins(rule)
+        ? { match, place, action: () => ({ plugins: failureOf(context) }) }
+        : []
     })
   })
 }
 
-function matchOf({ path, method, headers, queryParams }: Match): RouteMatch | Fault {
-  const regexes: string[] = []
-  // Envoy, and so most implementations, match the whole value.
-  const whole = (regex: string): string => (regexes.push(regex), `^(?:${regex})$`)
-  const patternOf = ({ type, value }: NameMatch) =>
-    type === 'RegularExpression' ? { regex: whole(value) } : value
+function hasPlugins({ filters = [], backendRefs = [] }: Rule): boolean {
+  return [...filters, ...backendRefs.flatMap((ref) => ref.filters ?? [])].some(
+    ({ extensionRef }) => extensionRef,
+  )
+}
+
+/** gRPC clients read 503 as UNAVAILABLE. */
+function failureOf({ route }: RouteContext) {
+  return { reply: { status: route.kind === 'GRPCRoute' ? 503 : 500 } }
+}
+
+/** With a fault, the match is a wider one that nodes accept. They would refuse all rules of the route for one invalid match. */
+function matchOf({ path, method, headers, queryParams }: Match): {
+  readonly match: RouteMatch
+  readonly fault: string | undefined
+} {
+  const faults: string[] = []
+  const isValid = (regex: string, charsMax: number): boolean => {
+    const compiled = regex.length > charsMax ? null : regexOf(regex)
+    if (compiled?.ok !== true) faults.push(`a match ${compiled?.reason ?? 'is too long'}`)
+    return compiled?.ok === true
+  }
+  const patternOf = ({ type, value }: NameMatch): PatternSpec => {
+    if (type === 'RegularExpression')
+      return isValid(whole(value), REGEX_CHARS_MAX) ? { regex: whole(value) } : { present: true }
+    if (value.length <= PREDICATE_CHARS_MAX) return value
+    faults.push(`a value has more than ${PREDICATE_CHARS_MAX} characters`)
+    return { present: true }
+  }
+  const own = typeof method === 'object' ? grpcPathOf(method) : httpPathOf(path ?? {})
+  const [, start = '/'] = /^\^\(\?:\^?(\/(?:[\w/-](?![*?{]))*)/.exec(own.path) ?? []
   const match = {
-    ...(typeof method === 'object' ? grpcPathOf(method, whole) : httpPathOf(path ?? {}, whole)),
+    ...(own.match !== 'regex' || isValid(own.path, PATH_CHARS_MAX)
+      ? own
+      : ({ path: start, match: 'text-prefix' } as const)),
     methods: typeof method === 'string' ? ([method] as const) : undefined,
     headers: byName(headers, patternOf),
     query: byName(queryParams, patternOf, String),
   }
-  try {
-    for (const regex of regexes) RE2JS.compile(regex)
-    return match
-  } catch (error) {
-    return new Fault(
-      'UnsupportedValue',
-      `a regular expression is not valid RE2: ${describeError(error)}`,
-    )
-  }
+  return { match, fault: faults[0] }
+}
+
+/** Envoy, and so most implementations, match the whole value. */
+function whole(regex: string): string {
+  return `^(?:${regex})$`
 }
 
 type PathMatch = Pick<RouteMatch, 'path' | 'match'>
 
-function httpPathOf(
-  { type, value = '/' }: NonNullable<Match['path']>,
-  whole: (regex: string) => string,
-): PathMatch {
+function httpPathOf({ type, value = '/' }: NonNullable<Match['path']>): PathMatch {
   if (type === 'RegularExpression') return { path: whole(value), match: 'regex' }
   return { path: value, match: type === 'Exact' ? 'exact' : 'prefix' }
 }
 
-function grpcPathOf(
-  { type, service, method }: Exclude<Match['method'], string | undefined>,
-  whole: (regex: string) => string,
-): PathMatch {
+function grpcPathOf({
+  type,
+  service,
+  method,
+}: Exclude<Match['method'], string | undefined>): PathMatch {
   if (type === 'RegularExpression')
     return { path: whole(`/(?:${service ?? '[^/]+'})/(?:${method ?? '[^/]+'})`), match: 'regex' }
   if (service === undefined) return { path: `^/[^/]+/${method}$`, match: 'regex' }
@@ -91,8 +121,7 @@ function grpcPathOf(
 type Action = (match: RouteMatch, listener: Listener, rest: string) => object
 
 function actionOf(context: RouteContext, rule: Rule): Action {
-  // gRPC clients read 503 as UNAVAILABLE.
-  const failure = { reply: { status: context.route.kind === 'GRPCRoute' ? 503 : 500 } }
+  const failure = failureOf(context)
   const filters = readFilters(context, rule.filters)
   const { timeouts, retries } = timingOf(rule)
   const hostHeader = filters instanceof Fault ? undefined : filters.hostname
@@ -120,15 +149,11 @@ function actionOf(context: RouteContext, rule: Rule): Action {
       upstream:
         target?.(match, listener) ?? internalApi(context, [{ path: '/', plugins: failure }]),
     }))
-    const isGuarded =
-      route.ambiguousPaths === undefined ||
-      rule.backendRefs?.some((ref) => ref.filters?.some(({ extensionRef }) => extensionRef)) ===
-        true
     const destination =
       upstreams.length === 1
         ? { upstream: upstreams[0]?.upstream }
         : { split: { branches: upstreams } }
-    return { ...route, ...destination, ambiguousPaths: isGuarded ? undefined : 'allow' }
+    return { ...route, ...destination, ambiguousPaths: hasPlugins(rule) ? undefined : 'allow' }
   }
 }
 

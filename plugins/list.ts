@@ -253,10 +253,10 @@ type PluginLine = {
   readonly knowsCallers?: true
 }
 
-/** A fixed 403 protects a path as well as a check does, and a fixed 503 closes it. Redirects and mocks protect nothing. */
+/** A fixed 403 protects a path as well as a check does, and a fixed 500 or 503 closes it. Redirects and mocks protect nothing. */
 function isRefusal(options: unknown): boolean {
   const { status = 200 } = options as { readonly status?: number }
-  return (status >= 400 && status < 500) || status === 503
+  return (status >= 400 && status <= 500) || status === 503
 }
 
 export type PluginName = keyof typeof PLUGINS

@@ -4,6 +4,7 @@ import { quoteRegex } from '../../../shared/routing/compile/regex.ts'
 import { INGRESS_CONTROLLER, type Ingress, type IngressClass, type Objects } from '../objects.ts'
 import { byAge, idOf, nameOf, type Output, type Source } from '../translate/output.ts'
 import { addApis, type Candidate } from '../translate/precedence.ts'
+import { isHostname } from '../translate/references.ts'
 import { addCertificates } from './certificates.ts'
 import { ALL_PATHS, pathsOf, rankPaths, type IngressPath } from './paths.ts'
 import { actionOf, errorAction, type Surroundings, type Warn } from './routes.ts'
@@ -84,7 +85,8 @@ function candidatesOf(all: readonly IngressPath[], around: Surroundings): readon
     const wildcard = host.replace(/^[^.]+/, '*')
     const isCovered = host !== '' && (hasCatchAll || (wildcard !== host && byHost.has(wildcard)))
     const owner = common ?? own[0]
-    if (!isCovered || served.some(isRoot) || owner === undefined) return candidates
+    if (!isCovered || !isHostname(host) || served.some(isRoot) || owner === undefined)
+      return candidates
     const action = common && actionOf(common, canaries.get(common), around)
     return [...candidates, candidateOf({ ...owner, host }, ALL_PATHS, action ?? NOT_FOUND)]
   })

@@ -7,7 +7,7 @@ import {
   type Objects,
 } from '../objects.ts'
 import { conditionOf, Fault, nameOf, type Output, type Source, type Status } from './output.ts'
-import { resolveAuthorities, resolvePair, type Pair } from './references.ts'
+import { isHostname, resolveAuthorities, resolvePair, type Pair } from './references.ts'
 
 /** The ports of each gateway's own endpoints. */
 const RESERVED_PORTS = [19_000, 19_001]
@@ -113,7 +113,7 @@ function conflictOf(spec: ListenerSpec, rivals: readonly ListenerSpec[]): Fault 
   )
 }
 
-function refusalOf({ protocol, port, tls }: ListenerSpec): Fault | undefined {
+function refusalOf({ protocol, port, tls, hostname = '' }: ListenerSpec): Fault | undefined {
   if (!Object.hasOwn(ROUTE_KINDS, protocol))
     return new Fault(
       'UnsupportedProtocol',
@@ -121,6 +121,8 @@ function refusalOf({ protocol, port, tls }: ListenerSpec): Fault | undefined {
     )
   if (RESERVED_PORTS.includes(port))
     return new Fault('PortUnavailable', `gateways use port ${port} themselves: choose another one`)
+  if (!isHostname(hostname))
+    return new Fault('UnsupportedValue', 'a label of a hostname may have at most 63 characters')
   if (protocol === 'TLS' && tls?.mode !== 'Passthrough')
     return new Fault('UnsupportedValue', 'a TLS listener must have the mode Passthrough')
   return undefined

@@ -1,4 +1,5 @@
 import { pairFault, pemFault } from '../../../shared/definitions/certificate-checks.ts'
+import { hostSchema } from '../../../shared/definitions/common.ts'
 import { getOrCreate } from '../../../shared/get-or-create.ts'
 import type { KubeObject } from '../../../shared/kubernetes/informer.ts'
 import {
@@ -138,6 +139,11 @@ export function covers(outer: string, inner: string): boolean {
   return (
     outer === '' || outer === inner || (outer.startsWith('*.') && inner.endsWith(outer.slice(1)))
   )
+}
+
+/** Kubernetes accepts labels of more than 63 characters, which DNS and nodes do not. An empty hostname is valid. */
+export function isHostname(hostname: string): boolean {
+  return hostname.length <= 63 || hostSchema.safeParse(hostname).success
 }
 
 /** A higher number is a more specific hostname. */

@@ -14,7 +14,7 @@ import {
   type Source,
 } from './output.ts'
 import { addApis, type Candidate } from './precedence.ts'
-import { allowsNamespace, covers, specificityOf } from './references.ts'
+import { allowsNamespace, covers, isHostname, specificityOf } from './references.ts'
 import type { RouteContext } from './filters.ts'
 import { readRules, type RuleMatch } from './rules.ts'
 import { addUpstream } from './upstreams.ts'
@@ -161,7 +161,7 @@ function attach(
     const own = (
       hostnames.length === 0
         ? ['']
-        : hostnames.toSorted((a, b) => specificityOf(b) - specificityOf(a))
+        : hostnames.filter(isHostname).sort((a, b) => specificityOf(b) - specificityOf(a))
     ).flatMap((name) => {
       const host = covers(listener.hostname, name)
         ? name
@@ -269,6 +269,7 @@ function isolationOf({ source, listeners }: ServedGateway): readonly Candidate[]
     .filter(
       (each) =>
         !each.conflict &&
+        isHostname(each.hostname) &&
         open.some(
           (other) =>
             other !== each && other.port === each.port && covers(other.hostname, each.hostname),

@@ -512,3 +512,12 @@ describe('annotations', () => {
     )
   })
 })
+
+test('an unusual host or path does not invalidate the definitions of another Ingress', () => {
+  const { events } = translate(
+    ingress('common', [], {}, { defaultBackend: backend('a') }),
+    ingress('older', ['- /all', 'a.example.com /a']),
+    ingress('newer@other', [`${'a'.repeat(64)}.example.com /x`, 'a.example.com /%%36%31']),
+  )
+  expect(events).toEqual(['newer InvalidSetting'])
+})

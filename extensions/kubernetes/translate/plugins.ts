@@ -11,8 +11,8 @@ import { valueOf } from './references.ts'
 /** Plugins by name, with their options. */
 export type Plugins = Readonly<Record<string, unknown>>
 
-/** These would read what belongs to the gateway's pod, and not to the namespace. */
-const OPERATORS_ONLY = ['files']
+/** `files` reads the gateway's pod. A script can compute the name of another namespace's Upstream, and call it. */
+const OPERATORS_ONLY = ['files', 'script']
 
 /** The options do not depend on other objects, and validating them may take milliseconds. */
 const CHECKED = new WeakMap<RoutePlugins, Fault | null>()
@@ -56,13 +56,22 @@ export function resolvePlugins(
       (_all, own: string) => `{{secret.${secretName(own)}}}`,
     )
   }) as Plugins // The schema has accepted an object.
-  const api = { kind: 'Api', name, spec: { plugins, routes: [{ path: '/' }] } } as DefinitionInput // As above.
+  const api = {
+    kind: 'Api',
+    name,
+    spec: { plugins, routes: [{ path: '/' }] },
+  } as DefinitionInput & { kind: 'Api' } // As above.
   const foreign = referencedKeys(api).find(
     (key) => !key.startsWith('Secret/') || !secrets.has(key.slice('Secret/'.length)),
   )
   if (foreign !== undefined)
     return invalid(`it refers to ${foreign}, which is outside its namespace`)
   if (adoptionsIn(api).length > 0) return invalid('it would create Consumers')
+  const { aws } = api.spec.plugins?.['upstream-auth'] || {}
+  if (aws !== undefined && aws.accessKeyId === undefined)
+    return invalid(
+      'upstream-auth.aws needs accessKeyId: the credentials of the gateway are not available',
+    )
   const refused = OPERATORS_ONLY.find((each) => Object.hasOwn(plugins, each))
   if (refused !== undefined)
     return invalid(`the plugin ${refused} is not available on Kubernetes routes`)

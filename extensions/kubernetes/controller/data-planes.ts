@@ -234,7 +234,8 @@ export class DataPlanes {
   #manifestsOf(plane: DataPlane): readonly Manifest[] {
     const { group, source, ports, addresses = [] } = plane
     const { name, namespace } = source.object.metadata
-    const label = `${name.replaceAll('.', '-').slice(0, 16).replace(/-+$/, '')}-${hash('sha256', group).slice(0, 12)}`
+    // The name of a Service must begin with a letter.
+    const label = `${name.replace(/^\d/, 'g$&').replaceAll('.', '-').slice(0, 16).replace(/-+$/, '')}-${hash('sha256', group).slice(0, 12)}`
     const text = (this.#options.template ?? '')
       .replaceAll('__NAME__', label)
       .replaceAll('__GROUP__', group)

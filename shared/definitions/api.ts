@@ -141,6 +141,10 @@ const routeSchema = z
           'anywhere in the path, unless anchored.',
       ),
     methods: methodsSchema.optional().describe('Omitted: every method.'),
+    implicitHead: z
+      .boolean()
+      .optional()
+      .describe('Whether GET in `methods` also matches HEAD. Omitted: true.'),
     headers: z
       .record(headerNameSchema, patternSchema)
       .refine((headers) => Object.keys(headers).length <= PREDICATES_PER_ROUTE_MAX, {

@@ -215,10 +215,11 @@ function closedSpec(api: Translated) {
   } = api.spec as Readonly<Record<string, unknown>> & {
     readonly routes: readonly Record<string, unknown>[]
   } // It is an API.
-  const closed = routes.map(({ path, match, methods, headers, query, priority }) => ({
+  const closed = routes.map(({ path, match, methods, implicitHead, headers, query, priority }) => ({
     path,
     match,
     methods,
+    implicitHead,
     headers,
     query,
     priority,

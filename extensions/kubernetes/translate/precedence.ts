@@ -20,8 +20,6 @@ import { byAge, idOf, nameOf, type Output, type Source } from './output.ts'
 /** Routes for one path, with the combined ones. Beyond it, Raftway's own order applies among the less specific routes. */
 const COMBINED_MAX = 256
 const REGEXES_MAX = 10_000
-/** A Raftway route for GET also matches HEAD. */
-const GET = { regex: '^(?:GET|HEAD)$' }
 
 /** Which requests a route matches. Header names are in lower case. */
 export type RouteMatch = {
@@ -80,6 +78,7 @@ export function addApis(
             : pathOf(match).slice(barePath(candidate.match).length)
         const route = {
           ...match,
+          implicitHead: match.methods?.[0] === 'GET' ? false : undefined,
           priority: ordered.length - at - 1 || undefined,
           ...candidate.action(rest),
         }
@@ -151,7 +150,7 @@ function byPrecedence(a: Candidate, b: Candidate): number {
     tier,
     match.match === 'exact' ? 1 : 0,
     barePath(match).length,
-    match.methods?.[0] === 'HEAD' ? 2 : (match.methods?.length ?? 0),
+    match.methods?.length ?? 0,
     Object.keys(match.headers ?? {}).length,
     Object.keys(match.query ?? {}).length,
   ]
@@ -185,7 +184,7 @@ function conditionsOf({
   query = {},
 }: RouteMatch): ReadonlyMap<string, PatternSpec> {
   return new Map([
-    ...(methods ?? []).map((method) => ['method', method === 'GET' ? GET : method] as const),
+    ...(methods ?? []).map((method) => ['method', method] as const),
     ...Object.entries(headers).map(([name, pattern]) => [`header ${name}`, pattern] as const),
     ...Object.entries(query).map(([name, pattern]) => [`query ${name}`, pattern] as const),
   ])

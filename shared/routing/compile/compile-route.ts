@@ -103,7 +103,7 @@ function compileTraits(
     ports: api.ports,
     end: compiledPath.end,
     regex: compiledPath.regex,
-    methods: spec.methods === undefined ? null : withHead(spec.methods),
+    methods: methodsOf(spec),
     headers: withVersion(headers, version, 'header'),
     query: withVersion(query, version, 'query'),
     timeouts: spec.timeouts ?? null,
@@ -198,9 +198,10 @@ function compileTemplatePath(path: string, report: Report): CompiledPath | null 
   return { texts, end, regex: compiled.regex }
 }
 
-/** HEAD is GET without the body (RFC 9110 9.3.2), so allowing GET allows HEAD. */
-function withHead(methods: readonly string[]): readonly string[] {
-  return methods.includes('GET') && !methods.includes('HEAD') ? [...methods, 'HEAD'] : methods
+/** HEAD is GET without the body (RFC 9110 9.3.2), so by default allowing GET allows HEAD. */
+function methodsOf({ methods, implicitHead = true }: RouteSpec): readonly string[] | null {
+  const addsHead = implicitHead && methods?.includes('GET') === true && !methods.includes('HEAD')
+  return addsHead ? [...methods, 'HEAD'] : (methods ?? null)
 }
 
 /** Compiles a split. Returns null if it has reported issues. */

@@ -50,6 +50,12 @@ test('a rule for HEAD is reachable beside an older one for GET', () => {
   const all = [route('get', [{ method: 'GET' }]), route('head', [{ method: 'HEAD' }])]
   const table = tableOf(translated([...BASE, ...all]))
   expect(matchRoute(table, request('/', { method: 'HEAD' }))?.api).toContain('shop.head')
+  expect(
+    matchRoute(
+      tableOf(translated([...BASE, ...all.slice(0, 1)])),
+      request('/', { method: 'HEAD' }),
+    ),
+  ).toBeNull()
 })
 
 test.each([

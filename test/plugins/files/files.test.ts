@@ -313,7 +313,7 @@ test('a malformed --files is an error in the options', () => {
 test('repeated slashes do not bypass the checks of an internal API', async () => {
   const plugins = { 'key-auth': {}, files: { root: 'site' } }
   const site = await startSite(
-    { 'a/staff/b': 'SECRET' },
+    { 'a/staff/b': 'SECRET', 'a/other': 'public' },
     {
       routes: [
         { path: '/' },
@@ -324,8 +324,9 @@ test('repeated slashes do not bypass the checks of an internal API', async () =>
   )
   expect((await site.get('/a/staff/b')).status).toBe(401)
   for (const path of ['//a/staff/b?c', '/a///staff/b?c'])
-    expect(await site.get(path), `GET ${path}`).toMatchObject({
-      status: 301,
-      headers: { location: '/a/staff/b?c' },
-    })
+    expect((await site.get(path)).status, `GET ${path}`).toBe(400)
+  expect(await site.get('//a/other?c')).toMatchObject({
+    status: 301,
+    headers: { location: '/a/other?c' },
+  })
 })

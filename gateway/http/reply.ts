@@ -87,8 +87,12 @@ export function sendReply(exchange: Exchange, reply: Reply, requestId: string): 
     exchange.end()
     return
   }
-  exchange.start(status, replyLines(reply, requestId), status === 204 ? null : body.length)
-  if (body.length > 0 && exchange.method !== 'HEAD') exchange.write(body, 0, body.length)
+  const isHead = exchange.method === 'HEAD'
+  const lines = replyLines(reply, requestId)
+  // Some clients parse whatever is declared as JSON, even for HEAD. The conformance suite of the Gateway API does.
+  const sent = isHead && code !== null ? lines.replace(JSON_LINE, '') : lines
+  exchange.start(status, sent, status === 204 ? null : body.length)
+  if (body.length > 0 && !isHead) exchange.write(body, 0, body.length)
   exchange.end()
 }
 

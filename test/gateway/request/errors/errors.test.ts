@@ -65,6 +65,12 @@ describe('without templates of the API', () => {
     expect(answer.head).toContain('Content-Length: 68')
   })
 
+  test('HEAD does not announce JSON that it does not get', async () => {
+    const answer = await (await benchWith()).ask('HEAD /a HTTP/1.1\r\n')
+    expect(answer.status).toBe(401)
+    expect(answer.head).not.toMatch(/content-type/i)
+  })
+
   test('an error of the target keeps its own body', async () => {
     const target = await startTarget((_request, response) => {
       response.writeHead(404, { 'content-length': 15 }).end('<p>Not here</p>')

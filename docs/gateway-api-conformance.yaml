@@ -1,10 +1,10 @@
 apiVersion: gateway.networking.k8s.io/v1
-date: '2026-12-27T12:37:48Z'
+date: "2026-12-27T13:01:06Z"
 gatewayAPIChannel: standard
 gatewayAPIVersion: v1.7.0
 implementation:
   contact:
-    - https://github.com/raftway/raftway/issues
+  - https://github.com/raftway/raftway/issues
   organization: raftway
   project: raftway
   url: https://github.com/raftway/raftway
@@ -12,171 +12,169 @@ implementation:
 kind: ConformanceReport
 mode: default
 profiles:
-  - core:
-      result: success
-      statistics:
-        Failed: 0
-        Passed: 40
-        Skipped: 0
-    extended:
-      failedTests:
-        - HTTPRouteMethodMatching
-      result: failure
-      statistics:
-        Failed: 1
-        Passed: 61
-        Skipped: 0
-      supportedFeatures:
-        - BackendTLSPolicy
-        - BackendTLSPolicySANValidation
-        - GatewayAddressEmpty
-        - GatewayBackendClientCertificate
-        - GatewayFrontendClientCertificateValidation
-        - GatewayFrontendClientCertificateValidationInsecureFallback
-        - GatewayHTTPListenerIsolation
-        - GatewayHTTPSListenerDetectMisdirectedRequests
-        - GatewayPort8080
-        - GatewayRouteHostnameIntersectionPrecedence
-        - GatewayStaticAddresses
-        - HTTPRoute303RedirectStatusCode
-        - HTTPRoute307RedirectStatusCode
-        - HTTPRoute308RedirectStatusCode
-        - HTTPRouteBackendProtocolH2C
-        - HTTPRouteBackendProtocolWebSocket
-        - HTTPRouteBackendRequestHeaderModification
-        - HTTPRouteBackendTimeout
-        - HTTPRouteBackendURLRewrite
-        - HTTPRouteCORS
-        - HTTPRouteDestinationPortMatching
-        - HTTPRouteHostRewrite
-        - HTTPRouteMethodMatching
-        - HTTPRouteNamedRouteRule
-        - HTTPRouteParentRefPort
-        - HTTPRoutePathRedirect
-        - HTTPRoutePathRewrite
-        - HTTPRoutePortRedirect
-        - HTTPRouteQueryParamMatching
-        - HTTPRouteRequestMirror
-        - HTTPRouteRequestMultipleMirrors
-        - HTTPRouteRequestPercentageMirror
-        - HTTPRouteRequestTimeout
-        - HTTPRouteResponseHeaderModification
-        - HTTPRouteRetryCodes
-        - HTTPRouteRetryConnectionError
-        - HTTPRouteSchemeRedirect
-        - ListenerSet
-      unsupportedFeatures:
-        - ClusterTrustBundle
-        - GatewayAddressRoutability
-        - GatewayAddressRoutabilityCluster
-        - GatewayInfrastructure
-        - GatewayListenerFilters
-    name: GATEWAY-HTTP
-    summary: Core tests succeeded. Extended tests failed with 1 test failures.
-  - core:
-      result: success
-      statistics:
-        Failed: 0
-        Passed: 17
-        Skipped: 0
-    extended:
-      result: success
-      statistics:
-        Failed: 0
-        Passed: 11
-        Skipped: 0
-      supportedFeatures:
-        - BackendTLSPolicy
-        - BackendTLSPolicySANValidation
-        - GatewayAddressEmpty
-        - GatewayBackendClientCertificate
-        - GatewayFrontendClientCertificateValidation
-        - GatewayFrontendClientCertificateValidationInsecureFallback
-        - GatewayHTTPListenerIsolation
-        - GatewayHTTPSListenerDetectMisdirectedRequests
-        - GatewayPort8080
-        - GatewayRouteHostnameIntersectionPrecedence
-        - GatewayStaticAddresses
-        - ListenerSet
-      unsupportedFeatures:
-        - ClusterTrustBundle
-        - GatewayAddressRoutability
-        - GatewayAddressRoutabilityCluster
-        - GatewayInfrastructure
-        - GatewayListenerFilters
-    name: GATEWAY-GRPC
-    summary: Core tests succeeded. Extended tests succeeded.
-  - core:
-      result: success
-      statistics:
-        Failed: 0
-        Passed: 21
-        Skipped: 0
-    extended:
-      result: success
-      statistics:
-        Failed: 0
-        Passed: 11
-        Skipped: 0
-      supportedFeatures:
-        - BackendTLSPolicy
-        - BackendTLSPolicySANValidation
-        - GatewayAddressEmpty
-        - GatewayBackendClientCertificate
-        - GatewayFrontendClientCertificateValidation
-        - GatewayFrontendClientCertificateValidationInsecureFallback
-        - GatewayHTTPListenerIsolation
-        - GatewayHTTPSListenerDetectMisdirectedRequests
-        - GatewayPort8080
-        - GatewayRouteHostnameIntersectionPrecedence
-        - GatewayStaticAddresses
-        - ListenerSet
-      unsupportedFeatures:
-        - ClusterTrustBundle
-        - GatewayAddressRoutability
-        - GatewayAddressRoutabilityCluster
-        - GatewayInfrastructure
-        - GatewayListenerFilters
-        - TLSRouteModeMixed
-        - TLSRouteModeTerminate
-    name: GATEWAY-TLS
-    summary: Core tests succeeded. Extended tests succeeded.
-  - core:
-      result: success
-      statistics:
-        Failed: 0
-        Passed: 20
-        Skipped: 0
-    extended:
-      result: success
-      statistics:
-        Failed: 0
-        Passed: 9
-        Skipped: 0
-      supportedFeatures:
-        - GatewayAddressEmpty
-        - GatewayBackendClientCertificate
-        - GatewayFrontendClientCertificateValidation
-        - GatewayFrontendClientCertificateValidationInsecureFallback
-        - GatewayHTTPListenerIsolation
-        - GatewayHTTPSListenerDetectMisdirectedRequests
-        - GatewayPort8080
-        - GatewayRouteHostnameIntersectionPrecedence
-        - GatewayStaticAddresses
-        - ListenerSet
-        - TCPRoute
-      unsupportedFeatures:
-        - ClusterTrustBundle
-        - GatewayAddressRoutability
-        - GatewayAddressRoutabilityCluster
-        - GatewayInfrastructure
-        - GatewayListenerFilters
-    name: GATEWAY-TCP
-    summary: Core tests succeeded. Extended tests succeeded.
+- core:
+    result: success
+    statistics:
+      Failed: 0
+      Passed: 17
+      Skipped: 0
+  extended:
+    result: success
+    statistics:
+      Failed: 0
+      Passed: 11
+      Skipped: 0
+    supportedFeatures:
+    - BackendTLSPolicy
+    - BackendTLSPolicySANValidation
+    - GatewayAddressEmpty
+    - GatewayBackendClientCertificate
+    - GatewayFrontendClientCertificateValidation
+    - GatewayFrontendClientCertificateValidationInsecureFallback
+    - GatewayHTTPListenerIsolation
+    - GatewayHTTPSListenerDetectMisdirectedRequests
+    - GatewayPort8080
+    - GatewayRouteHostnameIntersectionPrecedence
+    - GatewayStaticAddresses
+    - ListenerSet
+    unsupportedFeatures:
+    - ClusterTrustBundle
+    - GatewayAddressRoutability
+    - GatewayAddressRoutabilityCluster
+    - GatewayInfrastructure
+    - GatewayListenerFilters
+  name: GATEWAY-GRPC
+  summary: Core tests succeeded. Extended tests succeeded.
+- core:
+    result: success
+    statistics:
+      Failed: 0
+      Passed: 21
+      Skipped: 0
+  extended:
+    result: success
+    statistics:
+      Failed: 0
+      Passed: 11
+      Skipped: 0
+    supportedFeatures:
+    - BackendTLSPolicy
+    - BackendTLSPolicySANValidation
+    - GatewayAddressEmpty
+    - GatewayBackendClientCertificate
+    - GatewayFrontendClientCertificateValidation
+    - GatewayFrontendClientCertificateValidationInsecureFallback
+    - GatewayHTTPListenerIsolation
+    - GatewayHTTPSListenerDetectMisdirectedRequests
+    - GatewayPort8080
+    - GatewayRouteHostnameIntersectionPrecedence
+    - GatewayStaticAddresses
+    - ListenerSet
+    unsupportedFeatures:
+    - ClusterTrustBundle
+    - GatewayAddressRoutability
+    - GatewayAddressRoutabilityCluster
+    - GatewayInfrastructure
+    - GatewayListenerFilters
+    - TLSRouteModeMixed
+    - TLSRouteModeTerminate
+  name: GATEWAY-TLS
+  summary: Core tests succeeded. Extended tests succeeded.
+- core:
+    result: success
+    statistics:
+      Failed: 0
+      Passed: 20
+      Skipped: 0
+  extended:
+    result: success
+    statistics:
+      Failed: 0
+      Passed: 9
+      Skipped: 0
+    supportedFeatures:
+    - GatewayAddressEmpty
+    - GatewayBackendClientCertificate
+    - GatewayFrontendClientCertificateValidation
+    - GatewayFrontendClientCertificateValidationInsecureFallback
+    - GatewayHTTPListenerIsolation
+    - GatewayHTTPSListenerDetectMisdirectedRequests
+    - GatewayPort8080
+    - GatewayRouteHostnameIntersectionPrecedence
+    - GatewayStaticAddresses
+    - ListenerSet
+    - TCPRoute
+    unsupportedFeatures:
+    - ClusterTrustBundle
+    - GatewayAddressRoutability
+    - GatewayAddressRoutabilityCluster
+    - GatewayInfrastructure
+    - GatewayListenerFilters
+  name: GATEWAY-TCP
+  summary: Core tests succeeded. Extended tests succeeded.
+- core:
+    result: success
+    statistics:
+      Failed: 0
+      Passed: 40
+      Skipped: 0
+  extended:
+    result: success
+    statistics:
+      Failed: 0
+      Passed: 62
+      Skipped: 0
+    supportedFeatures:
+    - BackendTLSPolicy
+    - BackendTLSPolicySANValidation
+    - GatewayAddressEmpty
+    - GatewayBackendClientCertificate
+    - GatewayFrontendClientCertificateValidation
+    - GatewayFrontendClientCertificateValidationInsecureFallback
+    - GatewayHTTPListenerIsolation
+    - GatewayHTTPSListenerDetectMisdirectedRequests
+    - GatewayPort8080
+    - GatewayRouteHostnameIntersectionPrecedence
+    - GatewayStaticAddresses
+    - HTTPRoute303RedirectStatusCode
+    - HTTPRoute307RedirectStatusCode
+    - HTTPRoute308RedirectStatusCode
+    - HTTPRouteBackendProtocolH2C
+    - HTTPRouteBackendProtocolWebSocket
+    - HTTPRouteBackendRequestHeaderModification
+    - HTTPRouteBackendTimeout
+    - HTTPRouteBackendURLRewrite
+    - HTTPRouteCORS
+    - HTTPRouteDestinationPortMatching
+    - HTTPRouteHostRewrite
+    - HTTPRouteMethodMatching
+    - HTTPRouteNamedRouteRule
+    - HTTPRouteParentRefPort
+    - HTTPRoutePathRedirect
+    - HTTPRoutePathRewrite
+    - HTTPRoutePortRedirect
+    - HTTPRouteQueryParamMatching
+    - HTTPRouteRequestMirror
+    - HTTPRouteRequestMultipleMirrors
+    - HTTPRouteRequestPercentageMirror
+    - HTTPRouteRequestTimeout
+    - HTTPRouteResponseHeaderModification
+    - HTTPRouteRetryCodes
+    - HTTPRouteRetryConnectionError
+    - HTTPRouteSchemeRedirect
+    - ListenerSet
+    unsupportedFeatures:
+    - ClusterTrustBundle
+    - GatewayAddressRoutability
+    - GatewayAddressRoutabilityCluster
+    - GatewayInfrastructure
+    - GatewayListenerFilters
+  name: GATEWAY-HTTP
+  summary: Core tests succeeded. Extended tests succeeded.
 succeededProvisionalTests:
-  - BackendTLSPolicyPreserveForeignStatus
-  - GatewayPreserveForeignConditions
-  - HTTPRouteBackendURLRewrite
-  - HTTPRoutePreserveForeignStatus
-  - HTTPRouteRetryWithBackendTimeout
-  - HTTPRouteRetryWithRequestTimeout
+- BackendTLSPolicyPreserveForeignStatus
+- GatewayPreserveForeignConditions
+- HTTPRouteBackendURLRewrite
+- HTTPRoutePreserveForeignStatus
+- HTTPRouteRetryWithBackendTimeout
+- HTTPRouteRetryWithRequestTimeout

@@ -1,3 +1,4 @@
+import * as extensions from '../extensions/list.ts'
 import type { PluginManifest } from '../shared/plugins/manifest.ts'
 import { isEnforced } from '../shared/plugins/enforce.ts'
 import { OWN_NAMES } from '../shared/plugins/own.ts'
@@ -23,6 +24,22 @@ import { manifest as script } from './script/manifest.ts'
 import { manifest as transform } from './transform/manifest.ts'
 import { manifest as upstreamAuth } from './upstream-auth/manifest.ts'
 import type { Command } from '../shared/command/command.ts'
+
+type AsParameter<Manifest> = Manifest extends { readonly plugins: infer Own }
+  ? (plugins: Own) => void
+  : (plugins: object) => void
+/** Inferring a parameter turns the union of the manifests into the intersection of their plugins. */
+type ExtensionPlugins =
+  AsParameter<(typeof extensions)[keyof typeof extensions]> extends (plugins: infer All) => void
+    ? All
+    : never
+
+const EXTENSIONS: readonly { readonly name: string; readonly plugins?: object }[] =
+  Object.values(extensions)
+const EXTENSION_PLUGINS: ExtensionPlugins = Object.assign(
+  {},
+  ...EXTENSIONS.map(({ plugins }) => plugins),
+)
 
 /**
  * Every plugin, in the order in which they handle a request. To add a plugin, add one line here and its folder.
@@ -208,6 +225,8 @@ export const PLUGINS = {
     commands: async () => (await import('./script/command.ts')).SCRIPT_COMMANDS,
     manifest: script,
   },
+  // They respond themselves, after all checks and limits.
+  ...EXTENSION_PLUGINS,
   // Before `cache`, which gets only the requests that fall through to the upstream.
   files: {
     declared: () => import('./files/options.ts'),

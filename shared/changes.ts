@@ -12,3 +12,6 @@ export function definitionKey(kind: string, name: string): string {
 
 /** The key of Defaults, of which there is one. */
 export const DEFAULTS_KEY = definitionKey('Defaults', 'default')
+
+/** The role in the origin of a revision that a caller of APIs has caused, such as by signing up. There may be thousands per day. */
+export const SELF_SERVICE_ROLE = 'self-service'

@@ -104,6 +104,7 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     'control-plane/',
     'control-plane/access/',
     'control-plane/api/',
+    'control-plane/fleet/',
   ],
   'control-plane/api/': [
     'control-plane/fleet/',

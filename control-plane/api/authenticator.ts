@@ -1,4 +1,4 @@
-import { randomUUID } from 'node:crypto'
+import { createHmac, randomUUID } from 'node:crypto'
 import type { Need } from '../../shared/api/contract.ts'
 import type { TokenMark } from '../../shared/callers/certificate.ts'
 import { isRaftwayError, RaftwayError, type ErrorCode } from '../../shared/errors.ts'
@@ -393,6 +393,11 @@ export class Authenticator {
       if (!isRaftwayError(error)) throw error
       return {} // The certificate is no longer valid, but the token is.
     }
+  }
+
+  /** A key of 256 bits that all nodes share, and that no gateway or backup has. Throws NOT_FORMED. */
+  keyFor(purpose: string): Uint8Array {
+    return createHmac('sha256', this.#sessionSecret()).update(`key for ${purpose}`).digest()
   }
 
   #sessionSecret(): string {

@@ -54,6 +54,8 @@ export type ApiContext = {
   readonly metrics: Metrics
   /** Extensions add theirs when they start. */
   readonly writeHooks: WriteHook[]
+  /** Extensions that keep access records add theirs when they start. `fromMs` is in milliseconds since 1970. */
+  readonly trafficReaders: ((consumer: string, fromMs: number) => Promise<ConsumerTraffic>)[]
   /** The value of `--cluster-name`. */
   readonly clusterName: string | null
   /** Null if users log in with tokens only. */
@@ -69,6 +71,21 @@ export type ApiContext = {
   isStopping(): boolean
   /** The server is closing, and refuses new calls. */
   isClosed(): boolean
+}
+
+/** What a Consumer may know about its own requests. */
+export type ConsumerTraffic = {
+  /** Only days with requests, oldest first. `day` is `2026-01-31`, in UTC. */
+  readonly days: readonly { readonly day: string; readonly requests: number }[]
+  /** The latest responses with a status of 400 or more, newest first. */
+  readonly errors: readonly {
+    readonly time: string
+    readonly method: string
+    readonly path: string
+    readonly status: number
+    readonly code: string | null
+    readonly requestId: string | null
+  }[]
 }
 
 /** Issues certificates through the API. */

@@ -230,6 +230,7 @@ function createRoom(options: ApiOptions, guard: TargetGuard): ApiResources {
     usage,
     renewals: new RenewalTable(),
     writeHooks: [],
+    trafficReaders: [],
     metrics,
     isDiskFull: () => options.disk?.space.look() === 'none',
     scrub: () => options.scrub?.() ?? NOT_SCRUBBED,

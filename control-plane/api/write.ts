@@ -24,6 +24,7 @@ import { parseBody } from './bodies/body-syntax.ts'
 import { parseBodyOf } from './input.ts'
 import { runWriteHooks, type WriteHook } from './definitions/managed.ts'
 import { readBody } from './bodies/body.ts'
+import { createsConsumers } from '../../shared/plugins/manifests.ts'
 import { ALL_GROUPS } from '../../shared/groups.ts'
 import { CONSUMERS } from '../../shared/routing/groups/references.ts'
 import type { GroupFeeds } from './watch/group-feeds.ts'
@@ -249,10 +250,12 @@ function kindsOf(action: WritePlan['action']): ReadonlySet<Kind> {
   }
 }
 
-/** An API that adopts keys creates Consumers with Plans of its choice, so its author must be allowed to create them. */
+/** An API that adopts keys or serves a sign-up creates Consumers with Plans of its choice, so its author must be allowed to create them. */
 function kindsWrittenBy(definition: DefinitionInput): readonly Kind[] {
   const { kind } = definition
-  return adoptionsIn(definition).length === 0 ? [kind] : [kind, 'Consumer']
+  return adoptionsIn(definition).length > 0 || createsConsumers(definition)
+    ? [kind, 'Consumer']
+    : [kind]
 }
 
 /** Waits until this node has applied the write. Rejects with TIMEOUT if that takes too long or the node stops. */

@@ -31,17 +31,23 @@ export async function consumerUsage(
   consumer: Consumer,
   sees: (definition: Definition) => boolean,
 ): Promise<ConsumerUsage> {
-  const { state, usage } = api.plane
-  const entitled = entitlementsOf(state, consumer)
-  const limits = await limitUsage(api, consumer, entitled, sees)
-  const quotas = entitled.quotas.map(({ quota, from }) => {
+  const limits = await limitUsage(api, consumer, entitlementsOf(api.plane.state, consumer), sees)
+  const quotas = quotaUsage(api.plane, consumer)
+  return { consumer: consumer.name, plans: consumer.spec.plans ?? [], quotas, ...limits }
+}
+
+/** Returns the quotas of a Consumer and its Plans, with their usage. */
+export function quotaUsage(
+  { state, usage }: ControlPlane,
+  consumer: Consumer,
+): ConsumerUsage['quotas'] {
+  return entitlementsOf(state, consumer).quotas.map(({ quota, from }) => {
     const counted = sharedName(quota.name, quota, consumer.labels)
     const used = usage.of(holderOf(consumer.name, counted))?.quotas ?? {}
     const names = Object.keys(used).filter((name) => readCounted(name).quota === quota.name)
     const shown = names.length > 0 || quota.by === 'key' ? names : [counted]
     return { ...quota, from, usage: shown.map((name) => usageItem(quota, name, used[name])) }
   })
-  return { consumer: consumer.name, plans: consumer.spec.plans ?? [], quotas, ...limits }
 }
 
 /** Merges what a Consumer and its Plans allow. */

@@ -8,6 +8,7 @@ import type { WebhookSpec } from '../../shared/definitions/webhook.ts'
 import { RaftwayError, type Issue } from '../../shared/errors.ts'
 import { REQUEST_EVENTS } from '../../shared/events.ts'
 import { ISSUES_MAX } from '../../shared/limits.ts'
+import { createsConsumers } from '../../shared/plugins/manifests.ts'
 import { placesOfCalls } from '../../shared/routing/compile/api-calls.ts'
 import type { CompileIssue } from '../../shared/routing/types.ts'
 import type { StoredChange, WriteRequest, WriteScope } from '../ports.ts'
@@ -86,10 +87,17 @@ export function orphanedNameIssues(
  */
 export function managedByIssues(changes: readonly StoredChange[]): readonly CompileIssue[] {
   const message = `has the label ${MANAGED_BY_LABEL}, so a token with a scope or groups may not write it: change its source, or omit the label`
-  return changes
-    .filter(({ before, after }) => hasManager(before?.value) || hasManager(after?.value))
-    .map(({ kind, name }) => ({ kind, name, path: '', message }))
+  return changes.flatMap(({ kind, name, before, after }) => {
+    if (hasManager(before?.value) || hasManager(after?.value))
+      return { kind, name, path: '', message }
+    return createsConsumers(after?.value)
+      ? { kind, name, path: '', message: CREATES_CONSUMERS }
+      : []
+  })
 }
+
+const CREATES_CONSUMERS =
+  'has a plugin that creates Consumers for all teams, so a token with a scope or groups may not write it: use one without these limits'
 
 /** The APIs that a Sink or Webhook selects by name alone. */
 function apisNamedBy({ kind, spec }: Definition, scope: TokenScope): readonly string[] {

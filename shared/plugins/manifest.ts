@@ -33,6 +33,8 @@ export type DefinitionRules = {
   readonly consumers?: 'without-secrets' | 'with-secrets'
   /** It sets `context.metering`, so limits and quotas on its routes may count tokens. */
   readonly countsTokens?: true
+  /** It makes the leader write Consumers, so only a caller who may write all Consumers may use it. */
+  readonly createsConsumers?: true
   /** The error message if Defaults must not contain the plugin. */
   readonly notInDefaults?: string
   /** The regular expressions in the options. RE2 must accept them. */

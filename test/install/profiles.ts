@@ -12,7 +12,7 @@ const CI = [
   ['actionlint', 'docker-compose', 'h2spec', 'helm', 'kubernetes-validate', 'mcp-go'],
   ['old-node', 'openapi-python-client', 'python-sdks', 'redis-server'],
   // Servers.
-  ['clickhouse-engine', 'kafka', 'kubernetes', 'opensearch', 'postgres', 's3', 'syslog'],
+  ['clickhouse-engine', 'kafka', 'kubernetes', 'opensearch', 'postgres', 's3', 'smtp', 'syslog'],
 ].flat()
 
 /** The programs of docs/guides/recipes.md. */

@@ -13,6 +13,7 @@ const PARTS = [
   'extensions/analytics',
   'extensions/importers',
   'extensions/kubernetes',
+  'extensions/portal',
   'extensions/secrets',
 ]
 

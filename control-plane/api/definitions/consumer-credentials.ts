@@ -144,7 +144,7 @@ type MadeKey = {
 }
 
 /** Creates a random 256-bit key with the name and expiry from the body. Throws INVALID_REQUEST. */
-function makeKey(body: BodyOf<Calls['createKey']>, nowMs: number): MadeKey {
+export function makeKey(body: BodyOf<Calls['createKey']>, nowMs: number): MadeKey {
   const { name = null, expiresAt = null, ttlSeconds = null, apis } = body
   const issues = new Issues()
   if (expiresAt !== null && ttlSeconds !== null)

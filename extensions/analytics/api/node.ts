@@ -19,6 +19,7 @@ import type { Selection } from '../store/traffic-query.ts'
 import { isForwarded } from '../../../control-plane/api/cluster/forward.ts'
 import type { ApiContext } from '../../../control-plane/api/context.ts'
 import { ANALYTICS_CALLS } from './calls.ts'
+import { consumerTraffic } from './consumer-traffic.ts'
 import { IMPACT_CALLS } from './impact.ts'
 import { startTraffic, trafficOf } from './traffic.ts'
 import { sameFor, visibleApis } from './scope.ts'
@@ -76,6 +77,7 @@ export const NODE: NodeExtension = {
     const freeBytesMin = RESERVES * options.diskReserveBytes
     const analytics = isOn ? { ...own, dir, freeBytesMin } : null
     const traffic = await startTraffic(api, { alarms, tls, analytics })
+    api.trafficReaders.push((consumer, fromMs) => consumerTraffic(api, consumer, fromMs))
     return () => traffic.close()
   },
 }

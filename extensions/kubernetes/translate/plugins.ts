@@ -4,6 +4,7 @@ import type { DefinitionInput } from '../../../shared/definitions/kinds.ts'
 import { pluginsOrOffSchema } from '../../../shared/plugins/schema.ts'
 import { referencedKeys } from '../../../shared/routing/groups/references.ts'
 import { adoptionsIn } from '../../../control-plane/access/adopted-keys.ts'
+import { createsConsumers } from '../../../shared/plugins/manifests.ts'
 import type { Objects, RoutePlugins } from '../objects.ts'
 import { Fault, nameOf, type Output } from './output.ts'
 import { valueOf } from './references.ts'
@@ -66,7 +67,8 @@ export function resolvePlugins(
   )
   if (foreign !== undefined)
     return invalid(`it refers to ${foreign}, which is outside its namespace`)
-  if (adoptionsIn(api).length > 0) return invalid('it would create Consumers')
+  if (adoptionsIn(api).length > 0 || createsConsumers(api))
+    return invalid('it would create Consumers')
   const { aws } = api.spec.plugins?.['upstream-auth'] || {}
   if (aws !== undefined && aws.accessKeyId === undefined)
     return invalid(

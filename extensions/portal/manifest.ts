@@ -1,0 +1,31 @@
+/** The developer portal. Gateways serve its pages, and the leader keeps its accounts and sends its mail. */
+export const portal = {
+  name: 'portal',
+  node: async () => (await import('./node/node.ts')).NODE,
+  plugins: {
+    portal: {
+      declared: () => import('./options.ts'),
+      code: () => import('./gateway/plugin.ts'),
+      manifest: {
+        definition: {
+          needsUpstream: () => false,
+          notInDefaults: 'a portal belongs to one API: set it there',
+          createsConsumers: true,
+          secrets: ({ mail }: { mail?: { url: string; password?: { secret: string } } }) => [
+            {
+              path: 'mail.password',
+              secret: mail?.password?.secret,
+              sentTo: { path: 'mail.url', url: mail && secretUrlOf(mail.url) },
+            },
+          ],
+        },
+      },
+    },
+  },
+} as const
+
+/** Names a mail server as `hosts` of a Secret do. Its password is sent only over TLS, like one for https. */
+export function secretUrlOf(url: string): string {
+  const { protocol, hostname, port } = new URL(url)
+  return `https://${hostname}:${port || (protocol === 'smtps:' ? 465 : 587)}`
+}

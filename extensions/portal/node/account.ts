@@ -1,0 +1,208 @@
+// The rules for the account of a developer. Pure functions: each change returns the next Consumer, or throws a Refusal.
+import { hash } from 'node:crypto'
+import {
+  momentText,
+  withKey,
+  withoutKey,
+  withRotatedKey,
+  type ConsumerKey,
+  type NewKey,
+} from '../../../control-plane/access/consumer-credentials.ts'
+import { nameSchema } from '../../../shared/definitions/common.ts'
+import type { ConsumerSpec } from '../../../shared/definitions/consumers/consumer.ts'
+import { MANAGED_BY_LABEL } from '../../../shared/definitions/managed-by.ts'
+import { METADATA_CHARS_MAX } from '../../../shared/limits.ts'
+import type { Account } from '../contracts.ts'
+import { KEY_DEFAULTS, offersOf, type Offer } from '../settings.ts'
+import { PENDING_LABEL, PORTAL_LABEL, Refusal, type Portal } from './portals.ts'
+
+/** The parts of a Consumer that a portal changes. */
+export type Developer = {
+  readonly labels?: Readonly<Record<string, string>> | undefined
+  readonly spec: ConsumerSpec
+}
+
+/** The names of the metadata that a portal keeps. `warned` lists the keys whose expiry needs no mail, by their last characters. */
+export const METADATA = {
+  email: 'email',
+  note: 'note',
+  createdAt: 'portal.createdAt',
+  requestedAt: 'portal.requestedAt',
+  terms: 'portal.terms',
+  warned: 'portal.warned',
+} as const
+
+/** An account without a Plan. It must not get a key: a Consumer without Plans may call every API. */
+export function newDeveloper(portal: Portal, email: string, nowMs: number): Developer {
+  const labels = { [MANAGED_BY_LABEL]: 'portal', [PORTAL_LABEL]: portal.name }
+  const metadata = { [METADATA.email]: email, [METADATA.createdAt]: momentText(nowMs) }
+  return { labels, spec: { description: email, emailVerified: true, metadata } }
+}
+
+/** What the developer may see of their Consumer. */
+export function accountOf(
+  portal: Portal,
+  developer: Developer & { readonly revision?: number },
+  nowMs: number,
+): Account {
+  const { labels, spec, revision = 0 } = developer
+  const { plans = [] } = spec
+  const offered = offersOf(portal.options).filter(({ access }) => access !== 'hidden')
+  return {
+    email: emailOf(developer),
+    revision,
+    plans,
+    pending: labels?.[PENDING_LABEL] ?? null,
+    mayChoosePlan: plans.every((plan) => offered.some(({ name }) => name === plan)),
+    isSuspended: !isValid(spec, nowMs),
+    keys: keysOf(developer).map((key) => {
+      const { name, lastFour = null, createdAt = null, expiresAt = null } = key
+      return { name, lastFour, createdAt, expiresAt, isValid: isValid(key, nowMs) }
+    }),
+  }
+}
+
+export function emailOf({ spec }: Developer): string {
+  return spec.metadata?.[METADATA.email] ?? ''
+}
+
+/** Finds a Plan that visitors may choose. */
+export function offerOf(portal: Portal, plan: string): Offer {
+  const offer = offersOf(portal.options).find(
+    ({ name, access }) => name === plan && access !== 'hidden',
+  )
+  if (offer === undefined) throw new Refusal(404, 'This plan is not offered. Choose another one.')
+  return offer
+}
+
+/** Assigns an open Plan, or requests one that needs approval. Either replaces an earlier request. */
+export function withChoice(developer: Developer, offer: Offer, nowMs: number): Developer {
+  const at = momentText(nowMs)
+  const terms =
+    offer.terms && `${offer.name} sha256:${hash('sha256', offer.terms).slice(0, 16)} ${at}`
+  const next = withMetadata(developer, terms ? { [METADATA.terms]: terms } : {})
+  if (offer.access === 'open' || developer.spec.plans?.includes(offer.name))
+    return withDecision(next, offer.name)
+  return withMetadata(
+    { ...next, labels: { ...next.labels, [PENDING_LABEL]: offer.name } },
+    { [METADATA.requestedAt]: at },
+  )
+}
+
+/** Ends the pending request. `plan` replaces the developer's Plans, and null keeps them. */
+export function withDecision(
+  { labels: all = {}, spec }: Developer,
+  plan: string | null,
+): Developer {
+  const { [PENDING_LABEL]: _pending, ...labels } = all
+  return { labels, spec: plan === null ? spec : { ...spec, plans: [plan] } }
+}
+
+/** Adds the values that are not empty. They may come from visitors, and may be sent in headers or printed on a terminal. */
+export function withMetadata(
+  developer: Developer,
+  values: Readonly<Record<string, string>>,
+): Developer {
+  const added = Object.entries(values)
+    .map(([name, value]) => [
+      name,
+      value
+        .replaceAll(/[\p{Cc}\p{Cf}\s]+/gu, ' ')
+        .trim()
+        .slice(0, METADATA_CHARS_MAX)
+        .toWellFormed(),
+    ])
+    .filter(([, value]) => value !== '')
+  return {
+    ...developer,
+    spec: {
+      ...developer.spec,
+      metadata: { ...developer.spec.metadata, ...Object.fromEntries(added) },
+    },
+  }
+}
+
+/** A change of keys. `name` is that of the old key, or for `create-key` that of the new one. */
+export type KeyChange = {
+  readonly type: 'create-key' | 'rotate-key' | 'replace-key' | 'revoke-key'
+  readonly name: string
+  readonly key: NewKey
+  readonly nowMs: number
+}
+
+export function withKeyChange(
+  portal: Portal,
+  developer: Developer,
+  { type, name, key, nowMs }: KeyChange,
+): Developer {
+  const { max = KEY_DEFAULTS.max, graceHours = KEY_DEFAULTS.graceHours } = portal.options.keys ?? {}
+  const { spec } = developer
+  const old = keysOf(developer).find((each) => each.name === name)
+  if (type !== 'create-key' && old === undefined)
+    throw new Refusal(404, 'This key no longer exists.')
+  if (type === 'revoke-key') return { ...developer, spec: withoutKey(spec, name) }
+  if (!spec.plans?.length) throw new Refusal(403, 'You need a plan before you can create a key.')
+  const others = keysOf(developer).filter((each) => each !== old && isValid(each, nowMs))
+  // Rotated keys need room during their grace period.
+  if (others.length >= (type === 'create-key' ? max : 2 * max - 1))
+    throw new Refusal(409, `You can have ${max} ${max === 1 ? 'key' : 'keys'}. Revoke one first.`)
+  if (type === 'create-key' || old === undefined) {
+    if (old !== undefined) throw new Refusal(409, 'You already have a key with this name.')
+    if (name !== '' && !nameSchema.safeParse(name).success)
+      throw new Refusal(
+        400,
+        'The name of a key may have up to 63 lower-case letters, digits, dots and hyphens.',
+      )
+    return { ...developer, spec: withKey(spec, { ...key, name: name || null }, nowMs).spec }
+  }
+  if (old.enabled === false) throw new Refusal(403, 'An operator has disabled this key.')
+  const rotated = withRotatedKey(spec, {
+    name,
+    key,
+    untilMs: nowMs + graceHours * 3_600_000,
+    nowMs,
+  })
+  if (type === 'replace-key' || !isValid(rotated.previous, nowMs))
+    return { ...developer, spec: withoutKey(rotated.spec, name) }
+  return withWarning({ ...developer, spec: rotated.spec }, old)
+}
+
+/** A key is warned about this long before it expires, or after half of a shorter lifetime. */
+const WARNING_MS = 7 * 86_400_000
+
+/** The keys whose expiry the developer should hear about now. */
+export function expiringKeys(developer: Developer, nowMs: number): readonly ConsumerKey[] {
+  const warned = warnedOf(developer)
+  return keysOf(developer).filter((key) => {
+    if (key.expiresAt === undefined || !isValid(key, nowMs) || warned.includes(markOf(key)))
+      return false
+    const endMs = Date.parse(key.expiresAt)
+    return endMs - nowMs < Math.min(WARNING_MS, (endMs - Date.parse(key.createdAt ?? '1970')) / 2)
+  })
+}
+
+/** Notes that the expiry of a key needs no further mail. */
+export function withWarning(developer: Developer, key: ConsumerKey): Developer {
+  const marks = keysOf(developer).map(markOf)
+  const kept = warnedOf(developer).filter((mark) => marks.includes(mark))
+  return withMetadata(developer, { [METADATA.warned]: [...kept, markOf(key)].join(' ') })
+}
+
+function markOf({ lastFour, name }: ConsumerKey): string {
+  return lastFour ?? name.slice(-8)
+}
+
+function warnedOf({ spec }: Developer): readonly string[] {
+  return spec.metadata?.[METADATA.warned]?.split(' ') ?? []
+}
+
+function keysOf({ spec }: Developer): readonly ConsumerKey[] {
+  return spec.credentials?.keys ?? []
+}
+
+function isValid(
+  { enabled, expiresAt }: Pick<ConsumerSpec, 'enabled' | 'expiresAt'>,
+  nowMs: number,
+): boolean {
+  return enabled !== false && (expiresAt === undefined || Date.parse(expiresAt) > nowMs)
+}

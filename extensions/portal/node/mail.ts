@@ -1,0 +1,173 @@
+import { once } from 'node:events'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { connect } from 'node:net'
+import type { ApiContext } from '../../../control-plane/api/context.ts'
+import { authorizationOf } from '../../../control-plane/base/secret-values.ts'
+
+import { backoffMs } from '../../../shared/backoff.ts'
+import { describeError } from '../../../shared/errors.ts'
+import type { TargetGuard } from '../../../shared/net/target-guard.ts'
+import { sendWebhook } from '../../../shared/net/webhook.ts'
+import { secretUrlOf } from '../manifest.ts'
+import { TEMPLATES, VARIABLE, type TemplateName, type TemplateValues } from '../templates.ts'
+import { findPortal, type Portal } from './portals.ts'
+
+/** A visitor waits this long for the mail server. nodemailer's own limits add up to twelve minutes. @limit Developer portal */
+const MAIL_MS_MAX = 10_000
+/** Connections of the leader to mail servers. @limit Developer portal */
+const MAILS_IN_FLIGHT_MAX = 8
+/** Notifications that wait for a mail server, in the leader's memory. @limit Developer portal */
+const MAILS_WAITING_MAX = 5_000
+/** The pauses between the attempts add up to about two hours. */
+const ATTEMPTS_MAX = 20
+
+export type Mail = {
+  readonly portal: Portal
+  readonly to: string
+  readonly subject: string
+  readonly text: string
+}
+
+/** `rejected`: the server refuses the recipient for good. `failed`: another attempt may succeed. */
+export type Outcome = 'sent' | 'rejected' | 'failed'
+
+/** Fills a template. */
+export function mailOf<Name extends TemplateName>(
+  portal: Portal,
+  to: string,
+  name: Name,
+  values: TemplateValues<Name>,
+): Mail {
+  const { title, url = '', mail } = portal.options
+  const all: Readonly<Record<string, string | number>> = { title, url, ...values }
+  const fill = (part: 'subject' | 'text'): string =>
+    (mail.templates?.[name]?.[part] ?? TEMPLATES[name][part])
+      .replaceAll(VARIABLE, (_, variable: string) => String(all[variable]))
+      .replaceAll(/\n{3,}/g, '\n\n')
+      .trim()
+  return { portal, to, subject: fill('subject'), text: `${fill('text')}\n` }
+}
+
+/** Sends the mail of all portals. */
+export class Mailer {
+  readonly counts: Record<Outcome, number> = { sent: 0, rejected: 0, failed: 0 }
+  readonly #api: ApiContext
+  readonly #guard: TargetGuard
+  readonly #stop = new AbortController()
+  /** By portal. Notifications are sent one at a time, so they cannot take the connections that codes need. */
+  readonly #queues = new Map<string, { mail: Mail; attempts: number }[]>()
+  #inFlight = 0
+
+  constructor(api: ApiContext, guard: TargetGuard) {
+    this.#api = api
+    this.#guard = guard
+  }
+
+  close(): void {
+    this.#stop.abort()
+  }
+
+  /** Tries once. Logs the cause of a failure, and never rejects. */
+  async send(mail: Mail): Promise<Outcome> {
+    let outcome: Outcome = 'sent'
+    try {
+      if (++this.#inFlight > MAILS_IN_FLIGHT_MAX)
+        throw new Error(`${MAILS_IN_FLIGHT_MAX} mails are in flight (MAILS_IN_FLIGHT_MAX)`)
+      await this.#deliver(mail)
+    } catch (error) {
+      const { command, responseCode = 0 } = Object(error) as {
+        command?: string
+        responseCode?: number
+      }
+      outcome = command === 'RCPT TO' && responseCode >= 500 ? 'rejected' : 'failed'
+      this.#api.logger.warn(
+        { portal: mail.portal.name, reason: describeError(error) },
+        'a mail could not be sent',
+      )
+    }
+    this.#inFlight--
+    this.counts[outcome]++
+    return outcome
+  }
+
+  /** Sends a notification in the background, and retries it. It is lost if this node stops first. */
+  queue(mail: Mail): void {
+    const { name } = mail.portal
+    const queue = this.#queues.get(name) ?? []
+    if (queue.length >= MAILS_WAITING_MAX)
+      return this.#api.logger.warn(
+        { portal: name },
+        'a mail is dropped: too many are waiting (MAILS_WAITING_MAX)',
+      )
+    queue.push({ mail, attempts: 0 })
+    if (this.#queues.has(name)) return
+    this.#queues.set(name, queue)
+    void this.#drain(name) // It never rejects.
+  }
+
+  async #drain(name: string): Promise<void> {
+    const queue = this.#queues.get(name) ?? []
+    let failures = 0
+    for (
+      let next = queue.shift();
+      next !== undefined && !this.#stop.signal.aborted;
+      next = queue.shift()
+    ) {
+      // The operator may have corrected the mail server since.
+      const portal = findPortal(this.#api.plane.state, name)
+      if (portal === null) break
+      failures = (await this.send({ ...next.mail, portal })) === 'failed' ? failures + 1 : 0
+      if (failures === 0) continue
+      if (++next.attempts < ATTEMPTS_MAX) queue.push(next)
+      await sleep(backoffMs(failures - 1, 1_000, 600_000), undefined, {
+        signal: this.#stop.signal,
+      }).catch(() => {})
+    }
+    this.#queues.delete(name)
+  }
+
+  async #deliver({ portal, ...message }: Mail): Promise<void> {
+    const { url, from, user, password, ca } = portal.options.mail
+    if (url.startsWith('http'))
+      return sendWebhook(this.#guard, () => ({
+        url,
+        authorization: null,
+        body: { from, ...message },
+      }))
+    const secretUrl = secretUrlOf(url)
+    const server = new URL(secretUrl)
+    const [host, port] = [server.hostname.replace(/^\[(.*)\]$/, '$1'), Number(server.port || 443)]
+    const { plane, sealKeys } = this.#api
+    const pass = authorizationOf(
+      { authorization: password, url: secretUrl },
+      { state: plane.state, sealKeys },
+    )
+    const { createTransport } = await import('nodemailer')
+    const signal = AbortSignal.any([this.#stop.signal, AbortSignal.timeout(MAIL_MS_MAX)])
+    // Our own socket, so that the guard checks its address, and one deadline covers all steps.
+    const socket = connect({ host, port, signal, ...this.#guard.dialOptions(host, port) })
+    try {
+      await once(
+        socket.on('error', () => {}),
+        'connect',
+      )
+      const transport = createTransport({
+        connection: socket,
+        host,
+        port,
+        secure: url.startsWith('smtps:'),
+        ...(user !== undefined && pass !== null && { requireTLS: true, auth: { user, pass } }),
+        ...(ca !== undefined && { tls: { ca } }),
+      })
+      const to = { name: '', address: message.to }
+      await transport.sendMail({
+        ...message,
+        from,
+        to,
+        headers: { 'Auto-Submitted': 'auto-generated' },
+      })
+    } finally {
+      socket.destroy()
+    }
+  }
+}

@@ -1,0 +1,173 @@
+import { Counter } from 'prom-client'
+import { leaderCall, localCall, type Incoming } from '../../../control-plane/api/calls.ts'
+import type { ApiContext } from '../../../control-plane/api/context.ts'
+import { findShown, seenBy } from '../../../control-plane/api/definitions/shown.ts'
+import type { NodeExtension } from '../../../control-plane/api/extensions.ts'
+import { writeCall, type WritePlan } from '../../../control-plane/api/write.ts'
+import { assert } from '../../../shared/assert.ts'
+import type { ResponseOf } from '../../../shared/api/contract.ts'
+import { definitionKey } from '../../../shared/changes.ts'
+import { RaftwayError } from '../../../shared/errors.ts'
+import { DEFAULT_GROUP } from '../../../shared/groups.ts'
+import { PORTAL, PORTAL_REQUESTS_MAX } from '../contracts.ts'
+import { offersOf } from '../settings.ts'
+import { emailOf, METADATA, withDecision } from './account.ts'
+import { Mailer, mailOf } from './mail.ts'
+import { noticeQuota, reviewAccounts } from './notices.ts'
+import {
+  developersIn,
+  findPortal,
+  isDeveloper,
+  PENDING_LABEL,
+  PORTAL_LABEL,
+  portalOf,
+  Refusal,
+  type Consumer,
+} from './portals.ts'
+import { Visits } from './visits.ts'
+import { editOf } from './writes.ts'
+
+/** A new leader reviews the accounts at once, and then at this interval. */
+const REVIEW_MS = 3_600_000
+
+type Service = { readonly mailer: Mailer; readonly visits: Visits; reviewedAtMs: number }
+
+const SERVICES = new WeakMap<ApiContext, Service>()
+
+/** What portals add to a node. */
+export const NODE: NodeExtension = {
+  calls: [
+    leaderCall(PORTAL.visitPortal, async ({ api, request }, { api: name, client, action }) => {
+      const { group = DEFAULT_GROUP } = api.authenticator.admitted(request).caller
+      await api.hub.groups.settled()
+      const portal = api.hub.groups.receives(group, definitionKey('Api', name))
+        ? findPortal(api.plane.state, name)
+        : null
+      if (portal === null)
+        throw new RaftwayError(
+          'FORBIDDEN',
+          `The group of this gateway does not serve a portal in an API ${name}.`,
+        )
+      try {
+        return await serviceOf(api).visits.handle(portal, client, action)
+      } catch (error) {
+        if (!(error instanceof Refusal)) throw error
+        return { type: 'refused', status: error.status, message: error.message } as const
+      }
+    }),
+    localCall(PORTAL.listPortalRequests, async ({ api, request }) => {
+      const sees = seenBy(api, request)
+      const items = []
+      for await (const each of developersIn(api.plane.state))
+        if (each.labels?.[PENDING_LABEL] && sees(each)) items.push(requestOf(each))
+      items.sort((a, b) => (a.requestedAt < b.requestedAt ? -1 : 1))
+      return { items: items.slice(0, PORTAL_REQUESTS_MAX), count: items.length }
+    }),
+    writeCall(PORTAL.approvePortalRequest, (call, { plan }) =>
+      planDecision(call, 'approved', plan),
+    ),
+    writeCall(PORTAL.rejectPortalRequest, (call, { plan }) => planDecision(call, 'rejected', plan)),
+  ],
+  leaderTasks: [
+    {
+      everyMs: 1_000,
+      async run(api) {
+        const service = serviceOf(api)
+        const nowMs = api.clock.monotonic()
+        if (nowMs - service.reviewedAtMs < Math.min(REVIEW_MS, api.plane.ledForMs)) return
+        await reviewAccounts(api, service.mailer, service.visits.signUps)
+        service.reviewedAtMs = nowMs
+      },
+    },
+  ],
+  addMetrics(registers, api) {
+    const counter = new Counter({
+      name: 'raftway_portal_mails_total',
+      help: 'Attempts of this node to send a mail of a portal. `rejected`: the mail server refuses the recipient.',
+      labelNames: ['result'],
+      registers,
+      collect() {
+        counter.reset()
+        for (const [result, count] of Object.entries(
+          api === null ? {} : serviceOf(api).mailer.counts,
+        ))
+          counter.inc({ result }, Number(count))
+      },
+    })
+  },
+  start(api, { guard }) {
+    const mailer = new Mailer(api, guard)
+    SERVICES.set(api, { mailer, visits: new Visits(api, mailer), reviewedAtMs: -Infinity })
+    const stop = api.plane.usage.onGrown((steps) =>
+      steps.forEach((step) => noticeQuota(api, mailer, step)),
+    )
+    return Promise.resolve(() => Promise.resolve(void (stop(), mailer.close())))
+  },
+}
+
+function serviceOf(api: ApiContext): Service {
+  const service = SERVICES.get(api)
+  assert(service !== undefined, 'extensions start before the API listens')
+  return service
+}
+
+function requestOf(consumer: Consumer) {
+  const {
+    name,
+    labels = {},
+    spec: { metadata = {} },
+  } = consumer
+  return {
+    consumer: name,
+    portal: labels[PORTAL_LABEL] ?? '',
+    email: emailOf(consumer),
+    plan: labels[PENDING_LABEL] ?? '',
+    note: metadata[METADATA.note] ?? '',
+    requestedAt: new Date(Date.parse(metadata[METADATA.requestedAt] ?? '') || 0).toISOString(),
+  }
+}
+
+/** `expected` is the Plan that the operator saw in the queue. */
+function planDecision(
+  {
+    api,
+    request,
+    params: { name },
+    query,
+  }: Omit<Incoming<typeof PORTAL.approvePortalRequest>, 'contract'>,
+  decision: 'approved' | 'rejected',
+  expected: string | undefined,
+): WritePlan<ResponseOf<typeof PORTAL.approvePortalRequest>> {
+  const consumer = findShown(api, request, { kind: 'Consumer', name })
+  /** Stays null if the call repeats an earlier one. */
+  let decided: string | null = null
+  const action = editOf(name, `portal-${decision}`, (current) => {
+    const plan = current?.labels?.[PENDING_LABEL]
+    if (!isDeveloper(current) || plan === undefined)
+      throw new RaftwayError(
+        'DEFINITION_NOT_FOUND',
+        `The Consumer ${name} is not waiting for approval.`,
+      )
+    if (plan !== (expected ?? plan))
+      throw new RaftwayError(
+        'REVISION_CONFLICT',
+        `The Consumer ${name} now requests the Plan ${plan}, not ${expected}.`,
+      )
+    decided = plan
+    return withDecision(current, decision === 'approved' ? plan : null)
+  })
+  return {
+    action,
+    message: `request for a Plan ${decision}`,
+    hiddenPath: 'operations.0',
+    answer({ revision }) {
+      const portal = portalOf(api.plane.state, consumer)
+      if (portal !== null && decided !== null && !query.dryRun) {
+        const plan =
+          offersOf(portal.options).find((each) => each.name === decided)?.title ?? decided
+        serviceOf(api).mailer.queue(mailOf(portal, emailOf(consumer), decision, { plan }))
+      }
+      return { status: 200, revision, body: { kind: 'Consumer', name, revision } }
+    },
+  }
+}

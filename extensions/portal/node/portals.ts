@@ -1,0 +1,67 @@
+import { hash } from 'node:crypto'
+import type { StateReader } from '../../../control-plane/ports.ts'
+import type { Definition } from '../../../shared/definitions/kinds.ts'
+import { MANAGED_BY_LABEL } from '../../../shared/definitions/managed-by.ts'
+import { optionsOf } from '../../../shared/plugins/manifests.ts'
+import { sliced } from '../../../shared/process/slices.ts'
+import type { PortalOptions } from '../options.ts'
+import type { Mailbox } from './mailbox.ts'
+
+/** The API that serves the portal of a developer. */
+export const PORTAL_LABEL = 'portal/api'
+/** The Plan that waits for approval. */
+export const PENDING_LABEL = 'portal/pending'
+const NAME_PREFIX = 'dev-'
+
+export type Consumer = Extract<Definition, { kind: 'Consumer' }>
+
+/** A portal has the name of its API. */
+export type Portal = { readonly name: string; readonly options: PortalOptions }
+
+/** Why a visitor's request is refused. The message is for the visitor. */
+export class Refusal extends Error {
+  readonly status: number
+
+  constructor(status: number, message: string) {
+    super(message)
+    this.status = status
+  }
+}
+
+/** Returns null if the API does not exist, or serves no portal. */
+export function findPortal(state: Pick<StateReader, 'get'>, name: string): Portal | null {
+  const api = state.get('Api', name)
+  if (api?.kind !== 'Api') return null
+  const options = [api.spec, ...api.spec.routes]
+    .map(({ plugins }) => optionsOf(plugins, 'portal'))
+    .find(Boolean)
+  return options ? { name, options: options as PortalOptions } : null // The schema of the API has checked them.
+}
+
+/** The name of the Consumer for a mailbox. It outlives a deletion, so a new account continues the quotas of the old one. */
+export function consumerNameOf({ name }: Portal, { id }: Mailbox): string {
+  return NAME_PREFIX + hash('sha256', `${name} ${id}`).slice(0, 24)
+}
+
+/** Whether a definition is the account of a developer at any portal. */
+export function isDeveloper(definition: Definition | undefined): definition is Consumer {
+  const { labels = {} } = definition ?? {}
+  return (
+    definition?.kind === 'Consumer' &&
+    labels[MANAGED_BY_LABEL] === 'portal' &&
+    PORTAL_LABEL in labels
+  )
+}
+
+/** The portal of a developer. Null if it no longer exists. */
+export function portalOf(state: Pick<StateReader, 'get'>, { labels }: Consumer): Portal | null {
+  return findPortal(state, labels?.[PORTAL_LABEL] ?? '')
+}
+
+/** The developers of all portals. There may be a million other Consumers, which are not read. */
+export async function* developersIn(state: Pick<StateReader, 'view'>): AsyncGenerator<Consumer> {
+  for await (const each of sliced(state.view('Consumer').after(NAME_PREFIX))) {
+    if (!each.name.startsWith(NAME_PREFIX)) return
+    if (isDeveloper(each)) yield each
+  }
+}

@@ -1,0 +1,53 @@
+import { jwtVerify, SignJWT } from 'jose'
+import { randomUUID } from 'node:crypto'
+import type { ApiContext } from '../../../control-plane/api/context.ts'
+import { BoundedMap } from '../../../shared/bounded-map.ts'
+import { SESSION_SECONDS } from '../settings.ts'
+import { readMailbox, type Mailbox } from './mailbox.ts'
+import { Refusal, type Portal } from './portals.ts'
+
+const LOGOUTS_MAX = 50_000
+
+/** Sessions are signed with a key that only nodes have, so they survive a change of the leader. Only the leader remembers logouts. */
+export class Sessions {
+  readonly #api: ApiContext
+  readonly #ended = new BoundedMap<string, true>(LOGOUTS_MAX)
+
+  constructor(api: ApiContext) {
+    this.#api = api
+  }
+
+  /** Returns the value of the cookie for a verified address. */
+  begin(portal: Portal, { address }: Mailbox): Promise<string> {
+    const exp = Math.floor(this.#api.clock.now() / 1_000) + SESSION_SECONDS
+    return new SignJWT({ sub: address, aud: portal.name, jti: randomUUID(), exp })
+      .setProtectedHeader({ alg: 'HS256' })
+      .sign(this.#key())
+  }
+
+  /** Throws a Refusal with 401. */
+  async read(
+    portal: Portal,
+    text: string,
+  ): Promise<{ readonly id: string; readonly mailbox: Mailbox }> {
+    const checks = {
+      audience: portal.name,
+      algorithms: ['HS256'],
+      currentDate: new Date(this.#api.clock.now()),
+    }
+    const verified = await jwtVerify(text, this.#key(), checks).catch(() => null)
+    const { sub = '', jti: id = '' } = verified?.payload ?? {}
+    const mailbox = readMailbox(sub)
+    if (mailbox === null || this.#ended.get(id))
+      throw new Refusal(401, 'Your session has ended. Log in again.')
+    return { id, mailbox }
+  }
+
+  end(id: string): void {
+    this.#ended.set(id, true)
+  }
+
+  #key(): Uint8Array {
+    return this.#api.authenticator.keyFor('portal sessions')
+  }
+}

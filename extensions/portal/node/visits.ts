@@ -1,0 +1,315 @@
+import type { ApiContext } from '../../../control-plane/api/context.ts'
+import { makeKey } from '../../../control-plane/api/definitions/consumer-credentials.ts'
+
+import { quotaUsage } from '../../../control-plane/fleet/consumer-usage.ts'
+import { isRaftwayError, RaftwayError } from '../../../shared/errors.ts'
+import type { Action, Result, Usage } from '../contracts.ts'
+import { limitsOf } from '../settings.ts'
+import { WindowCounts } from '../window-counts.ts'
+import {
+  accountOf,
+  emailOf,
+  METADATA,
+  newDeveloper,
+  offerOf,
+  withChoice,
+  withKeyChange,
+  withMetadata,
+  type Developer,
+} from './account.ts'
+import { Codes } from './codes.ts'
+import { mailOf, type Mailer } from './mail.ts'
+import { readMailbox, type Mailbox } from './mailbox.ts'
+import {
+  consumerNameOf,
+  isDeveloper,
+  PORTAL_LABEL,
+  Refusal,
+  type Consumer,
+  type Portal,
+} from './portals.ts'
+import { Sessions } from './sessions.ts'
+import { editOf, writeAsPortal } from './writes.ts'
+
+const DAY_MS = 86_400_000
+const TRAFFIC_DAYS = 30
+/** Each view queries all nodes. Beyond this, an account is shown without its traffic. @limit Developer portal */
+const TRAFFIC_VIEWS_PER_MINUTE_MAX = 20
+
+/** Reasons that the history shows. */
+const MESSAGES = {
+  'create-key': 'new key',
+  'rotate-key': 'key rotated',
+  'replace-key': 'lost key replaced',
+  'revoke-key': 'key revoked',
+} as const
+
+/** A visitor whose address is verified. `consumer` is null until they have chosen a Plan. */
+type Visitor = {
+  readonly portal: Portal
+  readonly client: string
+  readonly mailbox: Mailbox
+  readonly name: string
+  readonly consumer: Consumer | null
+}
+
+type Shown = Extract<Result, { type: 'account' }>
+type Change = Extract<Action, { revision: number }>
+
+/** Carries out what visitors ask for, on the leader. It alone decides which Consumer a gateway can change, and how. */
+export class Visits {
+  /** New accounts, by portal. */
+  readonly signUps = new WindowCounts(DAY_MS)
+  readonly #api: ApiContext
+  readonly #mailer: Mailer
+  readonly #codes: Codes
+  readonly #sessions: Sessions
+  readonly #changes = new WindowCounts(DAY_MS)
+  readonly #views = new WindowCounts(60_000)
+
+  constructor(api: ApiContext, mailer: Mailer) {
+    this.#api = api
+    this.#mailer = mailer
+    this.#codes = new Codes(mailer, () => api.clock.monotonic())
+    this.#sessions = new Sessions(api)
+  }
+
+  /** Rejects with a Refusal, or as `ControlPlane.write`. */
+  async handle(portal: Portal, client: string, action: Action): Promise<Result> {
+    if (action.type === 'send-code' || action.type === 'send-form')
+      return this.#sendCode(portal, client, action)
+    if (action.type === 'confirm' || action.type === 'openid')
+      return this.#logIn(portal, client, action)
+    const { id, mailbox } = await this.#sessions.read(portal, action.session)
+    if (action.type !== 'log-out') {
+      const visitor = await this.#visitorOf(portal, client, mailbox)
+      if (action.type === 'show')
+        return { ...this.#show(visitor), usage: await this.#usageOf(visitor) }
+      this.#admit(visitor, action)
+      if (action.type !== 'delete-account') return this.#change(visitor, action)
+      await this.#delete(visitor)
+    }
+    this.#sessions.end(id)
+    return { type: 'ended' }
+  }
+
+  async #sendCode(
+    portal: Portal,
+    client: string,
+    action: Extract<Action, { type: `send-${string}` }>,
+  ): Promise<Result> {
+    if (action.type === 'send-form' && portal.options.apiUmbrella === undefined)
+      throw new Refusal(404, 'This portal does not accept this form.')
+    const typed = mailboxOf(action.email)
+    const consumer = this.#api.plane.state.get('Consumer', consumerNameOf(portal, typed))
+    // At some providers, another spelling is another person. Only the address of the account may log in to it.
+    const known = isDeveloper(consumer) ? readMailbox(emailOf(consumer)) : null
+    const request =
+      action.type === 'send-code'
+        ? { proof: action.proof, form: null }
+        : { proof: null, form: action.details }
+    const mailbox = known?.id === typed.id ? known : typed
+    return {
+      type: 'sent',
+      ...(await this.#codes.send(portal, {
+        ...request,
+        client,
+        mailbox,
+        hasAccount: known !== null,
+      })),
+    }
+  }
+
+  async #logIn(
+    portal: Portal,
+    client: string,
+    action: Extract<Action, { type: 'confirm' | 'openid' }>,
+  ): Promise<Result> {
+    const { openid, apiUmbrella } = portal.options
+    if (action.type === 'openid' && openid === undefined)
+      throw new Refusal(404, 'This portal has no login with OpenID.')
+    const { mailbox, form } =
+      action.type === 'openid'
+        ? { mailbox: mailboxOf(action.email), form: null }
+        : this.#codes.redeem(portal, action.ticket, action.code)
+    const visitor = await this.#visitorOf(portal, client, mailbox)
+    const session = await this.#sessions.begin(portal, mailbox)
+    // Anyone can send the form for any address, so it never changes an existing account.
+    if (form === null || apiUmbrella === undefined || visitor.consumer !== null)
+      return { ...this.#show(visitor), session }
+    return { ...(await this.#choose(visitor, apiUmbrella.plan, form)), session }
+  }
+
+  async #visitorOf(portal: Portal, client: string, mailbox: Mailbox): Promise<Visitor> {
+    const { plane, bounds } = this.#api
+    await plane.readBarrier(bounds.catchUpMs)
+    const name = consumerNameOf(portal, mailbox)
+    const consumer = plane.state.get('Consumer', name)
+    if (consumer === undefined) return { portal, client, mailbox, name, consumer: null }
+    if (!isDeveloper(consumer) || consumer.labels?.[PORTAL_LABEL] !== portal.name)
+      throw new Refusal(403, 'The operators of this portal manage your account. Contact them.')
+    if (emailOf(consumer) !== mailbox.address)
+      throw new Refusal(
+        401,
+        'This mailbox has an account with another spelling of its address. Log in with a code.',
+      )
+    return { portal, client, mailbox, name, consumer }
+  }
+
+  #admit({ portal, name, consumer }: Visitor, { type, revision }: Change): void {
+    if (revision !== (consumer?.revision ?? 0)) throw outdated()
+    if (type === 'revoke-key') return
+    // Deleting a suspended account would lift the suspension.
+    if (consumer !== null && accountOf(portal, consumer, this.#api.clock.now()).isSuspended)
+      throw new Refusal(403, 'Your account is suspended. Contact the operators of this portal.')
+    if (
+      this.#changes.get(name, this.#api.clock.monotonic()) >=
+      limitsOf(portal.options).changesPerAccountDay
+    )
+      throw new Refusal(429, 'You have made too many changes today. Try again tomorrow.')
+  }
+
+  async #change(
+    visitor: Visitor,
+    action: Exclude<Change, { type: 'delete-account' }>,
+  ): Promise<Shown> {
+    const { portal, consumer } = visitor
+    if (action.type === 'choose-plan') {
+      if (offerOf(portal, action.plan).terms !== undefined && !action.acceptsTerms)
+        throw new Refusal(400, 'Accept the terms of the plan to continue.')
+      return this.#choose(visitor, action.plan, { [METADATA.note]: action.note })
+    }
+    if (consumer === null) throw new Refusal(403, 'You need a plan before you can create a key.')
+    const { type, key: name } = action
+    const { key, secret, nowMs } = this.#newKey(portal)
+    const shown = await this.#put(
+      visitor,
+      withKeyChange(portal, consumer, { type, name, key, nowMs }),
+      MESSAGES[type],
+    )
+    return type === 'revoke-key' ? shown : { ...shown, secret }
+  }
+
+  /** The account, its Plan and its first key are one write. */
+  async #choose(
+    visitor: Visitor,
+    plan: string,
+    metadata: Readonly<Record<string, string>>,
+  ): Promise<Shown> {
+    const { portal, mailbox, consumer } = visitor
+    const offer = offerOf(portal, plan)
+    if (this.#api.plane.state.get('Plan', plan) === undefined)
+      throw new Refusal(
+        503,
+        'This plan is not available yet. Contact the operators of this portal.',
+      )
+    const { key, secret, nowMs } = this.#newKey(portal)
+    const before = consumer ?? newDeveloper(portal, mailbox.address, nowMs)
+    if (!accountOf(portal, before, nowMs).mayChoosePlan)
+      throw new Refusal(403, 'An operator has assigned your plan. Contact them to change it.')
+    const chosen = withMetadata(withChoice(before, offer, nowMs), metadata)
+    const isFirst =
+      offer.access === 'open' && !before.spec.plans?.length && before.spec.credentials === undefined
+    const next = isFirst
+      ? withKeyChange(portal, chosen, { type: 'create-key', name: '', key, nowMs })
+      : chosen
+    const message = `${consumer === null ? 'sign-up, ' : ''}${offer.access === 'open' ? 'chose' : 'requested'} the Plan ${plan}`
+    const shown = await (consumer === null
+      ? this.#create(visitor, next, message)
+      : this.#put(visitor, next, message))
+    if (!isFirst) return shown
+    this.#mailer.queue(mailOf(portal, mailbox.address, 'welcome', { plan: offer.title ?? plan }))
+    return { ...shown, secret }
+  }
+
+  async #create(visitor: Visitor, next: Developer, message: string): Promise<Shown> {
+    const { name, options } = visitor.portal
+    const nowMs = this.#api.clock.monotonic()
+    try {
+      if (this.signUps.add(name, nowMs) <= limitsOf(options).signUpsPerDay)
+        return await this.#put(visitor, next, message)
+      throw new Refusal(429, 'This portal accepts no more sign-ups today. Try again tomorrow.')
+    } catch (error) {
+      this.signUps.add(name, nowMs, -1)
+      throw error
+    }
+  }
+
+  async #put(visitor: Visitor, next: Developer, message: string): Promise<Shown> {
+    const { portal, client, name, consumer } = visitor
+    const action = editOf(name, 'portal', (current) => {
+      if (current?.revision !== consumer?.revision)
+        throw new RaftwayError('REVISION_CONFLICT', 'The Consumer has changed.')
+      return next
+    })
+    await writeAsPortal(this.#api, portal, { action, message, client }).catch(asRefusal)
+    this.#changes.add(name, this.#api.clock.monotonic())
+    const written = this.#api.plane.state.get('Consumer', name)
+    return this.#show({ ...visitor, consumer: isDeveloper(written) ? written : null })
+  }
+
+  async #delete({ portal, client, name, consumer }: Visitor): Promise<void> {
+    if (consumer === null) return
+    const operations = [
+      { op: 'delete', kind: 'Consumer', name, ifRevision: consumer.revision },
+    ] as const
+    await writeAsPortal(this.#api, portal, {
+      action: { type: 'operations', operations },
+      message: 'account deleted',
+      client,
+    }).catch(asRefusal)
+    this.#changes.add(name, this.#api.clock.monotonic())
+  }
+
+  async #trafficOf(name: string, fromMs: number): Promise<Usage['traffic']> {
+    const [read] = this.#api.trafficReaders
+    // The rest of the account is still useful.
+    return (await read?.(name, fromMs).catch(() => null)) ?? null
+  }
+
+  #newKey({ options }: Portal) {
+    const nowMs = this.#api.clock.now()
+    const days = options.keys?.lifetimeDays
+    return { ...makeKey(days === undefined ? {} : { ttlSeconds: days * 86_400 }, nowMs), nowMs }
+  }
+
+  #show({ portal, mailbox, consumer }: Visitor): Shown {
+    const nowMs = this.#api.clock.now()
+    return {
+      type: 'account',
+      account: accountOf(portal, consumer ?? newDeveloper(portal, mailbox.address, nowMs), nowMs),
+    }
+  }
+
+  async #usageOf({ name, consumer }: Visitor): Promise<Usage> {
+    if (consumer === null) return { quotas: [], traffic: null }
+    const { clock, plane } = this.#api
+    // The count of a shared quota includes the requests of others.
+    const quotas = quotaUsage(plane, consumer).flatMap(({ name: quota, limit, usage }) =>
+      usage
+        .filter(({ group }) => group === undefined)
+        .map(({ key = null, used, endsAt }) => ({ name: quota, key, limit, used, endsAt })),
+    )
+    const createdMs = Date.parse(consumer.spec.metadata?.[METADATA.createdAt] ?? '') || 0
+    const fromMs = Math.max(createdMs, clock.now() - TRAFFIC_DAYS * DAY_MS)
+    const isDue = this.#views.add(name, clock.monotonic()) <= TRAFFIC_VIEWS_PER_MINUTE_MAX
+    return { quotas, traffic: isDue ? await this.#trafficOf(name, fromMs) : null }
+  }
+}
+
+function mailboxOf(email: string): Mailbox {
+  const mailbox = readMailbox(email)
+  if (mailbox === null) throw new Refusal(422, 'Enter one email address, such as name@example.com.')
+  return mailbox
+}
+
+function outdated(): Refusal {
+  return new Refusal(
+    409,
+    'Your account has changed since this page was loaded, so nothing was done. Check it, and try again.',
+  )
+}
+
+function asRefusal(error: unknown): never {
+  throw isRaftwayError(error, 'REVISION_CONFLICT') ? outdated() : error
+}

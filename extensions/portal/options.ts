@@ -1,0 +1,212 @@
+import { z } from 'zod'
+import { nameSchema, remoteUrlSchema, secretNameSchema } from '../../shared/definitions/common.ts'
+import { URL_CHARS_MAX } from '../../shared/limits.ts'
+import { declarePlugin } from '../../shared/plugins/declare.ts'
+import { clientTlsSchema } from '../../shared/definitions/upstreams/upstream-tls.ts'
+import { KEY_DEFAULTS, LIMIT_DEFAULTS, offersOf } from './settings.ts'
+import { TEMPLATES, VARIABLE, type TemplateName } from './templates.ts'
+
+/** Plans that one portal can list. @limit Developer portal */
+const PORTAL_PLANS_MAX = 20
+/** Characters of the terms of a Plan, or of a mail template. @limit Developer portal */
+const PORTAL_TEXT_CHARS_MAX = 100_000
+
+const lineSchema = z
+  .string()
+  .regex(/^\P{Cc}{1,200}$/u, 'must be one line of at most 200 characters')
+const textSchema = z.string().min(1).max(PORTAL_TEXT_CHARS_MAX)
+
+const planSchema = z.strictObject({
+  name: nameSchema.describe('Name of a Plan.'),
+  title: lineSchema.optional().describe('Shown to developers. Default: the name.'),
+  access: z
+    .enum(['open', 'approval', 'hidden'])
+    .optional()
+    .describe(
+      '`open` (default): anyone may choose it. `approval`: an operator must approve each request. `hidden`: only operators assign it.',
+    ),
+  terms: textSchema.optional().describe('Markdown that developers must accept.'),
+})
+
+function templateSchema(name: TemplateName) {
+  const known = ['title', 'url', ...TEMPLATES[name].variables]
+  const listed = known.map((each) => `{{${each}}}`).join(', ')
+  const isKnown = (text: string): boolean =>
+    text.matchAll(VARIABLE).every(([, each = '']) => known.includes(each))
+  const text = textSchema
+    .refine(isKnown, `may use only ${listed}`)
+    .refine((each) => name !== 'code' || /\{\{\s*code\s*\}\}/.test(each), 'must contain {{code}}')
+  return z
+    .strictObject({
+      subject: lineSchema.refine(isKnown, `may use only ${listed}`).optional(),
+      text: text.optional().describe('Plain text.'),
+    })
+    .optional()
+    .describe(`Variables: ${known.map((each) => `\`${each}\``).join(', ')}.`)
+}
+
+const mailSchema = z
+  .strictObject({
+    url: z
+      .string()
+      .max(URL_CHARS_MAX)
+      .refine(
+        (url) =>
+          /^(smtps?:\/\/[^/@?#]+\/?|https?:\/\/[^/@]+(\/.*)?)$/.test(url) && URL.canParse(url),
+        'must be smtp://HOST:PORT, smtps://HOST:PORT or an http URL, without credentials',
+      )
+      .describe(
+        'The mail server, which the nodes connect to: `smtp://` (STARTTLS, default port 587) or `smtps://` (465). An http URL gets each mail as JSON instead.',
+      ),
+    from: lineSchema
+      .regex(
+        /^(?:[^<>@]*<[^\s<>@]+@[^\s<>@]+>|[^\s<>@]+@[^\s<>@]+)$/,
+        'must be an address such as "Example <api@example.com>"',
+      )
+      .describe('The sender.'),
+    user: lineSchema.optional().describe('The user at the mail server.'),
+    password: secretNameSchema.optional().describe('Its password. It is sent only over TLS.'),
+    ca: clientTlsSchema.shape.ca.describe(
+      'Authorities that may sign the certificate of the mail server, as PEM. Default: those of the system.',
+    ),
+    templates: z
+      .strictObject({
+        code: templateSchema('code'),
+        welcome: templateSchema('welcome'),
+        approved: templateSchema('approved'),
+        rejected: templateSchema('rejected'),
+        keyExpiring: templateSchema('keyExpiring'),
+        quota: templateSchema('quota'),
+      })
+      .optional()
+      .describe('Replaces the texts of mails.'),
+  })
+  .refine(
+    ({ user, password }) => (user === undefined) === (password === undefined),
+    'needs both `user` and `password`, or neither',
+  )
+  .refine(
+    ({ url, password, ca }) => url.startsWith('smtp') || (password ?? ca) === undefined,
+    '`user`, `password` and `ca` need an smtp URL',
+  )
+
+function limitSchema(name: keyof typeof LIMIT_DEFAULTS, meaning: string) {
+  return z
+    .int()
+    .min(0)
+    .max(100_000)
+    .optional()
+    .describe(`${meaning} Default ${LIMIT_DEFAULTS[name]}.`)
+}
+
+const portalSchema = z
+  .strictObject({
+    title: lineSchema.describe('Shown on every page, and in mails.'),
+    url: remoteUrlSchema
+      .optional()
+      .describe(
+        'The public address of the portal, for links in mails. Omitted: mails contain no links.',
+      ),
+    plans: z
+      .array(z.union([nameSchema, planSchema]))
+      .min(1)
+      .max(PORTAL_PLANS_MAX)
+      .refine(
+        (plans) => new Set(offersOf({ plans }).map(({ name }) => name)).size === plans.length,
+        'lists a Plan twice',
+      )
+      .describe('The Plans of the portal. A name alone is an open Plan.'),
+    mail: mailSchema.describe('How the leader sends mail.'),
+    openid: z
+      .strictObject({
+        title: lineSchema.describe('The name of the provider on the login page.'),
+        trustEmail: z
+          .boolean()
+          .optional()
+          .describe(
+            'Accept the claim `email` without `email_verified`. Only for a provider whose users cannot choose their address.',
+          ),
+      })
+      .optional()
+      .describe(
+        'Offers a login with OpenID. The route `openid` below the portal must have the plugin `oidc`.',
+      ),
+    keys: z
+      .strictObject({
+        max: z
+          .int()
+          .min(1)
+          .max(20)
+          .optional()
+          .describe(`Valid keys per developer. Default ${KEY_DEFAULTS.max}.`),
+        lifetimeDays: z.int().min(1).max(3_650).optional().describe('Omitted: keys never expire.'),
+        graceHours: z
+          .int()
+          .min(0)
+          .max(24 * 90)
+          .optional()
+          .describe(`How long a rotated key stays valid. Default ${KEY_DEFAULTS.graceHours}.`),
+      })
+      .optional()
+      .describe('The keys that developers create.'),
+    limits: z
+      .strictObject({
+        codesPerClientHour: limitSchema(
+          'codesPerClientHour',
+          'Codes that one IPv4 address or IPv6 /56 network may request.',
+        ),
+        codesPerMailboxHour: limitSchema(
+          'codesPerMailboxHour',
+          'Codes for one mailbox. Per day, it gets four times as many.',
+        ),
+        codesPerDomainDay: limitSchema(
+          'codesPerDomainDay',
+          'After this many codes for one domain, only its existing accounts get codes.',
+        ),
+        codesPerDay: limitSchema(
+          'codesPerDay',
+          'After this many codes, only existing accounts get codes.',
+        ),
+        signUpsPerDay: limitSchema('signUpsPerDay', 'New accounts. 0 closes the sign-up.'),
+        changesPerAccountDay: limitSchema(
+          'changesPerAccountDay',
+          'Changes by one developer. Revoking a key is always possible.',
+        ),
+      })
+      .optional()
+      .describe('Limits against abuse, for all gateways together.'),
+    apiUmbrella: z
+      .strictObject({ plan: nameSchema.describe('One of `plans`, which these developers get.') })
+      .optional()
+      .describe(
+        'Accepts the sign-up form of API Umbrella at `api-umbrella/v1/users`. Needs `url`.',
+      ),
+  })
+  .superRefine(({ apiUmbrella, plans, url }, context) => {
+    if (apiUmbrella === undefined) return
+    const refuse = (path: string[], message: string): void =>
+      context.addIssue({ code: 'custom', path, message })
+    if (url === undefined)
+      refuse(['url'], 'is required with apiUmbrella, because its developers confirm with a link')
+    if (
+      !offersOf({ plans }).some(
+        ({ name, access }) => name === apiUmbrella.plan && access !== 'hidden',
+      )
+    )
+      refuse(['apiUmbrella', 'plan'], 'must be one of `plans`, and not hidden')
+  })
+
+export const declaration = declarePlugin({
+  name: 'portal',
+  group: 'API lifecycle',
+  summary: 'Serves a developer portal, where people find APIs, sign up and manage their keys.',
+  example: {
+    title: 'Example APIs',
+    plans: ['free', { name: 'business', access: 'approval' }],
+    mail: { url: 'smtp://mail.example.com', from: 'Example <api@example.com>' },
+  },
+  options: portalSchema,
+})
+
+export type PortalOptions = z.infer<typeof portalSchema>
+export type ListedPlan = z.infer<typeof planSchema>

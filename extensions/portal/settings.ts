@@ -1,0 +1,45 @@
+// What the options of a portal mean. No schemas here, so that gateways can load this file.
+import type { ListedPlan, PortalOptions } from './options.ts'
+
+/** A Plan as a portal lists it. */
+export type Offer = ListedPlan & { readonly access: NonNullable<ListedPlan['access']> }
+
+/** The defaults of `keys`. */
+export const KEY_DEFAULTS = { max: 5, graceHours: 24 } as const
+
+/** The defaults of `limits`. */
+export const LIMIT_DEFAULTS = {
+  codesPerClientHour: 10,
+  codesPerMailboxHour: 5,
+  codesPerDomainDay: 300,
+  codesPerDay: 2_000,
+  signUpsPerDay: 500,
+  changesPerAccountDay: 30,
+} as const
+
+/** How long a code from a mail is valid. */
+export const CODE_MINUTES = 15
+/** How long a developer stays logged in. */
+export const SESSION_SECONDS = 12 * 3_600
+/** How long a gateway accepts the solution of its challenge. The leader remembers a used proof for longer. */
+export const PROOF_SECONDS = 600
+
+/** The limits of a portal, with defaults. */
+export function limitsOf({
+  limits,
+}: Pick<PortalOptions, 'limits'>): Record<keyof typeof LIMIT_DEFAULTS, number> {
+  return Object.assign({}, LIMIT_DEFAULTS, limits)
+}
+
+/** All Plans that a portal lists, including hidden ones. */
+export function offersOf({
+  plans,
+}: {
+  readonly plans: readonly (string | ListedPlan)[]
+}): readonly Offer[] {
+  return plans.map((plan) =>
+    typeof plan === 'string'
+      ? { name: plan, access: 'open' }
+      : { ...plan, access: plan.access ?? 'open' },
+  )
+}

@@ -1,0 +1,182 @@
+// Helpers for tests that play the part of a gateway, and call the nodes themselves.
+import { randomUUID } from 'node:crypto'
+import { expect, onTestFinished } from 'vitest'
+import type { Account, Action, Result } from '../../../extensions/portal/contracts.ts'
+import { call } from '../../conformance/api-client.ts'
+import { json } from 'node:stream/consumers'
+import { createServer } from 'node:http'
+import { once } from 'node:events'
+import type { AddressInfo } from 'node:net'
+
+export type Mail = { readonly to: string; readonly subject: string; readonly text: string }
+
+export const PLANS = {
+  free: { quotas: [{ name: 'monthly', limit: 10, period: 'month' }] },
+  plus: {},
+  business: {},
+  internal: {},
+}
+
+let clients = 0
+
+/** A portal of its own on a running cluster, with a server that receives its mail. */
+export class TestPortal {
+  readonly name = `portal-${randomUUID().slice(0, 8)}`
+  readonly mails: Mail[] = []
+  /** The status with which the mail server responds. */
+  mailStatus = 204
+  /** The node that gets the calls. */
+  url: string
+
+  private constructor(url: string) {
+    this.url = url
+  }
+
+  /** `options` replace those of the plugin. `mail` is merged. */
+  static async open(
+    url: string,
+    { mail = {}, ...options }: Record<string, object | string | undefined> = {},
+  ): Promise<TestPortal> {
+    const portal = new TestPortal(url)
+    const server = createServer(async (request, response) => {
+      const received = (await json(request)) as Mail
+      if (portal.mailStatus < 300) portal.mails.push(received)
+      response.writeHead(portal.mailStatus).end()
+    }).listen(0, '127.0.0.1')
+    await once(server, 'listening')
+    onTestFinished(() => void server.close().closeAllConnections())
+    const plugin = {
+      title: 'Example APIs',
+      url: 'https://developers.example.com/portal',
+      plans: [
+        'free',
+        { name: 'plus', terms: 'Be kind.' },
+        { name: 'business', access: 'approval' },
+        { name: 'internal', access: 'hidden' },
+      ],
+      mail: {
+        url: `http://127.0.0.1:${(server.address() as AddressInfo).port}/`,
+        from: 'api@example.com',
+        ...(mail as object),
+      },
+      ...options,
+    }
+    const spec = {
+      hosts: [`${portal.name}.test`],
+      routes: [{ path: '/portal/' }],
+      plugins: { portal: plugin },
+    }
+    const operations = [
+      ...Object.entries(PLANS).map(([name, plan]) => ({
+        op: 'put',
+        kind: 'Plan',
+        name,
+        spec: plan,
+      })),
+      { op: 'put', kind: 'Api', name: portal.name, spec },
+    ]
+    const { status, text } = await call(url, 'POST /v1/transactions', { json: { operations } })
+    if (status !== 200) throw new Error(text)
+    return portal
+  }
+
+  /** Without `client`, each call comes from another address. */
+  async visit(
+    action: Action,
+    client = `10.${++clients >> 16}.${(clients >> 8) & 255}.${clients & 255}`,
+  ): Promise<Result> {
+    const body = JSON.stringify({ api: this.name, client, action })
+    const response = await fetch(`${this.url}/v1/gateways/gw/portal`, {
+      method: 'POST',
+      headers: { 'content-type': 'application/json' },
+      body,
+    })
+    if (!response.ok) throw new Error(await response.text())
+    return (await response.json()) as Result
+  }
+
+  requestCode(email: string, client?: string): Promise<Result> {
+    return this.visit({ type: 'send-code', email, proof: randomUUID() }, client)
+  }
+
+  /** The ticket and the code in the link of the latest mail with a code. */
+  lastCode(): { readonly ticket: string; readonly code: string } {
+    const { text = '' } = this.mails.findLast((mail) => mail.text.includes('/confirm#')) ?? {}
+    const [, ticket = '', code = ''] = /\/confirm#(.+)\.(\d{8})/.exec(text) ?? []
+    return { ticket, code }
+  }
+
+  async logIn(email: string): Promise<TestDeveloper> {
+    expect(await this.requestCode(email)).toMatchObject({ type: 'sent' })
+    const result = await this.visit({ type: 'confirm', ...this.lastCode() })
+    if (result.type !== 'account') throw new Error(JSON.stringify(result))
+    return new TestDeveloper(this, result.session ?? '', result.account)
+  }
+
+  /** Logs in, and chooses a Plan. */
+  async signUp(email: string, plan = 'free'): Promise<TestDeveloper> {
+    const developer = await this.logIn(email)
+    expect(await developer.choose(plan)).toMatchObject({ type: 'account' })
+    return developer
+  }
+
+  /** The Consumers of this portal. */
+  async consumers() {
+    return (await call(this.url, `GET /v1/consumers?label=portal/api=${this.name}`)).body.items
+  }
+
+  /** The subjects of the mails other than codes. */
+  notices(): readonly string[] {
+    return this.mails
+      .map(({ subject }) => subject)
+      .filter((subject) => !subject.includes('your code'))
+  }
+}
+
+type Without<T, Key extends string> = T extends unknown ? Omit<T, Key> : never
+
+/** A visitor who is logged in. It remembers the latest account and the latest key that it was shown. */
+export class TestDeveloper {
+  readonly session: string
+  account: Account
+  secret = ''
+  readonly #portal: TestPortal
+
+  constructor(portal: TestPortal, session: string, account: Account) {
+    this.#portal = portal
+    this.session = session
+    this.account = account
+  }
+
+  show(): Promise<Result> {
+    return this.#note(this.#portal.visit({ type: 'show', session: this.session }))
+  }
+
+  change(
+    action: Without<Extract<Action, { revision: number }>, 'session' | 'revision'>,
+  ): Promise<Result> {
+    return this.#note(
+      this.#portal.visit({ ...action, session: this.session, revision: this.account.revision }),
+    )
+  }
+
+  choose(
+    plan: string,
+    more: { readonly acceptsTerms?: boolean; readonly note?: string } = {},
+  ): Promise<Result> {
+    return this.change({ type: 'choose-plan', plan, acceptsTerms: false, note: '', ...more })
+  }
+
+  async #note(visiting: Promise<Result>): Promise<Result> {
+    const result = await visiting
+    if (result.type !== 'account') return result
+    this.account = result.account
+    this.secret = result.secret ?? this.secret
+    return result
+  }
+}
+
+/** Matches a refusal with this status. */
+export function refusal(status: number, words = ''): object {
+  return { type: 'refused', status, message: expect.stringContaining(words) }
+}

@@ -15,3 +15,10 @@ export const DEFAULTS_KEY = definitionKey('Defaults', 'default')
 
 /** The role in the origin of a revision that a caller of APIs has caused, such as by signing up. There may be thousands per day. */
 export const SELF_SERVICE_ROLE = 'self-service'
+
+/** Whether a caller of APIs has caused a write or a revision. */
+export function isSelfService(write: {
+  readonly origin?: { readonly role?: string | null | undefined } | undefined
+}): boolean {
+  return write.origin?.role === SELF_SERVICE_ROLE
+}

@@ -174,7 +174,7 @@ async function applyOnce(
   if (args.access !== true) assertNoAccess(sent)
   const surplus = plan.slice(loaded.length)
   if (sent.length + surplus.length === 0) {
-    checkGuard(args['if-revision'], standing.revision)
+    await checkGuard(context.client, args['if-revision'], standing.revision)
     const { revision } = standing
     return { plan: asWritten(plan, context), answer: { revision } }
   }
@@ -310,8 +310,15 @@ function asWritten(plan: readonly PlannedChange[], { written }: Context): readon
   ]
 }
 
-function checkGuard(ifRevision: number | undefined, revision: number): void {
+/** Checks `--if-revision` if there is nothing to write. As on the nodes, self-service revisions do not count. */
+async function checkGuard(
+  client: ControlClient,
+  ifRevision: number | undefined,
+  revision: number,
+): Promise<void> {
   if (ifRevision === undefined || ifRevision === revision) return
+  const { items } = await client.call(CONFIG.getHistory, { query: { limit: 1 } })
+  if (ifRevision < revision && ifRevision >= (items[0]?.revision ?? revision)) return
   const detail = `the config is at revision ${revision}, not ${ifRevision}`
   throw new ApiProblem({ code: 'REVISION_CONFLICT', status: 412, detail })
 }

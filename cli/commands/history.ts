@@ -39,6 +39,11 @@ export const HISTORY_COMMANDS = [
         type: 'string',
         describe: 'only revisions with these words in the message, author or changes',
       },
+      'self-service': {
+        type: 'boolean',
+        describe:
+          'include what callers of APIs have changed themselves, such as sign-ups; default only with a name or --author',
+      },
       before: { type: 'number', describe: 'only revisions below this one, for the next page' },
       ...CONTROL_OPTION,
       ...OUTPUT_OPTION,
@@ -49,8 +54,9 @@ export const HISTORY_COMMANDS = [
         throw new UsageError(`--limit must be 1 to ${PAGE_ITEMS_MAX} (PAGE_ITEMS_MAX)`)
       }
       const kind = args.kind === undefined ? undefined : readKind(args.kind)
+      const selfService = args['self-service'] === true ? 'true' : undefined
       const history = await callOnce(args, terminal, CONFIG.getHistory, {
-        query: { kind, name, limit, before, author, search },
+        query: { kind, name, limit, before, author, search, selfService },
       })
       if (args.output === 'json') printJson(terminal, history)
       else if (history.items.length === 0)

@@ -5,6 +5,7 @@ import { EXIT } from '../../shared/command/exit-codes.ts'
 import { CommandFailure } from '../../shared/command/failures.ts'
 import { hashApiKey } from '../../shared/definitions/consumers/api-key.ts'
 import type { ControlClient } from '../client.ts'
+import type { DemoPart } from '../extension-hooks.ts'
 
 const HOST = 'api.demo.example.com'
 const DAY_MS = 86_400_000
@@ -57,10 +58,22 @@ const PLANS = {
  * Writes the sample definitions of `raftway dev --demo`, unless an earlier run did. The last revision breaks the API
  * `payments`, so that there is a failure to find and a change to revert. Throws a failure if a name is taken.
  */
-export async function applyDemo(client: ControlClient, targetPort: number): Promise<void> {
+export async function applyDemo(
+  client: ControlClient,
+  targetPort: number,
+  parts: readonly DemoPart[],
+): Promise<void> {
   const { definitions } = await client.call(CONFIG.getConfig)
-  if (definitions.some(({ labels }) => labels?.['demo'] === 'true')) return
-  const revisions = await revisionsOf(`http://127.0.0.1:${targetPort}`)
+  const written = new Set(definitions.filter(({ labels }) => labels?.['demo'] === 'true').map(idOf))
+  const added = parts
+    .filter((part) => !part.definitions.some((each) => written.has(idOf(each))))
+    .map((part) => ({
+      author: 'alice',
+      message: part.message,
+      operations: part.definitions.map(({ kind, name, spec }) => put(kind, name, spec)),
+    }))
+  const own = written.size > 0 ? [] : await revisionsOf(`http://127.0.0.1:${targetPort}`)
+  const revisions = own.toSpliced(-1, 0, ...added)
   const ours = new Set(revisions.flatMap(({ operations }) => operations).map(idOf))
   const taken = definitions.map(idOf).filter((id) => ours.has(id))
   if (taken.length > 0) {

@@ -12,6 +12,7 @@ import * as extensions from '../../extensions/list.ts'
 import { ControlClient } from '../client.ts'
 import type { Terminal } from '../../shared/command/command.ts'
 import { loadDefinitions } from '../documents/load-definitions.ts'
+import { loadDemoParts } from '../extension-hooks.ts'
 import { EXIT } from '../../shared/command/exit-codes.ts'
 import { ApiProblem, CommandFailure } from '../../shared/command/failures.ts'
 import { tryParseJson } from '../../shared/text/json.ts'
@@ -76,7 +77,8 @@ export class DevSession {
     await mkdir(logs, { recursive: true })
     await makeSealKey(this.#sealKey)
     await makeLocalCertificate(this.#dataDir)
-    this.#target = await startSampleTarget(this.#plan.target)
+    const parts = isDemo ? await this.#demoParts() : []
+    this.#target = await startSampleTarget(this.#plan.target, parts)
     const starts = [...this.#nodeStarts(), ...this.#gatewayStarts()]
     for (const { name, args } of starts) {
       const child = await DevChild.start({ name, args, logFile: join(logs, `${name}.log`) })
@@ -105,7 +107,7 @@ export class DevSession {
       if (isDemo) {
         const { applyDemo, startDemoTraffic } = await import('./demo.ts')
         this.#waitingFor = 'the demo is applied'
-        await applyDemo(client, this.#plan.target)
+        await applyDemo(client, this.#plan.target, parts)
         this.#stopTraffic = startDemoTraffic(this.#plan.gateways.map(({ http }) => http))
       }
       const { leader } = await client.call(CLUSTER.getCluster)
@@ -116,6 +118,7 @@ export class DevSession {
         samples,
         dataDir: this.#dataDir,
         isFresh: isFresh && !isDemo,
+        hints: parts.map(({ hint }) => hint),
       }
     } finally {
       client.close()
@@ -138,6 +141,17 @@ export class DevSession {
     await Promise.all(this.#children.map((child) => child.ended))
     clearTimeout(timer)
     await this.#target?.stop()
+  }
+
+  /** Extensions show their features through a gateway. */
+  async #demoParts(): Promise<DemoParts> {
+    const [gateway] = this.#plan.gateways
+    if (gateway === undefined) return []
+    return loadDemoParts({
+      gatewayUrl: `http://127.0.0.1:${gateway.http}`,
+      targetUrl: `http://127.0.0.1:${this.#plan.target}`,
+      say: (text) => this.#terminal.say(text),
+    })
   }
 
   /** Founders form the cluster together. Nodes added in later runs join it. */
@@ -243,6 +257,8 @@ async function makeLocalCertificate(dataDir: string): Promise<void> {
   await writeFile(file, cert)
 }
 
+type DemoParts = Awaited<ReturnType<typeof loadDemoParts>>
+
 type ChildStart = { readonly name: string; readonly args: readonly string[] }
 
 function flags(options: Readonly<Record<string, string>>): readonly string[] {
@@ -262,8 +278,13 @@ const BODY_SHOWN_BYTES = 1_024
  * of the body. It answers small calls of Chat Completions as a model would. The headers `Sample-Status` and
  * `Sample-Delay-Ms` set the status and the latency. Throws the system's error if the port is taken.
  */
-async function startSampleTarget(port: number): Promise<{ stop(): Promise<void> }> {
+async function startSampleTarget(
+  port: number,
+  parts: DemoParts,
+): Promise<{ stop(): Promise<void> }> {
   const server = createServer((request, response) => {
+    const serve = parts.find(({ path }) => request.url?.startsWith(path))?.serve
+    if (serve !== undefined) return serve(request, response)
     const shown: Buffer[] = []
     let bytes = 0
     request.on('data', (chunk: Buffer) => {

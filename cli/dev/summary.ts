@@ -18,6 +18,8 @@ export type DevState = {
   readonly dataDir: string
   /** Whether the sample is the only revision. */
   readonly isFresh: boolean
+  /** What the demos of extensions offer, one sentence each. */
+  readonly hints: readonly string[]
 }
 
 /** The self-signed certificate of the gateways, in the data directory. */
@@ -136,6 +138,7 @@ export function renderSummary(state: DevState, terminal: Terminal): string {
     bold('Raftway is running. Ctrl-C stops everything.'),
     '',
     `Open ${bold(consoleUrl(plan))} to monitor and configure it.`,
+    ...state.hints,
     '',
     renderTable(['NAME', 'WHAT', 'PID', 'WHERE'], rows),
     `Data and logs are in ${dataDir}`,

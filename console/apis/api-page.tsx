@@ -15,8 +15,7 @@ import { ApiHistory } from './api-history.tsx'
 import { ApiOverview } from './api-overview.tsx'
 import { TargetHealth } from './target-health.tsx'
 import { TestRequest } from './test-request.tsx'
-import { ManagedNotice, ManagedProvider } from '../definitions/managed.tsx'
-import { hasManager } from '../../shared/definitions/managed-by.ts'
+import { isReadOnly, ManagedNotice, ManagedProvider } from '../definitions/managed.tsx'
 
 const TABS = {
   '': 'Overview',
@@ -33,7 +32,7 @@ type PartProps = Pick<PageProps, 'query'> & { readonly part: string }
 export function ApiPage({ name, part, query }: PartProps & { readonly name: string }) {
   const path = `v1/apis/${encodeURIComponent(name)}`
   const { data, error } = useApi<DefinitionResponse<ApiSpec>>(path, { on: ['Api'] })
-  const mayWrite = useMay('write') && !hasManager(data)
+  const mayWrite = useMay('write') && !isReadOnly(data)
   const isGone = error?.status === 404
   const tabs = Object.entries(TABS).map(([id, title]) => ({
     title,
@@ -41,7 +40,7 @@ export function ApiPage({ name, part, query }: PartProps & { readonly name: stri
     isCurrent: id === part,
   }))
   return (
-    <ManagedProvider value={hasManager(data)}>
+    <ManagedProvider value={isReadOnly(data)}>
       <nav aria-label="Breadcrumb" class="place">
         <a href={href(['apis'])}>APIs</a>
       </nav>

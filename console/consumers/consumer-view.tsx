@@ -22,9 +22,8 @@ import { StateBadge } from './consumer-list.tsx'
 import { Keys } from './keys.tsx'
 import { NewSecret } from './new-secret.tsx'
 import { DefinitionView, Fact } from '../definitions/definition-view.tsx'
-import { useMayEdit } from '../definitions/managed.tsx'
+import { isReadOnly, useMayEdit } from '../definitions/managed.tsx'
 import { useMay } from '../shell/session.tsx'
-import { hasManager } from '../../shared/definitions/managed-by.ts'
 
 const PARTS = { '': 'Overview', edit: 'Edit' }
 
@@ -32,7 +31,7 @@ const PARTS = { '': 'Overview', edit: 'Edit' }
 export function ConsumerView({ name, part }: { readonly name: string; readonly part: string }) {
   const mayWrite = useMay('write')
   const actions = (consumer: StoredConsumer) =>
-    mayWrite && !hasManager(consumer) ? <Actions consumer={consumer} /> : null
+    mayWrite && !isReadOnly(consumer) ? <Actions consumer={consumer} /> : null
   return (
     <DefinitionView kind="Consumer" parts={PARTS} {...{ name, part, actions }}>
       {(consumer) => <Overview consumer={consumer} />}

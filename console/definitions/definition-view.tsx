@@ -6,8 +6,8 @@ import { LazyEditor } from '../editor/lazy-editor.tsx'
 import { useApi } from '../shell/api.ts'
 import { go, href } from '../shell/router.ts'
 import { Gone } from './gone.tsx'
-import { ManagedNotice, ManagedProvider } from './managed.tsx'
-import { hasManager, type Labelled } from '../../shared/definitions/managed-by.ts'
+import { isReadOnly, ManagedNotice, ManagedProvider } from './managed.tsx'
+import type { Labelled } from '../../shared/definitions/managed-by.ts'
 
 type DefinitionViewProps<T> = {
   readonly kind: Kind
@@ -33,7 +33,7 @@ export function DefinitionView<T extends Labelled>(props: DefinitionViewProps<T>
   }))
   const editor = <LazyEditor kind={kind} name={name} onSaved={() => go([plural, name])} />
   return (
-    <ManagedProvider value={hasManager(data)}>
+    <ManagedProvider value={isReadOnly(data)}>
       <nav aria-label="Breadcrumb" class="place">
         <a href={href([plural])}>{`${title}s`}</a>
       </nav>

@@ -12,8 +12,7 @@ import { useMay } from '../shell/session.tsx'
 import { DeleteButton } from './delete-button.tsx'
 import { Gone } from './gone.tsx'
 import { ADD, addTitle } from './kind-page.tsx'
-import { ManagedNotice, ManagedProvider } from './managed.tsx'
-import { hasManager } from '../../shared/definitions/managed-by.ts'
+import { isReadOnly, ManagedNotice, ManagedProvider } from './managed.tsx'
 
 /** Kinds that have a page of their own. */
 const ELSEWHERE: readonly Kind[] = [
@@ -105,7 +104,7 @@ function OneDefinition({ kind, name }: { readonly kind: Kind; readonly name: str
   const isGone = error?.status === 404
   const leave = (): void => go(['definitions', plural])
   return (
-    <ManagedProvider value={hasManager(data)}>
+    <ManagedProvider value={isReadOnly(data)}>
       <nav aria-label="Breadcrumb" class="place">
         <a href={href(['definitions', plural])}>{titleOf(kind)}</a>
       </nav>

@@ -25,7 +25,9 @@ export function HistoryPage({ path, query }: PageProps) {
 
 /** One revision: author, reason, differences, and buttons to undo it. */
 function RevisionView({ revision }: { readonly revision: number }) {
-  const { data, error } = useApi<History>(`v1/history?limit=1&before=${revision + 1}`)
+  const { data, error } = useApi<History>(
+    `v1/history?selfService=true&limit=1&before=${revision + 1}`,
+  )
   const { data: cluster } = useApi<Cluster>('v1/cluster', { on: ['*'] })
   const [undo, setUndo] = useState<Undo | null>(null)
   const mayRevert = useMay('write')
@@ -136,9 +138,9 @@ function Changes({ changes, revision }: Revision) {
 
 /** Revisions, newest first. The URL holds the filters and the position. */
 function RevisionList({ query }: Pick<PageProps, 'query'>) {
-  const { kind = '', name = '', before = '', author = '', q = '' } = query
+  const { kind = '', name = '', before = '', author = '', q = '', selfService = '' } = query
   const filters = { kind, name: kind === '' ? '' : name, author, search: q }
-  const parameters = Object.entries({ ...filters, before, limit: String(PAGE_ITEMS) })
+  const parameters = Object.entries({ ...filters, selfService, before, limit: String(PAGE_ITEMS) })
   const path = `v1/history?effects=true&${new URLSearchParams(parameters.filter(([, value]) => value !== '')).toString()}`
   const { data, error } = useApi<History>(path, { on: ['*'] })
   const cursor = data?.cursor ?? null
@@ -217,6 +219,7 @@ function Filters({
           </option>
         ))}
       </select>
+      {name === '' && author === '' ? <SelfServiceFilter query={query} /> : null}
       {name === '' ? null : (
         <button
           type="button"
@@ -228,5 +231,19 @@ function Filters({
         </button>
       )}
     </div>
+  )
+}
+
+/** Sign-ups and other changes by callers of APIs are hidden at first, because there may be thousands. */
+function SelfServiceFilter({ query }: Pick<PageProps, 'query'>) {
+  return (
+    <select
+      aria-label="Self-service changes"
+      value={query['selfService'] ?? ''}
+      onChange={({ currentTarget }) => setQuery({ selfService: currentTarget.value, before: null })}
+    >
+      <option value="">Without self-service</option>
+      <option value="true">With self-service</option>
+    </select>
   )
 }

@@ -58,6 +58,8 @@ export type ConsoleExtension = {
   /** Further ways to add an API, each a tab at `#/apis/+new/PATH`. */
   readonly apiSources?: readonly Pick<Page, 'path' | 'title' | 'load'>[]
   readonly panels?: Readonly<Partial<Record<Slot, () => Promise<Panel>>>>
+  /** A manager whose definitions operators may change too, as in the label `raftway.dev/managed-by`, and the notice on their pages. */
+  readonly sharedManager?: { readonly name: string; readonly notice: string }
   /** Provides the traffic columns of lists, grouped by a field of access records. */
   readonly useTraffic?: (field: string, filter?: string) => TrafficByName
   /** Provides entries for "Needs attention". Null while they are loading. */

@@ -3,7 +3,9 @@ import * as extensions from '../../extensions/list.ts'
 import type { Alarms } from '../../shared/alarms.ts'
 import { describeError } from '../../shared/errors.ts'
 import type { TargetGuard } from '../../shared/net/target-guard.ts'
+import type { DerivedEvent } from '../fleet/fleet-poster.ts'
 import type { CheckedServerOptions } from '../options.ts'
+import type { HistoryRecord } from '../ports.ts'
 import type { Call } from './calls.ts'
 import type { ApiContext } from './context.ts'
 import type { ApiTls } from './tls.ts'
@@ -25,6 +27,11 @@ type LeaderTask = { readonly everyMs: number; run(api: ApiContext): Promise<void
 export type NodeExtension = {
   readonly calls?: readonly Call[]
   readonly leaderTasks?: readonly LeaderTask[]
+  /**
+   * Derives events for Webhooks from a revision. `historyEvents` of the manifest lists their names. Any leader may send an event again,
+   * so the result must depend only on the revision.
+   */
+  eventsOf?(record: HistoryRecord): readonly DerivedEvent[]
   /** Registers metrics. `api` is null when the reference page is generated. */
   addMetrics?(registers: Registry[], api: ApiContext | null): void
   /** Runs before the API listens. Returns a function that stops what it has started. */
@@ -40,6 +47,11 @@ const EXTENSIONS: readonly {
 export const NODE_EXTENSIONS = await Promise.all(
   EXTENSIONS.flatMap(({ name, node }) => node?.().then((part) => ({ name, ...part })) ?? []),
 )
+
+/** The events that all extensions derive from a revision. */
+export function eventsOf(record: HistoryRecord): readonly DerivedEvent[] {
+  return NODE_EXTENSIONS.flatMap((extension) => extension.eventsOf?.(record) ?? [])
+}
 
 /** Starts all extensions. `stack` stops them, including those that had started before one failed. */
 export async function startExtensions(

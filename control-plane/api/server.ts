@@ -16,7 +16,7 @@ import { DEFAULT_BOUNDS, type ApiBounds } from './bounds.ts'
 import { CountExchange } from '../fleet/count-exchange.ts'
 import { FleetEvents } from '../fleet/fleet-events.ts'
 import { Forwarder, isForwarded } from './cluster/forward.ts'
-import { startExtensions, type ExtensionHost } from './extensions.ts'
+import { eventsOf, startExtensions, type ExtensionHost } from './extensions.ts'
 import { FastPath } from './fast-path/fast-path.ts'
 import { Authenticator, OPEN_ACCESS, type AccessOptions } from './authenticator.ts'
 import { GatewayBalance } from '../fleet/gateway-balance.ts'
@@ -293,7 +293,7 @@ function webhookEvents(
   },
 ): readonly (QuotaAlerts | FleetEvents)[] {
   const parts = { ...options, ...room, sealKeys }
-  return [new QuotaAlerts(parts), new FleetEvents(parts)]
+  return [new QuotaAlerts(parts), new FleetEvents({ ...parts, eventsOf })]
 }
 
 function keptGateways(

@@ -1,5 +1,6 @@
 import { X509Certificate } from 'node:crypto'
 import { isDeepStrictEqual } from 'node:util'
+import { isSelfService } from '../../shared/changes.ts'
 import { isSealed } from '../../shared/definitions/secrets/secret-values.ts'
 import type { SealKeys } from '../../shared/definitions/secrets/seal.ts'
 import { managedFieldsOf, managerOf } from '../../shared/definitions/managed.ts'
@@ -17,7 +18,15 @@ import { idOf, type Delivered } from './next-memory.ts'
 const FLEET_CHANGES_MAX = 20
 const FLEET_CHANGES_NAMED_MAX = 50
 
+/** An event that an extension derives from a revision. `subject` distinguishes it from others with its name in that revision. */
+export type DerivedEvent = {
+  readonly event: FleetEvent['event']
+  readonly subject: string
+  readonly fields: Readonly<Record<string, unknown>>
+}
+
 export type PosterOptions = {
+  readonly eventsOf: (record: HistoryRecord) => readonly DerivedEvent[]
   readonly plane: Pick<ControlPlane, 'identity' | 'state'>
   readonly sealKeys: SealKeys
   readonly guard: TargetGuard
@@ -118,9 +127,10 @@ export class FleetPoster {
       const records = await state.history({ after, upTo, limit: FLEET_CHANGES_MAX })
       const clusterId = identity?.clusterId ?? ''
       const events = records.flatMap((record) => [
-        changeEvent(clusterId, record),
+        ...(isSelfService(record) ? [] : [changeEvent(clusterId, record)]),
         ...rolloutEvents(clusterId, record),
         ...managedEvents(clusterId, record),
+        ...this.#options.eventsOf(record).map((each) => completed(clusterId, record, each)),
       ])
       return { events, upTo: records.at(-1)?.revision ?? upTo, dropped: 0 }
     } catch (error) {
@@ -130,6 +140,15 @@ export class FleetPoster {
       return { events, upTo: end, dropped: first - after }
     }
   }
+}
+
+function completed(
+  clusterId: string,
+  { revision, atMs }: HistoryRecord,
+  { event, subject, fields }: DerivedEvent,
+): FleetEvent {
+  const id = idOf(clusterId, event, `${subject}/${revision}`)
+  return { id, event, ...fields, revision, at: new Date(atMs).toISOString() }
 }
 
 function rolloutEvents(clusterId: string, record: HistoryRecord): readonly FleetEvent[] {

@@ -101,8 +101,11 @@ export class Housekeeping {
       compactedRevision: state.compactedRevision,
     })
     if (upTo <= state.compactedRevision) return
+    const forgetUpTo = await this.#store.past.operatorRevision(
+      this.#store.retention.historyRevisions,
+    )
     // Updates the readers first, so that none finds a gap.
     state.compactHistory(upTo)
-    await this.#store.compactHistory(upTo)
+    await this.#store.compactHistory(upTo, forgetUpTo)
   }
 }

@@ -87,6 +87,7 @@ export class NodeState implements StateReader {
     readonly kind?: Kind
     readonly name?: string
     readonly before?: number
+    readonly skipsSelfService?: boolean
     readonly limit: number
   }): Promise<HistoryRecord[]> {
     // A caller whose write was applied must find it in the history.

@@ -76,6 +76,10 @@ export type RestoredState = {
   readonly revision: number
   readonly hash: string
   readonly compactedRevision: number
+  /** Revisions of operators are kept after this one. Absent: `compactedRevision`. */
+  readonly forgottenRevision?: number | undefined
+  /** Only self-service revisions follow this one. Absent: `revision`. */
+  readonly operatorRevision?: number | undefined
   /** Highest feature level that the log has used. Absent: the lowest. */
   readonly featureLevel?: number | undefined
   readonly members: readonly NodeAddress[]

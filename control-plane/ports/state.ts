@@ -59,7 +59,7 @@ export type SnapshotView = Iterable<Definition> & {
 export type StateReader = {
   readonly revision: number
   readonly hash: string
-  /** History up to and including this revision is no longer available. */
+  /** History up to and including this revision is incomplete. `historyOf` and `configAt` may still find revisions of operators there. */
   readonly compactedRevision: number
   readonly count: number
   /** Null until a leader has created it. */
@@ -84,6 +84,7 @@ export type StateReader = {
     readonly kind?: Kind
     readonly name?: string
     readonly before?: number
+    readonly skipsSelfService?: boolean
     readonly limit: number
   }): Promise<HistoryRecord[]>
   /** All definitions at a revision. Rejects with REVISION_COMPACTED or REVISION_NOT_FOUND. */

@@ -1,7 +1,8 @@
 import { createHash, hash, type Hash } from 'node:crypto'
-import { definitionKey } from '../../shared/changes.ts'
+import { definitionKey, isSelfService } from '../../shared/changes.ts'
 import { clientRuleIssues } from '../../shared/routing/client-rules.ts'
 import type { Definition, Kind } from '../../shared/definitions/kinds.ts'
+import { hasManager } from '../../shared/definitions/managed-by.ts'
 import { rolloutMessage } from '../base/running-rollout.ts'
 import type { StoredDefinition } from '../base/stored-definition.ts'
 import { RaftwayError, type Issue } from '../../shared/errors.ts'
@@ -229,7 +230,7 @@ export class WritePlanner {
       ...(request.origin === undefined ? {} : { origin: request.origin }),
       message: request.message,
       operations: expanded.operations,
-      ifConfigRevision: request.ifConfigRevision,
+      ifConfigRevision: this.#guardOf(request, expanded),
       level,
     }
     const transaction = yield* runTransaction(this.#view(), command)
@@ -310,6 +311,24 @@ export class WritePlanner {
     this.#byKey.clear()
     this.#overlay.clear()
     this.#reservations.clear()
+  }
+
+  /**
+   * The config revision that the command requires. Self-service revisions since the requested one are not a conflict, unless the write
+   * concerns a definition with a manager, which they may have changed.
+   */
+  #guardOf({ ifConfigRevision: wanted }: WriteRequest, { operations }: Expanded): number | null {
+    if (wanted === null || wanted >= this.revision) return wanted
+    const pending = this.#inFlight.findLast(
+      ({ command, changes }) => changes.length > 0 && !isSelfService(command),
+    )
+    if (wanted < (pending?.revision ?? this.#state.operatorRevision)) return wanted
+    const isAffected = operations.some((operation) => {
+      const written = operation.op === 'put' ? operation.definition : null
+      const { kind, name } = operation.op === 'put' ? operation.definition : operation
+      return hasManager(written) || hasManager(this.#overlay.get(kind, name))
+    })
+    return isAffected ? wanted : this.revision
   }
 
   #certificateIssues(changes: readonly StoredChange[]): readonly CompileIssue[] {

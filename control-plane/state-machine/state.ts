@@ -1,5 +1,5 @@
 import { assert } from '../../shared/assert.ts'
-import { definitionKey, type DefinitionChange } from '../../shared/changes.ts'
+import { definitionKey, isSelfService, type DefinitionChange } from '../../shared/changes.ts'
 import { ConfigHash } from '../../shared/config-hash.ts'
 import { KIND_NAMES, type Definition, type Kind } from '../../shared/definitions/kinds.ts'
 import { readChange, type StoredDefinition } from '../base/stored-definition.ts'
@@ -61,6 +61,7 @@ export class ReplicatedState {
   /** The hash behind the text in `#hash`. */
   #sum: ConfigHash
   #revision: number
+  #operatorRevision: number
   #compactedRevision: number
   #access: ClusterAccess | null
   #fleet: FleetEventState | null
@@ -85,6 +86,7 @@ export class ReplicatedState {
     this.#sum = stored === null ? new ConfigHash() : ConfigHash.fromHex(stored.hash)
     this.#hash = this.#sum.toHex()
     this.#revision = stored?.revision ?? 0
+    this.#operatorRevision = stored?.operatorRevision ?? this.#revision
     this.#compactedRevision = stored?.compactedRevision ?? 0
     this.#access = stored?.access ?? null
     this.#fleet = stored?.fleet ?? null
@@ -107,6 +109,11 @@ export class ReplicatedState {
   /** The number of the last committed write; 0 before the first. */
   get revision(): number {
     return this.#revision
+  }
+
+  /** Only self-service revisions follow this one. Does not affect the state; the leader uses it for planning. */
+  get operatorRevision(): number {
+    return this.#operatorRevision
   }
 
   /** Config hash at `revision`, in 64 hex digits. */
@@ -338,6 +345,7 @@ export class ReplicatedState {
     for (const [at, change] of changes.entries())
       this.#definitions.apply(change, prepared[at] ?? null)
     this.#revision = revision
+    if (!isSelfService(command)) this.#operatorRevision = revision
     this.#sum = sum
     this.#hash = sum.toHex()
     const steps: AppliedStep[] = []

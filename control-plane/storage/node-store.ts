@@ -264,9 +264,9 @@ export class NodeStore {
     return this.#log.compact(upTo, () => this.#state.mark.appliedIndex)
   }
 
-  /** Deletes history up to and including revision `upTo`. */
-  compactHistory(upTo: number): Promise<void> {
-    return this.#state.compactHistory(upTo)
+  /** Deletes history up to and including revision `upTo`, but keeps the revisions of operators after `forgetUpTo`. */
+  compactHistory(upTo: number, forgetUpTo = upTo): Promise<void> {
+    return this.#state.compactHistory(upTo, forgetUpTo)
   }
 
   /** Resolves when the disk has reached an applied revision, or when the store is closed. */

@@ -19,6 +19,7 @@ import type { ConfState, NodeId } from '../raft/messages.ts'
 import { unreachable } from '../../shared/assert.ts'
 import { loadDefinitions } from './definition-files/definition-records.ts'
 import type { Disk, DiskSnapshot, Write } from './disk.ts'
+import { forgottenOf, readOperatorRevision } from './history/history.ts'
 import { historyTexts } from './history/history-values.ts'
 import {
   APPLIED_SUFFIX,
@@ -43,6 +44,8 @@ export type AppliedMark = {
   readonly revision: number
   readonly hash: string
   readonly compactedRevision: number
+  /** Below `compactedRevision`, if the revisions of operators in between are kept: see `HistoryLocation`. */
+  readonly forgottenRevision?: number | undefined
   /** Highest feature level that the log has used; absent: the lowest. */
   readonly featureLevel?: number | undefined
 }
@@ -85,6 +88,15 @@ export function reachedBy(batch: AppliedBatch): Reached {
   const used = records.findLast((record) => record.type === 'feature-level')
   const level = used === undefined ? {} : { featureLevel: used.level }
   return { appliedIndex, appliedTerm, confState, ...config, ...level }
+}
+
+/** The mark after the history is compacted up to `upTo`, and forgotten up to `forgetUpTo`. Neither limit ever decreases. */
+export function withCompaction(mark: AppliedMark, upTo: number, forgetUpTo: number): AppliedMark {
+  const { forgottenRevision: _before, ...rest } = mark
+  const compactedRevision = Math.max(mark.compactedRevision, Math.min(upTo, mark.revision))
+  const forgottenRevision = Math.max(forgottenOf(mark), forgetUpTo)
+  const kept = forgottenRevision < compactedRevision ? { forgottenRevision } : {}
+  return { ...rest, compactedRevision, ...kept }
 }
 
 export function putState(generation: number, suffix: Buffer, value: unknown): Write {
@@ -221,7 +233,34 @@ export async function loadState(disk: Disk, generation: number): Promise<Restore
   const removed = (await loadSystem(disk, generation, REMOVED_SUFFIX)) as NodeId[] | null
   const usage = await loadUsage(disk, generation)
   const membership = { members, removed: removed ?? [] }
-  return { ...mark, ...membership, access, fleet, idempotency, definitions, consumers, ...usage }
+  const position = { ...mark, ...(await loadOperatorRevision(disk, generation, mark)) }
+  return {
+    ...position,
+    ...membership,
+    access,
+    fleet,
+    idempotency,
+    definitions,
+    consumers,
+    ...usage,
+  }
+}
+
+/** It is derived from the history, so a release that does not know it cannot leave an outdated value. */
+async function loadOperatorRevision(
+  disk: Disk,
+  generation: number,
+  mark: AppliedMark,
+): Promise<Pick<RestoredState, 'operatorRevision'>> {
+  const { revision } = mark
+  const snapshot = disk.snapshot()
+  try {
+    const place = { disk, snapshot, generation, revision, forgottenRevision: forgottenOf(mark) }
+    const operatorRevision = await readOperatorRevision(place, 0)
+    return operatorRevision === revision ? {} : { operatorRevision }
+  } finally {
+    await snapshot.close()
+  }
 }
 
 async function loadUsage(

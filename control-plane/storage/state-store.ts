@@ -4,6 +4,7 @@ import type { AppliedBatch, AppliedRecord, FreeSpace, RestoredState } from '../p
 import type { ConfState } from '../raft/messages.ts'
 import type { Disk, Write } from './disk.ts'
 import { clearOtherGenerations } from './log/generations.ts'
+import { forgottenOf, isShortLivedValue } from './history/history.ts'
 import { historyRange } from './keys.ts'
 import { getMeta, putMeta } from './meta.ts'
 import {
@@ -12,6 +13,7 @@ import {
   putMark,
   reachedBy,
   recordWrites,
+  withCompaction,
   type AppliedMark,
   type ChangedDefinitions,
   type Reached,
@@ -246,31 +248,45 @@ export class StateStore {
   }
 
   /**
-   * Deletes history up to and including `upTo`. Readers are refused that history before the first record is deleted.
+   * Deletes history up to and including `upTo`, but keeps the revisions of operators after `forgetUpTo`. Readers are refused that
+   * history before the first record is deleted.
    */
-  async compactHistory(upTo: number): Promise<void> {
+  async compactHistory(upTo: number, forgetUpTo: number): Promise<void> {
     // Applied batches that are not written yet may belong to those revisions.
     await this.settled()
     const generation = this.#generation
-    let mark = this.#mark
+    const before = this.#mark
+    let mark = before
     await this.#disk.write({
       sync: false,
       batch: () => {
-        const compactedRevision = Math.min(upTo, this.#mark.revision)
-        mark = {
-          ...this.#mark,
-          compactedRevision: Math.max(compactedRevision, this.#mark.compactedRevision),
-        }
+        mark = withCompaction(this.#mark, upTo, forgetUpTo)
         return [putMark(this.#generation, mark)]
       },
       done: () => {
         this.#mark = mark
       },
     })
+    const forgotten = forgottenOf(mark)
     // Starts at the first revision, because a crash may have interrupted an earlier compaction.
-    const history = historyRange(generation, 0, mark.compactedRevision + 1)
+    await this.#deleteHistory(generation, [0, forgotten], () => true)
+    // What a crash leaves here does no harm, and is deleted when it is forgotten.
+    const from = Math.max(forgotten, before.compactedRevision) + 1
+    await this.#deleteHistory(generation, [from, mark.compactedRevision], (key, sealed) =>
+      isShortLivedValue(key, sealed, this.#disk.path),
+    )
+  }
+
+  async #deleteHistory(
+    generation: number,
+    [first, last]: readonly [number, number],
+    isDue: (key: Buffer, sealed: Buffer) => boolean,
+  ): Promise<void> {
+    if (last < first) return
+    const history = historyRange(generation, first, last + 1)
     for await (const page of this.#disk.pages(history)) {
-      const batch = page.map(([key]): Write => ({ type: 'del', key }))
+      const due = page.filter(([key, sealed]) => isDue(key, sealed))
+      const batch = due.map(([key]): Write => ({ type: 'del', key }))
       // If a snapshot was installed in the meantime, the whole generation is deleted anyway.
       const stands = (): boolean => this.#generation === generation
       await this.#disk.write({ sync: false, batch: () => (stands() ? batch : []) })
@@ -287,10 +303,10 @@ export class StateStore {
   /** Activates the generation in memory. Call it after that batch is durable. */
   switch(generation: number, restored: RestoredState): void {
     const { appliedIndex, appliedTerm, confState, revision, hash } = restored
-    const { compactedRevision, featureLevel } = restored
+    const { compactedRevision, forgottenRevision, featureLevel } = restored
     this.#generation = generation
     const reached = { appliedIndex, appliedTerm, confState, revision, hash }
-    this.#moveTo({ ...reached, compactedRevision, featureLevel })
+    this.#moveTo({ ...reached, compactedRevision, forgottenRevision, featureLevel })
   }
 
   /** Another batch has written the mark of the active generation. */

@@ -1,5 +1,5 @@
 import { z } from 'zod'
-import { READ_QUERY, revisionSchema, timeSchema, WRITE } from '../../shared/api/common.ts'
+import { READ_QUERY, revisionSchema, ROLLOUT, timeSchema, WRITE } from '../../shared/api/common.ts'
 import { defineContracts, type Frozen, type ResponseOf } from '../../shared/api/contract.ts'
 import { FROM_GATEWAY } from '../../shared/api/gateways.ts'
 import { nameSchema } from '../../shared/definitions/common.ts'
@@ -130,6 +130,7 @@ const DECISION = {
     kind: z.literal('Consumer'),
     name: z.string(),
     revision: revisionSchema,
+    ...ROLLOUT,
   }),
   errors: ['DEFINITION_NOT_FOUND', 'REVISION_CONFLICT'],
 } as const

@@ -2,6 +2,9 @@
 export const portal = {
   name: 'portal',
   node: async () => (await import('./node/node.ts')).NODE,
+  commands: { portal: async () => (await import('./commands.ts')).COMMANDS },
+  historyEvents: ['portal-sign-up', 'portal-request', 'portal-approved', 'portal-rejected'],
+  demo: async () => (await import('./demo.ts')).startDemo,
   plugins: {
     portal: {
       declared: () => import('./options.ts'),

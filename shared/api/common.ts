@@ -24,7 +24,9 @@ export const messageSchema = z
 /** A precondition on the whole config. */
 export const ifConfigRevisionSchema = revisionSchema
   .optional()
-  .describe('The write happens only if the config is still at this revision.')
+  .describe(
+    'The write happens only if the config is still at this revision. Self-service revisions, such as sign-ups, do not count.',
+  )
 
 const rolloutSchema = z.strictObject({
   revision: revisionSchema,

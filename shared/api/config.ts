@@ -309,6 +309,12 @@ export const CONFIG = defineContracts('Config', {
         .describe(
           'Only revisions with all of these words in their message, author or changes. A page may be short or empty before the end.',
         ),
+      selfService: z
+        .enum(['true', 'false'])
+        .optional()
+        .describe(
+          'Includes what callers of APIs have changed themselves, such as sign-ups. Default: only with `name` or `author`.',
+        ),
       limit: limitSchema,
       before: revisionSchema.optional().describe('`cursor` of the previous page.'),
       ...READ_QUERY,

@@ -20,8 +20,8 @@ export const webhookSpecSchema = z.strictObject({
     .min(1)
     .max(EVENT_NAMES.length)
     .describe(
-      'Events to report. target-…, breaker-…, certificate-expires and counters-full come from gateways, quota, ' +
-        'leader-…, member-…, gateway-…, definition-…, rollout-…, backup-…, secret-… and the other certificate-… from the cluster, the others from requests.',
+      'Events to report. target-…, breaker-…, certificate-expires and counters-full come from gateways; ' +
+        'auth-failed, key-expired, access-denied and over-… from requests; the others from the cluster.',
     ),
   apis: z
     .array(nameSchema)

@@ -3,6 +3,7 @@ import { CONFIG, type Regained, type Revision } from '../../../shared/api/config
 import type { ResponseOf } from '../../../shared/api/contract.ts'
 import { definitionKey } from '../../../shared/changes.ts'
 import { kindOf, type Definition, type Kind } from '../../../shared/definitions/kinds.ts'
+import { hasManager } from '../../../shared/definitions/managed-by.ts'
 import { rawCall, sendLong, type Call, type Incoming } from '../calls.ts'
 import type { ApiContext } from '../context.ts'
 import { sliced } from '../../../shared/process/slices.ts'
@@ -62,7 +63,9 @@ async function getHistory(call: Incoming<typeof CONFIG.getHistory>): Promise<voi
   const kind = kindOf(query.kind ?? '') ?? undefined
   if (name !== undefined && kind === undefined) throw invalidParameter('name', 'requires kind')
   const { revision } = api.plane.state
+  const { selfService = String((name ?? query.author) !== undefined) } = query
   const about = {
+    skipsSelfService: selfService !== 'true',
     ...(kind === undefined ? {} : { kind }),
     ...(name === undefined ? {} : { name }),
   }
@@ -96,7 +99,11 @@ const READS_PER_PAGE_MAX = 10
 const FURTHER_REVISIONS = 100
 
 type HistoryQuery = {
-  readonly about: { readonly kind?: Kind; readonly name?: string }
+  readonly about: {
+    readonly kind?: Kind
+    readonly name?: string
+    readonly skipsSelfService: boolean
+  }
   readonly before: number | undefined
   readonly limit: number
   readonly sees: Sees
@@ -243,6 +250,7 @@ async function changedBy(
 }
 
 function add(api: ApiContext, { access, shutOut }: AccessChange, { before, after }: Pair): void {
+  if (hasManager(before) || hasManager(after)) return // A rollback leaves them alone.
   access.push(...regainedFrom(api, before, after))
   if (before?.kind !== 'Consumer' || before.revision === after?.revision) return
   const spec = after?.kind === 'Consumer' ? after.spec : null

@@ -87,6 +87,10 @@ async function changesOf(
   { plane }: ApiContext,
   revision: number,
 ): Promise<readonly HistoryChange[]> {
+  if (revision <= plane.state.compactedRevision) {
+    const [kept] = await plane.state.historyOf({ before: revision + 1, limit: 1 })
+    if (kept?.revision === revision) return kept.changes
+  }
   const range = { after: revision - 1, upTo: revision, limit: 1 }
   const [record] = revision > plane.state.revision ? [] : await plane.state.history(range)
   if (record !== undefined) return record.changes

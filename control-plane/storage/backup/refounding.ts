@@ -54,6 +54,7 @@ export function refoundingWrites(
     confState: votersOnly(founders),
     revision,
     compactedRevision: revision - 1,
+    forgottenRevision: undefined,
   }
   const founding = new Set(founders.map(({ id }) => id))
   const gone = [...base.members].filter((id) => !founding.has(id))

@@ -3,10 +3,12 @@ import { nextTurn, type Clock } from '../../clock.ts'
 import type { HistoryRecord } from '../../ports.ts'
 import type { Disk } from '../disk.ts'
 import {
+  forgottenOf,
   readConfigAt,
   readHistory,
   readHistoryOf,
   readOldest,
+  readOperatorRevision,
   type HistoryFilter,
   type HistoryLocation,
 } from './history.ts'
@@ -66,6 +68,11 @@ export class HistoryReader {
     return this.#inHistory((place) => readOldest(place, range))
   }
 
+  /** The newest revision of an operator that has `later` such revisions after it, or the last one that was deleted. */
+  operatorRevision(later: number): Promise<number> {
+    return this.#inHistory((place) => readOperatorRevision(place, later))
+  }
+
   historyBytes(): Promise<number> {
     return this.#disk.approximateBytes(sectionRange(this.#state.generation, SECTION.history))
   }
@@ -76,9 +83,10 @@ export class HistoryReader {
     await this.#disk.settled()
     const { mark, generation } = this.#state
     const { revision, compactedRevision } = mark
+    const range = { revision, compactedRevision, forgottenRevision: forgottenOf(mark) }
     const snapshot = this.#disk.snapshot()
     try {
-      return await read({ disk: this.#disk, snapshot, generation, revision, compactedRevision })
+      return await read({ disk: this.#disk, snapshot, generation, ...range })
     } finally {
       await snapshot.close()
     }

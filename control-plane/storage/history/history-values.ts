@@ -1,3 +1,4 @@
+import { isSelfService } from '../../../shared/changes.ts'
 import type { Definition } from '../../../shared/definitions/kinds.ts'
 import type { StoredDefinition } from '../../base/stored-definition.ts'
 import type { HistoryChange, HistoryRecord } from '../../ports.ts'
@@ -58,6 +59,11 @@ export function historyPart(at: number, stored: string): HistoryPart {
 export function historyHead(stored: Buffer): HistoryHead {
   const end = stored.indexOf('\n')
   return JSON.parse(stored.toString('utf8', 0, end === -1 ? stored.length : end)) as HistoryHead
+}
+
+/** Whether a revision is deleted as soon as it is compacted. It has only one value, so readers never find a part of it. */
+export function isShortLived(head: HistoryHead): boolean {
+  return isSelfService(head) && head.count === 1
 }
 
 function changeOf(now: string, then: string): HistoryChange {

@@ -1,21 +1,41 @@
-import { definitionKey } from '../../../shared/changes.ts'
+import { definitionKey, isSelfService } from '../../../shared/changes.ts'
 import type { Definition, Kind } from '../../../shared/definitions/kinds.ts'
 import { RaftwayError } from '../../../shared/errors.ts'
 import type { HistoryChange, HistoryRecord } from '../../ports.ts'
 import { byKindAndName } from '../../state-machine/overlay.ts'
 import type { Disk, DiskSnapshot } from '../disk.ts'
-import { historyHead, historyPart, type HistoryHead, type HistoryPart } from './history-values.ts'
+import {
+  historyHead,
+  historyPart,
+  isShortLived,
+  type HistoryHead,
+  type HistoryPart,
+} from './history-values.ts'
 import { historyLocationOf, historyRange, suffixOf } from '../keys.ts'
-import { unseal } from '../seal.ts'
+import { isWhole, unseal } from '../seal.ts'
 
-/** Where to read history: revisions compacted < revision ≤ newest, in one generation of the state. */
+/**
+ * Where to read history, in one generation of the state. Self-service revisions do not displace the others, so there are two ranges:
+ *
+ *   deleted ─┤ only those of operators ─┤ every revision ─┤
+ *     forgottenRevision         compactedRevision      revision
+ */
 export type HistoryLocation = {
   readonly disk: Disk
   /** All reads use this snapshot, even if history is compacted or replaced in the meantime. */
   readonly snapshot: DiskSnapshot
   readonly generation: number
+  readonly forgottenRevision: number
   readonly compactedRevision: number
   readonly revision: number
+}
+
+/** The `forgottenRevision` of a mark, which omits it if it equals `compactedRevision`. */
+export function forgottenOf(mark: {
+  readonly compactedRevision: number
+  readonly forgottenRevision?: number | undefined
+}): number {
+  return mark.forgottenRevision ?? mark.compactedRevision
 }
 
 export type HistoryFilter = {
@@ -23,6 +43,7 @@ export type HistoryFilter = {
   readonly name?: string
   /** Only revisions below this one. */
   readonly before?: number
+  readonly skipsSelfService?: boolean
   readonly limit: number
 }
 
@@ -34,7 +55,7 @@ export async function readHistory(
   place: HistoryLocation,
   range: { readonly after: number; readonly upTo: number; readonly limit: number },
 ): Promise<HistoryRecord[]> {
-  if (range.after < place.compactedRevision) throw compacted(range.after, place)
+  if (range.after < place.compactedRevision) throw compacted(range.after, place.compactedRevision)
   const records: HistoryRecord[] = []
   const high = Math.min(range.upTo, place.revision)
   if (range.limit < 1 || high <= range.after) return records
@@ -57,6 +78,7 @@ export async function readHistoryOf(
   if (limit < 1) return []
   const records: HistoryRecord[] = []
   for await (const record of descending(place, newest)) {
+    if (filter.skipsSelfService === true && isSelfService(record)) continue
     // A cluster that was restored from a backup starts with a revision without changes. So revisions without changes
     // match if there is no filter.
     const isWanted =
@@ -72,13 +94,14 @@ export async function readHistoryOf(
 /**
  * Reconstructs the config at a revision by undoing the history from `current`, which must be the complete config at its
  * revision. The cost depends on the changes since then. Rejects with REVISION_COMPACTED or REVISION_NOT_FOUND.
+ * Compacted self-service revisions are not undone. They changed only definitions with a manager, which rollbacks leave alone.
  */
 export async function readConfigAt(
   place: HistoryLocation,
   revision: number,
   current: { readonly revision: number; readonly definitions: readonly Definition[] },
 ): Promise<Definition[]> {
-  if (revision < place.compactedRevision) throw compacted(revision, place)
+  if (revision < place.forgottenRevision) throw compacted(revision, place.forgottenRevision)
   if (revision > current.revision) {
     const detail = `revision ${revision} does not exist yet; the config is at ${current.revision}`
     throw new RaftwayError('REVISION_NOT_FOUND', detail, {
@@ -91,14 +114,24 @@ export async function readConfigAt(
   }
   let expected = current.revision
   for await (const record of descending(place, current.revision, revision + 1)) {
-    if (record.revision !== expected) throw gap(expected, place)
-    expected--
+    if (record.revision !== expected && expected > place.compactedRevision)
+      throw gap(expected, place)
+    expected = record.revision - 1
     for (const { kind, name, before } of record.changes.toReversed()) {
       if (before === null) config.delete(definitionKey(kind, name))
       else config.set(definitionKey(kind, name), before)
     }
   }
-  if (expected !== revision) throw gap(expected, place)
+  if (expected > Math.max(revision, place.compactedRevision)) throw gap(expected, place)
+  if (revision < place.compactedRevision) {
+    // Otherwise the difference to the previous revision would include later self-service changes.
+    for await (const { changes } of descending(place, revision, revision)) {
+      for (const { kind, name, after } of changes) {
+        if (after === null) config.delete(definitionKey(kind, name))
+        else config.set(definitionKey(kind, name), after)
+      }
+    }
+  }
   return [...config.values()].sort(byKindAndName)
 }
 
@@ -123,6 +156,31 @@ export async function readOldest(
   return oldest
 }
 
+/** The newest revision of an operator that has `later` such revisions after it. `forgottenRevision` if there is none. */
+export async function readOperatorRevision(
+  place: Omit<HistoryLocation, 'compactedRevision'>,
+  later: number,
+): Promise<number> {
+  const { disk, generation, snapshot, forgottenRevision, revision } = place
+  if (revision - later <= forgottenRevision) return forgottenRevision
+  const range = historyRange(generation, forgottenRevision + 1, revision + 1)
+  let found = 0
+  for await (const page of disk.pages(range, { snapshot, reverse: true })) {
+    for (const [key, sealed] of page) {
+      if (isShortLivedValue(key, sealed, disk.path)) continue
+      const location = historyLocationOf(key)
+      if (location.at === 0 && found++ === later) return location.revision
+    }
+  }
+  return forgottenRevision
+}
+
+/** Whether a stored value is a revision that `isShortLived`. False if it is damaged: its readers report that. */
+export function isShortLivedValue(key: Buffer, sealed: Buffer, path: string): boolean {
+  if (historyLocationOf(key).at > 0 || !isWhole(suffixOf(key), sealed)) return false
+  return isShortLived(historyHead(unsealed(key, sealed, path)))
+}
+
 async function* ascending(
   place: HistoryLocation,
   low: number,
@@ -145,7 +203,7 @@ async function* ascending(
 async function* descending(
   place: HistoryLocation,
   high: number,
-  low = place.compactedRevision + 1,
+  low = place.forgottenRevision + 1,
 ): AsyncGenerator<HistoryRecord> {
   let later: (readonly HistoryChange[])[] = []
   if (high < low) return
@@ -188,7 +246,7 @@ function recordOf(head: HistoryHead, changes: readonly HistoryChange[]): History
   return { revision, atMs, ...who, message, changes }
 }
 
-function compacted(revision: number, { compactedRevision }: HistoryLocation): RaftwayError {
+function compacted(revision: number, compactedRevision: number): RaftwayError {
   const detail = `history up to revision ${compactedRevision} is no longer kept, revision ${revision} was requested`
   return new RaftwayError('REVISION_COMPACTED', detail, { extra: { compactedRevision } })
 }

@@ -7,7 +7,7 @@ const LOG_SEGMENT_BYTES = 4 * 1024 * 1024
 /** How much of the log is kept for a connected member that is still catching up. */
 const LOG_ENTRIES_FOR_MEMBERS_MAX = 100_000
 const LOG_BYTES_FOR_MEMBERS_MAX = 128 * 1024 * 1024
-/** Revisions that the history always keeps. @limit Cluster and admin API */
+/** Revisions that the history always keeps. Self-service revisions, such as sign-ups, never displace the others. @limit Cluster and admin API */
 export const HISTORY_REVISIONS_MIN = 10_000
 /** Time that the history keeps a revision, unless the history exceeds HISTORY_BYTES_MAX. @limit Cluster and admin API */
 export const HISTORY_HOURS_MIN = 24

@@ -10,10 +10,11 @@ import {
   suffixOf,
   type KeyRange,
 } from '../keys.ts'
+import { forgottenOf, isShortLivedValue, readOperatorRevision } from '../history/history.ts'
 import type { Retention } from '../history/retention.ts'
 import { isWhole, sealJson } from '../seal.ts'
 import { encodeSnapshot, type SnapshotRecord } from './snapshot-stream.ts'
-import { loadMark, type AppliedMark } from '../state-records.ts'
+import { loadMark, withCompaction, type AppliedMark } from '../state-records.ts'
 import { RaftwayError } from '../../../shared/errors.ts'
 
 /** A snapshot with the data for a backup's header. */
@@ -25,7 +26,7 @@ export type OpenedSnapshot = OutgoingSnapshot & {
 
 /**
  * Opens a snapshot of a generation at the applied index on disk. Later writes do not affect it. Contains all
- * definitions, members and idempotency records, and at most `historyRevisions` of history.
+ * definitions, members and idempotency records, and the newest `historyRevisions` revisions, and as many of operators.
  */
 export async function openSnapshot(
   disk: Disk,
@@ -34,7 +35,7 @@ export async function openSnapshot(
 ): Promise<OpenedSnapshot> {
   const view = disk.snapshot()
   try {
-    const mark = bounded(await loadMark(disk, generation, view), retention)
+    const mark = await boundedMark({ disk, generation, view }, retention)
     const { appliedIndex, appliedTerm, confState } = mark
     const meta: SnapshotMeta = { index: appliedIndex, term: appliedTerm, confState }
     return {
@@ -58,9 +59,15 @@ export async function openSnapshot(
 type Source = { readonly disk: Disk; readonly generation: number; readonly view: DiskSnapshot }
 
 /** The receiver's history starts with that of the snapshot. */
-function bounded(mark: AppliedMark, { historyRevisions }: Retention): AppliedMark {
-  const compactedRevision = Math.max(mark.compactedRevision, mark.revision - historyRevisions)
-  return { ...mark, compactedRevision }
+async function boundedMark(
+  { disk, generation, view: snapshot }: Source,
+  { historyRevisions }: Retention,
+): Promise<AppliedMark> {
+  const mark = await loadMark(disk, generation, snapshot)
+  const { revision } = mark
+  const place = { disk, snapshot, generation, revision, forgottenRevision: forgottenOf(mark) }
+  const forgetUpTo = await readOperatorRevision(place, historyRevisions)
+  return withCompaction(mark, revision - historyRevisions, forgetUpTo)
 }
 
 async function countByKind({ disk, generation, view }: Source): Promise<Record<string, number>> {
@@ -82,6 +89,11 @@ async function* records(
   const { generation } = source
   yield [{ name: APPLIED_SUFFIX, value: sealJson(APPLIED_SUFFIX, mark) }]
   yield* walk(source, sectionRange(generation, SECTION.definitions))
+  yield* walk(
+    source,
+    historyRange(generation, forgottenOf(mark) + 1, mark.compactedRevision + 1),
+    (key, value) => isShortLivedValue(key, value, source.disk.path),
+  )
   yield* walk(source, historyRange(generation, mark.compactedRevision + 1, mark.revision + 1))
   yield* walk(source, sectionRange(generation, SECTION.idempotency))
   yield* walk(source, sectionRange(generation, SECTION.members))
@@ -91,18 +103,21 @@ async function* records(
 async function* walk(
   { disk, view }: Source,
   range: KeyRange,
+  isSkipped: (key: Buffer, value: Buffer) => boolean = () => false,
 ): AsyncGenerator<readonly SnapshotRecord[]> {
   for await (const page of disk.pages(range, { snapshot: view })) {
-    yield page.map(([key, value]) => {
-      const name = suffixOf(key)
-      // Never send damaged records: the receiver would reject the stream again and again.
-      if (!isWhole(name, value)) {
-        throw new RaftwayError(
-          'STORAGE_CORRUPT',
-          `${name.toString('latin1')} in ${disk.path} is damaged`,
-        )
-      }
-      return { name, value }
-    })
+    yield page
+      .filter(([key, value]) => !isSkipped(key, value))
+      .map(([key, value]) => {
+        const name = suffixOf(key)
+        // Never send damaged records: the receiver would reject the stream again and again.
+        if (!isWhole(name, value)) {
+          throw new RaftwayError(
+            'STORAGE_CORRUPT',
+            `${name.toString('latin1')} in ${disk.path} is damaged`,
+          )
+        }
+        return { name, value }
+      })
   }
 }

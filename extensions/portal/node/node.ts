@@ -12,6 +12,7 @@ import { DEFAULT_GROUP } from '../../../shared/groups.ts'
 import { PORTAL, PORTAL_REQUESTS_MAX } from '../contracts.ts'
 import { offersOf } from '../settings.ts'
 import { emailOf, METADATA, withDecision } from './account.ts'
+import { eventsOf } from './events.ts'
 import { Mailer, mailOf } from './mail.ts'
 import { noticeQuota, reviewAccounts } from './notices.ts'
 import {
@@ -68,6 +69,7 @@ export const NODE: NodeExtension = {
     ),
     writeCall(PORTAL.rejectPortalRequest, (call, { plan }) => planDecision(call, 'rejected', plan)),
   ],
+  eventsOf,
   leaderTasks: [
     {
       everyMs: 1_000,

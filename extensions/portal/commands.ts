@@ -1,0 +1,88 @@
+import { callOnce, CONTROL_OPTION, withClient } from '../../cli/client-options.ts'
+import type { ControlClient } from '../../cli/client.ts'
+import { renderTable } from '../../cli/render/table.ts'
+import { reportWrite, WRITE_OPTIONS, writeAndWait } from '../../cli/rollout.ts'
+import { defineCommand } from '../../shared/command/command.ts'
+import { EXIT } from '../../shared/command/exit-codes.ts'
+import { CommandFailure, UsageError } from '../../shared/command/failures.ts'
+import { OUTPUT_OPTION, printJson } from '../../shared/command/output.ts'
+import { PORTAL } from './contracts.ts'
+import { inert } from './inert.ts'
+
+const REQUESTS = defineCommand({
+  usage: 'portal requests',
+  summary: 'List the developers who wait for the approval of a plan, oldest first',
+  group: 'Approve and reject requests from developer portals',
+  section: 'Consumers',
+  examples: [['raftway portal requests', 'Who waits for which plan, and why']],
+  positionals: {},
+  options: { ...CONTROL_OPTION, ...OUTPUT_OPTION },
+  run: async (args, terminal) => {
+    const queue = await callOnce(args, terminal, PORTAL.listPortalRequests, {})
+    const { items, count } = queue
+    const rows = items.map(({ consumer, portal, email, plan, requestedAt, note }) =>
+      [consumer, portal, email, plan, requestedAt, note].map(inert),
+    )
+    if (args.output === 'json') printJson(terminal, queue)
+    else if (count === 0) terminal.say('no request is waiting')
+    else
+      terminal.out(renderTable(['CONSUMER', 'PORTAL', 'EMAIL', 'PLAN', 'REQUESTED', 'NOTE'], rows))
+    if (count > items.length) terminal.say(`${count - items.length} newer requests are not shown`)
+    return EXIT.ok
+  },
+})
+
+const DECISIONS = [
+  ['approve', 'approved', PORTAL.approvePortalRequest, 'Give a developer the requested plan'],
+  ['reject', 'rejected', PORTAL.rejectPortalRequest, 'Decline the request of a developer'],
+] as const
+
+/** `raftway portal …`: the approval queue. */
+export const COMMANDS = [
+  REQUESTS,
+  ...DECISIONS.map(([verb, done, contract, summary]) =>
+    defineCommand({
+      usage: `portal ${verb} <developer>`,
+      summary: `${summary}, and notify them by mail`,
+      section: 'Consumers',
+      examples: [
+        [
+          `raftway portal ${verb} ann@example.com --plan business`,
+          'Only if the request is still for this plan',
+        ],
+      ],
+      positionals: {
+        developer: {
+          describe: 'their email address, or the name of their consumer',
+          required: true,
+        },
+      },
+      options: {
+        plan: { type: 'string', describe: 'fail unless the request is for this plan' },
+        ...WRITE_OPTIONS,
+      },
+      run: (args, terminal) =>
+        withClient(args, terminal, async (client) => {
+          const name = await consumerOf(client, args.developer)
+          const input = { params: { name }, body: { plan: args.plan } }
+          const written = await writeAndWait({ client, terminal }, contract, input, args)
+          return reportWrite(args, terminal, written, `request of Consumer/${name} ${done}`)
+        }),
+    }),
+  ),
+]
+
+async function consumerOf(client: ControlClient, developer: string): Promise<string> {
+  if (!developer.includes('@')) return developer
+  const { items } = await client.call(PORTAL.listPortalRequests)
+  const [first, ...others] = items.filter(
+    ({ email }) => email.toLowerCase() === developer.toLowerCase(),
+  )
+  if (first === undefined) {
+    const text = `no request of ${inert(developer)} is listed; see: raftway portal requests`
+    throw new CommandFailure(EXIT.notFound, text)
+  }
+  if (others.length === 0) return first.consumer
+  const names = [first, ...others].map(({ consumer, portal }) => `${consumer} (${portal})`)
+  throw new UsageError(`this address has several requests: specify one of ${names.join(', ')}`)
+}

@@ -1,0 +1,11 @@
+import { useApi, type Loaded } from '../../../console/shell/api.ts'
+import type { ResponseOf } from '../../../shared/api/contract.ts'
+import type { PORTAL } from '../contracts.ts'
+
+/** The developers who wait for approval. */
+export type Queue = ResponseOf<typeof PORTAL.listPortalRequests>
+
+/** Loads the approval queue, and keeps it up to date. */
+export function useQueue(): Loaded<Queue> {
+  return useApi<Queue>('v1/portal/requests', { on: ['Consumer'] })
+}

@@ -1,0 +1,76 @@
+import type { IncomingMessage, ServerResponse } from 'node:http'
+import { json } from 'node:stream/consumers'
+import { z } from 'zod'
+import type { DemoContext, DemoPart } from '../../cli/extension-hooks.ts'
+import { inert } from './inert.ts'
+import type { PortalOptions } from './options.ts'
+
+const MAILS_KEPT_MAX = 50
+const MAIL_BYTES_MAX = 1024 * 1024
+
+const mailSchema = z.object({ to: z.string(), subject: z.string(), text: z.string() })
+
+/** A portal for `raftway dev --demo`. Its mail is printed, and listed on a page of the sample target. */
+export function startDemo(context: DemoContext): DemoPart {
+  const inboxUrl = `${context.ownUrl}/mail`
+  let mails: readonly string[] = []
+  const receive = async (request: IncomingMessage, response: ServerResponse): Promise<void> => {
+    const isBounded = Number(request.headers['content-length']) <= MAIL_BYTES_MAX
+    const mail = mailSchema.safeParse(isBounded && (await json(request).catch(() => null))).data
+    response.writeHead(mail === undefined ? 400 : 204).end()
+    if (mail === undefined) return
+    const lines = [`Mail to ${mail.to}: ${mail.subject}`, ...mail.text.trim().split('\n')]
+    const shown = lines.map(inert).join('\n  | ')
+    mails = [shown, ...mails].slice(0, MAILS_KEPT_MAX)
+    context.say(shown)
+  }
+  return {
+    message: 'Add the developer portal',
+    definitions: definitionsOf(context, inboxUrl),
+    hint: `The developer portal is at ${context.gatewayUrl}/portal/ and its mail is shown here, and at ${inboxUrl}`,
+    serve(request, response) {
+      // It never rejects.
+      if (request.method === 'POST') return void receive(request, response)
+      const headers = {
+        'content-type': 'text/plain; charset=utf-8',
+        'x-content-type-options': 'nosniff',
+      }
+      response.writeHead(200, headers).end(`${mails.join('\n\n') || 'No mail yet.'}\n`)
+    },
+  }
+}
+
+/** The APIs have no hosts, so that a browser can call them at the address of the gateway. */
+function definitionsOf(
+  { gatewayUrl, targetUrl }: DemoContext,
+  inboxUrl: string,
+): DemoPart['definitions'] {
+  const portal: PortalOptions = {
+    title: 'Example APIs',
+    url: `${gatewayUrl}/portal/`,
+    plans: [
+      {
+        name: 'starter',
+        title: 'Starter',
+        terms: 'This is a demo. Do not plan a trip by its forecasts.',
+      },
+      { name: 'partner', title: 'Partner', access: 'approval' },
+    ],
+    mail: { url: inboxUrl, from: 'Example APIs <api@demo.example.com>' },
+  }
+  const plan = (name: string, description: string, limit: number) => {
+    const quotas = [{ name: 'daily', limit, period: 'day' }]
+    return { kind: 'Plan', name, spec: { description, access: [{ api: 'weather' }], quotas } }
+  }
+  return [
+    plan('starter', 'For trying the API', 20),
+    plan('partner', 'For applications in production', 100_000),
+    { kind: 'Upstream', name: 'weather', spec: { targets: [{ url: targetUrl }] } },
+    {
+      kind: 'Api',
+      name: 'weather',
+      spec: { routes: [{ path: '/weather/' }], upstream: 'weather', plugins: { 'key-auth': {} } },
+    },
+    { kind: 'Api', name: 'portal', spec: { routes: [{ path: '/portal/' }], plugins: { portal } } },
+  ]
+}

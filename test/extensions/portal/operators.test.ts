@@ -1,0 +1,108 @@
+// Goal: operators learn of sign-ups, decide on requests, and stay in charge of developers. Method: a real node, the command line, and a
+// server that receives Webhook calls.
+import { once } from 'node:events'
+import { createServer } from 'node:http'
+import type { AddressInfo } from 'node:net'
+import { json } from 'node:stream/consumers'
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
+import { portal as manifest } from '../../../extensions/portal/manifest.ts'
+import { CommandBench } from '../../cli/command-bench.ts'
+import { call } from '../../conformance/api-client.ts'
+import { TestPortal } from './leader.ts'
+
+let bench: CommandBench
+
+beforeAll(async () => {
+  bench = await CommandBench.open()
+})
+
+afterAll(() => bench.close())
+
+test('the command line lists, approves and rejects requests', async () => {
+  const [portal, other] = [await TestPortal.open(bench.url), await TestPortal.open(bench.url)]
+  expect((await bench.run('portal requests')).said).toContain('no request is waiting')
+  const ann = await portal.signUp('ann@example.com', 'business')
+  const [{ name, labels, spec }] = await portal.consumers()
+  // The leader removes these characters too, but a Consumer may come from elsewhere.
+  const metadata = { ...spec.metadata, note: 'a\u202eb\u009b2Jc' }
+  const edit = await call(bench.url, `PUT /v1/consumers/${name}`, {
+    json: { labels, spec: { ...spec, metadata } },
+  })
+  expect(edit.status).toBe(200)
+  const bob = await portal.signUp('bob@example.com', 'business')
+  await other.signUp('bob@example.com', 'business')
+  expect((await bench.run('portal requests')).out).toMatch(
+    new RegExp(`${name} +${portal.name} +ann@example.com +business +\\S+ +a\\?b\\?2Jc\n`),
+  )
+
+  expect(await bench.run('portal approve ann@example.com --plan plus')).toMatchObject({ exit: 4 })
+  expect(await bench.run('portal approve Ann@example.com --plan business --wait')).toMatchObject({
+    exit: 0,
+    out: `request of Consumer/${name} approved\n`,
+  })
+  expect(await bench.run('portal approve ann@example.com')).toMatchObject({ exit: 5 })
+  const { exit, said } = await bench.run('portal reject bob@example.com')
+  expect(exit).toBe(2)
+  for (const [each] of said.matchAll(/dev-\w+/g))
+    expect(await bench.run(`portal reject ${each}`)).toMatchObject({ exit: 0 })
+  expect(await ann.show()).toMatchObject({ account: { plans: ['business'], pending: null } })
+  expect(await bob.show()).toMatchObject({ account: { plans: [], pending: null } })
+})
+
+test('the command line assigns a hidden Plan to a developer, disables and deletes them', async () => {
+  const portal = await TestPortal.open(bench.url)
+  const ann = await portal.signUp('ann@example.com')
+  const [{ name }] = await portal.consumers()
+  const env = { PATH: process.env['PATH'] ?? '', VISUAL: 'sed -i s/free/internal/' }
+  expect(await bench.run(`edit consumer ${name}`, { env })).toMatchObject({ exit: 0 })
+  expect(await bench.run(`consumer disable ${name}`)).toMatchObject({ exit: 0 })
+  expect(await ann.show()).toMatchObject({
+    account: {
+      plans: ['internal'],
+      mayChoosePlan: false,
+      isSuspended: true,
+      keys: [{ isValid: true }],
+    },
+  })
+  expect(await bench.run(`consumer delete ${name}`)).toMatchObject({ exit: 0 })
+  expect(await portal.consumers()).toEqual([])
+})
+
+test('a Webhook gets sign-ups, requests and decisions even after a failure, and no sign-up as a changed definition', async () => {
+  const portal = await TestPortal.open(bench.url)
+  const calls: Record<string, unknown>[][] = []
+  const server = createServer(async (request, response) => {
+    const { events } = (await json(request)) as { events: Record<string, unknown>[] }
+    response.writeHead(calls.push(events) === 1 ? 500 : 204).end()
+  }).listen(0, '127.0.0.1')
+  await once(server, 'listening')
+  onTestFinished(() => void server.close().closeAllConnections())
+  const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}/`
+  const spec = { url, events: [...manifest.historyEvents, 'definition-changed'] }
+  await call(bench.url, 'PUT /v1/webhooks/sales', { json: { spec } })
+
+  const ann = await portal.signUp('ann@example.com')
+  await ann.choose('business', { note: 'For our shop' })
+  await ann.change({ type: 'create-key', key: '' })
+  await bench.run('portal approve ann@example.com')
+  await portal.signUp('bob@example.com', 'business')
+  await bench.run('portal reject bob@example.com')
+  const [annIs, bobIs] = ['ann', 'bob'].map((who) => ({
+    portal: portal.name,
+    email: `${who}@example.com`,
+  }))
+  await expect
+    .poll(() => calls.slice(1).flat())
+    .toMatchObject([
+      { event: 'portal-sign-up', ...annIs, plan: 'free', consumer: expect.stringMatching(/^dev-/) },
+      { event: 'portal-request', ...annIs, plan: 'business', note: 'For our shop' },
+      { event: 'definition-changed' },
+      { event: 'portal-approved', ...annIs, plan: 'business' },
+      { event: 'portal-sign-up', ...bobIs, plan: null },
+      { event: 'portal-request', ...bobIs, plan: 'business' },
+      { event: 'definition-changed' },
+      { event: 'portal-rejected', ...bobIs, plan: 'business' },
+    ])
+  expect(calls[1]?.[0]).toEqual(calls[0]?.[0])
+  expect(new Set(calls.flat().map(({ id }) => id)).size).toBe(8)
+})

@@ -6,7 +6,6 @@ import { SELF_SERVICE_ROLE } from '../../../shared/changes.ts'
 import { MANAGED_BY_LABEL } from '../../../shared/definitions/managed-by.ts'
 import { raftway } from '../../cli/terminal.ts'
 import { call } from '../../conformance/api-client.ts'
-import { until } from '../../gateway/support/until.ts'
 import { ready, type TestNode } from '../../nodes/node.ts'
 import { clusterForTest } from '../../nodes/support.ts'
 
@@ -109,7 +108,7 @@ test('an old revision shows what the operator wrote, not what the developer chan
   await write(node, { kind: 'Consumer', name: 'ann', labels, spec: { description: 'edited' } })
   await signUp(node, 'ann', 'later')
   await flood(node)
-  await expect.poll(() => listed(node, '&kind=Consumer&name=ann')).toEqual([2])
+  await expect.poll(() => listed(node, '&selfService=true')).toEqual([33, 32, 31, 30, 29, 2])
   expect((await call(node.url, 'GET /v1/diff?from=1&to=2')).body.changes).toMatchObject([
     { before: { spec: { description: 'first' } }, after: { spec: { description: 'edited' } } },
   ])
@@ -135,7 +134,7 @@ test('a guard on the config revision ignores sign-ups, and nothing else', async 
   await signUp(node, 'ann')
   await node.stop()
   await ready(await node.start())
-  await until(() => node.plane.isLeader)
+  await expect.poll(() => node.plane.isLeader).toBe(true)
   const statusOf = async (operation: object, guard: number) =>
     (await write(node, operation, guard)).status
   expect(await statusOf(plan('two'), 0)).toBe(412)
@@ -155,18 +154,18 @@ test('apply --prune --if-revision and a rollout succeed while sign-ups arrive, a
     for (; isOpen; count++) await signUp(node, `dev-${count}`)
   })()
   const apply = (description: string, ...words: string[]) =>
-    raftway(['apply', '-f', '-', '--prune', '--all', ...words, '--control', node.url], {
+    raftway(['apply', '-f', '-', '--prune', '--kinds', 'Plan,Consumer', ...words, '--control', node.url], {
       stdin: JSON.stringify(plan(description)),
     })
   try {
     expect(await apply('two', '--if-revision', '2')).toMatchObject({ exit: 0 })
     const [revision] = await listed(node)
-    await until(() => node.state.revision > (revision ?? 0))
+    await expect.poll(() => node.state.revision).toBeGreaterThan(revision ?? 0)
     expect(await apply('two', '--if-revision', String(revision))).toMatchObject({ exit: 0 })
     expect(await apply('two', '--if-revision', '2')).toMatchObject({ exit: 4 })
     expect(await apply('three', '--rollout', '50', '--detach')).toMatchObject({ exit: 0 })
     const during = count
-    await until(() => count > during + 1)
+    await expect.poll(() => count).toBeGreaterThan(during + 1)
     expect(await raftway(['rollout', 'promote', '--control', node.url])).toMatchObject({ exit: 0 })
   } finally {
     isOpen = false

@@ -3,18 +3,69 @@ import { nameSchema, remoteUrlSchema, secretNameSchema } from '../../shared/defi
 import { URL_CHARS_MAX } from '../../shared/limits.ts'
 import { declarePlugin } from '../../shared/plugins/declare.ts'
 import { clientTlsSchema } from '../../shared/definitions/upstreams/upstream-tls.ts'
-import { KEY_DEFAULTS, LIMIT_DEFAULTS, offersOf } from './settings.ts'
+import { COLOR_DEFAULTS, contrastOf, KEY_DEFAULTS, LIMIT_DEFAULTS, offersOf } from './settings.ts'
 import { TEMPLATES, VARIABLE, type TemplateName } from './templates.ts'
 
 /** Plans that one portal can list. @limit Developer portal */
 const PORTAL_PLANS_MAX = 20
-/** Characters of the terms of a Plan, or of a mail template. @limit Developer portal */
+/** Markdown pages of one portal. @limit Developer portal */
+const PORTAL_PAGES_MAX = 20
+/** Characters of the terms of a Plan, a page, a logo or a mail template. @limit Developer portal */
 const PORTAL_TEXT_CHARS_MAX = 100_000
 
 const lineSchema = z
   .string()
   .regex(/^\P{Cc}{1,200}$/u, 'must be one line of at most 200 characters')
 const textSchema = z.string().min(1).max(PORTAL_TEXT_CHARS_MAX)
+
+const COLOR = /^#[\da-f]{6}$/i
+const colorSchema = z.string().regex(COLOR, 'must be a color such as "#1f56c9", in quotes')
+
+/** The options for the appearance of a portal. */
+const look = {
+  logo: textSchema
+    .regex(
+      /^(data:image\/[\w+.-]+[;,]|\/(?![/\\])\S+$)/,
+      'must be a data:image/ URL, or a path on the host of the portal',
+    )
+    .optional()
+    .describe(
+      'A `data:image/` URL, or a path on the same host. Pages load nothing from other hosts.',
+    ),
+  colors: z
+    .strictObject({
+      accent: colorSchema
+        .refine(
+          // Links also appear on the shaded background of notices.
+          (color) => !COLOR.test(color) || contrastOf(color, '#f4f6f9') >= 4.5,
+          'is too light to read as text (WCAG requires a contrast of 4.5): choose a darker color, and use this one for `header`',
+        )
+        .optional()
+        .describe(`Of links and buttons. Default \`${COLOR_DEFAULTS.accent}\`.`),
+      header: colorSchema
+        .optional()
+        .describe(
+          `Of the top bar, whose text is black or white to match. Default \`${COLOR_DEFAULTS.header}\`.`,
+        ),
+    })
+    .optional()
+    .describe('The colors of the pages.'),
+  pages: z
+    .array(
+      z.strictObject({
+        name: nameSchema.describe('The page is served at `pages/NAME`.'),
+        title: lineSchema.describe('Its heading, and its entry in the navigation.'),
+        text: textSchema.describe('Markdown. HTML in it is shown as text.'),
+      }),
+    )
+    .max(PORTAL_PAGES_MAX)
+    .refine(
+      (pages) => new Set(pages.map(({ name }) => name)).size === pages.length,
+      'lists a name twice',
+    )
+    .optional()
+    .describe('Your own pages, such as a guide or a privacy notice.'),
+}
 
 const planSchema = z.strictObject({
   name: nameSchema.describe('Name of a Plan.'),
@@ -107,6 +158,7 @@ const portalSchema = z
       .describe(
         'The public address of the portal, for links in mails. Omitted: mails contain no links.',
       ),
+    ...look,
     plans: z
       .array(z.union([nameSchema, planSchema]))
       .min(1)

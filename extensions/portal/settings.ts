@@ -43,3 +43,17 @@ export function offersOf({
       : { ...plan, access: plan.access ?? 'open' },
   )
 }
+
+/** The defaults of `colors`. */
+export const COLOR_DEFAULTS = { accent: '#1f56c9', header: '#ffffff' } as const
+
+/** The contrast of two colors `#rrggbb`, from 1 to 21 (WCAG 2.2, "contrast ratio"). */
+export function contrastOf(first: string, second: string): number {
+  const [a = 0, b = 0] = [first, second].map((color) =>
+    [0.2126, 0.7152, 0.0722].reduce((sum, weight, at) => {
+      const value = Number.parseInt(color.slice(1 + 2 * at, 3 + 2 * at), 16) / 255
+      return sum + weight * (value <= 0.04045 ? value / 12.92 : ((value + 0.055) / 1.055) ** 2.4)
+    }, 0.05),
+  )
+  return Math.max(a / b, b / a)
+}

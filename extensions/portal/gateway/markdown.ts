@@ -1,0 +1,19 @@
+import MarkdownIt from 'markdown-it'
+import { Html } from './html.ts'
+
+const parser = new MarkdownIt({ html: false })
+
+/** Renders Markdown, without raw HTML and `javascript:` links. Its highest heading gets the level `topLevel`. */
+export function markdown(text: string, topLevel = 2): Html {
+  const tokens = parser.parse(text, {})
+  const headings = tokens.filter(({ type }) => type.startsWith('heading_'))
+  const highest = headings.reduce((min, { tag }) => Math.min(min, Number(tag[1])), 6)
+  for (const each of headings)
+    each.tag = `h${Math.min(6, Number(each.tag[1]) - highest + topLevel)}`
+  // The content security policy forbids the attribute `style`, which aligns the cells of tables.
+  for (const each of tokens) {
+    const style = each.attrGet('style')
+    if (style !== null) each.attrs = [['class', String(style).replace('text-align:', 'align-')]]
+  }
+  return new Html(parser.renderer.render(tokens, parser.options, {}))
+}

@@ -1,0 +1,135 @@
+import { hash } from 'node:crypto'
+import type { PluginServices, Reply, RequestContext } from '../../../gateway/plugin.ts'
+import type { PortalOptions } from '../options.ts'
+import { html, type Content } from './html.ts'
+
+/** A portal, as a worker has compiled it. */
+export type Site = {
+  /** The API that serves the portal. */
+  readonly api: string
+  readonly options: PortalOptions
+  readonly services: PluginServices
+  readonly style: Asset
+}
+
+/** A request to a portal. */
+export type Visit = Site & {
+  readonly context: RequestContext
+  /** The path of the home page. It starts and ends with a slash. */
+  readonly base: string
+  /** The path after `base`, as received: `apis/petstore`. */
+  readonly path: string
+}
+
+/** Responds to a request for a path of the portal. */
+export type Handler = (visit: Visit) => Reply | Promise<Reply>
+
+export type Page = {
+  /** Plain text. Omitted: only the title of the portal. */
+  readonly title?: string
+  /** The content of `<main>`, with its `<h1>`. */
+  readonly body: Content
+  readonly status?: number
+  /** Scripts and style sheets. */
+  readonly head?: Content
+  /** The class of `<main>`: `narrow` for a form, `wide` for the whole window. */
+  readonly width?: 'narrow' | 'wide'
+  /** Adds or replaces directives of the content security policy. */
+  readonly policy?: Readonly<Record<string, string>>
+  /** Header lines, each with its CRLF. */
+  readonly lines?: string
+}
+
+/** A file that browsers may keep. Its `name` contains a hash of its content. */
+export type Asset = { readonly name: string; readonly reply: Reply }
+
+const POLICY = {
+  'default-src': "'none'",
+  'script-src': "'self'",
+  'style-src': "'self'",
+  'img-src': "'self' data:",
+  'connect-src': "'self'",
+  'form-action': "'self'",
+  'base-uri': "'none'",
+  'frame-ancestors': "'none'",
+}
+
+/** Header lines for every response of a portal. With `no-referrer`, browsers would send forms with `Origin: null`. */
+export const SAFETY_LINES = 'X-Content-Type-Options: nosniff\r\nReferrer-Policy: same-origin\r\n'
+export const NO_STORE = 'Cache-Control: no-store\r\n'
+
+/** Returns a page in the layout of the portal. No cache stores it. */
+export function page(visit: Visit, content: Page): Reply {
+  const { base, options, style } = visit
+  const { title, body, status = 200, head, width = '', policy, lines = '' } = content
+  const { text } = html`<!doctype html>
+    <html lang="en">
+      <head>
+        <meta charset="utf-8" />
+        <meta name="viewport" content="width=device-width, initial-scale=1" />
+        <title>${title === undefined ? options.title : `${title} · ${options.title}`}</title>
+        <link rel="icon" href="${options.logo ?? 'data:,'}" />
+        <link rel="stylesheet" href="${base}${style.name}" />
+        ${head}
+      </head>
+      <body class="portal">
+        <header class="top">
+          <a class="brand" href="${base}">
+            ${options.logo !== undefined && html`<img src="${options.logo}" alt="" />`}
+            ${options.title}
+          </a>
+          <nav aria-label="Portal">${navigation(visit)}</nav>
+        </header>
+        <main class="${width}">${body}</main>
+      </body>
+    </html>`
+  const directives = Object.entries({ ...POLICY, ...policy }).map((each) => each.join(' '))
+  const own = `Content-Type: text/html; charset=utf-8\r\nContent-Security-Policy: ${directives.join('; ')}\r\n`
+  return {
+    status,
+    lines: own + SAFETY_LINES + NO_STORE + lines,
+    body: Buffer.from(text),
+    code: null,
+  }
+}
+
+/** Returns a page that only has a message. */
+export function messagePage(visit: Visit, status: number, title: string, message: Content): Reply {
+  const body = html`<h1>${title}</h1>
+    <p>${message}</p>`
+  return page(visit, { title, status, width: 'narrow', body })
+}
+
+/** The page for an unknown path. */
+export function notFound(visit: Visit): Reply {
+  const message = html`This page does not exist. Go to the <a href="${visit.base}">home page</a>.`
+  return messagePage(visit, 404, 'Page not found', message)
+}
+
+/** Sends the browser to a path of this host, with GET. */
+export function redirect(path: string, lines = ''): Reply {
+  const all = `Location: ${path}\r\n${NO_STORE}${lines}`
+  return { status: 303, lines: all, body: Buffer.alloc(0), code: null }
+}
+
+/** Returns a style sheet or a script, named `assets/HASH.EXTENSION`. */
+export function assetOf(extension: 'css' | 'js', text: string): Asset {
+  const type = extension === 'css' ? 'text/css' : 'text/javascript'
+  const lines = `Content-Type: ${type}; charset=utf-8\r\nCache-Control: public, max-age=31536000, immutable\r\n${SAFETY_LINES}`
+  return {
+    name: `assets/${hash('sha256', text).slice(0, 16)}.${extension}`,
+    reply: { status: 200, lines, body: Buffer.from(text), code: null },
+  }
+}
+
+function navigation({ base, path, options }: Visit): Content {
+  const link = (to: string, title: string, isCurrent: boolean) =>
+    html`<a href="${base}${to}" aria-current="${isCurrent ? 'page' : 'false'}">${title}</a>`
+  return [
+    link('', 'APIs', /^(apis\/|$)/.test(path)),
+    (options.pages ?? []).map(({ name, title }) =>
+      link(`pages/${name}`, title, path === `pages/${name}`),
+    ),
+    link('account', 'Account', /^(account|login|confirm)$/.test(path)),
+  ]
+}

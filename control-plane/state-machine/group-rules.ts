@@ -1,11 +1,12 @@
 import { definitionKey } from '../../shared/changes.ts'
-import type { Definition, Kind } from '../../shared/definitions/kinds.ts'
+import { owningApiOf, type Definition, type Kind } from '../../shared/definitions/kinds.ts'
 import { secretUsesOf } from '../../shared/definitions/secrets/secret-uses.ts'
 import { ALL_GROUPS, shareGroup, groupsText } from '../../shared/groups.ts'
 import {
   CONSUMER_SECRETS,
   CONSUMERS,
   keysOfPlugins,
+  kindKey,
   referencedKeys,
   selectorOf,
   selects,
@@ -75,8 +76,10 @@ function issueOf({ kind, name, before, after }: StoredChange, rules: Rules) {
   const othersOf = (groups: readonly string[]) =>
     groups.filter((group) => !rules.allowed.includes(group))
   const isForCallers = kind === 'Consumer' || kind === 'Plan'
+  // What belongs to an API is written by that API's groups, whichever gateways receive it.
+  const isOfApi = before !== null && owningApiOf(before.value) !== null
   const using = othersOf([
-    ...rules.receiving(isForCallers ? CONSUMERS : definitionKey(kind, name)),
+    ...(isOfApi ? [] : rules.receiving(isForCallers ? kindKey(kind) : definitionKey(kind, name))),
     ...(before === null ? [] : groupsAffectedBy(before.value, rules)),
   ])
   if (using.length > 0)
@@ -132,7 +135,8 @@ function secretKeysOf(definition: Definition): readonly string[] {
 
 /** The groups that a definition applies to, regardless of references to it. */
 function groupsAffectedBy(definition: Definition, rules: Rules): readonly string[] {
-  const selector = selectorOf(definition)
+  const owner = owningApiOf(definition)
+  const selector = owner === null ? selectorOf(definition) : { apis: [owner] }
   // Events of the cluster concern everyone.
   if (selector === null)
     return definition.kind === 'Webhook' ? [ALL_GROUPS] : (groupsOf(definition) ?? [])

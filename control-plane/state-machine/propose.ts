@@ -20,6 +20,7 @@ import { managedByIssues, orphanedNameIssues, refuseOutOfScope } from './scope-r
 import { missingSecretIssues, referredSecretIssues, secretRuleIssues } from './secret-rules.ts'
 import { definitionChange, ROUTES_AT_ONCE, type ReplicatedState } from './state.ts'
 import { runTransaction, type Refusal } from './transaction.ts'
+import { ownerIssues } from './owner-rules.ts'
 import { groupRuleIssues } from './group-rules.ts'
 import {
   assertNotStaged,
@@ -260,7 +261,7 @@ export class WritePlanner {
       const orphaned = orphanedNameIssues(changes, scope, listOf)
       if (orphaned.length > 0) throw forbiddenError(orphaned, expanded)
     }
-    const missing = missingSecretIssues(changes, find)
+    const missing = [...missingSecretIssues(changes, find), ...ownerIssues(changes, this.#overlay)]
     if (missing.length > 0) throw compileError(missing, expanded)
     yield
     const clashes = yield* clashesOf(changes, (digest) => this.#reservations.ownerOf(digest))

@@ -1,7 +1,12 @@
 import { unreachable } from '../../shared/assert.ts'
 import { definitionKey } from '../../shared/changes.ts'
 import type { ApiSpec } from '../../shared/definitions/api.ts'
-import type { Definition, DefinitionInput, Kind } from '../../shared/definitions/kinds.ts'
+import {
+  owningApiOf,
+  type Definition,
+  type DefinitionInput,
+  type Kind,
+} from '../../shared/definitions/kinds.ts'
 import { isInScope, labelsText, type TokenScope } from '../../shared/definitions/token-scope.ts'
 import type { SinkSpec } from '../../shared/definitions/sinks/sink.ts'
 import type { WebhookSpec } from '../../shared/definitions/webhook.ts'
@@ -150,11 +155,13 @@ function scopeChecker(
     if (kind === 'Defaults') return [{ path: '', message: FOR_ALL }]
     if (isOfOthers(find(kind, name), scope)) return [issueOfOthers(scope)]
     if (wanted === null) return []
+    const owner = owningApiOf(wanted)
     return [
       ...(isInScope(scope, wanted) ? [] : [issueOfLabels(scope)]),
       ...(wanted.kind === 'Api' ? issuesOfCalls(wanted.spec, find(kind, name), isOwnApi) : []),
       ...(wanted.kind === 'Webhook' ? issuesOfWebhook(wanted.spec, isOwnApi) : []),
       ...(wanted.kind === 'Sink' ? issuesOfSink(wanted.spec, scope, isOwnApi) : []),
+      ...(owner === null || isOwnApi(owner) ? [] : [issueOfApi(owner, 'spec.api')]),
       ...(places === null ? [] : outsideOf(wanted, places)),
     ]
   }
@@ -235,9 +242,10 @@ function issuesOfApis(
   path: string,
   isOwnApi: (name: string) => boolean,
 ): readonly Issue[] {
-  return apis.flatMap((name, at) => {
-    if (isOwnApi(name)) return []
-    const message = `references the API "${name}", which this token may not see, or which does not exist`
-    return [{ path: `${path}.${at}`, message }]
-  })
+  return apis.flatMap((name, at) => (isOwnApi(name) ? [] : issueOfApi(name, `${path}.${at}`)))
+}
+
+function issueOfApi(name: string, path: string): Issue {
+  const message = `references the API "${name}", which this token may not see, or which does not exist`
+  return { path, message }
 }

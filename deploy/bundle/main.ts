@@ -5,6 +5,7 @@ import { cp, mkdir, rm, writeFile } from 'node:fs/promises'
 import { join, resolve } from 'node:path'
 import { rolldown, type OutputChunk } from 'rolldown'
 import { rollup } from 'rollup'
+import * as extensions from '../../extensions/list.ts'
 import { licenceOf } from '../packages/licences.ts'
 import { INSTALLED, ROOT } from '../packages/program.ts'
 import { writeCodeCache } from './code-cache.ts'
@@ -17,6 +18,10 @@ const MAINS = [
 ]
 /** `raftway/plugin`, which operators' plugins import as an ES module. */
 const PLUGIN_API = 'plugin-package'
+/** Files of libraries that extensions read, such as scripts for browsers. */
+const LIBRARY_FILES = Object.values<{ name: string; libraryFiles?: readonly string[] }>(
+  extensions,
+).flatMap(({ libraryFiles = [] }) => libraryFiles)
 
 const out = resolve(process.argv[2] ?? join(ROOT, 'dist/raftway'))
 const chunks = await bundle()
@@ -26,6 +31,8 @@ for (const folder of ['bin', 'chunks']) await mkdir(join(out, folder), { recursi
 for (const chunk of chunks) await write(`chunks/${chunk.fileName}`, await asScript(chunk))
 for (const chunk of chunks) if (chunk.isEntry) await writeEntry(chunk)
 await cp(join(import.meta.dirname, 'loader.cjs'), join(out, 'loader.cjs'))
+for (const file of LIBRARY_FILES)
+  await cp(join(ROOT, 'node_modules', file), join(out, 'files', file))
 await write('package.json', '{ "type": "commonjs" }\n')
 await write('LICENSES', await licences(chunks))
 // The code cache belongs to this Node. The first line of a script cannot quote a path.
@@ -97,6 +104,7 @@ function writeEntry({ name, fileName, exports }: OutputChunk): Promise<void> {
 /** Returns the licences of the libraries in the chunks. */
 async function licences(all: readonly OutputChunk[]): Promise<string> {
   const ids = all.flatMap(({ moduleIds }) => moduleIds)
+  ids.push(...LIBRARY_FILES.map((file) => join(ROOT, 'node_modules', file)))
   const folders = new Set(ids.flatMap((id) => /^.*node_modules\/(?:@[^/]+\/)?[^/]+/.exec(id) ?? []))
   return (await Promise.all([...folders].toSorted().map(licenceOf))).join('\n')
 }

@@ -1,7 +1,24 @@
+/** Size of a Publication as JSON, with its OpenAPI document. @limit Developer portal */
+const PUBLICATION_BYTES_MAX = 8 * 1024 * 1024
+
 /** The developer portal. Gateways serve its pages, and the leader keeps its accounts and sends its mail. */
 export const portal = {
   name: 'portal',
   node: async () => (await import('./node/node.ts')).NODE,
+  kinds: {
+    Publication: {
+      plural: 'publications',
+      summary: 'An entry in the catalog of developer portals: an API and its OpenAPI document.',
+      bytesMax: PUBLICATION_BYTES_MAX,
+      belongsToApi: true,
+      schema: async () => (await import('./publication.ts')).publicationSchema,
+    },
+  },
+  libraryFiles: [
+    'swagger-ui-dist/swagger-ui-bundle.js',
+    'swagger-ui-dist/swagger-ui.css',
+    'swagger-ui-dist/swagger-ui-bundle.js.LICENSE.txt',
+  ],
   plugins: {
     portal: {
       declared: () => import('./options.ts'),
@@ -11,6 +28,7 @@ export const portal = {
           needsUpstream: () => false,
           notInDefaults: 'a portal belongs to one API: set it there',
           createsConsumers: true,
+          kinds: ['Plan', 'Publication'],
           secrets: ({ mail }: { mail?: { url: string; password?: { secret: string } } }) => [
             {
               path: 'mail.password',

@@ -1,5 +1,10 @@
 import { z } from 'zod'
-import { nameSchema, remoteUrlSchema, secretNameSchema } from '../../shared/definitions/common.ts'
+import {
+  labelsSchema,
+  nameSchema,
+  remoteUrlSchema,
+  secretNameSchema,
+} from '../../shared/definitions/common.ts'
 import { URL_CHARS_MAX } from '../../shared/limits.ts'
 import { declarePlugin } from '../../shared/plugins/declare.ts'
 import { clientTlsSchema } from '../../shared/definitions/upstreams/upstream-tls.ts'
@@ -168,6 +173,12 @@ const portalSchema = z
         'lists a Plan twice',
       )
       .describe('The Plans of the portal. A name alone is an open Plan.'),
+    catalog: z
+      .strictObject({
+        labels: labelsSchema.describe('Only Publications with all of these labels.'),
+      })
+      .optional()
+      .describe('Selects the Publications that the portal shows. Default: all.'),
     mail: mailSchema.describe('How the leader sends mail.'),
     openid: z
       .strictObject({

@@ -301,7 +301,7 @@ function change(parts: Parts, message: Change, puts: readonly string[]): void {
   const { adopter, consumers, current, routeDrain, metrics, secrets, services, ports, tls } = parts
   if (message.consumers !== null) consumers.adopt(message.to.step, message.consumers)
   const closed = secrets.adopt(puts, message.deletes)
-  services.onConfig(puts)
+  services.onConfig(puts, message.deletes)
   parts.challenges.adopt(puts, message.deletes)
   const unusable = tls?.certificates.adopt(puts, message.deletes) ?? []
   const quarantined = [...adopter.adopt(puts, message.deletes), ...unusable, ...closed]

@@ -1,4 +1,5 @@
 import type { Issue } from '../errors.ts'
+import { syntaxIssues } from '../openapi/document.ts'
 import { documentsIn } from '../openapi/documents.ts'
 import type { DocumentCheck } from '../plugins/declare.ts'
 import { declarationOf } from '../plugins/declared.ts'
@@ -13,7 +14,7 @@ export function* documentIssues(
   notes: Issue[] = [],
 ): Generator<undefined, readonly Issue[]> {
   const issues: Issue[] = []
-  const checks = new Map<string, DocumentCheck | undefined>()
+  const checks = new Map<string, DocumentCheck | undefined>([['', syntaxIssues]])
   for (const document of documentsIn(spec, [at])) {
     const { path, plugin } = document
     const check = checks.get(plugin) ?? declarationOf(plugin)?.createDocumentCheck?.()

@@ -48,6 +48,10 @@ export type KindSpec = {
   readonly reservedNames?: readonly string[]
   /** The only name that a definition of the kind may have. */
   readonly onlyName?: string
+  /** Size of one definition as JSON. Default DEFINITION_BYTES_MAX. It must fit into a transaction. */
+  readonly bytesMax?: number
+  /** Each definition belongs to the API in `spec.api`. That API must exist, and only a caller who may write it may write them. */
+  readonly belongsToApi?: true
 }
 
 type KindsOf<Manifest> = Manifest extends { readonly kinds: infer Kinds } ? keyof Kinds : never
@@ -213,6 +217,12 @@ export function writerOf(kind: Kind): string | null {
 /** Whether replacing the whole config, rolling back, exports and pruning leave definitions of the kind alone. */
 export function isLeftAlone(kind: Kind): boolean {
   return isAccessKind(kind) || writerOf(kind) !== null
+}
+
+/** The API that a definition belongs to. Null if its kind has no `belongsToApi`. */
+export function owningApiOf({ kind, spec }: DefinitionInput): string | null {
+  const { belongsToApi }: KindSpec = KINDS[kind]
+  return belongsToApi === true && 'api' in spec ? String(spec.api) : null
 }
 
 /** Paths of the secrets in the `spec` of a kind. */

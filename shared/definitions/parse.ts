@@ -86,9 +86,12 @@ export function* parseDefinitionInSteps(
     spec: canonical(spec),
   } as DefinitionInput
   const text = JSON.stringify(value)
+  const { bytesMax = DEFINITION_BYTES_MAX }: KindSpec = KINDS[value.kind]
   // A StagedChange contains a whole definition.
-  if (text.length > DEFINITION_BYTES_MAX && kind !== 'StagedChange') {
-    const message = `larger than ${DEFINITION_BYTES_MAX} bytes (DEFINITION_BYTES_MAX)`
+  if (text.length > bytesMax && kind !== 'StagedChange') {
+    const bound =
+      bytesMax === DEFINITION_BYTES_MAX ? 'DEFINITION_BYTES_MAX' : `the limit for a ${kind}`
+    const message = `larger than ${bytesMax} bytes (${bound})`
     return { ok: false, issues: [{ path: at, message }] }
   }
   rememberInput(value, text)

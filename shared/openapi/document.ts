@@ -7,6 +7,8 @@ import { compilePath, type PathTemplate } from './path-template.ts'
 
 /** Arrays and objects in an OpenAPI document. @limit Request validation */
 const OPENAPI_LISTS_MAX = 100_000
+/** Arrays and objects in an OpenAPI document that is only shown. @limit Definitions */
+const SHOWN_OPENAPI_LISTS_MAX = 400_000
 /** Servers of an OpenAPI document. @limit Request validation */
 const OPENAPI_SERVERS_MAX = 2_000
 const OPENAPI_BASE_PATHS_MAX = 20
@@ -45,9 +47,8 @@ type ServedPath = {
   readonly operations: Map<string, Operation>
 }
 
-export type OpenApiResult =
-  | { readonly ok: true; readonly openApi: OpenApi }
-  | { readonly ok: false; readonly issues: readonly Issue[] }
+export type OpenApiResult = { readonly ok: true; readonly openApi: OpenApi } | Refused
+type Refused = { readonly ok: false; readonly issues: readonly Issue[] }
 
 const NO_SERVERS: readonly unknown[] = []
 const NO_BASES: ReadonlySet<string> = new Set()
@@ -63,6 +64,29 @@ export function* readOpenApi(text: string): Generator<undefined, OpenApiResult> 
   const { lists } = sizeOfJson(Buffer.from(text))
   if (lists > OPENAPI_LISTS_MAX)
     return refused('', `has more than ${OPENAPI_LISTS_MAX} lists and objects (OPENAPI_LISTS_MAX)`)
+  const read = yield* readRoot(text)
+  if (!read.ok) return read
+  const hasAnchors = /"\$(id|anchor|dynamicAnchor)"/.test(text)
+  return yield* new DocumentReader({ root: read.root, version: read.version, hasAnchors }).read()
+}
+
+/** Checks only the syntax and the version of a document. That is enough for one that is shown to people, and routes no requests. */
+export function* syntaxIssues({
+  value,
+}: {
+  readonly value: unknown
+}): Generator<undefined, readonly Issue[]> {
+  if (typeof value !== 'string') return []
+  const bound = `${SHOWN_OPENAPI_LISTS_MAX} lists and objects (SHOWN_OPENAPI_LISTS_MAX)`
+  if (sizeOfJson(Buffer.from(value)).lists > SHOWN_OPENAPI_LISTS_MAX)
+    return [{ path: '', message: `has more than ${bound}` }]
+  const read = yield* readRoot(value)
+  return read.ok ? [] : read.issues
+}
+
+function* readRoot(
+  text: string,
+): Generator<undefined, Refused | ({ readonly ok: true } & Pick<OpenApi, 'root' | 'version'>)> {
   yield
   let root: unknown
   try {
@@ -75,15 +99,10 @@ export function* readOpenApi(text: string): Generator<undefined, OpenApiResult> 
   if (!isObject(root)) return refused('', strangerWords(root))
   const version = /^3\.([012])(\.|$)/.exec(String(root['openapi']))?.[1]
   if (version === undefined) return refused('openapi', versionWords(root))
-  const hasAnchors = /"\$(id|anchor|dynamicAnchor)"/.test(text)
-  return yield* new DocumentReader({
-    root,
-    version: `3.${version}` as OpenApi['version'],
-    hasAnchors,
-  }).read()
+  return { ok: true, root, version: `3.${version}` as OpenApi['version'] }
 }
 
-function refused(path: string, message: string): OpenApiResult {
+function refused(path: string, message: string): Refused {
   return { ok: false, issues: [{ path, message }] }
 }
 
@@ -245,8 +264,8 @@ function basePaths(servers: readonly unknown[]): ReadonlySet<string> {
   return paths.add('')
 }
 
-/** A variable stands for one segment or a part of it. It may also stand for a whole URL. */
-function basePath(url: string, variables: unknown): string {
+/** The path of a server, without a trailing slash. A variable stands for one segment or a part of it. It may also stand for a whole URL. */
+export function basePath(url: string, variables: unknown): string {
   const filled = url.replaceAll(/\{([^{}]*)\}/g, (variable, name: string) => {
     const given = memberOf(memberOf(variables, name), 'default')
     return typeof given === 'string' && given.includes('/') ? given : variable

@@ -1,23 +1,27 @@
 import { RULES } from '../plugins/manifests.ts'
 import { memberOf } from '../text/json.ts'
 
-/** An OpenAPI document or a JSON Schema in the options of a plugin. */
+/** An OpenAPI document or a JSON Schema in a definition. */
 type GivenDocument = {
   readonly path: readonly string[]
+  /** Empty: the document is a member of `spec` itself. */
   readonly plugin: string
   readonly value: unknown
   /** It is a JSON Schema, and the definition needs its value. Otherwise the definition needs the text, as JSON. */
   readonly isSchema: boolean
 }
 
-/** Finds the OpenAPI documents (the option `openapi` of any plugin) and JSON Schemas in the `spec` of a definition. */
+/** Finds the OpenAPI documents (the member `openapi` of any kind or plugin) and JSON Schemas in the `spec` of a definition. */
 export function documentsIn(
   spec: unknown,
   path: readonly string[] = ['spec'],
 ): readonly GivenDocument[] {
-  return [{ value: spec, path }, ...partsOf(spec, 'routes', path)].flatMap((holder) =>
+  const ofPlugins = [{ value: spec, path }, ...partsOf(spec, 'routes', path)].flatMap((holder) =>
     partsOf(holder.value, 'plugins', holder.path).flatMap(documentsOf),
   )
+  const value = memberOf(spec, 'openapi')
+  if (value === undefined) return ofPlugins
+  return [{ path: [...path, 'openapi'], plugin: '', value, isSchema: false }, ...ofPlugins]
 }
 
 type Part = { readonly value: unknown; readonly path: readonly string[] }

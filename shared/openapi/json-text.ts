@@ -38,7 +38,7 @@ function withSmallerDocuments(definition: unknown): {
 } {
   const documents = documentsIn(memberOf(definition, 'spec')).flatMap(
     ({ plugin, path, value: text, isSchema }) => {
-      const shrink = declarationOf(plugin)?.shrinkDocument
+      const shrink = plugin === '' ? withoutIndentation : declarationOf(plugin)?.shrinkDocument
       return shrink && !isSchema && typeof text === 'string' ? [{ path, text, shrink }] : []
     },
   )
@@ -50,6 +50,7 @@ function withSmallerDocuments(definition: unknown): {
     try {
       const smaller = shrink(text)
       value = withPart(value, path, smaller)
+      if (shrink === withoutIndentation) continue
       const [from, to] = [text, smaller].map(({ length }) => Math.ceil(length / 1_024))
       const message = `reduced from ${from} KiB to ${to} KiB by removing what validation does not need: descriptions, examples, responses, x- fields and unused components`
       notes.push({ path: path.join('.'), message })
@@ -58,6 +59,11 @@ function withSmallerDocuments(definition: unknown): {
     }
   }
   return { value, notes }
+}
+
+/** Indentation can be half of a document. Lines stay, so that diffs are readable. A JSON string contains no line break. */
+function withoutIndentation(json: string): string {
+  return json.replaceAll(/\n[ \t]+/g, '\n')
 }
 
 /** Turns a YAML text into JSON. Slow: a megabyte takes more than a second. Nodes use a thread for it. */

@@ -31,6 +31,8 @@ export type DefinitionRules = {
    * secrets. Plugins that authenticate clients get the Consumers anyway.
    */
   readonly consumers?: 'without-secrets' | 'with-secrets'
+  /** The gateways of its APIs receive all definitions of these kinds: `Plan`, or kinds of extensions. */
+  readonly kinds?: readonly string[]
   /** It sets `context.metering`, so limits and quotas on its routes may count tokens. */
   readonly countsTokens?: true
   /** It makes the leader write Consumers, so only a caller who may write all Consumers may use it. */

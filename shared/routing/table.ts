@@ -72,7 +72,7 @@ export function hasUpstream(table: RoutingTable, key: string): boolean {
   return upstreamAt(table, key) !== undefined
 }
 
-export { allUpstreams as upstreams }
+export { allUpstreams as upstreams, apiOf }
 export { adoptChanges, adoptInSteps, type Adopted } from './compile/adopt.ts'
 export { applyChanges, applyInSteps } from './compile/apply.ts'
 export { pluginsOf, type CompiledDefaults } from './compile/compile-defaults.ts'

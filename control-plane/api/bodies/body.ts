@@ -1,5 +1,6 @@
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import type { Request } from 'express'
+import { KINDS, type KindSpec } from '../../../shared/definitions/kinds.ts'
 import { otherWork } from '../../../shared/process/turns.ts'
 import { RaftwayError } from '../../../shared/errors.ts'
 import { API_CALL_BODY_BYTES_MAX, API_LINGER_MS_MAX } from '../../limits.ts'
@@ -13,6 +14,10 @@ import { FastRequest } from '../fast-path/request.ts'
 const NOTHING: RawBody = { bytes: Buffer.alloc(0), syntax: 'json', [Symbol.dispose]() {} }
 /** Calls that write many definitions at once. */
 const CALLS_WITH_LONG_BODIES = new Set(['/v1/config', '/v1/transactions'])
+/** The collections of kinds with their own size limit. */
+const LARGE_KINDS = Object.values<KindSpec>(KINDS).flatMap(({ plural, bytesMax }) =>
+  bytesMax === undefined ? [] : `/v1/${plural}/`,
+)
 
 /** Callers that are not authenticated may send this much, and only JSON. */
 const ANONYMOUS_BODY_BYTES_MAX = 1024
@@ -68,6 +73,7 @@ export async function readBytes(
 
 function bodyBytesMax({ bounds }: ApiContext, path: string): number {
   if (CALLS_WITH_LONG_BODIES.has(path)) return bounds.bodyBytesMax
+  if (LARGE_KINDS.some((collection) => path.startsWith(collection))) return bounds.bodyBytesMax
   return Math.min(bounds.bodyBytesMax, API_CALL_BODY_BYTES_MAX)
 }
 

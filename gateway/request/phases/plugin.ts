@@ -19,7 +19,7 @@ import type { AffinityMemory } from '../../base/affinity-key.ts'
 import type { Calls, ServiceLink, SupervisorHost, SupervisorPart, WorkerEvents } from './service.ts'
 import type { ClientCertificateFacts, Exchange } from '../../http/exchange.ts'
 import type { Subrequest, Subresponse } from '../forward/subrequest.ts'
-import type { CompiledRoute, CompiledUpstream } from '../../../shared/routing/types.ts'
+import type { CompiledRoute, CompiledUpstream, Definition } from '../../../shared/routing/types.ts'
 import { definitionKey } from '../../../shared/changes.ts'
 import { upstreamOf } from '../../../shared/routing/table.ts'
 
@@ -57,6 +57,8 @@ type TlsServices = {
 export type PluginServices = SharedServices & {
   /** Returns this worker's part of the plugin's service. */
   readonly service: <Part>(definition: { readonly inWorker: (...args: never[]) => Part }) => Part
+  /** Returns the current definitions of a kind in `kinds` of the plugin's manifest, by name. */
+  readonly definitionsOf: (kind: string) => ReadonlyMap<string, Definition>
   readonly consumers: Consumers
   readonly secrets: Secrets
   /** Decrypt the secrets of Consumers. */

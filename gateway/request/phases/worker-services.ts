@@ -1,3 +1,6 @@
+import { RULES } from '../../../shared/plugins/manifests.ts'
+import type { Definition } from '../../../shared/routing/types.ts'
+import { nameOfText, type DefinitionName } from '../../base/definition-text.ts'
 import { sharedScope } from './plugin-scope.ts'
 import type { PluginService, PluginServices } from './plugin.ts'
 import { type WorkerEvents, closed, serviceFailure } from './service.ts'
@@ -22,15 +25,21 @@ export class WorkerServices {
   /** The services that plugins are compiled with. */
   readonly services: PluginServices
   readonly #byPlugin = new Map<string, Running>()
+  readonly #byKind = new Map(
+    RULES.values().flatMap(({ kinds = [] }) =>
+      kinds.map((kind) => [kind, new Map<string, Definition>()] as const),
+    ),
+  )
 
   constructor(
     definitions: ReadonlyMap<string, PluginService>,
-    common: Omit<PluginServices, 'service'>,
+    common: Omit<PluginServices, 'service' | 'definitionsOf'>,
     { worker, shared, call }: Supervised,
   ) {
     const parts = new Map<unknown, unknown>()
     this.services = {
       ...common,
+      definitionsOf: (kind) => this.#byKind.get(kind) ?? new Map(),
       service: (definition) => {
         if (!parts.has(definition)) throw new Error('the service of this plugin has not started')
         return parts.get(definition) as never // Each definition has the part that it has created.
@@ -57,7 +66,13 @@ export class WorkerServices {
     }
   }
 
-  onConfig(definitions: readonly string[]): void {
+  onConfig(definitions: readonly string[], deletes: readonly DefinitionName[]): void {
+    for (const { kind, name } of deletes) this.#byKind.get(kind)?.delete(name)
+    for (const text of definitions) {
+      const { kind = '', name = '' } = nameOfText(text) ?? {}
+      // The schemas have validated this text, here or in a node with the same schemas.
+      this.#byKind.get(kind)?.set(name, JSON.parse(text) as Definition)
+    }
     for (const { part, run } of this.#byPlugin.values()) run(() => part?.onConfig?.(definitions))
   }
 

@@ -4,10 +4,12 @@ import { ConfigHash } from '../../config-hash.ts'
 import type { Definition, Kind } from '../../definitions/kinds.ts'
 import type { PurgeSpec } from '../../definitions/purge.ts'
 import { ALL_GROUPS } from '../../groups.ts'
+import { RULES } from '../../plugins/manifests.ts'
 import {
   bucketKey,
   CONSUMERS,
   keysOfPlugins,
+  kindKey,
   referencedKeys,
   selectorOf,
   selects,
@@ -49,6 +51,7 @@ type Entry = {
 /** The definitions that are placed in one group, or in `*`. */
 type Members = { readonly all: Set<HashedDefinition>; readonly sum: ConfigHash }
 
+const WHOLE_KINDS = ['Plan', ...RULES.values().flatMap(({ kinds = [] }) => kinds)]
 const NONE: readonly string[] = []
 const EVERY_GROUP: readonly string[] = [ALL_GROUPS]
 const NOWHERE: Placement = { definition: null, groups: NONE }
@@ -67,10 +70,15 @@ export class GroupIndex {
   readonly #members = new Map<string, Members>()
   readonly #selectors = new Map<string, ApiSelector>()
   readonly #apis = new Set<Entry>()
-  readonly #plans = new Set<string>()
+  /** The keys of the kinds that a group may need as a whole. */
+  readonly #keysByKind = new Map(WHOLE_KINDS.map((kind) => [kind, new Set<string>()]))
   readonly #dirty = new Set<Entry>()
   /** The keys of the parts of the Purge. */
   #purges: readonly string[] = NONE
+
+  constructor() {
+    this.#setNeeds(this.#entry(CONSUMERS), [kindKey('Plan')])
+  }
 
   /** The groups that receive a key. */
   groupsOf(key: string): readonly string[] {
@@ -111,8 +119,9 @@ export class GroupIndex {
       if (definition !== null) this.total.addDigest(definition.digest)
       yield* this.#put(entry, definition, definition && selectorOf(definition.value))
       if (kind === 'Purge') yield* this.#putPurges(definition?.value)
-      if (kind === 'Plan') this.#plans[definition === null ? 'delete' : 'add'](entry.key)
-      if (kind === 'Plan') this.#setNeeds(this.#entry(CONSUMERS), [...this.#plans])
+      const keys = this.#keysByKind.get(kind)
+      keys?.[definition === null ? 'delete' : 'add'](entry.key)
+      if (keys !== undefined) this.#setNeeds(this.#entry(kindKey(kind)), [...keys])
       yield
     }
     return this.#publish()

@@ -17,6 +17,11 @@ export const CONSUMERS = 'Consumer/*'
 /** The key that stands for the secrets of all Consumers, which only some plugins need. */
 export const CONSUMER_SECRETS = 'Consumer/*/secrets'
 
+/** The key that stands for all definitions of a kind. */
+export function kindKey(kind: string): string {
+  return definitionKey(kind, '*')
+}
+
 /** Selects the APIs that have one of the names and all of the labels. An omitted field selects all. */
 export type ApiSelector = {
   readonly apis?: readonly string[] | undefined
@@ -71,7 +76,7 @@ function optionalUpstreamsOf({ plugins }: Pick<ApiSpec, 'plugins'>) {
     .map((upstream) => ({ upstream }))
 }
 
-/** Returns the keys of what the plugins of an API use, including inherited plugins: Consumers, and named buckets of limits. */
+/** Returns the keys of what the plugins of an API use, including inherited plugins: Consumers, whole kinds, and named buckets of limits. */
 export function keysOfPlugins(spec: ApiSpec, defaults: ApiSpec['plugins']): string[] {
   const inherited = { ...(spec.internal === true ? {} : defaults), ...spec.plugins }
   const keys: string[] = []
@@ -79,7 +84,8 @@ export function keysOfPlugins(spec: ApiSpec, defaults: ApiSpec['plugins']): stri
     const plugins = { ...inherited, ...own }
     for (const [name, options] of Object.entries(plugins)) {
       if (!options) continue
-      const consumers = RULES.get(name)?.consumers
+      const { consumers, kinds = [] } = RULES.get(name) ?? {}
+      keys.push(...kinds.map(kindKey))
       if (consumers !== undefined || AUTHENTICATORS.some((each) => each === name))
         keys.push(CONSUMERS)
       if (consumers === 'with-secrets') keys.push(CONSUMER_SECRETS)

@@ -318,7 +318,7 @@ export async function startImpatientWorker(
     const unusable = tls?.certificates.adopt(texts, []) ?? []
     const closed = secrets.adopt(texts, [])
     const quarantined = [...adopter.adopt(texts, []), ...unusable, ...closed]
-    services.onConfig(texts)
+    services.onConfig(texts, [])
     routeDrain.look()
     if (quarantined.length > 0) throw new Error(JSON.stringify(quarantined))
   }

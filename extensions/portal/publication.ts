@@ -1,0 +1,40 @@
+import { z } from 'zod'
+import { nameSchema, remoteUrlSchema } from '../../shared/definitions/common.ts'
+import { headerNameSchema } from '../../shared/definitions/key-source.ts'
+
+/** The spec of a Publication. Everything in it is public, except the `servers` of the document. */
+export const publicationSchema = z.strictObject({
+  api: nameSchema.describe('The API. Only a token that may write it may publish it.'),
+  title: z
+    .string()
+    .regex(/^\P{Cc}{1,200}$/u, 'must be one line of at most 200 characters')
+    .describe('The name of the API in the catalog.'),
+  summary: z.string().max(1_000).optional().describe('One or two sentences, as plain text.'),
+  url: remoteUrlSchema
+    // The origin becomes part of a content security policy.
+    .regex(
+      /^https?:\/\/[\w.-]+(:\d+)?(\/[^?\s]*)?$/,
+      'must be a URL such as https://api.example.com/v1, with a host name and without a query',
+    )
+    .optional()
+    .describe(
+      'The public base URL, to which the paths of the document are appended. Default: derived from the hosts and routes of the ' +
+        'API. Set it if the gateways of the portal do not serve the API.',
+    ),
+  keyHeader: z
+    .union([headerNameSchema, z.literal(false)])
+    .optional()
+    .describe(
+      'The header in which "Try it out" sends the key. false: the security schemes of the document apply. Default: as in ' +
+        '`key-auth` of the API, or X-Api-Key if the gateways of the portal do not serve the API.',
+    ),
+  openapi: z
+    .string()
+    .optional()
+    .describe(
+      'An OpenAPI 3 document for the reference page, as JSON or YAML. In a file, write `{file: PATH}`. It keeps its descriptions. ' +
+        'The public address replaces its `servers`.',
+    ),
+})
+
+export type PublicationSpec = z.infer<typeof publicationSchema>

@@ -78,6 +78,7 @@ export {
   fieldLine,
   fieldText,
 } from './request/phases/header-edits.ts'
+export { privateCookie } from './request/private-cookies.ts'
 export { isLoop } from './request/forward/rewrite-request.ts'
 export { VIA, without } from './http/hop-by-hop.ts'
 export { httpDate } from './http/http-date.ts'

@@ -1,3 +1,5 @@
+import { checkApi, SESSION_COOKIE } from './routes.ts'
+
 /** The developer portal. Gateways serve its pages, and the leader keeps its accounts and sends its mail. */
 export const portal = {
   name: 'portal',
@@ -6,8 +8,11 @@ export const portal = {
     portal: {
       declared: () => import('./options.ts'),
       code: () => import('./gateway/plugin.ts'),
+      service: () => import('./gateway/service.ts'),
       manifest: {
+        cookies: { [SESSION_COOKIE]: { description: 'The session of a developer.' } },
         definition: {
+          checkApi,
           needsUpstream: () => false,
           notInDefaults: 'a portal belongs to one API: set it there',
           createsConsumers: true,

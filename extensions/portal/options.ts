@@ -70,6 +70,7 @@ const look = {
 const planSchema = z.strictObject({
   name: nameSchema.describe('Name of a Plan.'),
   title: lineSchema.optional().describe('Shown to developers. Default: the name.'),
+  description: textSchema.optional().describe('Markdown that tells developers what the Plan includes.'),
   access: z
     .enum(['open', 'approval', 'hidden'])
     .optional()

@@ -88,6 +88,7 @@ export class RequestContext {
     trace: null,
     fetch: null,
     copyOf: null,
+    cookies: undefined,
   }
 
   constructor(exchange: Exchange, startedAtMs: number) {
@@ -267,6 +268,8 @@ type Internal = {
   } | null
   /** The client's request that `fetch` is a copy of. Internal APIs see its caller. */
   copyOf: RequestContext | null
+  /** The Cookie header as received, if private cookies were removed from it. */
+  cookies: string | undefined
 }
 
 /** Private data of a plugin for each request. Create it once, in the plugin's module or in `compile`. */

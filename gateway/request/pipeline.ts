@@ -7,8 +7,7 @@ import { forwarderOf } from './forward/forwarder.ts'
 import { gatherStage } from './phases/gather.ts'
 import { replyFor } from './forward/upstream-replies.ts'
 import type { Fields } from '../../shared/http1/fields.ts'
-import { CONSOLE_COOKIE_PREFIX } from '../../shared/protocols/console-session.ts'
-import { withoutCookies } from '../../shared/text/cookies.ts'
+import { removePrivateCookies } from './private-cookies.ts'
 import { RequestContext, type Forwarder } from './context.ts'
 import type { RequestServices } from './services.ts'
 import { requestIdOf } from './request-id.ts'
@@ -47,8 +46,9 @@ export class Pipeline {
   readonly serve = (exchange: Exchange): void => {
     const { metrics, now, hold } = this.#services
     metrics.requestBegan()
-    removeConsoleCookies(exchange.fields)
+    const cookies = removePrivateCookies(exchange.fields)
     const context = new RequestContext(exchange, now())
+    context.internal.cookies = cookies
     const held = hold.ended
     if (held === null) this.#run(context, 0)
     else this.#wait(context, held, 0)
@@ -142,18 +142,6 @@ export class Pipeline {
     if (context.requestId !== null) return context.requestId
     return requestIdOf(context.exchange, this.#services.requestIds)
   }
-}
-
-/**
- * Removes the cookies of the console from a request, before any route, plugin or target sees it. Browsers send cookies
- * to every port of a host, so a gateway gets them if it shares a host name with a node.
- */
-function removeConsoleCookies(fields: Fields): void {
-  if (fields.get('cookie')?.includes(CONSOLE_COOKIE_PREFIX) !== true) return
-  fields.rewrite((value, i) => {
-    if (fields.nameAt(i).toLowerCase() !== 'cookie') return value
-    return withoutCookies(value, (cookie) => cookie.startsWith(CONSOLE_COOKIE_PREFIX)) || null
-  })
 }
 
 /**

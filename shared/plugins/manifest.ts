@@ -11,6 +11,11 @@ export type PluginManifest = {
   readonly metrics?: Readonly<Record<string, PluginMetric>>
   /** Options of `raftway gateway start`, by flag: `cache-disk-mib`. */
   readonly options?: Readonly<Record<string, PluginOption>>
+  /**
+   * Private cookies, by a name that starts with `raftway-`. Gateways remove them from the requests of all routes, so that no target,
+   * template or script sees them. `privateCookie(context, NAME)` returns the value.
+   */
+  readonly cookies?: Readonly<Record<string, { readonly description: string }>>
   readonly definition?: DefinitionRules
 }
 
@@ -37,6 +42,8 @@ export type DefinitionRules = {
   readonly createsConsumers?: true
   /** The error message if Defaults must not contain the plugin. */
   readonly notInDefaults?: string
+  /** Checks an API that has the plugin, or whose routes have it. Paths are relative to its spec. */
+  readonly checkApi?: (api: ApiToCheck, report: (path: string, message: string) => void) => void
   /** The regular expressions in the options. RE2 must accept them. */
   readonly regexes?: (
     options: never,
@@ -56,6 +63,16 @@ export type DefinitionRules = {
   readonly fixedResponse?: (options: never, atMs?: number) => { readonly status?: number } | null
   /** Fields to add to the output of `raftway explain`. Also called for routes without the plugin, with undefined options. */
   readonly explain?: (options: never, request: RequestToExplain) => object | null
+}
+
+/** The part of an API's spec that `checkApi` can read. `plugins` contains options by name, or false for a disabled plugin. */
+export type ApiToCheck = {
+  readonly plugins?: Readonly<Record<string, unknown>> | undefined
+  readonly routes: readonly {
+    readonly path: string
+    readonly match?: string | undefined
+    readonly plugins?: Readonly<Record<string, unknown>> | undefined
+  }[]
 }
 
 /** A request that matched a route in `raftway explain`. */

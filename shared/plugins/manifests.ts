@@ -104,7 +104,7 @@ async function loadOwn(name: string): Promise<PluginManifest> {
   try {
     const { manifest }: { manifest?: PluginManifest } = await import(url)
     if (!(manifest instanceof Object)) throw new Error('it must export the object `manifest`')
-    const sections = ['errors', 'fields', 'metrics', 'options', 'definition']
+    const sections = ['errors', 'fields', 'metrics', 'options', 'cookies', 'definition']
     const unknown = Object.keys(manifest).find((key) => !sections.includes(key))
     if (unknown !== undefined) throw new Error(`"${unknown}" is not one of ${sections.join(', ')}`)
     return manifest

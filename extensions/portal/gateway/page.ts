@@ -1,5 +1,5 @@
 import { hash } from 'node:crypto'
-import type { PluginServices, Reply, RequestContext } from '../../../gateway/plugin.ts'
+import type { PluginServices, PluginSite, Reply, RequestContext } from '../../../gateway/plugin.ts'
 import type { PortalOptions } from '../options.ts'
 import { html, type Content } from './html.ts'
 
@@ -10,6 +10,8 @@ export type Site = {
   readonly options: PortalOptions
   readonly services: PluginServices
   readonly style: Asset
+  /** The options of all plugins of the route. */
+  readonly plugins: PluginSite['plugins']
 }
 
 /** A request to a portal. */

@@ -1,28 +1,68 @@
-import type { CompilePlugin } from '../../../gateway/plugin.ts'
+import type { CompilePlugin, Reply, WholeBody } from '../../../gateway/plugin.ts'
 import type { declaration } from '../options.ts'
+import { baseOf } from '../routes.ts'
+import { changeAccount, showAccount } from './account.ts'
+import { allowSignUp, signUp } from './api-umbrella.ts'
 import { showApi, showCatalog, showViewerFile } from './catalog.ts'
-import { assetOf, notFound, type Handler, type Site } from './page.ts'
+import { html } from './html.ts'
+import { confirmCode, loginPage, logInWithOpenId, sendCode, showConfirmation } from './login.ts'
+import { markdown } from './markdown.ts'
+import { assetOf, messagePage, notFound, page, type Handler, type Site, type Visit } from './page.ts'
+import { sendChallenge } from './proof.ts'
+import { SCRIPT } from './script.ts'
 import { styleOf } from './style.ts'
 
-/** By the path after the base. `NAME/` stands for everything below it. */
-const PATHS = new Map<string, { readonly GET?: Handler; readonly POST?: Handler }>([
+/** The request body of a form. @limit Developer portal */
+const PORTAL_FORM_BYTES_MAX = 32_768
+const FORM_BODY: WholeBody = { bytesMax: PORTAL_FORM_BYTES_MAX, whole: (body) => body }
+
+/** The handlers by method, for each path after the base. `NAME/` stands for everything below it. */
+const PATHS = new Map<string, Readonly<Record<string, Handler>>>([
   ['', { GET: showCatalog }],
   ['apis/', { GET: showApi }],
   ['viewer/', { GET: showViewerFile }],
-  [
-    'assets/',
-    { GET: (visit) => (visit.path === visit.style.name ? visit.style.reply : notFound(visit)) },
-  ],
+  ['assets/', { GET: showAsset }],
+  ['pages/', { GET: showOwnPage }],
+  ['login', { GET: loginPage, POST: sendCode }],
+  ['challenge', { GET: sendChallenge }],
+  ['confirm', { GET: showConfirmation, POST: confirmCode }],
+  ['openid', { GET: logInWithOpenId }],
+  ['account', { GET: showAccount, POST: changeAccount }],
+  ['api-umbrella/v1/users', { POST: signUp, OPTIONS: allowSignUp }],
+  ['api-umbrella/v1/users.json', { POST: signUp, OPTIONS: allowSignUp }],
 ])
 
-export const compile: CompilePlugin<typeof declaration> = (options, services, { api }) => {
-  const site: Site = { api, options, services, style: assetOf('css', styleOf(options)) }
+/** Serves the pages of a portal. Only logins and accounts need the control plane. */
+export const compile: CompilePlugin<typeof declaration> = (options, services, { api, plugins }) => {
+  const site: Site = { api, options, plugins, services, style: assetOf('css', styleOf(options)) }
   return {
+    requestBody: () => FORM_BODY,
     respond(context) {
-      const base = (context.route?.path ?? '/').replace(/\/?$/, '/')
+      const base = baseOf(context.route?.path ?? '/')
       const path = context.exchange.path.slice(base.length)
-      const handlers = PATHS.get(path) ?? PATHS.get(path.replace(/\/.*/, '/'))
-      return (handlers?.GET ?? notFound)({ ...site, context, base, path })
+      return dispatch({ ...site, context, base, path })
     },
   }
+}
+
+function dispatch(visit: Visit): Reply | Promise<Reply> {
+  const { context, path } = visit
+  const handlers = PATHS.get(path) ?? PATHS.get(path.replace(/\/.*/, '/'))
+  if (handlers === undefined) return notFound(visit)
+  const method = context.exchange.method === 'HEAD' ? 'GET' : context.exchange.method
+  const handle = Object.hasOwn(handlers, method) ? handlers[method] : undefined
+  if (handle !== undefined) return handle(visit)
+  const reply = messagePage(visit, 405, 'Method not allowed', `This page does not accept ${method}.`)
+  const allowed = Object.keys(handlers).join(', ').replace('GET', 'GET, HEAD')
+  return { ...reply, lines: `${reply.lines}Allow: ${allowed}\r\n` }
+}
+
+function showAsset(visit: Visit): Reply {
+  return [visit.style, SCRIPT].find(({ name }) => name === visit.path)?.reply ?? notFound(visit)
+}
+
+function showOwnPage(visit: Visit): Reply {
+  const own = visit.options.pages?.find(({ name }) => visit.path === `pages/${name}`)
+  if (own === undefined) return notFound(visit)
+  return page(visit, { title: own.title, body: html`<h1>${own.title}</h1>${markdown(own.text)}` })
 }

@@ -48,5 +48,25 @@ main.wide { max-width: none; padding: 0; }
 .button:hover { filter: brightness(.93); }
 .button.plain { border-color: #aab2c0; background: #fff; color: var(--text); }
 .button.danger { border-color: var(--danger); background: var(--danger); }
+.button:disabled { opacity: .7; cursor: progress; }
 .narrow .button { width: 100%; }
+[hidden] { display: none !important; }
+
+.row { display: flex; flex-wrap: wrap; align-items: center; justify-content: space-between; gap: .5rem 1rem; }
+.row > *, .row h1, .row h3, .row p { min-width: 0; margin: 0; }
+.form { display: grid; grid-template-columns: 100%; justify-items: start; gap: .75rem; margin: 1rem 0; }
+.field { display: grid; gap: .25rem; width: 100%; max-width: 30rem; font-weight: 600; }
+.field input, .field textarea { width: 100%; padding: .55rem .75rem; border: 1px solid #7d8797; border-radius: .5rem; font: inherit; font-weight: 400; }
+.check { display: flex; align-items: center; gap: .5rem; }
+.check input { flex: none; width: 1.5rem; height: 1.5rem; margin: 0; accent-color: var(--accent); }
+.form p { margin: 0; }
+.portal-details { margin-top: .75rem; }
+.portal-details summary { padding: .25rem 0; color: var(--accent); font-weight: 600; cursor: pointer; }
+.secret { margin: 1rem 0; font-size: 1rem; user-select: all; }
+.quota { width: 100%; height: .6rem; border: 0; border-radius: .3rem; background: var(--line); appearance: none; overflow: hidden; }
+.quota::-webkit-progress-bar { background: var(--line); }
+.quota::-webkit-progress-value { background: var(--accent); }
+.quota::-moz-progress-bar { background: var(--accent); }
+.days { display: block; width: 100%; height: 7rem; margin: .75rem 0 .25rem; border-bottom: 1px solid var(--line); fill: var(--accent); }
+.scroll { overflow-x: auto; font-size: .9rem; white-space: nowrap; }
 `

@@ -1,0 +1,84 @@
+// `POST api-umbrella/v1/users`, for sign-up pages that were made for API Umbrella. They may be on any site, and send no cookie.
+import { JSON_LINE, type Reply } from '../../../gateway/plugin.ts'
+import { tryParseJson } from '../../../shared/text/json.ts'
+import { formOf, type Form } from './forms.ts'
+import { askLeader, refusalOf } from './leader.ts'
+import { NO_STORE, notFound, SAFETY_LINES, type Handler, type Visit } from './page.ts'
+
+const LINES = `Access-Control-Allow-Origin: *\r\n${NO_STORE}${SAFETY_LINES}`
+/** The script of API Umbrella sends a key, which is not needed here. */
+const PREFLIGHT_LINES = `${LINES}Access-Control-Allow-Methods: POST\r\nAccess-Control-Allow-Headers: Content-Type, X-Api-Key\r\nAccess-Control-Max-Age: 600\r\n`
+
+/** The fields of a user, with their maximum lengths. */
+const FIELDS = {
+  email: 255,
+  first_name: 80,
+  last_name: 80,
+  website: 255,
+  use_description: 2_000,
+  registration_source: 255,
+}
+
+const PAUSED = 'Sign-ups are paused for today. If this address has an account, we have sent it a link to log in.'
+
+/** Responds to the CORS preflight of the form. */
+export const allowSignUp: Handler = (visit) =>
+  visit.options.apiUmbrella === undefined
+    ? notFound(visit)
+    : { status: 204, lines: PREFLIGHT_LINES, body: Buffer.alloc(0), code: null }
+
+/** Sends a link that leads to the key. Responds as API Umbrella does with `verify_email`, so never with the key. */
+export const signUp: Handler = async (visit) => {
+  if (visit.options.apiUmbrella === undefined) return notFound(visit)
+  const form = parametersOf(visit)
+  const field = (name: string): string => form(`user[${name}]`)
+  const faults = Object.entries(FIELDS)
+    .filter(([name, max]) => field(name).length > max)
+    .map(([name, max]) => faultOf(name, `is too long (maximum is ${max} characters)`))
+  if (field('email') === '') faults.push(faultOf('email', 'Provide your email address.'))
+  if (!['true', '1'].includes(field('terms_and_conditions')))
+    faults.push(faultOf('terms_and_conditions', 'Check the box to agree to the terms and conditions.'))
+  if (faults.length > 0) return json(422, { errors: faults })
+
+  const details = {
+    firstName: field('first_name'),
+    lastName: field('last_name'),
+    website: field('website'),
+    note: field('use_description'),
+    source: field('registration_source') || 'api',
+  }
+  const result = await askLeader(visit, { type: 'send-form', email: field('email'), details })
+  if (result.type !== 'sent') return errorOf(refusalOf(result))
+  if (result.isPaused) return errorOf({ status: 429, message: PAUSED })
+  const user = Object.fromEntries(Object.keys(FIELDS).map((name) => [name, field(name) || null]))
+  // The script shows `options.contact_url` as a link.
+  const options = { verify_email: true, contact_url: form('options[contact_url]') || visit.options.url }
+  return json(201, { user: { ...user, registration_source: details.source }, options })
+}
+
+/** Reads `user[email]` from a form, or from the JSON `{user: {email}}`. */
+function parametersOf(visit: Visit): Form {
+  const { exchange, outgoing } = visit.context
+  if (!/^application\/json\b/i.test(exchange.header('content-type') ?? '')) return formOf(visit)
+  const body = tryParseJson(outgoing.body?.toString() ?? '')
+  return (name) => {
+    const [group = '', member = ''] = name.split(/[[\]]/)
+    const value: unknown = Object(Object(body)[group])[member]
+    return ['string', 'number', 'boolean'].includes(typeof value) ? String(value) : ''
+  }
+}
+
+function faultOf(field: string, message: string): object {
+  const label = field.replaceAll('_', ' ').replace(/^./, (first) => first.toUpperCase())
+  return { code: 'INVALID_INPUT', field, message, full_message: `${label}: ${message}` }
+}
+
+function errorOf({ status, message }: { readonly status: number; readonly message: string }): Reply {
+  if (status === 422) return json(status, { errors: [faultOf('email', message)] })
+  const code = status === 429 ? 'OVER_RATE_LIMIT' : 'INTERNAL_SERVER_ERROR'
+  return json(status, { error: { code, message } })
+}
+
+function json(status: number, body: object): Reply {
+  return { status, lines: JSON_LINE + LINES, body: Buffer.from(JSON.stringify(body)), code: null }
+}

@@ -1,0 +1,50 @@
+// The proof of work before a code is sent. Any gateway can verify the challenge of any other.
+import { createChallenge, verifySolution } from 'altcha-lib'
+import { deriveKey } from 'altcha-lib/algorithms/pbkdf2'
+import { createHmac, randomInt } from 'node:crypto'
+import { JSON_LINE } from '../../../gateway/plugin.ts'
+import { PROOF_SECONDS } from '../settings.ts'
+import { admits, TOO_MANY } from './leader.ts'
+import { NO_STORE, SAFETY_LINES, type Handler, type Visit } from './page.ts'
+
+/** Iterations of PBKDF2 for one try. The gateway pays for one try per challenge, and for two HMACs per verification. */
+const COST = 2_000
+/** A client needs half as many tries on average. */
+const TRIES_MAX = 3_000
+
+/** Responds with a new challenge, as JSON. */
+export const sendChallenge: Handler = async (visit) => {
+  const lines = JSON_LINE + NO_STORE + SAFETY_LINES
+  const { status, message } = TOO_MANY
+  if (!admits(visit))
+    return { status, lines, body: Buffer.from(JSON.stringify({ message })), code: null }
+  const challenge = await createChallenge({
+    ...secretsOf(visit),
+    algorithm: 'PBKDF2/SHA-256',
+    cost: COST,
+    counter: randomInt(TRIES_MAX),
+    deriveKey,
+    expiresAt: Math.floor(visit.services.epochMs() / 1_000) + PROOF_SECONDS,
+  })
+  return { status: 200, lines, body: Buffer.from(JSON.stringify(challenge)), code: null }
+}
+
+/** Verifies `{challenge, solution}` as JSON, and returns the nonce that identifies it. Null: it is invalid or has expired. */
+export async function verifyProof(visit: Visit, text: string): Promise<string | null> {
+  try {
+    const { challenge, solution } = JSON.parse(text)
+    const { verified } = await verifySolution({ ...secretsOf(visit), challenge, solution, deriveKey })
+    return verified ? String(challenge.parameters.nonce) : null
+  } catch {
+    return null
+  }
+}
+
+/** Derived for each use, because a gateway learns the key of the cluster after its start. */
+function secretsOf({ api, services }: Visit) {
+  const derive = (use: string): string =>
+    createHmac('sha256', new Uint8Array(services.affinityKey))
+      .update(`portal ${api} ${use}`)
+      .digest('base64url')
+  return { hmacSignatureSecret: derive('challenge'), hmacKeySignatureSecret: derive('solution') }
+}

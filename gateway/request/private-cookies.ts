@@ -1,0 +1,37 @@
+import type { Fields } from '../../shared/http1/fields.ts'
+import { declaredIn } from '../../shared/plugins/manifests.ts'
+import { CONSOLE_COOKIE_PREFIX } from '../../shared/protocols/console-session.ts'
+import { cookieValue, withoutCookies } from '../../shared/text/cookies.ts'
+import type { RequestContext } from './context.ts'
+
+/** All private cookies start with it, so other requests need only one search. */
+const PREFIX = 'raftway-'
+
+const DECLARED = declaredIn('cookies', ({ key }) =>
+  key.startsWith(PREFIX) ? null : `the name must start with ${PREFIX}`,
+).map(({ key }) => key)
+
+/**
+ * Removes the cookies of the console and those that manifests declare, before any route, plugin or target sees the request. Browsers
+ * send cookies to every port of a host, so a gateway gets the console's if it shares a host name with a node. Returns the
+ * Cookie header as received, or undefined if it has no such cookie.
+ */
+export function removePrivateCookies(fields: Fields): string | undefined {
+  const header = fields.get('cookie')
+  if (header?.includes(PREFIX) !== true || withoutCookies(header, isPrivate) === header)
+    return undefined
+  fields.rewrite((value, i) =>
+    fields.nameAt(i).toLowerCase() === 'cookie' ? withoutCookies(value, isPrivate) || null : value,
+  )
+  return header
+}
+
+/** Returns a cookie of the client that is listed under `cookies` in a manifest. */
+export function privateCookie(context: RequestContext, name: string): string | undefined {
+  if (context.calledBy !== null) return privateCookie(context.calledBy, name)
+  return DECLARED.includes(name) ? cookieValue(context.internal.cookies, name) : undefined
+}
+
+function isPrivate(name: string): boolean {
+  return name.startsWith(CONSOLE_COOKIE_PREFIX) || DECLARED.includes(name)
+}

@@ -1,3 +1,5 @@
+import { checkApi, SESSION_COOKIE } from './routes.ts'
+
 /** Size of a Publication as JSON, with its OpenAPI document. @limit Developer portal */
 const PUBLICATION_BYTES_MAX = 8 * 1024 * 1024
 
@@ -23,8 +25,11 @@ export const portal = {
     portal: {
       declared: () => import('./options.ts'),
       code: () => import('./gateway/plugin.ts'),
+      service: () => import('./gateway/service.ts'),
       manifest: {
+        cookies: { [SESSION_COOKIE]: { description: 'The session of a developer.' } },
         definition: {
+          checkApi,
           needsUpstream: () => false,
           notInDefaults: 'a portal belongs to one API: set it there',
           createsConsumers: true,

@@ -395,9 +395,12 @@ export class Authenticator {
     }
   }
 
-  /** A key of 256 bits that all nodes share, and that no gateway or backup has. Throws NOT_FORMED. */
+  /** A key of 256 bits that all nodes share. With TLS, no gateway or backup has it. Throws NOT_FORMED. */
   keyFor(purpose: string): Uint8Array {
-    return createHmac('sha256', this.#sessionSecret()).update(`key for ${purpose}`).digest()
+    const { state, identity } = this.#plane
+    const withoutTls = state.access?.clusterSecret ?? identity?.clusterId
+    const secret = (this.#options.seedOf === undefined && withoutTls) || this.#sessionSecret()
+    return createHmac('sha256', secret).update(`key for ${purpose}`).digest()
   }
 
   #sessionSecret(): string {

@@ -13,7 +13,9 @@ const PORTAL_TEXT_CHARS_MAX = 100_000
 
 const lineSchema = z
   .string()
-  .regex(/^\P{Cc}{1,200}$/u, 'must be one line of at most 200 characters')
+  .min(1)
+  .max(200)
+  .refine((text) => !/\p{Cc}/u.test(text), 'must be one line')
 const textSchema = z.string().min(1).max(PORTAL_TEXT_CHARS_MAX)
 
 const planSchema = z.strictObject({

@@ -143,8 +143,9 @@ export function withKeyChange(
   if (type === 'revoke-key') return { ...developer, spec: withoutKey(spec, name) }
   if (!spec.plans?.length) throw new Refusal(403, 'You need a plan before you can create a key.')
   const others = keysOf(developer).filter((each) => each !== old && isValid(each, nowMs))
-  // Rotated keys need room during their grace period.
-  if (others.length >= (type === 'create-key' ? max : 2 * max - 1))
+  const addsKey = type === 'create-key' || old === undefined || !isValid(old, nowMs)
+  // Rotated keys need room during their grace period. A lost key can always be replaced.
+  if (others.length >= (addsKey ? max : type === 'rotate-key' ? 2 * max - 1 : Infinity))
     throw new Refusal(409, `You can have ${max} ${max === 1 ? 'key' : 'keys'}. Revoke one first.`)
   if (type === 'create-key' || old === undefined) {
     if (old !== undefined) throw new Refusal(409, 'You already have a key with this name.')

@@ -115,7 +115,7 @@ test('only tokens for all Consumers may set up a portal, and only its own gatewa
   const as = (token: string, line: string, json: object) =>
     call(guarded.url(0), line, { json, headers: { authorization: `Bearer ${token}` } })
   const tokenOf = async (name: string, spec: object): Promise<string> =>
-    (await as(guarded.adminToken, `POST /v1/tokens/${name}/issue`, { spec })).body.secret
+    (await as(guarded.adminToken, `POST /v1/tokens/${name}/issue`, { spec })).body.token
   const portal = {
     title: 'APIs',
     plans: ['free'],
@@ -142,7 +142,7 @@ test('only tokens for all Consumers may set up a portal, and only its own gatewa
   expect((await as(guarded.adminToken, 'PUT /v1/apis/portal', api)).status).toBe(201)
 
   const statusFor = async (group: string): Promise<number> => {
-    const authorization = `Bearer ${await tokenOf(group, { role: 'gateway', group })}`
+    const authorization = `Bearer ${await tokenOf(group, { role: 'gateway', groups: [group] })}`
     const body = JSON.stringify({
       api: 'portal',
       client: '192.0.2.1',

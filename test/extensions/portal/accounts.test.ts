@@ -3,6 +3,7 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { startGateway, type RunningGateway } from '../../../gateway/main.ts'
 import { SILENT } from '../../../shared/logger.ts'
+import { ANALYTICS } from '../analytics/store/store-options.ts'
 import { call } from '../../conformance/api-client.ts'
 import { startCluster, type Cluster } from '../../nodes/cluster.ts'
 import { refusal, TestPortal } from './leader.ts'
@@ -12,9 +13,7 @@ let gateway: RunningGateway
 let url: string
 
 beforeAll(async () => {
-  cluster = await startCluster(3, ({ name }) =>
-    name === 'n3' ? { analytics: { isOn: true } } : {},
-  )
+  cluster = await startCluster(3, ({ name }) => (name === 'n3' ? { analytics: ANALYTICS } : {}))
   url = cluster.url(1)
   const spec = { routes: [{ path: '/' }], plugins: { 'key-auth': {}, reply: { status: 200 } } }
   await call(url, 'PUT /v1/apis/shop', { json: { spec } })
@@ -103,7 +102,7 @@ describe('a sign-up', () => {
       await decide('approve?dryRun=true'),
       await decide('reject'),
       await decide('approve'),
-    ]).toEqual([409, 200, 200, 404])
+    ]).toEqual([412, 200, 200, 404])
     await ann.show()
     await ann.choose('business')
     expect(await decide('approve', { plan: 'business' })).toBe(200)
@@ -180,10 +179,10 @@ test('keys are rotated with a grace period, replaced at once, and revoked', asyn
   )
   expect(days).toEqual([1, 30])
   expect([await statusWith(first), await statusWith(second)]).toEqual([200, 200])
-  await ann.change({ type: 'replace-key', key: 'key-2' })
-  expect([await statusWith(second), await statusWith(ann.secret)]).toEqual([403, 200])
+  await ann.change({ type: 'replace-key', key: ann.account.keys[1]?.name ?? '' })
+  expect([await statusWith(second), await statusWith(ann.secret)]).toEqual([401, 200])
   for (const { name } of ann.account.keys) await ann.change({ type: 'revoke-key', key: name })
-  expect([await statusWith(first), await statusWith(ann.secret)]).toEqual([403, 403])
+  expect([await statusWith(first), await statusWith(ann.secret)]).toEqual([401, 401])
 })
 
 test('a form that is sent twice changes the account once', async () => {
@@ -222,7 +221,7 @@ test('a session ends with a logout or a deletion, and is valid only at its porta
   expect([await ann.show(), await portal.consumers(), await statusWith(ann.secret)]).toEqual([
     refusal(401),
     [],
-    403,
+    401,
   ])
 })
 

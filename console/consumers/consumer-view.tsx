@@ -49,6 +49,7 @@ function Overview({ consumer }: { readonly consumer: StoredConsumer }) {
         <Fact title="State">
           <StateBadge state={stateOf(spec, Date.now())} />
         </Fact>
+        {spec.description ? <Fact title="Description">{spec.description}</Fact> : null}
         <Fact title="Plans">
           <Links plural="plans" names={spec.plans ?? []} />
         </Fact>

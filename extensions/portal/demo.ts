@@ -4,11 +4,53 @@ import { z } from 'zod'
 import type { DemoContext, DemoPart } from '../../cli/extension-hooks.ts'
 import { inert } from './inert.ts'
 import type { PortalOptions } from './options.ts'
+import type { PublicationSpec } from './publication.ts'
 
 const MAILS_KEPT_MAX = 50
 const MAIL_BYTES_MAX = 1024 * 1024
 
 const mailSchema = z.object({ to: z.string(), subject: z.string(), text: z.string() })
+
+const CITY = {
+  name: 'city',
+  in: 'path',
+  required: true,
+  schema: { type: 'string' },
+  example: 'lisbon',
+}
+const RESPONSES = {
+  200: { description: 'The sample target echoes the request.' },
+  401: { description: 'The key is missing or invalid.' },
+  429: { description: 'The daily quota of your plan is used up.' },
+}
+
+const DOCUMENT = {
+  openapi: '3.1.0',
+  info: {
+    title: 'Weather',
+    version: '1.0.0',
+    description: 'Sign up to get a key. Then choose **Authorize**, and try an operation.',
+  },
+  paths: {
+    '/current/{city}': {
+      get: { summary: 'Get the current weather', parameters: [CITY], responses: RESPONSES },
+    },
+    '/forecast/{city}': {
+      get: {
+        summary: 'Get the forecast',
+        parameters: [
+          CITY,
+          {
+            name: 'days',
+            in: 'query',
+            schema: { type: 'integer', minimum: 1, maximum: 14, default: 3 },
+          },
+        ],
+        responses: RESPONSES,
+      },
+    },
+  },
+}
 
 /** A portal for `raftway dev --demo`. Its mail is printed, and listed on a page of the sample target. */
 export function startDemo(context: DemoContext): DemoPart {
@@ -52,11 +94,24 @@ function definitionsOf(
       {
         name: 'starter',
         title: 'Starter',
+        description: 'For trying the API.',
         terms: 'This is a demo. Do not plan a trip by its forecasts.',
       },
-      { name: 'partner', title: 'Partner', access: 'approval' },
+      {
+        name: 'partner',
+        title: 'Partner',
+        description: 'For applications in production.',
+        access: 'approval',
+      },
     ],
     mail: { url: inboxUrl, from: 'Example APIs <api@demo.example.com>' },
+  }
+  const publication: PublicationSpec = {
+    api: 'weather',
+    title: 'Weather',
+    summary: 'Current conditions and forecasts for cities.',
+    url: `${gatewayUrl}/weather`,
+    openapi: JSON.stringify(DOCUMENT),
   }
   const plan = (name: string, description: string, limit: number) => {
     const quotas = [{ name: 'daily', limit, period: 'day' }]
@@ -71,6 +126,7 @@ function definitionsOf(
       name: 'weather',
       spec: { routes: [{ path: '/weather/' }], upstream: 'weather', plugins: { 'key-auth': {} } },
     },
+    { kind: 'Publication', name: 'weather', spec: publication },
     { kind: 'Api', name: 'portal', spec: { routes: [{ path: '/portal/' }], plugins: { portal } } },
   ]
 }

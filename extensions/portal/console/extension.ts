@@ -11,7 +11,7 @@ export const extension: ConsoleExtension = {
       path: 'approvals',
       title: 'Approvals',
       icon: UserCheck,
-      section: 'Configure',
+      section: 'Operate',
       docs: 'guides/developer-portal',
       load: async () => (await import('./approvals-page.tsx')).ApprovalsPage,
     },

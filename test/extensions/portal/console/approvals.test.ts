@@ -73,10 +73,13 @@ describe('Approvals', needs('chromium'), () => {
     await confirm('Disable')
     await expect.poll(() => ann.show()).toMatchObject({ account: { isSuspended: true } })
     await page.getByRole('link', { name: 'Edit' }).click()
-    await page.waitForTimeout(2000)
-    await shoot(page, 'developer-edit')
-    console.log(await page.getByRole('main').ariaSnapshot())
-    //EDIT
+    await page.getByLabel('Plans, one per line').fill('internal')
+    await page.getByRole('button', { name: 'Review and save' }).click()
+    await page.getByRole('dialog').getByRole('button', { name: /^Save/ }).click()
+    await page.getByRole('link', { name: 'internal' }).waitFor()
+    expect(await ann.show()).toMatchObject({
+      account: { plans: ['internal'], keys: [{ isValid: true }] },
+    })
     await confirm('Delete')
     await expect.poll(() => portal.consumers()).toEqual([])
   })

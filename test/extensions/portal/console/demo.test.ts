@@ -1,0 +1,45 @@
+// Goal: `raftway dev --demo` has a portal in which a visitor gets a working key, without a mail server. Method: the command and a real browser.
+import { mkdtemp, rm } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { expect, onTestFinished, test } from 'vitest'
+import { shoot, useBrowser } from '../../../console/support/browser.ts'
+import { Command, LAUNCHER, ROOT } from '../../../processes/command.ts'
+import { needs } from '../../../skips/needs.ts'
+
+const browser = useBrowser()
+
+test('the demo shows the mail of its portal, and the key works', needs('chromium'), async () => {
+  const folder = await mkdtemp(join(tmpdir(), 'raftway-demo-'))
+  const args = ['dev', '--demo', '--nodes', '1', '--ports', 'auto', '--data-dir', folder]
+  const dev = new Command(process.execPath, [LAUNCHER, ...args], ROOT)
+  onTestFinished(async () => {
+    dev.process.kill('SIGINT')
+    await dev.ended
+    await rm(folder, { recursive: true, force: true })
+  })
+  await dev.says(/Who changed what/)
+  const [, portalUrl = '', inboxUrl = ''] = /portal is at (\S+) .* at (\S+)/.exec(dev.out) ?? []
+  const page = await browser.open(portalUrl)
+  await page.getByRole('link', { name: 'Weather' }).click()
+  await page.getByText('Get the forecast').waitFor()
+  await shoot(page, 'demo-reference')
+
+  await page.goto(`${portalUrl}login`)
+  await page.getByLabel('Email address').fill('ann@example.com')
+  await page.getByRole('button', { name: 'Send code' }).click()
+  await page.getByRole('heading', { name: 'Enter your code' }).waitFor()
+  const [link = '', code = ''] =
+    /http\S+confirm#\S+\.(\d+)/.exec(await (await fetch(inboxUrl)).text()) ?? []
+  await expect.poll(() => dev.said).toContain(link)
+  await page.getByLabel('Code').fill(code)
+  await page.getByRole('button', { name: 'Continue' }).click()
+  await page.getByLabel('I accept the terms of Starter').check()
+  await shoot(page, 'demo-plans')
+  await page.getByRole('button', { name: /Starter/ }).click()
+  const key = await page.locator('#secret').innerText()
+  const response = await fetch(new URL('/weather/current/lisbon', portalUrl), {
+    headers: { 'x-api-key': key },
+  })
+  expect(await response.json()).toMatchObject({ path: '/weather/current/lisbon' })
+})

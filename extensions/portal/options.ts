@@ -18,7 +18,7 @@ const lineSchema = z
   .regex(/^\P{Cc}{1,200}$/u, 'must be one line of at most 200 characters')
 const textSchema = z.string().min(1).max(PORTAL_TEXT_CHARS_MAX)
 
-const COLOR = /^#[\da-f]{6}$/i
+const COLOR = /^#[\da-fA-F]{6}$/
 const colorSchema = z.string().regex(COLOR, 'must be a color such as "#1f56c9", in quotes')
 
 /** The options for the appearance of a portal. */
@@ -70,7 +70,9 @@ const look = {
 const planSchema = z.strictObject({
   name: nameSchema.describe('Name of a Plan.'),
   title: lineSchema.optional().describe('Shown to developers. Default: the name.'),
-  description: textSchema.optional().describe('Markdown that tells developers what the Plan includes.'),
+  description: textSchema
+    .optional()
+    .describe('Markdown that tells developers what the Plan includes.'),
   access: z
     .enum(['open', 'approval', 'hidden'])
     .optional()

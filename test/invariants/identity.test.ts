@@ -67,13 +67,14 @@ test('neither plugins nor targets accept a claim or a credential meant for anoth
     'x-consumer-credential': 'bob',
     'x-consumer-roles': 'bob',
     'x-real-ip': 'bob',
+    cookie: 'raftway-portal=bob',
     'x-client-cert': encodeURIComponent(pairs.samples.clientCertificates.bob.certificate),
   }
   const copied = { 'x-gate-user': 'bob', x_gate_groups: 'bob', 'x.gate.groups': 'bob' }
   await pairs.forEach(async (pair) => {
     const claims = { ...usual, ...(pair.plugins.includes('forward-auth') && copied) }
     const path = '/v1/models?consumer=bob&sub=bob&api_key=key-of-bob'
-    expect((await pairs.send(pair, { path, headers: claims })).status).toBe(200)
+    expect((await pairs.send(pair, { path, headers: claims })).status).toBe(pair.status)
     for (const forged of pair.plugins.flatMap((name) => FORGERIES[name]?.(pairs.samples) ?? [])) {
       const headers = { ...claims, ...forged.headers }
       const { status } = await pairs.send(pair, { ...forged, caller: null, path, headers })

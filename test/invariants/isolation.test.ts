@@ -179,13 +179,13 @@ test('an exception in any phase fails one request, is counted, and releases what
         const hasFailed =
           faults.thrown.has(`${pair.name}.pairs.test ${query}`) && !HARMLESS.test(fault)
         // When `end` throws, the client may already have all bytes. The connection is closed after them.
-        const failures = [500, 'broken', ...(fault === 'end' ? [200] : [])]
-        expect(hasFailed ? failures : [200], `fault ${query}`).toContain(status)
+        const failures = [500, 'broken', ...(fault === 'end' ? [pair.status] : [])]
+        expect(hasFailed ? failures : [pair.status], `fault ${query}`).toContain(status)
       }
     }
-    expect(await statusOf(pair, 'following'), 'following').toBe(200)
+    expect(await statusOf(pair, 'following'), 'following').toBe(pair.status)
     release()
-    expect(await concurrent, 'concurrent').toBe(200)
+    expect(await concurrent, 'concurrent').toBe(pair.status)
   })
   const met = new Set([...faults.thrown].map((each) => each.split('.').at(-1)))
   expect(met).toEqual(new Set([...faults.byPlugin.values()].flat()))

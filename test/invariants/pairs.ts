@@ -32,6 +32,8 @@ export type Pair = {
   readonly plugins: readonly string[]
   /** False: one of the plugins responds instead of the target. */
   readonly isForwarded: boolean
+  /** The status of the sample requests. A portal has no page at their paths. */
+  readonly status: number
   readonly hasCaller: boolean
 }
 
@@ -150,7 +152,13 @@ export async function startPairs(given: PairsOptions = {}): Promise<Pairs> {
   }
 }
 
-const LOGIN: Pair = { name: 'login', plugins: ['oidc'], isForwarded: true, hasCaller: true }
+const LOGIN: Pair = {
+  name: 'login',
+  plugins: ['oidc'],
+  isForwarded: true,
+  status: 200,
+  hasCaller: true,
+}
 
 function pairOf(own: readonly PluginName[], always: readonly PluginName[]): Pair {
   const plugins: string[] = [...new Set([...own, ...always])]
@@ -160,6 +168,7 @@ function pairOf(own: readonly PluginName[], always: readonly PluginName[]): Pair
     name: own.join('--'),
     plugins,
     isForwarded: !has(RESPOND),
+    status: has(['portal']) && !has(['reply', 'usage']) ? 404 : 200,
     hasCaller: has(AUTHENTICATORS),
   }
 }

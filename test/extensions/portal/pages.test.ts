@@ -47,7 +47,6 @@ async function open(options: Parameters<typeof TestPortal.open>[1] = {}, routes?
   Object.assign(spec.plugins.portal, { openid })
   await put(url, `apis/${portal.name}`, {
     ...spec,
-    description: 'served',
     ...(routes && { routes }),
   })
   const visitor = (gateway = first) => new Visitor(gateway, `${portal.name}.test`)
@@ -60,7 +59,7 @@ async function open(options: Parameters<typeof TestPortal.open>[1] = {}, routes?
   return { portal, spec, visitor, loggedIn }
 }
 
-const keyIn = ({ text }: Response): string => /rwk_\w+/.exec(text)?.[0] ?? ''
+const keyIn = ({ text }: Response): string => /rwk_[\w-]+/.exec(text)?.[0] ?? ''
 const statusWith = async (key: string): Promise<number> =>
   (await new Visitor(first, 'shop.test').send('GET /', { 'x-api-key': key })).status
 const pageWith = (status: number, words: string) => ({

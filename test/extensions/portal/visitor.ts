@@ -15,14 +15,10 @@ export type Response = {
 }
 
 /** Starts a gateway that takes the address of a client from X-Forwarded-For. */
-export async function startPortalGateway(
-  cluster: Cluster,
-  name: string,
-  more: object = {},
-): Promise<RunningGateway> {
+export async function startPortalGateway(cluster: Cluster, name: string): Promise<RunningGateway> {
   const addresses = { http: '127.0.0.1:0', status: '127.0.0.1:0', controlUrls: [cluster.url(0)] }
   const own = { name, dataDir: await cluster.directory(), workers: 1, drainMs: 0 }
-  return startGateway({ ...own, ...addresses, trustedProxies: ['127.0.0.1'], ...more }, SILENT)
+  return startGateway({ ...own, ...addresses, network: { trustedProxies: ['127.0.0.1'] } }, SILENT)
 }
 
 /** Writes a definition, and waits until the gateways serve it. */

@@ -20,7 +20,9 @@ const PORTAL_TEXT_CHARS_MAX = 100_000
 
 const lineSchema = z
   .string()
-  .regex(/^\P{Cc}{1,200}$/u, 'must be one line of at most 200 characters')
+  .min(1)
+  .max(200)
+  .refine((text) => !/\p{Cc}/u.test(text), 'must be one line')
 const textSchema = z.string().min(1).max(PORTAL_TEXT_CHARS_MAX)
 
 const COLOR = /^#[\da-f]{6}$/i
@@ -75,7 +77,9 @@ const look = {
 const planSchema = z.strictObject({
   name: nameSchema.describe('Name of a Plan.'),
   title: lineSchema.optional().describe('Shown to developers. Default: the name.'),
-  description: textSchema.optional().describe('Markdown that tells developers what the Plan includes.'),
+  description: textSchema
+    .optional()
+    .describe('Markdown that tells developers what the Plan includes.'),
   access: z
     .enum(['open', 'approval', 'hidden'])
     .optional()

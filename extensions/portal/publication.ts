@@ -5,10 +5,7 @@ import { headerNameSchema } from '../../shared/definitions/key-source.ts'
 /** The spec of a Publication. Everything in it is public, except the `servers` of the document. */
 export const publicationSchema = z.strictObject({
   api: nameSchema.describe('The API. Only a token that may write it may publish it.'),
-  title: z
-    .string()
-    .regex(/^\P{Cc}{1,200}$/u, 'must be one line of at most 200 characters')
-    .describe('The name of the API in the catalog.'),
+  title: z.string().min(1).max(200).describe('The name of the API in the catalog.'),
   summary: z.string().max(1_000).optional().describe('One or two sentences, as plain text.'),
   url: remoteUrlSchema
     // The origin becomes part of a content security policy.

@@ -43,7 +43,9 @@ export function keyPage(visit: Visit, secret: string): Reply {
       <button class="button" id="copy" aria-live="polite" hidden>Copy key</button>
       <a class="button plain" href="${visit.base}account">Go to your account</a>
     </div>
-    <p class="muted">The <a href="${visit.base}">reference of each API</a> shows how to send it.</p>`
+    <p class="muted">
+      The <a href="${visit.base}">reference of each API</a> shows how to send it.
+    </p>`
   return personalPage(visit, { title: 'Your API key', width: 'narrow', body })
 }
 
@@ -55,7 +57,13 @@ function keySection(view: View): Content {
     'create-key',
     html`<label class="field">
         Name (optional)
-        <input name="key" maxlength="63" placeholder="production" autocapitalize="none" autocomplete="off" />
+        <input
+          name="key"
+          maxlength="63"
+          placeholder="production"
+          autocapitalize="none"
+          autocomplete="off"
+        />
       </label>
       <button class="button">Create key</button>`,
   )
@@ -85,8 +93,14 @@ function keyCard(view: View, key: Account['keys'][number]): Content {
   const grace = `${graceHours} more ${graceHours === 1 ? 'hour' : 'hours'}`
   const choices = [
     !view.account.isSuspended && [
-      isValid && graceHours > 0 && choice('rotate-key', 'Rotate key', `Get a new key. This one works for up to ${grace}.`),
-      choice('replace-key', 'Replace key', 'Get a new key, and end this one now. Use this if it is lost or leaked.'),
+      isValid &&
+        graceHours > 0 &&
+        choice('rotate-key', 'Rotate key', `Get a new key. This one works for up to ${grace}.`),
+      choice(
+        'replace-key',
+        'Replace key',
+        'Get a new key, and end this one now. Use this if it is lost or leaked.',
+      ),
     ],
     choice('revoke-key', 'Revoke key', 'End this key now. This cannot be undone.'),
   ]
@@ -106,8 +120,12 @@ function keyCard(view: View, key: Account['keys'][number]): Content {
 
 function planSection(view: View): Content {
   const { plans, mayChoosePlan, isSuspended } = view.account
-  const offers = offersOf(view.options).filter(({ name, access }) => access !== 'hidden' && !plans.includes(name))
-  const cards = html`<ul class="cards">${offers.map((offer) => planCard(view, offer))}</ul>`
+  const offers = offersOf(view.options).filter(
+    ({ name, access }) => access !== 'hidden' && !plans.includes(name),
+  )
+  const cards = html`<ul class="cards">
+    ${offers.map((offer) => planCard(view, offer))}
+  </ul>`
   const mayChoose = mayChoosePlan && !isSuspended && offers.length > 0
   if (plans.length === 0)
     return html`<h2>Plans</h2>

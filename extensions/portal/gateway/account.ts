@@ -31,7 +31,9 @@ export const changeAccount = withForm(async (visit, form) => {
   }
   if (result.type !== 'account') return showAccount(visit, refusalOf(result))
   // Only this response contains the key. A reload repeats an outdated revision, which the leader refuses.
-  return result.secret === undefined ? redirect(`${visit.base}account`) : keyPage(visit, result.secret)
+  return result.secret === undefined
+    ? redirect(`${visit.base}account`)
+    : keyPage(visit, result.secret)
 })
 
 function actionOf(form: Form, session: string): Action | null {
@@ -41,7 +43,13 @@ function actionOf(form: Form, session: string): Action | null {
   const change = { session, revision: Number(form('revision')) }
   switch (type) {
     case 'choose-plan':
-      return { type, ...change, plan: form('plan'), acceptsTerms: form('terms') !== '', note: form('note') }
+      return {
+        type,
+        ...change,
+        plan: form('plan'),
+        acceptsTerms: form('terms') !== '',
+        note: form('note'),
+      }
     case 'create-key':
     case 'rotate-key':
     case 'replace-key':

@@ -19,7 +19,8 @@ const FIELDS = {
   registration_source: 255,
 }
 
-const PAUSED = 'Sign-ups are paused for today. If this address has an account, we have sent it a link to log in.'
+const PAUSED =
+  'Sign-ups are paused for today. If this address has an account, we have sent it a link to log in.'
 
 /** Responds to the CORS preflight of the form. */
 export const allowSignUp: Handler = (visit) =>
@@ -37,7 +38,9 @@ export const signUp: Handler = async (visit) => {
     .map(([name, max]) => faultOf(name, `is too long (maximum is ${max} characters)`))
   if (field('email') === '') faults.push(faultOf('email', 'Provide your email address.'))
   if (!['true', '1'].includes(field('terms_and_conditions')))
-    faults.push(faultOf('terms_and_conditions', 'Check the box to agree to the terms and conditions.'))
+    faults.push(
+      faultOf('terms_and_conditions', 'Check the box to agree to the terms and conditions.'),
+    )
   if (faults.length > 0) return json(422, { errors: faults })
 
   const details = {
@@ -52,7 +55,10 @@ export const signUp: Handler = async (visit) => {
   if (result.isPaused) return errorOf({ status: 429, message: PAUSED })
   const user = Object.fromEntries(Object.keys(FIELDS).map((name) => [name, field(name) || null]))
   // The script shows `options.contact_url` as a link.
-  const options = { verify_email: true, contact_url: form('options[contact_url]') || visit.options.url }
+  const options = {
+    verify_email: true,
+    contact_url: form('options[contact_url]') || visit.options.url,
+  }
   return json(201, { user: { ...user, registration_source: details.source }, options })
 }
 
@@ -73,7 +79,13 @@ function faultOf(field: string, message: string): object {
   return { code: 'INVALID_INPUT', field, message, full_message: `${label}: ${message}` }
 }
 
-function errorOf({ status, message }: { readonly status: number; readonly message: string }): Reply {
+function errorOf({
+  status,
+  message,
+}: {
+  readonly status: number
+  readonly message: string
+}): Reply {
   if (status === 422) return json(status, { errors: [faultOf('email', message)] })
   const code = status === 429 ? 'OVER_RATE_LIMIT' : 'INTERNAL_SERVER_ERROR'
   return json(status, { error: { code, message } })

@@ -22,10 +22,23 @@ export function loginPage(visit: Visit, refusal?: Refusal, email = ''): Reply {
     <p class="muted">We send you a code by mail. You need no password.</p>
     ${alertOf(refusal)}
     <noscript><p class="notice error">This form needs JavaScript to keep out bots.</p></noscript>
-    <form class="form" name="login" method="post" action="${base}login" data-challenge="${base}challenge">
+    <form
+      class="form"
+      name="login"
+      method="post"
+      action="${base}login"
+      data-challenge="${base}challenge"
+    >
       <label class="field">
         Email address
-        <input name="email" type="email" autocomplete="email" maxlength="254" value="${email}" required />
+        <input
+          name="email"
+          type="email"
+          autocomplete="email"
+          maxlength="254"
+          value="${email}"
+          required
+        />
       </label>
       <input name="proof" type="hidden" />
       <button class="button">Send code</button>
@@ -44,8 +57,10 @@ export const sendCode = withForm(async (visit, form) => {
   const result = await askLeader(visit, { type: 'send-code', email, proof })
   if (result.type !== 'sent') return loginPage(visit, refusalOf(result), email)
   const intro = result.isPaused
-    ? html`Sign-ups are paused for today. If <strong>${email}</strong> has an account, we have sent it a code.`
-    : html`We have sent a code to <strong>${email}</strong>. It is valid for ${CODE_MINUTES} minutes.`
+    ? html`Sign-ups are paused for today. If <strong>${email}</strong> has an account, we have sent
+        it a code.`
+    : html`We have sent a code to <strong>${email}</strong>. It is valid for ${CODE_MINUTES}
+        minutes.`
   return codePage(visit, { intro, ticket: result.ticket })
 })
 
@@ -69,8 +84,14 @@ export const logInWithOpenId: Handler = async (visit) => {
     loginPage(visit, { type: 'refused', status, message })
   // The claims of another plugin may come from a token that was issued to another application.
   if (AUTHENTICATORS.filter((name) => name in plugins).join() !== 'oidc') {
-    services.warn({ api }, 'the route `openid` of a portal needs `oidc` as its only authentication plugin')
-    return refuse(503, `The login with ${options.openid.title} is not set up correctly. Use a code.`)
+    services.warn(
+      { api },
+      'the route `openid` of a portal needs `oidc` as its only authentication plugin',
+    )
+    return refuse(
+      503,
+      `The login with ${options.openid.title} is not set up correctly. Use a code.`,
+    )
   }
   const { email, email_verified: verified } = context.identity?.claims ?? {}
   // Amazon Cognito sends the claim as a string.
@@ -95,7 +116,10 @@ function withoutOidcSession({ context, plugins }: Visit): string {
 }
 
 /** A sign-up with the form of API Umbrella ends with a key. */
-function loggedIn(visit: Visit, { secret, session = '' }: Extract<Result, { type: 'account' }>): Reply {
+function loggedIn(
+  visit: Visit,
+  { secret, session = '' }: Extract<Result, { type: 'account' }>,
+): Reply {
   const reply = secret === undefined ? redirect(`${visit.base}account`) : keyPage(visit, secret)
   return { ...reply, lines: reply.lines + sessionLine(visit, session), isLogin: true }
 }

@@ -7,7 +7,15 @@ import { showApi, showCatalog, showViewerFile } from './catalog.ts'
 import { html } from './html.ts'
 import { confirmCode, loginPage, logInWithOpenId, sendCode, showConfirmation } from './login.ts'
 import { markdown } from './markdown.ts'
-import { assetOf, messagePage, notFound, page, type Handler, type Site, type Visit } from './page.ts'
+import {
+  assetOf,
+  messagePage,
+  notFound,
+  page,
+  type Handler,
+  type Site,
+  type Visit,
+} from './page.ts'
 import { sendChallenge } from './proof.ts'
 import { SCRIPT } from './script.ts'
 import { styleOf } from './style.ts'
@@ -52,7 +60,12 @@ function dispatch(visit: Visit): Reply | Promise<Reply> {
   const method = context.exchange.method === 'HEAD' ? 'GET' : context.exchange.method
   const handle = Object.hasOwn(handlers, method) ? handlers[method] : undefined
   if (handle !== undefined) return handle(visit)
-  const reply = messagePage(visit, 405, 'Method not allowed', `This page does not accept ${method}.`)
+  const reply = messagePage(
+    visit,
+    405,
+    'Method not allowed',
+    `This page does not accept ${method}.`,
+  )
   const allowed = Object.keys(handlers).join(', ').replace('GET', 'GET, HEAD')
   return { ...reply, lines: `${reply.lines}Allow: ${allowed}\r\n` }
 }
@@ -64,5 +77,9 @@ function showAsset(visit: Visit): Reply {
 function showOwnPage(visit: Visit): Reply {
   const own = visit.options.pages?.find(({ name }) => visit.path === `pages/${name}`)
   if (own === undefined) return notFound(visit)
-  return page(visit, { title: own.title, body: html`<h1>${own.title}</h1>${markdown(own.text)}` })
+  return page(visit, {
+    title: own.title,
+    body: html`<h1>${own.title}</h1>
+      ${markdown(own.text)}`,
+  })
 }

@@ -33,7 +33,12 @@ export const sendChallenge: Handler = async (visit) => {
 export async function verifyProof(visit: Visit, text: string): Promise<string | null> {
   try {
     const { challenge, solution } = JSON.parse(text)
-    const { verified } = await verifySolution({ ...secretsOf(visit), challenge, solution, deriveKey })
+    const { verified } = await verifySolution({
+      ...secretsOf(visit),
+      challenge,
+      solution,
+      deriveKey,
+    })
     return verified ? String(challenge.parameters.nonce) : null
   } catch {
     return null

@@ -34,7 +34,12 @@ export const service = defineService({
 })
 
 /** The result never rejects. */
-function relayOf({ node, now, warn, whenApplied }: SupervisorHost): (call: Call) => Promise<Result> {
+function relayOf({
+  node,
+  now,
+  warn,
+  whenApplied,
+}: SupervisorHost): (call: Call) => Promise<Result> {
   const inFlight = { 'send-code': 0, 'send-form': 0, other: 0 }
   const codes = new WindowCounts(60_000)
   return async (call) => {

@@ -10,7 +10,12 @@ type Traffic = NonNullable<Usage['traffic']>
 /** Shows the quotas, the requests and the recent errors of a developer. */
 export function usageSection({ quotas, traffic }: Usage, nowMs: number): Content {
   return html`<h2>Usage</h2>
-    ${quotas.length > 0 && html`<ul class="cards">${quotas.map(quotaCard)}</ul>`}
+    ${
+      quotas.length > 0 &&
+      html`<ul class="cards">
+        ${quotas.map(quotaCard)}
+      </ul>`
+    }
     ${
       traffic === null
         ? html`<p class="muted">Statistics of your requests are not available.</p>`
@@ -45,14 +50,27 @@ function chartOf({ days }: Traffic, nowMs: number): Content {
   const most = Math.max(...days.map(({ requests }) => requests))
   const bars = days.map(({ day, requests }) => {
     const height = Math.ceil((100 * requests) / most)
-    return html`<rect x="${10 * dates.indexOf(day)}" y="${100 - height}" width="8" height="${height}">
+    return html`<rect
+      x="${10 * dates.indexOf(day)}"
+      y="${100 - height}"
+      width="8"
+      height="${height}"
+    >
       <title>${day}: ${numberOf(requests)}</title>
     </rect>`
   })
   const label = `Requests per day: ${days.map(({ day, requests }) => `${requests} on ${day}`).join(', ')}`
   return html`<div class="card">
     <h3>${numberOf(total)} ${total === 1 ? 'request' : 'requests'} in the last 30 days</h3>
-    <svg class="days" role="img" aria-label="${label}" viewBox="0 0 ${10 * DATES} 100" preserveAspectRatio="none">${bars}</svg>
+    <svg
+      class="days"
+      role="img"
+      aria-label="${label}"
+      viewBox="0 0 ${10 * DATES} 100"
+      preserveAspectRatio="none"
+    >
+      ${bars}
+    </svg>
     <div class="row muted"><span>${dates[0]}</span><span>Today</span></div>
   </div>`
 }
@@ -71,7 +89,9 @@ function errorTable({ errors }: Traffic): Content {
   return html`<h3 id="errors">Recent errors</h3>
     <div class="scroll" role="region" aria-labelledby="errors" tabindex="0">
       <table>
-        <tr>${['Response', 'Request', 'Time', 'Request ID'].map((title) => html`<th scope="col">${title}</th>`)}</tr>
+        <tr>
+          ${['Response', 'Request', 'Time', 'Request ID'].map((title) => html`<th scope="col">${title}</th>`)}
+        </tr>
         ${rows}
       </table>
     </div>`

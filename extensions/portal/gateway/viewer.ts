@@ -35,6 +35,18 @@ function read(file: string): Promise<string> {
 const START = `{
   const node = document.getElementById('reference')
   const { url } = node.dataset
+  // The viewer leaves some controls without a name for screen readers, or with one that differs from their text.
+  const label = (selector, nameOf) => {
+    for (const each of node.querySelectorAll(selector)) each.setAttribute('aria-label', nameOf(each))
+  }
+  new MutationObserver(() => {
+    label('.close-modal', () => 'Close')
+    label('.modal-btn', (each) => each.textContent)
+    label('[data-param-name] :is(input, select, textarea)', (each) => each.closest('[data-param-name]').dataset.paramName)
+    label('[data-property-name] :is(input, select, textarea)', (each) => each.closest('[data-property-name]').dataset.propertyName)
+    label('.body-param__text', () => 'Request body')
+    label('.examples-select select', () => 'Example')
+  }).observe(node, { childList: true, subtree: true })
   fetch(url).then((response) => response.ok ? response.json() : Promise.reject()).then((spec) => {
     const mayTry = 'try' in node.dataset
     SwaggerUIBundle({
@@ -52,6 +64,8 @@ const START = `{
       requestInterceptor: (request) => Object.assign(request, { credentials: 'omit' }),
       plugins: [({ React }) => ({
         components: {
+          // A link inside a button is not accessible. Opening an operation still puts it into the address.
+          DeepLink: ({ text }) => React.createElement('span', null, text),
           // The page has its own heading, and there is only one server.
           InfoContainer: ({ getComponent }) =>
             React.createElement('div', { className: 'info' }, React.createElement(getComponent('Markdown', true), { source: spec.info?.description })),
@@ -66,6 +80,10 @@ const START = `{
 /** Fits the viewer into the page, and raises its contrast to what WCAG requires. */
 const STYLE = `
 .swagger-ui .wrapper { padding: 0; }
+.swagger-ui .opblock-tag-section { margin: 0; padding: 0; }
+.swagger-ui .highlight-code > .microlight { padding-bottom: 3rem; }
+.swagger-ui .response-col_links pre { padding: 0; background: none; overflow-wrap: normal; }
+@media (max-width: 40rem) { .swagger-ui .response-col_links { display: none; } }
 .swagger-ui .info { margin: 1.5rem 0; }
 .swagger-ui .scheme-container { padding: 1rem; border-radius: .5rem; background: var(--shade); box-shadow: none; }
 .swagger-ui .scheme-container .schemes { align-items: center; }
@@ -79,7 +97,6 @@ const STYLE = `
 .swagger-ui .opblock.opblock-deprecated { opacity: 1; }
 .swagger-ui .opblock.opblock-deprecated .opblock-summary-method { background: var(--muted); }
 .swagger-ui .btn.authorize { border-color: var(--accent); color: var(--accent); }
-.swagger-ui .btn.authorize svg { fill: var(--accent); }
 .swagger-ui .btn.execute { border-color: var(--accent); background: var(--accent); }
 .swagger-ui .btn.cancel { border-color: var(--danger); color: var(--danger); }
 .swagger-ui .parameter__name.required::after, .swagger-ui .parameter__name.required span { color: var(--danger); }

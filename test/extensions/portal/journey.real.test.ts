@@ -3,7 +3,6 @@
 import { readFileSync } from 'node:fs'
 import type { Page } from 'playwright-core'
 import { expect, onTestFinished, test, type TestContext } from 'vitest'
-import { call } from '../../conformance/api-client.ts'
 import {
   errorsOf,
   expectAccessible,
@@ -51,7 +50,6 @@ async function startPortal(context: TestContext): Promise<string> {
   const url = cluster.url(0)
   const gateway = await startPortalGateway(cluster, 'gw')
   onTestFinished(() => gateway.stop())
-  await expect.poll(async () => (await call(url, 'GET /v1/gateways')).body.items).toHaveLength(1)
   const origin = `http://127.0.0.1:${gateway.httpPort}`
   await put(url, 'secrets/smtp', { value: password, hosts: [new URL(server).host] })
   await put(url, 'plans/free', { quotas: [{ name: 'monthly', limit: 1_000, period: 'month' }] })
@@ -103,7 +101,7 @@ test(
     await press('Send code')
     await check(page, 'Enter your code')
 
-    const { Text } = (await (await fetch(`${smtp.of(context).apiUrl}/message/latest`)).json()) as {
+    const { Text } = (await (await fetch(`${smtp.of(context)['apiUrl']}/message/latest`)).json()) as {
       Text: string
     }
     const link = /http\S+/.exec(Text)?.[0] ?? ''

@@ -1,5 +1,5 @@
 // Goal: gateways serve the login and the account safely, and shield the leader. Method: one node, two gateways, and plain HTTP requests.
-import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest'
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
 import type { RunningGateway } from '../../../gateway/main.ts'
 import { call } from '../../conformance/api-client.ts'
 import {
@@ -23,10 +23,6 @@ beforeAll(async () => {
   url = cluster.url(0)
   first = await startPortalGateway(cluster, 'first')
   second = await startPortalGateway(cluster, 'second')
-  await vi.waitFor(
-    async () => expect((await call(url, 'GET /v1/gateways')).body.items).toHaveLength(2),
-    30_000,
-  )
   const plugins = { 'key-auth': {}, reply: { status: 200 } }
   await put(url, 'apis/shop', { hosts: ['shop.test'], routes: [{ path: '/' }], plugins })
 })
@@ -94,7 +90,7 @@ test('a proof and a code work once across gateways, and only a POST uses up a co
   expect(await visitor().post('/portal/login', form)).toMatchObject(pageWith(400, 'already sent'))
   expect(portal.mails).toHaveLength(1)
 
-  await ann.send(`GET /portal/confirm?${new URLSearchParams(code)}`)
+  await ann.send(`GET /portal/confirm?ticket=${code.ticket}&code=${code.code}`)
   expect(ann.cookies.size).toBe(0)
   expect(await ann.post('/portal/confirm', { ...code, code: '1' })).toMatchObject(
     pageWith(400, code.ticket),
@@ -154,7 +150,7 @@ test('a logout ends the session, also for a copy of its cookie', async () => {
   const [ann, thief] = [await loggedIn('ann@example.com'), visitor(second)]
   for (const [name, value] of ann.cookies) thief.cookies.set(name, value)
   await ann.change('log-out')
-  expect((await ann.send('GET /portal/account')).headers.location).toBe('/portal/login')
+  expect((await ann.send('GET /portal/account')).headers['location']).toBe('/portal/login')
   expect(await thief.send('GET /portal/account')).toMatchObject(pageWith(401, 'Log in again'))
 })
 
@@ -220,8 +216,8 @@ test('a login with OpenID needs a verified address, and leaves only the cookie o
     const ann = (await open({ openid: { title: 'Example ID', ...more } }, routes)).visitor()
     expect((await ann.send('GET /portal/login')).text).toContain('href="/portal/openid"')
     let response = await ann.send('GET /portal/openid', { accept: 'text/html' })
-    for (let step = 0; step < 5 && response.headers.location !== undefined; step++) {
-      let next = new URL(String(response.headers.location), `http://${ann.host}`)
+    for (let step = 0; step < 5 && response.headers['location'] !== undefined; step++) {
+      let next = new URL(String(response.headers['location']), `http://${ann.host}`)
       if (next.host !== ann.host)
         next = new URL((await fetch(next, { redirect: 'manual' })).headers.get('location') ?? '')
       response = await ann.send(`GET ${next.pathname}${next.search}`)

@@ -18,7 +18,11 @@ export type Response = {
 export async function startPortalGateway(cluster: Cluster, name: string): Promise<RunningGateway> {
   const addresses = { http: '127.0.0.1:0', status: '127.0.0.1:0', controlUrls: [cluster.url(0)] }
   const own = { name, dataDir: await cluster.directory(), workers: 1, drainMs: 0 }
-  return startGateway({ ...own, ...addresses, network: { trustedProxies: ['127.0.0.1'] } }, SILENT)
+  const gateway = await startGateway({ ...own, ...addresses, network: { trustedProxies: ['127.0.0.1'] } }, SILENT)
+  await until(`${name} to connect`, async () =>
+    (await call(cluster.url(0), 'GET /v1/gateways')).text.includes(`"${name}"`),
+  )
+  return gateway
 }
 
 /** Writes a definition, and waits until the gateways serve it. */

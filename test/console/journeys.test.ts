@@ -117,7 +117,7 @@ describe('the demo', needs('chromium'), () => {
     ['', /^Requests per minute.*5xx.*Revision \d+: Move payments/, 'img'],
     ['upstreams', /catalog 1 of 1 up/, 'row'],
     ['upstreams/catalog', /http:\S+ up/, 'row'],
-    ['certificates', /expires in 12 days api.demo.example.com/, 'row'],
+    ['certificates', /expires in 12 days Manual api.demo.example.com/, 'row'],
     ['certificates/api.demo.example.com', /api.demo.example.com/, 'heading'],
     ['plans', /free 20 per minute 10,000 per month catalog, search, reviews/, 'row'],
     ['plans/free', /price-watch/, 'link'],

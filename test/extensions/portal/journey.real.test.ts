@@ -15,6 +15,7 @@ import { SEAL_KEYS } from '../../nodes/watched-node.ts'
 import { sharedServer } from '../../servers/shared-server.ts'
 import { needs } from '../../skips/needs.ts'
 import { ANALYTICS } from '../analytics/store/store-options.ts'
+import { petstore } from './petstore.ts'
 import { put, startPortalGateway } from './visitor.ts'
 
 const smtp = sharedServer('smtp')
@@ -58,6 +59,8 @@ async function startPortal(context: TestContext): Promise<string> {
     routes: [{ path: '/pets' }, { path: '/pets/0', plugins: { reply: { status: 404 } } }],
     plugins: { 'key-auth': {}, reply: { status: 200, body: 'Rex' } },
   })
+  const openapi = JSON.stringify(petstore('All about pets.'))
+  await put(url, 'publications/pets', { api: 'pets', title: 'Pets', openapi })
   const mail = {
     url: server,
     user,
@@ -95,13 +98,19 @@ test(
     await check(page, 'Example APIs')
     await page.getByRole('link', { name: 'Guide' }).click()
     await check(page, 'Guide')
-    await page.getByRole('link', { name: 'Account' }).click()
+    await page.getByRole('link', { name: 'APIs', exact: true }).click()
+    await page.getByRole('link', { name: 'Pets' }).click()
+    await page.getByText('Get a pet').waitFor()
+    await check(page, 'Pets')
+    await page.getByRole('link', { name: 'Get an API key' }).click()
     await check(page, 'Log in or sign up')
     await page.getByLabel('Email address').fill('ann@example.com')
     await press('Send code')
     await check(page, 'Enter your code')
 
-    const { Text } = (await (await fetch(`${smtp.of(context)['apiUrl']}/message/latest`)).json()) as {
+    const { Text } = (await (
+      await fetch(`${smtp.of(context)['apiUrl']}/message/latest`)
+    ).json()) as {
       Text: string
     }
     const link = /http\S+/.exec(Text)?.[0] ?? ''

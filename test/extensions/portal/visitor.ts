@@ -6,6 +6,7 @@ import { expect } from 'vitest'
 import { startGateway, type RunningGateway } from '../../../gateway/main.ts'
 import { SILENT } from '../../../shared/logger.ts'
 import { call } from '../../conformance/api-client.ts'
+import { until } from '../../gateway/support/until.ts'
 import type { Cluster } from '../../nodes/cluster.ts'
 
 export type Response = {
@@ -18,7 +19,10 @@ export type Response = {
 export async function startPortalGateway(cluster: Cluster, name: string): Promise<RunningGateway> {
   const addresses = { http: '127.0.0.1:0', status: '127.0.0.1:0', controlUrls: [cluster.url(0)] }
   const own = { name, dataDir: await cluster.directory(), workers: 1, drainMs: 0 }
-  const gateway = await startGateway({ ...own, ...addresses, network: { trustedProxies: ['127.0.0.1'] } }, SILENT)
+  const gateway = await startGateway(
+    { ...own, ...addresses, network: { trustedProxies: ['127.0.0.1'] } },
+    SILENT,
+  )
   await until(`${name} to connect`, async () =>
     (await call(cluster.url(0), 'GET /v1/gateways')).text.includes(`"${name}"`),
   )

@@ -1,7 +1,7 @@
 import { checkApi, SESSION_COOKIE } from './routes.ts'
 
 /** Size of a Publication as JSON, with its OpenAPI document. @limit Developer portal */
-const PUBLICATION_BYTES_MAX = 8 * 1024 * 1024
+const PUBLICATION_BYTES_MAX = 10 * 1024 * 1024
 
 /** The developer portal. Gateways serve its pages, and the leader keeps its accounts and sends its mail. */
 export const portal = {

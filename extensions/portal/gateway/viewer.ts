@@ -40,6 +40,8 @@ const START = `{
     for (const each of node.querySelectorAll(selector)) each.setAttribute('aria-label', nameOf(each))
   }
   new MutationObserver(() => {
+    node.querySelector('main')?.setAttribute('role', 'region')
+    label('main', () => 'Operations')
     label('.close-modal', () => 'Close')
     label('.modal-btn', (each) => each.textContent)
     label('[data-param-name] :is(input, select, textarea)', (each) => each.closest('[data-param-name]').dataset.paramName)
@@ -80,7 +82,7 @@ const START = `{
 /** Fits the viewer into the page, and raises its contrast to what WCAG requires. */
 const STYLE = `
 .swagger-ui .wrapper { padding: 0; }
-.swagger-ui .opblock-tag-section { margin: 0; padding: 0; }
+.swagger-ui main { padding: 0; }
 .swagger-ui .highlight-code > .microlight { padding-bottom: 3rem; }
 .swagger-ui .response-col_links pre { padding: 0; background: none; overflow-wrap: normal; }
 @media (max-width: 40rem) { .swagger-ui .response-col_links { display: none; } }

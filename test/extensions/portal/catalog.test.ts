@@ -96,9 +96,9 @@ test.for([
 })
 
 test('a Publication has a size limit of its own', async () => {
-  const openapi = JSON.stringify(petstore('x'.repeat(8 * MIB)))
+  const openapi = JSON.stringify(petstore('x'.repeat(10 * MIB)))
   const { text } = await admin('PUT /v1/publications/bad', publication('bad', { openapi }))
-  expect(text).toContain('larger than 8388608 bytes (the limit for a Publication)')
+  expect(text).toContain('larger than 10485760 bytes (the limit for a Publication)')
 })
 
 test.for([

@@ -25,7 +25,7 @@ const lineSchema = z
   .refine((text) => !/\p{Cc}/u.test(text), 'must be one line')
 const textSchema = z.string().min(1).max(PORTAL_TEXT_CHARS_MAX)
 
-const COLOR = /^#[\da-f]{6}$/i
+const COLOR = /^#[\da-fA-F]{6}$/
 const colorSchema = z.string().regex(COLOR, 'must be a color such as "#1f56c9", in quotes')
 
 /** The options for the appearance of a portal. */

@@ -2,6 +2,7 @@ import { useLayoutEffect, useState } from 'preact/hooks'
 import type { WrittenMany } from '../../shared/api/common.ts'
 import { isSame, userPart, type Comparable } from '../../shared/text/comparable.ts'
 import { KINDS, type Kind } from '../../shared/definitions/kinds.ts'
+import { DEFINITION_BYTES_MAX } from '../../shared/limits.ts'
 import { Notice, Problem, Waiting } from '../components/notice.tsx'
 import { formatCounted } from '../components/format.ts'
 import { toast } from '../components/toast.tsx'
@@ -30,6 +31,9 @@ import { withCode } from './form/with-code.tsx'
 import { useIsManaged, useMayEdit } from '../definitions/managed.tsx'
 import './editor.css'
 
+/** Only kinds with their own size limit can be larger. The editor would freeze the page. */
+const EDITED_CHARS_MAX = 2 * DEFINITION_BYTES_MAX
+
 export type DefinitionEditorProps = {
   readonly kind: Kind
   /** Null: a new definition. */
@@ -50,6 +54,12 @@ export function DefinitionEditor(props: DefinitionEditorProps) {
   const { data: schemas, error: schemaError } = useLoaded(loadSchemas)
   const isReady = name === null || data !== null
   if (schemas === null || !isReady) return <Waiting error={error ?? schemaError} />
+  if (JSON.stringify(data).length > EDITED_CHARS_MAX)
+    return (
+      <Notice type="info">
+        This {kind} is too large to edit here. Change its file, and run <code>raftway apply</code>.
+      </Notice>
+    )
   return <Editor key={`${kind}/${name}`} {...props} schemas={schemas} current={data} />
 }
 

@@ -480,11 +480,11 @@ test('no test sets an upper bound on elapsed time, which a busy machine would ex
 })
 
 test.each([
-  // Nodes call each other with their own certificates, and stream the responses. So do clients of Kubernetes.
+  // Nodes call each other with their own certificates, and stream the responses. So do clients of Kubernetes. The rest runs in browsers.
   [
     'httpRequest',
     /'undici'|(await|return|=) fetch\(/,
-    /^(shared\/(net\/http-client|kubernetes\/client)|control-plane\/api\/cluster\/|console\/|.*\.tsx$|.*\/console\/)/,
+    /^(shared\/(net\/http-client|kubernetes\/client)|control-plane\/api\/cluster\/|console\/|.*\.tsx$|.*\/console\/|extensions\/portal\/gateway\/script\.ts)/,
   ],
   ['backoffMs', /(MS\w*|Ms) \* 2 \*\*|Math\.min\(.*(Ms \* 2\b|\b2 \* \w+Ms)/, /^shared\/backoff/],
   ['BoundedMap', /\.size >=? [\w.#]+\) [\w.#]+\.clear\(\)|const \[oldest\] = .*\.keys\(\)/, /^$/],

@@ -1,5 +1,13 @@
-import { checkApi, SESSION_COOKIE } from './routes.ts'
+type WithPlugins = { readonly plugins?: Readonly<Record<string, unknown>> | undefined }
+type Api = WithPlugins & {
+  readonly routes: readonly (WithPlugins & {
+    readonly path: string
+    readonly match?: string | undefined
+  })[]
+}
 
+/** The name of the cookie of a developer's session. */
+export const SESSION_COOKIE = 'raftway-portal'
 /** Size of a Publication as JSON, with its OpenAPI document. @limit Developer portal */
 const PUBLICATION_BYTES_MAX = 10 * 1024 * 1024
 
@@ -51,4 +59,33 @@ export const portal = {
 export function secretUrlOf(url: string): string {
   const { protocol, hostname, port } = new URL(url)
   return `https://${hostname}:${port || (protocol === 'smtps:' ? 465 : 587)}`
+}
+
+/** Reports what would give an API two portals, or a portal links that lead nowhere. */
+function checkApi(api: Api, report: (path: string, message: string) => void): void {
+  const inherited = api.plugins?.['portal']
+  let first = inherited ? { place: 'plugins.portal', options: inherited } : null
+  let hasOpenIdRoute = false
+  for (const [at, { path, match = 'prefix', plugins }] of api.routes.entries()) {
+    const options = plugins?.['portal'] ?? inherited
+    if (!options) continue
+    const place = `routes.${at}.plugins.portal`
+    first ??= { place, options }
+    if (JSON.stringify(options) !== JSON.stringify(first.options))
+      report(
+        place,
+        `differs from ${first.place}, but an API has only one portal: set the options once, in \`plugins\` of the API, or use a second API`,
+      )
+    if (match !== 'prefix' || !/^(\/[\w.~-]+)*\/?$/.test(path))
+      report(
+        `routes.${at}`,
+        'serves a portal, so it needs `match: prefix` and a plain path such as /developers. For another route, write `portal: false` in its plugins',
+      )
+    hasOpenIdRoute ||= /\/openid\/?$/.test(path)
+  }
+  if (first !== null && 'openid' in Object(first.options) && !hasOpenIdRoute)
+    report(
+      `${first.place}.openid`,
+      'needs a route for the path of the portal followed by /openid, with the plugins `portal` and `oidc`',
+    )
 }

@@ -68,7 +68,7 @@ export type DefinitionRules = {
 }
 
 /** The part of an API's spec that `checkApi` can read. `plugins` contains options by name, or false for a disabled plugin. */
-export type ApiToCheck = {
+type ApiToCheck = {
   readonly plugins?: Readonly<Record<string, unknown>> | undefined
   readonly routes: readonly {
     readonly path: string

@@ -1,6 +1,5 @@
 import type { CompilePlugin, Reply, WholeBody } from '../../../gateway/plugin.ts'
 import type { declaration } from '../options.ts'
-import { baseOf } from '../routes.ts'
 import { changeAccount, showAccount } from './account.ts'
 import { allowSignUp, signUp } from './api-umbrella.ts'
 import { showApi, showCatalog, showViewerFile } from './catalog.ts'
@@ -51,6 +50,11 @@ export const compile: CompilePlugin<typeof declaration> = (options, services, { 
       return dispatch({ ...site, context, base, path })
     },
   }
+}
+
+/** The path of a portal's home page, with a final slash. `openid` and the form of API Umbrella may have routes of their own. */
+function baseOf(routePath: string): string {
+  return routePath.replace(/\/?$/, '/').replace(/\/(openid|api-umbrella(\/v1(\/users)?)?)\/$/, '/')
 }
 
 function dispatch(visit: Visit): Reply | Promise<Reply> {

@@ -2,7 +2,6 @@
 import { solveChallenge, type Challenge } from 'altcha-lib'
 import { deriveKey } from 'altcha-lib/algorithms/pbkdf2'
 import { request } from 'undici'
-import { expect } from 'vitest'
 import { startGateway, type RunningGateway } from '../../../gateway/main.ts'
 import { SILENT } from '../../../shared/logger.ts'
 import { call } from '../../conformance/api-client.ts'
@@ -32,7 +31,7 @@ export async function startPortalGateway(cluster: Cluster, name: string): Promis
 /** Writes a definition, and waits until the gateways serve it. */
 export async function put(url: string, path: string, spec: object): Promise<void> {
   const { status, text } = await call(url, `PUT /v1/${path}?wait=applied`, { json: { spec } })
-  expect(status, text).toBeLessThan(202)
+  if (status > 201) throw new Error(text)
 }
 
 let visitors = 0

@@ -142,7 +142,7 @@ test('a guard on the config revision ignores sign-ups, and nothing else', async 
   expect(await statusOf({ kind: 'Consumer', name: 'ann', spec: {} }, 1)).toBe(412)
   const racing = ['two', 'three', 'four'].map((each) => statusOf(plan(each), 1))
   await flood(node)
-  expect((await Promise.all(racing)).sort()).toEqual([200, 412, 412])
+  expect((await Promise.all(racing)).sort((a, b) => a - b)).toEqual([200, 412, 412])
 })
 
 test('apply --prune --if-revision and a rollout succeed while sign-ups arrive, and leave them alone', async (context) => {

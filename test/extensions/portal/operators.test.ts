@@ -71,12 +71,14 @@ test('the command line assigns a hidden Plan to a developer, disables and delete
 test('a Webhook gets sign-ups, requests and decisions even after a failure, and no sign-up as a changed definition', async () => {
   const portal = await TestPortal.open(bench.url)
   const calls: Record<string, unknown>[][] = []
-  const server = createServer(async (request, response) => {
-    const { events } = (await json(request)) as { events: Record<string, unknown>[] }
-    response.writeHead(calls.push(events) === 1 ? 500 : 204).end()
+  const server = createServer((request, response) => {
+    void json(request).then((body) => {
+      const { events } = body as { events: Record<string, unknown>[] }
+      return response.writeHead(calls.push(events) === 1 ? 500 : 204).end()
+    })
   }).listen(0, '127.0.0.1')
   await once(server, 'listening')
-  onTestFinished(() => void server.close().closeAllConnections())
+  onTestFinished(() => server.close().closeAllConnections())
   const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}/`
   const spec = { url, events: [...manifest.historyEvents, 'definition-changed'] }
   await call(bench.url, 'PUT /v1/webhooks/sales', { json: { spec } })

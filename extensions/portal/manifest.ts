@@ -15,6 +15,9 @@ const PUBLICATION_BYTES_MAX = 10 * 1024 * 1024
 export const portal = {
   name: 'portal',
   node: async () => (await import('./node/node.ts')).NODE,
+  commands: { portal: async () => (await import('./commands.ts')).COMMANDS },
+  historyEvents: ['portal-sign-up', 'portal-request', 'portal-approved', 'portal-rejected'],
+  demo: async () => (await import('./demo.ts')).startDemo,
   kinds: {
     Publication: {
       plural: 'publications',

@@ -154,9 +154,12 @@ test('apply --prune --if-revision and a rollout succeed while sign-ups arrive, a
     for (; isOpen; count++) await signUp(node, `dev-${count}`)
   })()
   const apply = (description: string, ...words: string[]) =>
-    raftway(['apply', '-f', '-', '--prune', '--kinds', 'Plan,Consumer', ...words, '--control', node.url], {
-      stdin: JSON.stringify(plan(description)),
-    })
+    raftway(
+      ['apply', '-f', '-', '--prune', '--kinds', 'Plan,Consumer', ...words, '--control', node.url],
+      {
+        stdin: JSON.stringify(plan(description)),
+      },
+    )
   try {
     expect(await apply('two', '--if-revision', '2')).toMatchObject({ exit: 0 })
     const [revision] = await listed(node)

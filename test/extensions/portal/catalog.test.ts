@@ -101,10 +101,10 @@ test('a Publication has a size limit of its own', async () => {
   expect(text).toContain('larger than 10485760 bytes (the limit for a Publication)')
 })
 
-test.for([
+test.for<[string, object]>([
   ['labels', { scope: { labels: { team: 'a' } } }],
   ['groups', { groups: ['team-a'] }],
-] as const)('a token that is limited by %s publishes only its own APIs', async ([name, limits]) => {
+])('a token that is limited by %s publishes only its own APIs', async ([name, limits]) => {
   const token = await addToken(cluster, name, { role: 'editor', ...limits })
   const labels = { team: 'a' }
   const write = async (line: string, spec?: object) =>

@@ -72,7 +72,10 @@ export function startDemo(context: DemoContext): DemoPart {
     hint: `The developer portal is at ${context.gatewayUrl}/portal/ and its mail is shown here, and at ${inboxUrl}`,
     serve(request, response) {
       // It never rejects.
-      if (request.method === 'POST') return void receive(request, response)
+      if (request.method === 'POST') {
+        void receive(request, response)
+        return
+      }
       const headers = {
         'content-type': 'text/plain; charset=utf-8',
         'x-content-type-options': 'nosniff',

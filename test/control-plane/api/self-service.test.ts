@@ -149,9 +149,10 @@ test('apply --prune --if-revision and a rollout succeed while sign-ups arrive, a
   const node = await oneNode(context)
   await write(node, plan('one'))
   await write(node, { kind: 'Consumer', name: 'surplus', spec: {} })
-  let [isOpen, count] = [true, 0]
+  const stop = new AbortController()
+  let count = 0
   const arriving = (async () => {
-    for (; isOpen; count++) await signUp(node, `dev-${count}`)
+    for (; !stop.signal.aborted; count++) await signUp(node, `dev-${count}`)
   })()
   const apply = (description: string, ...words: string[]) =>
     raftway(
@@ -171,7 +172,7 @@ test('apply --prune --if-revision and a rollout succeed while sign-ups arrive, a
     await expect.poll(() => count).toBeGreaterThan(during + 1)
     expect(await raftway(['rollout', 'promote', '--control', node.url])).toMatchObject({ exit: 0 })
   } finally {
-    isOpen = false
+    stop.abort()
     await arriving
   }
   expect(node.state.get('Plan', 'gold')?.spec).toEqual({ description: 'three' })

@@ -142,21 +142,25 @@ test('a guard on the config revision ignores sign-ups, and nothing else', async 
   expect(await statusOf({ kind: 'Consumer', name: 'ann', spec: {} }, 1)).toBe(412)
   const racing = ['two', 'three', 'four'].map((each) => statusOf(plan(each), 1))
   await flood(node)
-  expect((await Promise.all(racing)).sort()).toEqual([200, 412, 412])
+  expect((await Promise.all(racing)).sort((a, b) => a - b)).toEqual([200, 412, 412])
 })
 
 test('apply --prune --if-revision and a rollout succeed while sign-ups arrive, and leave them alone', async (context) => {
   const node = await oneNode(context)
   await write(node, plan('one'))
   await write(node, { kind: 'Consumer', name: 'surplus', spec: {} })
-  let [isOpen, count] = [true, 0]
+  const stop = new AbortController()
+  let count = 0
   const arriving = (async () => {
-    for (; isOpen; count++) await signUp(node, `dev-${count}`)
+    for (; !stop.signal.aborted; count++) await signUp(node, `dev-${count}`)
   })()
   const apply = (description: string, ...words: string[]) =>
-    raftway(['apply', '-f', '-', '--prune', '--kinds', 'Plan,Consumer', ...words, '--control', node.url], {
-      stdin: JSON.stringify(plan(description)),
-    })
+    raftway(
+      ['apply', '-f', '-', '--prune', '--kinds', 'Plan,Consumer', ...words, '--control', node.url],
+      {
+        stdin: JSON.stringify(plan(description)),
+      },
+    )
   try {
     expect(await apply('two', '--if-revision', '2')).toMatchObject({ exit: 0 })
     const [revision] = await listed(node)
@@ -168,7 +172,7 @@ test('apply --prune --if-revision and a rollout succeed while sign-ups arrive, a
     await expect.poll(() => count).toBeGreaterThan(during + 1)
     expect(await raftway(['rollout', 'promote', '--control', node.url])).toMatchObject({ exit: 0 })
   } finally {
-    isOpen = false
+    stop.abort()
     await arriving
   }
   expect(node.state.get('Plan', 'gold')?.spec).toEqual({ description: 'three' })

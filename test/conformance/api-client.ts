@@ -17,7 +17,8 @@ export type CallOptions = {
   readonly headers?: Readonly<Record<string, string>>
 }
 
-const agent = new Agent({ connections: 64, keepAliveTimeout: 1_000 })
+// Without the maximum, the hint of the node wins. A busy test process may then reuse a connection that the node is closing.
+const agent = new Agent({ connections: 64, keepAliveTimeout: 1_000, keepAliveMaxTimeout: 1_000 })
 
 /** One HTTP call of a node's API. Throws unless the response matches `GET /openapi.json`. */
 export async function call(base: string, line: string, options: CallOptions = {}): Promise<Reply> {

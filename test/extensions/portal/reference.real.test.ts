@@ -1,20 +1,20 @@
 // Goal: a developer reads the reference of an API and calls it, and the page talks to nobody else. Method: Chromium and a real gateway.
 import { expect, onTestFinished, test } from 'vitest'
-import { startGateway } from '../../../../gateway/main.ts'
-import { hashApiKey } from '../../../../shared/definitions/consumers/api-key.ts'
-import { SILENT } from '../../../../shared/logger.ts'
-import { call } from '../../../conformance/api-client.ts'
+import { startGateway } from '../../../gateway/main.ts'
+import { hashApiKey } from '../../../shared/definitions/consumers/api-key.ts'
+import { SILENT } from '../../../shared/logger.ts'
+import { call } from '../../conformance/api-client.ts'
 import {
   errorsOf,
   expectAccessible,
   expectFits,
   shoot,
   useBrowser,
-} from '../../../console/support/browser.ts'
-import { startTarget } from '../../../gateway/support/target.ts'
-import { startCluster } from '../../../nodes/cluster.ts'
-import { needs } from '../../../skips/needs.ts'
-import { petsApi, petstore, PLANS, portalApi } from '../petstore.ts'
+} from '../../console/support/browser.ts'
+import { startTarget } from '../../gateway/support/target.ts'
+import { startCluster } from '../../nodes/cluster.ts'
+import { needs } from '../../skips/needs.ts'
+import { petsApi, petstore, PLANS, portalApi } from './petstore.ts'
 
 const KEY = 'the-key-of-ada-0123456789'
 const DESCRIPTION =

@@ -7,10 +7,14 @@ import { copyFile, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest'
-import { blocksOf, shown } from '../../pages.ts'
+import { blocksOf, readPage, shown } from '../../pages.ts'
 import { pasteWell, ROOT } from '../../processes/command.ts'
-import { has, needs } from '../../skips/needs.ts'
+import { isInstalled } from '../../install/recipe.ts'
+import { OAUTH2_PROXY } from '../../servers/catalog/oauth2-proxy.ts'
+import { PEBBLE } from '../../servers/catalog/pebble.ts'
+import { has, needs, skipWithout } from '../../skips/needs.ts'
 import { installDebian, Machine, MACHINE_NEEDS, unpackDisk } from './machine.ts'
+import { startOutsideWorld } from './outside-world.ts'
 
 const UNITS = ['raftway-server.service', 'raftway-gateway.service']
 const FORMATS = has('buildah') ? 'deb rpm image' : 'deb rpm'
@@ -91,9 +95,56 @@ describe('packages', needs(...MACHINE_NEEDS), () => {
     expect(printed).toMatch(/API_KEY_MISSING[^]*hello alice/)
   })
 
-  /** The service on port 3000 that the page protects. */
-  async function startService(machine: Machine): Promise<void> {
-    const code = `require('http').createServer((q, a) => a.end('hello ' + q.headers['x-consumer-name'])).listen(3000)`
+  test('a newcomer gets from the deb to an API with an automatic certificate, behind oauth2-proxy, by following three pages', async (context) => {
+    for (const server of [PEBBLE, OAUTH2_PROXY])
+      if (!isInstalled(server)) skipWithout(server.name, context)
+    const machine = await boot('first-week', bringDeb)
+    const block = (page: string, part: string): string =>
+      (blocksOf(`docs/${page}.md`).find(({ text }) => text.includes(part))?.text ?? 'false')
+        .replaceAll('npx raftway', 'raftway')
+        .replaceAll('shop.example.com', 'wiki.example.com')
+    const type = (page: string, part: string) => machine.type(`${WITH_TOKEN} ${block(page, part)}`)
+    const save = (name: string, text: string) => writeFile(join(machine.root, 'root', name), text)
+
+    await type('operate/install', 'apt-get install')
+    await type('operate/install', 'enable --now raftway-gateway')
+    const outside = await startOutsideWorld(machine, 'wiki.example.com')
+    await startService(machine, 'x-auth-request-email')
+
+    const certificates = 'guides/automatic-certificates'
+    // This block is indented, because it belongs to a list.
+    const [ports = 'false'] = /cat >>[^`]+/.exec(readPage(`docs/${certificates}.md`)) ?? []
+    await machine.type(ports.replaceAll(/^ +/gm, ''))
+    await machine.type(`cp ${outside.trust} authority.crt`)
+    await save(
+      'shop-tls.yaml',
+      `${block(certificates, 'name: shop')}    directory: ${outside.directory}\n    trust: { file: authority.crt }\n`,
+    )
+    await type(certificates, 'apply -f')
+    await expect
+      .poll(() => type(certificates, 'get certificates'), { interval: 200 })
+      .toContain('valid, renews')
+
+    const login = 'guides/single-sign-on'
+    await save(
+      'proxy.sh',
+      block(login, 'COOKIE_SECRET').replace('https://id.example.com', outside.issuer),
+    )
+    await machine.type('systemd-run --quiet bash /root/proxy.sh')
+    await save('wiki.yaml', block(login, 'name: wiki').replace(':9000', ':3000'))
+    await type(login, 'apply -f wiki.yaml')
+    const visit = `curl -sS --cacert ${outside.root} -L -b '' 'https://wiki.example.com/page'`
+    await expect
+      .poll(async () => (await machine.try(visit)).text, { interval: 200 })
+      .toBe('hello user@example.com')
+    expect(
+      await machine.type(`${visit} -H 'Accept: application/json' -o /dev/null -w '%{http_code}'`),
+    ).toBe('401')
+  })
+
+  /** The service on port 3000 that the page protects. It greets the value of `header`. */
+  async function startService(machine: Machine, header = 'x-consumer-name'): Promise<void> {
+    const code = `require('http').createServer((q, a) => a.end('hello ' + q.headers['${header}'])).listen(3000)`
     await writeFile(join(machine.root, 'root/service.cjs'), code)
     await machine.type('systemd-run --quiet /usr/lib/raftway/bin/node /root/service.cjs')
   }

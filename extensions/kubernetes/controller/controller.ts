@@ -11,8 +11,9 @@ import { Informer, type KubeObject } from '../../../shared/kubernetes/informer.t
 import type { Logger } from '../../../shared/logger.ts'
 import { translateIngresses } from '../ingress/ingresses.ts'
 import { pathOf, RESOURCES, type DataObject, type Objects } from '../objects.ts'
+import { translateChangedRoutes } from '../translate/changed-routes.ts'
 import { translateGateways } from '../translate/gateways.ts'
-import { Output } from '../translate/output.ts'
+import { idOf, Output } from '../translate/output.ts'
 import { DataPlanes, DEPLOYMENTS, GROUP_LABEL, type Deployment } from './data-planes.ts'
 import { DefinitionWriter } from './definitions.ts'
 import { whileLeading } from './lease.ts'
@@ -55,6 +56,8 @@ export class Controller {
   readonly #translation = new Wakeup()
   readonly #planes = new Wakeup()
   readonly #statuses = new Wakeup()
+  /** By `idOf`, since the last full translation. Null if other objects have changed too. */
+  #changedRoutes: Set<string> | null = null
 
   constructor(options: ControllerOptions) {
     const { client, namespace, template, logger, leaseSeconds = 15 } = options
@@ -100,7 +103,7 @@ export class Controller {
     this.#done = whileLeading(
       { client, namespace, identity, leaseSeconds, logger },
       this.#stop.signal,
-      (signal) => this.#lead(signal),
+      (signal) => this.#lead(signal).finally(() => (this.#changedRoutes = null)),
     )
   }
 
@@ -124,11 +127,38 @@ export class Controller {
         metadata.annotations,
         { ...rest, status: undefined, apiVersion: undefined, kind: undefined },
       ])
-    if (before === undefined || after === undefined || inputOf(before) !== inputOf(after))
+    const object = after ?? before
+    if (before === undefined || after === undefined || inputOf(before) !== inputOf(after)) {
+      if (object && (kind === 'HTTPRoute' || kind === 'GRPCRoute'))
+        this.#changedRoutes?.add(idOf({ kind, object }))
+      else if (kind !== 'Service' || before !== undefined) this.#changedRoutes = null
       this.#translation.wake()
-    else this.#statuses.wake()
-    if (kind === 'Service' && (after ?? before)?.metadata.labels?.[GROUP_LABEL] !== undefined)
+    } else this.#statuses.wake()
+    if (kind === 'Service' && object?.metadata.labels?.[GROUP_LABEL] !== undefined)
       this.#planes.wake()
+  }
+
+  /** Returns a function that brings the nodes up to date, and returns the translation. It rejects as `DefinitionWriter`. */
+  #definitionsStep(definitions: DefinitionWriter, signal: AbortSignal): () => Promise<Output> {
+    /** Null after a failure: the state of the nodes is then unknown. */
+    let known: { readonly output: Output; readonly readAtMs: number } | null = null
+    return async () => {
+      const last = known
+      known = null
+      const early =
+        last &&
+        this.#changedRoutes &&
+        translateChangedRoutes(this.#objects, last.output, this.#changedRoutes)
+      if (early) await definitions.write(early, signal)
+      const isFresh = last !== null && performance.now() - last.readAtMs < RESYNC_MS
+      if (!isFresh) await definitions.read()
+      const readAtMs = isFresh ? last.readAtMs : performance.now()
+      this.#changedRoutes = new Set()
+      const output = translate(this.#objects)
+      await definitions.write(output.definitions, signal)
+      known = { output, readAtMs }
+      return output
+    }
   }
 
   /** Three loops, so that slow statuses or pods never delay a route. Never rejects. */
@@ -144,7 +174,7 @@ export class Controller {
     const statuses = new StatusWriter({ client, objects, definitions, logger })
     /** The last translation whose definitions the nodes have. */
     let written: Output | null = null
-    let readAtMs = -Infinity
+    const writeDefinitions = this.#definitionsStep(definitions, signal)
     let appliedAtMs = performance.now()
     const loop = (what: string, wakeup: Wakeup, run: () => Promise<number>) =>
       repeat(wakeup, signal, run, (error) =>
@@ -153,16 +183,7 @@ export class Controller {
     await Promise.all([
       loop('definitions', this.#translation, async () => {
         if (!this.isReady) return RESYNC_MS
-        const lastReadMs =
-          performance.now() - readAtMs < RESYNC_MS
-            ? readAtMs
-            : (await definitions.read(), performance.now())
-        // After a failure, the state of the nodes is unknown.
-        readAtMs = -Infinity
-        const output = translate(objects)
-        await definitions.write(output.definitions, signal)
-        readAtMs = lastReadMs
-        written = output
+        written = await writeDefinitions()
         for (const each of [this.#planes, this.#statuses]) each.wake()
         return RESYNC_MS
       }),

@@ -4,6 +4,7 @@ import { CONFIG } from '../../../shared/api/config.ts'
 import { ApiProblem } from '../../../shared/command/failures.ts'
 import { parseDefinition } from '../../../shared/definitions/parse.ts'
 import type { Issue } from '../../../shared/errors.ts'
+import { getOrCreate } from '../../../shared/get-or-create.ts'
 import { API_BODY_BYTES_MAX, OPERATIONS_PER_TRANSACTION_MAX } from '../../../shared/limits.ts'
 import { MANAGED_LABELS, type Translated } from '../translate/output.ts'
 
@@ -73,7 +74,9 @@ export class DefinitionWriter {
 
   /** Writes the differences. Rejects as the client, and with REVISION_CONFLICT if someone else has written: call `read` then. */
   async write(definitions: ReadonlyMap<string, Translated>, signal: AbortSignal): Promise<void> {
-    const all = new Map(Array.from(definitions, ([key, each]) => [key, withText(each)]))
+    const all = new Map(
+      Array.from(definitions, ([key, each]) => [key, getOrCreate(WITH_TEXT, each, withText)]),
+    )
     for (let round = 0; round < ROUNDS_MAX; round++) {
       const wanted = this.#usable(all)
       const operations = this.#differences(wanted)
@@ -200,6 +203,8 @@ export class DefinitionWriter {
     return null
   }
 }
+
+const WITH_TEXT = new WeakMap<Translated, Wanted>()
 
 function withText(definition: Translated): Wanted {
   const { kind, name, labels, spec } = definition

@@ -2,6 +2,7 @@ import { hash } from 'node:crypto'
 import { keyOf, type KubeObject } from '../../../shared/kubernetes/informer.ts'
 import { NAME_CHARS_MAX } from '../../../shared/limits.ts'
 import type { KindName, ParentRef } from '../objects.ts'
+import type { Candidate } from './precedence.ts'
 
 /** The labels of every definition that the controller writes. */
 export const MANAGED_LABELS = { 'raftway.dev/managed-by': 'kubernetes' } as const
@@ -87,6 +88,8 @@ export class Output {
   /** By `idOf`. */
   readonly statuses = new Map<string, Source & { readonly status: Status }>()
   readonly planes: DataPlane[] = []
+  /** The matches of all routes, by `GROUP PORT HOST`. */
+  readonly sites = new Map<string, readonly Candidate[]>()
   /** Warnings, which become Events. */
   readonly events: (Source & { readonly reason: string; readonly message: string })[] = []
 

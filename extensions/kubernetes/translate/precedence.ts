@@ -63,12 +63,11 @@ export function addApis(
     { readonly source: Source; readonly sites: Map<string, RouteMatch[]> }
   >()
   for (const [site, own] of Map.groupBy(candidates, ({ port, host }) => `${port} ${host}`)) {
+    output.sites.set(`${group} ${site}`, own)
     const lowestTier = own.reduce((least, { tier }) => Math.min(least, tier), Infinity)
     const higher = own.filter(({ tier }) => tier > lowestTier)
-    for (const bucket of Map.groupBy(
-      own,
-      ({ match }) => `${match.match} ${barePath(match)}`,
-    ).values()) {
+    const buckets = Map.groupBy(own, ({ match }) => `${match.match} ${barePath(match)}`)
+    for (const [, bucket] of sorted(buckets)) {
       const ordered = orderPath(bucket, higher, shadowed)
       for (const [at, { candidate, match }] of ordered.entries()) {
         const { source } = candidate
@@ -97,6 +96,14 @@ export function addApis(
       })
   }
   return shadowed
+}
+
+/** Whether either of two candidates for the same port and host may change the routes of the other. */
+export function competes(a: Candidate, b: Candidate): boolean {
+  if (a.match.match === b.match.match && barePath(a.match) === barePath(b.match)) return true
+  return a.tier > b.tier
+    ? coversPath(a.match, b.match)
+    : a.tier < b.tier && coversPath(b.match, a.match)
 }
 
 /** Returns the routes for one path, in descending priority. */
@@ -236,7 +243,7 @@ function combine(a: RouteMatch, b: RouteMatch): RouteMatch | null {
 
 /** Hosts and ports with the same routes share an API. `sites` are by `PORT HOST`. */
 function apiSpecsOf(sites: ReadonlyMap<string, readonly RouteMatch[]>): readonly object[] {
-  const all = Array.from(sites, ([site, routes]) => {
+  const all = sorted(sites).map(([site, routes]) => {
     const [port = '', host = ''] = site.split(' ')
     return { port, host, routes, text: sites.size === 1 ? '' : JSON.stringify(routes) }
   })
@@ -284,6 +291,11 @@ function partsOf(routes: readonly RouteMatch[]): readonly (readonly RouteMatch[]
     parts.at(-1)?.push(route)
   }
   return parts
+}
+
+/** The names and the contents of an object's APIs must not depend on the order of other objects. */
+function sorted<T>(map: ReadonlyMap<string, T>): readonly (readonly [string, T])[] {
+  return [...map].sort(([a], [b]) => (a < b ? -1 : 1))
 }
 
 function chunks<T>(items: readonly T[], size: number): readonly (readonly T[])[] {

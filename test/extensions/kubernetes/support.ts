@@ -16,6 +16,13 @@ export function manifestsOf(text: string): Manifest[] {
 
 /** Translates objects of the Gateway API. Earlier ones are older. */
 export function translated(manifests: readonly Manifest[]): Output {
+  const output = new Output()
+  translateGateways(objectsOf(manifests), output)
+  return output
+}
+
+/** The objects as informers hold them. Earlier ones are older. */
+export function objectsOf(manifests: readonly Manifest[]): Objects {
   const aged = manifests.map((each, at) => ({
     ...each,
     metadata: { ...each.metadata, creationTimestamp: new Date(1_000 * at).toISOString() },
@@ -24,9 +31,7 @@ export function translated(manifests: readonly Manifest[]): Output {
     kind,
     new Map(aged.filter((each) => each.kind === kind).map((each) => [keyOf(each), each])),
   ])
-  const output = new Output()
-  translateGateways(Object.fromEntries(maps) as Objects, output)
-  return output
+  return Object.fromEntries(maps) as Objects
 }
 
 /** Validates and compiles the definitions as a node does. Throws with their issues. */

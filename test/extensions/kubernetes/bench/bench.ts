@@ -7,6 +7,7 @@ import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { setTimeout as pause } from 'node:timers/promises'
 import { pathOf, RESOURCES } from '../../../../extensions/kubernetes/objects.ts'
+import type { KubeObject } from '../../../../shared/kubernetes/informer.ts'
 import { percentile, printFigure } from '../../../bench/figures.ts'
 import { freePort } from '../../../free-port.ts'
 import { LAUNCHER, ROOT } from '../../../processes/command.ts'
@@ -128,18 +129,8 @@ async function measure(
   server: string,
   controllerName: string,
 ): Promise<number> {
-  type List = {
-    readonly items: readonly {
-      readonly status?: { readonly parents: readonly { readonly controllerName: string }[] }
-    }[]
-  }
+  await wait(2_000, () => hasAllStatuses(api, controllerName))
   await served(port, 'first')
-  await wait(2_000, async () => {
-    const { items } = await api.client.call<List>('GET', pathOf(RESOURCES.HTTPRoute))
-    return items.every(({ status }) =>
-      status?.parents.some((each) => each.controllerName === controllerName),
-    )
-  })
   const times: number[] = []
   for (let round = 0; round < ROUNDS; round++) {
     // Traefik passes the first change after a quiet time at once. Ten seconds let both finish the work of the last round.
@@ -159,6 +150,31 @@ async function measure(
     maxMs: Math.round(Math.max(...times)),
   })
   return medianMs
+}
+
+type Route = KubeObject & {
+  readonly status?: { readonly parents: readonly { readonly controllerName: string }[] }
+}
+
+/** Traefik writes five statuses per second, and serves nothing before the last. They are all equal, so copying one saves ten minutes. */
+async function hasAllStatuses({ client }: ApiServer, controllerName: string): Promise<boolean> {
+  const { items } = await client.call<{ readonly items: readonly Route[] }>(
+    'GET',
+    pathOf(RESOURCES.HTTPRoute),
+  )
+  const entriesOf = ({ status }: Route) =>
+    status?.parents.filter((each) => each.controllerName === controllerName) ?? []
+  const missing = items.filter((route) => entriesOf(route).length === 0)
+  const entries = items.map(entriesOf).find((each) => each.length > 0)
+  if (controllerName !== TRAEFIK || entries === undefined) return missing.length === 0
+  for (const route of missing) {
+    const body = { ...route, status: { parents: [...entries, ...(route.status?.parents ?? [])] } }
+    // After a conflict, the next call tries again.
+    await client
+      .call('PUT', `${pathOf(RESOURCES.HTTPRoute, route.metadata)}/status`, { body })
+      .catch(() => {})
+  }
+  return missing.length === 0
 }
 
 function served(port: number, name: string): Promise<void> {

@@ -45,11 +45,11 @@ export const portal = {
           notInDefaults: 'a portal belongs to one API: set it there',
           createsConsumers: true,
           kinds: ['Plan', 'Publication'],
-          secrets: ({ mail }: { mail?: { url: string; password?: { secret: string } } }) => [
+          secrets: ({ mail }: { mail?: { url?: string; password?: { secret: string } } }) => [
             {
               path: 'mail.password',
               secret: mail?.password?.secret,
-              sentTo: { path: 'mail.url', url: mail && secretUrlOf(mail.url) },
+              sentTo: { path: 'mail.url', url: mail?.url && secretUrlOf(mail.url) },
             },
           ],
         },

@@ -277,4 +277,3 @@ export const declaration = declarePlugin({
 })
 
 export type PortalOptions = z.infer<typeof portalSchema>
-export type ListedPlan = z.infer<typeof planSchema>

@@ -1,5 +1,13 @@
 // What the options of a portal mean. No schemas here, so that gateways can load this file.
-import type { ListedPlan, PortalOptions } from './options.ts'
+
+type ListedPlan = {
+  readonly name: string
+  readonly title?: string | undefined
+  readonly description?: string | undefined
+  readonly access?: 'open' | 'approval' | 'hidden' | undefined
+  readonly terms?: string | undefined
+}
+type LimitName = keyof typeof LIMIT_DEFAULTS
 
 /** A Plan as a portal lists it. */
 export type Offer = ListedPlan & { readonly access: NonNullable<ListedPlan['access']> }
@@ -27,7 +35,9 @@ export const PROOF_SECONDS = 600
 /** The limits of a portal, with defaults. */
 export function limitsOf({
   limits,
-}: Pick<PortalOptions, 'limits'>): Record<keyof typeof LIMIT_DEFAULTS, number> {
+}: {
+  readonly limits?: { readonly [Name in LimitName]?: number | undefined } | undefined
+}): Record<LimitName, number> {
   return Object.assign({}, LIMIT_DEFAULTS, limits)
 }
 

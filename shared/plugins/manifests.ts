@@ -1,5 +1,4 @@
 import { PLUGINS } from '../../plugins/list.ts'
-import type { DefinitionInput } from '../definitions/kinds.ts'
 import { describeError, RaftwayError } from '../errors.ts'
 import type { PluginManifest, DefinitionRules } from './manifest.ts'
 import { findOwnFile, OWN_NAMES } from './own.ts'
@@ -64,15 +63,6 @@ export function withRules(
     // The rules of each plugin accept its own options.
     return rules === undefined || !options ? [] : [{ name, rules, options: options as never }]
   })
-}
-
-/** Whether a definition is an API with a plugin that makes the leader write Consumers. */
-export function createsConsumers(definition: DefinitionInput | undefined): boolean {
-  if (definition?.kind !== 'Api') return false
-  return [definition.spec, ...definition.spec.routes].some(
-    ({ plugins }) =>
-      plugins !== undefined && withRules(plugins).some(({ rules }) => rules.createsConsumers),
-  )
 }
 
 /** Returns the options of a plugin in a set. Undefined: the set does not contain it. */

@@ -2,8 +2,15 @@ import { keyOf } from '../../../shared/kubernetes/informer.ts'
 import { NAME_CHARS_MAX } from '../../../shared/limits.ts'
 import { quoteRegex } from '../../../shared/routing/compile/regex.ts'
 import { INGRESS_CONTROLLER, type Ingress, type IngressClass, type Objects } from '../objects.ts'
-import { byAge, idOf, nameOf, type Output, type Source } from '../translate/output.ts'
-import { addApis, type Candidate } from '../translate/precedence.ts'
+import {
+  type Candidate,
+  byAge,
+  idOf,
+  nameOf,
+  type Output,
+  type Source,
+} from '../translate/output.ts'
+import { addApis } from '../translate/precedence.ts'
 import { isHostname } from '../translate/references.ts'
 import { addCertificates } from './certificates.ts'
 import { ALL_PATHS, pathsOf, rankPaths, type IngressPath } from './paths.ts'

@@ -4,8 +4,7 @@ import { compileRegex, quoteRegex } from '../../../shared/routing/compile/regex.
 import { normalPath } from '../../../shared/routing/match/normal-path.ts'
 import { asTargetText } from '../../../shared/routing/compile/rewrite.ts'
 import type { Ingress, IngressBackend } from '../objects.ts'
-import type { Source } from '../translate/output.ts'
-import type { RouteMatch } from '../translate/precedence.ts'
+import type { RouteMatch, Source } from '../translate/output.ts'
 import type { Problem } from './annotations.ts'
 import { readSettings, type Settings } from './settings.ts'
 

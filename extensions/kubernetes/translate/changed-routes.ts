@@ -1,8 +1,8 @@
 import { keyOf } from '../../../shared/kubernetes/informer.ts'
 import type { Objects, Route } from '../objects.ts'
 import { translateGateways } from './gateways.ts'
-import { idOf, Output, type Translated } from './output.ts'
-import { competes, type Candidate } from './precedence.ts'
+import { type Candidate, idOf, Output, type Translated } from './output.ts'
+import { competes } from './precedence.ts'
 
 /** Each match of these routes is compared with all others of its host, so many routes are faster in a full translation. */
 const ROUTES_MAX = 16

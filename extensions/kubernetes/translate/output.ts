@@ -1,8 +1,8 @@
 import { hash } from 'node:crypto'
+import type { PatternSpec } from '../../../shared/definitions/pattern.ts'
 import { keyOf, type KubeObject } from '../../../shared/kubernetes/informer.ts'
 import { NAME_CHARS_MAX } from '../../../shared/limits.ts'
 import type { KindName, ParentRef } from '../objects.ts'
-import type { Candidate } from './precedence.ts'
 
 /** The labels of every definition that the controller writes. */
 export const MANAGED_LABELS = { 'raftway.dev/managed-by': 'kubernetes' } as const
@@ -79,6 +79,31 @@ export type DataPlane = {
   readonly addresses?: readonly string[]
   readonly labels?: Readonly<Record<string, string>> | undefined
   readonly annotations?: Readonly<Record<string, string>> | undefined
+}
+
+/** Which requests a route matches. Header names are in lower case. */
+export type RouteMatch = {
+  readonly path: string
+  readonly match: 'prefix' | 'text-prefix' | 'exact' | 'regex'
+  readonly methods?: readonly [string] | undefined
+  readonly headers?: Readonly<Record<string, PatternSpec>> | undefined
+  readonly query?: Readonly<Record<string, PatternSpec>> | undefined
+}
+
+/** One match of an object, on one port and host. */
+export type Candidate = {
+  readonly source: Source
+  /** Null: all ports. */
+  readonly port: number | null
+  /** A name, `*.NAME`, or empty for any host. */
+  readonly host: string
+  /** Among candidates for the same host, a higher tier wins regardless of the paths. */
+  readonly tier: number
+  readonly match: RouteMatch
+  /** Names the match in messages, such as `rule 2`. */
+  readonly place: string
+  /** The other members of the route. `rest` is the part of its path that follows the prefix of `match`. */
+  readonly action: (rest: string) => object
 }
 
 /** Collects the result of a translation. */

@@ -15,36 +15,19 @@ import { sizeOfRegex, sizeOfRegexesIn } from '../../../shared/routing/compile/re
 import { compileRegex } from '../../../shared/routing/compile/regex.ts'
 import { asTargetText } from '../../../shared/routing/compile/rewrite.ts'
 import { normalPath } from '../../../shared/routing/match/normal-path.ts'
-import { byAge, idOf, nameOf, type Output, type Source } from './output.ts'
+import {
+  byAge,
+  idOf,
+  nameOf,
+  type Candidate,
+  type Output,
+  type RouteMatch,
+  type Source,
+} from './output.ts'
 
 /** Routes for one path, with the combined ones. Beyond it, Raftway's own order applies among the less specific routes. */
 const COMBINED_MAX = 256
 const REGEXES_MAX = 10_000
-
-/** Which requests a route matches. Header names are in lower case. */
-export type RouteMatch = {
-  readonly path: string
-  readonly match: 'prefix' | 'text-prefix' | 'exact' | 'regex'
-  readonly methods?: readonly [string] | undefined
-  readonly headers?: Readonly<Record<string, PatternSpec>> | undefined
-  readonly query?: Readonly<Record<string, PatternSpec>> | undefined
-}
-
-/** One match of an object, on one port and host. */
-export type Candidate = {
-  readonly source: Source
-  /** Null: all ports. */
-  readonly port: number | null
-  /** A name, `*.NAME`, or empty for any host. */
-  readonly host: string
-  /** Among candidates for the same host, a higher tier wins regardless of the paths. */
-  readonly tier: number
-  readonly match: RouteMatch
-  /** Names the match in messages, such as `rule 2`. */
-  readonly place: string
-  /** The other members of the route. `rest` is the part of its path that follows the prefix of `match`. */
-  readonly action: (rest: string) => object
-}
 
 type Placed = { readonly candidate: Candidate; readonly match: RouteMatch }
 

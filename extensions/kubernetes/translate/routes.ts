@@ -4,6 +4,7 @@ import { GATEWAY_API, type Gateway, type Objects, type ParentRef, type Route } f
 import { resolveBackend, weighted, type BackendPolicies } from './backends.ts'
 import type { Listener } from './listeners.ts'
 import {
+  type Candidate,
   byAge,
   conditionOf,
   Fault,
@@ -13,7 +14,7 @@ import {
   type Condition,
   type Source,
 } from './output.ts'
-import { addApis, type Candidate } from './precedence.ts'
+import { addApis } from './precedence.ts'
 import { allowsNamespace, covers, isHostname, specificityOf } from './references.ts'
 import type { RouteContext } from './filters.ts'
 import { readRules, type RuleMatch } from './rules.ts'

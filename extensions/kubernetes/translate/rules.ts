@@ -17,8 +17,8 @@ import {
   type RouteContext,
 } from './filters.ts'
 import type { Listener } from './listeners.ts'
-import { Fault, nameOf } from './output.ts'
-import { regexOf, type RouteMatch } from './precedence.ts'
+import { type RouteMatch, Fault, nameOf } from './output.ts'
+import { regexOf } from './precedence.ts'
 
 /** A match of a rule. `action` returns the other members of its route: see `Candidate`. */
 export type RuleMatch = {

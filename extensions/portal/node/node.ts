@@ -93,7 +93,7 @@ export const NODE: NodeExtension = {
         for (const [result, count] of Object.entries(
           api === null ? {} : serviceOf(api).mailer.counts,
         ))
-          counter.inc({ result }, Number(count))
+          counter.inc({ result }, count)
       },
     })
   },
@@ -103,7 +103,10 @@ export const NODE: NodeExtension = {
     const stop = api.plane.usage.onGrown((steps) =>
       steps.forEach((step) => noticeQuota(api, mailer, step)),
     )
-    return Promise.resolve(() => Promise.resolve(void (stop(), mailer.close())))
+    return Promise.resolve(async () => {
+      stop()
+      mailer.close()
+    })
   },
 }
 

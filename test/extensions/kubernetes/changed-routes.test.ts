@@ -1,6 +1,6 @@
 // Goal: translating only the changed routes gives what a full translation gives, or declines. Method: random routes on listeners whose
 // hostnames overlap, of which some are then added, replaced or deleted.
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { translateChangedRoutes } from '../../../extensions/kubernetes/translate/changed-routes.ts'
 import { BASE, manifestsOf, objectsOf, translated, type Manifest } from './support.ts'

@@ -1,4 +1,5 @@
 // Helpers for tests that play the part of a gateway, and call the nodes themselves.
+import assert from 'node:assert/strict'
 import { randomUUID } from 'node:crypto'
 import { expect, onTestFinished } from 'vitest'
 import type { Account, Action, Result } from '../../../extensions/portal/contracts.ts'
@@ -10,7 +11,7 @@ import type { AddressInfo } from 'node:net'
 
 export type Mail = { readonly to: string; readonly subject: string; readonly text: string }
 
-export const PLANS = {
+const PLANS = {
   free: { quotas: [{ name: 'monthly', limit: 10, period: 'month' }] },
   plus: {},
   business: {},
@@ -38,13 +39,14 @@ export class TestPortal {
     { mail = {}, ...options }: Record<string, object | string | undefined> = {},
   ): Promise<TestPortal> {
     const portal = new TestPortal(url)
-    const server = createServer(async (request, response) => {
-      const received = (await json(request)) as Mail
-      if (portal.mailStatus < 300) portal.mails.push(received)
-      response.writeHead(portal.mailStatus).end()
+    const server = createServer((request, response) => {
+      void json(request).then((received) => {
+        if (portal.mailStatus < 300) portal.mails.push(received as Mail)
+        return response.writeHead(portal.mailStatus).end()
+      })
     }).listen(0, '127.0.0.1')
     await once(server, 'listening')
-    onTestFinished(() => void server.close().closeAllConnections())
+    onTestFinished(() => server.close().closeAllConnections())
     const plugin = {
       title: 'Example APIs',
       url: 'https://developers.example.com/portal',
@@ -107,7 +109,7 @@ export class TestPortal {
   }
 
   async logIn(email: string): Promise<TestDeveloper> {
-    expect(await this.requestCode(email)).toMatchObject({ type: 'sent' })
+    assert.partialDeepStrictEqual(await this.requestCode(email), { type: 'sent' })
     const result = await this.visit({ type: 'confirm', ...this.lastCode() })
     if (result.type !== 'account') throw new Error(JSON.stringify(result))
     return new TestDeveloper(this, result.session ?? '', result.account)
@@ -116,7 +118,7 @@ export class TestPortal {
   /** Logs in, and chooses a Plan. */
   async signUp(email: string, plan = 'free'): Promise<TestDeveloper> {
     const developer = await this.logIn(email)
-    expect(await developer.choose(plan)).toMatchObject({ type: 'account' })
+    assert.partialDeepStrictEqual(await developer.choose(plan), { type: 'account' })
     return developer
   }
 

@@ -15,12 +15,21 @@ export type Form = (name: string) => string
 
 /** Handles a form of the portal's own pages. Refuses those of other sites (cross-site request forgery). */
 export function withForm(handle: (visit: Visit, form: Form) => Promise<Reply>): Handler {
-  return (visit) => {
-    if (isFromOwnPage(visit)) return handle(visit, formOf(visit))
-    const message = html`This form came from another site, so nothing was done. Go to
-      <a href="${visit.base}account">your account</a>.`
-    return messagePage(visit, 403, 'Request refused', message)
-  }
+  return (visit) => (isFromOwnPage(visit) ? handle(visit, formOf(visit)) : refuseOtherSite(visit))
+}
+
+/** Refuses scripts of other origins, which the plugin `cors` may allow to read the response. A link sends no Origin. */
+export function withoutOtherOrigins(handle: Handler): Handler {
+  return (visit) =>
+    visit.context.exchange.header('origin') === undefined || isFromOwnPage(visit)
+      ? handle(visit)
+      : refuseOtherSite(visit)
+}
+
+function refuseOtherSite(visit: Visit): Reply {
+  const message = html`This request came from another site, so nothing was done. Go to
+    <a href="${visit.base}account">your account</a>.`
+  return messagePage(visit, 403, 'Request refused', message)
 }
 
 /** Reads the request body as a form. */

@@ -3,6 +3,7 @@ import type { declaration } from '../options.ts'
 import { changeAccount, showAccount } from './account.ts'
 import { allowSignUp, signUp } from './api-umbrella.ts'
 import { showApi, showCatalog, showViewerFile } from './catalog.ts'
+import { withoutOtherOrigins } from './forms.ts'
 import { html } from './html.ts'
 import { confirmCode, loginPage, logInWithOpenId, sendCode, showConfirmation } from './login.ts'
 import { markdown } from './markdown.ts'
@@ -34,7 +35,7 @@ const PATHS = new Map<string, Readonly<Record<string, Handler>>>([
   ['challenge', { GET: sendChallenge }],
   ['confirm', { GET: showConfirmation, POST: confirmCode }],
   ['openid', { GET: logInWithOpenId }],
-  ['account', { GET: showAccount, POST: changeAccount }],
+  ['account', { GET: withoutOtherOrigins(showAccount), POST: changeAccount }],
   ['api-umbrella/v1/users', { POST: signUp, OPTIONS: allowSignUp }],
   ['api-umbrella/v1/users.json', { POST: signUp, OPTIONS: allowSignUp }],
 ])

@@ -369,3 +369,19 @@ test('a failing mail server and an absent control plane give a clear page, and p
     pageWith(200, '<h2>Start</h2>\n<p>&lt;script&gt;x&lt;/script&gt; [a](javascript:x)</p>'),
   )
 })
+
+test('the plugin `cors` does not let another origin read an account', async () => {
+  const { portal, spec, loggedIn } = await open()
+  const cors = { origins: ['https://app.example.com'], credentials: true }
+  await put(url, `apis/${portal.name}`, { ...spec, plugins: { ...spec.plugins, cors } })
+  const ann = await loggedIn('ann@example.com')
+  for (const more of [{}, { 'sec-fetch-site': 'same-site' }]) {
+    const headers = { origin: 'https://app.example.com', ...more }
+    const { status, text } = await ann.send('GET /portal/account', headers)
+    expect([status, text.includes('ann@')]).toEqual([403, false])
+  }
+  // A link on another site sends no Origin.
+  expect(await ann.send('GET /portal/account', { 'sec-fetch-site': 'cross-site' })).toMatchObject(
+    pageWith(200, 'ann@example.com'),
+  )
+})

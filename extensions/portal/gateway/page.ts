@@ -95,11 +95,11 @@ export function page(visit: Visit, content: Page): Reply {
   }
 }
 
-/** Returns a page that only has a message. */
+/** Returns a page that only has a message. No cache stores it, whatever other plugins set. */
 export function messagePage(visit: Visit, status: number, title: string, message: Content): Reply {
   const body = html`<h1>${title}</h1>
     <p>${message}</p>`
-  return page(visit, { title, status, width: 'narrow', body })
+  return { ...page(visit, { title, status, width: 'narrow', body }), isLogin: true }
 }
 
 /** The page for an unknown path. */
@@ -108,10 +108,10 @@ export function notFound(visit: Visit): Reply {
   return messagePage(visit, 404, 'Page not found', message)
 }
 
-/** Sends the browser to a path of this host, with GET. */
+/** Sends the browser to a path of this host, with GET. No cache stores it, whatever other plugins set. */
 export function redirect(path: string, lines = ''): Reply {
   const all = `Location: ${path}\r\n${NO_STORE}${lines}`
-  return { status: 303, lines: all, body: Buffer.alloc(0), code: null }
+  return { status: 303, lines: all, body: Buffer.alloc(0), code: null, isLogin: true }
 }
 
 /** Returns a style sheet or a script, named `assets/HASH.EXTENSION`. */

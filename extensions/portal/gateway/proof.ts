@@ -2,7 +2,7 @@
 import { createChallenge, verifySolution } from 'altcha-lib'
 import { deriveKey } from 'altcha-lib/algorithms/pbkdf2'
 import { createHmac, randomInt } from 'node:crypto'
-import { JSON_LINE } from '../../../gateway/plugin.ts'
+import { JSON_LINE, type Reply } from '../../../gateway/plugin.ts'
 import { PROOF_SECONDS } from '../settings.ts'
 import { admits, TOO_MANY } from './leader.ts'
 import { NO_STORE, SAFETY_LINES, type Handler, type Visit } from './page.ts'
@@ -14,10 +14,7 @@ const TRIES_MAX = 3_000
 
 /** Responds with a new challenge, as JSON. */
 export const sendChallenge: Handler = async (visit) => {
-  const lines = JSON_LINE + NO_STORE + SAFETY_LINES
-  const { status, message } = TOO_MANY
-  if (!admits(visit))
-    return { status, lines, body: Buffer.from(JSON.stringify({ message })), code: null }
+  if (!admits(visit)) return uncached(TOO_MANY.status, { message: TOO_MANY.message })
   const challenge = await createChallenge({
     ...secretsOf(visit),
     algorithm: 'PBKDF2/SHA-256',
@@ -26,7 +23,13 @@ export const sendChallenge: Handler = async (visit) => {
     deriveKey,
     expiresAt: Math.floor(visit.services.epochMs() / 1_000) + PROOF_SECONDS,
   })
-  return { status: 200, lines, body: Buffer.from(JSON.stringify(challenge)), code: null }
+  return uncached(200, challenge)
+}
+
+/** A proof works once, so visitors must not share a challenge from a cache. */
+function uncached(status: number, body: object): Reply {
+  const lines = JSON_LINE + NO_STORE + SAFETY_LINES
+  return { status, lines, body: Buffer.from(JSON.stringify(body)), code: null, isLogin: true }
 }
 
 /** Verifies `{challenge, solution}` as JSON, and returns the nonce that identifies it. Null: it is invalid or has expired. */

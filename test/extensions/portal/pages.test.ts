@@ -385,3 +385,17 @@ test('the plugin `cors` does not let another origin read an account', async () =
     pageWith(200, 'ann@example.com'),
   )
 })
+
+test('the plugin `headers` cannot make a response for one visitor cacheable', async () => {
+  const { portal, spec, visitor, loggedIn } = await open()
+  const headers = { response: { set: { 'Cache-Control': 'public, max-age=600' } } }
+  await put(url, `apis/${portal.name}`, { ...spec, plugins: { ...spec.plugins, headers } })
+  const ann = await loggedIn('ann@example.com')
+  const responses = [
+    await visitor().send('GET /portal/account'),
+    await visitor().send('GET /portal/challenge'),
+    await ann.change('choose-plan', { plan: 'free' }),
+    await ann.change('delete-account'),
+  ]
+  for (const each of responses) expect(each.headers['cache-control']).toBe('no-store')
+})

@@ -1,4 +1,6 @@
 import type { CompilePlugin, Reply, WholeBody } from '../../../gateway/plugin.ts'
+import { optionsOf } from '../../../shared/plugins/manifests.ts'
+import { apiOf } from '../../../shared/routing/table.ts'
 import type { declaration } from '../options.ts'
 import { changeAccount, showAccount } from './account.ts'
 import { allowSignUp, signUp } from './api-umbrella.ts'
@@ -40,22 +42,39 @@ const PATHS = new Map<string, Readonly<Record<string, Handler>>>([
   ['api-umbrella/v1/users.json', { POST: signUp, OPTIONS: allowSignUp }],
 ])
 
+const PAGE_ROUTE =
+  /^(.*\/)(?:login|challenge|confirm|account|viewer|assets|(?:apis|pages)(?:\/[^/]+)?)\/$/
+
 /** Serves the pages of a portal. Only logins and accounts need the control plane. */
 export const compile: CompilePlugin<typeof declaration> = (options, services, { api, plugins }) => {
   const site: Site = { api, options, plugins, services, style: assetOf('css', styleOf(options)) }
   return {
     requestBody: () => FORM_BODY,
     respond(context) {
-      const base = baseOf(context.route?.path ?? '/')
+      const base = baseOf(site, context.route?.path ?? '/')
       const path = context.exchange.path.slice(base.length)
       return dispatch({ ...site, context, base, path })
     },
   }
 }
 
-/** The path of a portal's home page, with a final slash. `openid` and the form of API Umbrella may have routes of their own. */
-function baseOf(routePath: string): string {
-  return routePath.replace(/\/?$/, '/').replace(/\/(openid|api-umbrella(\/v1(\/users)?)?)\/$/, '/')
+/** The path of a portal's home page, with a final slash. A page may have a route of its own, such as `login` with a rate limit. */
+function baseOf({ api, services }: Site, routePath: string): string {
+  const own = withSlash(routePath).replace(/\/(openid|api-umbrella(\/v1(\/users)?)?)\/$/, '/')
+  const home = PAGE_ROUTE.exec(own)?.[1]
+  if (home === undefined) return own
+  // Without a route above it, this is a portal at a path such as /account.
+  const { routes = [], plugins } = apiOf(services.current.table, api)?.definition.spec ?? {}
+  const hasHome = routes.some(
+    (route) =>
+      withSlash(route.path) === home &&
+      Boolean(optionsOf(route.plugins, 'portal') ?? optionsOf(plugins, 'portal')),
+  )
+  return hasHome ? home : own
+}
+
+function withSlash(path: string): string {
+  return path.replace(/\/?$/, '/')
 }
 
 function dispatch(visit: Visit): Reply | Promise<Reply> {

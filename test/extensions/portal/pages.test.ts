@@ -399,3 +399,13 @@ test('the plugin `headers` cannot make a response for one visitor cacheable', as
   ]
   for (const each of responses) expect(each.headers['cache-control']).toBe('no-store')
 })
+
+test('a page of the portal can have a route of its own', async () => {
+  const paths = ['/portal/', '/portal/login', '/portal/account', '/portal/apis/', '/account']
+  const routes = paths.map((path) => ({ path }))
+  const ann = await (await open({}, routes)).loggedIn('ann@example.com')
+  expect(await ann.send('GET /portal/login')).toMatchObject(pageWith(200, 'action="/portal/login"'))
+  expect(await ann.send('GET /portal/account')).toMatchObject(pageWith(200, 'ann@example.com'))
+  expect((await ann.send('GET /portal/apis/unknown')).status).toBe(404)
+  expect(await ann.send('GET /account/login')).toMatchObject(pageWith(200, '"/account/login"'))
+})

@@ -155,6 +155,11 @@ function planDecision(
         'REVISION_CONFLICT',
         `The Consumer ${name} now requests the Plan ${plan}, not ${expected}.`,
       )
+    if (decision === 'approved' && api.plane.state.get('Plan', plan) === undefined)
+      throw new RaftwayError(
+        'DEFINITION_NOT_FOUND',
+        `The Plan ${plan} does not exist. Create it, or reject the request.`,
+      )
     decided = plan
     return withDecision(current, decision === 'approved' ? plan : null)
   })

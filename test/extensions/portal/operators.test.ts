@@ -108,3 +108,12 @@ test('a Webhook gets sign-ups, requests and decisions even after a failure, and 
   expect(calls[1]?.[0]).toEqual(calls[0]?.[0])
   expect(new Set(calls.flat().map(({ id }) => id)).size).toBe(8)
 })
+
+test('a request for a Plan that was deleted cannot be approved, but can be rejected', async () => {
+  const portal = await TestPortal.open(bench.url)
+  const cy = await portal.signUp('cy@example.com', 'business')
+  expect((await call(bench.url, 'DELETE /v1/plans/business')).status).toBe(200)
+  expect((await bench.run('portal approve cy@example.com')).said).toContain('does not exist')
+  expect(await cy.show()).toMatchObject({ account: { plans: [], pending: 'business' } })
+  expect(await bench.run('portal reject cy@example.com')).toMatchObject({ exit: 0 })
+})

@@ -113,7 +113,9 @@ const mailSchema = z
       .max(URL_CHARS_MAX)
       .refine(
         (url) =>
-          /^(smtps?:\/\/[^/@?#]+\/?|https?:\/\/[^/@]+(\/.*)?)$/.test(url) && URL.canParse(url),
+          /^(smtps?:\/\/[^/@?#]+\/?|https?:\/\/[^/@]+(\/.*)?)$/.test(url) &&
+          // The parser checks the host only for schemes that it knows.
+          URL.canParse(url.replace(/^smtp/, 'http')),
         'must be smtp://HOST:PORT, smtps://HOST:PORT or an http URL, without credentials',
       )
       .describe(
@@ -164,6 +166,7 @@ const portalSchema = z
   .strictObject({
     title: lineSchema.describe('Shown on every page, and in mails.'),
     url: remoteUrlSchema
+      .refine((url) => !/[?#]/.test(url), 'must not have a query, because links are appended to it')
       .optional()
       .describe(
         'The public address of the portal, for links in mails. Omitted: mails contain no links.',

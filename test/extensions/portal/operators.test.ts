@@ -117,3 +117,11 @@ test('a request for a Plan that was deleted cannot be approved, but can be rejec
   expect(await cy.show()).toMatchObject({ account: { plans: [], pending: 'business' } })
   expect(await bench.run('portal reject cy@example.com')).toMatchObject({ exit: 0 })
 })
+
+test.for([
+  ['url', { url: 'https://developers.example.com/?from=mail' }],
+  ['mail.url', { mail: { url: 'smtp://999.1.1.1' } }],
+  ['mail.url', { mail: { url: 'smtps://mail%20server' } }],
+] as const)('a portal whose %s cannot work is refused', async ([path, options]) => {
+  await expect(TestPortal.open(bench.url, options)).rejects.toThrow(`portal.${path}"`)
+})

@@ -75,6 +75,8 @@ export type ApiContext = {
 
 /** What a Consumer may know about its own requests. */
 export type ConsumerTraffic = {
+  /** A node did not respond, so requests may be missing. */
+  readonly isPartial: boolean
   /** Only days with requests, oldest first. `day` is `2026-01-31`, in UTC. */
   readonly days: readonly { readonly day: string; readonly requests: number }[]
   /** The latest responses with a status of 400 or more, newest first. */

@@ -87,6 +87,8 @@ const usageSchema = z.strictObject({
   /** Of the last 30 days. Null if the cluster keeps no access records, or cannot read them now. */
   traffic: z
     .strictObject({
+      /** A node did not respond, so requests may be missing. */
+      isPartial: z.boolean(),
       /** Only days with requests, oldest first. `day` is `2026-01-31`, in UTC. */
       days: z.array(z.strictObject({ day: z.string(), requests: z.int() })),
       /** The latest responses with a status of 400 or more, newest first. */

@@ -47,6 +47,7 @@ export async function consumerTraffic(
   const { rows } = await runInSlices(mergeTotals(days.parts, totals))
   const text = (value: unknown): string | null => (typeof value === 'string' ? value : null)
   return {
+    isPartial: days.missing.length + errors.missing.length > 0,
     days: rows
       .map((row) => ({ day: String(row['time']).slice(0, 10), requests: Number(row['requests']) }))
       .filter(({ requests }) => requests > 0),

@@ -41,12 +41,15 @@ function quotaCard({ name, key, limit, used, endsAt }: Usage['quotas'][number]):
   </li>`
 }
 
-function chartOf({ days }: Traffic, nowMs: number): Content {
+function chartOf({ days, isPartial }: Traffic, nowMs: number): Content {
   const dates = Array.from({ length: DATES }, (_, at) =>
     new Date(nowMs - (DATES - 1 - at) * DAY_MS).toISOString().slice(0, 10),
   )
   const total = days.reduce((sum, { requests }) => sum + requests, 0)
-  if (total === 0) return html`<p class="muted">You have sent no requests in the last 30 days.</p>`
+  const warning =
+    isPartial && html`<p class="muted">Some statistics are not available right now.</p>`
+  if (total === 0)
+    return warning || html`<p class="muted">You have sent no requests in the last 30 days.</p>`
   const most = Math.max(...days.map(({ requests }) => requests))
   const bars = days.map(({ day, requests }) => {
     const height = Math.ceil((100 * requests) / most)
@@ -72,6 +75,7 @@ function chartOf({ days }: Traffic, nowMs: number): Content {
       ${bars}
     </svg>
     <div class="row muted"><span>${dates[0]}</span><span>Today</span></div>
+    ${warning}
   </div>`
 }
 

@@ -9,7 +9,9 @@ import {
 } from '../../gateway/support/openid-provider.ts'
 import { startTarget } from '../../gateway/support/target.ts'
 import { startCluster, type Cluster } from '../../nodes/cluster.ts'
+import { clusterForTest } from '../../nodes/support.ts'
 import { SEAL_KEYS } from '../../nodes/watched-node.ts'
+import { ANALYTICS } from '../analytics/store/store-options.ts'
 import { TestPortal } from './leader.ts'
 import { put, startPortalGateway, Visitor, type Response } from './visitor.ts'
 
@@ -408,4 +410,19 @@ test('a page of the portal can have a route of its own', async () => {
   expect(await ann.send('GET /portal/account')).toMatchObject(pageWith(200, 'ann@example.com'))
   expect((await ann.send('GET /portal/apis/unknown')).status).toBe(404)
   expect(await ann.send('GET /account/login')).toMatchObject(pageWith(200, '"/account/login"'))
+})
+
+test('an account says so when the requests of a stopped node are missing', async (context) => {
+  const nodes = clusterForTest(context)
+  await nodes.found(3, { analytics: ANALYTICS })
+  await nodes.lead(0)
+  const gateway = await startPortalGateway(nodes, 'third')
+  onTestFinished(() => gateway.stop())
+  const portal = await TestPortal.open(nodes.url(0))
+  const ann = new Visitor(gateway, `${portal.name}.test`)
+  ann.cookies.set('raftway-portal', (await portal.signUp('ann@example.com')).session)
+  const account = async (): Promise<string> => (await ann.send('GET /portal/account')).text
+  await expect.poll(account).toContain('You have sent no requests')
+  await nodes.node(2).stop()
+  expect(await account()).toContain('Some statistics are not available')
 })

@@ -108,3 +108,20 @@ test('a Webhook gets sign-ups, requests and decisions even after a failure, and 
   expect(calls[1]?.[0]).toEqual(calls[0]?.[0])
   expect(new Set(calls.flat().map(({ id }) => id)).size).toBe(8)
 })
+
+test('a request for a Plan that was deleted cannot be approved, but can be rejected', async () => {
+  const portal = await TestPortal.open(bench.url)
+  const cy = await portal.signUp('cy@example.com', 'business')
+  expect((await call(bench.url, 'DELETE /v1/plans/business')).status).toBe(200)
+  expect((await bench.run('portal approve cy@example.com')).said).toContain('does not exist')
+  expect(await cy.show()).toMatchObject({ account: { plans: [], pending: 'business' } })
+  expect(await bench.run('portal reject cy@example.com')).toMatchObject({ exit: 0 })
+})
+
+test.for([
+  ['url', { url: 'https://developers.example.com/?from=mail' }],
+  ['mail.url', { mail: { url: 'smtp://999.1.1.1' } }],
+  ['mail.url', { mail: { url: 'smtps://mail%20server' } }],
+] as const)('a portal whose %s cannot work is refused', async ([path, options]) => {
+  await expect(TestPortal.open(bench.url, options)).rejects.toThrow(`portal.${path}"`)
+})

@@ -9,7 +9,9 @@ import {
 } from '../../gateway/support/openid-provider.ts'
 import { startTarget } from '../../gateway/support/target.ts'
 import { startCluster, type Cluster } from '../../nodes/cluster.ts'
+import { clusterForTest } from '../../nodes/support.ts'
 import { SEAL_KEYS } from '../../nodes/watched-node.ts'
+import { ANALYTICS } from '../analytics/store/store-options.ts'
 import { TestPortal } from './leader.ts'
 import { put, startPortalGateway, Visitor, type Response } from './visitor.ts'
 
@@ -368,4 +370,59 @@ test('a failing mail server and an absent control plane give a clear page, and p
   expect(await ann.send('GET /portal/pages/guide')).toMatchObject(
     pageWith(200, '<h2>Start</h2>\n<p>&lt;script&gt;x&lt;/script&gt; [a](javascript:x)</p>'),
   )
+})
+
+test('the plugin `cors` does not let another origin read an account', async () => {
+  const { portal, spec, loggedIn } = await open()
+  const cors = { origins: ['https://app.example.com'], credentials: true }
+  await put(url, `apis/${portal.name}`, { ...spec, plugins: { ...spec.plugins, cors } })
+  const ann = await loggedIn('ann@example.com')
+  for (const more of [{}, { 'sec-fetch-site': 'same-site' }]) {
+    const headers = { origin: 'https://app.example.com', ...more }
+    const { status, text } = await ann.send('GET /portal/account', headers)
+    expect([status, text.includes('ann@')]).toEqual([403, false])
+  }
+  // A link on another site sends no Origin.
+  expect(await ann.send('GET /portal/account', { 'sec-fetch-site': 'cross-site' })).toMatchObject(
+    pageWith(200, 'ann@example.com'),
+  )
+})
+
+test('the plugin `headers` cannot make a response for one visitor cacheable', async () => {
+  const { portal, spec, visitor, loggedIn } = await open()
+  const headers = { response: { set: { 'Cache-Control': 'public, max-age=600' } } }
+  await put(url, `apis/${portal.name}`, { ...spec, plugins: { ...spec.plugins, headers } })
+  const ann = await loggedIn('ann@example.com')
+  const responses = [
+    await visitor().send('GET /portal/account'),
+    await visitor().send('GET /portal/challenge'),
+    await ann.change('choose-plan', { plan: 'free' }),
+    await ann.change('delete-account'),
+  ]
+  for (const each of responses) expect(each.headers['cache-control']).toBe('no-store')
+})
+
+test('a page of the portal can have a route of its own', async () => {
+  const paths = ['/portal/', '/portal/login', '/portal/account', '/portal/apis/', '/account']
+  const routes = paths.map((path) => ({ path }))
+  const ann = await (await open({}, routes)).loggedIn('ann@example.com')
+  expect(await ann.send('GET /portal/login')).toMatchObject(pageWith(200, 'action="/portal/login"'))
+  expect(await ann.send('GET /portal/account')).toMatchObject(pageWith(200, 'ann@example.com'))
+  expect((await ann.send('GET /portal/apis/unknown')).status).toBe(404)
+  expect(await ann.send('GET /account/login')).toMatchObject(pageWith(200, '"/account/login"'))
+})
+
+test('an account says so when the requests of a stopped node are missing', async (context) => {
+  const nodes = clusterForTest(context)
+  await nodes.found(3, { analytics: ANALYTICS })
+  await nodes.lead(0)
+  const gateway = await startPortalGateway(nodes, 'third')
+  onTestFinished(() => gateway.stop())
+  const portal = await TestPortal.open(nodes.url(0))
+  const ann = new Visitor(gateway, `${portal.name}.test`)
+  ann.cookies.set('raftway-portal', (await portal.signUp('ann@example.com')).session)
+  const account = async (): Promise<string> => (await ann.send('GET /portal/account')).text
+  await expect.poll(account).toContain('You have sent no requests')
+  await nodes.node(2).stop()
+  expect(await account()).toContain('Some statistics are not available')
 })

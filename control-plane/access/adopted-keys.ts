@@ -1,6 +1,5 @@
 import type { ApiSpec } from '../../shared/definitions/api.ts'
 import type { DefinitionInput } from '../../shared/definitions/kinds.ts'
-import { withRules } from '../../shared/plugins/manifests.ts'
 
 type KeyAuth = Exclude<NonNullable<ApiSpec['plugins']>['key-auth'], false | undefined>
 
@@ -19,13 +18,4 @@ export function adoptionsIn({ kind, spec }: DefinitionInput): readonly Adopting[
     if (adopt !== undefined) found.push({ adopt, emailVerified })
   }
   return found
-}
-
-/** Whether a definition is an API with a plugin that makes the leader write Consumers. */
-export function createsConsumers(definition: DefinitionInput | undefined): boolean {
-  if (definition?.kind !== 'Api') return false
-  return [definition.spec, ...definition.spec.routes].some(
-    ({ plugins }) =>
-      plugins !== undefined && withRules(plugins).some(({ rules }) => rules.createsConsumers),
-  )
 }

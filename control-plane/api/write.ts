@@ -6,7 +6,8 @@ import { unreachable } from '../../shared/assert.ts'
 import { writerOf, type DefinitionInput, type Kind } from '../../shared/definitions/kinds.ts'
 import { isRaftwayError, RaftwayError } from '../../shared/errors.ts'
 import { authorOf, callerName, type Caller } from '../access/caller.ts'
-import { adoptionsIn, createsConsumers } from '../access/adopted-keys.ts'
+import { createsConsumers } from '../../shared/plugins/creates-consumers.ts'
+import { adoptionsIn } from '../access/adopted-keys.ts'
 import { missingRight } from '../access/rights.ts'
 import type {
   ControlPlane,

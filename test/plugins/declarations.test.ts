@@ -19,7 +19,7 @@ test.each(ALL)('%s declares every error code that it uses', (name, { codes = [] 
 })
 
 test('each plugin folder is in the list', () => {
-  const files = globSync('plugins/**/plugin.ts', { cwd: ROOT })
+  const files = globSync('{plugins,extensions}/**/plugin.ts', { cwd: ROOT })
   expect(new Set(files)).toEqual(
     new Set([...Object.keys(DECLARATIONS), ...Object.keys(UPSTREAM_PLUGINS)].map(codeFileOf)),
   )
@@ -27,7 +27,7 @@ test('each plugin folder is in the list', () => {
 
 function codeFileOf(name: string): string {
   const [, path = ''] = /'(.*)'/.exec(String(LINES.get(name)?.code ?? UPSTREAM_PLUGINS[name])) ?? []
-  return join('plugins', path)
+  return globSync(join('{plugins,extensions/*}', path), { cwd: ROOT })[0] ?? path
 }
 
 /** The error codes in a file, including those from modules for callers that it imports. */

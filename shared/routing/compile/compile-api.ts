@@ -4,12 +4,7 @@ import type { UpstreamSpec } from '../../definitions/upstreams/upstream.ts'
 import type { Definition } from '../../definitions/kinds.ts'
 import { definitionKey } from '../../changes.ts'
 import { REGEX_SIZE_PER_API_MAX } from '../../limits.ts'
-import {
-  checkByPlugins,
-  checkModelLimits,
-  needsUpstream,
-  upstreamsOfPlugins,
-} from './plugin-rules.ts'
+import { checkByPlugins, needsUpstream, upstreamsOfPlugins } from './plugin-rules.ts'
 import { checkPlugins, ownPluginsOfApi, ownPluginsOfRoute } from './compile-plugins.ts'
 import { compileRoute, type ApiSettings, type RouteContext } from './compile-route.ts'
 import type { CompiledUpstream, CompileIssue, OwnPlugins, Report } from '../types.ts'
@@ -113,7 +108,6 @@ export function* compileApi(
   const routes = compiled.every(isThere) ? compiled : compiled.filter(isThere)
   const upstreams = inlineUpstreams(definition, settings, before)
   checkTargets(spec, report)
-  checkModelLimits(spec, report)
   checkByPlugins(spec, report)
   return {
     api: {

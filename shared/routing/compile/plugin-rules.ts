@@ -54,16 +54,22 @@ export function upstreamsOfPlugins(
 
 /** Lets the plugins of an API check it as a whole. */
 export function checkByPlugins(spec: ApiSpec, report: Report): void {
+  const { plugins, routes } = spec
+  checkModelLimits(plugins, routes, report)
   for (const [name, { checkApi }] of RULES) {
     if (checkApi === undefined) continue
     const isUsed =
-      optionsOf(spec.plugins, name) || spec.routes.some(({ plugins }) => optionsOf(plugins, name))
+      optionsOf(plugins, name) || routes.some((route) => optionsOf(route.plugins, name))
     if (isUsed) checkApi(spec, report)
   }
 }
 
 /** Reports limits and quotas for models on routes where no plugin counts tokens. They would never count. */
-export function checkModelLimits({ plugins, routes }: ApiSpec, report: Report): void {
+function checkModelLimits(
+  plugins: ApiSpec['plugins'],
+  routes: ApiSpec['routes'],
+  report: Report,
+): void {
   const hasModel = (own: PluginsOrOff | undefined): boolean => {
     const all: Readonly<Record<string, unknown>> = { ...plugins, ...own }
     return METERING.some((name) => all[name])

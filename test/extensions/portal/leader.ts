@@ -65,7 +65,7 @@ export class TestPortal {
     }
     const spec = {
       hosts: [`${portal.name}.test`],
-      routes: [{ path: '/portal/' }],
+      routes: [{ path: '/portal/' }, ...('openid' in options ? [{ path: '/portal/openid' }] : [])],
       plugins: { portal: plugin },
     }
     const operations = [

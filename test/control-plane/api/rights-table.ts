@@ -73,6 +73,10 @@ export const MAY: Readonly<Record<string, readonly Role[] | 'open'>> = {
   'POST /v1/impact': READERS,
   'POST /v1/impact/findings': READERS,
   'DELETE /v1/analytics/consumers/{name}': NOBODY_ELSE,
+  'POST /v1/gateways/{name}/portal': ['admin', 'gateway'],
+  'GET /v1/portal/requests': READERS,
+  'POST /v1/portal/requests/{name}/approve': WRITERS,
+  'POST /v1/portal/requests/{name}/reject': WRITERS,
   'GET /v1/consumers/{name}/usage': READERS,
   'POST /v1/consumers/{name}/quotas/{quota}/reset': WRITERS,
   'POST /v1/consumers/{name}/quotas/{quota}/top-up': WRITERS,
@@ -121,4 +125,5 @@ export const GATEWAY_CALLS = [
   'POST /v1/gateways/{name}/test-results',
   'POST /v1/gateways/{name}/records',
   'POST /v1/gateways/{name}/records/{batch}/claim',
+  'POST /v1/gateways/{name}/portal',
 ]

@@ -1,5 +1,4 @@
 // Goal: `npm pack` creates a working program. Method: pack it, install it into an empty folder, and run it there.
-// @module-tag smoke
 import { cp, mkdtemp, readdir, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'

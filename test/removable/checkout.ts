@@ -3,6 +3,7 @@ import { execFileSync } from 'node:child_process'
 import {
   cpSync,
   existsSync,
+  globSync,
   mkdtempSync,
   readFileSync,
   rmSync,
@@ -10,7 +11,7 @@ import {
   writeFileSync,
 } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { basename, join } from 'node:path'
 import { call, type Fleet } from '../processes/processes.ts'
 
 const ROOT = join(import.meta.dirname, '../..')
@@ -35,6 +36,10 @@ export class Checkout {
     rmSync(join(this.dir, part), { recursive: true })
     for (const tests of [part, `${part}.test.ts`])
       rmSync(join(this.dir, 'test', tests), { recursive: true, force: true })
+    // The tests of two extensions together need both.
+    for (const file of globSync(join(this.dir, 'test/extensions/*/*.test.ts'))) {
+      if (readFileSync(file, 'utf8').includes(`from '../${basename(part)}/`)) rmSync(file)
+    }
     const list = join(this.dir, folder, 'list.ts')
     // An entry of PLUGINS with its comments, on one line or several. Or any other line.
     const pieces = /(?:^ {2}\/[/*].*\n)*^ {2}\S+: (?:.*,|.*\{\n(?: {4}.*\n)* {2}\}\)?,)\n|^.*\n/gm

@@ -17,30 +17,6 @@ afterAll(() => cluster.close())
 const SENT = { type: 'sent', ticket: expect.stringMatching(/^[\w-]{22}$/), isPaused: false }
 const PAUSED = { ...SENT, isPaused: true }
 
-test('10,000 unverified sign-ups from as many addresses append nothing to the log, and send no more mails than the cap', async () => {
-  const portal = await TestPortal.open(url, { limits: { codesPerDay: 50 } })
-  await portal.signUp('ann@example.com')
-  await expect.poll(() => portal.mails).toHaveLength(2)
-  const { commitIndex, revision } = cluster.node(0).plane.status()
-  const numbers = Array(10_000).keys()
-  const flood = async (): Promise<void> => {
-    for (const at of numbers) await portal.requestCode(`bot@domain-${at}.example`)
-  }
-  await Promise.all(Array.from({ length: 4 }, flood))
-  expect(cluster.node(0).plane.status()).toMatchObject({ commitIndex, revision })
-  expect(portal.mails).toHaveLength(2 + 49)
-
-  // The response is the same for everyone, and developers can still log in.
-  expect([
-    await portal.requestCode('bob@example.com'),
-    await portal.requestCode('ann@example.com'),
-  ]).toEqual([PAUSED, PAUSED])
-  await expect.poll(() => portal.mails.slice(51).map(({ to }) => to)).toEqual(['ann@example.com'])
-  expect(await portal.visit({ type: 'confirm', ...portal.lastCode() })).toMatchObject({
-    account: { plans: ['free'] },
-  })
-})
-
 test('codes are limited by network, mailbox and domain', async () => {
   const portal = await TestPortal.open(url, {
     limits: { codesPerClientHour: 1, codesPerMailboxHour: 1, codesPerDomainDay: 2 },

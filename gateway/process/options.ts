@@ -26,7 +26,7 @@ import {
   type OptionTable,
   type SettingsOf,
 } from '../../shared/process/options.ts'
-import { parseRedisUrl, type RedisSettings } from '../callers/redis/redis-settings.ts'
+import { parseLimitsUrl, type RedisSettings } from '../callers/redis/redis-settings.ts'
 import { CLIENT_OPTIONS } from '../downstream/client-bounds.ts'
 import { NETWORK_OPTIONS } from '../downstream/network-options.ts'
 import { faultOfFormat } from '../request/records/log-format.ts'
@@ -192,9 +192,9 @@ const OWN_OPTIONS = {
   },
   redis: {
     type: 'text',
-    parse: parseRedisUrl,
+    parse: parseLimitsUrl,
     description:
-      'redis://[USER:PASSWORD@]HOST[:PORT][/DB] (rediss:// for TLS) for exact limits of scope cluster; prefer RAFTWAY_REDIS, which does not show in process lists',
+      'redis://[USER:PASSWORD@]HOST[:PORT][,HOST…][/DB] (rediss:// for TLS) of a Redis or Valkey server, a cluster or Sentinels, for exact limits of scope cluster; prefer RAFTWAY_REDIS, which does not show in process lists',
   },
   redisAnswerMs: {
     type: 'integer',

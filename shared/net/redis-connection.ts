@@ -52,12 +52,14 @@ async function handshake(redis: Redis, location: RedisLocation): Promise<RedisMo
   await redis.connect()
   const { login, sentinelLogin, db } = location
   // The mode is only known after authentication.
-  const isAccepted = await authenticate(redis, login)
-  const isSentinelAccepted =
-    !isAccepted || login === null ? await authenticate(redis, sentinelLogin) : true
-  const mode = await modeOf(redis)
-  if (mode === null || !(mode === 'sentinel' ? isSentinelAccepted : isAccepted))
-    throw new Error('the user or password is missing or wrong')
+  let isAccepted = await authenticate(redis, login)
+  let mode = await modeOf(redis)
+  if (mode === 'sentinel' || (mode === null && sentinelLogin !== null)) {
+    isAccepted = await authenticate(redis, sentinelLogin)
+    mode = await modeOf(redis)
+    isAccepted &&= mode === 'sentinel'
+  }
+  if (mode === null || !isAccepted) throw new Error('the user or password is missing or wrong')
   if (mode === 'cluster' && db !== 0)
     throw new Error(`only database 0 is supported in a cluster: remove /${db} from the URL`)
   if (mode === 'standalone' && db !== 0) await redis.select(db)

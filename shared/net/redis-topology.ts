@@ -38,6 +38,8 @@ export class RedisLocator {
 
   /** Asks some of the known servers in turn. If none can tell, rejects with an Error whose message has an address and the reason. */
   async locate(): Promise<RedisTopology> {
+    for (const [name, { redis }] of this.#connections)
+      if (redis.status === 'end') this.#connections.delete(name)
     const known = [...this.#location.seeds, ...this.#peers]
     const all = [...new Map(known.map((each) => [hostPortText(each), each])).values()]
     const first = (this.#turn++ * ASKED_MAX) % all.length
@@ -65,7 +67,6 @@ export class RedisLocator {
 
   async #ask(address: HostPort): Promise<View> {
     const name = hostPortText(address)
-    if (this.#connections.get(name)?.redis.status === 'end') this.#connections.delete(name)
     const { redis, ready } = getOrCreate(this.#connections, name, () =>
       connectRedis(this.#location, address),
     )

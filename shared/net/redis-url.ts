@@ -25,7 +25,8 @@ export type RedisLocation = {
 const PORT_DEFAULT = 6379
 const PARAMETERS = ['primary', 'sentinel-user', 'sentinel-password', 'ca']
 // `URL` cannot parse a list of hosts.
-const FORM = /^redis(s?):\/\/(?:([^/?#:]*)(?::([^/?#]*))?@)?([^/?#@]+)\/?([^?#]*)(?:\?([^#]*))?$/i
+const FORM =
+  /^redis(s?):\/\/(?:([^/?#:]*)(?::([^/?#]*))?@)?([^/?#@]+)(?:\/([^?#]*))?(?:\?([^#]*))?$/i
 
 /**
  * Parses `redis[s]://[USER:PASSWORD@]HOST[:PORT][,HOST[:PORT]…][/PATH][?NAME=VALUE&…]`, and reads the file of the parameter `ca`.

@@ -10,7 +10,14 @@ const CI = [
   ['nginx', 'nsenter', 'openssl', 'pkill', 'promtool', 'rpmbuild', 'script', 'unshare', 'wrk'],
   // Tools.
   ['actionlint', 'docker-compose', 'h2spec', 'helm', 'kubernetes-validate', 'mcp-go'],
-  ['old-node', 'openapi-python-client', 'python-sdks', 'redis-server'],
+  [
+    'old-node',
+    'old-redis',
+    'openapi-python-client',
+    'python-sdks',
+    'redis-server',
+    'valkey-server',
+  ],
   // Servers.
   ['clickhouse-engine', 'kafka', 'kubernetes', 'opensearch', 'postgres', 's3', 'smtp', 'syslog'],
 ].flat()

@@ -35,6 +35,11 @@ export const TOOLS: readonly Tool[] = [
   fromConda('traefik', '3.7.1'),
   fromConda('docker-compose', '5.5.1'),
   fromConda('redis-server', '8.8.0'),
+  fromConda('valkey-server', '9.1.0'),
+  {
+    ...fromConda('old-redis', '6.2.6', 'redis-server'),
+    programs: { 'old-redis': 'env/bin/redis-server' },
+  },
   fromConda('rclone', '1.73.3'),
   fromConda('helm', '4.2.0', 'kubernetes-helm'),
   { ...fromConda('old-node', '20.20.2', 'nodejs'), programs: { 'old-node': 'env/bin/node' } },

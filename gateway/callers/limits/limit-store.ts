@@ -7,15 +7,18 @@ export type StoreCharge = {
   readonly cost: number
   /** The cost is spent already, so it counts even beyond the limit. Not for concurrency. */
   readonly isSpent?: true
+  /** Refuses the request if its part of the store does not respond, while another part does. */
+  readonly isClosed?: boolean
 }
 
 /** The result for all limits of a request, in the order of the charges. */
 export type StoreDecision = {
-  /** Index of the limit that refuses; nothing was counted. -1: the request passes, and all were counted. */
+  /** Index of the limit that refuses; nothing was counted. -1: the request passes, and all with a state were counted. */
   readonly refusing: number
   /** Milliseconds until a retry may succeed. Infinity: never. */
   readonly waitMs: number
-  readonly states: readonly { readonly remaining: number; readonly resetMs: number }[]
+  /** Null for a limit whose part of the store did not respond. */
+  readonly states: readonly ({ readonly remaining: number; readonly resetMs: number } | null)[]
   /** Releases the concurrency limits after the request. Call it once. Null if there are none. */
   readonly release: (() => void) | null
 }

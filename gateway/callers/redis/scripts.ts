@@ -22,9 +22,9 @@ local leaseMs = tonumber(ARGV[2])
  * Evaluates all limits of a request. This is `gateway/callers/limits/rules.ts` in Lua, with the same arithmetic in the same order.
  *
  *     KEYS    one per counter
- *     ARGV    now or '', milliseconds of a lease;
+ *     ARGV    now or '', milliseconds of a lease, and 'count', 'check' (counts nothing) or the time of a decision to revert;
  *             for each counter: algorithm, limit, windowMs, burst, cost, lease id or 'spent', which is never refused
- *     result  which one refuses (0: none), milliseconds to wait (-1: forever);
+ *     result  which one refuses (0: none), milliseconds to wait (-1: forever), now;
  *             for each counter: what is left, milliseconds to its reset
  *
  * A counter has three numbers, `a`, `b` and `c` of `rules.ts`, and expires when it no longer matters. A concurrency counter is a
@@ -33,6 +33,7 @@ local leaseMs = tonumber(ARGV[2])
 export const DECIDE = script(`${NOW}
 local floor, ceil, max = math.floor, math.ceil, math.max
 local ALMOST = 1e-6
+local countedAt = tonumber(ARGV[3])
 
 local function overlapsAtMost(most, before, windowMs)
   if before <= most then return 0 end
@@ -61,6 +62,12 @@ local WINDOW = { load = roll }
 
 function WINDOW.count(c)
   c.b = c.b + c.cost
+  return (c.a + c.rule.windows) * c.windowMs
+end
+
+function WINDOW.revert(c)
+  local ago = c.a - floor(countedAt / c.windowMs)
+  if ago == 1 then c.c = max(0, c.c - c.cost) elseif ago < 1 then c.b = max(0, c.b - c.cost) end
   return (c.a + c.rule.windows) * c.windowMs
 end
 
@@ -116,6 +123,11 @@ function BUCKET.count(c)
   return c.b + c.a * c.windowMs / c.limit
 end
 
+function BUCKET.revert(c)
+  c.a = max(0, c.a - c.cost)
+  return c.b + c.a * c.windowMs / max(1, c.limit)
+end
+
 function BUCKET.left(c)
   return floor(c.burst - c.a + ALMOST)
 end
@@ -141,6 +153,10 @@ function CONCURRENCY.count(c)
   redis.call('PEXPIRE', c.key, leaseMs)
 end
 
+function CONCURRENCY.revert(c)
+  c.a = c.a - redis.call('ZREM', c.key, c.lease)
+end
+
 function CONCURRENCY.left(c)
   return c.limit - c.a
 end
@@ -158,7 +174,7 @@ local RULES = {
 
 local counters, refusing, waitMs = {}, 0, 0
 for i, key in ipairs(KEYS) do
-  local at = 6 * i - 3
+  local at = 6 * i - 2
   local c = {
     key = key, rule = RULES[ARGV[at]], lease = ARGV[at + 5], a = 0, b = 0, c = 0,
     limit = tonumber(ARGV[at + 1]), windowMs = tonumber(ARGV[at + 2]),
@@ -178,10 +194,11 @@ for i, key in ipairs(KEYS) do
   counters[i] = c
 end
 
-local answer = { refusing, waitMs == math.huge and -1 or waitMs }
+local answer = { refusing, waitMs == math.huge and -1 or waitMs, now }
+local change = countedAt and 'revert' or (ARGV[3] == 'count' and refusing == 0 and 'count')
 for _, c in ipairs(counters) do
-  if refusing == 0 then
-    local expires = c.rule.count(c)
+  if change then
+    local expires = c.rule[change](c)
     if expires then
       redis.call('SET', c.key, struct.pack('<ddd', c.a, c.b, c.c), 'PX', max(1, ceil(expires - now)))
     end
@@ -192,14 +209,25 @@ end
 return answer
 `)
 
+/** Arguments of DECIDE for one key. They write a counter that expires after a millisecond. */
+export const PROBE_ARGS = ['', '1', 'count', 'fixed-window', '1', '1', '1', '0', 'spent']
+
 /**
- * Renews the leases of requests in progress. KEYS: their counters. ARGV: now or '', milliseconds of a lease, and the id
- * of each lease.
+ * Renews a worker's leases in one counter, and removes those that it has released: a failover may have lost the release.
+ *
+ *     KEYS    the counter
+ *     ARGV    now or '', milliseconds of a lease, the prefix of the worker's leases, the number of its next lease;
+ *             for each of its leases: the id, and 'held', or 'asked' while the decision is pending
  */
 export const RENEW = script(`${NOW}
-for i, key in ipairs(KEYS) do
-  redis.call('ZADD', key, now + leaseMs, ARGV[i + 2])
-  redis.call('PEXPIRE', key, leaseMs)
+local key, owner, known = KEYS[1], ARGV[3], {}
+for at = 5, #ARGV, 2 do
+  known[ARGV[at]] = true
+  if ARGV[at + 1] == 'held' then redis.call('ZADD', key, now + leaseMs, ARGV[at]) end
 end
-return #KEYS
+for _, lease in ipairs(redis.call('ZRANGE', key, 0, -1)) do
+  local number = lease:sub(1, #owner) == owner and tonumber(lease:sub(#owner + 1))
+  if number and number < tonumber(ARGV[4]) and not known[lease] then redis.call('ZREM', key, lease) end
+end
+return redis.call('PEXPIRE', key, leaseMs)
 `)

@@ -9,6 +9,7 @@ import type { RequestContext } from '../context.ts'
 import { KeyHash, type KeyParts } from '../../../shared/callers/key-hash.ts'
 import { isFor } from './limit-scope.ts'
 import type { Rule } from '../../callers/limits/rules.ts'
+import { callerAtOf } from '../../callers/limits/store-key.ts'
 
 /** A limit, compiled for requests. */
 export type CompiledLimit = {
@@ -28,6 +29,8 @@ export type CompiledLimit = {
    * apply.
    */
   readonly hashKey: (context: RequestContext, key: KeyParts) => boolean
+  /** Position of the part of the key that identifies the caller. */
+  readonly callerAt: number
   /** What the limit counts of calls to models. Null: it applies to all requests. */
   readonly ofModels: Counted | null
   /** 0 for tokens: they count when the call has ended. */
@@ -67,6 +70,7 @@ export function compileLimit(spec: RateLimitSpec, place: LimitNamespace): Compil
       spec.only === undefined ? concerns : (context) => isFor(spec, context) && concerns(context),
     beginning,
     hashKey: hasherOf(spec, beginning),
+    callerAt: callerAtOf(spec),
     ofModels: isForModels(spec) ? spec : null,
     costOf: costOf(countsTokens(spec) ? 0 : (spec.cost ?? 1)),
     policy: policyOf(spec.name, rule) + (countsTokens(spec) ? ';qu="tokens"' : ''),

@@ -6,7 +6,7 @@ import { PAGE_FULL, type Charge, type Counters } from '../../callers/limits/coun
 import type { SharedCounts } from '../../callers/limits/shared-counts.ts'
 import { StoreKey } from '../../callers/limits/store-key.ts'
 import type { Check, RequestContext } from '../context.ts'
-import type { LimitStore, StoreCharge } from '../../callers/limits/limit-store.ts'
+import type { LimitStore, StoreCharge, StoreDecision } from '../../callers/limits/limit-store.ts'
 import type { WorkerMetrics } from '../../base/metrics/worker-metrics.ts'
 import { errorReply, withReason, type Reply } from '../../http/reply.ts'
 import { unreachable } from '../../../shared/assert.ts'
@@ -156,7 +156,7 @@ function countTokensLater(
   const keys = here.map(({ limit }, at) => ({ limit, a: counters.at(at).a, b: counters.at(at).b }))
   const store = async (charges: readonly StoreCharge[]): Promise<void> => {
     const decision = await limitStore?.decide(charges)
-    if (decision === null) metrics.count('limitsUncounted', charges.length)
+    if (decision !== undefined) countUndecided(decision, charges, metrics)
   }
   const requestOver = (): void => {
     for (const key of keys) {
@@ -198,30 +198,40 @@ async function askStore(
   const here = limitsHere.length === 0 ? [] : counters.counted()
   const countedAtMs = steadyMs()
   const decision = await store.decide(stored)
-  if (decision === null) metrics.count('limitsUncounted', stored.length)
+  countUndecided(decision, stored, metrics)
   const refusing = decision?.refusing ?? stored.findIndex(({ limit }) => !limit.isOpen)
   if (refusing >= 0 && here.length > 0) counters.takeBack(here, countedAtMs, steadyMs())
   const states = decision?.states ?? []
   const all = [...limitsHere, ...stored.map(({ limit }) => limit)].flatMap(
     (limit, at): LimitState[] => {
-      const charge = here[at] ?? states[at - here.length]
-      return charge === undefined ? [] : [{ limit, charge }]
+      const charge = here[at] ?? states[at - here.length] ?? null
+      return charge === null ? [] : [{ limit, charge }]
     },
   )
-  context.response.lines += fields(all, refusing < 0 ? null : (all[here.length + refusing] ?? null))
-  if (refusing >= 0) {
-    const limit = stored[refusing]?.limit
+  const limit = refusing < 0 ? undefined : stored[refusing]?.limit
+  const exceeded = all.find((state) => state.limit === limit) ?? null
+  context.response.lines += fields(all, exceeded)
+  if (limit !== undefined) {
     const reply = refuse(decision?.waitMs ?? 1, limit)
-    if (decision !== null) return reply
+    if (exceeded !== null) return reply
     return withReason(
       reply,
-      `Redis did not respond, and the limit "${limit?.name}" has onFailure: closed`,
+      `Redis did not respond, and the limit "${limit.name}" has onFailure: closed`,
     )
   }
   for (const charge of here) keepHold(context, counters, charge)
   const release = decision?.release ?? null
   if (release !== null) context.whenOver({ requestOver: release })
   return undefined
+}
+
+function countUndecided(
+  decision: StoreDecision | null,
+  charges: readonly StoreCharge[],
+  metrics: WorkerMetrics,
+): void {
+  const count = decision?.states.filter((state) => state === null).length ?? charges.length
+  if (count > 0) metrics.count('limitsUncounted', count)
 }
 
 const OVER = errorReply('OVER_RATE_LIMIT')
@@ -321,5 +331,6 @@ const storeKey = new StoreKey()
 
 function storedLimit(context: RequestContext, limit: CompiledLimit): StoredLimit | null {
   if (!limit.hashKey(context, storeKey)) return null
-  return { limit, rule: limit.rule, cost: limit.costOf(context), key: storeKey.of(limit.name) }
+  const { rule, isOpen } = limit
+  return { limit, rule, cost: limit.costOf(context), key: storeKey.of(limit), isClosed: !isOpen }
 }

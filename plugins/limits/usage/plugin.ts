@@ -95,7 +95,7 @@ function limitStandings(
       } else if (limit.rule.algorithm !== 'concurrency') {
         // A charge of 0 changes no counter. But a concurrency limit counts every request, whatever its cost.
         stored.push(each)
-        charges.push({ key: storeKey.of(limit.name), rule: limit.rule, cost: 0 })
+        charges.push({ key: storeKey.of(limit), rule: limit.rule, cost: 0 })
       }
     }
     if (here.length > 0 && counters.peek(steadyMs()) === PAGE_FULL) {

@@ -1,43 +1,63 @@
 import { spawn, type ChildProcess } from 'node:child_process'
 import { once } from 'node:events'
-import { mkdtemp, rm } from 'node:fs/promises'
+import { mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { Redis } from 'ioredis'
 import { RedisLimits } from '../../../gateway/callers/redis/redis-limits.ts'
 import { RedisLink } from '../../../gateway/callers/redis/redis-link.ts'
-import type { RedisSettings } from '../../../gateway/callers/redis/redis-settings.ts'
+import {
+  parseLimitsUrl,
+  type RedisSettings,
+} from '../../../gateway/callers/redis/redis-settings.ts'
+import { Invalid } from '../../../shared/process/options.ts'
 import { Random } from '../../../shared/random.ts'
 import { freePort } from '../../free-port.ts'
 import { pathOf } from '../../programs.ts'
+
+/** How to run a server. `config` is the text of its file, which a Sentinel requires. */
+export type ServerOptions = {
+  readonly program?: 'redis-server' | 'valkey-server' | 'old-redis'
+  readonly args?: readonly string[]
+  readonly config?: string
+}
+
+/** Parses the value of `--redis`. The timeout is longer than that of gateways, because tests share their machine. */
+export function settingsOf(url: string, answerMs = 5_000): RedisSettings {
+  const location = parseLimitsUrl(url)
+  if (location instanceof Invalid) throw new Error(location.reason)
+  return { ...location, answerMs }
+}
 
 /** A redis-server for tests, without persistence. */
 export class RedisServer {
   readonly port: number
   readonly #directory: string
-  readonly #args: readonly string[]
+  readonly #options: ServerOptions
   #child: ChildProcess | null = null
   #client: Redis | null = null
 
-  private constructor(port: number, directory: string, args: readonly string[]) {
+  private constructor(port: number, directory: string, options: ServerOptions) {
     this.port = port
     this.#directory = directory
-    this.#args = args
+    this.#options = options
   }
 
   /** Uses a free port. */
-  static async open(...args: readonly string[]): Promise<RedisServer> {
+  static open(...args: readonly string[]): Promise<RedisServer> {
+    return RedisServer.openWith({ args })
+  }
+
+  static async openWith(options: ServerOptions): Promise<RedisServer> {
     const directory = await mkdtemp(join(tmpdir(), 'raftway-redis-'))
-    const server = new RedisServer(await freePort(), directory, args)
+    await writeFile(join(directory, 'server.conf'), options.config ?? '')
+    const server = new RedisServer(await freePort(), directory, options)
     await server.start()
     return server
   }
 
   get settings(): RedisSettings {
-    const { port } = this
-    const place = { host: '127.0.0.1', port, isTls: false, db: 0 }
-    // With longer timeouts than gateways, because tests share their machine.
-    return { ...place, username: null, password: null, answerMs: 5_000 }
+    return settingsOf(this.url)
   }
 
   get url(): string {
@@ -46,20 +66,26 @@ export class RedisServer {
 
   /** A client without a password, for the test itself. */
   get client(): Redis {
-    this.#client ??= new Redis({ port: this.port, protocol: 2, retryStrategy: () => 20 })
+    this.#client ??= new Redis({ port: this.port, protocol: 2, retryStrategy: () => 20 }).on(
+      'error',
+      () => {},
+    )
     return this.#client
   }
 
   /** Starts the server, or restarts it on the same port. */
   async start(): Promise<void> {
-    const args = ['--port', `${this.port}`, '--bind', '127.0.0.1', '--save', '', ...this.#args]
-    const child = spawn(pathOf('redis-server'), args, { cwd: this.#directory })
+    const { program = 'redis-server', args: more = [] } = this.#options
+    const args = ['--port', `${this.port}`, '--bind', '127.0.0.1', '--save', '']
+    const child = spawn(pathOf(program), ['./server.conf', ...args, ...more], {
+      cwd: this.#directory,
+    })
     this.#child = child
     let output = ''
     const { promise, resolve, reject } = Promise.withResolvers<void>()
     child.stdout.on('data', (data: Buffer) => {
       output += data.toString()
-      if (output.includes('Ready to accept connections')) resolve()
+      if (/Ready to accept connections|Sentinel ID is/.test(output)) resolve()
     })
     child.on('exit', () => reject(new Error(`redis-server ended: ${output}`)))
     await promise

@@ -97,6 +97,9 @@ test.each([
   'redis://:secret@127.0.0.1:6379/x',
   'redis://:secret@127.0.0.1/1?a=b',
   'redis://:sec%ret@127.0.0.1',
+  'redis://:secret@a,,b',
+  'redis://:secret@a:70000',
+  'redis://a?sentinel-pasword=secret',
 ])('%s is refused, and not repeated', (redis) => {
   const read = (): unknown => readGatewayOptions(options('gw1', '/', redis))
   expect(read).toThrow(/redis: must be redis:/)
@@ -105,15 +108,19 @@ test.each([
 
 test('reads the URL of a Redis', () => {
   const read = (redis: string): unknown => readGatewayOptions(options('gw1', '/', redis)).redis
-  const settings = { host: 'r', port: 6379, isTls: false, db: 0, answerMs: 5_000 }
-  expect(read('redis://r')).toEqual({ ...settings, username: null, password: null })
-  expect(read('rediss://me:p%40ss@[::1]:7000/12')).toEqual({
-    host: '::1',
-    port: 7000,
+  const absent = { ca: null, login: null, sentinelLogin: null, primary: null, answerMs: 5_000 }
+  const seeds = [{ host: 'r', port: 6379 }]
+  expect(read('redis://r')).toEqual({ ...absent, seeds, isTls: false, db: 0 })
+  expect(read('rediss://me:p%40ss@[::1]:7000,r/12?primary=a&sentinel-password=x+y%26')).toEqual({
+    ...absent,
+    seeds: [{ host: '::1', port: 7000 }, ...seeds],
     isTls: true,
-    username: 'me',
-    password: 'p@ss',
+    login: { username: 'me', password: 'p@ss' },
+    sentinelLogin: { username: null, password: 'x+y&' },
+    primary: 'a',
     db: 12,
-    answerMs: 5_000,
   })
+  expect(read('redis://:p@ss@r')).toMatchObject({ seeds, login: { password: 'p@ss' } })
+  expect(() => read('redis://r?ca=ca.pem')).toThrow('use rediss://')
+  expect(() => read('rediss://r?ca=/no/ca.pem')).toThrow('cannot read the ca file /no/ca.pem')
 })

@@ -9,28 +9,12 @@ import { join } from 'node:path'
 import { setImmediate } from 'node:timers/promises'
 import { getCACertificates, setDefaultCACertificates } from 'node:tls'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
-import type { StoreCharge } from '../../../../gateway/callers/limits/limit-store.ts'
-import type { Rule } from '../../../../gateway/callers/limits/rules.ts'
 import { freePort } from '../../../free-port.ts'
 import { needs } from '../../../skips/needs.ts'
-import { limitsOf, longWindowMs, RedisServer, type TestLimits } from '../../support/redis-server.ts'
+import { admitted, charge, CONCURRENT } from '../../support/redis-charges.ts'
+import { limitsOf, RedisServer, settingsOf, type TestLimits } from '../../support/redis-server.ts'
 import { TestAuthority } from '../../support/test-authority.ts'
 import { until } from '../../support/until.ts'
-
-const WINDOW_MS = longWindowMs()
-
-function charge(limit: number, more: Partial<Rule> = {}, key = 'k'): StoreCharge {
-  const rule = {
-    algorithm: 'fixed-window',
-    limit,
-    windowMs: WINDOW_MS,
-    burst: limit,
-    ...more,
-  } as const
-  return { key, rule, cost: 1 }
-}
-
-const CONCURRENT = { algorithm: 'concurrency', windowMs: 1 } as const
 
 const closing: (() => unknown)[] = []
 
@@ -42,16 +26,6 @@ async function connect(...args: Parameters<typeof limitsOf>): Promise<TestLimits
   const opened = await limitsOf(...args)
   closing.push(() => opened.limits.close())
   return opened
-}
-
-/** How many concurrent requests pass. */
-async function admitted(
-  limits: TestLimits['limits'],
-  asked: StoreCharge,
-  n: number,
-): Promise<number> {
-  const all = await Promise.all(Array.from({ length: n }, () => limits.decide([asked])))
-  return all.filter((decision) => decision?.refusing === -1).length
 }
 
 /** The result of a promise, or `waits` if it is still pending in the next turn of the event loop. */
@@ -165,7 +139,7 @@ describe('limits in Redis', needs('redis-server'), () => {
     expect(performance.now() - beganMs).toBeGreaterThanOrEqual(99)
     expect(await inThisTurn(Promise.all(calls))).toEqual(calls.map(() => null))
     for (let i = 0; i < 50; i++) expect(await inThisTurn(limits.decide([charge(3)]))).toBeNull()
-    expect(troubles).toEqual(['no response within 100 ms'])
+    expect(troubles).toEqual([`127.0.0.1:${server.port}: no response within 100 ms`])
     server.signal('SIGCONT')
     await until('it is used again', async () => (await limits.decide([charge(1e6)])) !== null)
   })
@@ -181,7 +155,7 @@ describe('limits in Redis', needs('redis-server'), () => {
     const files = ['--tls-cert-file', cert, '--tls-key-file', secret, '--tls-auth-clients', 'no']
     const secured = await RedisServer.open('--tls-port', `${port}`, ...files)
     closing.push(() => secured.close())
-    const settings = { ...secured.settings, host: 'localhost', port, isTls: true }
+    const settings = settingsOf(`rediss://localhost:${port}`)
     const stranger = await connect(settings)
     expect(await stranger.limits.decide([charge(2)])).toBeNull()
     expect(stranger.troubles[0]).toMatch(/certificate/)
@@ -195,10 +169,12 @@ describe('limits in Redis', needs('redis-server'), () => {
   test('the password is sent, and never logged', async () => {
     const secured = await RedisServer.open('--requirepass', 'sesame-1')
     closing.push(() => secured.close())
-    const { limits, troubles } = await connect({ ...secured.settings, password: 'sesame-1', db: 3 })
+    const { limits, troubles } = await connect(
+      settingsOf(`redis://:sesame-1@127.0.0.1:${secured.port}/3`),
+    )
     expect(await admitted(limits, charge(2), 3)).toBe(2)
     expect(troubles).toEqual([])
-    const wrong = await connect({ ...secured.settings, password: 'sesame-2' })
+    const wrong = await connect(settingsOf(`redis://:sesame-2@127.0.0.1:${secured.port}`))
     expect(await wrong.limits.decide([charge(2)])).toBeNull()
     expect(wrong.troubles[0]).toMatch(/password/i)
     expect(JSON.stringify(wrong.troubles)).not.toContain('sesame')
@@ -214,8 +190,7 @@ test('a Redis that closes every connection is called less and less often', async
   await new Promise((resolve) => server.once('listening', resolve))
   closing.push(() => server.close())
   const { port } = server.address() as AddressInfo
-  const place = { host: '127.0.0.1', port, isTls: false, db: 0 }
-  const settings = { ...place, username: null, password: null, answerMs: 100 }
+  const settings = settingsOf(`redis://127.0.0.1:${port}`, 100)
   const beganMs = performance.now()
   const { limits } = await connect(settings)
   await until('five attempts to connect', async () => {

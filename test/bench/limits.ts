@@ -66,14 +66,24 @@ async function stored(): Promise<void> {
           rule: RULE,
           cost: 1,
         }))
+        const beforeUs = await serverUsOf(server)
         const figure = await storedFigure(() => limits.decide(charges), atOnce)
-        printFigure({ bench: 'limits redis', atOnce, limits: charged, ...figure })
+        // The warm-up makes as many calls.
+        const serverUs = ((await serverUsOf(server)) - beforeUs) / (2 * STORED_CALLS)
+        const ofServer = { serverUs, perServerCoreSecond: 1e6 / serverUs }
+        printFigure({ bench: 'limits redis', atOnce, limits: charged, ...figure, ...ofServer })
       }
     }
   } finally {
     limits.close()
     await server.close()
   }
+}
+
+/** Processor time that the server has used. It runs scripts on one core, so this bounds its decisions per second. */
+async function serverUsOf({ client }: RedisServer): Promise<number> {
+  const times = (await client.info('cpu')).matchAll(/^used_cpu_(?:sys|user):([\d.]+)/gm)
+  return times.reduce((sum, [, seconds]) => sum + Number(seconds) * 1e6, 0)
 }
 
 async function storedFigure(

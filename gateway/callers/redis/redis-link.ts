@@ -196,8 +196,8 @@ export class RedisLink {
 
   /** Disconnects, so that the next calls do not wait for the same timeout. */
   #drop(primary: Primary, reason: string): null {
+    if (primary.state === 'up' && primary.redis.status !== 'end') primary.redis.disconnect()
     primary.state = 'down'
-    if (primary.redis.status !== 'end') primary.redis.disconnect()
     return this.#troubled(reason, primary.address)
   }
 

@@ -79,14 +79,6 @@ describe('the URL of --redis', needs('redis-server'), () => {
     expect(await outcomeOf(`redis://${own}?${login}`)).toBe(`127.0.0.1:${primary.port}: ${wrong}`)
   })
 
-  test('works with the ACL of the guide', async () => {
-    const server = await kept(RedisServer.open())
-    const rules = 'on >secret ~raftway:* +@connection +@scripting +@read +@write +time -@dangerous'
-    await server.client.call('ACL', 'SETUSER', 'raftway', ...rules.split(' '))
-    const { limits, troubles } = await connectTo(`redis://raftway:secret@127.0.0.1:${server.port}`)
-    expect([await admitted(limits, charge(2, {}, 'raftway:k'), 3), troubles]).toEqual([2, []])
-  })
-
   test('has a private CA, whose certificate need not contain announced addresses', async () => {
     const authority = await TestAuthority.make('redis authority')
     const { certificate, key } = await authority.issue(['localhost'])

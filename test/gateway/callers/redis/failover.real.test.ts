@@ -4,6 +4,7 @@
  * `npm run bench -- redis-failover` measures the times.
  */
 import { once } from 'node:events'
+import { readFile } from 'node:fs/promises'
 import { connect, createServer, type AddressInfo } from 'node:net'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { SLOT } from '../../../../gateway/base/metrics/slots.ts'
@@ -171,6 +172,23 @@ describe('a cluster', needs('valkey-server'), () => {
     await cluster.primaries[0].start()
     await until('recovery', () => link.troubles.length === 2)
     expect(await admitted(link.limits, dead, 10)).toBe(9)
+  })
+
+  test('works with the ACL of the guide', async () => {
+    const cluster = await openCluster({ program: 'valkey-server' })
+    onTestFinished(() => cluster.close())
+    const guide = await readFile(new URL('../../../../docs/operate/redis.md', import.meta.url), 'utf8')
+    const rules = /^ACL (SETUSER .*)$/m.exec(guide)?.[1]?.split(' ') ?? []
+    for (const { client } of cluster.primaries) await client.call('ACL', ...rules)
+    const { limits, troubles } = await connectTo(cluster.url.replace('//', '//raftway:PASSWORD@'))
+    const charges = [charge(1, CONCURRENT, 'raftway:a'), charge(2, {}, 'raftway:b')]
+    const refusing: unknown[] = []
+    for (let i = 0; i < 4; i++) {
+      const decision = await limits.decide(charges)
+      decision?.release?.()
+      refusing.push(decision?.refusing)
+    }
+    expect([refusing, troubles]).toEqual([[-1, -1, 1, 1], []])
   })
 
   test('counts exactly while a slot migrates, with keys on both sides', async () => {

@@ -3,7 +3,7 @@
  * Method: a real redis-server that the test stops, kills and empties.
  */
 import { mkdtemp, rm, writeFile } from 'node:fs/promises'
-import { createServer, type AddressInfo } from 'node:net'
+import { createConnection, createServer, type AddressInfo } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setImmediate } from 'node:timers/promises'
@@ -142,6 +142,27 @@ describe('limits in Redis', needs('redis-server'), () => {
     expect(troubles).toEqual([`127.0.0.1:${server.port}: no response within 100 ms`])
     server.signal('SIGCONT')
     await until('it is used again', async () => (await limits.decide([charge(1e6)])) !== null)
+  })
+
+  test('a call whose response is lost counts once', async () => {
+    let cuts = 1
+    const relay = createServer((socket) => {
+      const upstream = createConnection(server.port, '127.0.0.1')
+      let isCut = false
+      socket.on('error', () => {}).on('close', () => upstream.destroy())
+      socket.on('data', (data) => {
+        isCut ||= data.includes('evalsha') && cuts-- > 0
+        upstream.write(data)
+      })
+      upstream.on('data', (data) => (isCut ? socket.destroy() : socket.write(data)))
+    }).listen(0, '127.0.0.1')
+    await new Promise((resolve) => relay.once('listening', resolve))
+    closing.push(() => relay.close())
+    const { port } = relay.address() as AddressInfo
+    const { limits, troubles } = await connect(settingsOf(`redis://127.0.0.1:${port}`))
+    expect(await limits.decide([charge(5)])).toBeNull()
+    await until('recovery', () => troubles.length === 2)
+    expect(await admitted(limits, charge(5), 9)).toBe(4)
   })
 
   test('over TLS, only a Redis with a trusted CA is used', async () => {

@@ -5,6 +5,10 @@
 #   curl http://localhost:8080/hello
 # The console is at http://localhost:7400, the dashboards at http://localhost:3000.
 #
+# The profile scale-out keeps access records in ClickHouse, and counts limits in Valkey. Start it with its variables, because
+# --profile alone cannot point the nodes and gateways to them. See docs/operate/scaling-out.md.
+#   docker compose -f deploy/compose.yaml --env-file deploy/scale-out.env up
+#
 # Everybody on the network of this file is an admin: there is no TLS and no token. Only this machine reaches the ports.
 # For real use, see docs/operate/install.md.
 name: raftway
@@ -23,7 +27,7 @@ x-node: &node
     RAFTWAY_AUTH: 'off'
     RAFTWAY_TLS: 'off'
     RAFTWAY_INSECURE: 'true'
-    RAFTWAY_ANALYTICS: 'on'
+    RAFTWAY_ANALYTICS: ${SCALE_OUT_ANALYTICS:-on}
     RAFTWAY_API_HOSTS: n1,n2,n3,localhost
   healthcheck: &healthcheck
     test: [CMD, /usr/bin/raftway, health, --ready]
@@ -35,6 +39,7 @@ x-gateway: &gateway
   environment:
     RAFTWAY_CONTROL: http://n1:7400,http://n2:7400,http://n3:7400
     RAFTWAY_GROUP: default
+    RAFTWAY_REDIS: ${SCALE_OUT_REDIS:-}
     RAFTWAY_STATUS_HOSTS: gw1,gw2,127.0.0.1
   healthcheck:
     <<: *healthcheck
@@ -81,7 +86,7 @@ services:
         process.on('SIGTERM', () => process.exit())
 
   # Pushes the definitions below, and ends.
-  definitions:
+  definitions: &definitions
     <<: *raftway
     command: [apply, -f, /definitions.yaml, --wait, '--control=http://n1:7400']
     configs: [{ source: definitions, target: /definitions.yaml }]
@@ -89,6 +94,26 @@ services:
       n1: { condition: service_healthy }
       gw1: { condition: service_started }
       gw2: { condition: service_started }
+
+  # Adds an API with a limit that Valkey counts.
+  limited:
+    <<: *definitions
+    profiles: [scale-out]
+    configs: [{ source: limited, target: /definitions.yaml }]
+
+  clickhouse:
+    profiles: [scale-out]
+    image: clickhouse/clickhouse-server:26.11
+    environment:
+      CLICKHOUSE_USER: raftway
+      CLICKHOUSE_PASSWORD: example
+    ulimits: { nofile: 262144 }
+    volumes: ['clickhouse:/var/lib/clickhouse']
+
+  valkey:
+    profiles: [scale-out]
+    image: valkey/valkey:9.1.0
+    command: [valkey-server, --save, '', --protected-mode, 'no']
 
   prometheus:
     image: prom/prometheus:v3.5.0
@@ -108,7 +133,7 @@ services:
     volumes: ['./grafana:/dashboards:ro']
     ports: ['127.0.0.1:3000:3000']
 
-volumes: { n1: {}, n2: {}, n3: {}, gw1: {}, gw2: {} }
+volumes: { n1: {}, n2: {}, n3: {}, gw1: {}, gw2: {}, clickhouse: {} }
 
 configs:
   definitions:
@@ -118,6 +143,16 @@ configs:
       spec:
         routes: [{ path: /hello }]
         upstream: http://target:9000
+  limited:
+    content: |
+      kind: Api
+      name: limited
+      spec:
+        routes: [{ path: /limited }]
+        upstream: http://target:9000
+        plugins:
+          rate-limit:
+            limits: [{ name: all, limit: 3, windowMs: 60000, algorithm: token-bucket, by: api, scope: cluster }]
   rules:
     file: ./prometheus/rules.yml
   prometheus:

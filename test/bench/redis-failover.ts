@@ -70,7 +70,8 @@ async function measure(deployment: Deployment, fault: Fault): Promise<Round> {
   const countThere = async (): Promise<number> =>
     (await replica.client.getBuffer(key))?.readDoubleLE(8) ?? 0
   const before = await countThere()
-  while ((await countThere()) === before && performance.now() < promotedAtMs + 30_000) await delay(5)
+  while ((await countThere()) === before && performance.now() < promotedAtMs + 30_000)
+    await delay(5)
   const usedAtMs = performance.now()
   await delay(TARGET_MS)
   const [failing, other] = await Promise.all([stopFailing(), stopOther?.()])

@@ -1,24 +1,26 @@
 // Goal: `deploy/compose.yaml` starts a fleet that works. Method: no container engine runs here. So each service gets a network of its
-// own, its environment and its command, with the checkout in place of the image.
-// @module-tag smoke
+// own, its environment and its command, with the checkout in place of the image. Valkey and ClickHouse's engine are those of
+// the other tests.
 import { execFileSync } from 'node:child_process'
-import { readFileSync } from 'node:fs'
 import { writeFile } from 'node:fs/promises'
-import { join } from 'node:path'
-import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { dirname, join } from 'node:path'
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
 import { parse } from 'yaml'
 import { ENVIRONMENT } from '../../deploy/packages/main.ts'
+import { homeOf } from '../install/recipe.ts'
 import { Boxes } from '../processes/boxes.ts'
 import { ROOT, until, type Command } from '../processes/command.ts'
 import { pathOf } from '../programs.ts'
+import { CLICKHOUSE_ENGINE } from '../servers/catalog/clickhouse-engine.ts'
 import { needs } from '../skips/needs.ts'
 
 const FILE = join(ROOT, 'deploy/compose.yaml')
 
 type Service = {
   readonly image: string
-  readonly command?: readonly string[]
-  readonly entrypoint?: readonly string[]
+  readonly command?: readonly string[] | null
+  readonly entrypoint?: readonly string[] | null
+  readonly configs?: readonly { readonly source: string }[]
   readonly environment?: Readonly<Record<string, string | number>>
   readonly healthcheck?: { readonly test: readonly string[] }
 }
@@ -28,82 +30,125 @@ type Compose = {
   readonly configs: Readonly<Record<string, { readonly content?: string }>>
 }
 
-const compose = parse(readFileSync(FILE, 'utf8'), { merge: true }) as Compose
-const ours = Object.entries(compose.services).filter(([, { image }]) =>
-  image.startsWith('raftway:'),
-)
+/** Returns the active services, with the variables replaced. */
+function composeWith(...options: readonly string[]): Compose {
+  const args = ['-f', FILE, ...options, 'config', '--format', 'json']
+  return JSON.parse(execFileSync(pathOf('docker-compose'), args, { encoding: 'utf8' })) as Compose
+}
 
-test('docker-compose accepts the file', needs('docker-compose'), () => {
-  expect(execFileSync(pathOf('docker-compose'), ['-f', FILE, 'config', '--quiet']).toString()).toBe(
-    '',
-  )
-})
+/** The services of the file that can run here. */
+class Fleet {
+  readonly compose: Compose
+  readonly #boxes: Boxes
+  readonly #running = new Map<string, Command>()
 
-describe('the services', needs('root', 'ip'), () => {
-  let boxes: Boxes
-  const running = new Map<string, Command>()
+  private constructor(compose: Compose, boxes: Boxes) {
+    this.compose = compose
+    this.#boxes = boxes
+  }
 
-  beforeAll(async () => {
-    const names = ours.map(([name]) => name)
-    boxes = await Boxes.open(names)
+  static async open(compose: Compose): Promise<Fleet> {
+    const names = runnable(compose).map(([name]) => name)
+    const boxes = await Boxes.open(names)
     const hosts = names.map((name) => `${boxes.box(name).address} ${name}\n`).join('')
     for (const name of names) {
-      const { dir } = boxes.box(name)
-      await writeFile(join(dir, 'hosts'), `127.0.0.1 localhost\n${hosts}`)
+      await writeFile(join(boxes.box(name).dir, 'hosts'), `127.0.0.1 localhost\n${hosts}`)
       await boxes.box(name).run('mount --bind hosts /etc/hosts')
     }
-  })
-
-  afterAll(async () => {
-    await boxes.close()
-  })
-
-  /** Returns the words as shell text, with programs of this checkout in place of those in the image. */
-  function shellText(words: readonly string[], service: Service): string {
-    const env = Object.entries({ ...ENVIRONMENT, ...service.environment })
-    const programs = new Map([
-      ['/usr/bin/raftway', 'raftway'],
-      ['/usr/lib/raftway/bin/node', process.execPath],
-      ['/definitions.yaml', 'definitions.yaml'],
-    ])
-    // Compose replaces variables, and $$ by a dollar sign.
-    const line = words.map((word) => programs.get(word) ?? word.replaceAll('$$', '$'))
-    const pairs = env.map(([name, value]) => `${name}=${value}`)
-    return ['env', ...pairs, ...line].map((word) => `'${word.replaceAll("'", `'\\''`)}'`).join(' ')
+    return new Fleet(compose, boxes)
   }
 
-  function start(name: string): Command {
-    const service = compose.services[name]
-    if (service === undefined) throw new Error(`there is no service ${name}`)
-    const words = [...(service.entrypoint ?? ['/usr/bin/raftway']), ...(service.command ?? [])]
-    const command = boxes.box(name).start(`exec ${shellText(words, service)}`)
-    running.set(name, command)
-    return command
-  }
-
-  test('form a cluster, get healthy, and serve the example on every gateway', async () => {
-    for (const [name] of ours) if (name !== 'definitions') start(name)
-    for (const [name, service] of ours) {
+  /** Starts the servers, waits until they are healthy, and runs the services that push definitions. */
+  async up(): Promise<void> {
+    const services = runnable(this.compose)
+    for (const [name, service] of services) if (!service.configs) this.#start(name, service)
+    for (const [name, service] of services) {
       const { test: check = [] } = service.healthcheck ?? {}
       if (check.length === 0) continue
       const line = shellText(check.slice(1), service)
       // Gateways are ready once they have a config, which may be empty.
       await until(
-        async () => (await boxes.box(name).start(line).ended).code === 0,
-        () => `${name} to be healthy:\n${running.get(name)?.text}`,
+        async () => (await this.#boxes.box(name).start(line).ended).code === 0,
+        () => `${name} to be healthy:\n${this.#running.get(name)?.text}`,
       )
     }
-    const { dir } = boxes.box('definitions')
-    const { content = '' } = compose.configs['definitions'] ?? {}
-    await writeFile(join(dir, 'definitions.yaml'), content)
-    const pushed = start('definitions')
-    expect({ code: (await pushed.ended).code, text: pushed.text }).toMatchObject({ code: 0 })
+    for (const [name, service] of services) {
+      const { content } = this.compose.configs[service.configs?.[0]?.source ?? ''] ?? {}
+      if (content === undefined) continue
+      await writeFile(join(this.#boxes.box(name).dir, 'definitions.yaml'), content)
+      const pushed = this.#start(name, service)
+      expect({ code: (await pushed.ended).code, text: pushed.text }).toMatchObject({ code: 0 })
+    }
+  }
+
+  /** Runs shell commands on the network of the services, and returns their output. */
+  run(lines: string): Promise<string> {
+    return this.#boxes.box('target').run(lines)
+  }
+
+  close(): Promise<void> {
+    return this.#boxes.close()
+  }
+
+  #start(name: string, service: Service): Command {
+    const words = [...(service.entrypoint ?? entrypointOf(service)), ...(service.command ?? [])]
+    const command = this.#boxes.box(name).start(`exec ${shellText(words, service)}`)
+    this.#running.set(name, command)
+    return command
+  }
+}
+
+function runnable({ services }: Compose): readonly (readonly [string, Service])[] {
+  return Object.entries(services).filter(([, { image }]) =>
+    /^(raftway:|valkey\/|clickhouse\/)/.test(image),
+  )
+}
+
+function entrypointOf({ image }: Service): readonly string[] {
+  if (image.startsWith('raftway:')) return ['/usr/bin/raftway']
+  if (image.startsWith('valkey/')) return []
+  const script = join(ROOT, 'test/servers/catalog/clickhouse-engine.py')
+  const python = join(homeOf(CLICKHOUSE_ENGINE), 'env/bin/python')
+  return ['LISTEN_HOST=0.0.0.0', python, '-B', script, '8123', 'data']
+}
+
+/** Returns the words as shell text, with programs of this machine in place of those in the images. */
+function shellText(words: readonly string[], service: Service): string {
+  const env = Object.entries({ ...ENVIRONMENT, ...service.environment })
+  const programs = new Map([
+    ['/usr/bin/raftway', 'raftway'],
+    ['/usr/lib/raftway/bin/node', process.execPath],
+    ['/definitions.yaml', 'definitions.yaml'],
+  ])
+  if (words.includes('valkey-server')) programs.set('valkey-server', pathOf('valkey-server'))
+  // Compose replaces $$ by a dollar sign.
+  const line = words.map((word) => programs.get(word) ?? word.replaceAll('$$', '$'))
+  const pairs = env.map(([name, value]) => `${name}=${value}`)
+  return ['env', ...pairs, ...line].map((word) => `'${word.replaceAll("'", `'\\''`)}'`).join(' ')
+}
+
+describe('the services', { ...needs('root', 'ip', 'docker-compose'), tags: ['smoke'] }, () => {
+  let fleet: Fleet
+
+  beforeAll(async () => {
+    fleet = await Fleet.open(composeWith())
+  })
+
+  afterAll(() => fleet.close())
+
+  test('use neither ClickHouse nor Valkey', () => {
+    expect(JSON.stringify(fleet.compose.services)).not.toMatch(/clickhouse|valkey/)
+    expect(fleet.compose.services['n1']?.environment).toMatchObject({ RAFTWAY_ANALYTICS: 'on' })
+  })
+
+  test('form a cluster, get healthy, and serve the example on every gateway', async () => {
+    await fleet.up()
     const calls = ['gw1', 'gw2'].map((name) => `curl -sS http://${name}:8080/hello`)
-    expect(await boxes.box('target').run(calls.join('\n'))).toBe('hello from /hello\n'.repeat(2))
+    expect(await fleet.run(calls.join('\n'))).toBe('hello from /hello\n'.repeat(2))
   })
 
   test('give Prometheus their metrics under the names in its config', async () => {
-    const config = parse(compose.configs['prometheus']?.content ?? '') as {
+    const config = parse(fleet.compose.configs['prometheus']?.content ?? '') as {
       readonly scrape_configs: readonly {
         readonly static_configs: readonly { readonly targets: readonly string[] }[]
       }[]
@@ -113,8 +158,31 @@ describe('the services', needs('root', 'ip'), () => {
     )
     expect(targets).toHaveLength(5)
     for (const target of targets) {
-      const metrics = await boxes.box('target').run(`curl -sSf http://${target}/metrics`)
+      const metrics = await fleet.run(`curl -sSf http://${target}/metrics`)
       expect(metrics).toContain('raftway_')
     }
   })
 })
+
+test(
+  'with the profile scale-out, Valkey counts the limit and ClickHouse gets the records',
+  needs('root', 'ip', 'docker-compose', 'valkey-server', 'clickhouse-engine'),
+  async () => {
+    const fleet = await Fleet.open(composeWith('--env-file', join(ROOT, 'deploy/scale-out.env')))
+    onTestFinished(() => fleet.close())
+    await fleet.up()
+    const calls = ['gw1', 'gw2', 'gw1', 'gw2'].map(
+      (name) => `curl -sS -o /dev/null -w '%{http_code} ' http://${name}:8080/limited`,
+    )
+    expect(await fleet.run(calls.join('\n'))).toBe('200 200 200 429 ')
+    const cli = join(dirname(pathOf('valkey-server')), 'valkey-cli')
+    expect(await fleet.run(`${cli} -h valkey keys '*:all:*'`)).toMatch(/^raftway:\{/)
+    const query = "SELECT count() FROM raftway.raftway_requests WHERE api = 'limited'"
+    const count = `curl -sS -u raftway:example http://clickhouse:8123 -d "${query}" || true`
+    let last = ''
+    await until(
+      async () => (last = await fleet.run(count)) === '4\n',
+      () => `four records in ClickHouse: ${last}`,
+    )
+  },
+)

@@ -14,7 +14,7 @@ export class RedisTroubles {
     if (trouble === null) return this.forget(worker)
     this.#workers.add(worker)
     const effect =
-      'cluster-wide limits cannot be counted: those that fail open allow requests, those that fail closed reject them'
+      'some or all cluster-wide limits cannot be counted: those that fail open allow requests, those that fail closed reject them'
     this.#alarms.raise('redis', `${effect} (${trouble})`)
   }
 

@@ -34,7 +34,11 @@ export async function run(): Promise<void> {
       const rounds: Round[] = []
       while (rounds.length < Number(process.env['BENCH_ROUNDS'] ?? 3)) {
         const deployment = await open({ program: 'valkey-server', hasReplica: true })
-        rounds.push(await measure(deployment, fault).finally(() => deployment.close()))
+        try {
+          rounds.push(await measure(deployment, fault))
+        } finally {
+          await deployment.close()
+        }
       }
       const worst = (name: keyof Round): number => Math.max(...rounds.map((round) => round[name]))
       printFigure({

@@ -7,12 +7,12 @@ import { dirname, join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
 import { parse } from 'yaml'
 import { ENVIRONMENT } from '../../deploy/packages/main.ts'
-import { homeOf } from '../install/recipe.ts'
+import { homeOf, isInstalled } from '../install/recipe.ts'
 import { Boxes } from '../processes/boxes.ts'
 import { ROOT, until, type Command } from '../processes/command.ts'
 import { pathOf } from '../programs.ts'
 import { CLICKHOUSE_ENGINE } from '../servers/catalog/clickhouse-engine.ts'
-import { needs } from '../skips/needs.ts'
+import { needs, skipWithout } from '../skips/needs.ts'
 
 const FILE = join(ROOT, 'deploy/compose.yaml')
 
@@ -77,7 +77,7 @@ class Fleet {
       if (content === undefined) continue
       await writeFile(join(this.#boxes.box(name).dir, 'definitions.yaml'), content)
       const pushed = this.#start(name, service)
-      expect({ code: (await pushed.ended).code, text: pushed.text }).toMatchObject({ code: 0 })
+      if ((await pushed.ended).code !== 0) throw new Error(`${name} failed:\n${pushed.text}`)
     }
   }
 
@@ -166,8 +166,9 @@ describe('the services', { ...needs('root', 'ip', 'docker-compose'), tags: ['smo
 
 test(
   'with the profile scale-out, Valkey counts the limit and ClickHouse gets the records',
-  needs('root', 'ip', 'docker-compose', 'valkey-server', 'clickhouse-engine'),
-  async () => {
+  needs('root', 'ip', 'docker-compose', 'valkey-server'),
+  async (context) => {
+    if (!isInstalled(CLICKHOUSE_ENGINE)) skipWithout('clickhouse-engine', context)
     const fleet = await Fleet.open(composeWith('--env-file', join(ROOT, 'deploy/scale-out.env')))
     onTestFinished(() => fleet.close())
     await fleet.up()
@@ -177,7 +178,7 @@ test(
     expect(await fleet.run(calls.join('\n'))).toBe('200 200 200 429 ')
     const cli = join(dirname(pathOf('valkey-server')), 'valkey-cli')
     expect(await fleet.run(`${cli} -h valkey keys '*:all:*'`)).toMatch(/^raftway:\{/)
-    const query = "SELECT count() FROM raftway.raftway_requests WHERE api = 'limited'"
+    const query = "SELECT count() FROM raftway.raftway_records WHERE api = 'limited'"
     const count = `curl -sS -u raftway:example http://clickhouse:8123 -d "${query}" || true`
     let last = ''
     await until(

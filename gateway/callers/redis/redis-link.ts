@@ -180,15 +180,13 @@ export class RedisLink {
     const lost = (reason: string): void => {
       if (this.#primaries.get(name) === primary) this.#drop(primary, reason)
     }
-    const opened = ready.then(
-      () => {
-        // Otherwise the first calls would need a second attempt, and later ones could overtake them.
-        for (const { text } of [DECIDE, RENEW]) redis.script('LOAD', text).catch(() => {})
-        primary.state = 'up'
-        redis.once('end', () => lost('the connection has ended'))
-      },
-      (error: unknown) => lost(describeError(error)),
-    )
+    const up = (): void => {
+      // Otherwise the first calls would need a second attempt, and later ones could overtake them.
+      for (const { text } of [DECIDE, RENEW]) redis.script('LOAD', text).catch(() => {})
+      primary.state = 'up'
+      redis.once('end', () => lost('the connection has ended'))
+    }
+    const opened = ready.then(up, (error: unknown) => lost(describeError(error)))
     const primary: Primary = { address, redis, opened, state }
     this.#primaries.set(name, primary)
     return primary

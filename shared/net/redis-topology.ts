@@ -14,7 +14,7 @@ const ASKED_MAX = 3
 const GRACE_MS = 100
 
 /** The primary that serves the slots `from` to `to`, inclusive. */
-export type SlotRange = { readonly from: number; readonly to: number; readonly primary: HostPort }
+type SlotRange = { readonly from: number; readonly to: number; readonly primary: HostPort }
 
 /** Where keys are stored. Outside a cluster, one range covers all slots. */
 export type RedisTopology = { readonly mode: RedisMode; readonly ranges: readonly SlotRange[] }

@@ -4,7 +4,7 @@ import { URL_CHARS_MAX } from '../limits.ts'
 import { Invalid, parseHostPort, type HostPort } from '../process/options.ts'
 
 /** A null `username` means the default user. */
-export type RedisLogin = { readonly username: string | null; readonly password: string }
+type RedisLogin = { readonly username: string | null; readonly password: string }
 
 /** How to reach a Redis or Valkey server, a cluster or Sentinels. Plain data that contains passwords: never log it. */
 export type RedisLocation = {

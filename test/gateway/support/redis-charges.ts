@@ -24,9 +24,9 @@ export async function admitted(
   return all.filter((decision) => decision?.refusing === -1).length
 }
 
-/** Opens limits for a value of `--redis`, until the test ends. */
+/** Opens limits for a value of `--redis`, until the test ends. Leases neither expire nor get renewed in that time. */
 export async function connectTo(url: string, answerMs?: number): Promise<TestLimits> {
-  const opened = await limitsOf(settingsOf(url, answerMs))
+  const opened = await limitsOf(settingsOf(url, answerMs), { leaseMs: 3_600_000 })
   onTestFinished(() => opened.limits.close())
   return opened
 }

@@ -43,7 +43,7 @@ const ROOT = join(import.meta.dirname, '..')
  * Marks of shell blocks that a test runs: `guides.test.ts` and, for README, `dev.test.ts`, `drill.test.ts` on the box with this name,
  * or `packages.test.ts` on a fresh machine.
  */
-const TYPED = /^(dev|admin|n[1-4]|gw|spare|machine|authority|kubernetes)$/
+const TYPED = /^(dev|admin|n[1-4]|gw|spare|machine|authority|kubernetes|store)$/
 
 test('every shell block in the pages is run by a test, or says why not', () => {
   const blocks = PAGES.flatMap((page) => blocksOf(page)).filter(({ language }) => language === 'sh')

@@ -105,6 +105,8 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     'control-plane/access/',
     'control-plane/api/',
     'control-plane/fleet/',
+    // To validate definitions by the rules of nodes.
+    'control-plane/state-machine/',
   ],
   'control-plane/api/': [
     'control-plane/fleet/',

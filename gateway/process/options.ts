@@ -111,7 +111,8 @@ const OWN_OPTIONS = {
   definitionsDir: {
     flag: 'definitions',
     type: 'text',
-    description: 'serve definitions from this file or folder, without a control plane',
+    description:
+      'serve definitions from this file, folder or URL of a store, without a control plane',
   },
   kubeconfig: {
     type: 'text',

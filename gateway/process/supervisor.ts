@@ -12,6 +12,7 @@ import { VERSION } from '../../shared/version.ts'
 import type { UsageReport } from '../../shared/protocols/usage-protocol.ts'
 import type { GatewayReport } from '../../shared/protocols/watch-protocol.ts'
 import type { DefinitionsDirectory } from '../config/definitions-dir.ts'
+import { openSource, schemeOf, type DefinitionSource } from '../config/definition-source.ts'
 import { keyOf, nameOfText, changesRoutes } from '../base/definition-text.ts'
 import { ControlAccess } from '../control/control-access.ts'
 import { ClusterGuard } from '../config/cluster-guard.ts'
@@ -116,6 +117,7 @@ export class Supervisor {
   #origin: Origin = { clusterId: null, step: 0, before: null }
   #watchedCluster: string | null = null
   #directory: DefinitionsDirectory | null = null
+  #outside: DefinitionSource | null = null
   /** Steps that wait for validation, in order. Empty if all nodes and gateways run the same version. */
   #unchecked: { readonly delta: Delta; readonly isTrusted: boolean }[] = []
   #checking: Promise<void> | null = null
@@ -187,7 +189,8 @@ export class Supervisor {
     })
     this.#rollout = this.#makeRolloutReporter()
     this.#status = new StatusServer(this.#statusSource())
-    this.#lastGood = settings.definitionsDir === null ? this.#makeLastGood() : null
+    const isDirectory = settings.definitionsDir !== null && !schemeOf(settings.definitionsDir)
+    this.#lastGood = isDirectory ? null : this.#makeLastGood()
   }
 
   #whole() {
@@ -313,7 +316,7 @@ export class Supervisor {
     this.#isStopped = true
     this.#rollout.close()
     await this.#follower?.leave()
-    await this.#directory?.stop()
+    await (this.#directory ?? this.#outside)?.stop()
     this.#counts.close()
     for (const calls of this.#serviceCalls) calls.follow(null)
     await Promise.all([this.#usage.close(USAGE_FLUSH_MS_MAX), this.#webhooks.close()])
@@ -332,13 +335,12 @@ export class Supervisor {
 
   async #firstConfig(): Promise<void> {
     const { definitionsDir, dataDir, name, group, controlUrls, labels } = this.#settings
-    if (definitionsDir !== null) {
-      await this.#followDirectory(definitionsDir)
-      return
-    }
+    if (definitionsDir !== null && !schemeOf(definitionsDir))
+      return await this.#followDirectory(definitionsDir)
     await makeOwnDirectory(dataDir, this.#logger)
     const loaded = (await this.#lastGood?.load(this.#served.replica.consumerStore)) ?? null
     if (loaded !== null) await this.#restore(loaded)
+    if (definitionsDir !== null) return await this.#followSource(definitionsDir)
     const logger = this.#logger
     const access = new ControlAccess({ ...this.#settings, logger, alarms: this.#alarms })
     this.#access = access
@@ -389,6 +391,22 @@ export class Supervisor {
       this.#settings.group,
     )
     await this.#directory.start()
+  }
+
+  /** Waits for the first read even with a last good config, which may still accept a revoked key. */
+  async #followSource(url: string): Promise<void> {
+    const { group, sealKeys } = this.#settings
+    const host = { url, group, sealKeys, logger: this.#logger, alarms: this.#alarms }
+    this.#outside = await openSource(host, this.#served.replica, (delta, isTrusted) => {
+      this.#source = 'definitions'
+      this.#onDelta(delta, isTrusted)
+    })
+    // Neither rejects.
+    void this.#outside
+      .start()
+      .then(() => this.#checking)
+      .then(() => this.#begun.resolve())
+    await this.#awaitConfig()
   }
 
   async #restore(loaded: LoadedConfig): Promise<void> {
@@ -569,7 +587,7 @@ export class Supervisor {
 
   async #statusDocument(): Promise<object> {
     const upstreams = await this.#pool.askTargets()
-    const connection = this.#follower?.status ?? null
+    const connection = (this.#follower ?? this.#outside)?.status ?? null
     const isAway = connection !== null && !connection.isConnected
     const since = connection?.lastConnectedAtMs ?? null
     return {
@@ -612,7 +630,7 @@ export class Supervisor {
       routes: this.#pool.details.routes,
       quarantined: this.#served.quarantined.length,
       alarms: this.#alarms.list.length,
-      isConnected: this.#follower?.status.isConnected ?? false,
+      isConnected: (this.#follower ?? this.#outside)?.status.isConnected ?? false,
       recordsLost: this.#records?.dropped ?? 0,
     })
     return counters + this.#deliveries.metrics() + targetSeries(upstreams) + processLines()

@@ -24,6 +24,8 @@ export type HttpCall = {
   /** A larger body fails the call, unless `truncates` is set. Omitted: the body is discarded. */
   readonly responseBytesMax?: number
   readonly truncates?: boolean
+  /** Without `responseBytesMax`: receives the body as it arrives. If it throws, the call fails. */
+  readonly onData?: (bytes: Buffer) => void
   readonly followsRedirects?: boolean
   /** Called for each TLS connection. By default, certificates are verified against the system's certificate authorities. */
   readonly tls?: () => Pick<
@@ -126,7 +128,8 @@ async function send(
   const response = await request(url, { dispatcher, method, headers, body, signal })
   const head = { status: response.statusCode, headers: response.headers }
   if (responseBytesMax === undefined) {
-    await response.body.dump()
+    if (call.onData === undefined) await response.body.dump()
+    else for await (const bytes of response.body as AsyncIterable<Buffer>) call.onData(bytes)
     return { ...head, bytes: Buffer.alloc(0), text: '' }
   }
   const chunks: Buffer[] = []

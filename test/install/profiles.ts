@@ -24,6 +24,7 @@ export const PROFILES: Readonly<Record<string, readonly string[]>> = {
   full: [
     ...CI,
     'caddy',
+    'etcd',
     'gateway-api-conformance',
     'grpc-interop',
     'kubernetes-node',
@@ -32,6 +33,7 @@ export const PROFILES: Readonly<Record<string, readonly string[]>> = {
     'otel-collector',
     'pebble',
     's3-versity',
+    'valkey-cluster',
     'vault',
     ...RECIPES,
   ],

@@ -15,6 +15,7 @@ const PARTS = [
   'extensions/kubernetes',
   'extensions/portal',
   'extensions/secrets',
+  'extensions/stores',
 ]
 
 const wanted = process.argv

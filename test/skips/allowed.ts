@@ -20,6 +20,8 @@ const IN_CI: Readonly<Record<string, string>> = {
   'kubernetes-node': 'takes too long to run',
   ...Object.fromEntries(RECIPES.map((name) => [name, 'only the full run tests the recipes'])),
   caddy: 'only the full run tests certificate authorities',
+  etcd: 'takes too long to compile, and the same contract runs against Redis',
+  'valkey-cluster': 'only the full run tests failovers',
   pebble: 'takes too long to compile',
   vault: 'only the full run tests secret stores',
   'oauth2-proxy': 'takes too long to compile',

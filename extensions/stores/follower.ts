@@ -1,0 +1,174 @@
+import type {
+  CreateSource,
+  DefinitionSource,
+  SourceHost,
+} from '../../gateway/config/definition-source.ts'
+import { ConfigHash } from '../../shared/config-hash.ts'
+import { describeError } from '../../shared/errors.ts'
+import { hasGroup } from '../../shared/groups.ts'
+import { Invalid } from '../../shared/process/options.ts'
+import { VERSION } from '../../shared/version.ts'
+import { decodeHead, linesOf, readChunk, type Head } from './generation.ts'
+import { openStore } from './open-store.ts'
+import { HEAD, type Store } from './store.ts'
+
+/** How often a gateway reads the head of its store, in case a notification was lost. @limit Definitions */
+const STORE_POLL_MS = 2_000
+
+const STORE_ALARM = 'store'
+const SEAL_KEY_ALARM = 'seal-key'
+
+/** The definitions of one chunk that the gateway's group receives. */
+type Part = { readonly bytes: Buffer; readonly count: number; readonly digest: string }
+
+/** Creates the source for `gateway start --definitions URL`. */
+export const createSource: CreateSource = async (host) => {
+  const store = await openStore(host.url)
+  return store instanceof Invalid ? store : new StoreFollower(store, host)
+}
+
+/**
+ * Keeps a gateway on the current generation of a store. It never replays events: after each notification, and at an interval,
+ * it compares the head with the one it serves. So it has no position that a compaction, a restore or a failover could
+ * invalidate. It adopts only complete generations.
+ */
+export class StoreFollower implements DefinitionSource {
+  readonly #store: Store
+  readonly #host: SourceHost
+  #served: Head | null = null
+  /** By the name of the chunk. */
+  readonly #parts = new Map<string, Part>()
+  #status: DefinitionSource['status']
+  #poll: NodeJS.Timeout | undefined
+  #reading: Promise<void> | null = null
+  /** The head may have changed since the last read began. */
+  #isStale = false
+  #isStopped = false
+
+  constructor(store: Store, host: SourceHost) {
+    this.#store = store
+    this.#host = host
+    const reason = 'it has not responded yet'
+    this.#status = { isConnected: false, url: store.url, lastConnectedAtMs: null, reason }
+  }
+
+  get status(): DefinitionSource['status'] {
+    return this.#status
+  }
+
+  async start(): Promise<void> {
+    this.#store.watch(() => this.#wake())
+    this.#poll = setInterval(() => this.#wake(), STORE_POLL_MS)
+    this.#wake()
+    await this.#reading
+  }
+
+  async stop(): Promise<void> {
+    this.#isStopped = true
+    clearInterval(this.#poll)
+    await this.#store.close()
+    await this.#reading
+  }
+
+  #wake(): void {
+    this.#isStale = true
+    if (this.#isStopped || this.#reading !== null) return
+    this.#isStale = false
+    this.#reading = this.#read().finally(() => {
+      this.#reading = null
+      if (this.#isStale) this.#wake()
+    })
+  }
+
+  /** Never rejects. */
+  async #read(): Promise<void> {
+    const { url } = this.#store
+    let fault: string | null
+    try {
+      fault = await this.#catchUp()
+      this.#status = { isConnected: true, url, lastConnectedAtMs: Date.now(), reason: null }
+    } catch (error) {
+      this.#status = { ...this.#status, isConnected: false, reason: describeError(error) }
+      fault = `cannot be read: ${describeError(error)}`
+    }
+    if (this.#isStopped) return
+    const { alarms } = this.#host
+    if (fault === null) alarms.clear(STORE_ALARM)
+    else alarms.raise(STORE_ALARM, `${url} ${fault}. The gateway keeps its current config.`)
+  }
+
+  /** Returns what is wrong with the contents of the store, or null. Rejects if the store fails. */
+  async #catchUp(): Promise<string | null> {
+    const bytes = await this.#store.get(HEAD)
+    if (bytes === null) return 'has no definitions: run "raftway publish"'
+    const head = decodeHead(bytes)
+    if (head === null) return 'is damaged, or was written by a newer version: publish again'
+    if (head.ids[0] === this.#served?.ids[0]) return null
+    // Chunks that were read before a failure stay, so a gateway catches up even if publishes keep overtaking it.
+    const names = new Set(head.chunks)
+    for (const name of this.#parts.keys()) if (!names.has(name)) this.#parts.delete(name)
+    for (const name of names.difference(this.#parts)) {
+      const text = await readChunk(this.#store, name)
+      if (text === null) return await this.#explainLoss(name, bytes)
+      this.#parts.set(name, partOf(text, this.#host.group))
+    }
+    return await this.#adopt(head).then(
+      () => null,
+      (error: unknown) => `has definitions that cannot be loaded: ${describeError(error)}`,
+    )
+  }
+
+  /** A missing chunk is not a fault if later publishes have removed its generation. */
+  async #explainLoss(name: string, head: Buffer): Promise<string | null> {
+    const isCurrent = (await this.#store.get(HEAD))?.equals(head) === true
+    if (isCurrent) return `is damaged at ${name}: publish again`
+    this.#isStale = true
+    return null
+  }
+
+  async #adopt(head: Head): Promise<void> {
+    const { url } = this.#store
+    const { logger, group } = this.#host
+    const { revision } = head
+    const hash = new ConfigHash()
+    let count = 0
+    for (const part of this.#parts.values()) {
+      hash.addDigest(part.digest)
+      count += part.count
+    }
+    const parts = Array.from(this.#parts.values(), ({ bytes }) => bytes)
+    const isTrusted = head.version === VERSION
+    await this.#host.adopt({ revision, hash: hash.toHex(), count, parts, isTrusted })
+    const from = this.#served?.revision ?? 0
+    this.#served = head
+    logger.info({ url, revision, definitions: count }, 'definitions loaded from the store')
+    if (revision <= from)
+      logger.warn({ url, from, revision }, 'the store was restored or has lost writes')
+    if (count === 0 && head.chunks.length > 0)
+      logger.warn({ group }, 'the definitions are all for other groups: choose one with --group')
+    this.#checkSealKey(head, parts)
+  }
+
+  /** The rest of a generation applies even without the key, since it may revoke access. */
+  #checkSealKey({ sealKeyId }: Head, parts: readonly Buffer[]): void {
+    const { alarms, sealKeys } = this.#host
+    const isMissing =
+      sealKeyId !== null &&
+      !sealKeys.some(({ id }) => id === sealKeyId) &&
+      parts.some((bytes) => bytes.includes(`"sealed":"${sealKeyId}.`))
+    if (!isMissing) return alarms.clear(SEAL_KEY_ALARM)
+    alarms.raise(
+      SEAL_KEY_ALARM,
+      `The secrets in the store are sealed with key ${sealKeyId}, which this gateway does not have. Requests that need them ` +
+        'are refused. Restart it with the --seal-key of "raftway publish".',
+    )
+  }
+}
+
+function partOf(chunk: string, group: string): Part {
+  const own = linesOf(chunk).filter(({ groups }) => hasGroup(groups, group))
+  const hash = new ConfigHash()
+  for (const { text } of own) hash.add(text)
+  const bytes = Buffer.from(own.map(({ text }) => `${text}\n`).join(''))
+  return { bytes, count: own.length, digest: hash.toDigest() }
+}

@@ -1,0 +1,201 @@
+import { randomUUID } from 'node:crypto'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { gzipSync } from 'node:zlib'
+import { keyOf, nameOfText } from '../../gateway/base/definition-text.ts'
+import { backoffMs, withJitter } from '../../shared/backoff.ts'
+import { EXIT } from '../../shared/command/exit-codes.ts'
+import { CommandFailure } from '../../shared/command/failures.ts'
+import { describeError } from '../../shared/errors.ts'
+import { VERSION } from '../../shared/version.ts'
+import {
+  chunkName,
+  decodeHead,
+  encodeHead,
+  linesOf,
+  readChunk,
+  revisionOfChunk,
+  splitIntoChunks,
+  type Head,
+  type Line,
+} from './generation.ts'
+import { DELETES_MAX, HEAD, StoreRefusal, type Store } from './store.ts'
+
+/** How often a publisher starts again because another one was faster. */
+const RACES_MAX = 10
+/** Attempts of one call to a store that does not respond. Together they outlast an election or a failover. */
+const ATTEMPTS_MAX = 7
+const RETRY_MS_MIN = 100
+const RETRY_MS_MAX = 4_000
+/** Ids of publishes in a head. */
+const IDS_MAX = 16
+
+/** A validated set of definitions, and how to publish it. */
+export type Publication = {
+  readonly lines: readonly Line[]
+  /** The id of the key that sealed the secrets in `lines`. Null without secrets. */
+  readonly sealKeyId: string | null
+  readonly isDryRun: boolean
+  /** Called with each generation that is about to be replaced, or null if there is none. It throws to refuse. */
+  readonly check: (current: Head | null) => void
+  readonly say: (message: string) => void
+}
+
+/** The outcome of a publish. */
+export type Published = {
+  /** The revision with these definitions. In a dry run: the current one, or 0. */
+  readonly revision: number
+  /** False if the store already had this set, intact. */
+  readonly isChanged: boolean
+  readonly results: readonly {
+    readonly kind: string
+    readonly name: string
+    readonly change: 'created' | 'changed' | 'deleted' | 'unchanged'
+  }[]
+}
+
+/** The generation that a publisher builds on. */
+type Base = {
+  readonly bytes: Buffer | null
+  readonly head: Head | null
+  /** Text → name of its intact chunks. */
+  readonly chunks: ReadonlyMap<string, string>
+}
+
+/**
+ * Replaces all definitions in a store, atomically. Every write is guarded by the head that the publisher has read, so a
+ * publisher that was overtaken changes nothing, and starts again on the new generation.
+ *
+ * Throws StoreRefusal, or CommandFailure if the store does not respond or other publishers keep winning.
+ */
+export async function publish(store: Store, publication: Publication): Promise<Published> {
+  const patient = withRetries(store)
+  const texts = splitIntoChunks(publication.lines)
+  for (let races = 0; races < RACES_MAX; races++) {
+    const base = await readBase(patient)
+    publication.check(base.head)
+    const results = compare(publication.lines, base)
+    const isChanged =
+      base.head?.chunks.length !== texts.length || texts.some((text) => !base.chunks.has(text))
+    if (!isChanged || publication.isDryRun)
+      return { revision: base.head?.revision ?? 0, isChanged, results }
+    const revision = await writeGeneration(patient, base, texts, publication)
+    if (revision !== null) return { revision, isChanged, results }
+    publication.say('another publish was faster: starting again')
+    await pause(races)
+  }
+  const message = `${RACES_MAX} other publishes were faster; nothing was changed`
+  throw new CommandFailure(EXIT.conflict, message)
+}
+
+async function readBase(store: Store): Promise<Base> {
+  const bytes = await store.get(HEAD)
+  const head = decodeHead(bytes)
+  const chunks = new Map<string, string>()
+  for (const name of head?.chunks ?? []) {
+    const text = await readChunk(store, name)
+    if (text !== null) chunks.set(text, name)
+  }
+  return { bytes, head, chunks }
+}
+
+/** Returns the new revision, or null if another publisher was faster. */
+async function writeGeneration(
+  store: Store,
+  base: Base,
+  texts: readonly string[],
+  { sealKeyId, say }: Publication,
+): Promise<number | null> {
+  const id = randomUUID()
+  const ifHead = base.bytes
+  // If the head was lost, the names of the chunks still show how far revisions have counted.
+  const before =
+    base.head?.revision ??
+    (await store.list()).reduce((max, name) => Math.max(max, revisionOfChunk(name) ?? 0), 0)
+  const revision = before + 1
+  const chunks: string[] = []
+  for (const text of texts) {
+    const name = base.chunks.get(text) ?? chunkName(revision, text)
+    chunks.push(name)
+    if (base.chunks.has(text)) continue
+    if (!(await store.write({ ifHead, put: { name, value: gzipSync(text) } }))) return null
+  }
+  const ids = [id, ...(base.head?.ids ?? [])].slice(0, IDS_MAX)
+  const head: Head = { format: 1, revision, ids, version: VERSION, sealKeyId, chunks }
+  try {
+    const isSwitched = await store.write({ ifHead, put: { name: HEAD, value: encodeHead(head) } })
+    // The guard also fails if an earlier attempt succeeded, and its response was lost.
+    if (!isSwitched && !decodeHead(await store.get(HEAD))?.ids.includes(id)) return null
+  } catch (error) {
+    if (error instanceof StoreRefusal) throw error
+    const unknown = 'Either all definitions were published, or none: run the command again'
+    throw new CommandFailure(EXIT.unavailable, `${describeError(error)}. ${unknown}`, error)
+  }
+  await removeOldChunks(store, head, base.head).catch((error: unknown) =>
+    say(`note: old generations stay until the next publish: ${describeError(error)}`),
+  )
+  return revision
+}
+
+/**
+ * Keeps the previous generation, which gateways may still be reading. Chunks of a later revision stay too: a publisher that
+ * builds on `head` is writing them. Those of earlier revisions belong to publishers whose guard can no longer hold.
+ */
+async function removeOldChunks(store: Store, head: Head, previous: Head | null): Promise<void> {
+  const kept = new Set([...head.chunks, ...(previous?.chunks ?? [])])
+  const old = (await store.list()).filter(
+    (name) => !kept.has(name) && (revisionOfChunk(name) ?? Infinity) <= head.revision,
+  )
+  const ifHead = encodeHead(head)
+  for (let at = 0; at < old.length; at += DELETES_MAX) {
+    // The publisher that has replaced the head removes the rest.
+    if (!(await store.write({ ifHead, deletes: old.slice(at, at + DELETES_MAX) }))) return
+  }
+}
+
+function compare(lines: readonly Line[], base: Base): Published['results'] {
+  const stored = byKey([...base.chunks.keys()].flatMap(linesOf))
+  const wanted = byKey(lines)
+  return Array.from(new Map([...wanted, ...stored]), ([key, { kind, name }]) => {
+    const [before, after] = [stored.get(key)?.text, wanted.get(key)?.text]
+    if (before === undefined) return { kind, name, change: 'created' }
+    if (after === undefined) return { kind, name, change: 'deleted' }
+    return { kind, name, change: before === after ? 'unchanged' : 'changed' }
+  })
+}
+
+function byKey(lines: readonly Pick<Line, 'text'>[]) {
+  return new Map(
+    lines.flatMap(({ text }) => {
+      const name = nameOfText(text)
+      return name === null ? [] : [[keyOf(name), { ...name, text }] as const]
+    }),
+  )
+}
+
+/** Repeats calls that got no response. That is safe for writes, because each has a guard. */
+function withRetries(store: Store): Store {
+  const retry = async <T>(call: () => Promise<T>): Promise<T> => {
+    for (let attempts = 1; ; attempts++) {
+      try {
+        return await call()
+      } catch (error) {
+        if (error instanceof StoreRefusal) throw error
+        const message = `${store.url} does not respond: ${describeError(error)}`
+        if (attempts === ATTEMPTS_MAX) throw new CommandFailure(EXIT.unavailable, message, error)
+        await pause(attempts)
+      }
+    }
+  }
+  return {
+    url: store.url,
+    get: (name) => retry(() => store.get(name)),
+    list: () => retry(() => store.list()),
+    write: (write) => retry(() => store.write(write)),
+    watch: (onChange) => store.watch(onChange),
+    close: () => store.close(),
+  }
+}
+
+function pause(step: number): Promise<void> {
+  return sleep(withJitter(backoffMs(step, RETRY_MS_MIN, RETRY_MS_MAX), Math.random()))
+}

@@ -112,13 +112,11 @@ async function writeGeneration(
     base.head?.revision ??
     (await store.list()).reduce((max, name) => Math.max(max, revisionOfChunk(name) ?? 0), 0)
   const revision = before + 1
-  const chunks: string[] = []
-  for (const text of texts) {
-    const name = base.chunks.get(text) ?? chunkName(revision, text)
-    chunks.push(name)
-    if (base.chunks.has(text)) continue
-    if (!(await store.write({ ifHead, put: { name, value: gzipSync(text) } }))) return null
-  }
+  const named = new Map(
+    texts.map((text) => [base.chunks.get(text) ?? chunkName(revision, text), text]),
+  )
+  if (!(await writeChunks(store, ifHead, named, new Set(base.chunks.values())))) return null
+  const chunks = [...named.keys()]
   const ids = [id, ...(base.head?.ids ?? [])].slice(0, IDS_MAX)
   const head: Head = { format: 1, revision, ids, version: VERSION, sealKeyId, chunks }
   try {
@@ -130,19 +128,43 @@ async function writeGeneration(
     const unknown = 'Either all definitions were published, or none: run the command again'
     throw new CommandFailure(EXIT.unavailable, `${describeError(error)}. ${unknown}`, error)
   }
-  await removeOldChunks(store, head, base.head).catch((error: unknown) =>
-    say(`note: old generations stay until the next publish: ${describeError(error)}`),
-  )
+  try {
+    const stored = await store.list()
+    // A failover of Redis may have lost chunks that were acknowledged.
+    await writeChunks(store, encodeHead(head), named, new Set(stored))
+    await removeOldChunks(store, stored, head, base.head)
+  } catch (error) {
+    say(`note: the set is published, but was not checked and cleaned up: ${describeError(error)}`)
+  }
   return revision
+}
+
+/** Writes the chunks (name → text) that are not `stored`. Returns false if the head has changed. */
+async function writeChunks(
+  store: Store,
+  ifHead: Buffer | null,
+  chunks: ReadonlyMap<string, string>,
+  stored: ReadonlySet<string>,
+): Promise<boolean> {
+  for (const [name, text] of chunks) {
+    if (stored.has(name)) continue
+    if (!(await store.write({ ifHead, put: { name, value: gzipSync(text) } }))) return false
+  }
+  return true
 }
 
 /**
  * Keeps the previous generation, which gateways may still be reading. Chunks of a later revision stay too: a publisher that
  * builds on `head` is writing them. Those of earlier revisions belong to publishers whose guard can no longer hold.
  */
-async function removeOldChunks(store: Store, head: Head, previous: Head | null): Promise<void> {
+async function removeOldChunks(
+  store: Store,
+  stored: readonly string[],
+  head: Head,
+  previous: Head | null,
+): Promise<void> {
   const kept = new Set([...head.chunks, ...(previous?.chunks ?? [])])
-  const old = (await store.list()).filter(
+  const old = stored.filter(
     (name) => !kept.has(name) && (revisionOfChunk(name) ?? Infinity) <= head.revision,
   )
   const ifHead = encodeHead(head)

@@ -1,15 +1,20 @@
 // Goal: a gateway behaves the same with a folder, etcd and Redis, and `publish` the same with both stores. Method: these
 // tests run against each of them. Faults are injected between the publisher or the gateway and a real server.
-import { hash } from 'node:crypto'
-import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs'
+import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { expect, onTestFinished, test, type TestContext } from 'vitest'
 import { prepareSet } from '../../../extensions/stores/definition-set.ts'
 import { StoreFollower } from '../../../extensions/stores/follower.ts'
-import { decodeHead, linesOf, readChunk } from '../../../extensions/stores/generation.ts'
+import {
+  decodeHead,
+  encodeHead,
+  linesOf,
+  readChunk,
+} from '../../../extensions/stores/generation.ts'
 import { publish } from '../../../extensions/stores/publish.ts'
 import { HEAD, type Store, type Write } from '../../../extensions/stores/store.ts'
 import { Alarms } from '../../../shared/alarms.ts'
+import { hashApiKey } from '../../../shared/definitions/consumers/api-key.ts'
 import { parseDefinition } from '../../../shared/definitions/parse.ts'
 import { SILENT } from '../../../shared/logger.ts'
 import { freePort } from '../../free-port.ts'
@@ -64,7 +69,7 @@ export function sourceContract(open: (context: TestContext) => Source): void {
     const target = await startTarget((_request, response) => response.end('target'))
     onTestFinished(() => target.close())
     const routes = [{ path: '/edge' }]
-    const keys = [{ name: 'first', hash: hash('sha256', 'the-key-of-bob') }]
+    const keys = [{ name: 'first', hash: hashApiKey('the-key-of-bob') }]
     await source.write([
       replying('inner'),
       replying('both', 'both', { groups: ['*'] }),
@@ -159,22 +164,24 @@ function commandTests(fresh: ServerOf): void {
 function raceTests(fresh: ServerOf): void {
   test('a publisher that is overtaken starts again, so the sets never mix', async (context) => {
     const store = await storeAt(fresh(context))
+    await write(store, [replying('a', 'first')])
     const overtaken = intercept(store, 2, async (own) => {
       await write(store, manyApis(1_000, 'fast'))
       expect(await bodiesIn(store)).toEqual({ fast: 1_000 })
       return store.write(own)
     })
-    expect(await write(overtaken, manyApis(900, 'slow'))).toMatchObject({ revision: 2 })
+    expect(await write(overtaken, manyApis(900, 'slow'))).toMatchObject({ revision: 3 })
     expect(await bodiesIn(store)).toEqual({ slow: 900 })
   })
 
   test('concurrent publishers each get a revision of their own', async (context) => {
     const url = fresh(context)
+    await write(await storeAt(url), [replying('a', 'first')])
     const bodies = ['a', 'b', 'c']
     const all = bodies.map(async (body) => write(await storeAt(url), manyApis(600, body)))
     const revisions = (await Promise.all(all)).map(({ revision }) => revision)
-    expect(revisions.toSorted((a, b) => a - b)).toEqual([1, 2, 3])
-    expect(await bodiesIn(await storeAt(url))).toEqual({ [bodies[revisions.indexOf(3)]!]: 600 })
+    expect(revisions.toSorted((a, b) => a - b)).toEqual([2, 3, 4])
+    expect(await bodiesIn(await storeAt(url))).toEqual({ [bodies[revisions.indexOf(4)]!]: 600 })
   })
 
   test('a cleanup keeps the chunks that the next publisher is writing', async (context) => {
@@ -280,6 +287,26 @@ function damageTests(fresh: ServerOf): void {
     await gateway.clears('store')
   })
 
+  test('a gateway validates what another version has published, and keeps what it cannot use', async (context) => {
+    const url = fresh(context)
+    const store = await storeAt(url)
+    await publishTo(url, [replying('a', 'one'), replying('b', 'one')])
+    const gateway = await follow(url)
+    const lines = [replying('a', 'two', { newField: true }), replying('b', 'two')].map((each) => ({
+      key: each.name,
+      groups: ['default'],
+      text: JSON.stringify(each),
+    }))
+    const newer = intercept(store, 2, ({ ifHead, put }) => {
+      const value = encodeHead({ ...decodeHead(put!.value)!, version: '99.0.0' })
+      return store.write({ ifHead, put: { name: HEAD, value } })
+    })
+    await publish(newer, { lines, sealKeyId: null, isDryRun: false, check() {}, say() {} })
+    await gateway.serves('/b', 'two')
+    expect((await gateway.get('/a')).text).toBe('one')
+    expect(await gateway.status()).toMatchObject({ quarantined: [{ kind: 'Api', name: 'a' }] })
+  })
+
   test('without its store, a gateway starts from the last good config, and a new one is not ready', async (context) => {
     const url = fresh(context)
     const dataDir = tempFolder()
@@ -376,6 +403,8 @@ export function guideTest(serverOf: (context: TestContext) => string | Promise<s
         printed = ran.text
       }
     }
+    const read = (name: string): string => readFileSync(join(folder, name), 'utf8').trim()
+    expect(read('alice.hash')).toBe(hashApiKey(read('alice.key')))
   })
 }
 

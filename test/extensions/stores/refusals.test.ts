@@ -34,7 +34,13 @@ test.each([
   ['an outside secret', [secret({ from: { env: 'TOKEN' } })], /spec.from: needs nodes/],
   [
     'ACME',
-    [{ kind: 'Certificate', name: 'a', spec: { hosts: ['a.example.com'], acme: {} } }],
+    [
+      {
+        kind: 'Certificate',
+        name: 'a',
+        spec: { hosts: ['a.example.com'], acme: { agreeTerms: true } },
+      },
+    ],
     /spec.acme: needs nodes/,
   ],
   [

@@ -73,7 +73,7 @@ export async function storeAt(url: string): Promise<Store> {
 
 /** Runs `raftway publish`. The URL is in the environment, as for one with a password. */
 export function tryPublish(url: string, set: readonly object[], ...more: string[]): Promise<Ran> {
-  const stdin = set.map((each) => JSON.stringify(each)).join('\n---\n')
+  const stdin = JSON.stringify(set, null, 1)
   return raftway(['publish', '-f', '-', ...more], { stdin, env: { RAFTWAY_TO: url } })
 }
 

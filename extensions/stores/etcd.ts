@@ -20,6 +20,8 @@ const REMEDIES: readonly (readonly [RegExp, string])[] = [
   [/space exceeded/, 'compact and defragment etcd, then run "etcdctl alarm disarm"'],
   [/CommonName/, 'use a client certificate without a common name, and a password'],
 ]
+/** Refusals that another member, or a later attempt, may not repeat. */
+const TRANSIENT = /too many requests|not supported for learner/
 const DENIED = /authentication failed|user name is empty|permission denied|auth token|CommonName/
 
 /** How to reach etcd. It contains a password: never log it. */
@@ -167,9 +169,9 @@ export class EtcdStore implements Store {
     })
     const response = membersOf(tryParseJson(text))
     if (status === 200 && 'header' in response) return response
-    const { message: given = `status ${status}: ${text.slice(0, 200).trim()}` } = response
-    const reason = String(given)
-    if (status >= 500 || status === 408 || status === 499 || reason.includes('too many requests'))
+    const { message: given = `not a response of etcd: ${status} ${text.slice(0, 200)}` } = response
+    const reason = String(given).trim()
+    if (status >= 500 || status === 408 || status === 499 || TRANSIENT.test(reason))
       throw new Error(reason)
     const remedy = REMEDIES.find(([pattern]) => pattern.test(text))?.[1]
     const message = remedy === undefined ? reason : `${reason}: ${remedy}`

@@ -180,10 +180,9 @@ test('passwords work, with a user that can only read and with tokens that end', 
       said: expect.stringContaining(message),
     })
   // Setting a password ends the tokens of the user, as their expiry does.
-  const { host } = etcd
   const post = async (path: string, body: object, authorization = '') => {
     const call = { method: 'POST', body: JSON.stringify(body), headers: { authorization } }
-    const response = await fetch(`http://${host}/v3/auth/${path}`, call)
+    const response = await fetch(`http://${etcd.host}/v3/auth/${path}`, call)
     expect(response.status).toBe(200)
     return (await response.json()) as { token: string }
   }
@@ -203,13 +202,23 @@ test('TLS works with a private CA and a client certificate', async (context) => 
     `--key-file=${tempFile(server.key)}`,
   ]
   flags.push(`--trusted-ca-file=${ca}`, '--client-cert-auth')
-  const { host } = await single(context, flags, 'https')
+  const { host, ctl } = await single(context, flags, 'https')
   const plain = `etcds://${host}/raftway`
   const identity = `cert=${tempFile(client.certificate)}&key=${tempFile(client.key)}`
   await publishTo(`${plain}?ca=${ca}&${identity}`, [replying('a')])
   expect((await (await follow(`${plain}?ca=${ca}&${identity}`)).get('/a')).text).toBe('a')
   await (await follow(`${plain}?${identity}`)).raises('store', /certificate/)
   await (await follow(`${plain}?ca=${ca}`)).raises('store', /cannot be read/)
+
+  const files = `--cacert=${ca} --${identity.replace('&', ' --')}`
+  for (const line of ['user add root:secret', 'user grant-role root root', 'auth enable'])
+    ctl(`${files} ${line}`)
+  const asRoot = `etcds://root:secret@${host}/raftway?ca=${ca}`
+  const named = await tryPublish(`${asRoot}&${identity}`, [replying('b')])
+  expect(named).toMatchObject({ exit: 7, said: expect.stringContaining('without a common name') })
+  const nameless = await authority.issue(['gw'], 1, undefined, { hasSubject: false })
+  const both = tempFile(nameless.certificate + nameless.key)
+  await publishTo(`${asRoot}&cert=${both}`, [replying('b')])
 })
 
 test('at the quota of etcd, publish says what to do and the old set stays', async (context) => {

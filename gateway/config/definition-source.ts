@@ -9,7 +9,7 @@ import type { ConfigReplica, Delta } from './config-replica.ts'
 import type { ConnectionStatus } from './follower.ts'
 
 /** The complete config of one gateway group. */
-export type SourcedConfig = {
+type SourcedConfig = {
   /** Shown to operators. It may be lower than the last one. */
   readonly revision: number
   /** The `ConfigHash` of all texts. */

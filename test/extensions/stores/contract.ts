@@ -18,11 +18,12 @@ import { hashApiKey } from '../../../shared/definitions/consumers/api-key.ts'
 import { parseDefinition } from '../../../shared/definitions/parse.ts'
 import { SILENT } from '../../../shared/logger.ts'
 import { freePort } from '../../free-port.ts'
+import { longWindowMs } from '../../gateway/support/redis-server.ts'
 import { startTarget } from '../../gateway/support/target.ts'
 import { TestAuthority } from '../../gateway/support/test-authority.ts'
 import { until } from '../../gateway/support/until.ts'
 import { blocksOf, shown } from '../../pages.ts'
-import { Command, LAUNCHER, paste } from '../../processes/command.ts'
+import { Command, LAUNCHER, pasteWell } from '../../processes/command.ts'
 import {
   follow,
   manyApis,
@@ -47,7 +48,9 @@ type ServerOf = (context: TestContext) => string
 export function sourceContract(open: (context: TestContext) => Source): void {
   test('a gateway applies changes and deletions, and unchanged APIs keep their counts', async (context) => {
     const source = open(context)
-    const limits = [{ name: 'two', limit: 2, windowMs: 86_400_000, by: 'api', scope: 'cluster' }]
+    const limits = [
+      { name: 'two', limit: 2, windowMs: longWindowMs(), by: 'api', scope: 'cluster' },
+    ]
     const limited = replying('limited', 'ok', {}, { 'rate-limit': { limits } })
     await source.write([limited, replying('shop', 'one'), replying('gone')])
     const gateway = await follow(source.url, { workers: 2 })
@@ -156,7 +159,7 @@ function commandTests(fresh: ServerOf): void {
     expect(first.length).toBeGreaterThan(3)
     for (const body of ['one', 'two', 'three']) await write(store, [...apis, replying('b', body)])
     const added = (await store.list()).filter((name) => !first.includes(name))
-    expect(added.map((name) => name.split('-')[0]).toSorted()).toEqual(['chunks/3', 'chunks/4'])
+    expect(added.map((name) => name.split('-')[0]!).toSorted()).toEqual(['chunks/3', 'chunks/4'])
     expect(await store.list()).toHaveLength(first.length + 1)
   })
 }
@@ -384,9 +387,10 @@ export function guideTest(serverOf: (context: TestContext) => string | Promise<s
         .replaceAll('etcd://127.0.0.1:2379/raftway', url)
     symlinkSync(LAUNCHER, join(folder, 'raftway'))
     let printed = ''
+    const outputs: [string, RegExp][] = []
     for (const { language, mark, text } of blocksOf('docs/guides/etcd-and-redis.md')) {
       const lines = `export PATH=$PWD:$PATH; exec 2>&1; set -e\n${local(text)}`
-      if (language === 'text') expect(printed).toMatch(shown(local(text)))
+      if (language === 'text') outputs.push([printed, shown(local(text))])
       else if (language === 'yaml') {
         mkdirSync(dirname(join(folder, mark)), { recursive: true })
         writeFileSync(join(folder, mark), text)
@@ -398,11 +402,11 @@ export function guideTest(serverOf: (context: TestContext) => string | Promise<s
         })
         await gateway.says(/gateway is up/)
       } else {
-        const ran = await paste(lines, folder)
-        expect(ran.code, ran.text).toBe(0)
-        printed = ran.text
+        printed = await pasteWell(lines, folder)
       }
     }
+    expect(outputs).toHaveLength(4)
+    for (const [output, pattern] of outputs) expect(output).toMatch(pattern)
     const read = (name: string): string => readFileSync(join(folder, name), 'utf8').trim()
     expect(read('alice.hash')).toBe(hashApiKey(read('alice.key')))
   })

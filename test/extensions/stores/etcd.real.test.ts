@@ -27,7 +27,9 @@ type Member = { readonly url: string; readonly pid: number }
 const cluster = sharedServer('etcd', ['--members', '3'])
 const membersOf = (context: TestContext) => cluster.of(context)['members'] as unknown as Member[]
 const serverOf = (context: TestContext): string =>
-  `etcd://${membersOf(context).map(({ url }) => new URL(url).host)}`
+  `etcd://${membersOf(context)
+    .map(({ url }) => new URL(url).host)
+    .join()}`
 
 storeContract(serverOf)
 guideTest(serverOf)
@@ -115,7 +117,7 @@ test('gateways, watches and publishers leave a frozen member', async (context) =
   // One call for the end of the old watch, and one for the start of the new one.
   await until('the watch has moved', () => calls === 3)
   await publishTo(url, [replying('a', 'three')])
-  await until('a notification', () => calls === 4)
+  await expect.poll(() => calls).toBe(4)
 })
 
 test('a member without a quorum is not trusted, and the gateway catches up afterwards', async (context) => {

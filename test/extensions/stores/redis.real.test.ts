@@ -101,7 +101,7 @@ describe('a cluster', () => {
 
   test('gateways and publishers follow the replica of a frozen primary', async (context) => {
     const members = cluster.of(context)['members'] as unknown as { url: string; pid: number }[]
-    const url = `redis://${members.map((each) => new URL(each.url).host)}/raftway`
+    const url = `redis://${members.map((each) => new URL(each.url).host).join()}/raftway`
     await publishTo(url, [replying('a', 'one')])
     const gateway = await follow(url)
     const location = parseRedisUrl(url, '')

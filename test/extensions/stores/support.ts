@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { request } from 'undici'
-import { expect, onTestFinished } from 'vitest'
+import { onTestFinished } from 'vitest'
 import { openStore } from '../../../extensions/stores/open-store.ts'
 import type { Store } from '../../../extensions/stores/store.ts'
 import { startGateway } from '../../../gateway/main.ts'
@@ -80,7 +80,7 @@ export function tryPublish(url: string, set: readonly object[], ...more: string[
 /** Like `tryPublish`, which must succeed. */
 export async function publishTo(url: string, set: readonly object[], ...more: string[]) {
   const ran = await tryPublish(url, set, ...more)
-  expect(ran.exit, ran.said).toBe(0)
+  if (ran.exit !== 0) throw new Error(`exit ${ran.exit}: ${ran.said}`)
   return ran
 }
 
@@ -106,7 +106,11 @@ export async function follow(definitionsDir: string, options: GatewayOptions = {
   const status = async () => JSON.parse((await ask('/status')).text) as Status
   const alarm = async (name: string) => (await status()).alarms.find((each) => each.name === name)
   return {
-    ...{ log, stop, get, ask, status, alarm },
+    log,
+    stop,
+    get,
+    ask,
+    status,
     serves: (path: string, text: string) =>
       until(`${text} at ${path}`, async () => (await get(path)).text === text),
     raises: (name: string, reason: RegExp) =>

@@ -114,5 +114,8 @@ describe('a cluster', () => {
     onTestFinished(() => void process.kill(pid, 'SIGCONT'))
     await publishTo(url, [replying('a', 'two')])
     await gateway.serves('/a', 'two')
+    await expect
+      .poll(gateway.status)
+      .toMatchObject({ controlPlane: { connected: true }, alarms: [] })
   })
 })

@@ -13,7 +13,7 @@ import {
 import type { CertificateSpec } from '../../../shared/definitions/certificate.ts'
 import type { SealKeys } from '../../../shared/definitions/secrets/seal.ts'
 import { describeError } from '../../../shared/errors.ts'
-import { coversHost } from '../../../shared/definitions/certificate-hosts.ts'
+import { coversHost, hostsOfCertificate } from '../../../shared/definitions/certificate-hosts.ts'
 import { pairFault } from '../../../shared/definitions/certificate-checks.ts'
 import type { Quarantined } from '../../../shared/routing/types.ts'
 import type { Exchange, TlsFacts } from '../../http/exchange.ts'
@@ -229,6 +229,24 @@ export class Certificates {
       // The previous version stays in use.
       const reason = describeError(error)
       this.#unusable.set(name, { kind: 'Certificate', name, reason })
+      if (spec.clients !== undefined) this.#closeHosts(name, spec)
+    }
+  }
+
+  /**
+   * Applies `clients` of an unusable Certificate, unless its previous version already does. Its hosts then have no handshakes.
+   * Otherwise a missing seal key would open them to clients without a certificate.
+   */
+  #closeHosts(name: string, spec: CertificateSpec): void {
+    const scopeOf = (entry?: Entry): string =>
+      JSON.stringify([entry?.rules, entry?.hosts, entry?.spec.ports])
+    try {
+      const { status: _status, ...rest } = spec
+      const hosts = [...hostsOfCertificate(spec)]
+      const closed = this.#entryOf(name, { ...rest, hosts, certificate: '' })
+      if (scopeOf(closed) !== scopeOf(this.#entries.get(name))) this.#entries.set(name, closed)
+    } catch {
+      // Its hosts or authorities cannot be read, which validation rules out.
     }
   }
 

@@ -463,6 +463,28 @@ test('a sealed key is decrypted; a Certificate where that fails is quarantined, 
   expect(() => started.adopt(redacted)).toThrow(/redacted/)
 })
 
+test.each(['no', 'a lenient', 'the same'] as const)(
+  'a Certificate whose key cannot be opened still requires client certificates, after %s version',
+  async (before) => {
+    const pair = await authority.issue(['one.test'])
+    const rules = { clients: { mode: 'require', authorities: clients.pem } } as const
+    const gateway = await worker(
+      certificate('other', await authority.issue(['other.test']), { default: true }),
+      ...(before === 'no' ? [] : [certificate('one', pair, before === 'the same' ? rules : {})]),
+    )
+    const key = { sealed: `${'0'.repeat(16)}.${'A'.repeat(60)}` }
+    expect(() => gateway.adopt(certificate('one', pair, { ...rules, key }))).toThrow(/--seal-key/)
+    const plain = 'GET / HTTP/1.1\r\nHost: one.test\r\nConnection: close\r\n\r\n'
+    expect(await sendRaw(gateway.port, plain)).toMatch(/^HTTP\/1\.1 421 /)
+    const socket = await secure(gateway.https, { servername: 'other.test' })
+    expect(await ask(socket, 'one.test')).toMatch(/^HTTP\/1\.1 421 /)
+    const client = await clients.issue(['bob'])
+    const options = { servername: 'one.test', cert: client.certificate, key: client.key }
+    const isServed = await secure(gateway.https, options).then(Boolean, () => false)
+    expect(isServed).toBe(before === 'the same')
+  },
+)
+
 test('only a trusted proxy can say whether its client used https', async () => {
   const behind = await startTarget((_request, response) => response.end('hello'))
   closing.push(() => behind.close())

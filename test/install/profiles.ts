@@ -31,6 +31,7 @@ export const PROFILES: Readonly<Record<string, readonly string[]>> = {
   full: [
     ...CI,
     'caddy',
+    'etcd',
     'gateway-api-conformance',
     'grpc-interop',
     'kubernetes-node',
@@ -39,6 +40,7 @@ export const PROFILES: Readonly<Record<string, readonly string[]>> = {
     'otel-collector',
     'pebble',
     's3-versity',
+    'valkey-cluster',
     'vault',
     ...RECIPES,
   ],

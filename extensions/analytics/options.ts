@@ -1,7 +1,8 @@
 import { accessSync, constants } from 'node:fs'
-import { describeFileError } from '../../shared/errors.ts'
-import { Invalid, type OptionTable, type SettingsOf } from '../../shared/process/options.ts'
+import { describeFileError, RaftwayError } from '../../shared/errors.ts'
+import { brokenRules, Invalid, type OptionTable, type SettingsOf } from '../../shared/process/options.ts'
 import { suggest } from '../../shared/text/suggest.ts'
+import { ACCESS_OPTIONS, accessOf, parseAddress, parseEngine, URL_FORM, type ClickhouseSettings } from './clickhouse/settings.ts'
 
 /** Fields of access records that a node may leave out. Counts need the others. */
 const OMITTABLE_FIELDS = [
@@ -21,12 +22,12 @@ const OMITTABLE_FIELDS = [
 
 /** The options that analytics adds to `raftway server start`. */
 export const ANALYTICS_OPTIONS = {
-  isOn: {
+  store: {
     flag: 'analytics',
-    type: 'switch',
+    type: 'text',
     default: 'off',
-    description:
-      'whether this node keeps the access records of gateways, for `raftway stats` and the console',
+    parse: (text: string) => (text === 'on' || text === 'off' ? text : parseAddress(text)),
+    description: `where access records are kept, for \`raftway stats\` and the console: on (this node's disk), off, or ${URL_FORM} (clickhouses:// for TLS); with a password, prefer RAFTWAY_ANALYTICS, which does not show in process lists`,
   },
   keepMs: {
     flag: 'analytics-keep',
@@ -40,7 +41,7 @@ export const ANALYTICS_OPTIONS = {
     type: 'size',
     default: '10GiB',
     min: '16MiB',
-    description: 'maximum disk space for access records; the oldest are deleted first',
+    description: 'maximum disk space for access records on this node; the oldest are deleted first',
   },
   shortensAddresses: {
     flag: 'analytics-addresses',
@@ -62,10 +63,42 @@ export const ANALYTICS_OPTIONS = {
     description:
       'database in MaxMind format (.mmdb) with the countries of addresses; read again when it changes',
   },
+  ...ACCESS_OPTIONS,
+  engine: {
+    flag: 'analytics-engine',
+    type: 'text',
+    default: 'MergeTree',
+    parse: parseEngine,
+    description: 'engine of new ClickHouse tables; ReplicatedMergeTree in a Replicated database',
+  },
+  writers: {
+    flag: 'analytics-writers',
+    type: 'choice',
+    choices: ['nodes', 'gateways'],
+    default: 'nodes',
+    description: 'who inserts records into ClickHouse; gateways need a Sink for the table raftway_incoming',
+  },
 } as const satisfies OptionTable
 
 /** The values of these options. */
 export type AnalyticsOptions = SettingsOf<typeof ANALYTICS_OPTIONS>
+
+/** Returns how the node uses ClickHouse, or null. Throws INVALID_REQUEST, with issues, if the options contradict each other. */
+export function clickhouseOf(options: AnalyticsOptions): ClickhouseSettings | null {
+  const { store, engine, writers, ca, countriesFile } = options
+  const address = typeof store === 'string' ? null : store
+  const issues = brokenRules([
+    ['analytics.writers', writers === 'nodes' || address !== null, 'gateways needs --analytics clickhouse://…'],
+    ['analytics.ca', ca === null || address?.url.startsWith('http:') !== true, 'needs --analytics clickhouses://…'],
+    [
+      'analytics.countriesFile',
+      writers === 'nodes' || countriesFile === null,
+      'only nodes add countries: omit it, or use --analytics-writers nodes',
+    ],
+  ])
+  if (issues.length > 0) throw new RaftwayError('INVALID_REQUEST', 'The options of analytics are not valid.', { issues })
+  return address === null ? null : { ...accessOf(address, options), engine, writers }
+}
 
 /** Without this check, the store would fail again and again while the node runs. */
 function parseReadableFile(file: string): string | Invalid {

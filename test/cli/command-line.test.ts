@@ -146,6 +146,8 @@ describe('wrong command lines', () => {
       'server start --analytics on --analytics-size 1MiB',
       '--analytics-size: must be at least 16MiB',
     ],
+    ['server start --analytics clickhouse://ada:secret@host/a/b', '--analytics: must be on, off or clickhouse://[USER'],
+    ['server start --analytics clickhouse://host --analytics-engine Log', '--analytics-engine: must be MergeTree, '],
     ['server start --analytics on --analytics-keep 5m', '--analytics-keep: must be at least 1h'],
     ['gateway start --label x', '--label must be KEY=VALUE, not "x"'],
     ['explain /pets GET', '"/pets" is not a method; the order is METHOD URL'],
@@ -248,8 +250,10 @@ describe('options', () => {
       'forget-gateways-after': '1h',
       analytics: 'off',
       'analytics-addresses': 'full',
+      'analytics-engine': 'MergeTree',
       'analytics-keep': '30d',
       'analytics-size': '10GiB',
+      'analytics-writers': 'nodes',
       'log-level': 'info',
     })
     const given = await parse(

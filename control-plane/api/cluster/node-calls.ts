@@ -23,6 +23,7 @@ export type NodeCall = {
   readonly target: string
   readonly caller: Caller
   readonly body?: string
+  readonly headers?: Readonly<Record<string, string>>
   readonly timeoutMs: number
 }
 
@@ -67,6 +68,7 @@ export class NodeCalls {
         path: target,
         method,
         headers: {
+          ...call.headers,
           [CALLER_HEADER]: encodeCaller(caller),
           [FORWARDED_HEADER]: plane.self.name,
           ...(body === undefined ? {} : { 'content-type': 'application/json' }),

@@ -31,6 +31,7 @@ import { invalidParameter } from '../../../control-plane/api/input.ts'
 export const ANALYTICS_CALLS: readonly Call[] = [
   rawCall(ANALYTICS.getAnalytics, showTotals),
   rawCall(ANALYTICS.getPartialAnalytics, async (call) => {
+    trafficOf(call.api).checkAsked(call.request)
     await sendLong(
       call,
       'rows',
@@ -44,7 +45,7 @@ export const ANALYTICS_CALLS: readonly Call[] = [
     async ({ api, request, params: { name: consumer }, query }) => {
       const untilMs = momentOf(query.until, api.clock.now()) ?? api.clock.now()
       const traffic = trafficOf(api)
-      if (traffic.hasStore) await traffic.store.ask('forget', { consumer, untilMs })
+      if (traffic.hasStore && !traffic.sharesWithSender(request)) await traffic.store.ask('forget', { consumer, untilMs })
       const later = isForwarded(request)
         ? []
         : await traffic.forgetting.tellAll({ consumer, untilMs })
@@ -85,6 +86,7 @@ async function showRecords(call: RecordsCall): Promise<void> {
   })
   const { revision } = api.plane.state
   if (isForwarded(request)) {
+    trafficOf(api).checkAsked(request)
     const { items } = await here()
     await streamResponse(response, { revision, head: {}, member: 'items', items })
     return

@@ -15,6 +15,8 @@ type Pending = { readonly node: string; readonly consumer: string; readonly unti
 
 export type ForgettingOptions = {
   readonly nodes: NodeCalls
+  /** Sent with each call. */
+  readonly headers: Readonly<Record<string, string>>
   readonly clock: Clock
   readonly logger: Logger
   /** File for what is pending. Null: it does not survive a restart. */
@@ -68,7 +70,7 @@ export class Forgetting {
 
   /** Returns what is left to do. The records of a removed member are gone. */
   async #tell(all: readonly Pending[]): Promise<readonly Pending[]> {
-    const { nodes, logger } = this.#options
+    const { nodes, headers, logger } = this.#options
     const left = all.map(async (pending): Promise<readonly Pending[]> => {
       const node = nodes.others().find(({ name }) => name === pending.node)
       if (node === undefined) return []
@@ -77,7 +79,7 @@ export class Forgetting {
       try {
         // The node that received the call has checked the caller's permissions.
         const caller = localCaller('')
-        await nodes.json(node, { method: 'DELETE', target, caller, timeoutMs: NODE_MS_MAX })
+        await nodes.json(node, { method: 'DELETE', target, caller, headers, timeoutMs: NODE_MS_MAX })
         return []
       } catch (error) {
         const fields = { node: node.name, reason: describeError(error) }

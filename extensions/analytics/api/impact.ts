@@ -54,6 +54,7 @@ export const IMPACT_CALLS: readonly Call[] = [
   }),
   rawCall(ANALYTICS.listFindings, async (call) => {
     const { api, request, response } = call
+    trafficOf(api).checkAsked(request)
     await api.plane.waitForRevision(call.query.revision, api.bounds.catchUpMs)
     const { head, proposal } = await readProposal(call, ANALYTICS.listFindings.body)
     // Findings contain the limits of Plans, which such a caller may not see.
@@ -146,8 +147,8 @@ async function gather(
         for await (const finding of sliced(page)) take(finding)
       return true
     },
-    async (node) => {
-      const sent = { method: 'POST', target, caller, body, timeoutMs: FINDINGS_MS_MAX } as const
+    async (node, headers) => {
+      const sent = { method: 'POST', target, caller, body, headers, timeoutMs: FINDINGS_MS_MAX } as const
       const input = await traffic.nodes.open(node, sent)
       // The same code has written the lines.
       for await (const line of createInterface({ input })) take(JSON.parse(line) as Finding)

@@ -6,15 +6,15 @@ import { pipeline } from 'node:stream/promises'
 import { Counter, Gauge, type Registry } from 'prom-client'
 import type { Request } from 'express'
 import type { NodeExtension } from '../../../control-plane/api/extensions.ts'
-import type { AnalyticsOptions } from '../options.ts'
-import type { StoreReport } from '../store/protocol.ts'
+import { clickhouseOf, type AnalyticsOptions } from '../options.ts'
+import type { StoreClient } from '../store/store-client.ts'
 import { HOST_CHARS_MAX } from '../../../shared/limits.ts'
 import { decodeRecords, RECORDS_BODY_BYTES_MAX } from '../../../shared/records/codec.ts'
 import { readBytes } from '../../../control-plane/api/bodies/body.ts'
 import { localCall, rawCall, type Call, type Incoming } from '../../../control-plane/api/calls.ts'
 import { sendProblem } from '../../../control-plane/api/problem.ts'
 import { ANALYTICS } from '../contracts.ts'
-import { describeError, isRaftwayError, RaftwayError } from '../../../shared/errors.ts'
+import { RaftwayError } from '../../../shared/errors.ts'
 import type { Selection } from '../store/traffic-query.ts'
 import { isForwarded } from '../../../control-plane/api/cluster/forward.ts'
 import type { ApiContext } from '../../../control-plane/api/context.ts'
@@ -39,6 +39,7 @@ const FORMATS = {
 /** `GET /v1/analytics/export`: all records of a selection in one file. */
 const EXPORT_CALL = rawCall(ANALYTICS.exportRequests, async (call) => {
   const traffic = trafficOf(call.api)
+  traffic.checkAsked(call.request)
   if (traffic.exports >= EXPORTS_MAX) {
     const detail = `This node is already writing ${EXPORTS_MAX} exports (EXPORTS_MAX).`
     throw new RaftwayError('OVERLOADED', detail)
@@ -50,8 +51,9 @@ const EXPORT_CALL = rawCall(ANALYTICS.exportRequests, async (call) => {
 /** Gateways send access records. Nodes ask each other whether they have a batch. */
 const RECORDS_CALLS: readonly Call[] = [
   rawCall(ANALYTICS.sendRecords, takeBatch),
-  localCall(ANALYTICS.claimBatch, async ({ api, params }) => ({
-    has: await trafficOf(api).store.ask('claim', params.batch),
+  localCall(ANALYTICS.claimBatch, async ({ api, request, params }) => ({
+    // A shared store drops a repeat itself.
+    has: !trafficOf(api).sharesWithSender(request) && await trafficOf(api).store.ask('claim', params.batch),
   })),
 ]
 
@@ -72,10 +74,12 @@ export const NODE: NodeExtension = {
   },
   async start(api, { options, alarms, tls }) {
     // The node has validated them against the table.
-    const { isOn, ...own } = options['analytics'] as AnalyticsOptions
+    const own = options['analytics'] as AnalyticsOptions
+    const { keepMs, bytesMax, shortensAddresses, omits, countriesFile } = own
+    const stored = { keepMs, bytesMax, shortensAddresses, omits, countriesFile, clickhouse: clickhouseOf(own) }
     const dir = join(options.dataDir, 'analytics')
     const freeBytesMin = RESERVES * options.diskReserveBytes
-    const analytics = isOn ? { ...own, dir, freeBytesMin } : null
+    const analytics = own.store === 'off' ? null : { ...stored, dir, freeBytesMin }
     const traffic = await startTraffic(api, { alarms, tls, analytics })
     api.trafficReaders.push((consumer, fromMs) => consumerTraffic(api, consumer, fromMs))
     return () => traffic.close()
@@ -83,12 +87,12 @@ export const NODE: NodeExtension = {
 }
 
 /** The store of access records. `report` is null until it has responded. */
-type AnalyticsSource = { readonly isUp: boolean; readonly report: StoreReport | null }
+type AnalyticsSource = Pick<StoreClient, 'isUp' | 'isShared' | 'hasFault' | 'report'>
 
 const GAUGES: Readonly<Record<string, readonly [string, (source: AnalyticsSource) => number]>> = {
   store_up: [
     '0 while the store of access records cannot be opened, has crashed or does not respond.',
-    ({ isUp }) => Number(isUp),
+    ({ isUp, isShared, hasFault }) => Number(isShared ? !hasFault : isUp),
   ],
   records: ['Access records that this node keeps.', ({ report }) => report?.records ?? 0],
   bytes: ['Size of the files with access records.', ({ report }) => report?.bytes ?? 0],
@@ -118,7 +122,8 @@ function addAnalyticsMetrics(registers: Registry[], read: () => AnalyticsSource 
       registers,
       collect() {
         const analytics = read()
-        if (analytics === null) gauge.remove()
+        // ClickHouse has its own metrics for the size of tables.
+        if (analytics === null || (analytics.isShared && name !== 'store_up')) gauge.remove()
         else gauge.set(value(analytics))
       },
     })
@@ -148,7 +153,9 @@ async function takeBatch({
   const gateway = params.name
   const { name, api: url } = api.plane.self
   response.setHeader('Raftway-Node', name)
-  const { store, doubts } = trafficOf(api)
+  const { store, doubts, acceptsBatches } = trafficOf(api)
+  if (!acceptsBatches)
+    throw new RaftwayError('ANALYTICS_OFF', 'Gateways write to ClickHouse themselves (--analytics-writers).')
   const id = headers['Raftway-Batch']
   const sentTo = sentBefore(headers['Raftway-Batch-Sent-To'] ?? '')
   const isRepeat = sentTo.includes(name) || sentTo.includes(url)
@@ -241,25 +248,17 @@ async function fetchParts(
   }: { readonly target: string; readonly file: string; readonly parts: string[] },
 ): Promise<readonly string[]> {
   const { caller } = api.authenticator.admitted(request)
-  const missing: string[] = []
-  const fetchPart = async (node: (typeof others)[number]): Promise<void> => {
+  const traffic = trafficOf(api)
+  const { missing } = await traffic.askOthers(async (node, headers) => {
     const path = `${file}-${node.name}`
     try {
-      const call = { method: 'GET', target, caller, timeoutMs: PART_MS_MAX } as const
-      await pipeline(await nodes.open(node, call), createWriteStream(path, { mode: 0o600 }))
-      parts.push(path)
+      const call = { method: 'GET', target, caller, headers, timeoutMs: PART_MS_MAX } as const
+      await pipeline(await traffic.nodes.open(node, call), createWriteStream(path, { mode: 0o600 }))
+      return parts.push(path)
     } catch (error) {
       await rm(path, { force: true })
-      if (isRaftwayError(error, 'ANALYTICS_OFF')) return
-      api.logger.info(
-        { node: node.name, reason: describeError(error) },
-        'a node is missing from an export',
-      )
-      missing.push(node.name)
+      throw error
     }
-  }
-  const { nodes } = trafficOf(api)
-  const others = nodes.others()
-  await Promise.all(others.map(fetchPart))
+  })
   return missing
 }

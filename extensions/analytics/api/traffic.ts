@@ -1,4 +1,5 @@
 import { join } from 'node:path'
+import type { Request } from 'express'
 import { z } from 'zod'
 import type { Alarms } from '../../../shared/alarms.ts'
 import { describeError, isRaftwayError, RaftwayError } from '../../../shared/errors.ts'
@@ -7,6 +8,7 @@ import { localCaller, type Caller } from '../../../control-plane/access/caller.t
 import { CLOCK_SKEW_MS, type Doubt, type StoreOptions } from '../store/protocol.ts'
 import { openStoreClient, type StoreClient } from '../store/store-client.ts'
 import { NodeCalls, type NodeCallsOptions } from '../../../control-plane/api/cluster/node-calls.ts'
+import { isForwarded } from '../../../control-plane/api/cluster/forward.ts'
 import type { ApiContext } from '../../../control-plane/api/context.ts'
 import type { Clock } from '../../../control-plane/clock.ts'
 import { KeptList } from '../../../shared/process/kept-list.ts'
@@ -15,6 +17,20 @@ import { Forgetting } from './forgetting.ts'
 
 /** How long another node may take for a query. Then it counts as missing. */
 const NODE_MS_MAX = 10_000
+
+/** How often a node exchanges what it knows with a shared store. */
+const SHARE_MS = 2_000
+
+/**
+ * On calls between nodes. `same`: the sender uses the shared store itself. `read`: it does not, and the receiver is to read that store
+ * for it. A cluster has one shared store at most.
+ */
+const SHARED_HEADER = 'raftway-shared-store'
+
+type Headers = Readonly<Record<string, string>>
+
+/** Queries another node. It must send the headers. */
+type Ask<T> = (node: MemberStatus, headers: Headers) => Promise<T>
 
 /** What all nodes answered. `missing`: names of the nodes that did not. */
 type Gathered<T> = { readonly parts: readonly T[]; readonly missing: readonly string[] }
@@ -48,7 +64,7 @@ export function trafficOf(api: ApiContext): Traffic {
   throw new RaftwayError('INTERNAL', 'Analytics has not started.')
 }
 
-/** The access records of the cluster: each node keeps those that it got from gateways. */
+/** The access records of the cluster: each node keeps those that it got from gateways, in its own store or in the shared one. */
 class Traffic {
   /** The other nodes. */
   readonly nodes: NodeCalls
@@ -59,12 +75,20 @@ class Traffic {
   searches = 0
   /** Whether this node stores whole client addresses. */
   readonly hasAddresses: boolean
+  /** False: gateways write to the shared store themselves. */
+  readonly acceptsBatches: boolean
   /** Null: this node keeps no records. */
   readonly doubts: BatchDeduplication | null
   readonly #store: StoreClient | null
   readonly #beginnings: ApiDeletions | null
   readonly #logger: Logger
   readonly #self: string
+  readonly #stopSharing: (() => void) | null
+  /** The nodes that have ever used the same shared store. */
+  #sharers: readonly string[] = []
+  /** The nodes whose last response came from a store of their own. */
+  readonly #keepers = new Set<string>()
+  #isSharing = false
 
   constructor(options: TrafficOptions) {
     const { analytics, logger, clock } = options
@@ -72,19 +96,53 @@ class Traffic {
     this.#logger = logger
     this.hasAddresses = analytics?.shortensAddresses === false
     this.#self = options.plane.self.name
-    this.#store = analytics === null ? null : openStoreClient(analytics, options)
+    this.acceptsBatches = analytics?.clickhouse?.writers !== 'gateways'
+    // The files of DuckDB stay for `raftway requests copy`.
+    const below = analytics?.clickhouse === null ? '' : 'clickhouse'
+    this.#store = analytics === null ? null : openStoreClient({ ...analytics, dir: join(analytics.dir, below) }, options)
     this.nodes = new NodeCalls(options)
     const store = this.#store
+    const headers: Headers = store?.isShared === true ? { [SHARED_HEADER]: 'same' } : {}
+    const isSharer = (node: string): boolean => this.#isSharer(node)
     this.doubts =
-      store === null ? null : new BatchDeduplication({ store, nodes: this.nodes, clock })
+      store === null ? null : new BatchDeduplication({ store, nodes: this.nodes, clock, headers, isSharer })
+    this.#stopSharing = store?.isShared === true ? clock.every(SHARE_MS, () => void this.#share()) : null
     const file = dir === null ? null : join(dir, 'to-forget.json')
-    this.forgetting = new Forgetting({ nodes: this.nodes, clock, logger, file })
+    this.forgetting = new Forgetting({ nodes: this.nodes, headers, clock, logger, file })
     this.#beginnings =
       dir === null ? null : new ApiDeletions({ ...options, file: join(dir, 'ended-apis.json') })
   }
 
   async open(): Promise<void> {
     await this.#beginnings?.open()
+    // This also creates the tables, without delaying the start of the node.
+    if (this.#store?.isShared === true) void this.#share()
+  }
+
+  /** Never rejects: the alarm of the store has the reason. */
+  async #share(): Promise<void> {
+    if (this.#isSharing) return
+    this.#isSharing = true
+    const sharing = { node: this.#self, deletions: this.#beginnings?.list ?? [] }
+    this.#sharers = await this.store.ask('share', sharing).catch(() => this.#sharers)
+    this.#isSharing = false
+  }
+
+  /** Whether a node has no records besides those in this node's store, as far as is known. */
+  #isSharer(node: string): boolean {
+    return this.#sharers.includes(node) && !this.#keepers.has(node)
+  }
+
+  /** Whether a call comes from a node that uses the same store as this one. */
+  sharesWithSender(request: Request): boolean {
+    const isSame = isForwarded(request) && request.headers[SHARED_HEADER] === 'same'
+    return isSame && this.#store?.isShared === true
+  }
+
+  /** Throws ANALYTICS_OFF if another node asks for this node's own records, and it only has the shared store. */
+  checkAsked(request: Request): void {
+    if (this.store.isShared && isForwarded(request) && request.headers[SHARED_HEADER] !== 'read')
+      throw new RaftwayError('ANALYTICS_OFF', 'This node has no records of its own.')
   }
 
   /** Whether this node keeps records. */
@@ -111,42 +169,26 @@ class Traffic {
   ): Promise<Gathered<T>> {
     const call = { method: 'GET', target, caller, timeoutMs: NODE_MS_MAX } as const
     // The same code has written the response.
-    return this.gatherWith(here, async (node) => (await this.nodes.json(node, call)) as T)
+    return this.gatherWith(here, async (node, headers) => (await this.nodes.json(node, { ...call, headers })) as T)
   }
 
   /** Like `gather`, with a function that queries another node. */
   async gatherWith<T>(
     here: () => Promise<T>,
-    there: (node: MemberStatus) => Promise<T>,
+    there: Ask<T>,
   ): Promise<Gathered<T>> {
-    const { nodes } = this
-    const missing: string[] = []
-    const askOther = async (node: MemberStatus): Promise<T | null> => {
-      try {
-        return await there(node)
-      } catch (error) {
-        if (isRaftwayError(error, 'ANALYTICS_OFF')) return null
-        this.#logger.debug(
-          { node: node.name, reason: describeError(error) },
-          'a node is missing from a query',
-        )
-        missing.push(node.name)
-        return null
-      }
-    }
     let failure: unknown = null
-    const askHere = async (): Promise<T | null> => {
-      if (this.#store === null) return null
+    const askHere = async (): Promise<readonly T[]> => {
       try {
-        return await here()
+        return this.#store === null ? [] : [await here()]
       } catch (error) {
         failure = error
-        missing.push(this.#self)
-        return null
+        return []
       }
     }
-    const answers = await Promise.all([askHere(), ...nodes.others().map(askOther)])
-    const parts = answers.filter((answer) => answer !== null)
+    const [own, others] = await Promise.all([askHere(), this.askOthers(there)])
+    const parts = [...own, ...others.parts]
+    const missing = failure === null ? others.missing : [this.#self, ...others.missing]
     if (parts.length === 0 && failure !== null) throw failure
     if (parts.length === 0 && missing.length === 0) {
       const detail = 'No node keeps access records: start the nodes with --analytics on.'
@@ -155,12 +197,43 @@ class Traffic {
     return { parts, missing: missing.toSorted() }
   }
 
+  /** Queries the stores besides this node's, each one once: those of other nodes, and the shared one. */
+  async askOthers<T>(there: Ask<T>): Promise<Gathered<T>> {
+    const parts: T[] = []
+    const missing: string[] = []
+    const ask = async (node: MemberStatus, headers: Headers): Promise<'answered' | 'off' | 'failed'> => {
+      try {
+        parts.push(await there(node, headers))
+        return 'answered'
+      } catch (error) {
+        if (isRaftwayError(error, 'ANALYTICS_OFF')) return 'off'
+        const fields = { node: node.name, reason: describeError(error) }
+        this.#logger.debug(fields, 'a node is missing from a query')
+        if (!this.#isSharer(node.name)) missing.push(node.name)
+        return 'failed'
+      }
+    }
+    const others = this.nodes.others().filter(({ name, healthy }) => healthy || !this.#isSharer(name))
+    const outcomes = await Promise.all(others.map((node) => ask(node, {})))
+    let needsShared = this.#store?.isShared !== true
+    for (const [at, node] of others.entries()) {
+      if (outcomes[at] === 'answered') this.#keepers.add(node.name)
+      if (outcomes[at] !== 'off') continue
+      this.#keepers.delete(node.name)
+      // Not again after a failure: a part of the response may have been counted.
+      if (needsShared) needsShared = (await ask(node, { [SHARED_HEADER]: 'read' })) === 'off'
+    }
+    return { parts, missing }
+  }
+
   /** Earlier records of an API belong to another one that had its name. In milliseconds since 1970. */
   beginningOf(api: string): number {
-    return this.#beginnings?.of(api) ?? 0
+    // A shared store knows the deletions that this node has missed.
+    return Math.max(this.#beginnings?.of(api) ?? 0, this.#store?.isShared === true ? 0 : (this.#beginnings?.floorMs ?? 0))
   }
 
   async close(): Promise<void> {
+    this.#stopSharing?.()
     this.forgetting.close()
     this.doubts?.close()
     this.#beginnings?.close()
@@ -180,6 +253,9 @@ type DeduplicationOptions = {
   readonly store: StoreClient
   readonly nodes: NodeCalls
   readonly clock: Clock
+  readonly headers: Headers
+  /** Whether a node uses the same store, which drops a repeat itself. */
+  readonly isSharer: (node: string) => boolean
 }
 
 /**
@@ -222,13 +298,13 @@ class BatchDeduplication {
     { id, gateway }: { readonly id: string; readonly gateway: string },
     caller: Caller,
   ): Promise<boolean | null> {
-    const { nodes } = this.#options
+    const { nodes, headers, isSharer } = this.#options
     const node = nodes.others().find((other) => other.name === name || other.api === name)
     // The records of a removed member are gone.
-    if (node === undefined) return false
+    if (node === undefined || isSharer(node.name)) return false
     const target = `/v1/gateways/${encodeURIComponent(gateway)}/records/${encodeURIComponent(id)}/claim`
     try {
-      const call = { method: 'POST', target, caller, timeoutMs: CLAIM_MS_MAX } as const
+      const call = { method: 'POST', target, caller, headers, timeoutMs: CLAIM_MS_MAX } as const
       return claimSchema.parse(await nodes.json(node, call)).has
     } catch (error) {
       return isRaftwayError(error, 'ANALYTICS_OFF') ? false : null
@@ -306,7 +382,16 @@ class ApiDeletions {
 
   /** Earlier records with this name belong to another API. In milliseconds since 1970. */
   of(name: string): number {
-    return Math.max(this.#floorMs, this.#ends.get(name) ?? 0)
+    return this.#ends.get(name) ?? 0
+  }
+
+  /** Any API may have been deleted before this time. */
+  get floorMs(): number {
+    return this.#floorMs
+  }
+
+  get list(): readonly End[] {
+    return [...this.#ends].map(([name, atMs]) => ({ name, atMs }))
   }
 
   close(): void {
@@ -335,8 +420,7 @@ class ApiDeletions {
   }
 
   #save(): void {
-    const items = [...this.#ends].map(([each, endMs]) => ({ name: each, atMs: endMs }))
-    void this.#kept.write([{ name: '', atMs: this.#floorMs }, ...items])
+    void this.#kept.write([{ name: '', atMs: this.#floorMs }, ...this.list])
   }
 
   /** A crash may have lost the latest deletions. They are in the history. */

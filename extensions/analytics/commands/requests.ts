@@ -9,6 +9,7 @@ import { UsageError } from '../../../shared/command/failures.ts'
 import { printable, printJson, OUTPUT_OPTION } from '../../../shared/command/output.ts'
 import { colours } from '../../../shared/command/colour.ts'
 import { renderTable } from '../../../cli/render/table.ts'
+import { COPY } from './copy.ts'
 import { followRequests, type ListedRecord } from './follow.ts'
 import { missingNote, SELECTION_OPTIONS, selectionQuery } from './selection.ts'
 import { ANALYTICS } from '../contracts.ts'
@@ -145,5 +146,5 @@ function rowOf(item: ListedRecord, terminal: Terminal): readonly (string | numbe
   return cells.map((cell) => cell ?? '-')
 }
 
-/** `raftway requests …`: shows, saves and deletes access records. */
-export const REQUESTS_COMMANDS = [SAVE, FORGET, LIST]
+/** `raftway requests …`: shows, saves, deletes and copies access records. */
+export const REQUESTS_COMMANDS = [SAVE, FORGET, COPY, LIST]

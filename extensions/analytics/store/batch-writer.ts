@@ -1,13 +1,11 @@
-import { readFile, stat } from 'node:fs/promises'
 import type { DuckDBConnection } from '@duckdb/node-api'
-import { Reader, type CountryResponse } from 'mmdb-lib'
 import { BoundedMap } from '../../../shared/bounded-map.ts'
 import { isRaftwayError, RaftwayError } from '../../../shared/errors.ts'
-import { decodeRecords, type RecordColumns } from '../../../shared/records/codec.ts'
-import { formatAddress, parseAddress } from '../../../shared/addresses/ip-address.ts'
+import { decodeRecords } from '../../../shared/records/codec.ts'
 import { inTransaction, type Archive } from './archive.ts'
 import type { IncomingBatch, StoreOptions } from './protocol.ts'
-import { chunksOf, type StoredColumns } from './record-table.ts'
+import { RecordFilter, type StoredColumns } from './record-filter.ts'
+import { chunksOf } from './record-table.ts'
 
 type Waiting = {
   readonly batch: IncomingBatch
@@ -99,11 +97,7 @@ export class BatchWriter {
   /** Rejects a damaged batch, and returns null. The others are stored. */
   #decode({ bytes, gateway }: IncomingBatch, reject: Waiting['reject']): StoredColumns | null {
     try {
-      const stored = this.#filter.apply(decodeRecords(bytes))
-      if (stored.columns['gateway'] === null) return stored
-      // Records are attributed to the sending gateway, regardless of their contents.
-      const names = Array.from({ length: stored.count }, () => gateway)
-      return { ...stored, columns: { ...stored.columns, gateway: names } }
+      return this.#filter.apply(decodeRecords(bytes), gateway)
     } catch (error) {
       reject(error)
       return null
@@ -156,69 +150,4 @@ export class BatchWriter {
       appender.closeSync()
     }
   }
-}
-
-/** Addresses whose country and short form are remembered. */
-const ADDRESSES_MAX = 10_000
-
-type Known = { readonly country: string | null; readonly shown: string }
-
-/** Decides what is stored of each record: adds the country, shortens addresses, and leaves fields out. */
-class RecordFilter {
-  readonly #options: StoreOptions
-  readonly #addresses = new BoundedMap<string, Known>(ADDRESSES_MAX)
-  #countries: Reader<CountryResponse> | null = null
-  #readAtMs = 0
-
-  constructor(options: StoreOptions) {
-    this.#options = options
-  }
-
-  /** Reloads the country database if it has changed. Throws on file system errors, and if the database is damaged. */
-  async refresh(): Promise<void> {
-    const path = this.#options.countriesFile
-    if (path === null) return
-    const { mtimeMs } = await stat(path)
-    if (mtimeMs === this.#readAtMs) return
-    this.#countries = new Reader<CountryResponse>(await readFile(path))
-    this.#readAtMs = mtimeMs
-    this.#addresses.clear()
-  }
-
-  apply({ count, columns }: RecordColumns): StoredColumns {
-    const { omits, shortensAddresses } = this.#options
-    const needsAddresses = shortensAddresses || this.#countries !== null
-    const known = needsAddresses ? columns.client.map((client) => this.#know(client)) : []
-    const omitted = Object.fromEntries(omits.map((field) => [field, null]))
-    const added = {
-      country: this.#countries === null ? null : known.map(({ country }) => country),
-      ...(shortensAddresses ? { client: known.map(({ shown }) => shown) } : {}),
-    }
-    return { count, columns: { ...columns, ...added, ...omitted } }
-  }
-
-  #know(client: string): Known {
-    const found = this.#addresses.get(client)
-    if (found !== undefined) return found
-    const address = parseAddress(client)
-    const known = {
-      country: address === null ? null : this.#countryOf(client, address),
-      shown: address === null ? client : shortened(address),
-    }
-    this.#addresses.set(client, known)
-    return known
-  }
-
-  #countryOf(client: string, { length }: Uint8Array): string | null {
-    const countries = this.#countries
-    // An IPv4 database would mistake the start of a longer address for an IPv4 address.
-    if (countries === null || (length !== 4 && countries.metadata.ipVersion === 4)) return null
-    return countries.get(client)?.country?.iso_code ?? null
-  }
-}
-
-/** The network of an address: its first three bytes for IPv4, and its first six for IPv6. */
-function shortened(address: Uint8Array): string {
-  const kept = address.length === 4 ? 3 : 6
-  return formatAddress(address.map((byte, at) => (at < kept ? byte : 0)))
 }

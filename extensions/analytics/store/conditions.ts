@@ -14,6 +14,9 @@ export type SqlCondition = {
 /** Failed requests: status 5xx, or a response that was interrupted after its head. */
 export const IS_ERROR_SQL = `("status" >= 500 OR ("code" IS NOT NULL AND "status" < 400))`
 
+/** Where a formula begins in a cell of a CSV file. If the list separator is `;` or a tab, a cell also begins after these. */
+export const FORMULA_PATTERN = String.raw`(^|[;\t\r\n])([ "]*[=+@-])`
+
 /** The records that the total of a plugin's field covers. */
 export function coveredSql({ name, totalWhere = name }: RecordField): string {
   return `"${totalWhere}" ${FIELDS_BY_NAME.get(totalWhere)?.unset === 0 ? '> 0' : 'IS NOT NULL'}`
@@ -76,7 +79,7 @@ function filterSql(filter: Filter, bind: Bind): string {
 }
 
 /** A regular expression for RE2. `*` matches any characters, and all others are literal. */
-function expressionOf(pattern: string): string {
+export function expressionOf(pattern: string): string {
   return pattern.replace(/[\\^$.|?+()[\]{}]/g, '\\$&').replace(/\*+/g, '.*')
 }
 

@@ -11,9 +11,9 @@ export function bucketOf(durationMs: number): number {
   return Math.ceil(Math.log(Math.max(durationMs, SHORTEST_MS)) / LOG_GROWTH)
 }
 
-/** `bucketOf` a column, as SQL. Null for null. */
+/** `bucketOf` a column, as SQL for both stores. Null for null. ClickHouse only approximates `ln`. */
 export function bucketSql(column: string): string {
-  const bucket = `ceil(ln(greatest(${column}, ${SHORTEST_MS})) / ${LOG_GROWTH})::INTEGER`
+  const bucket = `ceil(log2(greatest(${column}, ${SHORTEST_MS})) / ${Math.log2(GROWTH)})::INTEGER`
   return `CASE WHEN ${column} IS NOT NULL THEN ${bucket} END`
 }
 

@@ -1,11 +1,16 @@
 import type { ErrorCode } from '../../../shared/errors.ts'
+import type { ClickhouseSettings } from '../clickhouse/settings.ts'
+import type { Scan, Scanned } from './scans.ts'
+import type { ExportQuery, PartialTotals, RecordsQuery, ShownRecord, TotalsQuery } from './traffic-query.ts'
 
 /** How far the clocks of nodes may differ. A stored time that is further ahead came from a wrong clock. */
 export const CLOCK_SKEW_MS = 5 * 60_000
 
-/** The startup options of the store process. */
+/** The startup options of the store process. It gets them in the variable STORE_OPTIONS, because they may contain a password. */
 export type StoreOptions = {
   readonly dir: string
+  /** Null: the records are in `dir`, in DuckDB. */
+  readonly clickhouse: ClickhouseSettings | null
   /** How long records are kept. */
   readonly keepMs: number
   /** Size of all closed files. The oldest are deleted first. */
@@ -81,16 +86,47 @@ export type FromStore =
       readonly detail: string
     }
 
-/** The methods of `RecordStore` that a node can call. */
-export type StoreCall =
-  | 'add'
-  | 'claim'
-  | 'doubts'
-  | 'settle'
-  | 'totals'
-  | 'export'
-  | 'forget'
-  | 'records'
-  | 'scan'
-  | 'readScan'
-  | 'dropScan'
+/** What a node tells a shared store: its name, and the deletions of APIs that it has seen. */
+export type Sharing = {
+  readonly node: string
+  readonly deletions: readonly { readonly name: string; readonly atMs: number }[]
+}
+
+/**
+ * What a node can ask of a store. DuckDB (`RecordStore`) has the records that one node received. ClickHouse (`ClickhouseStore`) has those
+ * of all nodes that use it. Both give the same results: see test/extensions/analytics/store/contract.real.test.ts.
+ */
+export type StoreCalls = {
+  /** Resolves when a batch is durable. A repeat counts once. Rejects with INVALID_REQUEST if it is damaged. */
+  add(batch: IncomingBatch): Promise<null>
+  /** Whether the store has a batch. If not, this node will not accept it. */
+  claim(id: string): Promise<boolean>
+  /** The batches that other nodes may have as well. */
+  doubts(): Promise<readonly UnconfirmedBatch[]>
+  /** Keeps the records of such a batch, or deletes them. */
+  settle(outcome: { id: string; keeps: boolean }): Promise<null>
+  /** Returns the names of the nodes that have ever shared this store. */
+  share(sharing: Sharing): Promise<readonly string[]>
+  /** Deletes the records of a consumer before a time, including those that arrive later. */
+  forget(records: { consumer: string; untilMs: number }): Promise<null>
+  totals(query: TotalsQuery): Promise<PartialTotals>
+  records(query: RecordsQuery): Promise<readonly ShownRecord[]>
+  export(query: ExportQuery): Promise<null>
+  scan(scan: Scan): Promise<Scanned>
+  /** Returns the next rows of a scan as a JSON array. `from` is the number of rows that were read so far. */
+  readScan(page: { readonly id: number; readonly from: number }): Promise<string>
+  dropScan(id: number): Promise<null>
+}
+
+/** The name of a call. */
+export type StoreCall = keyof StoreCalls
+
+/** A store, as its process sees it. */
+export type Store = StoreCalls & {
+  readonly report: StoreReport
+  /** How often to call `maintain`. */
+  readonly maintenanceMs: number
+  /** Never rejects: failures become the fault of the report. */
+  maintain(wallMs: number): Promise<void>
+  close(): Promise<void>
+}

@@ -14,7 +14,7 @@ import { describeError, isRaftwayError } from '../../../shared/errors.ts'
 import type { RecordField } from '../../../shared/records/access-record.ts'
 import { Archive, inTransaction, PARQUET_SQL } from './archive.ts'
 import { BatchWriter } from './batch-writer.ts'
-import type { IncomingBatch, StoreOptions, StoreReport, UnconfirmedBatch } from './protocol.ts'
+import type { IncomingBatch, Store, StoreOptions, StoreReport, UnconfirmedBatch } from './protocol.ts'
 import { createScan, readScan, type Scan, type Scanned } from './scans.ts'
 import { selectTotals } from './select-totals.ts'
 import {
@@ -25,7 +25,7 @@ import {
   type ShownRecord,
   type TotalsQuery,
 } from './traffic-query.ts'
-import { conditionOf, type SqlValues } from './conditions.ts'
+import { conditionOf, FORMULA_PATTERN, type SqlValues } from './conditions.ts'
 import { mergeRecords } from './merge-records.ts'
 import { FIELDS_SQL, withAllColumns } from './record-table.ts'
 import { filesOf, parquetSql, quoted, type Sources } from './sources.ts'
@@ -57,7 +57,8 @@ const FAULTS = {
  * The access records of one node, in DuckDB. Only one process can open its file. Writes are serialized; queries run concurrently and
  * see a consistent state.
  */
-export class RecordStore {
+export class RecordStore implements Store {
+  readonly maintenanceMs = 10_000
   readonly #instance: DuckDBInstance
   readonly #writer: DuckDBConnection
   readonly #reader: DuckDBConnection
@@ -201,6 +202,11 @@ export class RecordStore {
       }),
     )
     return null
+  }
+
+  /** No other node uses this store. */
+  share(): Promise<readonly string[]> {
+    return Promise.resolve([])
   }
 
   totals(query: TotalsQuery): Promise<PartialTotals> {
@@ -408,8 +414,7 @@ async function exportRecords(
 function cellSql({ name: field, type }: RecordField, format: ExportQuery['format']): string {
   if (field === 'time') return TIMES[format]
   if (format !== 'csv' || type !== 'text') return `"${field}"`
-  // Where the list separator is `;` or a tab, a cell also begins after these.
-  return String.raw`regexp_replace("${field}", '(^|[;\t\r\n])([ "]*[=+@-])', '\1''\2', 'g')`
+  return String.raw`regexp_replace("${field}", '${FORMULA_PATTERN}', '\1''\2', 'g')`
 }
 
 /** COPY accepts no parameters, so their values are inlined. */

@@ -10,10 +10,10 @@ import {
 import {
   FIELDS_BY_NAME,
   type FieldType,
-  type FieldValue,
 } from '../../../shared/records/access-record.ts'
 import { bucketOf } from './histogram.ts'
-import { STORED_FIELDS, TEXT_CHARS_MAX } from './traffic-query.ts'
+import { shortenedText, type StoredColumns } from './record-filter.ts'
+import { STORED_FIELDS } from './traffic-query.ts'
 
 /** Rows per data chunk, which is DuckDB's maximum. */
 const CHUNK_ROWS = 2_048
@@ -61,12 +61,6 @@ export function withAllColumns(source: string, found: readonly string[]): string
 /** The fields of stored records as a list in SQL. */
 export const FIELDS_SQL = STORED_FIELDS.map(({ name }) => `"${name}"`).join(', ')
 
-/** Records with the values that are stored. The column of an omitted field is null. */
-export type StoredColumns = {
-  readonly count: number
-  readonly columns: Readonly<Record<string, readonly FieldValue[] | null>>
-}
-
 /**
  * Converts records for DuckDB, column by column. This takes half as long as row by row. `batch` is one more column, if it is
  * not null.
@@ -105,13 +99,7 @@ function valuesOf(records: StoredColumns, { name, type, from, rows }: Slice): Du
   if (column === null || column === undefined) return Array.from({ length: rows }, () => null)
   const values = column.slice(from, from + rows)
   if (name === 'bucket') return values.map((value) => bucketOf(Number(value)))
-  if (type === VARCHAR) return values.map(shortened)
+  if (type === VARCHAR) return values.map((value) => (typeof value === 'string' ? shortenedText(value) : value))
   if (type !== BIGINT) return values
   return values.map((value) => (typeof value === 'number' ? BigInt(value) : null))
-}
-
-function shortened(value: string | number | null): string | number | null {
-  return typeof value === 'string' && value.length > TEXT_CHARS_MAX
-    ? value.slice(0, TEXT_CHARS_MAX)
-    : value
 }

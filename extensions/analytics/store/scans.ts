@@ -5,7 +5,7 @@ import { quoted, type Sources } from './sources.ts'
 import type { Selection } from './traffic-query.ts'
 
 /** Rows in one message. The node decodes it in about 2 ms. */
-const PAGE_ROWS = 2_000
+export const PAGE_ROWS = 2_000
 /** With more APIs, a condition on them costs more than it saves. */
 const APIS_LISTED_MAX = 50
 /** The slots of the rollup of keys. */
@@ -41,7 +41,7 @@ export type ScanRows = {
   readonly keys: readonly [requests: number, consumer: string, key: string, lastMs: number]
 }
 
-/** Asks for a result that may be too large for one message. It stays in a temporary table until it is dropped. */
+/** Asks for a result that may be too large for one message. The store keeps it until it is dropped. */
 export type Scan = Selection &
   (
     | { readonly type: 'paths' | 'keys' }
@@ -62,9 +62,10 @@ export type Scan = Selection &
 /** The size of a scan's result. */
 export type Scanned = { readonly id: number; readonly rows: number; readonly requests: number }
 
-const ROUTED_BY = '"group", "api", "host", "method", "path"'
+/** The columns by which a scan of `paths` tells requests apart. */
+export const ROUTED_BY = '"group", "api", "host", "method", "path"'
 /** Leaves out connections of Streams, and requests that were rejected before routing. */
-const IS_ROUTED = `("api" IS NOT NULL OR "code" = 'NOT_FOUND')`
+export const IS_ROUTED = `("api" IS NOT NULL OR "code" = 'NOT_FOUND')`
 
 /** Runs a scan into the temporary table `id`. */
 export async function createScan(

@@ -5,8 +5,7 @@ import { fileURLToPath } from 'node:url'
 import type { Alarms } from '../../../shared/alarms.ts'
 import { RaftwayError } from '../../../shared/errors.ts'
 import type { Logger } from '../../../shared/logger.ts'
-import type { FromStore, StoreCall, StoreOptions, StoreReport } from './protocol.ts'
-import type { RecordStore } from './record-store.ts'
+import type { FromStore, StoreCall, StoreCalls, StoreOptions, StoreReport } from './protocol.ts'
 
 // The compiled package contains only JavaScript.
 const PROCESS_FILE = import.meta.url.endsWith('.ts') ? './store-process.ts' : './store-process.js'
@@ -35,19 +34,21 @@ const DAMAGE_ALARM = 'analytics-files'
 
 type StoreObservers = { readonly logger: Logger; readonly alarms: Alarms }
 
-/** Returns null, and raises an alarm, if the package of DuckDB is not installed: it is optional. */
+/** Returns null, and raises an alarm, if the package of the store is not installed: it is optional. */
 export function openStoreClient(
   options: StoreOptions,
   observers: StoreObservers,
 ): StoreClient | null {
+  const [library, name] =
+    options.clickhouse === null ? ['DuckDB', '@duckdb/node-api'] : ['The ClickHouse client', '@clickhouse/client']
   try {
-    createRequire(import.meta.url).resolve('@duckdb/node-api')
+    createRequire(import.meta.url).resolve(name)
     return new StoreClient(options, observers)
   } catch {
     observers.alarms.raise(
       ALARM,
-      'DuckDB is missing, so this node stores no access records. ' +
-        'Install the package @duckdb/node-api, or start the node with --analytics off.',
+      `${library} is missing, so this node stores no access records. ` +
+        `Install the package ${name}, or start the node with --analytics off.`,
     )
     return null
   }
@@ -115,6 +116,11 @@ export class StoreClient {
     return this.#report
   }
 
+  /** Whether it has the records of all nodes that use it. Otherwise, it has those that this node received. */
+  get isShared(): boolean {
+    return this.#options.clickhouse !== null
+  }
+
   /** The directory of its files. */
   get dir(): string {
     return this.#options.dir
@@ -126,8 +132,8 @@ export class StoreClient {
    */
   async ask<C extends StoreCall>(
     call: C,
-    ...[ask]: Parameters<RecordStore[C]>
-  ): Promise<Awaited<ReturnType<RecordStore[C]>>> {
+    ...[ask]: Parameters<StoreCalls[C]>
+  ): Promise<Awaited<ReturnType<StoreCalls[C]>>> {
     const bytes = sizeOf(ask)
     this.#checkRoom(bytes)
     const running = (this.#process ??= this.#start())
@@ -136,7 +142,7 @@ export class StoreClient {
     this.#pending.set(id, { bytes, resolve, reject })
     this.#waitingBytes += bytes
     running.send({ id, call, ask }, () => {})
-    return (await promise) as Awaited<ReturnType<RecordStore[C]>>
+    return (await promise) as Awaited<ReturnType<StoreCalls[C]>>
   }
 
   /** Finishes pending work, and stops the process. */
@@ -165,10 +171,10 @@ export class StoreClient {
 
   #start(): ChildProcess {
     const file = fileURLToPath(new URL(PROCESS_FILE, import.meta.url))
-    const started = fork(file, [JSON.stringify(this.#options)], {
+    const started = fork(file, [], {
       serialization: 'advanced',
       // Otherwise, each thread of the C library keeps memory of its own.
-      env: { ...process.env, MALLOC_ARENA_MAX: '2' },
+      env: { ...process.env, MALLOC_ARENA_MAX: '2', STORE_OPTIONS: JSON.stringify(this.#options) },
       execArgv: [`--max-old-space-size=${HEAP_MIB}`, `--max-semi-space-size=${YOUNG_MIB}`],
       stdio: ['ignore', 'ignore', 'inherit', 'ipc'],
     })

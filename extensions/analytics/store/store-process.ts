@@ -3,16 +3,13 @@ import { getPriority, setPriority } from 'node:os'
 import { setTimeout as pause } from 'node:timers/promises'
 import { assert } from '../../../shared/assert.ts'
 import { describeError, isRaftwayError, type ErrorCode } from '../../../shared/errors.ts'
-import type { FromStore, StoreOptions, ToStore } from './protocol.ts'
-import type { RecordStore } from './record-store.ts'
+import type { FromStore, Store, StoreOptions, ToStore } from './protocol.ts'
 
 /** Consensus and requests take priority. */
 const NICENESS = 5
 /** How long the process of an earlier run may take to release the file. */
 const LOCK_MS_MAX = 10_000
 const LOCK_RETRY_MS = 100
-/** How often hours are closed and old records deleted. */
-const MAINTENANCE_MS = 10_000
 /** How often this process sends a heartbeat to the node. */
 const HEARTBEAT_MS = 1_000
 /** Maintenance waits for other writes. If it takes longer than this, the disk has probably stalled. */
@@ -28,23 +25,28 @@ for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.on(signal
 // Only root may lower a niceness, so a node that runs under `nice` keeps its own.
 setPriority(Math.max(NICENESS, getPriority()))
 
-const options = JSON.parse(process.argv[2] ?? '{}') as StoreOptions // Written by the node.
+const options = JSON.parse(process.env['STORE_OPTIONS'] ?? '{}') as StoreOptions // Written by the node.
 const opening = openStore(options)
-let opened: RecordStore | null = null
+let opened: Store | null = null
 let maintainingSinceMs: number | null = null
 opening.then(
   (store) => {
     opened = store
+    setInterval(() => void maintain(), store.maintenanceMs)
     return sendReport()
   },
   (error: unknown) => send({ type: 'failed', reason: describeError(error) }),
 )
-setInterval(() => void maintain(), MAINTENANCE_MS)
 setInterval(sendReport, HEARTBEAT_MS)
 process.on('message', (message: ToStore) => void respond(message))
 process.on('disconnect', () => void end())
 
-async function openStore(given: StoreOptions): Promise<RecordStore> {
+async function openStore(given: StoreOptions): Promise<Store> {
+  const { clickhouse } = given
+  if (clickhouse !== null) {
+    const { ClickhouseStore } = await import('../clickhouse/clickhouse-store.ts')
+    return ClickhouseStore.open({ ...given, clickhouse })
+  }
   // Fails if the package of DuckDB has no library for this machine.
   const { RecordStore: Opened } = await import('./record-store.ts')
   const deadline = performance.now() + LOCK_MS_MAX

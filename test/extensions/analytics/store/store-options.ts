@@ -3,15 +3,19 @@ import type { AnalyticsOptions } from '../../../../extensions/analytics/options.
 
 /** The usual options of a node that keeps access records. */
 export const ANALYTICS: AnalyticsOptions = {
-  isOn: true,
+  store: 'on',
   keepMs: 100 * 365 * 24 * 3_600_000,
   bytesMax: 2 ** 40,
   shortensAddresses: false,
   omits: [],
   countriesFile: null,
+  password: null,
+  ca: null,
+  engine: 'MergeTree',
+  writers: 'nodes',
 }
 
 /** The usual options of a store in a directory. */
 export function storeOptions(dir: string, options: Partial<StoreOptions> = {}): StoreOptions {
-  return { ...ANALYTICS, dir, freeBytesMin: 0, ...options }
+  return { ...ANALYTICS, dir, clickhouse: null, freeBytesMin: 0, ...options }
 }

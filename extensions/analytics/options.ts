@@ -1,8 +1,20 @@
 import { accessSync, constants } from 'node:fs'
 import { describeFileError, RaftwayError } from '../../shared/errors.ts'
-import { brokenRules, Invalid, type OptionTable, type SettingsOf } from '../../shared/process/options.ts'
+import {
+  brokenRules,
+  Invalid,
+  type OptionTable,
+  type SettingsOf,
+} from '../../shared/process/options.ts'
 import { suggest } from '../../shared/text/suggest.ts'
-import { ACCESS_OPTIONS, accessOf, parseAddress, parseEngine, URL_FORM, type ClickhouseSettings } from './clickhouse/settings.ts'
+import {
+  ACCESS_OPTIONS,
+  accessOf,
+  parseAddress,
+  parseEngine,
+  URL_FORM,
+  type ClickhouseSettings,
+} from './clickhouse/settings.ts'
 
 /** Fields of access records that a node may leave out. Counts need the others. */
 const OMITTABLE_FIELDS = [
@@ -76,7 +88,8 @@ export const ANALYTICS_OPTIONS = {
     type: 'choice',
     choices: ['nodes', 'gateways'],
     default: 'nodes',
-    description: 'who inserts records into ClickHouse; gateways need a Sink for the table raftway_incoming',
+    description:
+      'who inserts records into ClickHouse; gateways need a Sink for the table raftway_incoming',
   },
 } as const satisfies OptionTable
 
@@ -88,15 +101,24 @@ export function clickhouseOf(options: AnalyticsOptions): ClickhouseSettings | nu
   const { store, engine, writers, ca, countriesFile } = options
   const address = typeof store === 'string' ? null : store
   const issues = brokenRules([
-    ['analytics.writers', writers === 'nodes' || address !== null, 'gateways needs --analytics clickhouse://…'],
-    ['analytics.ca', ca === null || address?.url.startsWith('http:') !== true, 'needs --analytics clickhouses://…'],
+    [
+      'analytics.writers',
+      writers === 'nodes' || address !== null,
+      'gateways needs --analytics clickhouse://…',
+    ],
+    [
+      'analytics.ca',
+      ca === null || address?.url.startsWith('http:') !== true,
+      'needs --analytics clickhouses://…',
+    ],
     [
       'analytics.countriesFile',
       writers === 'nodes' || countriesFile === null,
       'only nodes add countries: omit it, or use --analytics-writers nodes',
     ],
   ])
-  if (issues.length > 0) throw new RaftwayError('INVALID_REQUEST', 'The options of analytics are not valid.', { issues })
+  if (issues.length > 0)
+    throw new RaftwayError('INVALID_REQUEST', 'The options of analytics are not valid.', { issues })
   return address === null ? null : { ...accessOf(address, options), engine, writers }
 }
 

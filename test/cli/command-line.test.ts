@@ -146,8 +146,14 @@ describe('wrong command lines', () => {
       'server start --analytics on --analytics-size 1MiB',
       '--analytics-size: must be at least 16MiB',
     ],
-    ['server start --analytics clickhouse://ada:secret@host/a/b', '--analytics: must be on, off or clickhouse://[USER'],
-    ['server start --analytics clickhouse://host --analytics-engine Log', '--analytics-engine: must be MergeTree, '],
+    [
+      'server start --analytics clickhouse://ada:secret@host/a/b',
+      '--analytics: must be on, off or clickhouse://[USER',
+    ],
+    [
+      'server start --analytics clickhouse://host --analytics-engine Log',
+      '--analytics-engine: must be MergeTree, ',
+    ],
     ['server start --analytics on --analytics-keep 5m', '--analytics-keep: must be at least 1h'],
     ['gateway start --label x', '--label must be KEY=VALUE, not "x"'],
     ['explain /pets GET', '"/pets" is not a method; the order is METHOD URL'],

@@ -45,7 +45,8 @@ export const ANALYTICS_CALLS: readonly Call[] = [
     async ({ api, request, params: { name: consumer }, query }) => {
       const untilMs = momentOf(query.until, api.clock.now()) ?? api.clock.now()
       const traffic = trafficOf(api)
-      if (traffic.hasStore && !traffic.sharesWithSender(request)) await traffic.store.ask('forget', { consumer, untilMs })
+      if (traffic.hasStore && !traffic.sharesWithSender(request))
+        await traffic.store.ask('forget', { consumer, untilMs })
       const later = isForwarded(request)
         ? []
         : await traffic.forgetting.tellAll({ consumer, untilMs })

@@ -79,7 +79,13 @@ export class Forgetting {
       try {
         // The node that received the call has checked the caller's permissions.
         const caller = localCaller('')
-        await nodes.json(node, { method: 'DELETE', target, caller, headers, timeoutMs: NODE_MS_MAX })
+        await nodes.json(node, {
+          method: 'DELETE',
+          target,
+          caller,
+          headers,
+          timeoutMs: NODE_MS_MAX,
+        })
         return []
       } catch (error) {
         const fields = { node: node.name, reason: describeError(error) }

@@ -148,7 +148,14 @@ async function gather(
       return true
     },
     async (node, headers) => {
-      const sent = { method: 'POST', target, caller, body, headers, timeoutMs: FINDINGS_MS_MAX } as const
+      const sent = {
+        method: 'POST',
+        target,
+        caller,
+        body,
+        headers,
+        timeoutMs: FINDINGS_MS_MAX,
+      } as const
       const input = await traffic.nodes.open(node, sent)
       // The same code has written the lines.
       for await (const line of createInterface({ input })) take(JSON.parse(line) as Finding)

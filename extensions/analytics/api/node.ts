@@ -53,7 +53,9 @@ const RECORDS_CALLS: readonly Call[] = [
   rawCall(ANALYTICS.sendRecords, takeBatch),
   localCall(ANALYTICS.claimBatch, async ({ api, request, params }) => ({
     // A shared store drops a repeat itself.
-    has: !trafficOf(api).sharesWithSender(request) && await trafficOf(api).store.ask('claim', params.batch),
+    has:
+      !trafficOf(api).sharesWithSender(request) &&
+      (await trafficOf(api).store.ask('claim', params.batch)),
   })),
 ]
 
@@ -76,7 +78,14 @@ export const NODE: NodeExtension = {
     // The node has validated them against the table.
     const own = options['analytics'] as AnalyticsOptions
     const { keepMs, bytesMax, shortensAddresses, omits, countriesFile } = own
-    const stored = { keepMs, bytesMax, shortensAddresses, omits, countriesFile, clickhouse: clickhouseOf(own) }
+    const stored = {
+      keepMs,
+      bytesMax,
+      shortensAddresses,
+      omits,
+      countriesFile,
+      clickhouse: clickhouseOf(own),
+    }
     const dir = join(options.dataDir, 'analytics')
     const freeBytesMin = RESERVES * options.diskReserveBytes
     const analytics = own.store === 'off' ? null : { ...stored, dir, freeBytesMin }
@@ -155,7 +164,10 @@ async function takeBatch({
   response.setHeader('Raftway-Node', name)
   const { store, doubts, acceptsBatches } = trafficOf(api)
   if (!acceptsBatches)
-    throw new RaftwayError('ANALYTICS_OFF', 'Gateways write to ClickHouse themselves (--analytics-writers).')
+    throw new RaftwayError(
+      'ANALYTICS_OFF',
+      'Gateways write to ClickHouse themselves (--analytics-writers).',
+    )
   const id = headers['Raftway-Batch']
   const sentTo = sentBefore(headers['Raftway-Batch-Sent-To'] ?? '')
   const isRepeat = sentTo.includes(name) || sentTo.includes(url)

@@ -99,14 +99,20 @@ class Traffic {
     this.acceptsBatches = analytics?.clickhouse?.writers !== 'gateways'
     // The files of DuckDB stay for `raftway requests copy`.
     const below = analytics?.clickhouse === null ? '' : 'clickhouse'
-    this.#store = analytics === null ? null : openStoreClient({ ...analytics, dir: join(analytics.dir, below) }, options)
+    this.#store =
+      analytics === null
+        ? null
+        : openStoreClient({ ...analytics, dir: join(analytics.dir, below) }, options)
     this.nodes = new NodeCalls(options)
     const store = this.#store
     const headers: Headers = store?.isShared === true ? { [SHARED_HEADER]: 'same' } : {}
     const isSharer = (node: string): boolean => this.#isSharer(node)
     this.doubts =
-      store === null ? null : new BatchDeduplication({ store, nodes: this.nodes, clock, headers, isSharer })
-    this.#stopSharing = store?.isShared === true ? clock.every(SHARE_MS, () => void this.#share()) : null
+      store === null
+        ? null
+        : new BatchDeduplication({ store, nodes: this.nodes, clock, headers, isSharer })
+    this.#stopSharing =
+      store?.isShared === true ? clock.every(SHARE_MS, () => void this.#share()) : null
     const file = dir === null ? null : join(dir, 'to-forget.json')
     this.forgetting = new Forgetting({ nodes: this.nodes, headers, clock, logger, file })
     this.#beginnings =
@@ -169,14 +175,14 @@ class Traffic {
   ): Promise<Gathered<T>> {
     const call = { method: 'GET', target, caller, timeoutMs: NODE_MS_MAX } as const
     // The same code has written the response.
-    return this.gatherWith(here, async (node, headers) => (await this.nodes.json(node, { ...call, headers })) as T)
+    return this.gatherWith(
+      here,
+      async (node, headers) => (await this.nodes.json(node, { ...call, headers })) as T,
+    )
   }
 
   /** Like `gather`, with a function that queries another node. */
-  async gatherWith<T>(
-    here: () => Promise<T>,
-    there: Ask<T>,
-  ): Promise<Gathered<T>> {
+  async gatherWith<T>(here: () => Promise<T>, there: Ask<T>): Promise<Gathered<T>> {
     let failure: unknown = null
     const askHere = async (): Promise<readonly T[]> => {
       try {
@@ -201,7 +207,10 @@ class Traffic {
   async askOthers<T>(there: Ask<T>): Promise<Gathered<T>> {
     const parts: T[] = []
     const missing: string[] = []
-    const ask = async (node: MemberStatus, headers: Headers): Promise<'answered' | 'off' | 'failed'> => {
+    const ask = async (
+      node: MemberStatus,
+      headers: Headers,
+    ): Promise<'answered' | 'off' | 'failed'> => {
       try {
         parts.push(await there(node, headers))
         return 'answered'
@@ -213,7 +222,9 @@ class Traffic {
         return 'failed'
       }
     }
-    const others = this.nodes.others().filter(({ name, healthy }) => healthy || !this.#isSharer(name))
+    const others = this.nodes
+      .others()
+      .filter(({ name, healthy }) => healthy || !this.#isSharer(name))
     const outcomes = await Promise.all(others.map((node) => ask(node, {})))
     let needsShared = this.#store?.isShared !== true
     for (const [at, node] of others.entries()) {
@@ -229,7 +240,10 @@ class Traffic {
   /** Earlier records of an API belong to another one that had its name. In milliseconds since 1970. */
   beginningOf(api: string): number {
     // A shared store knows the deletions that this node has missed.
-    return Math.max(this.#beginnings?.of(api) ?? 0, this.#store?.isShared === true ? 0 : (this.#beginnings?.floorMs ?? 0))
+    return Math.max(
+      this.#beginnings?.of(api) ?? 0,
+      this.#store?.isShared === true ? 0 : (this.#beginnings?.floorMs ?? 0),
+    )
   }
 
   async close(): Promise<void> {

@@ -40,7 +40,9 @@ export class ClickhouseStore implements Store {
   readonly #scans: Scans
   readonly #claimed = new BoundedMap<string, true>(CLAIMED_MAX)
   /** The latest insert of each queue. They never reject. */
-  readonly #inserts: Promise<unknown>[] = Array.from({ length: INSERTS_MAX }, () => Promise.resolve())
+  readonly #inserts: Promise<unknown>[] = Array.from({ length: INSERTS_MAX }, () =>
+    Promise.resolve(),
+  )
   readonly #faults = new Map<'server' | 'batch' | 'countries', string>()
   /** The first check. It never rejects. */
   #starting: Promise<void> = Promise.resolve()

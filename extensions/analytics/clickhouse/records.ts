@@ -45,7 +45,8 @@ export async function selectRecords(
   )
   // STORED_FIELDS has every field.
   return rows.map(
-    (row) => Object.fromEntries(STORED_FIELDS.map(({ name }, at) => [name, row[at]])) as ShownRecord,
+    (row) =>
+      Object.fromEntries(STORED_FIELDS.map(({ name }, at) => [name, row[at]])) as ShownRecord,
   )
 }
 
@@ -114,10 +115,16 @@ export async function forgetConsumer(
     }
     await writeMarks(connection, [['subtracted', consumer, timeMs]])
   }
-  const tables = [{ name: 'records', slotMs: 1 }, ...ROLLUPS.filter(({ keys }) => keys.includes('consumer'))]
+  const tables = [
+    { name: 'records', slotMs: 1 },
+    ...ROLLUPS.filter(({ keys }) => keys.includes('consumer')),
+  ]
   for (const { name, slotMs } of tables) {
     const before = conditions.during([[0, doneMs - (doneMs % slotMs)]])
-    await connection.run(`DELETE FROM ${connection.table(name)} WHERE ${isOwn} AND ${before}`, sending)
+    await connection.run(
+      `DELETE FROM ${connection.table(name)} WHERE ${isOwn} AND ${before}`,
+      sending,
+    )
     // DELETE only hides the rows. This rewrites their files in the background.
     await connection.run(`ALTER TABLE ${connection.table(name)} APPLY DELETED MASK`, sending)
   }

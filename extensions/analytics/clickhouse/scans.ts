@@ -44,7 +44,8 @@ export class Scans {
     let [rows, requests, position] = [0, 0, 0]
     try {
       for await (const page of this.#pages(scan)) {
-        if (scan.type === 'paths') result.keys.push(Float64Array.from(page, (row) => Number(row.pop())))
+        if (scan.type === 'paths')
+          result.keys.push(Float64Array.from(page, (row) => Number(row.pop())))
         const bytes = Buffer.from(JSON.stringify(page))
         await appendFile(this.#pathOf(id), bytes, { mode: 0o600 })
         result.pages.set(rows, [position, bytes.length])
@@ -84,7 +85,10 @@ export class Scans {
   async *#pages(scan: Scan): AsyncGenerator<unknown[][]> {
     const queries = scan.type === 'callers' ? this.#callers(scan) : [this.#simple(scan)]
     for (const { sql, conditions } of queries) {
-      const input = await this.#connection.stream(`${sql} FORMAT JSONCompactEachRow`, conditions.values)
+      const input = await this.#connection.stream(
+        `${sql} FORMAT JSONCompactEachRow`,
+        conditions.values,
+      )
       let page: unknown[][] = []
       for await (const line of createInterface({ input })) {
         page.push(JSON.parse(line) as unknown[]) // The format has an array in each line.
@@ -105,7 +109,10 @@ export class Scans {
     }
     const matching = conditions.matching(scan)
     const uses = sourcesOf({ ...scan, by: ['consumer', 'credential'], everyMs: null }).map(
-      ({ table, ranges }) => `SELECT consumer, credential, ${TIME_MS_SQL} AS last_ms FROM ${this.#connection.table(table)}
+      ({
+        table,
+        ranges,
+      }) => `SELECT consumer, credential, ${TIME_MS_SQL} AS last_ms FROM ${this.#connection.table(table)}
         WHERE ${conditions.during(ranges)} AND ${matching} AND consumer IS NOT NULL AND credential IS NOT NULL
         GROUP BY ALL HAVING ${table === 'records' ? 'true' : 'sum(requests) > 0'}`,
     )
@@ -129,10 +136,15 @@ export class Scans {
     if (wanted.size > 0) yield this.#callersOf(scan, wanted)
   }
 
-  #callersOf(scan: Scan & { readonly type: 'callers' }, wanted: ReadonlyMap<number, number>): Query {
+  #callersOf(
+    scan: Scan & { readonly type: 'callers' },
+    wanted: ReadonlyMap<number, number>,
+  ): Query {
     const { byClient, slotMs } = scan
     const conditions = new Conditions()
-    const [keys, indexes] = [wanted.keys(), wanted.values()].map((all) => conditions.numbers([...all]))
+    const [keys, indexes] = [wanted.keys(), wanted.values()].map((all) =>
+      conditions.numbers([...all]),
+    )
     const sql = `SELECT count(), transform(${KEY_SQL}, ${keys}, ${indexes}, toInt64(-1)) AS class_index, consumer, credential, scheme,
         if(code IS NULL, 0, status) AS own_status, ${byClient ? 'client' : 'NULL'}, ${slotMs === null ? 'NULL' : 'gateway'},
         min(${TIME_MS_SQL}), max(${TIME_MS_SQL}), min("requestBytes"), max("requestBytes")

@@ -83,7 +83,11 @@ export async function prepareTables(connection: Connection, options: SchemaOptio
   const fingerprint = hash('sha256', [...changes, ...newTotals].join())
   const isChanged = latest('schema') !== fingerprint
   // A node that lacks a plugin must not remove its totals from the views.
-  const all = [...creations, ...(isChanged ? changes : []), ...(totals.some(isNew) ? newTotals : [])]
+  const all = [
+    ...creations,
+    ...(isChanged ? changes : []),
+    ...(totals.some(isNew) ? newTotals : []),
+  ]
   for (const statement of all) await connection.run(statement)
   // The clocks of nodes may differ.
   const [[nowMs] = [0]] = await connection.rows<[number]>('SELECT toUnixTimestamp64Milli(now64())')
@@ -116,7 +120,10 @@ function statementsOf(connection: Connection, options: SchemaOptions) {
     `ALTER TABLE ${records} ${added}`,
     ...rollups.flatMap(({ table, keys, slotMs, select }) => [
       `CREATE TABLE IF NOT EXISTS ${table} (
-        ${keys.flatMap((key) => STORED_FIELDS.filter(({ name }) => name === key)).map(columnSql).join()}, ${COUNT_COLUMNS_SQL})
+        ${keys
+          .flatMap((key) => STORED_FIELDS.filter(({ name }) => name === key))
+          .map(columnSql)
+          .join()}, ${COUNT_COLUMNS_SQL})
         ENGINE = ${engine.replace('MergeTree', 'SummingMergeTree')} PARTITION BY toDate("time")
         ORDER BY (${keys.join()}) ${ttl(slotMs)} ${TABLE_SETTINGS}, index_granularity = 1024`,
       view(table, select),
@@ -131,13 +138,16 @@ function statementsOf(connection: Connection, options: SchemaOptions) {
     `ALTER TABLE ${records} MODIFY ${ttl(0)}`,
     ...rollups.map(({ table, slotMs }) => `ALTER TABLE ${table} MODIFY ${ttl(slotMs)}`),
   ]
-  const newTotals = rollups.map(({ table, select }) => `ALTER TABLE ${table}_view MODIFY QUERY ${select}`)
+  const newTotals = rollups.map(
+    ({ table, select }) => `ALTER TABLE ${table}_view MODIFY QUERY ${select}`,
+  )
   return { creations, changes, newTotals }
 }
 
 /** Every text can be null, because `--analytics-omit` and `without` of a Sink leave out required fields too. */
 function columnSql({ name, type, unset, plugin, cardinality }: RecordField): string {
-  if (type !== 'text') return `"${name}" ${unset === null ? `Nullable(${TYPES[type]})` : TYPES[type]}`
+  if (type !== 'text')
+    return `"${name}" ${unset === null ? `Nullable(${TYPES[type]})` : TYPES[type]}`
   const hasFewValues = (cardinality ?? (plugin === null ? 'low' : 'high')) === 'low'
   return `"${name}" ${hasFewValues ? 'LowCardinality(Nullable(String))' : 'Nullable(String)'}`
 }

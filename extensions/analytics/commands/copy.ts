@@ -18,7 +18,8 @@ const OPTIONS = {
 /** `raftway requests copy`: copies the records in a node's data directory to ClickHouse. */
 export const COPY = defineCommand({
   usage: 'requests copy',
-  summary: "Copy the records in a node's data directory to ClickHouse; safe to interrupt and repeat",
+  summary:
+    "Copy the records in a node's data directory to ClickHouse; safe to interrupt and repeat",
   examples: [
     [
       'raftway requests copy --data-dir /var/lib/raftway --analytics clickhouse://clickhouse',
@@ -30,7 +31,8 @@ export const COPY = defineCommand({
   run: async (args, terminal) => {
     const issues: Issue[] = []
     const { dataDir, analytics, ...files } = readOptions(OPTIONS, readFlags(OPTIONS, args), issues)
-    if (issues.length > 0) refuseOptions(OPTIONS)(new RaftwayError('INVALID_REQUEST', '', { issues }))
+    if (issues.length > 0)
+      refuseOptions(OPTIONS)(new RaftwayError('INVALID_REQUEST', '', { issues }))
     if (analytics === null) throw new UsageError(`--analytics is required: ${URL_FORM}`)
     const dir = join(dataDir, 'analytics')
     if (!existsSync(join(dir, 'live.duckdb')))

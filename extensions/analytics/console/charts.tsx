@@ -40,6 +40,8 @@ export function Charts({ view, onSelect }: ChartsProps) {
     useApi<History>('v1/history?effects=true&limit=100', { on: ['*'] }).data?.items ?? []
   const error = whole.error ?? byStatus.error ?? overTime.error
   if (error?.code === 'ANALYTICS_OFF') return <AnalyticsOff />
+  // Old figures would look current.
+  if (error?.code === 'OVERLOADED') return <Waiting error={error} />
   if (whole.data === null || byStatus.data === null || overTime.data === null)
     return <Waiting error={error} />
   const { from, to, missing } = byStatus.data

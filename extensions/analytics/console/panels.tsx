@@ -20,7 +20,7 @@ export function OverviewTraffic() {
   const { rows, isOff, error } = useTraffic('api', '!api:')
   if (isOff) return <AnalyticsOff />
   if (error?.status === 403) return null
-  if (rows === null) return <Waiting error={error} />
+  if (rows === null || error?.code === 'OVERLOADED') return <Waiting error={error} />
   const busiest = rows.toSorted((a, b) => b.requests - a.requests).slice(0, BUSIEST_MAX)
   const most = busiest[0]?.requests ?? 1
   const columns: readonly Column<{ readonly traffic: TotalsRow }>[] = [

@@ -1,7 +1,13 @@
 import type { ErrorCode } from '../../../shared/errors.ts'
 import type { ClickhouseSettings } from '../clickhouse/settings.ts'
 import type { Scan, Scanned } from './scans.ts'
-import type { ExportQuery, PartialTotals, RecordsQuery, ShownRecord, TotalsQuery } from './traffic-query.ts'
+import type {
+  ExportQuery,
+  PartialTotals,
+  RecordsQuery,
+  ShownRecord,
+  TotalsQuery,
+} from './traffic-query.ts'
 
 /** How far the clocks of nodes may differ. A stored time that is further ahead came from a wrong clock. */
 export const CLOCK_SKEW_MS = 5 * 60_000

@@ -14,7 +14,13 @@ import { describeError, isRaftwayError } from '../../../shared/errors.ts'
 import type { RecordField } from '../../../shared/records/access-record.ts'
 import { Archive, inTransaction, PARQUET_SQL } from './archive.ts'
 import { BatchWriter } from './batch-writer.ts'
-import type { IncomingBatch, Store, StoreOptions, StoreReport, UnconfirmedBatch } from './protocol.ts'
+import type {
+  IncomingBatch,
+  Store,
+  StoreOptions,
+  StoreReport,
+  UnconfirmedBatch,
+} from './protocol.ts'
 import { createScan, readScan, type Scan, type Scanned } from './scans.ts'
 import { selectTotals } from './select-totals.ts'
 import {

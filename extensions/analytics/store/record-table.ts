@@ -7,10 +7,7 @@ import {
   type DuckDBType,
   type DuckDBValue,
 } from '@duckdb/node-api'
-import {
-  FIELDS_BY_NAME,
-  type FieldType,
-} from '../../../shared/records/access-record.ts'
+import { FIELDS_BY_NAME, type FieldType } from '../../../shared/records/access-record.ts'
 import { bucketOf } from './histogram.ts'
 import { shortenedText, type StoredColumns } from './record-filter.ts'
 import { STORED_FIELDS } from './traffic-query.ts'
@@ -99,7 +96,8 @@ function valuesOf(records: StoredColumns, { name, type, from, rows }: Slice): Du
   if (column === null || column === undefined) return Array.from({ length: rows }, () => null)
   const values = column.slice(from, from + rows)
   if (name === 'bucket') return values.map((value) => bucketOf(Number(value)))
-  if (type === VARCHAR) return values.map((value) => (typeof value === 'string' ? shortenedText(value) : value))
+  if (type === VARCHAR)
+    return values.map((value) => (typeof value === 'string' ? shortenedText(value) : value))
   if (type !== BIGINT) return values
   return values.map((value) => (typeof value === 'number' ? BigInt(value) : null))
 }

@@ -40,7 +40,9 @@ export function openStoreClient(
   observers: StoreObservers,
 ): StoreClient | null {
   const [library, name] =
-    options.clickhouse === null ? ['DuckDB', '@duckdb/node-api'] : ['The ClickHouse client', '@clickhouse/client']
+    options.clickhouse === null
+      ? ['DuckDB', '@duckdb/node-api']
+      : ['The ClickHouse client', '@clickhouse/client']
   try {
     createRequire(import.meta.url).resolve(name)
     return new StoreClient(options, observers)

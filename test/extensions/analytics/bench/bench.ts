@@ -1,6 +1,7 @@
 // Goal: measure what analytics cost a gateway. Method: gateways that watch a node with analytics and one without, loaded
 // in turns, so that other work on the machine affects both. Processor time of all threads comes from /proc.
 import { BareTarget, benchApi, BenchGateway, load } from '../../../bench/gateway/load.ts'
+import { run as benchClickhouse } from './clickhouse-bench.ts'
 import { benchNode } from './node.ts'
 import { blockCost } from '../../../bench/gateway/in-process.ts'
 import { percentile, printFigure } from '../../../bench/figures.ts'
@@ -58,4 +59,5 @@ export async function run(): Promise<void> {
     bytesARecord: recordBytes / (WARM_UP + ROUNDS * REQUESTS_PER_ROUND),
   })
   await benchNode()
+  await benchClickhouse()
 }

@@ -1,0 +1,267 @@
+// Goal: the tables in ClickHouse follow the options, accept a Sink, and take over the records of DuckDB. Method: its real engine.
+import { mkdtempSync } from 'node:fs'
+import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { afterAll, afterEach, expect, test } from 'vitest'
+import { ClickhouseStore } from '../../../../extensions/analytics/clickhouse/clickhouse-store.ts'
+import { copyRecords } from '../../../../extensions/analytics/clickhouse/copy.ts'
+import { ROLLUPS } from '../../../../extensions/analytics/clickhouse/rollups.ts'
+import type { ClickhouseSettings } from '../../../../extensions/analytics/clickhouse/settings.ts'
+import type { Store, StoreOptions } from '../../../../extensions/analytics/store/protocol.ts'
+import { RecordStore } from '../../../../extensions/analytics/store/record-store.ts'
+import type { AccessRecord } from '../../../../shared/records/access-record.ts'
+import { encodeRecords } from '../../../../shared/records/codec.ts'
+import { raftway } from '../../../cli/terminal.ts'
+import { batchOf, openTestSink } from '../../../gateway/observe/sinks/support.ts'
+import { sharedServer } from '../../../servers/shared-server.ts'
+import { accessRecord } from '../../../shared/records/access-record.ts'
+import { storeOptions } from '../store/store-options.ts'
+import { newDatabase, sql, urlOf } from './support.ts'
+
+const DAY_MS = 86_400_000
+const ALL = { fromMs: 0, toMs: Number.MAX_SAFE_INTEGER, filters: [], apis: null }
+
+const dir = mkdtempSync(join(tmpdir(), 'raftway-clickhouse-'))
+afterAll(() => rm(dir, { recursive: true }))
+const server = sharedServer('clickhouse-engine', ['--dir', join(dir, 'server')])
+const closing: { close(): Promise<unknown> }[] = []
+let ids = 0
+
+afterEach(async () => {
+  for (const each of closing.splice(0)) await each.close()
+})
+
+async function open(
+  clickhouse: ClickhouseSettings,
+  options: Partial<StoreOptions> = {},
+): Promise<ClickhouseStore> {
+  const own = await mkdtemp(join(dir, 'store-'))
+  const store = await ClickhouseStore.open({ ...storeOptions(own, options), clickhouse })
+  closing.push(store)
+  await store.maintain()
+  return store
+}
+
+function add(store: Store, ...records: readonly Partial<AccessRecord>[]): Promise<null> {
+  const bytes = encodeRecords(records.map((each) => accessRecord({ time: Date.now(), ...each })))
+  return store.add({ id: `b${++ids}`, gateway: 'gw1', isRepeat: false, doubt: null, bytes })
+}
+
+/** The number of records, if every rollup has the same. */
+async function countOf(database: ClickhouseSettings): Promise<number | string> {
+  const sums = ROLLUPS.map(({ name }) => `(SELECT sum(requests) FROM raftway_${name})`)
+  const counts = await sql(database, `SELECT (SELECT count() FROM raftway_records), ${sums.join()}`)
+  const [first, ...others] = new Set(counts.split('\t'))
+  return others.length === 0 ? Number(first) : counts
+}
+
+async function sinkOf({ url, database, username, password }: ClickhouseSettings) {
+  const clickhouse = {
+    url,
+    username,
+    password: { secret: 'ch' },
+    table: `${database}.raftway_incoming`,
+  }
+  const sink = await openTestSink({ clickhouse }, { ch: password })
+  closing.push(sink)
+  return sink
+}
+
+test('nodes that start at once create the tables, and a later one adds columns and changes the retention', async (context) => {
+  const database = newDatabase(server.of(context))
+  const stores = await Promise.all([open(database), open(database), open(database)])
+  expect(stores.map(({ report }) => report.fault)).toEqual([null, null, null])
+  for (const store of stores) await add(store, { time: Date.now() - 10 * DAY_MS })
+  // As in the tables of a release without this field.
+  await sql(database, 'DROP VIEW raftway_records_view')
+  await sql(database, 'ALTER TABLE raftway_incoming DROP COLUMN referer')
+  await sql(database, 'ALTER TABLE raftway_records DROP COLUMN referer')
+  await sql(
+    database,
+    'CREATE MATERIALIZED VIEW raftway_records_view TO raftway_records AS SELECT time FROM raftway_incoming',
+  )
+  const longer = await open(database, { keepMs: 20 * DAY_MS })
+  await add(longer, { referer: 'new' })
+  const referers = async (store: Store) =>
+    (await store.records({ ...ALL, limit: 9, before: null })).map(({ referer }) => referer)
+  expect(await referers(longer)).toEqual(['new', null, null, null])
+  const shorter = await open(database, { keepMs: 5 * DAY_MS })
+  expect(await referers(shorter)).toEqual(['new'])
+  await expect
+    .poll(async () => {
+      for (const name of ['records', ...ROLLUPS.map((each) => each.name)])
+        await sql(database, `OPTIMIZE TABLE raftway_${name} FINAL`)
+      return countOf(database)
+    })
+    .toBe(1)
+})
+
+test('tables that were dropped are created again', async (context) => {
+  const database = newDatabase(server.of(context))
+  const store = await open(database)
+  await sql(database, `DROP DATABASE ${database.database}`)
+  await store.maintain()
+  expect(store.report.fault).toContain('does not exist')
+  await store.maintain()
+  await add(store, {})
+  expect([store.report.fault, await countOf(database)]).toEqual([null, 1])
+})
+
+test('a replicated engine reaches the server, and its database is left to the operator', async (context) => {
+  const database = {
+    ...newDatabase(server.of(context)),
+    engine: "ReplicatedMergeTree('/t/{table}', 'r1')",
+  }
+  const store = await open(database)
+  expect(store.report.fault).toContain(`Database ${database.database} does not exist`)
+  await sql({ ...database, database: 'default' }, `CREATE DATABASE ${database.database}`)
+  await store.maintain()
+  // This server has no Keeper.
+  expect(store.report.fault).toMatch(/ZooKeeper/)
+})
+
+test('a forgotten consumer leaves no row, and a deletion that failed is completed without subtracting twice', async (context) => {
+  const database = newDatabase(server.of(context))
+  const store = await open(database)
+  const time = Date.now() - DAY_MS
+  await add(store, { time }, { time }, { time, consumer: 'bob' })
+  await sql(database, 'RENAME TABLE raftway_routes_15m TO away')
+  await expect(store.forget({ consumer: 'ada', untilMs: time + 1 })).rejects.toMatchObject({
+    code: 'OVERLOADED',
+  })
+  await sql(database, 'RENAME TABLE away TO raftway_routes_15m')
+  await store.forget({ consumer: 'ada', untilMs: Date.now() })
+  expect(await countOf(database)).toBe(1)
+  expect(await sql(database, 'SELECT DISTINCT consumer FROM raftway_consumers_15m')).toBe('bob')
+})
+
+test('a node that has not seen the deletion of an API hides its records from the next owner', async (context) => {
+  const database = newDatabase(server.of(context))
+  const first = await open(database)
+  const atMs = Date.now() - 1_000
+  await add(first, { time: atMs - 1, path: '/old' }, { path: '/new' })
+  await first.share({ node: 'n1', deletions: [{ name: 'petstore', atMs }] })
+  const joined = await open(database)
+  expect(await joined.share({ node: 'n2', deletions: [] })).toEqual(['n1', 'n2'])
+  const apis = [{ name: 'petstore', sinceMs: 0 }]
+  expect(await joined.records({ ...ALL, apis, limit: 9, before: null })).toMatchObject([
+    { path: '/new' },
+  ])
+})
+
+test('a record that a node and a Sink both insert counts once, and the rules for storing hold for the Sink', async (context) => {
+  const database = newDatabase(server.of(context))
+  const sink = await sinkOf(database)
+  const byNodes = await open(database)
+  const both = async (record: Partial<AccessRecord> & { time: number }): Promise<void> => {
+    await add(byNodes, record)
+    const batch = batchOf({ ...record, time: new Date(record.time).toISOString() })
+    await sink.deliver(batch)
+    await sink.deliver(batch)
+  }
+  const before = Date.now() - 1
+  await both({ time: before, path: '/1' })
+  const store = await open(
+    { ...database, writers: 'gateways' },
+    { shortensAddresses: true, omits: ['userAgent'] },
+  )
+  await store.forget({ consumer: 'bob', untilMs: Date.now() + 60_000 })
+  await both({ time: before - 1, path: '/0' })
+  await both({ time: Date.now(), path: '/2', referer: 'x'.repeat(600) })
+  await both({ time: Date.now(), path: '/3', client: '2001:db8:1:2::3' })
+  await both({ time: Date.now(), path: '/4', consumer: 'bob' })
+  const columns = "path, batch = '', client, userAgent IS NULL, ifNull(length(referer), 0)"
+  const rows = await sql(database, `SELECT ${columns} FROM raftway_records ORDER BY path`)
+  expect(rows.replaceAll('\t', ' ').split('\n')).toEqual([
+    '/0 0 10.1.2.0 1 0',
+    '/1 0 10.1.2.3 0 0',
+    '/2 1 10.1.2.0 1 512',
+    '/3 1 2001:db8:1:: 1 0',
+  ])
+  expect(await countOf(database)).toBe(4)
+})
+
+test('a copy that was interrupted continues, and a repeated one adds nothing', async (context) => {
+  const database = newDatabase(server.of(context))
+  await open(database)
+  const dataDir = await mkdtemp(join(dir, 'node-'))
+  const local = await RecordStore.open(storeOptions(join(dataDir, 'analytics')))
+  const time = Math.floor(Date.now() / DAY_MS - 1) * DAY_MS
+  await add(
+    local,
+    { time: time + 1, path: '/{\n{' },
+    { time: time + 1 },
+    { time: time + 3_600_000 },
+  )
+  await local.maintain(Date.now() + DAY_MS)
+  await add(local, { time: time + 2 }, {})
+  const stored = await local.records({ ...ALL, limit: 9, before: null })
+  await local.close()
+  for await (const records of copyRecords(join(dataDir, 'analytics'), database)) {
+    expect(records).toBe(3)
+    break
+  }
+  // Without the help of tokens, as after a long time.
+  await sql(
+    database,
+    'ALTER TABLE raftway_records MODIFY SETTING non_replicated_deduplication_window = 0',
+  )
+  const copy = (to: ClickhouseSettings) =>
+    raftway(['requests', 'copy', '--data-dir', dataDir], { env: { RAFTWAY_ANALYTICS: urlOf(to) } })
+  expect(await copy(database)).toMatchObject({ exit: 0, out: '2 records copied; none are left\n' })
+  expect(await copy(database)).toMatchObject({ exit: 0, out: '0 records copied; none are left\n' })
+  expect(await countOf(database)).toBe(5)
+  const copied = await (await open(database)).records({ ...ALL, limit: 9, before: null })
+  expect(new Set(copied)).toEqual(new Set(stored))
+  const early = await copy({ ...database, database: 'other' })
+  expect(early).toMatchObject({
+    exit: 1,
+    said: expect.stringContaining('Restart the node with the same --analytics first'),
+  })
+})
+
+// The engine has one user. So the views go to another one, and then the engine restarts with only the grant of the guide.
+test('a user who may only insert into one table fills all tables, and reads nothing', async (context) => {
+  const database = { ...newDatabase(server.of(context)), writers: 'gateways' }
+  const config = join(dir, 'server', 'config.xml')
+  const guide = await readFile(
+    join(import.meta.dirname, '../../../../docs/guides/clickhouse.md'),
+    'utf8',
+  )
+  const grantsOf = (user: string): string =>
+    [...guide.matchAll(new RegExp(`^(GRANT .*) TO ${user};`, 'gm'))]
+      .map(
+        ([, grant = '']) =>
+          `<query>${grant.replace(' raftway.', ` ${database.database}.`)}</query>`,
+      )
+      .join('')
+  const restartWith = async (grants: string): Promise<void> => {
+    const user = (name: string, own: string) =>
+      `<${name}><password/><profile>default</profile><grants>${own}</grants></${name}>`
+    const users = user('default', grants) + user('owner', grantsOf('raftway'))
+    await server.stop()
+    await writeFile(
+      config,
+      `<clickhouse><users_config>${config}</users_config><profiles><default/></profiles><users>${users}</users></clickhouse>`,
+    )
+    await server.start()
+  }
+  closing.push({ close: () => restartWith('<query>GRANT ALL ON *.*</query>') })
+  await restartWith(grantsOf('raftway'))
+  const store = await open(database)
+  expect(store.report.fault).toBeNull()
+  await store.forget({ consumer: 'bob', untilMs: Date.now() })
+  await restartWith('<query>GRANT ALL ON *.*</query>')
+  const views = await sql(
+    database,
+    "SELECT name FROM system.tables WHERE database = currentDatabase() AND create_table_query LIKE '%SQL SECURITY DEFINER%'",
+  )
+  for (const view of views.split('\n'))
+    await sql(database, `ALTER TABLE ${view} MODIFY SQL SECURITY DEFINER DEFINER = owner`)
+  await restartWith(grantsOf('raftway_gateway'))
+  await (await sinkOf(database)).deliver(batchOf({ time: new Date().toISOString() }))
+  await expect(countOf(database)).rejects.toThrow('ACCESS_DENIED')
+  await restartWith(grantsOf('raftway'))
+  expect(await countOf(database)).toBe(1)
+})

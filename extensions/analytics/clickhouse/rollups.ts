@@ -19,14 +19,16 @@ export type Rollup = {
 }
 
 const BY_API = ['time', 'api', 'status', 'code', 'reason']
+const APIS_BY_HOUR = { name: 'apis_1h', slotMs: 3_600_000, keys: BY_API }
 
 /**
  * A query uses the first family that has all of its fields, and within it the longest slots that fit. Consumers and targets multiply
  * the rows, so they have their own rollups with long slots. The charts of the overview have steps of ten seconds.
  */
 const FAMILIES: readonly (readonly Rollup[])[] = [
+  [APIS_BY_HOUR, { name: 'statuses_10s', slotMs: 10_000, keys: ['time', 'status', 'code'] }],
   [
-    { name: 'apis_1h', slotMs: 3_600_000, keys: BY_API },
+    APIS_BY_HOUR,
     { name: 'apis_1m', slotMs: 60_000, keys: BY_API },
     { name: 'apis_10s', slotMs: 10_000, keys: BY_API },
   ],
@@ -47,7 +49,7 @@ const FAMILIES: readonly (readonly Rollup[])[] = [
 ]
 
 /** All rollups. A release that changes the keys of one must give it a new name, and fill it. */
-export const ROLLUPS = FAMILIES.flat()
+export const ROLLUPS = [...new Set(FAMILIES.flat())]
 
 /**
  * The columns of a rollup besides its keys. SummingMergeTree adds up the numbers, and merges a Nested column by its first member if its
@@ -105,8 +107,10 @@ type Source = { readonly table: string; readonly ranges: readonly Range[] }
 /** Divides the range of a query among rollups. The last source is `records`, for the ends that fill no slot. */
 export function sourcesOf(query: Omit<TotalsQuery, 'groupsMax'>): readonly Source[] {
   const { by, everyMs, filters, apis, fromMs, toMs } = query
-  const needed = [...by, ...filters.map(({ field }) => field)]
-  const family = FAMILIES.find(([first]) => needed.every((field) => first?.keys.includes(field)))
+  const needed = [...by, ...filters.map(({ field }) => field), ...(apis === null ? [] : ['api'])]
+  const family = FAMILIES.find((all) =>
+    all.every(({ keys }) => needed.every((field) => keys.includes(field))),
+  )
   // Records of a former API of the same name can only be told apart by their exact times.
   const exactUntilMs = (apis ?? []).reduce((ms, { sinceMs }) => Math.max(ms, sinceMs), fromMs)
   const sources: Source[] = []

@@ -5,7 +5,10 @@ export type Batch = {
   readonly records: number
   /** For `decodeRecords`. */
   readonly bytes: Uint8Array
-  /** Receivers that may already have the batch, because the outcome of an attempt is unknown. */
+  /**
+   * Receivers that may already have the batch, because the outcome of an attempt is unknown. A Sink is the only receiver of its batches,
+   * so there it is the number of batches in that attempt.
+   */
   readonly sentTo: readonly string[]
 }
 

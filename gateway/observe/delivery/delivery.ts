@@ -208,7 +208,7 @@ export class Delivery {
   async #next(): Promise<Batches | 'unreadable' | null> {
     await this.#storing
     try {
-      const stored = await this.#spool.peek(this.#limit)
+      const stored = await this.#spool.peek((first) => this.#limitFor(first))
       this.#unreadableSinceMs = null
       this.#dependencies.alarm.set('read', null)
       if (stored !== null) return stored
@@ -218,7 +218,7 @@ export class Delivery {
     }
     const [first, ...others] = this.#memory.map(({ batch }) => batch)
     if (first === undefined) return null
-    const { batches, records } = this.#limit
+    const { batches, records } = this.#limitFor(first)
     const together: [Batch, ...Batch[]] = [first]
     let sum = first.records
     for (const batch of others) {
@@ -238,10 +238,11 @@ export class Delivery {
     await this.#spool.dropOldest(reason).catch(() => {})
   }
 
-  get #limit(): GroupLimit {
+  /** A group that may have arrived is sent again unchanged, also after a restart. Otherwise its destination would not recognize it. */
+  #limitFor({ sentTo }: Batch): GroupLimit {
     const gather = this.#dependencies.gather?.()
     if (gather === undefined) return { batches: 1, records: 1 }
-    return { batches: this.#together ?? Infinity, records: gather.records }
+    return { batches: this.#together ?? Number(sentTo.at(-1) ?? Infinity), records: gather.records }
   }
 
   async #send(batches: Batches): Promise<boolean> {
@@ -250,6 +251,8 @@ export class Delivery {
     try {
       const signal = this.#ending.signal
       const noteSentTo = (places: readonly string[]) => this.#noteSentTo(batches[0].id, places)
+      const isGroup = this.#dependencies.gather !== undefined
+      if (isGroup && batches[0].sentTo.length === 0) await noteSentTo([String(batches.length)])
       let refused = 0
       let refusal = ''
       const noteRefused = (count: number, reason: string): void => {
@@ -297,7 +300,7 @@ export class Delivery {
   /** Throws the system's error. */
   async #removeStored(ids: Set<string>): Promise<void> {
     while (ids.size > 0) {
-      const stored = await this.#spool.peek({ batches: ids.size, records: Infinity })
+      const stored = await this.#spool.peek(() => ({ batches: ids.size, records: Infinity }))
       if (stored === null || !ids.has(stored[0].id)) return
       await this.#spool.remove(stored[0].id)
       for (const { id } of stored) ids.delete(id)

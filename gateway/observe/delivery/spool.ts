@@ -111,10 +111,10 @@ export class Spool {
   }
 
   /**
-   * Returns the oldest batch without removing it, and the following ones that fit within `limit`. Returns the same ones until they are
+   * Returns the oldest batch without removing it, and the following ones that fit within the limit for it. Returns the same ones until they are
    * removed. Null if there is none. Throws the system's error.
    */
-  async peek(limit: GroupLimit = ONE): Promise<Batches | null> {
+  async peek(limitFor: (first: Batch) => GroupLimit = () => ONE): Promise<Batches | null> {
     for (let [segment] = this.#segments; segment !== undefined; [segment] = this.#segments) {
       if (this.#next !== null) return this.#next.batches
       const entry = await this.#read(segment, segment.at).catch((error: unknown) => {
@@ -127,7 +127,7 @@ export class Spool {
       if (entry !== null && batch !== null) {
         const sentTo = [...new Set([...batch.sentTo, ...this.#sentTo])]
         const first = { batch: { ...batch, sentTo }, length: entry.length }
-        const next = await this.#withOthers(segment, first, limit)
+        const next = await this.#withOthers(segment, first, limitFor(first.batch))
         if (segment === this.#segments[0]) this.#next = next
         continue
       }

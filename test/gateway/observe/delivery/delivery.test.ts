@@ -226,6 +226,22 @@ test('batches that failed together are sent again together, also from the disk',
   await delivery.close()
 })
 
+test('batches that failed together are sent together by the next process too, so that a destination recognizes them', async () => {
+  const failing = new Destination()
+  failing.failure = new Error('no response')
+  const more = { ...SLOW, gather: () => ({ records: 50, ms: 50 }) }
+  const delivery = await opened(failing, undefined, more)
+  for (const id of IDS.slice(0, 3)) delivery.add(batchOf(id))
+  await until('it was tried', () => delivery.status.error !== null)
+  for (const id of IDS.slice(3, 8)) delivery.add(batchOf(id))
+  await delivery.close()
+  const destination = new Destination()
+  const next = await opened(destination, undefined, more)
+  await until('all have arrived', () => destination.taken.length === 8)
+  expect(destination.sizes).toEqual([3, 5])
+  await next.close()
+})
+
 test('batches that move to the disk while they are sent arrive once', async () => {
   const destination = new Destination()
   const { promise, resolve } = Promise.withResolvers<void>()

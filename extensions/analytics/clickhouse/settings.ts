@@ -55,8 +55,8 @@ export const parseEngine = mustBe(
 )
 
 /** Parses URL_FORM, or `clickhouses://` for TLS. The message omits the URL, which may contain a password. */
-export function parseAddress(text: string): ClickhouseAddress | Invalid {
-  const invalid = new Invalid(`must be on, off or ${URL_FORM}, with clickhouses:// for TLS`)
+export function parseAddress(text: string, expected = URL_FORM): ClickhouseAddress | Invalid {
+  const invalid = new Invalid(`must be ${expected}, with clickhouses:// for TLS`)
   const url = URL.parse(text)
   const database = /^(?:\/([A-Za-z_][\w-]{0,63})?)?$/.exec(url?.pathname ?? '-')
   if (url === null || database === null || !/^clickhouses?:$/.test(url.protocol)) return invalid

@@ -1,5 +1,6 @@
 import type { ErrorCode } from '../../../shared/errors.ts'
 import type { ClickhouseSettings } from '../clickhouse/settings.ts'
+import type { FilterOptions } from './record-filter.ts'
 import type { Scan, Scanned } from './scans.ts'
 import type {
   ExportQuery,
@@ -13,7 +14,7 @@ import type {
 export const CLOCK_SKEW_MS = 5 * 60_000
 
 /** The startup options of the store process. It gets them in the variable STORE_OPTIONS, because they may contain a password. */
-export type StoreOptions = {
+export type StoreOptions = FilterOptions & {
   readonly dir: string
   /** Null: the records are in `dir`, in DuckDB. */
   readonly clickhouse: ClickhouseSettings | null
@@ -23,12 +24,6 @@ export type StoreOptions = {
   readonly bytesMax: number
   /** With less free space on the disk, no records are accepted. See `Retention` for what is deleted. */
   readonly freeBytesMin: number
-  /** Stores only the network of each client: /24 of IPv4, /48 of IPv6. */
-  readonly shortensAddresses: boolean
-  /** Fields that are never stored. */
-  readonly omits: readonly string[]
-  /** A MaxMind database that maps addresses to countries. */
-  readonly countriesFile: string | null
 }
 
 /** A batch as it came from a gateway. */

@@ -4,8 +4,17 @@ import { formatAddress, parseAddress } from '../../../shared/addresses/ip-addres
 import { BoundedMap } from '../../../shared/bounded-map.ts'
 import type { FieldValue } from '../../../shared/records/access-record.ts'
 import type { RecordColumns } from '../../../shared/records/codec.ts'
-import type { StoreOptions } from './protocol.ts'
 import { TEXT_CHARS_MAX } from './traffic-query.ts'
+
+/** What is stored of each record. */
+export type FilterOptions = {
+  /** Stores only the network of each client: /24 of IPv4, /48 of IPv6. */
+  readonly shortensAddresses: boolean
+  /** Fields that are never stored. */
+  readonly omits: readonly string[]
+  /** A MaxMind database that maps addresses to countries. */
+  readonly countriesFile: string | null
+}
 
 /** Records with the values that are stored. The column of an omitted field is null. */
 export type StoredColumns = {
@@ -20,12 +29,12 @@ type Known = { readonly country: string | null; readonly shown: string }
 
 /** Decides what is stored of each record: adds the country, shortens addresses, and leaves fields out. */
 export class RecordFilter {
-  readonly #options: StoreOptions
+  readonly #options: FilterOptions
   readonly #addresses = new BoundedMap<string, Known>(ADDRESSES_MAX)
   #countries: Reader<CountryResponse> | null = null
   #readAtMs = 0
 
-  constructor(options: StoreOptions) {
+  constructor(options: FilterOptions) {
     this.#options = options
   }
 

@@ -4,7 +4,7 @@ import { mkdtemp, readFile, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { DuckDBInstance } from '@duckdb/node-api'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { afterEach, describe, expect, test, type TestContext } from 'vitest'
 import { csvRecords } from '../../../../cli/consumers/import/csv.ts'
 import { parseFilter } from '../../../../extensions/analytics/api/selection.ts'
@@ -36,7 +36,7 @@ const START = (Math.floor(Date.now() / (24 * HOUR_MS)) - 2) * 24 * HOUR_MS
 const ALL: Selection = { fromMs: 0, toMs: Number.MAX_SAFE_INTEGER, filters: [], apis: null }
 const ODD = [
   ...String.raw`a\b \N \ ' " '); -- {v0:String} $v0 % _ a.c (x [ ^$ a|b ü 😀 NULL a,b`.split(' '),
-  ...['a\tb', 'a\nb', 'a\r', 'a\0b', ' a ', 'abc'],
+  ...'a\tb;a\nb;a\r;a\0b;a\u2028b; a ;abc'.split(';'),
 ]
 
 const server = sharedServer('clickhouse-engine')
@@ -219,6 +219,7 @@ describe.for(['DuckDB', 'ClickHouse'])('%s', (name) => {
     for (const field of ['api', 'consumer', 'method', 'path'])
       await expectTotals(all, { ...ALL, by: [field], everyMs: HOUR_MS })
     await compare(15)
+    expect(await totals()).toMatchObject([{ requests: all.length }])
   })
 
   test(

@@ -44,6 +44,8 @@ export class ClickhouseStore implements Store {
     Promise.resolve(),
   )
   readonly #faults = new Map<'server' | 'batch' | 'countries', string>()
+  /** Rejects a query that waits for the server. */
+  readonly #waiting = new Set<(error: RaftwayError) => void>()
   /** The first check. It never rejects. */
   #starting: Promise<void> = Promise.resolve()
   #isPrepared = false
@@ -95,6 +97,8 @@ export class ClickhouseStore implements Store {
       // The server may have come back without its data.
       if (/^UNKNOWN_(TABLE|DATABASE)$/.test(errorTypeOf(error) ?? '')) this.#isPrepared = false
       this.#faults.set('server', this.#describe(error))
+      for (const reject of this.#waiting)
+        reject(new RaftwayError('OVERLOADED', this.#describe(error)))
     }
   }
 
@@ -161,11 +165,11 @@ export class ClickhouseStore implements Store {
   }
 
   totals(query: TotalsQuery) {
-    return this.#call(() => selectTotals(this.#connection, this.#narrowed(query)))
+    return this.#query(() => selectTotals(this.#connection, this.#narrowed(query)))
   }
 
   records(query: RecordsQuery) {
-    return this.#call(() => selectRecords(this.#connection, this.#narrowed(query)))
+    return this.#query(() => selectRecords(this.#connection, this.#narrowed(query)))
   }
 
   async export(query: ExportQuery): Promise<null> {
@@ -218,6 +222,14 @@ export class ClickhouseStore implements Store {
     return work().catch((error: unknown) => {
       throw isRaftwayError(error) ? error : new RaftwayError('OVERLOADED', this.#describe(error))
     })
+  }
+
+  /** Like `call`, but fails as soon as a check does. The console repeats its queries, and a browser has only six connections. */
+  #query<T>(work: () => Promise<T>): Promise<T> {
+    const { promise, resolve, reject } = Promise.withResolvers<T>()
+    this.#waiting.add(reject)
+    this.#call(work).then(resolve, reject)
+    return promise.finally(() => this.#waiting.delete(reject))
   }
 
   #describe(error: unknown): string {

@@ -1,8 +1,11 @@
 // Goal: the tables in ClickHouse follow the options, accept a Sink, and take over the records of DuckDB. Method: its real engine.
+import { once } from 'node:events'
 import { mkdtempSync } from 'node:fs'
 import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
+import { connect, createServer, type AddressInfo } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { pipeline } from 'node:stream'
 import { afterAll, afterEach, expect, test } from 'vitest'
 import { ClickhouseStore } from '../../../../extensions/analytics/clickhouse/clickhouse-store.ts'
 import { copyRecords } from '../../../../extensions/analytics/clickhouse/copy.ts'
@@ -106,6 +109,34 @@ test('tables that were dropped are created again', async (context) => {
   await store.maintain()
   await add(store, {})
   expect([store.report.fault, await countOf(database)]).toEqual([null, 1])
+})
+
+// Otherwise they would occupy all connections of a browser, and the console could not show the alarm.
+test('queries that wait for a frozen server fail as soon as the check does', async (context) => {
+  const database = newDatabase(server.of(context))
+  let isFrozen = false
+  async function* unlessFrozen(pieces: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
+    for await (const piece of pieces) if (!isFrozen) yield piece
+  }
+  const proxy = createServer((socket) => {
+    const behind = connect(Number(new URL(database.url).port), '127.0.0.1')
+    pipeline(socket, unlessFrozen, behind, () => behind.destroy())
+    pipeline(behind, socket, () => {})
+  })
+  await once(proxy.listen(0, '127.0.0.1'), 'listening')
+  const store = await open({
+    ...database,
+    url: `http://127.0.0.1:${(proxy.address() as AddressInfo).port}`,
+  })
+  closing.push({ close: () => proxy[Symbol.asyncDispose]() })
+  isFrozen = true
+  const waiting = store.records({ ...ALL, limit: 1, before: null }).catch((error: unknown) => error)
+  await store.maintain()
+  isFrozen = false
+  expect(await Promise.race([waiting, store.maintain()])).toMatchObject({
+    code: 'OVERLOADED',
+    message: expect.stringContaining('it does not respond'),
+  })
 })
 
 test('a replicated engine reaches the server, and its database is left to the operator', async (context) => {

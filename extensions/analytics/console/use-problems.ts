@@ -33,7 +33,7 @@ export function useProblems(): readonly Problem[] | null {
   const failed = useApi<Totals>(`${PATH}&filter=status:>=400&by=api,status,code,reason`, REFRESH)
   const error = all.error ?? failed.error
   if (error?.code === 'ANALYTICS_OFF' || error?.status === 403) return []
-  // The store is unavailable. The overview shows the alarm of the node.
+  // The store is unavailable. `OverviewTraffic` shows why.
   if (error?.code === 'OVERLOADED') return []
   if (all.data === null || failed.data === null) return null
   const failures = Map.groupBy(failed.data.rows, ({ api }) => api)

@@ -27,6 +27,7 @@ import {
   type SettingsOf,
 } from '../../shared/process/options.ts'
 import { parseLimitsUrl, type RedisSettings } from '../callers/redis/redis-settings.ts'
+import { schemeOf } from '../config/definition-source.ts'
 import { CLIENT_OPTIONS } from '../downstream/client-bounds.ts'
 import { NETWORK_OPTIONS } from '../downstream/network-options.ts'
 import { faultOfFormat } from '../request/records/log-format.ts'
@@ -111,6 +112,7 @@ const OWN_OPTIONS = {
   definitionsDir: {
     flag: 'definitions',
     type: 'text',
+    parse: parseDefinitionsLocation,
     description:
       'serve definitions from this file, folder or URL of a store, without a control plane',
   },
@@ -385,6 +387,15 @@ function rulesOf(settings: SettingsOf<typeof OWN_OPTIONS>): readonly OptionRule[
       'must be less than --client-head-bytes, because the target is a part of the head',
     ],
   ]
+}
+
+/** A mistyped URL must not be treated as a path, because the error for a missing path quotes it, with its password. */
+function parseDefinitionsLocation(text: string): string | Invalid {
+  const mayHavePassword = /:.*@|password=/s.test(text)
+  if (!mayHavePassword || schemeOf(text) !== null || existsSync(text)) return text
+  return new Invalid(
+    'must be an existing file or folder, or a URL that starts with SCHEME://, without quotes or spaces',
+  )
 }
 
 /** `HOST:PORT` alone means http, as in `--control` of every command. */

@@ -70,6 +70,12 @@ test.each([
   ['etcd://bob:hunter2@host/a?ca=ca.pem', /need etcds:/],
   ['etcds://bob:hunter2@host/a?ca=missing.pem', /missing\.pem/],
   ['consul://bob:hunter2@host/a', /must be .*etcd:\/\//],
+  // `docker run --env-file` keeps quotes.
+  ['"redis://bob:hunter2@host/a"', /must be .*URL|must be etcd/],
+  [' etcd://bob:hunter2@host/a', /must be .*URL|must be etcd/],
+  ['redis:/bob:hunter2@host/a', /must be .*URL|must be redis/],
+  ['bob:hunter2@host:2379/a', /must be .*URL|must be etcd/],
+  ['host:26379/a?sentinel-password=hunter2', /must be .*URL|must be etcd/],
 ])('%s is a usage error of both commands, without the password', async (url, message) => {
   const start = ['gateway', 'start', '--http', '127.0.0.1:0', '--status', '127.0.0.1:0']
   const more = ['--workers', '1', '--log-level', 'error', '--data-dir', tempFolder()]

@@ -174,7 +174,7 @@ describe('a cluster', needs('valkey-server'), () => {
     expect(await admitted(link.limits, dead, 10)).toBe(9)
   })
 
-  test('works with the ACL of the guide', async () => {
+  test('works with the ACL of the guide, which allows only the keys of counters', async () => {
     const cluster = await openCluster({ program: 'valkey-server' })
     onTestFinished(() => cluster.close())
     const guide = await readFile(
@@ -184,7 +184,7 @@ describe('a cluster', needs('valkey-server'), () => {
     const rules = /^ACL (SETUSER .*)$/m.exec(guide)?.[1]?.split(' ') ?? []
     for (const { client } of cluster.primaries) await client.call('ACL', ...rules)
     const { limits, troubles } = await connectTo(cluster.url.replace('//', '//raftway:PASSWORD@'))
-    const charges = [charge(1, CONCURRENT, 'raftway:a'), charge(2, {}, 'raftway:b')]
+    const charges = [charge(1, CONCURRENT, 'raftway:{a}:a'), charge(2, {}, 'raftway:{b}:b')]
     const refusing: unknown[] = []
     for (let i = 0; i < 4; i++) {
       const decision = await limits.decide(charges)
@@ -192,6 +192,10 @@ describe('a cluster', needs('valkey-server'), () => {
       refusing.push(decision?.refusing)
     }
     expect([refusing, troubles]).toEqual([[-1, -1, 1, 1], []])
+    // The same server may be a store of definitions with the prefix `raftway`.
+    const write = ['HSET', 'raftway:definitions', 'head', '']
+    const { client } = cluster.primaries[0]
+    expect(await client.call('ACL', 'DRYRUN', 'raftway', ...write)).toMatch(/no permissions/)
   })
 
   test('counts exactly while a slot migrates, with keys on both sides', async () => {

@@ -1,3 +1,4 @@
+import { nameOfText } from '../../gateway/base/definition-text.ts'
 import type {
   CreateSource,
   DefinitionSource,
@@ -8,7 +9,7 @@ import { describeError } from '../../shared/errors.ts'
 import { hasGroup } from '../../shared/groups.ts'
 import { Invalid } from '../../shared/process/options.ts'
 import { VERSION } from '../../shared/version.ts'
-import { decodeHead, linesOf, readChunk, type Head } from './generation.ts'
+import { decodeHead, linesOf, readChunk, type Head, type Line } from './generation.ts'
 import { openStore } from './open-store.ts'
 import { HEAD, type Store } from './store.ts'
 
@@ -19,7 +20,13 @@ const STORE_ALARM = 'store'
 const SEAL_KEY_ALARM = 'seal-key'
 
 /** The definitions of one chunk that the gateway's group receives. */
-type Part = { readonly bytes: Buffer; readonly count: number; readonly digest: string }
+type Part = {
+  readonly bytes: Buffer
+  readonly count: number
+  readonly digest: string
+  /** Whether the chunk has APIs or Streams: for this group, only for others, or none. */
+  readonly traffic: 'own' | 'others' | 'none'
+}
 
 /** Creates the source for `gateway start --definitions URL`. */
 export const createSource: CreateSource = async (host) => {
@@ -144,7 +151,8 @@ export class StoreFollower implements DefinitionSource {
     logger.info({ url, revision, definitions: count }, 'definitions loaded from the store')
     if (revision <= from)
       logger.warn({ url, from, revision }, 'the store was restored or has lost writes')
-    if (count === 0 && head.chunks.length > 0)
+    const traffic = new Set(this.#parts.values().map((part) => part.traffic))
+    if (traffic.has('others') && !traffic.has('own'))
       logger.warn({ group }, 'the definitions are all for other groups: choose one with --group')
     this.#checkSealKey(head, parts)
   }
@@ -166,9 +174,16 @@ export class StoreFollower implements DefinitionSource {
 }
 
 function partOf(chunk: string, group: string): Part {
-  const own = linesOf(chunk).filter(({ groups }) => hasGroup(groups, group))
+  const lines = linesOf(chunk)
+  const own = lines.filter(({ groups }) => hasGroup(groups, group))
   const hash = new ConfigHash()
   for (const { text } of own) hash.add(text)
   const bytes = Buffer.from(own.map(({ text }) => `${text}\n`).join(''))
-  return { bytes, count: own.length, digest: hash.toDigest() }
+  const traffic = own.some(servesTraffic) ? 'own' : lines.some(servesTraffic) ? 'others' : 'none'
+  return { bytes, count: own.length, digest: hash.toDigest(), traffic }
+}
+
+function servesTraffic({ text }: Pick<Line, 'text'>): boolean {
+  const kind = nameOfText(text)?.kind
+  return kind === 'Api' || kind === 'Stream'
 }

@@ -89,6 +89,15 @@ export function sourceContract(open: (context: TestContext) => Source): void {
     expect((await gateway.get('/edge')).status).toBe(401)
     expect((await gateway.get('/both')).text).toBe('both')
     expect((await gateway.get('/inner')).status).toBe(404)
+    expect(gateway.log.join('\n')).not.toContain('--group')
+  })
+
+  test('a gateway warns if its group receives only what all groups receive', async (context) => {
+    const source = open(context)
+    const spec = { url: 'https://hooks.example.com/', events: ['target-down'] }
+    await source.write([replying('a'), { kind: 'Webhook', name: 'on-call', spec }])
+    const gateway = await follow(source.url, { group: 'typo' })
+    expect(gateway.log.join('\n')).toContain('choose one with --group')
   })
 }
 

@@ -226,11 +226,12 @@ export class Supervisor {
   /** Resolves when all ports listen. After a failure nothing keeps running. */
   async start(): Promise<GatewayPorts> {
     try {
-      const { status } = this.#settings
+      const { status, dataDir } = this.#settings
       const statusPort = await this.#status.listen(status)
       // Before the workers start, because they receive this list at startup.
       this.#ownPorts.push({ ...status, port: statusPort, name: 'the status port of this gateway' })
       await this.#records?.open()
+      if (this.#lastGood !== null) await makeOwnDirectory(dataDir, this.#logger)
       await this.#affinityKey.open()
       await this.#startServices()
       await this.#pool.start()
@@ -337,7 +338,6 @@ export class Supervisor {
     const { definitionsDir, dataDir, name, group, controlUrls, labels } = this.#settings
     if (definitionsDir !== null && !schemeOf(definitionsDir))
       return await this.#followDirectory(definitionsDir)
-    await makeOwnDirectory(dataDir, this.#logger)
     const loaded = (await this.#lastGood?.load(this.#served.replica.consumerStore)) ?? null
     if (loaded !== null) await this.#restore(loaded)
     if (definitionsDir !== null) return await this.#followSource(definitionsDir)

@@ -342,6 +342,29 @@ function damageTests(fresh: ServerOf): void {
     })
     expect(JSON.stringify([second.log, await second.status()])).not.toContain('hunter2')
   })
+
+  test('MCP sessions survive the first restart of a gateway', async (context) => {
+    const url = fresh(context)
+    const target = await startTarget((_request, response) =>
+      response.setHeader('Mcp-Session-Id', 'one').end(),
+    )
+    onTestFinished(() => target.close())
+    const spec = {
+      routes: [{ path: '/' }],
+      upstream: { targets: [{ url: target.url }], mcp: true },
+    }
+    await publishTo(url, [{ kind: 'Api', name: 'a', spec }])
+    const dataDir = join(tempFolder(), 'new')
+    const signedId = async (): Promise<string | null> => {
+      const gateway = await follow(url, { dataDir })
+      const { headers } = await fetch(gateway.url)
+      await gateway.stop()
+      return headers.get('mcp-session-id')
+    }
+    const first = await signedId()
+    expect(first).toMatch(/^one\./)
+    expect(await signedId()).toBe(first)
+  })
 }
 
 function secretTests(fresh: ServerOf): void {

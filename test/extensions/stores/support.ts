@@ -106,6 +106,7 @@ export async function follow(definitionsDir: string, options: GatewayOptions = {
   const status = async () => JSON.parse((await ask('/status')).text) as Status
   const alarm = async (name: string) => (await status()).alarms.find((each) => each.name === name)
   return {
+    url: `http://127.0.0.1:${running.httpPort}`,
     log,
     stop,
     get,

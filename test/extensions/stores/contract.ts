@@ -89,6 +89,15 @@ export function sourceContract(open: (context: TestContext) => Source): void {
     expect((await gateway.get('/edge')).status).toBe(401)
     expect((await gateway.get('/both')).text).toBe('both')
     expect((await gateway.get('/inner')).status).toBe(404)
+    expect(gateway.log.join('\n')).not.toContain('--group')
+  })
+
+  test('a gateway warns if its group receives only what all groups receive', async (context) => {
+    const source = open(context)
+    const spec = { url: 'https://hooks.example.com/', events: ['target-down'] }
+    await source.write([replying('a'), { kind: 'Webhook', name: 'on-call', spec }])
+    const gateway = await follow(source.url, { group: 'typo' })
+    expect(gateway.log.join('\n')).toContain('choose one with --group')
   })
 }
 
@@ -332,6 +341,29 @@ function damageTests(fresh: ServerOf): void {
       alarms: [{ name: 'store', reason: expect.stringContaining('ECONNREFUSED') }],
     })
     expect(JSON.stringify([second.log, await second.status()])).not.toContain('hunter2')
+  })
+
+  test('MCP sessions survive the first restart of a gateway', async (context) => {
+    const url = fresh(context)
+    const target = await startTarget((_request, response) =>
+      response.setHeader('Mcp-Session-Id', 'one').end(),
+    )
+    onTestFinished(() => target.close())
+    const spec = {
+      routes: [{ path: '/' }],
+      upstream: { targets: [{ url: target.url }], mcp: true },
+    }
+    await publishTo(url, [{ kind: 'Api', name: 'a', spec }])
+    const dataDir = join(tempFolder(), 'new')
+    const signedId = async (): Promise<string | null> => {
+      const gateway = await follow(url, { dataDir })
+      const { headers } = await fetch(gateway.url)
+      await gateway.stop()
+      return headers.get('mcp-session-id')
+    }
+    const first = await signedId()
+    expect(first).toMatch(/^one\./)
+    expect(await signedId()).toBe(first)
   })
 }
 

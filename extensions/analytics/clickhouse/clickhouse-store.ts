@@ -38,6 +38,7 @@ export class ClickhouseStore implements Store {
   readonly #connection: Connection
   readonly #filter: RecordFilter
   readonly #scans: Scans
+  readonly #openedMs = performance.now()
   readonly #claimed = new BoundedMap<string, true>(CLAIMED_MAX)
   /** The latest insert of each queue. They never reject. */
   readonly #inserts: Promise<unknown>[] = Array.from({ length: INSERTS_MAX }, () =>
@@ -88,7 +89,7 @@ export class ClickhouseStore implements Store {
       },
     )
     try {
-      if (!this.#isPrepared) await prepareTables(this.#connection, this.#options)
+      if (!this.#isPrepared) await prepareTables(this.#connection, this.#options, this.#openedMs)
       this.#isPrepared = true
       const sending = { timeoutMs: RESPONSE_MS_MAX }
       this.#marks = await readMarks(this.#connection, ['node', 'deleted'], sending)

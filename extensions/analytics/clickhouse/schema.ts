@@ -64,8 +64,13 @@ export async function writeMarks(connection: Connection, marks: readonly Mark[])
 /**
  * Creates the database and the tables, and adapts them to the options and to the fields of this release. Every step can be repeated,
  * so several nodes may run this at once, and a failed run can be retried. The node that starts last decides the options.
+ * `startedMs` is when this node began to use them, by `performance.now()`.
  */
-export async function prepareTables(connection: Connection, options: SchemaOptions): Promise<void> {
+export async function prepareTables(
+  connection: Connection,
+  options: SchemaOptions,
+  startedMs: number,
+): Promise<void> {
   const { engine, writers } = options.clickhouse
   const createMarks = `CREATE TABLE IF NOT EXISTS ${connection.table('marks')} (kind String, name String, time_ms Int64)
     ENGINE = ${engine.replace('MergeTree', 'ReplacingMergeTree')} ORDER BY (kind, name, time_ms)`
@@ -76,12 +81,11 @@ export async function prepareTables(connection: Connection, options: SchemaOptio
     await connection.run(createMarks)
   })
   const marks = await readMarks(connection, ['schema', 'total', 'writers'])
-  const latest = (kind: Mark[0]) => marks.findLast((mark) => mark[0] === kind)?.[1]
   const totals = TOTAL_FIELDS.map(({ name }): Mark => ['total', name, 0])
   const isNew = ([kind, name]: Mark) => !marks.some((mark) => mark[0] === kind && mark[1] === name)
   const { creations, changes, newTotals } = statementsOf(connection, options)
   const fingerprint = hash('sha256', [...changes, ...newTotals].join())
-  const isChanged = latest('schema') !== fingerprint
+  const isChanged = marks.findLast(([kind]) => kind === 'schema')?.[1] !== fingerprint
   // A node that lacks a plugin must not remove its totals from the views.
   const all = [
     ...creations,
@@ -90,11 +94,23 @@ export async function prepareTables(connection: Connection, options: SchemaOptio
   ]
   for (const statement of all) await connection.run(statement)
   // The clocks of nodes may differ.
-  const [[nowMs] = [0]] = await connection.rows<[number]>('SELECT toUnixTimestamp64Milli(now64())')
+  const [[nowMs, newestMs] = [0, 0]] = await connection.rows<[number, number]>(
+    `SELECT toUnixTimestamp64Milli(now64()), toUnixTimestamp64Milli(max("time")) FROM ${connection.table('records')}`,
+  )
   const added = totals.filter(isNew)
   if (isChanged) added.push(['schema', fingerprint, nowMs])
-  if ((latest('writers') ?? 'nodes') !== writers) added.push(['writers', writers, nowMs])
+  const [, current = 'nodes', sinceMs = 0] = marks.findLast(([kind]) => kind === 'writers') ?? []
+  // The new writers may have kept records since this node started, because ClickHouse was down.
+  const switchMs = Math.max(
+    nowMs - Math.ceil(performance.now() - startedMs),
+    Math.min(newestMs + 1, nowMs),
+    sinceMs + 1,
+  )
+  if (current !== writers) added.push(['writers', writers, switchMs])
   await writeMarks(connection, added)
+  await connection.run(
+    `ALTER TABLE ${connection.table('incoming')} DROP COLUMN IF EXISTS not_ready`,
+  )
 }
 
 function statementsOf(connection: Connection, options: SchemaOptions) {
@@ -128,8 +144,9 @@ function statementsOf(connection: Connection, options: SchemaOptions) {
         ORDER BY (${keys.join()}) ${ttl(slotMs)} ${TABLE_SETTINGS}, index_granularity = 1024`,
       view(table, select),
     ]),
-    // Last, so that the rollups miss no record.
-    `CREATE TABLE IF NOT EXISTS ${incoming} (${columns.join()}) ENGINE = Null`,
+    // Until its view and the marks exist, the table would confirm inserts and discard them. `not_ready` makes them fail instead.
+    `CREATE TABLE IF NOT EXISTS ${incoming} (${columns.join()},
+      not_ready UInt8 MATERIALIZED throwIf("time" = "time", 'A node is still creating the tables')) ENGINE = Null`,
     `ALTER TABLE ${incoming} ${added}`,
     view(records, storedSql(connection, options)),
   ]

@@ -49,6 +49,8 @@ export class Connection {
       request_timeout: LONG_MS_MAX,
       max_open_connections: CONNECTIONS_MAX,
       clickhouse_settings: SETTINGS,
+      // The APIs of a team may not fit into a URL: ClickHouse accepts 1 MiB, and a load balancer far less.
+      use_multipart_params_auto: true,
       log: { level: ClickHouseLogLevel.OFF },
       ...(ca !== null && url.startsWith('https:') && { tls: { ca_cert: Buffer.from(ca) } }),
     })
@@ -70,7 +72,14 @@ export class Connection {
     return (await this.#client.query({ query, format, ...requestOf(sending) })).json<Row>()
   }
 
-  /** Returns the response to a query that ends with a FORMAT clause. */
+  /** Like `rows`, for a result of any size. */
+  async *eachRow(query: string, values: SqlValues): AsyncGenerator<unknown[]> {
+    const request = requestOf({ values, timeoutMs: LONG_MS_MAX })
+    const result = await this.#client.query({ query, format: 'JSONCompactEachRow', ...request })
+    for await (const rows of result.stream()) for (const row of rows) yield row.json<unknown[]>()
+  }
+
+  /** Returns the response to a query that ends with a FORMAT clause. The client can only send these parameters in the URL. */
   async stream(query: string, values: SqlValues): Promise<Readable> {
     const request = requestOf({ values, timeoutMs: LONG_MS_MAX })
     return (await this.#client.exec({ query, ...request })).stream

@@ -1,13 +1,12 @@
 import { appendFile, open, rm } from 'node:fs/promises'
 import { join } from 'node:path'
-import { createInterface } from 'node:readline'
 import { RaftwayError } from '../../../shared/errors.ts'
 import { IS_ROUTED, PAGE_ROWS, ROUTED_BY, type Scan, type Scanned } from '../store/scans.ts'
 import { Conditions, TIME_MS_SQL } from './conditions.ts'
 import type { Connection } from './connection.ts'
 import { sourcesOf } from './rollups.ts'
 
-/** Distinct requests that one query for their callers lists. The URL of a query is limited to 1 MiB. */
+/** Distinct requests that one query for their callers lists. */
 const KEYS_PER_QUERY = 20_000
 
 /** Identifies a row of a scan of `paths`. It fits a number of JavaScript. A hash of null would be null. */
@@ -85,13 +84,9 @@ export class Scans {
   async *#pages(scan: Scan): AsyncGenerator<unknown[][]> {
     const queries = scan.type === 'callers' ? this.#callers(scan) : [this.#simple(scan)]
     for (const { sql, conditions } of queries) {
-      const input = await this.#connection.stream(
-        `${sql} FORMAT JSONCompactEachRow`,
-        conditions.values,
-      )
       let page: unknown[][] = []
-      for await (const line of createInterface({ input })) {
-        page.push(JSON.parse(line) as unknown[]) // The format has an array in each line.
+      for await (const row of this.#connection.eachRow(sql, conditions.values)) {
+        page.push(row)
         if (page.length < PAGE_ROWS) continue
         yield page
         page = []

@@ -2,11 +2,12 @@
 import { once } from 'node:events'
 import { mkdtempSync } from 'node:fs'
 import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
+import { createServer as createHttpServer, request } from 'node:http'
 import { connect, createServer, type AddressInfo } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { pipeline } from 'node:stream'
-import { afterAll, afterEach, expect, test } from 'vitest'
+import { afterAll, afterEach, expect, onTestFinished, test } from 'vitest'
 import { ClickhouseStore } from '../../../../extensions/analytics/clickhouse/clickhouse-store.ts'
 import { copyRecords } from '../../../../extensions/analytics/clickhouse/copy.ts'
 import { ROLLUPS } from '../../../../extensions/analytics/clickhouse/rollups.ts'
@@ -71,6 +72,26 @@ async function sinkOf({ url, database, username, password }: ClickhouseSettings)
   return sink
 }
 
+/** Returns the database behind a proxy that calls `before` for each request. Like nginx, it rejects long URLs: Node allows 16 KiB. */
+async function proxied(
+  database: ClickhouseSettings,
+  before: () => Promise<unknown> = () => Promise.resolve(),
+): Promise<ClickhouseSettings> {
+  const proxy = createHttpServer((incoming, outgoing) => {
+    const { url, method, headers } = incoming
+    void before().then(() =>
+      incoming.pipe(
+        request(`${database.url}${url}`, { method, headers }, (response) =>
+          response.pipe(outgoing.writeHead(response.statusCode ?? 502, response.headers)),
+        ),
+      ),
+    )
+  })
+  await once(proxy.listen(0, '127.0.0.1'), 'listening')
+  onTestFinished(() => proxy[Symbol.asyncDispose]())
+  return { ...database, url: `http://127.0.0.1:${(proxy.address() as AddressInfo).port}` }
+}
+
 test('nodes that start at once create the tables, and a later one adds columns and changes the retention', async (context) => {
   const database = newDatabase(server.of(context))
   const stores = await Promise.all([open(database), open(database), open(database)])
@@ -109,6 +130,39 @@ test('tables that were dropped are created again', async (context) => {
   await store.maintain()
   await add(store, {})
   expect([store.report.fault, await countOf(database)]).toEqual([null, 1])
+})
+
+test('a Sink loses no record that it kept until the tables were created, or sent in the meantime', async (context) => {
+  const database = { ...newDatabase(server.of(context)), writers: 'gateways' }
+  const sink = await sinkOf(database)
+  let time: string | null = null
+  let confirmed = 0
+  const deliver = async (): Promise<void> => {
+    time ??= new Date().toISOString()
+    await sink.deliver(batchOf({ time })).then(
+      () => confirmed++,
+      () => {},
+    )
+  }
+  await open(await proxied(database, deliver))
+  expect(confirmed).toBeGreaterThan(0)
+  expect([await countOf(database), sink.refused]).toEqual([confirmed, []])
+})
+
+test('queries for thousands of APIs or paths pass a load balancer', async (context) => {
+  const store = await open(await proxied(newDatabase(server.of(context))))
+  const name = (at: number): string => `${at}`.padStart(63, 'a')
+  await add(store, ...Array.from({ length: 2_000 }, (_, at) => ({ api: name(at), path: `/${at}` })))
+  const apis = Array.from({ length: 20_000 }, (_, at) => ({ name: name(at + 1), sinceMs: 0 }))
+  const own = { ...ALL, apis }
+  expect(await store.totals({ ...own, by: [], everyMs: null, groupsMax: 1 })).toMatchObject({
+    rows: [{ requests: 1_999 }],
+  })
+  const { id: paths, rows } = await store.scan({ ...own, type: 'paths' })
+  const classes = new Int32Array(rows)
+  expect(
+    await store.scan({ ...own, type: 'callers', paths, classes, byClient: false, slotMs: null }),
+  ).toMatchObject({ requests: 1_999 })
 })
 
 // Otherwise they would occupy all connections of a browser, and the console could not show the alarm.

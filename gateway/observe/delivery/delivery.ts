@@ -50,7 +50,7 @@ export type DeliveryStatus = {
   readonly error: string | null
 }
 
-type Waiting = { batch: Batch; readonly sinceMs: number }
+type Waiting = { batch: Batch }
 
 /**
  * Delivers batches to one destination: in order, at least once, and always with the same id. They stay in memory while the destination
@@ -128,12 +128,12 @@ export class Delivery {
     const { sender } = this.#dependencies
     const batch = sender.narrow === undefined ? given : sender.narrow(given)
     if (batch === null) return
-    this.#memory.push({ batch, sinceMs: performance.now() })
+    this.#memory.push({ batch })
     this.#gatheringSinceMs ??= performance.now()
     if (this.status.pending >= (this.#dependencies.gather?.().records ?? 1)) this.#onGathered()
-    const [oldest] = this.#memory
-    const isLate = performance.now() - (oldest?.sinceMs ?? 0) > DELIVERY_MEMORY_MS_MAX
-    if (isLate || !this.#spool.isEmpty || this.#isFull()) void this.#store()
+    const { id } = batch
+    setTimeout(() => this.#storeIfWaiting(id), DELIVERY_MEMORY_MS_MAX).unref()
+    if (!this.#spool.isEmpty || this.#isFull()) void this.#store()
     this.#run()
   }
 
@@ -159,6 +159,10 @@ export class Delivery {
     this.#ending.abort()
     await this.close()
     await this.#spool.clear().catch(() => {})
+  }
+
+  #storeIfWaiting(id: string): void {
+    if (!this.#isClosing && this.#memory.some(({ batch }) => batch.id === id)) void this.#store()
   }
 
   #isFull(): boolean {

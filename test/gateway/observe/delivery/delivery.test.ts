@@ -3,7 +3,7 @@
 import { mkdir, mkdtemp, readdir, rename, rm, symlink, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { afterEach, beforeEach, expect, test } from 'vitest'
+import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import {
   BatchRefused,
   type Batches,
@@ -134,6 +134,18 @@ test('a stop does not wait for a destination that never responds, and stores its
   await until('all have arrived', () => next.status.delivered === 300)
   expect(after.taken).toEqual(IDS)
   await next.close()
+})
+
+test('a batch moves to the disk while its destination is frozen, even if no other batch follows', async () => {
+  const destination = new Destination()
+  destination.hold = new Promise(() => {})
+  const delivery = await opened(destination)
+  vi.useFakeTimers({ toFake: ['setTimeout'] })
+  delivery.add(batchOf('last'))
+  vi.runOnlyPendingTimers().useRealTimers()
+  await until('it is on the disk', () => delivery.status.bytes > 0)
+  expect(delivery.status.pending).toBe(10)
+  await delivery.discard()
 })
 
 test('an unwritable disk loses no batch while the destination accepts them', async () => {

@@ -159,10 +159,10 @@ test('queries for thousands of APIs or paths pass a load balancer', async (conte
     rows: [{ requests: 1_999 }],
   })
   const { id: paths, rows } = await store.scan({ ...own, type: 'paths' })
-  const classes = new Int32Array(rows)
-  expect(
-    await store.scan({ ...own, type: 'callers', paths, classes, byClient: false, slotMs: null }),
-  ).toMatchObject({ requests: 1_999 })
+  const all = { classes: new Int32Array(rows), recordedApis: [], byClient: false, slotMs: null }
+  expect(await store.scan({ ...own, type: 'callers', paths, ...all })).toMatchObject({
+    requests: 1_999,
+  })
 })
 
 // Otherwise they would occupy all connections of a browser, and the console could not show the alarm.

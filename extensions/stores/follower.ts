@@ -96,7 +96,7 @@ export class StoreFollower implements DefinitionSource {
       this.#status = { isConnected: true, url, lastConnectedAtMs: Date.now(), reason: null }
     } catch (error) {
       this.#status = { ...this.#status, isConnected: false, reason: describeError(error) }
-      fault = `cannot be read: ${describeError(error)}`
+      fault = `cannot be read: ${describeError(error).replace(/\.$/, '')}`
     }
     if (this.#isStopped) return
     const { alarms } = this.#host

@@ -56,6 +56,8 @@ export function openClickhouse(
       const settings = {
         insert_deduplication_token: idOfAll(records),
         date_time_input_format: 'best_effort',
+        // A user's profile may turn this off. ClickHouse would then confirm records that it can still lose.
+        wait_for_async_insert: '1',
         // The table may omit fields.
         input_format_skip_unknown_fields: '1',
       }

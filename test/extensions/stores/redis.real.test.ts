@@ -30,7 +30,7 @@ describe('a single server', needs('redis-server'), () => {
     await publishTo(url, [replying('a', 'one')])
     const gateway = await follow(url)
     server.signal('SIGSTOP')
-    await gateway.raises('store', /cannot be read/)
+    await gateway.raises('store', /cannot be read: .*[^.]\. The gateway keeps/)
     await server.kill()
     await server.start()
     await gateway.raises('store', /has no definitions/)

@@ -3,6 +3,7 @@
 import { afterEach, expect, test, type TestContext } from 'vitest'
 import type { ClickhouseDestination } from '../../../../shared/definitions/sinks/destination-schemas.ts'
 import { sharedServer } from '../../../servers/shared-server.ts'
+import { startTarget } from '../../support/target.ts'
 import { batchOf, manyRecords, openTestSink, type TestSender } from './support.ts'
 
 const server = sharedServer('clickhouse-engine')
@@ -48,6 +49,21 @@ test('a batch that is sent again adds no rows', async (context) => {
     ['/b\n"', null, '2026-12-23 07:01:02.345', 2.5],
     ['/c', 'ada', '2026-12-23 07:01:02.345', 2.5],
   ])
+})
+
+test('an insert asks for confirmation only after it is stored', async () => {
+  const waits: (string | null)[] = []
+  const target = await startTarget((request, response) => {
+    const { searchParams } = new URL(request.url ?? '', 'http://clickhouse')
+    if (searchParams.get('query')?.startsWith('INSERT'))
+      waits.push(searchParams.get('wait_for_async_insert'))
+    request.resume().on('end', () => response.end('path\tString\n'))
+  })
+  closing.push(() => target.close())
+  const sender = await openTestSink({ clickhouse: { url: target.url, table: 'access' } })
+  closing.push(() => sender.close())
+  await sender.deliver(batchOf({ path: '/a' }))
+  expect(waits).toEqual(['1'])
 })
 
 test('a row that the table cannot hold is found, counted and left out', async (context) => {

@@ -74,7 +74,7 @@ export class ControlAccess {
   #timer: NodeJS.Timeout | null = null
   #isReady = false
   #isClosed = false
-  /** This process has already used the join token. */
+  /** The join token was already sent since the start or the last renewal. */
   #isShown = false
   /** A node refused the certificate. */
   #isRefused = false
@@ -154,24 +154,22 @@ export class ControlAccess {
     if (this.#joinToken === null) this.#pairs = []
   }
 
-  /** Returns whether the token has changed. If the file is missing or invalid, the current token stays in use. */
-  async #readTokenFile(): Promise<boolean> {
+  /** If the file is missing or invalid, the current token stays in use. */
+  async #readTokenFile(): Promise<void> {
     const { tokenFile: file = null, logger } = this.#dependencies
-    if (file === null) return false
+    if (file === null) return
     try {
       const text = (await readFile(file, 'utf8')).trim()
       if (parseToken(text) === null) throw new Error('it does not contain a token')
       this.#fileFault = null
-      if (text === this.#token) return false
+      if (text === this.#token) return
       this.#useToken(text)
       logger.info({ file }, 'the token file has changed: using the new token')
-      return true
     } catch (error) {
       const reason = describeError(error)
       if (reason !== this.#fileFault)
         logger.warn({ file, reason }, 'the token file is unusable: keeping the current token')
       this.#fileFault = reason
-      return false
     }
   }
 
@@ -232,8 +230,11 @@ export class ControlAccess {
 
   async #renew(): Promise<void> {
     try {
-      if (this.#origin !== null && this.#isDue() && (await this.#readTokenFile()))
+      if (this.#origin !== null && this.#isDue()) {
+        // A new token that failed earlier, for example during an election, gets another try.
+        this.#isShown = false
         await this.prepare(this.#origin)
+      }
       const pair = this.#pair
       if (pair !== null && this.#origin !== null && this.#isDue()) {
         // A valid certificate is enough for a renewal. The token may have expired.

@@ -70,7 +70,10 @@ describe('with a certificate of the cluster authority', () => {
       return serials.size >= 3
     })
     const ca = await readFile(authorityFile(node), 'utf8')
-    expect(await call(`${node.server.apiUrl}/readyz`, { ca })).toMatchObject({ status: 200 })
+    // A certificate of three seconds can expire shortly before it is renewed.
+    await expect
+      .poll(() => call(`${node.server.apiUrl}/readyz`, { ca }))
+      .toMatchObject({ status: 200 })
   })
 })
 

@@ -23,14 +23,13 @@ afterEach(async () => {
 type Cluster = { readonly node: TestNode; readonly admin: string; readonly fingerprint: string }
 
 /** A node that requires a token for every call. */
-async function aCluster(certLifetimeMs?: number): Promise<Cluster> {
+async function aCluster(): Promise<Cluster> {
   let admin = ''
   const node = await nodes.start('n1', {
     auth: 'on',
     announceToken: (token) => {
       admin = token
     },
-    ...(certLifetimeMs === undefined ? {} : { certLifetimeMs }),
   })
   await node.server.formed
   const { fingerprint } = node.server
@@ -108,6 +107,27 @@ async function aGateway(
 }
 
 const isWatching = ({ follower }: Gateway) => follower.status.isConnected
+const certificates = ({ log }: Gateway) =>
+  log.lines.filter((line) => line.includes('has a new certificate')).length
+
+const HOUR_MS = 3_600_000
+
+/** Sets the clocks of the node and the gateway to `ms` after the real time. */
+function jump(ms: number): void {
+  const now = vi.getRealSystemTime() + ms
+  if (vi.isFakeTimers()) vi.setSystemTime(now)
+  else vi.useFakeTimers({ toFake: ['Date'], now, shouldAdvanceTime: true })
+}
+
+/**
+ * Moves the clocks to the last third of a certificate's day, and waits until the gateway has renewed it. A short lifetime would not
+ * do: on a busy machine, the certificate would expire first.
+ */
+async function renewal(gateway: Gateway): Promise<void> {
+  const count = certificates(gateway)
+  jump(count * 20 * HOUR_MS)
+  await until('it renews', () => certificates(gateway) > count)
+}
 
 describe('with a token to enrol', () => {
   test('gets a certificate, watches and reports with it, and keeps it for the next start', async () => {
@@ -135,15 +155,14 @@ describe('with a token to enrol', () => {
   })
 
   test('renews its certificate, even after the token expired', async () => {
-    const cluster = await aCluster(4_000)
-    const expiresAt = new Date(Date.now() + 2_000).toISOString()
+    const cluster = await aCluster()
+    const expiresAt = new Date(Date.now() + HOUR_MS).toISOString()
     const gateway = await aGateway(cluster, {
       token: await aGatewayToken(cluster, 'j', { expiresAt }),
     })
     await until('it watches', () => isWatching(gateway))
-    const count = () =>
-      gateway.log.lines.filter((line) => line.includes('has a new certificate')).length
-    await until('the third certificate', () => count() >= 3)
+    await renewal(gateway)
+    await renewal(gateway)
     await until('it watches', () => isWatching(gateway))
     expect(gateway.log.has('issues no certificate')).toBe(false)
   })
@@ -258,17 +277,32 @@ describe('a token file', () => {
   )
 
   test('is read again at a renewal', async () => {
-    const cluster = await aCluster(3_000)
+    const cluster = await aCluster()
     const [token, next] = [await aGatewayToken(cluster, 'j'), await aGatewayToken(cluster, 'j')]
     const { tokenFile, replace } = await aTokenFile(token)
     const gateway = await aGateway(cluster, { token, tokenFile })
     await until('it watches', () => isWatching(gateway))
     await replace(next)
-    await until('it has enrolled with the new token', async () => {
-      const { body } = await write(cluster, `/v1/tokens/${parseToken(next)?.name}`, 'GET')
-      return JSON.stringify(body).includes('"gw1"')
-    })
+    await renewal(gateway)
+    const { body } = await write(cluster, `/v1/tokens/${parseToken(next)?.name}`, 'GET')
+    expect(JSON.stringify(body)).toContain('"gw1"')
     expect(gateway.log.lines.filter((line) => line.includes('has changed'))).toHaveLength(1)
+  })
+
+  test('with a token that is refused at one renewal is tried again at the next', async () => {
+    const cluster = await aCluster()
+    const token = await aGatewayToken(cluster, 'j')
+    const { tokenFile, replace } = await aTokenFile(token)
+    const gateway = await aGateway(cluster, { token, tokenFile })
+    await until('it watches', () => isWatching(gateway))
+    const next = aToken('j', { role: 'gateway' }, cluster.fingerprint)
+    await replace(next.text)
+    await renewal(gateway)
+    expect(gateway.log.has('no certificate was issued for the token')).toBe(true)
+    expect((await write(cluster, `/v1/tokens/${next.name}`, 'PUT', next.spec)).status).toBe(201)
+    await renewal(gateway)
+    const { body } = await write(cluster, `/v1/tokens/${next.name}`, 'GET')
+    expect(JSON.stringify(body)).toContain('"gw1"')
   })
 })
 
@@ -286,14 +320,6 @@ test('a valid certificate is used if the new token is invalid', async () => {
 })
 
 describe('after all clocks were ahead', () => {
-  const HOUR_MS = 3_600_000
-  const jump = (ms: number): void => {
-    vi.useRealTimers()
-    vi.useFakeTimers({ toFake: ['Date'], now: Date.now() + ms, shouldAdvanceTime: true })
-  }
-  const certificates = ({ log }: Gateway) =>
-    log.lines.filter((line) => line.includes('has a new certificate')).length
-
   test('a gateway returns to its previous certificate, also after a restart and with an expired token', async () => {
     const cluster = await aCluster()
     jump(-HOUR_MS / 2)

@@ -9,6 +9,9 @@ import type { NodeCluster } from '../control/ready-node-search.ts'
 /** Ids of refused clusters that a gateway remembers. */
 const REFUSED_MAX = 16
 
+/** Takes the place of the cluster id in a config that came from a store. */
+export const STORE_ORIGIN = 'store'
+
 type ClusterGuardOptions = {
   readonly name: string
   readonly dataDir: string
@@ -22,7 +25,8 @@ type ClusterGuardOptions = {
  * empty cluster at the same addresses, and following it would remove every route.
  *
  * A restored or recovered cluster starts REVISION_BUMP higher, and is followed at once. Any cluster that is not ahead is
- * refused until an operator confirms it. The refusal is stored, so it still holds when that cluster has caught up.
+ * refused until an operator confirms it. The refusal is stored, so it still holds when that cluster has caught up. The
+ * revisions of a store cannot be compared with those of a cluster, so a move from a store always needs a confirmation.
  */
 export class ClusterGuard {
   readonly #options: ClusterGuardOptions
@@ -46,9 +50,8 @@ export class ClusterGuard {
     const { replica } = this.#options
     const served = replica.revision ?? 0
     if (!replica.isOfOtherCluster(clusterId) || served === 0) return true
-    return (
-      clusterId === this.#confirmed || (revision > served && !this.#refused.includes(clusterId))
-    )
+    const isAhead = replica.clusterId !== STORE_ORIGIN && revision > served
+    return clusterId === this.#confirmed || (isAhead && !this.#refused.includes(clusterId))
   }
 
   /** Like `mayFollow`, for a node that the gateway tries to watch: also stores a refusal, and raises or clears the alarm. */
@@ -60,11 +63,14 @@ export class ClusterGuard {
       return true
     }
     this.#refuse(clusterId)
+    const situation =
+      replica.clusterId === STORE_ORIGIN
+        ? `The gateway keeps serving revision ${replica.revision} from a store, and applies no changes of the nodes. Once the cluster`
+        : `The nodes belong to another cluster (${clusterId}). The gateway keeps serving revision ${replica.revision} of cluster ` +
+          `${replica.clusterId}, and applies no changes. Restore a backup. Or, once the new cluster`
     alarms.raise(
       OTHER_CLUSTER_ALARM,
-      `The nodes belong to another cluster (${clusterId}). The gateway keeps serving revision ${replica.revision} of cluster ` +
-        `${replica.clusterId}, and applies no changes. Restore a backup. Or, once the new cluster has your definitions ` +
-        `and the gateway's Token, run "raftway gateways confirm ${name}".`,
+      `${situation} has your definitions and the gateway's Token, run "raftway gateways confirm ${name}".`,
     )
     return false
   }

@@ -5,6 +5,7 @@ import type { SealKeys } from '../../shared/definitions/secrets/seal.ts'
 import { RaftwayError } from '../../shared/errors.ts'
 import type { Logger } from '../../shared/logger.ts'
 import { Invalid } from '../../shared/process/options.ts'
+import { STORE_ORIGIN } from './cluster-guard.ts'
 import type { ConfigReplica, Delta } from './config-replica.ts'
 import type { ConnectionStatus } from './follower.ts'
 
@@ -96,7 +97,7 @@ async function replaceConfig(replica: ConfigReplica, config: SourcedConfig): Pro
       throw new Error(fault)
     }
   }
-  const stepped = replica.end(config)
+  const stepped = replica.end(config, STORE_ORIGIN)
   if (!stepped.ok) throw new Error(stepped.reason)
   return stepped.delta
 }

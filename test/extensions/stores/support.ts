@@ -84,14 +84,21 @@ export async function publishTo(url: string, set: readonly object[], ...more: st
   return ran
 }
 
-/** Starts a gateway that stops after the test. */
-export async function follow(definitionsDir: string, options: GatewayOptions = {}) {
+/** Starts a gateway that stops after the test. Without `definitionsDir`, it needs `controlUrls`. */
+export async function follow(definitionsDir: string | undefined, options: GatewayOptions = {}) {
   const log: string[] = []
   const keep = (fields: object, message: string) =>
     void log.push(`${message} ${JSON.stringify(fields)}`)
   const ports = { http: '127.0.0.1:0', status: '127.0.0.1:0' }
   const running = await startGateway(
-    { ...ports, definitionsDir, dataDir: tempFolder(), workers: 1, drainMs: 0, ...options },
+    {
+      ...ports,
+      ...(definitionsDir && { definitionsDir }),
+      dataDir: tempFolder(),
+      workers: 1,
+      drainMs: 0,
+      ...options,
+    },
     { debug: keep, info: keep, warn: keep, error: keep },
   )
   let stopping: Promise<void> | null = null

@@ -66,6 +66,7 @@ export {
   type ResponseHandler,
   type StageResult,
 } from './http/reply.ts'
+export { refusedResponse } from './request/forward/filtered-response.ts'
 export { replyFor } from './request/forward/upstream-replies.ts'
 export { httpsRedirect, httpsUrl } from './request/https-redirect.ts'
 export { retryAfterLines, withRetryAfter } from './request/limits/retry-after.ts'
@@ -81,6 +82,8 @@ export {
 export { privateCookie } from './request/private-cookies.ts'
 export { isLoop } from './request/forward/rewrite-request.ts'
 export { VIA, without } from './http/hop-by-hop.ts'
+export { grpcLines, isGrpcType } from './http/grpc.ts'
+export { grpcWebCallOf, isRpc, type GrpcWebCall } from './http/rpc-clients.ts'
 export { httpDate } from './http/http-date.ts'
 export {
   HEADER_VALUE_CHARS_MAX,

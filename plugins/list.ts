@@ -151,6 +151,12 @@ export const PLUGINS = {
     manifest: roles,
   },
   acl: { declared: () => import('./acl/options.ts'), code: () => import('./acl/plugin.ts') },
+  // After signatures are verified, and before any plugin reads the messages.
+  'grpc-web': {
+    declared: () => import('./grpc-web/options.ts'),
+    code: () => import('./grpc-web/plugin.ts'),
+    refuses: false,
+  },
   usage: {
     declared: () => import('./limits/usage/options.ts'),
     code: () => import('./limits/usage/plugin.ts'),

@@ -11,6 +11,7 @@ import { RequestHead } from '../../shared/http1/request-head.ts'
 import { CLOSE_LINE, lengthLine, statusLine } from '../../shared/http1/serialise.ts'
 import { writeAtEndOfTurn, WriteBatcher } from '../http/write-batcher.ts'
 import { messageReply, refusedRequest, replyLines } from '../http/reply.ts'
+import { rpcReply, type RpcRequest } from '../http/rpc-clients.ts'
 import { PREFACE } from '../http/http2/frames.ts'
 import type { ClientFacts } from './client-facts.ts'
 import type { ConnectionDependencies } from './connection-dependencies.ts'
@@ -304,12 +305,13 @@ export class ClientConnection {
       return end
     }
     if (next === REFUSED) {
-      this.#refuse(this.head.refusal ?? UNCLEAR)
+      const header = (name: string) => this.#reader.refusedHeader(name, bytes, end)
+      this.#refuse(this.head.refusal ?? UNCLEAR, header)
       return end
     }
     const target = readTargetFor(this.head.method, this.head, this.#scheme, this.hostCache)
     if ('code' in target) {
-      this.#refuse(target)
+      this.#refuse(target, (name) => this.head.fields.get(name))
       return end
     }
     this.#requests += 1
@@ -413,19 +415,18 @@ export class ClientConnection {
   }
 
   /** Responds to malformed input with an error, and closes: the bytes after it cannot be trusted. */
-  #refuse(refusal: Refusal): void {
+  #refuse(refusal: Refusal, header: RpcRequest['header'] = () => undefined): void {
     const reply = messageReply(refusal)
     const requestId = this.#dependencies.nextRequestId()
-    const lines = replyLines(reply, requestId)
     const { method, target } = this.head
     const read = { protocol: 'HTTP/1.1', method, target } as const
     // If only the body is malformed, the exchange reports the request.
     const isNew = this.#step === 'head'
     this.#dependencies.onRefused(isNew ? refusedRequest(this, reply, { requestId, ...read }) : null)
-    this.output.add(
-      `${statusLine(reply.status)}${lengthLine(reply.body.length)}${lines}${CLOSE_LINE}\r\n`,
-    )
-    this.output.piece(reply.body, 0, reply.body.length, false)
+    const sent = rpcReply({ ...read, query: '', header }, reply)
+    const lines = lengthLine(sent.body.length) + replyLines(sent, requestId)
+    this.output.add(`${statusLine(sent.status)}${lines}${CLOSE_LINE}\r\n`)
+    this.output.piece(sent.body, 0, sent.body.length, false)
     this.#linger()
   }
 
@@ -434,7 +435,7 @@ export class ClientConnection {
     const exchange = this.#exchange
     this.#exchange = null
     if (exchange?.hasResponded === true) this.#linger()
-    else if (exchange?.isStarted === false) this.#refuse(refusal)
+    else if (exchange?.isStarted === false) this.#refuse(refusal, (name) => exchange.header(name))
     else this.reset()
     exchange?.onGone()
   }

@@ -8,12 +8,13 @@ import { FrameSocket } from '../http/http2/frame-socket.ts'
 import { UNREAD } from '../http/http2/unread.ts'
 import type { Deadline, Deadlines } from '../base/deadlines.ts'
 import { messageReply, refusedRequest, replyLines } from '../http/reply.ts'
+import { rpcReply } from '../http/rpc-clients.ts'
 import type { ConnectionFacts } from './client-facts.ts'
 import type { ConnectionDependencies } from './connection-dependencies.ts'
 import type { SocketInput } from './direct-reads.ts'
 import { Http2Exchange } from './http2-exchange.ts'
 import type { Http2Dependencies } from './http2-dependencies.ts'
-import { readHttp2Request, requestLineOf, type Http2Refusal } from './http2-request.ts'
+import { readHttp2Request, requestLineOf, rpcRequestOf, type Http2Refusal } from './http2-request.ts'
 import { addLines } from '../http/http2/outgoing-fields.ts'
 import { free, FREED_BYTES_MIN } from './read-memory.ts'
 
@@ -157,12 +158,13 @@ export class Http2Connection implements EngineEvents {
     const requestId = this.#dependencies.nextRequestId()
     const line = head === null ? null : requestLineOf(head)
     this.#dependencies.onRefused(line && refusedRequest(this.client, reply, { requestId, ...line }))
-    const fields = [':status', String(reply.status), 'content-length', String(reply.body.length)]
-    addLines(fields, replyLines(reply, requestId))
+    const sent = head === null ? reply : rpcReply(rpcRequestOf(head), reply)
+    const fields = [':status', String(sent.status), 'content-length', String(sent.body.length)]
+    addLines(fields, replyLines(sent, requestId))
     // RFC 9113 8.1.1: a malformed request is a stream error, and a response may come first.
     stream.refuse(isMalformed ? ERROR.PROTOCOL_ERROR : ERROR.NO_ERROR)
-    stream.sendHeaders(fields, line?.method === 'HEAD')
-    stream.write(reply.body, 0, reply.body.length)
+    stream.sendHeaders(fields, line?.method === 'HEAD' || sent.body.length === 0)
+    stream.write(sent.body, 0, sent.body.length)
     stream.end()
     // The client gives us no window. Without an exchange, no deadline would free the stream.
     if (!stream.isClosed && !stream.waitsForTurn) stream.reset(ERROR.PROTOCOL_ERROR)

@@ -2,6 +2,7 @@ import { randomBytes } from 'node:crypto'
 import { METHOD_BYTES_MAX } from '../../shared/limits.ts'
 import { errorMessage } from '../../shared/traffic-messages.ts'
 import { TARGET_TEXT, TOKEN } from '../../shared/http1/bytes.ts'
+import type { RpcRequest } from '../http/rpc-clients.ts'
 import type { Fields } from '../../shared/http1/fields.ts'
 import type { HeadBounds, Refusal } from '../../shared/http1/head-bounds.ts'
 import type { RawFields } from '../http/http2/frames.ts'
@@ -90,6 +91,13 @@ export function requestLineOf(raw: RawFields): {
     method: isMethod(method) ? method : '',
     target: isTargetText(path) ? path : '',
   }
+}
+
+/** Reads what identifies an RPC client from a head that was refused. */
+export function rpcRequestOf(raw: RawFields): RpcRequest {
+  const { protocol, method, target } = requestLineOf(raw)
+  const header = (name: string) => raw.find((_, at) => at % 2 === 1 && raw[at - 1] === name)
+  return { protocol, method, query: target.split('?')[1] ?? '', header }
 }
 
 function malformed(refusal: Refusal): Http2Refusal {

@@ -9,7 +9,7 @@ const PLUS = 43
 const SEMICOLON = 59
 
 /** Whether a request is a gRPC call. gRPC-Web is plain HTTP, so it does not count. */
-export function isGrpc(exchange: Exchange): boolean {
+export function isGrpc(exchange: Pick<Exchange, 'protocol' | 'header'>): boolean {
   if (exchange.protocol !== 'HTTP/2') return false
   return isGrpcType(exchange.header('content-type'))
 }
@@ -90,13 +90,23 @@ export function grpcStatusOf(httpStatus: number): number {
   return OF_PLAIN_HTTP[httpStatus] ?? UNKNOWN
 }
 
-/**
- * The header lines with the gRPC status of an error. They end a response without a body, or appear in the trailers. `given`: the
- * status, if the code does not determine it.
- */
-export function grpcLines(code: ErrorCode, message: string, given?: number): string {
+/** A gRPC status code, 1 to 16, with its text. */
+export type GrpcError = { readonly status: number; readonly message: string }
+
+/** An error of the gateway in the terms of gRPC. `given`: the status, if the code does not determine it. */
+export function grpcErrorOf(code: ErrorCode, message: string, given?: number): GrpcError {
   const status = given ?? BY_CODE[code] ?? BY_STATUS[ERROR_CODES[code].status] ?? INTERNAL
-  return `grpc-status: ${status}\r\ngrpc-message: ${percentEncoded(`${code}: ${message}`)}\r\n`
+  return { status, message: `${code}: ${message}` }
+}
+
+/** The header lines with a gRPC status. They end a response without a body, or appear in the trailers. */
+export function statusLines({ status, message }: GrpcError): string {
+  return `grpc-status: ${status}\r\ngrpc-message: ${percentEncoded(message)}\r\n`
+}
+
+/** The `statusLines` of an error of the gateway. */
+export function grpcLines(code: ErrorCode, message: string): string {
+  return statusLines(grpcErrorOf(code, message))
 }
 
 /** Encodes everything but visible ASCII and spaces, and `%` itself. */

@@ -23,7 +23,8 @@ export class RequestContext {
   readonly exchange: Exchange
   /** On the clock `services.now`. */
   readonly startedAtMs: number
-  readonly isGrpc: boolean
+  /** The target gets a gRPC call. A plugin that translates another protocol to gRPC sets it in the phase `request`. */
+  isGrpc: boolean
   /** A CORS preflight. Its route is that of the request that it announces. */
   isPreflight = false
   /** In an internal API, the request that it continues. Null: the request comes from a client. */

@@ -3,7 +3,7 @@ import { compileErrors } from './errors/compile-errors.ts'
 import { fixedFormat, formatOf } from './errors/format-of.ts'
 import { writeError } from './errors/write-error.ts'
 import type { ApiErrors } from '../../shared/definitions/api-errors.ts'
-import { isGrpc } from '../http/grpc.ts'
+import { isRpc } from '../http/rpc-clients.ts'
 import { httpsUrl } from './https-redirect.ts'
 import { without } from '../http/hop-by-hop.ts'
 import { fieldText } from './phases/header-edits.ts'
@@ -57,7 +57,7 @@ function written(context: RequestContext, reply: Reply, services: SharedServices
   const { current, tls } = services
   const { exchange, route } = context
   const { code } = reply
-  if (code === null || reply.isFormatted === true || isGrpc(exchange)) return reply
+  if (code === null || reply.isFormatted === true || isRpc(exchange)) return reply
   const given = route?.traits.ownErrors ?? current.table.defaults.errors
   const format =
     given?.format === undefined

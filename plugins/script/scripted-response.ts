@@ -1,6 +1,5 @@
 import {
-  replyLines,
-  noteError,
+  refusedResponse,
   type Reply,
   type RequestContext,
   type ResponseHandler,
@@ -136,11 +135,9 @@ export class ScriptedResponse implements ResponseWriter {
       this.#owner.onRefused(reply, false)
       return
     }
-    this.#context.status = reply.status
-    noteError(this.#context, reply)
-    this.#pieces = [reply.body]
-    const lines = replyLines(reply, this.#context.requestId ?? '')
-    this.#open({ status: reply.status, lines, length: reply.body.length })
+    const { status, lines, body } = refusedResponse(this.#context, reply)
+    this.#pieces = [body]
+    this.#open({ status, lines, length: body.length })
   }
 
   #open({ status, lines, length }: Head): void {

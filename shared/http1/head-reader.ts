@@ -117,6 +117,13 @@ export class HeadReader<Fault = never> {
     return `line ${this.#sink.fields.count + (this.#isStarted ? 2 : 1)}, ${JSON.stringify(name)}`
   }
 
+  /** Returns a header of a refused head by its lower-case name, if its line has arrived. The value is not validated. */
+  refusedHeader(name: string, bytes: Buffer, end: number): string | undefined {
+    const [from, to] = this.#heldLength > 0 ? [this.#held, this.#heldLength] : [bytes, end]
+    const [head = ''] = from.toString('latin1', this.#base, to).split('\r\n\r\n', 1)
+    return new RegExp(`\\n${name}:([^\\r\\n]*)`, 'i').exec(head)?.[1]?.trim()
+  }
+
   #readHeld(bytes: Buffer, at: number, end: number): number {
     const before = this.#heldLength
     // Two bytes more than allowed suffice to see that the head is too large.

@@ -31,9 +31,11 @@ export const PROFILES: Readonly<Record<string, readonly string[]>> = {
   full: [
     ...CI,
     'caddy',
+    'connect-conformance',
     'etcd',
     'gateway-api-conformance',
     'grpc-interop',
+    'grpc-web-clients',
     'kubernetes-node',
     'llama',
     'oauth2-proxy',

@@ -104,6 +104,24 @@ export const TOOLS: readonly Tool[] = [
     programs: { 'grpc-interop-client': 'client', 'grpc-interop-server': 'server' },
   },
   {
+    name: 'connect-conformance',
+    version: '1.0.7',
+    steps: [goInstall('connectrpc.com/conformance/cmd/{connectconformance,grpcserver}@v1.0.7')],
+    programs: { 'connect-conformance': 'connectconformance', 'connect-grpc-server': 'grpcserver' },
+  },
+  {
+    name: 'grpc-web-clients',
+    version: '1',
+    steps: [
+      {
+        using: 'npm',
+        script:
+          'npm install --silent --prefix . --ignore-scripts grpc-web@2.1.1 @connectrpc/connect@2.3.2 @connectrpc/connect-web@2.3.2 @bufbuild/protobuf@2.17.0',
+      },
+    ],
+    programs: { 'grpc-web-clients': 'package.json' },
+  },
+  {
     name: 'gateway-api-conformance',
     version: '1.7.0',
     steps: [{ using: 'go', script: GATEWAY_API_CONFORMANCE }],

@@ -14,9 +14,12 @@ const ALWAYS: Readonly<Record<string, string>> = {
 
 /** Missing need → why CI does not install it. */
 const IN_CI: Readonly<Record<string, string>> = {
+  'connect-conformance': 'takes too long to compile',
+  'connect-grpc-server': 'takes too long to compile',
   'gateway-api-conformance': 'takes too long to compile',
   'grpc-interop-client': 'takes too long to compile',
   'grpc-interop-server': 'takes too long to compile',
+  'grpc-web-clients': 'only the full run tests gRPC-Web in a browser',
   'kubernetes-node': 'takes too long to run',
   ...Object.fromEntries(RECIPES.map((name) => [name, 'only the full run tests the recipes'])),
   caddy: 'only the full run tests certificate authorities',

@@ -17,6 +17,7 @@ import {
   optionOfGateway,
   readCache,
   readCors,
+  readGrpcWeb,
   readRateLimiting,
   readRedirect,
   readTermination,
@@ -56,6 +57,7 @@ const READERS: Readonly<Record<string, PluginReader>> = {
   'proxy-cache': readCache,
   'correlation-id': readCorrelationId,
   redirect: readRedirect,
+  'grpc-web': readGrpcWeb,
   'request-termination': readTermination,
   'post-function': readPostFunction,
   prometheus: optionOfGateway(METRICS),
@@ -69,14 +71,14 @@ const WITHOUT = new Set(
   words(`
     http-log tcp-log udp-log syslog loggly kafka-log statsd statsd-advanced datadog
     standard-webhooks-log proxy-cache-advanced upstream-timeout
-    grpc-web acme
+    acme
   `),
 )
 
 /** Plugins that only modify requests and responses. */
 const CHANGES = new Set(
   words(`
-    proxy-cache correlation-id cors prometheus file-log opentelemetry zipkin
+    proxy-cache correlation-id cors grpc-web prometheus file-log opentelemetry zipkin
   `),
 )
 

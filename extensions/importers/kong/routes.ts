@@ -20,6 +20,7 @@ import {
 } from './paths.ts'
 import { beforeMissing, missingIn } from './read/placeholders.ts'
 import { readPlugin } from './plugins.ts'
+import { keepsWholePath } from './plugins/traffic.ts'
 import type { KongConfig, KongRoute } from './read/entities.ts'
 import type { Remarks } from '../parts/remarks.ts'
 import { pluginsOf } from './scopes.ts'
@@ -68,15 +69,16 @@ export function planRoute(
   }
   const read = pathsOf(fields, config, draft, remarks)
   const usable = isFaulty ? null : target
+  const plugins = pluginsOf(route, config)
   const given = {
-    isStripped: fields.flag('strip_path') !== false,
+    isStripped: fields.flag('strip_path') !== false && !plugins.some(keepsWholePath),
     base: usable?.base ?? '',
     hasFinalSlash: usable?.hasFinalSlash === true,
   }
   const paths = read.map((path) => closedUnlessKnown(path, given, draft, route.place, remarks))
   const [firstPath = ANY_PATH] = paths
   const pathNames = paths.length === 1 ? parameterNames(firstPath) : new Set<string>()
-  for (const plugin of pluginsOf(route, config)) {
+  for (const plugin of plugins) {
     readPlugin(draft, { ...parts, plugin, place: plugin.place, pathNames })
   }
   finishEdits(draft, { paths, place: route.place }, remarks)

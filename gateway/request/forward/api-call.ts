@@ -135,7 +135,8 @@ class CalledExchange implements Exchange {
     this.isFromProxy = client.isFromProxy
     this.forwardedLines = client.forwardedLines
     this.tls = client.tls
-    this.protocol = client.protocol
+    // A plugin may have translated the request to gRPC.
+    this.protocol = request.needsHttp2 ? 'HTTP/2' : client.protocol
     this.fields = readLines(headOf(request, client))
     this.bodyLength = request.bodyLength
     this.expectsContinue = request.expectsContinue

@@ -7,6 +7,7 @@ import {
 } from '../phases/body-filter.ts'
 import type { CutOff, ResponseWriter } from '../../http/exchange.ts'
 import { errorReply, replyLines, type Reply, type ResponseHandler } from '../../http/reply.ts'
+import { rpcReply } from '../../http/rpc-clients.ts'
 import { noteError, type RequestContext, type ServedHead } from '../context.ts'
 import { keepLength, responseFilters } from '../phases/body-filters.ts'
 import { GatheredBody } from '../phases/gathered-body.ts'
@@ -131,7 +132,7 @@ class LastWriter implements ResponseWriter, ResponseHandler {
     if (this.#isOver) return
     noteError(this.#context, reply)
     if (isStarted) return this.abort()
-    const { status, lines, body } = refused(this.#context, reply)
+    const { status, lines, body } = refusedResponse(this.#context, reply)
     this.start(status, lines, body.length)
     this.write(body, 0, body.length)
     this.end()
@@ -276,7 +277,7 @@ class WholeResponse implements ResponseWriter {
   async #send(trailers: string): Promise<void> {
     const { context, out } = this.#dependencies
     const body = await this.#body.filtered().catch(() => FAILED)
-    const sent = Buffer.isBuffer(body) ? { ...this.#head, body } : refused(context, body)
+    const sent = Buffer.isBuffer(body) ? { ...this.#head, body } : refusedResponse(context, body)
     out.start(sent.status, sent.lines, sent.body.length)
     if (sent.body.length > 0) out.write(sent.body, 0, sent.body.length)
     if (this.#isUploading) out.endResponse(trailers)
@@ -284,11 +285,12 @@ class WholeResponse implements ResponseWriter {
   }
 }
 
-/** Records the reply that the client receives instead of the response. */
-function refused(context: RequestContext, reply: Reply): Pick<Reply, 'status' | 'lines' | 'body'> {
-  const { body, status } = reply
-  context.status = status
+/** Records the reply that the client receives instead of the response, and returns it as it must be written. */
+export function refusedResponse(context: RequestContext, reply: Reply): Pick<Reply, 'status' | 'lines' | 'body'> {
+  const sent = rpcReply(context.exchange, reply)
+  const { body, status } = sent
+  context.status = reply.status
   noteError(context, reply)
   context.response.bytes = body.length
-  return { status, lines: replyLines(reply, context.requestId ?? ''), body }
+  return { status, lines: replyLines(sent, context.requestId ?? ''), body }
 }

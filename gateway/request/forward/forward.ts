@@ -489,11 +489,10 @@ export class Forwarding implements ExchangeHandler, HedgeOwner, BodyOwner, Route
   #breakOff(failure: UpstreamFailure): void {
     const reply = replyFor(failure)
     if (this.#response.withdraw?.() === true) return this.#fail(reply)
-    const { exchange } = this.#context
     noteError(this.#context, { ...reply, code: failure.code })
+    if (this.#context.isGrpc) return this.#complete(grpcLines(failure.code, reply.message ?? ''))
     this.#finish()
-    if (this.#context.isGrpc) exchange.end(grpcLines(failure.code, reply.message ?? ''))
-    else this.#response.abort()
+    this.#response.abort()
   }
 
   #startHedge(): void {

@@ -73,14 +73,15 @@ export function requestTrailers(
 
 /**
  * The target's trailer lines for the client, without the fields that plugins removed from the head. An HTTP/1.1 client gets trailers
- * only if it sent `TE: trailers` (RFC 9110 6.5.1): other clients and caches treat them as a broken message.
+ * only if it sent `TE: trailers` (RFC 9110 6.5.1): other clients and caches treat them as a broken message. A plugin that
+ * translates to gRPC always gets them.
  */
 export function responseTrailers(
-  { exchange, response: { dropped: responseDropped } }: RequestContext,
+  { exchange, isGrpc, response: { dropped: responseDropped } }: RequestContext,
   trailers: Fields,
 ): string {
-  if (exchange.protocol !== 'HTTP/2' && !/\btrailers\b/i.test(exchange.header('te') ?? ''))
-    return ''
+  const areRead = isGrpc || exchange.protocol === 'HTTP/2'
+  if (!areRead && !/\btrailers\b/i.test(exchange.header('te') ?? '')) return ''
   let lines = ''
   for (let i = 0; i < trailers.count; i++) {
     if (!FRAMING.has(trailers.idAt(i)) && !trailers.isNamed(i, ABOUT_BODY))

@@ -10,6 +10,7 @@ import {
   RequestState,
   variableValue,
   VIA,
+  isRpc,
   withReason,
   without,
   type Authenticator,
@@ -204,8 +205,8 @@ function compileRefusal({
   const parts = templateOf(loginUrl)
   return (context, reply) => {
     const { status, reason = '' } = reply
-    // gRPC maps error statuses to its own, but has none for a redirect.
-    if (context.isGrpc) return status < 400 ? withReason(NO_CREDENTIALS, reason) : reply
+    // RPC clients map error statuses to their own, but have none for a redirect.
+    if (isRpc(context.exchange)) return status < 400 ? withReason(NO_CREDENTIALS, reason) : reply
     const wantsJson = context.exchange.header('accept')?.includes('application/json') === true
     if (status !== 401 || loginUrl === '' || wantsJson) return reply
     let location = ''

@@ -5,6 +5,7 @@ import { compileRegex, quoteRegex } from '../../../../shared/routing/compile/reg
 import { missingIn } from '../read/placeholders.ts'
 import type { Fields } from '../read/fields.ts'
 import { limitsOf } from '../limits.ts'
+import type { KongPlugin } from '../read/entities.ts'
 import type { PluginReader } from '../plugin-reader.ts'
 
 /** `cors`. */
@@ -34,6 +35,22 @@ export const readCors: PluginReader = (config, draft, { place, remarks }) => {
     }),
     ...(config.flag('private_network') === true && { privateNetwork: true }),
   }
+}
+
+/** Reads `grpc-web`, after `cors`. The route reads `pass_stripped_path`: see `keepsWholePath`. */
+export const readGrpcWeb: PluginReader = (config, draft, { place, remarks }) => {
+  config.ignore('pass_stripped_path')
+  draft.plugins['grpc-web'] = {}
+  if (config.text('proto') !== undefined) {
+    remarks.lost(place, 'proto: JSON is not converted to Protocol Buffers; clients must send what the target accepts')
+  }
+  const origin = config.text('allow_origin_header') ?? '*'
+  if (origin !== '*') draft.plugins.cors ??= { origins: [origin] }
+}
+
+/** Whether a plugin makes Kong ignore `strip_path`. */
+export function keepsWholePath({ name, config }: KongPlugin): boolean {
+  return name === 'grpc-web' && config['pass_stripped_path'] !== true
 }
 
 /** Users put several names into one item, and Kong passes it on unchanged. */

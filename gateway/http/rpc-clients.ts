@@ -1,0 +1,108 @@
+import { envelope } from '../../shared/net/grpc-envelope.ts'
+import type { Exchange } from './exchange.ts'
+import { grpcErrorOf, grpcStatusOf, isGrpc, statusLines, type GrpcError } from './grpc.ts'
+import { without } from './hop-by-hop.ts'
+import type { Reply } from './reply.ts'
+
+/** The parts of a request that identify its RPC protocol. */
+export type RpcRequest = Pick<Exchange, 'method' | 'protocol' | 'query' | 'header'>
+
+/** The encodings of a gRPC-Web call. */
+export type GrpcWebCall = {
+  /** The codec, such as `+proto` or `+json`. Empty: the default, Protocol Buffers. */
+  readonly subtype: string
+  /** The request body is base64. */
+  readonly sendsText: boolean
+  /** The response body must be base64. */
+  readonly acceptsText: boolean
+  /** The Content-Type of the response. */
+  readonly responseType: string
+}
+
+const GRPC_WEB_TYPE = /^application\/grpc-web(-text)?(\+[\w.-]+)?\s*(?:;|$)/i
+const CONNECT_STREAM_TYPE = /^application\/connect\+[\w.-]+/i
+const CONNECT_QUERY = /(?:^|&)connect=v1(?:&|$)/
+
+/** The flag of the last envelope of a Connect stream. */
+const END_OF_STREAM = 2
+/** Connect's names for the gRPC status codes, by number. */
+const CONNECT_CODES = `ok canceled unknown invalid_argument deadline_exceeded not_found already_exists permission_denied
+  resource_exhausted failed_precondition aborted out_of_range unimplemented internal unavailable data_loss
+  unauthenticated`.split(/\s+/)
+
+const ABOUT_BODY = ['content-type', 'content-encoding']
+const EXPOSE_LINE = 'Access-Control-Expose-Headers: grpc-status, grpc-message\r\n'
+const NOTHING = Buffer.alloc(0)
+
+/** Describes a gRPC-Web call (gRPC, PROTOCOL-WEB.md). Null: the request is not one. */
+export function grpcWebCallOf(request: RpcRequest): GrpcWebCall | null {
+  if (request.method !== 'POST') return null
+  const match = GRPC_WEB_TYPE.exec(request.header('content-type') ?? '')
+  if (match === null) return null
+  const [, text, subtype = ''] = match
+  const sendsText = text !== undefined
+  const acceptsText = sendsText || /application\/grpc-web-text/i.test(request.header('accept') ?? '')
+  const responseType = `application/grpc-web${acceptsText ? '-text' : ''}${subtype}`
+  return { subtype, sendsText, acceptsText, responseType }
+}
+
+/** Whether a request is a call of gRPC, gRPC-Web or Connect. Such a client can use neither an error page nor a login page. */
+export function isRpc(request: RpcRequest): boolean {
+  return (
+    isGrpc(request) ||
+    grpcWebCallOf(request) !== null ||
+    connectStreamTypeOf(request) !== undefined ||
+    isConnectUnary(request)
+  )
+}
+
+/**
+ * Returns an error in the form that the client's RPC library reads, with the message `CODE: text`. Except for unary calls of Connect,
+ * the HTTP status becomes 200. Other replies, and those for other clients, are returned as they are.
+ */
+export function rpcReply(request: RpcRequest, reply: Reply): Reply {
+  const { code, status } = reply
+  if (code === null && status < 400) return reply
+  const error = code === null ? null : grpcErrorOf(code, reply.message ?? '', reply.grpcStatus)
+  const web = grpcWebCallOf(request)
+  if (web !== null) {
+    // Other libraries derive a status from a plain HTTP error. Google's reports "unknown".
+    const lines = statusLines(error ?? { status: grpcStatusOf(status), message: `HTTP ${status}` })
+    const exposed = /^Access-Control-Allow-Origin:/im.test(reply.lines) ? EXPOSE_LINE : ''
+    const typed = retyped(reply, web.responseType) + lines + exposed
+    return { ...reply, status: 200, lines: typed, body: NOTHING }
+  }
+  if (error === null) return reply
+  if (!isGrpc(request)) return connectReply(request, reply, error)
+  // A gRPC error without a message is a single head (gRPC over HTTP/2, Trailers-Only).
+  const cookies = reply.lines.match(/^Set-Cookie: [^\r]*\r\n/gm)?.join('') ?? ''
+  const lines = `Content-Type: application/grpc\r\n${cookies}${statusLines(error)}`
+  return { ...reply, status: 200, lines, body: NOTHING }
+}
+
+/** Connect protocol, "Error and EndStreamResponse". */
+function connectReply(request: RpcRequest, reply: Reply, { status, message }: GrpcError): Reply {
+  const error = { code: CONNECT_CODES[status], message }
+  const streamType = connectStreamTypeOf(request)
+  if (streamType !== undefined) {
+    const body = envelope(END_OF_STREAM, Buffer.from(JSON.stringify({ error })))
+    return { ...reply, status: 200, lines: retyped(reply, streamType), body }
+  }
+  if (!isConnectUnary(request)) return reply
+  const body = Buffer.from(JSON.stringify(error))
+  return { ...reply, lines: retyped(reply, 'application/json'), body }
+}
+
+function connectStreamTypeOf(request: RpcRequest): string | undefined {
+  return CONNECT_STREAM_TYPE.exec(request.header('content-type') ?? '')?.[0]
+}
+
+/** The content type may be plain JSON, so only the version identifies the protocol. */
+function isConnectUnary(request: RpcRequest): boolean {
+  if (request.header('connect-protocol-version') !== undefined) return true
+  return request.method === 'GET' && CONNECT_QUERY.test(request.query)
+}
+
+function retyped({ lines }: Reply, type: string): string {
+  return `Content-Type: ${type}\r\n${without(lines, ABOUT_BODY)}`
+}

@@ -1,0 +1,12 @@
+import { z } from 'zod'
+import { declarePlugin } from '../../shared/plugins/declare.ts'
+
+export const declaration = declarePlugin({
+  name: 'grpc-web',
+  group: 'Transformation',
+  summary:
+    'Translates gRPC-Web calls from browsers to gRPC. Pages of any origin may call without cookies, unless the route has `cors`.',
+  example: {},
+  codes: ['BAD_REQUEST', 'UPSTREAM_BAD_RESPONSE'],
+  options: z.strictObject({}),
+})

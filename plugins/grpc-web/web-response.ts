@@ -1,0 +1,128 @@
+import {
+  grpcLines,
+  isGrpcType,
+  messageReply,
+  noteError,
+  type GrpcWebCall,
+  type RequestContext,
+  type ResponseWriter,
+} from '../../gateway/plugin.ts'
+import { envelope, ENVELOPE_HEAD_BYTES } from '../../shared/net/grpc-envelope.ts'
+
+type Dependencies = {
+  readonly context: RequestContext
+  readonly call: GrpcWebCall
+  readonly out: ResponseWriter
+  /** Adds CORS headers to the lines of the head. */
+  readonly expose: (lines: string) => string
+}
+
+/** The flag of the last envelope, which contains the trailers. */
+const TRAILERS = 0x80
+const TYPE_LINE = /^content-type: *([^\r]*)/im
+const STATUS_LINE = /^grpc-status:/im
+
+const NO_STATUS = {
+  code: 'UPSTREAM_BAD_RESPONSE',
+  message: 'the target ended the call without grpc-status',
+} as const
+const PARTIAL_MESSAGE = messageReply({
+  code: 'UPSTREAM_BAD_RESPONSE',
+  message: 'the target ended the call in the middle of a message',
+})
+
+/** Streams a gRPC response as gRPC-Web, whose trailers are part of the body. Holds nothing back. Other responses pass unchanged. */
+export class WebResponse implements ResponseWriter {
+  readonly #dependencies: Dependencies
+  /** `messages`: trailers are due. `head-only`: the head has ended the call. `unchanged`: not gRPC, or the trailers were sent. */
+  #phase: 'messages' | 'head-only' | 'unchanged' = 'unchanged'
+  /** Bytes of the current envelope's head that have passed. */
+  #headBytes = 0
+  /** Bytes of the current message that are still to come. Incomplete while its head is. */
+  #missingBytes = 0
+
+  constructor(dependencies: Dependencies) {
+    this.#dependencies = dependencies
+  }
+
+  start(status: number, lines: string, length: number | null): void {
+    const { call, expose, out } = this.#dependencies
+    if (!isGrpcType(TYPE_LINE.exec(lines)?.[1])) return out.start(status, lines, length)
+    this.#phase = status !== 200 || STATUS_LINE.test(lines) ? 'head-only' : 'messages'
+    const typed = lines.replace(TYPE_LINE, () => `Content-Type: ${call.responseType}`)
+    out.start(status, expose(typed), null)
+  }
+
+  write(bytes: Buffer, from: number, to: number): boolean {
+    if (this.#phase === 'unchanged') return this.#dependencies.out.write(bytes, from, to)
+    this.#follow(bytes, from, to)
+    return this.#send(bytes, from, to)
+  }
+
+  flush(): void {
+    this.#dependencies.out.flush()
+  }
+
+  endResponse(trailers: string): void {
+    if (this.#finish(trailers)) this.#dependencies.out.endResponse('')
+  }
+
+  end(trailers = ''): void {
+    if (this.#finish(trailers)) this.#dependencies.out.end()
+  }
+
+  abort(): void {
+    this.#dependencies.out.abort()
+  }
+
+  withdraw(): boolean {
+    return this.#dependencies.out.withdraw?.() === true
+  }
+
+  /** Sends the trailers. False: the response was aborted instead. */
+  #finish(trailers: string): boolean {
+    const { context, out } = this.#dependencies
+    const phase = this.#phase
+    this.#phase = 'unchanged'
+    if (phase === 'unchanged' || (phase === 'head-only' && trailers === '')) return true
+    if (this.#headBytes > 0 || this.#missingBytes > 0) {
+      // The client would read the trailers as the rest of the message.
+      if (context.code === null) noteError(context, PARTIAL_MESSAGE)
+      out.abort()
+      return false
+    }
+    let lines = trailers
+    if (!STATUS_LINE.test(lines)) {
+      // Google's client would report success.
+      noteError(context, messageReply(NO_STATUS))
+      lines += grpcLines(NO_STATUS.code, NO_STATUS.message)
+    }
+    const last = envelope(TRAILERS, Buffer.from(lines, 'latin1'))
+    this.#send(last, 0, last.length)
+    return true
+  }
+
+  /** Each piece of text has its own padding, so that the client can decode it at once. */
+  #send(bytes: Buffer, from: number, to: number): boolean {
+    const { call, out } = this.#dependencies
+    if (!call.acceptsText) return out.write(bytes, from, to)
+    const text = Buffer.from(bytes.toString('base64', from, to), 'latin1')
+    return out.write(text, 0, text.length)
+  }
+
+  /** Tracks where messages end. */
+  #follow(bytes: Buffer, from: number, to: number): void {
+    for (let at = from; at < to;) {
+      if (this.#headBytes === 0 && this.#missingBytes > 0) {
+        const skipped = Math.min(this.#missingBytes, to - at)
+        this.#missingBytes -= skipped
+        at += skipped
+        continue
+      }
+      // The first byte has the flags, and the others the length.
+      if (this.#headBytes > 0) this.#missingBytes = this.#missingBytes * 256 + (bytes[at] ?? 0)
+      this.#headBytes = (this.#headBytes + 1) % ENVELOPE_HEAD_BYTES
+      at += 1
+    }
+  }
+}

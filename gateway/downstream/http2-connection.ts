@@ -14,7 +14,12 @@ import type { ConnectionDependencies } from './connection-dependencies.ts'
 import type { SocketInput } from './direct-reads.ts'
 import { Http2Exchange } from './http2-exchange.ts'
 import type { Http2Dependencies } from './http2-dependencies.ts'
-import { readHttp2Request, requestLineOf, rpcRequestOf, type Http2Refusal } from './http2-request.ts'
+import {
+  readHttp2Request,
+  requestLineOf,
+  rpcRequestOf,
+  type Http2Refusal,
+} from './http2-request.ts'
 import { addLines } from '../http/http2/outgoing-fields.ts'
 import { free, FREED_BYTES_MIN } from './read-memory.ts'
 

@@ -1,5 +1,6 @@
-import { ERROR_CODES, type ErrorCode } from '../../shared/errors.ts'
+import type { ErrorCode } from '../../shared/errors.ts'
 import type { Exchange } from './exchange.ts'
+import type { Reply } from './reply.ts'
 
 /** Longest gRPC timeout that a timer can hold. Longer ones are ignored. */
 const GRPC_TIMEOUT_MS_MAX = 2 ** 31 - 1
@@ -93,10 +94,15 @@ export function grpcStatusOf(httpStatus: number): number {
 /** A gRPC status code, 1 to 16, with its text. */
 export type GrpcError = { readonly status: number; readonly message: string }
 
-/** An error of the gateway in the terms of gRPC. `given`: the status, if the code does not determine it. */
-export function grpcErrorOf(code: ErrorCode, message: string, given?: number): GrpcError {
-  const status = given ?? BY_CODE[code] ?? BY_STATUS[ERROR_CODES[code].status] ?? INTERNAL
-  return { status, message: `${code}: ${message}` }
+/** An error of the gateway in the terms of gRPC. It may have the code of a plugin. */
+export function grpcErrorOf(
+  code: ErrorCode,
+  { status, message = '', grpcStatus }: Pick<Reply, 'status' | 'message' | 'grpcStatus'>,
+): GrpcError {
+  return {
+    status: grpcStatus ?? BY_CODE[code] ?? BY_STATUS[status] ?? INTERNAL,
+    message: `${code}: ${message}`,
+  }
 }
 
 /** The header lines with a gRPC status. They end a response without a body, or appear in the trailers. */
@@ -105,8 +111,8 @@ export function statusLines({ status, message }: GrpcError): string {
 }
 
 /** The `statusLines` of an error of the gateway. */
-export function grpcLines(code: ErrorCode, message: string): string {
-  return statusLines(grpcErrorOf(code, message))
+export function grpcLines(code: ErrorCode, reply: Reply): string {
+  return statusLines(grpcErrorOf(code, reply))
 }
 
 /** Encodes everything but visible ASCII and spaces, and `%` itself. */

@@ -26,7 +26,8 @@ const CONNECT_QUERY = /(?:^|&)connect=v1(?:&|$)/
 /** The flag of the last envelope of a Connect stream. */
 const END_OF_STREAM = 2
 /** Connect's names for the gRPC status codes, by number. */
-const CONNECT_CODES = `ok canceled unknown invalid_argument deadline_exceeded not_found already_exists permission_denied
+const CONNECT_CODES =
+  `ok canceled unknown invalid_argument deadline_exceeded not_found already_exists permission_denied
   resource_exhausted failed_precondition aborted out_of_range unimplemented internal unavailable data_loss
   unauthenticated`.split(/\s+/)
 
@@ -41,7 +42,8 @@ export function grpcWebCallOf(request: RpcRequest): GrpcWebCall | null {
   if (match === null) return null
   const [, text, subtype = ''] = match
   const sendsText = text !== undefined
-  const acceptsText = sendsText || /application\/grpc-web-text/i.test(request.header('accept') ?? '')
+  const acceptsText =
+    sendsText || /application\/grpc-web-text/i.test(request.header('accept') ?? '')
   const responseType = `application/grpc-web${acceptsText ? '-text' : ''}${subtype}`
   return { subtype, sendsText, acceptsText, responseType }
 }
@@ -63,7 +65,7 @@ export function isRpc(request: RpcRequest): boolean {
 export function rpcReply(request: RpcRequest, reply: Reply): Reply {
   const { code, status } = reply
   if (code === null && status < 400) return reply
-  const error = code === null ? null : grpcErrorOf(code, reply.message ?? '', reply.grpcStatus)
+  const error = code === null ? null : grpcErrorOf(code, reply)
   const web = grpcWebCallOf(request)
   if (web !== null) {
     // Other libraries derive a status from a plain HTTP error. Google's reports "unknown".

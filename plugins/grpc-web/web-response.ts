@@ -22,10 +22,10 @@ const TRAILERS = 0x80
 const TYPE_LINE = /^content-type: *([^\r]*)/im
 const STATUS_LINE = /^grpc-status:/im
 
-const NO_STATUS = {
+const NO_STATUS = messageReply({
   code: 'UPSTREAM_BAD_RESPONSE',
   message: 'the target ended the call without grpc-status',
-} as const
+})
 const PARTIAL_MESSAGE = messageReply({
   code: 'UPSTREAM_BAD_RESPONSE',
   message: 'the target ended the call in the middle of a message',
@@ -94,8 +94,8 @@ export class WebResponse implements ResponseWriter {
     let lines = trailers
     if (!STATUS_LINE.test(lines)) {
       // Google's client would report success.
-      noteError(context, messageReply(NO_STATUS))
-      lines += grpcLines(NO_STATUS.code, NO_STATUS.message)
+      noteError(context, NO_STATUS)
+      lines += grpcLines('UPSTREAM_BAD_RESPONSE', NO_STATUS)
     }
     const last = envelope(TRAILERS, Buffer.from(lines, 'latin1'))
     this.#send(last, 0, last.length)

@@ -286,7 +286,10 @@ class WholeResponse implements ResponseWriter {
 }
 
 /** Records the reply that the client receives instead of the response, and returns it as it must be written. */
-export function refusedResponse(context: RequestContext, reply: Reply): Pick<Reply, 'status' | 'lines' | 'body'> {
+export function refusedResponse(
+  context: RequestContext,
+  reply: Reply,
+): Pick<Reply, 'status' | 'lines' | 'body'> {
   const sent = rpcReply(context.exchange, reply)
   const { body, status } = sent
   context.status = reply.status

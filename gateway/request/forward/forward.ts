@@ -490,7 +490,7 @@ export class Forwarding implements ExchangeHandler, HedgeOwner, BodyOwner, Route
     const reply = replyFor(failure)
     if (this.#response.withdraw?.() === true) return this.#fail(reply)
     noteError(this.#context, { ...reply, code: failure.code })
-    if (this.#context.isGrpc) return this.#complete(grpcLines(failure.code, reply.message ?? ''))
+    if (this.#context.isGrpc) return this.#complete(grpcLines(failure.code, reply))
     this.#finish()
     this.#response.abort()
   }

@@ -42,7 +42,10 @@ export const readGrpcWeb: PluginReader = (config, draft, { place, remarks }) => 
   config.ignore('pass_stripped_path')
   draft.plugins['grpc-web'] = {}
   if (config.text('proto') !== undefined) {
-    remarks.lost(place, 'proto: JSON is not converted to Protocol Buffers; clients must send what the target accepts')
+    remarks.lost(
+      place,
+      'proto: JSON is not converted to Protocol Buffers; clients must send what the target accepts',
+    )
   }
   const origin = config.text('allow_origin_header') ?? '*'
   if (origin !== '*') draft.plugins.cors ??= { origins: [origin] }

@@ -88,6 +88,7 @@ export const TRAFFIC_MESSAGES = {
   'BAD_REQUEST.chunk-line': 'a chunk line does not end in CRLF, or its extension is malformed',
   'BAD_REQUEST.chunk-end': 'a chunk is not followed by CRLF',
   'BAD_REQUEST.address': 'the request lacks a value that the target URL needs',
+  'BAD_REQUEST.base64': 'the body is not padded base64, which its Content-Type requires',
   'BAD_REQUEST.unsendable': 'the request cannot be forwarded',
   'MISDIRECTED_REQUEST.certificate':
     'this connection has no valid client certificate for this host: open a new connection for this host',
@@ -117,6 +118,8 @@ export const TRAFFIC_MESSAGES = {
     `the response exceeds ${bytesMax} bytes, the bodyBytesMax of the plugin ${plugin}`,
   'UPSTREAM_BAD_RESPONSE.no-grpc': ({ status }: Values<'status'>) =>
     `the target responded with ${status}, which is not a gRPC response`,
+  'UPSTREAM_BAD_RESPONSE.no-grpc-status': 'the target ended the call without grpc-status',
+  'UPSTREAM_BAD_RESPONSE.partial-message': 'the target ended the call in the middle of a message',
   'UPSTREAM_BAD_RESPONSE.no-events': 'the provider sent no events for a call with "stream": true',
   'UPSTREAM_BAD_RESPONSE.provider-key': 'the provider refused the key of the gateway',
   UPSTREAM_PROTOCOL: 'the target does not support the required protocol',

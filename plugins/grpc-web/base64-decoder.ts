@@ -1,14 +1,7 @@
-import { messageReply, type Reply, type StreamedBody } from '../../gateway/plugin.ts'
+import { errorReply, type Reply, type StreamedBody } from '../../gateway/plugin.ts'
 
 const INVALID_ARGUMENT = 3
-const NOT_BASE64: Reply = {
-  ...messageReply({
-    code: 'BAD_REQUEST',
-    message:
-      'the body is not padded base64; send binary messages as application/grpc-web, not application/grpc-web-text',
-  }),
-  grpcStatus: INVALID_ARGUMENT,
-}
+const NOT_BASE64: Reply = { ...errorReply('BAD_REQUEST.base64'), grpcStatus: INVALID_ARGUMENT }
 
 const ALPHABET = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/'
 /** The six bits of each character. -1: not in the alphabet. */

@@ -1,7 +1,7 @@
 import {
+  errorReply,
   grpcLines,
   isGrpcType,
-  messageReply,
   noteError,
   type GrpcWebCall,
   type RequestContext,
@@ -22,14 +22,8 @@ const TRAILERS = 0x80
 const TYPE_LINE = /^content-type: *([^\r]*)/im
 const STATUS_LINE = /^grpc-status:/im
 
-const NO_STATUS = messageReply({
-  code: 'UPSTREAM_BAD_RESPONSE',
-  message: 'the target ended the call without grpc-status',
-})
-const PARTIAL_MESSAGE = messageReply({
-  code: 'UPSTREAM_BAD_RESPONSE',
-  message: 'the target ended the call in the middle of a message',
-})
+const NO_STATUS = errorReply('UPSTREAM_BAD_RESPONSE.no-grpc-status')
+const PARTIAL_MESSAGE = errorReply('UPSTREAM_BAD_RESPONSE.partial-message')
 
 /** Streams a gRPC response as gRPC-Web, whose trailers are part of the body. Holds nothing back. Other responses pass unchanged. */
 export class WebResponse implements ResponseWriter {

@@ -137,6 +137,8 @@ export class ScriptedResponse implements ResponseWriter {
     }
     const { status, lines, body } = refusedResponse(this.#context, reply)
     this.#pieces = [body]
+    // The target's trailers would override the error's grpc-status.
+    this.#end = { ...this.#end, trailers: '' }
     this.#open({ status, lines, length: body.length })
   }
 

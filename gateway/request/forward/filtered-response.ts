@@ -280,8 +280,10 @@ class WholeResponse implements ResponseWriter {
     const sent = Buffer.isBuffer(body) ? { ...this.#head, body } : refusedResponse(context, body)
     out.start(sent.status, sent.lines, sent.body.length)
     if (sent.body.length > 0) out.write(sent.body, 0, sent.body.length)
-    if (this.#isUploading) out.endResponse(trailers)
-    else out.end(trailers)
+    // The target's trailers would override the grpc-status of an error.
+    const kept = Buffer.isBuffer(body) ? trailers : ''
+    if (this.#isUploading) out.endResponse(kept)
+    else out.end(kept)
   }
 }
 

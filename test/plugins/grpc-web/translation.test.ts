@@ -1,5 +1,6 @@
 // Goal: gRPC-Web calls reach a gRPC target, and end with a status whatever happens. Method: hand-written clients and targets, which
 // show every byte. The real clients are in browser.real.test.ts.
+import { createHmac, hash } from 'node:crypto'
 import { once } from 'node:events'
 import { request, type IncomingMessage } from 'node:http'
 import { constants, type ServerHttp2Stream } from 'node:http2'
@@ -160,6 +161,21 @@ test.each(['AAAA!AAA', 'A===', 'AA=A', 'AAAAA', 'AAAAAAé'])(
     })
   },
 )
+
+test('a signature covers the text as the client sent it', async () => {
+  const secret = 'the signing secret of ada'
+  const ada = consumer('ada', { credentials: { hmac: [{ keyId: 'ada', secret }] } })
+  const plugins = { hmac: { components: ['content-digest'] } }
+  const gateway = await webGateway((await grpcTarget()).upstream, { plugins }, ada)
+  const digest = `sha-256=:${hash('sha256', framed('hello').toString('base64'), 'base64')}:`
+  const input = `("content-digest");created=${Math.floor(Date.now() / 1_000)};keyid="ada"`
+  const base = `"content-digest": ${digest}\n"@signature-params": ${input}`
+  const signature = `sig1=:${createHmac('sha256', secret).update(base).digest('base64')}:`
+  const headers = { 'content-digest': digest, 'signature-input': `sig1=${input}`, signature }
+  expect(await call(gateway, { type: TEXT, headers })).toMatchObject(OK)
+  const body = framed('other').toString('base64')
+  expect((await call(gateway, { type: TEXT, headers, body })).trailers['grpc-status']).toBe('16')
+})
 
 async function openStream({ url }: OneWorker): Promise<IncomingMessage> {
   const sent = request(url, { method: 'POST', headers: { 'content-type': TEXT } }).end('AAAAAAA=')

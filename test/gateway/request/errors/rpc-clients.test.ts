@@ -2,8 +2,16 @@
 // The real clients are in test/plugins/grpc-web/browser.real.test.ts.
 import { expect, onTestFinished, test } from 'vitest'
 import type { ApiSpec } from '../../../../shared/definitions/api.ts'
-import { BINARY, call, framed, TEXT } from '../../../plugins/grpc-web/support.ts'
+import {
+  BINARY,
+  call,
+  framed,
+  grpcTarget,
+  respond,
+  TEXT,
+} from '../../../plugins/grpc-web/support.ts'
 import { api, targets } from '../../support/definitions.ts'
+import { connectHttp2, fetchHttp2 } from '../../support/http2-client.ts'
 import { startOneWorker, type OneWorker } from '../../support/one-worker.ts'
 import { deadUrl, startTarget } from '../../support/target.ts'
 
@@ -103,4 +111,24 @@ test('an error that replaces a complete response is readable', async () => {
   const plugins = { script: { source: "function responseBody() { throw new Error('no') }" } }
   const { trailers } = await call(await gatewayWith({ upstream: targets(target.url), plugins }))
   expect(trailers['grpc-status']).toBe('13')
+})
+
+test("an error that replaces a complete gRPC response is not followed by the target's status", async () => {
+  const { upstream } = await grpcTarget((stream) => {
+    respond(stream)
+    stream.end()
+  })
+  const source = "function responseHead() { throw new Error('no') }"
+  const gateway = await gatewayWith({ upstream, plugins: { script: { source } } })
+  const session = await connectHttp2(gateway.url)
+  onTestFinished(() => session.destroy())
+  // The script usually fails after the response has ended, but not always.
+  for (let i = 0; i < 10; i++) {
+    const { headers, trailers } = await fetchHttp2(
+      session,
+      { ':method': 'POST', 'content-type': 'application/grpc' },
+      'x',
+    )
+    expect([headers['grpc-status'], trailers['grpc-status']]).toEqual(['13', undefined])
+  }
 })

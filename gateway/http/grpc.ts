@@ -1,6 +1,5 @@
 import type { ErrorCode } from '../../shared/errors.ts'
 import type { Exchange } from './exchange.ts'
-import type { Reply } from './reply.ts'
 
 /** Longest gRPC timeout that a timer can hold. Longer ones are ignored. */
 const GRPC_TIMEOUT_MS_MAX = 2 ** 31 - 1
@@ -91,13 +90,20 @@ export function grpcStatusOf(httpStatus: number): number {
   return OF_PLAIN_HTTP[httpStatus] ?? UNKNOWN
 }
 
+/** The members of a `Reply` that determine its gRPC status. */
+export type ErrorFacts = {
+  readonly status: number
+  readonly message?: string
+  readonly grpcStatus?: number
+}
+
 /** A gRPC status code, 1 to 16, with its text. */
 export type GrpcError = { readonly status: number; readonly message: string }
 
 /** An error of the gateway in the terms of gRPC. It may have the code of a plugin. */
 export function grpcErrorOf(
   code: ErrorCode,
-  { status, message = '', grpcStatus }: Pick<Reply, 'status' | 'message' | 'grpcStatus'>,
+  { status, message = '', grpcStatus }: ErrorFacts,
 ): GrpcError {
   return {
     status: grpcStatus ?? BY_CODE[code] ?? BY_STATUS[status] ?? INTERNAL,
@@ -111,7 +117,7 @@ export function statusLines({ status, message }: GrpcError): string {
 }
 
 /** The `statusLines` of an error of the gateway. */
-export function grpcLines(code: ErrorCode, reply: Reply): string {
+export function grpcLines(code: ErrorCode, reply: ErrorFacts): string {
   return statusLines(grpcErrorOf(code, reply))
 }
 

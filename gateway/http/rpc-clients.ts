@@ -1,11 +1,25 @@
+import type { ErrorCode } from '../../shared/errors.ts'
 import { envelope } from '../../shared/net/grpc-envelope.ts'
 import type { Exchange } from './exchange.ts'
-import { grpcErrorOf, grpcStatusOf, isGrpc, statusLines, type GrpcError } from './grpc.ts'
+import {
+  grpcErrorOf,
+  grpcStatusOf,
+  isGrpc,
+  statusLines,
+  type ErrorFacts,
+  type GrpcError,
+} from './grpc.ts'
 import { without } from './hop-by-hop.ts'
-import type { Reply } from './reply.ts'
 
 /** The parts of a request that identify its RPC protocol. */
 export type RpcRequest = Pick<Exchange, 'method' | 'protocol' | 'query' | 'header'>
+
+/** The members of a `Reply` that depend on the client's protocol. */
+type Formatted = ErrorFacts & {
+  readonly code: ErrorCode | null
+  readonly lines: string
+  readonly body: Buffer
+}
 
 /** The encodings of a gRPC-Web call. */
 export type GrpcWebCall = {
@@ -62,7 +76,7 @@ export function isRpc(request: RpcRequest): boolean {
  * Returns an error in the form that the client's RPC library reads, with the message `CODE: text`. Except for unary calls of Connect,
  * the HTTP status becomes 200. Other replies, and those for other clients, are returned as they are.
  */
-export function rpcReply(request: RpcRequest, reply: Reply): Reply {
+export function rpcReply(request: RpcRequest, reply: Formatted): Formatted {
   const { code, status } = reply
   if (code === null && status < 400) return reply
   const error = code === null ? null : grpcErrorOf(code, reply)
@@ -83,7 +97,11 @@ export function rpcReply(request: RpcRequest, reply: Reply): Reply {
 }
 
 /** Connect protocol, "Error and EndStreamResponse". */
-function connectReply(request: RpcRequest, reply: Reply, { status, message }: GrpcError): Reply {
+function connectReply(
+  request: RpcRequest,
+  reply: Formatted,
+  { status, message }: GrpcError,
+): Formatted {
   const error = { code: CONNECT_CODES[status], message }
   const streamType = connectStreamTypeOf(request)
   if (streamType !== undefined) {
@@ -105,6 +123,6 @@ function isConnectUnary(request: RpcRequest): boolean {
   return request.method === 'GET' && CONNECT_QUERY.test(request.query)
 }
 
-function retyped({ lines }: Reply, type: string): string {
+function retyped({ lines }: Formatted, type: string): string {
   return `Content-Type: ${type}\r\n${without(lines, ABOUT_BODY)}`
 }

@@ -1,4 +1,4 @@
-import { ERROR_CODES, type ErrorCode } from '../../shared/errors.ts'
+import type { ErrorCode } from '../../shared/errors.ts'
 import type { Exchange } from './exchange.ts'
 
 /** Longest gRPC timeout that a timer can hold. Longer ones are ignored. */
@@ -9,7 +9,7 @@ const PLUS = 43
 const SEMICOLON = 59
 
 /** Whether a request is a gRPC call. gRPC-Web is plain HTTP, so it does not count. */
-export function isGrpc(exchange: Exchange): boolean {
+export function isGrpc(exchange: Pick<Exchange, 'protocol' | 'header'>): boolean {
   if (exchange.protocol !== 'HTTP/2') return false
   return isGrpcType(exchange.header('content-type'))
 }
@@ -90,13 +90,35 @@ export function grpcStatusOf(httpStatus: number): number {
   return OF_PLAIN_HTTP[httpStatus] ?? UNKNOWN
 }
 
-/**
- * The header lines with the gRPC status of an error. They end a response without a body, or appear in the trailers. `given`: the
- * status, if the code does not determine it.
- */
-export function grpcLines(code: ErrorCode, message: string, given?: number): string {
-  const status = given ?? BY_CODE[code] ?? BY_STATUS[ERROR_CODES[code].status] ?? INTERNAL
-  return `grpc-status: ${status}\r\ngrpc-message: ${percentEncoded(`${code}: ${message}`)}\r\n`
+/** The members of a `Reply` that determine its gRPC status. */
+export type ErrorFacts = {
+  readonly status: number
+  readonly message?: string
+  readonly grpcStatus?: number
+}
+
+/** A gRPC status code, 1 to 16, with its text. */
+export type GrpcError = { readonly status: number; readonly message: string }
+
+/** An error of the gateway in the terms of gRPC. It may have the code of a plugin. */
+export function grpcErrorOf(
+  code: ErrorCode,
+  { status, message = '', grpcStatus }: ErrorFacts,
+): GrpcError {
+  return {
+    status: grpcStatus ?? BY_CODE[code] ?? BY_STATUS[status] ?? INTERNAL,
+    message: `${code}: ${message}`,
+  }
+}
+
+/** The header lines with a gRPC status. They end a response without a body, or appear in the trailers. */
+export function statusLines({ status, message }: GrpcError): string {
+  return `grpc-status: ${status}\r\ngrpc-message: ${percentEncoded(message)}\r\n`
+}
+
+/** The `statusLines` of an error of the gateway. */
+export function grpcLines(code: ErrorCode, reply: ErrorFacts): string {
+  return statusLines(grpcErrorOf(code, reply))
 }
 
 /** Encodes everything but visible ASCII and spaces, and `%` itself. */

@@ -49,6 +49,8 @@ export type {
   ResponseWriter,
 } from './http/exchange.ts'
 export type { Subrequest, Subresponse } from './request/forward/subrequest.ts'
+export { Envelope, type CredentialNames } from './request/forward/envelope.ts'
+export type { InnerMessage, InnerResponse } from './request/forward/inner-exchange.ts'
 
 // Replies
 export {

@@ -19,6 +19,7 @@ import { manifest as cache } from './cache/manifest.ts'
 import { manifest as deprecation } from './deprecation/manifest.ts'
 import { manifest as files } from './files/manifest.ts'
 import { manifest as mcp } from './mcp/manifest.ts'
+import { manifest as mcpFromOpenapi } from './mcp/openapi/manifest.ts'
 import { manifest as model } from './model/manifest.ts'
 import { manifest as script } from './script/manifest.ts'
 import { manifest as transform } from './transform/manifest.ts'
@@ -82,6 +83,12 @@ export const PLUGINS = {
     declared: () => import('./auth/oauth-resource/options.ts'),
     code: () => import('./auth/oauth-resource/plugin.ts'),
     refuses: false,
+  },
+  // Before authentication, because tool calls need the credentials as the client sent them. It responds after all checks.
+  'mcp-from-openapi': {
+    declared: () => import('./mcp/openapi/options.ts'),
+    code: () => import('./mcp/openapi/plugin.ts'),
+    manifest: mcpFromOpenapi,
   },
   // Before authentication, because anyone may read its public keys. It adds the credential after all other plugins.
   'upstream-auth': {

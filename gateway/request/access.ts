@@ -1,4 +1,5 @@
 import { IDENTITY_FIELDS } from './identity-fields.ts'
+import { dropFields } from './phases/header-edits.ts'
 import { shedLoad } from './phases/shed-load.ts'
 import type { StageResult } from '../http/reply.ts'
 import type { Check, RequestContext } from './context.ts'
@@ -8,7 +9,7 @@ import type { RequestServices } from './services.ts'
 export function accessStage(context: RequestContext, services: RequestServices): StageResult {
   const { plugins } = context.internal
   if (plugins === null) {
-    if (context.calledBy === null) context.outgoing.dropped = IDENTITY_FIELDS
+    if (context.calledBy === null) dropFields(context, IDENTITY_FIELDS)
     const { shedding } = services
     return shedding === null || shedding.share === 0 ? undefined : shedLoad(context, services)
   }

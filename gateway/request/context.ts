@@ -13,6 +13,7 @@ import type { Reply, ResponseHandler, StageResult } from '../http/reply.ts'
 import { setPluginFields } from './records/plugin-fields.ts'
 import type { Trace } from './tracing/trace-parent.ts'
 import type { FetchHandler } from './fetch-handler.ts'
+import type { RequestServices } from './services.ts'
 
 const NO_FIELDS: readonly string[] = []
 const NO_IDENTITIES: readonly Identity[] = []
@@ -28,6 +29,10 @@ export class RequestContext {
   isPreflight = false
   /** In an internal API, the request that it continues. Null: the request comes from a client. */
   calledBy: RequestContext | null = null
+  /** For an inner request, the client's request that carries it. See `Envelope`. */
+  sentBy: RequestContext | null = null
+  /** The request only carries inner requests, so descriptions of the API do not apply to it. */
+  isEnvelope = false
   /** Null if no route matches. A request keeps its route when the config changes. */
   route: CompiledRoute | null = null
   /** A plugin may choose another one before the request is forwarded. */
@@ -88,6 +93,7 @@ export class RequestContext {
     trace: null,
     fetch: null,
     copyOf: null,
+    pipeline: null,
     cookies: undefined,
   }
 
@@ -268,6 +274,11 @@ type Internal = {
   } | null
   /** The client's request that `fetch` is a copy of. Internal APIs see its caller. */
   copyOf: RequestContext | null
+  /** Runs inner requests. Null: the request does not come from a client, and must not send any. */
+  pipeline: {
+    readonly services: RequestServices
+    readonly run: (inner: RequestContext) => void
+  } | null
   /** The Cookie header as received, if private cookies were removed from it. */
   cookies: string | undefined
 }

@@ -46,8 +46,12 @@ export function matchStage(context: RequestContext, services: RequestServices): 
   const hasDots = hasDotSegment(exchange.path)
   if (!current.hasConfig) return hasDots ? refuseDots(context, services) : NO_CONFIG
   const { table } = current
+  // An inner request already has its route.
   const route =
-    exchange.method === 'OPTIONS' ? routeOfOptions(context, services) : matchRoute(table, exchange)
+    context.route ??
+    (exchange.method === 'OPTIONS'
+      ? routeOfOptions(context, services)
+      : matchRoute(table, exchange))
   if (hasDots && (route === null || !allowsDots(route, exchange, table)))
     return refuseDots(context, services)
   if (route === null) {

@@ -41,6 +41,7 @@ const NO_UPSTREAM = errorReply('INTERNAL.no-upstream')
 export class Pipeline {
   readonly #services: RequestServices
   readonly #forwarder: Forwarder
+  readonly #forEnvelopes: RequestContext['internal']['pipeline']
 
   /** Serves one exchange. Never throws: errors become responses. */
   readonly serve = (exchange: Exchange): void => {
@@ -49,6 +50,7 @@ export class Pipeline {
     const cookies = removePrivateCookies(exchange.fields)
     const context = new RequestContext(exchange, now())
     context.internal.cookies = cookies
+    context.internal.pipeline = this.#forEnvelopes
     const held = hold.ended
     if (held === null) this.#run(context, 0)
     else this.#wait(context, held, 0)
@@ -57,6 +59,7 @@ export class Pipeline {
   constructor(services: RequestServices) {
     this.#services = services
     this.#forwarder = forwarderOf(services)
+    this.#forEnvelopes = { services, run: (inner) => this.#run(inner, 0) }
     services.upstreams.serveApis((api) => apiConnection(api, this.#serveCall))
   }
 

@@ -4,21 +4,19 @@ import {
   RequestState,
   type Exchange,
   type HeadEdits,
-  type PluginServices,
   type Reply,
   type RequestContext,
   type WholeBody,
 } from '../../gateway/plugin.ts'
-import { manifest } from './manifest.ts'
 import { readOperations, readStrictly } from './messages.ts'
 import type { McpSession, McpSessions } from './sessions.ts'
 
 /** Size of an MCP message that the gateway reads to decide whether it can be retried. @limit Other plugins */
 const MCP_READ_BYTES_MAX = 1024 * 1024
 /** Longest `server/discover` message that is exempt from limits and quotas. */
-const MCP_FREE_BYTES_MAX = 16 * 1_024
+export const MCP_FREE_BYTES_MAX = 16 * 1_024
 /** Longest method or name from an MCP message in an access record. Longer ones are truncated. */
-const MCP_NAME_CHARS_MAX = 256
+export const MCP_NAME_CHARS_MAX = 256
 
 /** MCP clients open one stream for notifications, and never open a second one. It may be silent for days. */
 const EVENTS_IDLE_MS = 2 ** 31 - 1
@@ -106,24 +104,6 @@ export class McpCall {
     this.name = name?.slice(0, MCP_NAME_CHARS_MAX) ?? null
     this.#isRead = true
     return isOther ? OTHER_OPERATION : undefined
-  }
-
-  /** Sets the record field and the metrics of a finished call. */
-  ended(context: RequestContext, { metrics, now }: PluginServices): void {
-    const { method, name } = this
-    const { identity, route, status } = context
-    const { count: attempts } = context.attempt
-    if (method === null) return
-    context.record({ operation: name === null ? method : `${method} ${name}` })
-    // Rejected anonymous clients get no series: they could fill the table with arbitrary names.
-    if (route === null || (identity === null && attempts === 0)) return
-    const tool = method === 'tools/call' ? name || 'other' : ''
-    const labels = { route: route.id, method: method || 'other', tool }
-    const classes = manifest.metrics.calls.labels.class
-    const ofStatus = classes[Math.min(5, Math.trunc(status / 100)) - 1] ?? 'aborted'
-    const { calls, duration } = metrics.of(manifest)
-    calls.add(1, { ...labels, class: ofStatus })
-    duration.observe(now() - context.startedAtMs, labels)
   }
 
   #hasBodyUpTo(bytesMax: number): boolean {

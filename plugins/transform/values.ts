@@ -10,6 +10,7 @@ declare global {
   // oxlint-disable-next-line consistent-type-definitions -- only an interface can be extended
   interface JSON {
     rawJSON(text: string): object
+    isRawJSON(value: unknown): boolean
   }
 }
 

@@ -68,7 +68,10 @@ export const compile: CompilePlugin<typeof declaration> = (options, services, si
     return whenReady(rules.preparation, context, () => checkHead(context, rules))
   }
   return {
-    request: (context) => whenReady(findRules, context, (find) => check(context, find)),
+    request: (context) =>
+      context.isEnvelope
+        ? undefined
+        : whenReady(findRules, context, (find) => check(context, find)),
     requestBody(context) {
       const body = expected.get(context)
       if (body === undefined) return null

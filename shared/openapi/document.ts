@@ -58,12 +58,15 @@ export const METHODS = ['get', 'put', 'post', 'delete', 'options', 'head', 'patc
 
 /**
  * Parses the JSON text of a document. Issue paths are relative to the document. Yields periodically, because large documents would
- * block the process for too long.
+ * block the process for too long. `listsMax` is for callers that only reduce a document.
  */
-export function* readOpenApi(text: string): Generator<undefined, OpenApiResult> {
+export function* readOpenApi(
+  text: string,
+  listsMax = OPENAPI_LISTS_MAX,
+): Generator<undefined, OpenApiResult> {
   const { lists } = sizeOfJson(Buffer.from(text))
-  if (lists > OPENAPI_LISTS_MAX)
-    return refused('', `has more than ${OPENAPI_LISTS_MAX} lists and objects (OPENAPI_LISTS_MAX)`)
+  if (lists > listsMax)
+    return refused('', `has more than ${listsMax} lists and objects (OPENAPI_LISTS_MAX)`)
   const read = yield* readRoot(text)
   if (!read.ok) return read
   const hasAnchors = /"\$(id|anchor|dynamicAnchor)"/.test(text)

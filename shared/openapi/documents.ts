@@ -7,6 +7,8 @@ type GivenDocument = {
   /** Empty: the document is a member of `spec` itself. */
   readonly plugin: string
   readonly value: unknown
+  /** The object that contains it: the options of the plugin, or `spec`. */
+  readonly options: unknown
   /** It is a JSON Schema, and the definition needs its value. Otherwise the definition needs the text, as JSON. */
   readonly isSchema: boolean
 }
@@ -21,7 +23,10 @@ export function documentsIn(
   )
   const value = memberOf(spec, 'openapi')
   if (value === undefined) return ofPlugins
-  return [{ path: [...path, 'openapi'], plugin: '', value, isSchema: false }, ...ofPlugins]
+  return [
+    { path: [...path, 'openapi'], plugin: '', value, options: spec, isSchema: false },
+    ...ofPlugins,
+  ]
 }
 
 type Part = { readonly value: unknown; readonly path: readonly string[] }
@@ -31,7 +36,9 @@ function documentsOf({ value, path }: Part): readonly GivenDocument[] {
   return ['openapi', ...(RULES.get(plugin)?.schemaOptions ?? [])].flatMap((name) => {
     const given = memberOf(value, name)
     const isSchema = name !== 'openapi'
-    return given === undefined ? [] : [{ path: [...path, name], plugin, value: given, isSchema }]
+    return given === undefined
+      ? []
+      : [{ path: [...path, name], plugin, value: given, options: value, isSchema }]
   })
 }
 

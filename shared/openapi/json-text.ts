@@ -28,14 +28,30 @@ export function withJsonDocuments(definition: unknown): {
     if (read.ok) value = withPart(value, path, isSchema ? JSON.parse(read.json) : read.json)
     else issues.push({ path: path.join('.'), message: read.reason })
   }
-  return { ...withSmallerDocuments(value), issues }
+  const selected = withSelections(value)
+  const smaller = withSmallerDocuments(selected.value)
+  return { value: smaller.value, issues, notes: [...selected.notes, ...smaller.notes] }
+}
+
+type Reduced = { readonly value: unknown; readonly notes: readonly Issue[] }
+
+/** Lets plugins keep only the parts of their documents that their options select. */
+function withSelections(definition: unknown): Reduced {
+  let value = definition
+  const notes: Issue[] = []
+  for (const { plugin, path, value: text, options } of documentsIn(memberOf(definition, 'spec'))) {
+    const select = plugin === '' ? undefined : declarationOf(plugin)?.selectFromDocument
+    if (select === undefined || typeof text !== 'string') continue
+    const selection = select(text, options)
+    if (selection === null || selection.text === text) continue
+    value = withPart(value, path, selection.text)
+    notes.push({ path: path.join('.'), message: `keeps only ${selection.kept}` })
+  }
+  return { value, notes }
 }
 
 /** Lets plugins shrink their documents if the definition is too large. */
-function withSmallerDocuments(definition: unknown): {
-  readonly value: unknown
-  readonly notes: readonly Issue[]
-} {
+function withSmallerDocuments(definition: unknown): Reduced {
   const documents = documentsIn(memberOf(definition, 'spec')).flatMap(
     ({ plugin, path, value: text, isSchema }) => {
       const shrink = plugin === '' ? withoutIndentation : declarationOf(plugin)?.shrinkDocument

@@ -35,11 +35,19 @@ export type PluginDeclaration<Options extends z.ZodType = z.ZodType> = {
   readonly createDocumentCheck?: () => DocumentCheck
   /** Removes what the plugin does not need from the JSON text of `openapi`. Called if the definition is too large. May throw. */
   readonly shrinkDocument?: (text: string) => string
+  /**
+   * Like `shrinkDocument`, but always called, with the options as they were written. Returns the new text and a description of what
+   * it keeps, or null to leave the text as it is. It must not change its own result.
+   */
+  readonly selectFromDocument?: (
+    text: string,
+    options: unknown,
+  ) => { readonly text: string; readonly kept: string } | null
 }
 
 /** Returns the issues of one document, and adds tolerated flaws to `notes`. Yields often, so that a node stays responsive. */
 export type DocumentCheck = (
-  document: { readonly value: unknown; readonly isSchema: boolean },
+  document: { readonly value: unknown; readonly isSchema: boolean; readonly options: unknown },
   notes: Issue[],
 ) => Generator<undefined, readonly Issue[]>
 

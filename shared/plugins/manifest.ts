@@ -68,7 +68,8 @@ export type DefinitionRules = {
 }
 
 /** The part of an API's spec that `checkApi` can read. `plugins` contains options by name, or false for a disabled plugin. */
-type ApiToCheck = {
+export type ApiToCheck = {
+  readonly internal?: boolean | undefined
   readonly plugins?: Readonly<Record<string, unknown>> | undefined
   readonly routes: readonly {
     readonly path: string
@@ -82,6 +83,8 @@ export type RequestToExplain = {
   readonly header: (name: string) => string | undefined
   /** The plugins that the route's upstreams select for their protocol. */
   readonly upstreamPlugins: readonly string[]
+  /** The options of the route's plugins, by name. */
+  readonly plugins: Readonly<Record<string, unknown>>
 }
 
 /** A Secret in the options of a plugin. */

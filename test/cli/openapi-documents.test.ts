@@ -207,3 +207,62 @@ test('repeated schemas are stored once if stripping is not enough', async () => 
     'x-shared': [currency],
   })
 })
+
+const PETS = {
+  openapi: '3.1.0',
+  paths: {
+    '/pets': {
+      get: {
+        operationId: 'listPets',
+        description: 'Newest first.',
+        responses: { 200: { description: 'unused' } },
+      },
+      post: { operationId: 'createPet' },
+    },
+  },
+}
+
+test('mcp-from-openapi stores only the operations that are tools, and explain describes their calls', async () => {
+  const allow = [{ tools: ['*'], roles: ['editor'] }]
+  const folder = await folderWith(PETS, { 'mcp-from-openapi': FROM_FILE, 'mcp-tools': { allow } })
+  const applied = await node.run(`apply -f ${folder}`)
+  expect(applied.said).toMatch(/note: .*openapi: keeps only the 1 of 2 operations that are tools/)
+  const { out } = await node.run('get api big -o json')
+  expect(out).toContain('Newest first.')
+  expect(out).not.toMatch(/createPet|unused/)
+  expect((await node.run(`diff -f ${folder}`)).exit).toBe(0)
+  const explained = await node.run(
+    'explain POST http://big.example/mcp -H Mcp-Method:tools/call -H Mcp-Name:listPets',
+  )
+  expect(explained.out).toContain('MCP tools/call listPets: never retried, allowed for role editor')
+})
+
+const TOOLS = { 'mcp-from-openapi': { openapi: JSON.stringify(PETS) } }
+
+test.each([
+  [
+    { plugins: { 'mcp-from-openapi': { openapi: JSON.stringify(PETS), tools: ['createPets'] } } },
+    'has no operation for "createPets" in tools',
+  ],
+  [
+    { plugins: { 'mcp-from-openapi': { openapi: '{"openapi":"3.1.0"}' } } },
+    'has no operation that only reads',
+  ],
+  [{ plugins: TOOLS, internal: true }, 'set the plugin on the calling API'],
+  [
+    {
+      routes: [
+        { path: '/' },
+        { path: '/mcp', plugins: { ...TOOLS, 'concurrency-limit': { limit: 1 } } },
+      ],
+    },
+    'would not count tool calls here',
+  ],
+])('an API whose tools cannot work is refused: case %#', async (more, message) => {
+  const spec = { routes: [{ path: '/tools' }], upstream: 'http://127.0.0.1:1', ...more }
+  const file = join(node.folder, 'tools.json')
+  await writeFile(file, JSON.stringify({ kind: 'Api', name: 'tools', spec }))
+  const applied = await node.run(`apply -f ${file}`)
+  expect(applied.said).toContain(message)
+  expect(applied.exit).not.toBe(0)
+})

@@ -179,13 +179,22 @@ function apiOf(
   target: TestTarget,
   more: Partial<ApiSpec> = {},
 ): DefinitionInput {
-  const plugins: PluginSet = Object.fromEntries(names.map((each) => [each, options[each]]))
+  const { 'mcp-from-openapi': tools, ...plugins }: PluginSet = Object.fromEntries(
+    names.map((each) => [each, options[each]]),
+  )
   const spec = {
     hosts: [`${name}.pairs.test`],
     routes: [{ path: '/' }],
     upstream: targets(target.url),
   }
-  return { kind: 'Api', name, spec: { ...spec, ...more, plugins: { ...plugins, ...more.plugins } } }
+  // This plugin takes a route for itself, and sends requests to the others.
+  const own = tools === undefined ? [] : [{ path: '/mcp', plugins: { 'mcp-from-openapi': tools } }]
+  const routes = [...(more.routes ?? spec.routes), ...own]
+  return {
+    kind: 'Api',
+    name,
+    spec: { ...spec, ...more, routes, plugins: { ...plugins, ...more.plugins } },
+  }
 }
 
 async function receive(request: IncomingMessage): Promise<Received> {

@@ -159,6 +159,8 @@ export type Authenticator = {
   ) => Authenticated | Promise<Authenticated>
   /** Lower-case names of the headers that may contain its credentials. They are removed from trailers, which nobody checks. */
   readonly fields: readonly string[]
+  /** The query parameter that may contain its credentials. */
+  readonly parameter?: string | undefined
   /** The reply if a route needs credentials and the request has none. */
   readonly missing: Reply
   /** Whether a credential was revoked since, for callers without a Consumer. Omitted: it cannot be revoked. */

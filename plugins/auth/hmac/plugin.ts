@@ -2,6 +2,8 @@ import { createHmac, timingSafeEqual } from 'node:crypto'
 import {
   dropFields,
   errorReply,
+  Identity,
+  RequestState,
   withReason,
   type Authenticated,
   type Authenticator,
@@ -13,6 +15,7 @@ import {
   type StreamedBody,
 } from '../../../gateway/plugin.ts'
 import { openedText } from '../../../shared/definitions/secrets/opened-secret.ts'
+import { sameJson } from '../../../shared/routing/same-json.ts'
 import { SIGNED_COMPONENTS_MAX } from '../limits.ts'
 import type { declaration, HmacAlgorithm, HmacOptions } from './options.ts'
 import { BodyDigest, readContentDigest, readDigest, type ExpectedDigest } from './body-digest.ts'
@@ -54,6 +57,8 @@ const NO_ROOM = errorReply('OVERLOADED.nonces')
 
 const NAMES_OF_FIELDS = { rfc9421: ['signature', 'signature-input'], cavage: ['authorization'] }
 
+const SIGNERS = new RequestState<{ readonly options: HmacOptions; readonly signer: Identity }>()
+
 export const compile: CompilePlugin<typeof declaration> = (options, services) => {
   const digests: Digests = new WeakMap()
   return {
@@ -86,7 +91,15 @@ function hmac(options: HmacOptions, dependencies: PluginServices, digests: Diges
   const date = dateHeader === undefined ? null : dateHeader.toLowerCase()
   const isNew = forms.includes('rfc9421')
   const isOld = forms.includes('draft-cavage')
-  const judge = judgement(options, dependencies, digests)
+  const verify = judgement(options, dependencies, digests)
+  // A signature covers the request that the client sent. Its inner requests have the same signer, if they have the same rules.
+  const judge: Judge = (context, given) => {
+    const outer = context.sentBy === null ? undefined : SIGNERS.get(context.sentBy)
+    if (outer !== undefined && sameJson(outer.options, options)) return outer.signer
+    const signer = verify(context, given)
+    if (context.isEnvelope && signer instanceof Identity) SIGNERS.set(context, { options, signer })
+    return signer
+  }
 
   function authenticate(context: RequestContext): Authenticated {
     const { exchange } = context

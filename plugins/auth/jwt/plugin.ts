@@ -115,6 +115,7 @@ export function jwt(
   return {
     authenticate,
     fields: places.fields,
+    parameter: options.query,
     missing: TOKEN_REPLIES.missing,
     isRevoked: (identity) => isRevoked(identity.claims),
   }

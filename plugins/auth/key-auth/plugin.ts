@@ -90,7 +90,7 @@ function keyAuth(
     return isExcused || consumer?.spec.emailVerified === true ? found.identity : UNVERIFIED
   }
 
-  return { authenticate, fields: places.fields, missing }
+  return { authenticate, fields: places.fields, parameter: places.query ?? undefined, missing }
 }
 
 /** Keys created before this time do not need a verified email. Milliseconds since 1970. */

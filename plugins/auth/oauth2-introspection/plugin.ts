@@ -50,6 +50,7 @@ function oauth2Introspection(
   return {
     authenticate: (context) => introspection.authenticate(context),
     fields: introspection.fields,
+    parameter: options.query,
     missing: TOKEN_REPLIES.missing,
   }
 }

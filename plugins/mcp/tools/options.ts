@@ -51,7 +51,7 @@ export const declaration = declarePlugin({
   name: 'mcp-tools',
   group: 'AI',
   summary:
-    'Controls who may see and call which tools of MCP servers. Needs `mcp: true` in the upstream.',
+    'Controls who may see and call which tools of MCP servers. Needs `mcp: true` in the upstream, or `mcp-from-openapi`.',
   example: {
     allow: [{ tools: ['search', 'read_*'] }, { tools: ['*'], roles: ['editor'] }],
     limits: [{ tools: ['search'], limits: [{ name: 'searches', limit: 60, windowMs: 60_000 }] }],

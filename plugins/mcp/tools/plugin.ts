@@ -26,6 +26,7 @@ import {
 import { readLines } from '../../../shared/http1/read-lines.ts'
 import { toolMatcher } from '../operation.ts'
 import { CALLS } from '../call.ts'
+import { accessOf } from './access.ts'
 import type { declaration, McpToolsOptions } from './options.ts'
 
 /** The last body of a request that passed. `tools` are those that limits have counted for it. */
@@ -89,14 +90,17 @@ export const compile: CompilePlugin<typeof declaration> = (options, services, { 
       head.set('Accept-Encoding', 'identity')
       return undefined
     },
-    requestBody: (context) => ({
-      bytesMax: MCP_MESSAGE_BYTES_MAX,
-      whole: (body) => check(context, body, (name) => context.exchange.header(name)),
-    }),
+    requestBody(context) {
+      if (isRestCall(context)) return null
+      return {
+        bytesMax: MCP_MESSAGE_BYTES_MAX,
+        whole: (body) => check(context, body, (name) => context.exchange.header(name)),
+      }
+    },
     // Later plugins may have changed the body or its type.
     async respond(context) {
       const { body: gathered, lines } = context.outgoing
-      if (gathered === null) return undefined
+      if (gathered === null || isRestCall(context)) return undefined
       const fields = readLines(lines)
       const header: Header = (name) => fields.get(name)
       if (isPlainJson(header) && allowed.get(context)?.body.equals(gathered) === true)
@@ -108,12 +112,17 @@ export const compile: CompilePlugin<typeof declaration> = (options, services, { 
       return undefined
     },
     responseHead(status, head, context) {
-      if (status !== 200 || allowed.get(context)?.isListless === true) return
+      if (status !== 200 || allowed.get(context)?.isListless === true || isRestCall(context)) return
       const filter = listFilter(head, allowed.get(context), (tool) => mayCall(tool, context))
       if (filter !== null) filters.set(context, filter)
     },
     responseBody: (context) => filters.get(context) ?? null,
   }
+}
+
+/** A request that a tool of `mcp-from-openapi` makes is not an MCP message, unless it goes to an MCP server. */
+function isRestCall(context: RequestContext): boolean {
+  return context.sentBy !== null && CALLS.get(context) === undefined
 }
 
 function limitsOf({ limits = [] }: McpToolsOptions, services: PluginServices, bucket: string) {
@@ -124,29 +133,6 @@ function limitsOf({ limits = [] }: McpToolsOptions, services: PluginServices, bu
       services,
     ),
   }))
-}
-
-type MayCall = (tool: string, context: RequestContext) => boolean
-
-function accessOf({ allow }: McpToolsOptions): MayCall {
-  const rules = allow.map(({ tools, consumers, roles, plans }) => ({
-    isMeant: toolMatcher(tools),
-    isForAll: consumers === undefined && roles === undefined && plans === undefined,
-    consumers: new Set(consumers),
-    roles: new Set(roles),
-    plans: new Set(plans),
-  }))
-  return (tool, { access: { entitlements }, identity }) =>
-    rules.some(({ isMeant, isForAll, consumers, roles, plans }) => {
-      if (!isMeant(tool)) return false
-      const name = identity?.consumer?.name
-      return (
-        isForAll ||
-        (name !== undefined && consumers.has(name)) ||
-        (entitlements !== null &&
-          (!roles.isDisjointFrom(entitlements.roles) || !plans.isDisjointFrom(entitlements.plans)))
-      )
-    })
 }
 
 async function limited(

@@ -31,7 +31,11 @@ export function fixedResponseOf(
 }
 
 /** Returns the fields that plugins add to the explanation of a request. */
-export function explainedByPlugins(plugins: PluginSet | null, request: RequestToExplain): object {
+export function explainedByPlugins(
+  plugins: PluginSet | null,
+  given: Omit<RequestToExplain, 'plugins'>,
+): object {
+  const request = { ...given, plugins: plugins ?? {} }
   const fields = {}
   for (const [name, { explain }] of RULES) {
     Object.assign(fields, explain?.(optionsOf(plugins, name) as never, request))

@@ -95,7 +95,8 @@ async def run_session(url, version, key):
                 if words[0] == "list":
                     say(" ".join(await tool_names(client)))
                 elif words[0] == "call":
-                    say((await client.call_tool(words[1], {})).content[0].text)
+                    arguments = json.loads(words[2]) if len(words) > 2 else {}
+                    say((await client.call_tool(words[1], arguments)).content[0].text)
                 elif words[0] == "listen":
                     if client.protocol_version == "2026-07-28":
                         events = await stack.enter_async_context(client.listen(tools_list_changed=True))

@@ -21,7 +21,7 @@ export type Version = typeof OLD | typeof NEW
  *
  *     connect URL VERSION KEY   the version that was agreed on. KEY goes into X-API-Key; `oauth` logs in
  *     list                      the names of all tools, with spaces between them
- *     call TOOL                 the text of the result
+ *     call TOOL [ARGUMENTS]     the text of the result. ARGUMENTS is a JSON object
  *     listen                    subscribes to notifications, if the SDK does not do so itself
  *     news                      waits for the notification that tools have changed
  *     close

@@ -14,12 +14,12 @@ export function typescriptClient(): (...words: readonly string[]) => Promise<str
   async function run([
     command,
     first = '',
-    version = '',
+    second = '',
     key = '',
   ]: readonly string[]): Promise<string> {
     if (command === 'connect') {
       news = Promise.withResolvers()
-      client = await connect(new URL(first), version, key)
+      client = await connect(new URL(first), second, key)
       client.setNotificationHandler('notifications/tools/list_changed', () =>
         news.resolve('tools changed'),
       )
@@ -29,7 +29,8 @@ export function typescriptClient(): (...words: readonly string[]) => Promise<str
     if (command === 'list')
       return (await client.listTools()).tools.map(({ name }) => name).join(' ')
     if (command === 'call') {
-      const [content] = (await client.callTool({ name: first, arguments: {} })).content
+      const given = JSON.parse(second || '{}') as Record<string, unknown>
+      const [content] = (await client.callTool({ name: first, arguments: given })).content
       return content?.type === 'text' ? content.text : ''
     }
     if (command === 'listen') {

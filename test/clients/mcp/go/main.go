@@ -73,7 +73,8 @@ func (c *client) run(ctx context.Context, words []string) (string, error) {
 		}
 		return names, nil
 	case "call":
-		result, err := c.session.CallTool(ctx, &mcp.CallToolParams{Name: words[1], Arguments: struct{}{}})
+		arguments := json.RawMessage(append(words, "{}")[2])
+		result, err := c.session.CallTool(ctx, &mcp.CallToolParams{Name: words[1], Arguments: arguments})
 		if err != nil {
 			return "", err
 		}

@@ -1,0 +1,149 @@
+import type { Fields } from '../../../shared/http1/fields.ts'
+import { FIELD } from '../../../shared/http1/field-names.ts'
+import { METHOD_OVERRIDES } from '../../../shared/http1/method-overrides.ts'
+import { readLines } from '../../../shared/http1/read-lines.ts'
+import { parameterName } from '../../../shared/routing/match/query-parameters.ts'
+import { matchRoute } from '../../../shared/routing/table.ts'
+import type { CompiledRoute } from '../../../shared/routing/types.ts'
+import { cookieValue } from '../../../shared/text/cookies.ts'
+import { assert } from '../../../shared/assert.ts'
+import { RequestContext } from '../context.ts'
+import { dropCookies, dropFields } from '../phases/header-edits.ts'
+import { traceParentText } from '../tracing/trace-parent.ts'
+import { InnerExchange, type InnerMessage, type InnerResponse } from './inner-exchange.ts'
+import type { RequestServices } from '../services.ts'
+
+/** A request that a plugin makes for a client. Path, query and header lines must be valid and encoded. */
+export type InnerRequest = InnerMessage & {
+  /** Chooses the route. `matched` is the route of this API for the request, if any. Null, or a route of another API: none. */
+  readonly route: (matched: CompiledRoute | null) => CompiledRoute | null
+}
+
+/** Where the authentication plugins of a route look for credentials. Header names are in lower case. */
+export type CredentialNames = {
+  readonly headers: readonly string[]
+  readonly parameters: readonly string[]
+}
+
+/** Headers that describe one message, and not its sender. */
+const OF_MESSAGE =
+  /^(?:accept(?:-.*)?|content-.*|if-.*|mcp-.*|range|(?:repr-)?digest|idempotency-key|last-event-id)$/
+/** Headers about the sender that the gateway rewrites. */
+const OF_SENDER: ReadonlySet<number> = new Set([FIELD.VIA, FIELD.X_FORWARDED_FOR, FIELD.OF_PROXIES])
+
+/**
+ * A client's request that only carries other requests, such as an MCP tool call. Each inner request passes the whole pipeline of the
+ * same API as if the client had sent it: with the client's address, certificate, credentials and other headers.
+ */
+export class Envelope {
+  readonly #context: RequestContext
+  readonly #services: RequestServices
+  readonly #run: (context: RequestContext) => void
+  /** The client's headers, before authentication has changed them. */
+  readonly #fields: Fields
+
+  /** Call it in the phase `request`. Throws for an inner request and in an internal API, so envelopes cannot be nested. */
+  constructor(context: RequestContext) {
+    const { pipeline } = context.internal
+    assert(pipeline !== null, 'only the request of a client can be an envelope')
+    context.isEnvelope = true
+    this.#context = context
+    this.#services = pipeline.services
+    this.#run = pipeline.run
+    this.#fields = context.exchange.fields.copy()
+  }
+
+  /** Returns the names of the credentials on a route. Default: the route of the envelope. */
+  credentialNames(route = this.#context.route): CredentialNames {
+    const all = (route && this.#services.plugins.of(route)?.authenticators) ?? []
+    return {
+      headers: all.flatMap(({ fields }) => fields),
+      parameters: all.flatMap(({ parameter }) => parameter ?? []),
+    }
+  }
+
+  /**
+   * Sends a request, from the phase `respond`. It is cancelled when the envelope ends. Its headers and query cannot replace a header
+   * of the client, or add a credential: those are omitted. Resolves with null if there is no route. Never rejects.
+   */
+  async send(request: InnerRequest): Promise<InnerResponse | null> {
+    const outer = this.#context
+    const { current, metrics, now, after } = this.#services
+    const { host, localPort } = outer.exchange
+    const ofClient = this.#clientLines()
+    const fields = readLines(ofClient + request.lines)
+    const header = (name: string): string | undefined => fields.get(name)
+    const own = (route: CompiledRoute | null) => (route?.api === outer.route?.api ? route : null)
+    const matched = own(matchRoute(current.table, { ...request, host, localPort, header }))
+    const route = own(request.route(matched))
+    if (route === null || outer.isOver) return null
+    const message = this.#withCredentials(request, route, ofClient)
+    const exchange = new InnerExchange(outer.exchange, message, after)
+    const inner = new RequestContext(exchange, now())
+    inner.sentBy = outer
+    inner.route = route
+    inner.internal.cookies = outer.internal.cookies
+    // The rewrites of a route apply only to its own paths.
+    if (route !== matched) inner.outgoing.address = { path: request.path, query: null }
+    this.#hideCredentials(inner)
+    outer.whenOver({ requestOver: () => exchange.cancel() })
+    metrics.requestBegan()
+    this.#run(inner)
+    const response = await exchange.response
+    outer.response.cookies ||= inner.response.cookies
+    return response
+  }
+
+  /** The header lines that an inner request inherits. It shares the request id, and its span is a child of the envelope's. */
+  #clientLines(): string {
+    const { exchange, internal, requestId } = this.#context
+    const { trace } = internal
+    const fields = this.#fields
+    const replaced = [...METHOD_OVERRIDES, ...(trace === null ? [] : ['traceparent'])]
+    let lines = `Host: ${exchange.authority}\r\n`
+    for (let at = 0; at < fields.count; at++) {
+      const id = fields.idAt(at)
+      const name = fields.nameAt(at)
+      const isOther = OF_MESSAGE.test(name.toLowerCase()) || fields.isNamed(at, replaced)
+      if ((id === FIELD.OTHER && !isOther) || OF_SENDER.has(id))
+        lines += `${name}: ${fields.valueAt(at)}\r\n`
+    }
+    if (trace !== null)
+      lines += `traceparent: ${traceParentText({ ...trace, spanId: trace.serverId })}\r\n`
+    return requestId === null ? lines : `${lines}X-Request-Id: ${requestId}\r\n`
+  }
+
+  #withCredentials(request: InnerRequest, route: CompiledRoute, ofClient: string): InnerMessage {
+    const [outer, inner] = [this.credentialNames(), this.credentialNames(route)]
+    const taken = ofClient.toLowerCase().match(/^[^:\n]+/gm) ?? []
+    const headers = [...outer.headers, ...inner.headers, ...taken].map((name) =>
+      name.replaceAll('_', '-'),
+    )
+    const given = readLines(request.lines)
+    given.keep((at) => !given.isNamed(at, headers))
+    const parameters = [...outer.parameters, ...inner.parameters]
+    const query = [
+      ...request.query.split('&').filter((pair) => !parameters.includes(parameterName(pair))),
+      ...this.#context.exchange.query
+        .split('&')
+        .filter((pair) => inner.parameters.includes(parameterName(pair))),
+    ]
+    const length = request.body.length === 0 ? '' : `Content-Length: ${request.body.length}\r\n`
+    return {
+      ...request,
+      lines: ofClient + given.lines(0, given.count) + length,
+      query: query.filter((pair) => pair !== '').join('&'),
+    }
+  }
+
+  /** What the envelope's route hides from targets stays hidden, even on a route that does not know it as a credential. */
+  #hideCredentials(inner: RequestContext): void {
+    const { access, outgoing } = this.#context
+    const isHidden = (name: string): boolean => outgoing.dropped?.includes(name) === true
+    if (isHidden('cookie')) {
+      const kept = readLines(outgoing.lines).get('cookie')
+      dropCookies(inner, (name) => cookieValue(kept, name) === undefined)
+    }
+    dropFields(inner, access.fields.filter(isHidden))
+  }
+}

@@ -1,0 +1,173 @@
+import { assert } from '../../../shared/assert.ts'
+import type { Fields } from '../../../shared/http1/fields.ts'
+import { readLines } from '../../../shared/http1/read-lines.ts'
+import type { ByteStream, Exchange, ExchangeHandler } from '../../http/exchange.ts'
+import type { SharedServices } from '../phases/plugin.ts'
+
+/** A complete request, and the bounds of its response. */
+export type InnerMessage = {
+  readonly method: string
+  readonly path: string
+  /** Without the `?`. */
+  readonly query: string
+  /** Header lines, each with its CRLF. */
+  readonly lines: string
+  readonly body: Buffer
+  /** The request is cancelled when its response body is larger, or is not complete after `timeoutMs`. */
+  readonly responseBytesMax: number
+  readonly timeoutMs: number
+}
+
+/** What a client would have received, including the gateway's own errors. */
+export type InnerResponse = {
+  /** 0: no response has started. */
+  readonly status: number
+  readonly fields: Fields
+  readonly body: Buffer
+  /** Unless it is `complete`, `body` is only the beginning. */
+  readonly outcome: 'complete' | 'too-large' | 'timeout' | 'broken'
+}
+
+/** A request from memory, whose response is collected. Facts about the connection are those of the real client. */
+export class InnerExchange implements Exchange {
+  readonly method: string
+  readonly host: string
+  readonly authority: string
+  readonly path: string
+  readonly query: string
+  readonly hasQuery: boolean
+  readonly clientAddress: string
+  readonly peerAddress: string
+  readonly localAddress: string
+  readonly localPort: number
+  readonly isTls: boolean
+  readonly isFromProxy: boolean
+  readonly forwardedLines: string
+  readonly tls: Exchange['tls']
+  readonly protocol: Exchange['protocol']
+  readonly fields: Fields
+  readonly bodyLength: number
+  readonly expectsContinue = false
+  readonly isBodyUncertain = false
+  readonly wantsUpgrade = false
+  readonly #message: InnerMessage
+  readonly #result = Promise.withResolvers<InnerResponse>()
+  readonly #stopTimer: () => void
+  readonly #chunks: Buffer[] = []
+  #room: number
+  #head = { status: 0, lines: '' }
+  #handler: ExchangeHandler | null = null
+  #isBodyPaused = false
+  #isOver = false
+
+  constructor(client: Exchange, message: InnerMessage, after: SharedServices['after']) {
+    this.method = message.method
+    this.host = client.host
+    this.authority = client.authority
+    this.path = message.path
+    this.query = message.query
+    this.hasQuery = message.query !== ''
+    this.clientAddress = client.clientAddress
+    this.peerAddress = client.peerAddress
+    this.localAddress = client.localAddress
+    this.localPort = client.localPort
+    this.isTls = client.isTls
+    this.isFromProxy = client.isFromProxy
+    this.forwardedLines = client.forwardedLines
+    this.tls = client.tls
+    this.protocol = client.protocol
+    this.fields = readLines(message.lines)
+    this.bodyLength = message.body.length
+    this.#message = message
+    this.#room = message.responseBytesMax
+    this.#stopTimer = after(message.timeoutMs, () => this.cancel('timeout'))
+  }
+
+  /** Never rejects. */
+  get response(): Promise<InnerResponse> {
+    return this.#result.promise
+  }
+
+  get handler(): ExchangeHandler | null {
+    return this.#isOver ? null : this.#handler
+  }
+
+  /** Ends the request like a client that disconnects. */
+  cancel(outcome: InnerResponse['outcome'] = 'broken'): void {
+    const { handler } = this
+    this.#finish(outcome)
+    handler?.onAbort()
+  }
+
+  header(name: string): string | undefined {
+    return this.fields.get(name)
+  }
+
+  attach(handler: ExchangeHandler): void {
+    this.#handler = handler
+  }
+
+  startBody(): void {
+    const { body } = this.#message
+    if (body.length === 0) return
+    queueMicrotask(() => {
+      this.#isBodyPaused = true
+      if (this.handler?.onBodyData(body, 0, body.length) === true) this.resumeBody()
+    })
+  }
+
+  resumeBody(): void {
+    if (!this.#isBodyPaused) return
+    this.#isBodyPaused = false
+    queueMicrotask(() => this.handler?.onBodyEnd(null))
+  }
+
+  inform(): void {}
+
+  start(status: number, lines: string): void {
+    this.#head = { status, lines }
+  }
+
+  write(bytes: Buffer, from: number, to: number): boolean {
+    if (this.#isOver || this.#room < 0) return false
+    this.#chunks.push(Buffer.from(bytes.subarray(from, Math.min(to, from + this.#room))))
+    this.#room -= to - from
+    // Deferred, because the writer expects no event while it writes.
+    if (this.#room < 0) queueMicrotask(() => this.cancel('too-large'))
+    return this.#room >= 0
+  }
+
+  flush(): void {}
+
+  endResponse(): void {
+    this.#resolve('complete')
+  }
+
+  end(): void {
+    this.#finish('complete')
+  }
+
+  abort(): void {
+    this.#finish('broken')
+  }
+
+  switchProtocols(): ByteStream {
+    assert(false, 'an inner request never requests an upgrade')
+  }
+
+  #finish(outcome: InnerResponse['outcome']): void {
+    if (this.#isOver) return
+    this.#isOver = true
+    this.#stopTimer()
+    this.#resolve(outcome)
+  }
+
+  #resolve(outcome: InnerResponse['outcome']): void {
+    this.#result.resolve({
+      status: this.#head.status,
+      fields: readLines(this.#head.lines),
+      body: Buffer.concat(this.#chunks),
+      outcome: this.#room < 0 ? 'too-large' : outcome,
+    })
+  }
+}

@@ -1,0 +1,139 @@
+import { hash } from 'node:crypto'
+import type { Issue } from '../../../shared/errors.ts'
+import { ISSUES_MAX } from '../../../shared/limits.ts'
+import { basePath, deref, type OpenApi, type Operation } from '../../../shared/openapi/document.ts'
+import { isJsonType } from '../../../shared/openapi/media-types.ts'
+import { memberOf, membersOf, type JsonObject } from '../../../shared/text/json.ts'
+import { toolMatcher } from '../operation.ts'
+
+/** An operation that becomes a tool. Its parameters and its body are as in the document, with references resolved. */
+export type Exposed = Operation & {
+  readonly name: string
+  readonly parameters: readonly JsonObject[]
+  /** The media type that is sent, and its schema. Null: the request has no body. */
+  readonly body: {
+    readonly type: string
+    readonly schema: unknown
+    readonly encoding: unknown
+    readonly required: boolean
+  } | null
+}
+
+/** The methods that change nothing (RFC 9110 9.2.1). */
+export const READING = ['GET', 'HEAD', 'QUERY']
+
+/** Model APIs accept no longer names of tools. */
+const NAME_CHARS_MAX = 64
+/** The media types of forms, the simpler one first. */
+export const FORMS = ['application/x-www-form-urlencoded', 'multipart/form-data']
+
+/** Returns the operations that `tools` selects. An entry that matches none is an issue, and so is an empty result. */
+export function* selectOperations(
+  { operations, root }: OpenApi,
+  tools: readonly string[] | undefined,
+): Generator<undefined, { readonly exposed: readonly Exposed[]; readonly issues: Issue[] }> {
+  const taken = new Set<string>()
+  const named = operations.map((operation) => {
+    const { method, path, value } = operation
+    const { operationId: id } = value
+    const line = `${method} ${path}`
+    const ofPath = `${method.toLowerCase()}${path.replaceAll(/[{}]/g, '')}`
+    let name = toolName(typeof id === 'string' && id !== '' ? id : ofPath)
+    if (taken.has(name)) name = withHash(name, line)
+    taken.add(name)
+    return { ...operation, name, line }
+  })
+  const chosen = new Set<(typeof named)[number]>()
+  const issues: Issue[] = []
+  for (const entry of tools ?? READING.map((method) => `${method} *`)) {
+    const asName = entry.endsWith('*') ? `${cleaned(entry.slice(0, -1))}*` : toolName(entry)
+    const isLine = /^[A-Z]+ [/*]/.test(entry)
+    const matches = toolMatcher([isLine ? entry : asName])
+    const found = named.filter(({ line, name }) => matches(isLine ? line : name))
+    for (const each of found) chosen.add(each)
+    if (found.length === 0 && tools !== undefined && issues.length < ISSUES_MAX) {
+      const remedy = 'write an operationId, or a method and a path such as "POST /pets"'
+      issues.push({ path: '', message: `has no operation for "${entry}" in tools: ${remedy}` })
+    }
+    yield
+  }
+  if (chosen.size === 0 && tools === undefined)
+    issues.push({ path: '', message: 'has no operation that only reads: list others in tools' })
+  const exposed: Exposed[] = []
+  for (const each of named.filter((operation) => chosen.has(operation))) {
+    exposed.push({ ...each, parameters: parametersOf(root, each), body: bodyOf(root, each) })
+    yield
+  }
+  return { exposed, issues }
+}
+
+function cleaned(text: string): string {
+  return text.replaceAll(/[^\w-]+/g, '_')
+}
+
+function toolName(text: string): string {
+  const name = cleaned(text)
+  return name.length > NAME_CHARS_MAX ? withHash(name, name) : name
+}
+
+function withHash(name: string, unique: string): string {
+  return `${name.slice(0, NAME_CHARS_MAX - 9)}_${hash('sha256', unique).slice(0, 8)}`
+}
+
+/** The operation's parameters replace those of its path. Each `{name}` in the path is a required parameter, declared or not. */
+function parametersOf(root: JsonObject, { item, path, value }: Operation): readonly JsonObject[] {
+  const names = Array.from(path.matchAll(/\{([^{}]*)\}/g), ([, name]) => name)
+  const implied = names.map((name) => ({ name, in: 'path', schema: { type: 'string' } }))
+  const found = new Map<string, JsonObject>()
+  for (const each of [implied, item['parameters'], value['parameters']].flat()) {
+    const parameter = deref(root, each) ?? {}
+    const { name, in: place } = parameter
+    if (typeof name !== 'string') continue
+    if (place === 'query' || place === 'header') found.set(`${place} ${name}`, parameter)
+    else if (place === 'path' && names.includes(name))
+      found.set(`path ${name}`, { ...parameter, required: true })
+  }
+  return [...found.values()]
+}
+
+function bodyOf(root: JsonObject, { method, value }: Operation): Exposed['body'] {
+  const { content, required } = deref(root, value['requestBody']) ?? {}
+  const types = Object.keys(membersOf(content))
+  const type =
+    types.find((each) => isJsonType(bareType(each))) ??
+    FORMS.find((each) => types.includes(each)) ??
+    types[0]
+  if (type === undefined || method === 'GET' || method === 'HEAD') return null
+  const { schema, encoding } = membersOf(memberOf(content, type))
+  return { type, schema, encoding, required: required === true }
+}
+
+/** Returns a media type in lower case, without parameters. */
+export function bareType(type: string): string {
+  return type.replace(/;.*/s, '').trim().toLowerCase()
+}
+
+/** Returns the path of an operation's first server, with the defaults of its variables. Empty: none. */
+export function serverPath(root: JsonObject, { item, value }: Operation): string {
+  const servers = [value, item, root].map((each) => each['servers']).find(Array.isArray)
+  const { url, variables } = membersOf(servers?.[0])
+  if (typeof url !== 'string') return ''
+  return basePath(url, variables).replaceAll(/\{([^{}]*)\}/g, (_all, name: string) =>
+    textIn(memberOf(variables, name), 'default'),
+  )
+}
+
+/** Returns a member that is a string, else an empty text. */
+export function textIn(holder: unknown, name: string): string {
+  const value = memberOf(holder, name)
+  return typeof value === 'string' ? value : ''
+}
+
+/** Where a reduced document lists operations that are not tools, as `GET /path`. */
+export const OTHERS = 'x-other-operations'
+
+/** Returns all operations that the document had before it was reduced, as `GET /path`. */
+export function allOperations({ operations, root }: OpenApi): readonly string[] {
+  const others = [root[OTHERS]].flat().filter((each) => typeof each === 'string')
+  return [...operations.map(({ method, path }) => `${method} ${path}`), ...others]
+}

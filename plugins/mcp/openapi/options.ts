@@ -1,0 +1,84 @@
+import { z } from 'zod'
+import { declarePlugin } from '../../../shared/plugins/declare.ts'
+import { memberOf } from '../../../shared/text/json.ts'
+import { selectedDocument } from './selected-document.ts'
+import { readTools } from './tools.ts'
+
+/** Entries in `tools` of `mcp-from-openapi`. @limit Other plugins */
+const OPENAPI_TOOLS_MAX = 2_500
+
+const toolsSchema = z
+  .array(
+    z
+      .string()
+      .min(1)
+      .max(1_024)
+      .regex(/^[^*]*\*?$/, 'must have `*` at its end only'),
+  )
+  .min(1)
+  .max(OPENAPI_TOOLS_MAX)
+
+const optionsSchema = z.strictObject({
+  openapi: z
+    .string()
+    .describe(
+      'An OpenAPI document, version 3.0 to 3.2, as JSON or YAML text. For the command line: {file: PATH}.',
+    ),
+  tools: toolsSchema
+    .optional()
+    .describe(
+      'The operations that become tools, each by its `operationId` or as `POST /pets`. `*` at the end matches any text, as in ' +
+        '`GET *`. Default: the operations that only read.',
+    ),
+  basePath: z
+    .string()
+    .max(1_024)
+    .regex(/^(?:\/|(?:\/[\w~%@:+-][\w.~%@:+-]*)+\/?)$/, 'must be a path, such as /v1')
+    .optional()
+    .describe(
+      "What clients of the gateway write before the document's paths. Default: the path of its first server.",
+    ),
+  instructions: z
+    .string()
+    .max(8_192)
+    .optional()
+    .describe('Tells models how to use the tools. Clients receive it when they connect.'),
+  responseBytesMax: z
+    .int()
+    .min(1)
+    .max(4 * 1_024 * 1_024)
+    .optional()
+    .describe('A larger response is truncated, and the model is told so. Default 100000.'),
+  timeoutMs: z
+    .int()
+    .min(1)
+    .max(3_600_000)
+    .optional()
+    .describe('How long a tool call may take in total. Default 50000.'),
+})
+
+export const declaration = declarePlugin({
+  name: 'mcp-from-openapi',
+  group: 'AI',
+  summary: 'Makes a route an MCP server whose tools are the operations of an OpenAPI document.',
+  example: {
+    openapi:
+      '{"openapi":"3.1.0","paths":{"/pets":{"get":{"operationId":"listPets","summary":"List all pets"}}}}',
+    tools: ['listPets'],
+  },
+  codes: ['ORIGIN_DENIED', 'OVER_RATE_LIMIT'],
+  options: optionsSchema,
+  createDocumentCheck: () =>
+    function* ({ value, options }) {
+      const tools = toolsSchema.optional().safeParse(memberOf(options, 'tools'))
+      if (typeof value !== 'string' || !tools.success) return []
+      const read = yield* readTools({ openapi: value, tools: tools.data })
+      return read.ok ? [] : read.issues
+    },
+  selectFromDocument(text, options) {
+    const tools = toolsSchema.optional().safeParse(memberOf(options, 'tools'))
+    return tools.success ? selectedDocument(text, tools.data) : null
+  },
+})
+
+export type McpFromOpenapiOptions = z.infer<typeof optionsSchema>

@@ -1,0 +1,254 @@
+import { randomUUID } from 'node:crypto'
+import { fieldLine, type InnerMessage } from '../../../gateway/plugin.ts'
+import { HEAD_BYTES_MAX, TARGET_LINE_BYTES_MAX } from '../../../shared/limits.ts'
+import { deref } from '../../../shared/openapi/document.ts'
+import { isJsonType } from '../../../shared/openapi/media-types.ts'
+import { matchPath } from '../../../shared/openapi/path-template.ts'
+import { isObject, memberOf, membersOf, type JsonObject } from '../../../shared/text/json.ts'
+import { bareType, FORMS, textIn } from './operations.ts'
+import { LONG_INTEGER, withLongIntegers } from './schemas.ts'
+import type { Catalog, Tool } from './tools.ts'
+
+/** The HTTP request of a tool call. */
+export type ToolRequest = Pick<InnerMessage, 'method' | 'path' | 'query' | 'lines' | 'body'>
+
+/** A name and a value, not encoded. The parts of the value are joined by a separator. */
+type Pair = readonly [name: string, parts: readonly string[], separator?: string]
+
+/** A form can be much larger than its arguments, because each field repeats the names above it. */
+const FORM_BYTES_MAX = 4 * 1_024 * 1_024
+const PART_HEAD_BYTES = 100
+const SEPARATORS: Readonly<Record<string, string>> = { spaceDelimited: '%20', pipeDelimited: '%7C' }
+
+/** The message tells a model what to change. */
+class BadArguments extends Error {}
+
+/** Builds the request of a tool call. Returns a message for the model if the arguments are unusable. */
+export function requestOf(tool: Tool, given: JsonObject, catalog: Catalog): ToolRequest | string {
+  const { names, operation, parameters, required } = tool
+  const values = new Map(Object.entries(given))
+  const unknown = [...values.keys()].find((name) => !names.has(name))
+  if (unknown !== undefined)
+    return `Unknown argument "${unknown.slice(0, 100)}". The arguments are: ${[...names].join(', ') || 'none'}.`
+  // Models write null for parameters that they do not want. In a body, null is a value.
+  for (const name of parameters.keys()) if (values.get(name) === null) values.delete(name)
+  const missing = required.filter((name) => !values.has(name))
+  if (missing.length > 0) return `Missing required arguments: ${missing.join(', ')}.`
+  const at = (place: string): (readonly [JsonObject, unknown])[] =>
+    [...parameters]
+      .filter(([name, parameter]) => parameter['in'] === place && values.has(name))
+      .map(([name, parameter]) => [parameter, contentOf(parameter, values.get(name))])
+  try {
+    const path = pathOf(tool, at('path'), catalog)
+    const pairs = at('query')
+      .values()
+      .flatMap(([parameter, value]) => queryPairs(parameter, value))
+    const isReserved = (name: string): boolean => catalog.isReserved('query', name)
+    const query = encodePairs(pairs, TARGET_LINE_BYTES_MAX, isReserved)
+    const headers = at('header').map(([parameter, value]) =>
+      fieldLine(textIn(parameter, 'name'), partsOf(value, parameter['explode'] === true).join()),
+    )
+    if (
+      path.length + query.length > TARGET_LINE_BYTES_MAX ||
+      headers.join('').length > HEAD_BYTES_MAX
+    )
+      throw tooLong()
+    const { type, body } = bodyOf(tool, values, catalog.root)
+    const typeLine = body === '' ? '' : fieldLine('Content-Type', type)
+    const lines = `Accept: application/json, */*;q=0.5\r\nAccept-Encoding: identity\r\n${typeLine}${headers.join('')}`
+    return { method: operation.method, path, query, lines, body: Buffer.from(body) }
+  } catch (error) {
+    if (error instanceof BadArguments) return error.message
+    throw error
+  }
+}
+
+function tooLong(): Error {
+  return new BadArguments('The arguments are too long. Send fewer or shorter values.')
+}
+
+/** A parameter with `content` is one text, whatever its structure. */
+function contentOf({ content }: JsonObject, value: unknown): unknown {
+  const [type] = Object.keys(membersOf(content))
+  if (type === undefined) return value
+  return isJsonType(bareType(type)) ? JSON.stringify(value) : textOf(value)
+}
+
+function isRecord(value: unknown): value is JsonObject {
+  return isObject(value) && !JSON.isRawJSON(value)
+}
+
+/** Numbers keep their digits. */
+function textOf(value: unknown): string {
+  return typeof value === 'string' ? value : value === null ? '' : JSON.stringify(value)
+}
+
+function encode(text: string): string {
+  return encodeURIComponent(text.toWellFormed())
+}
+
+/** The parts of a value in the style `simple` (OpenAPI 3.1.1, 4.8.12.4). */
+function partsOf(value: unknown, isExploded: boolean, map = (text: string) => text): string[] {
+  if (!isRecord(value)) return [value].flat().map((each) => map(textOf(each)))
+  const members = Object.entries(value).map(([name, each]) => [map(name), map(textOf(each))])
+  return isExploded ? members.map((member) => member.join('=')) : members.flat()
+}
+
+function pathOf(
+  { base, operation }: Tool,
+  values: readonly (readonly [JsonObject, unknown])[],
+  { paths }: Catalog,
+): string {
+  const fill = (name: string): string => {
+    const [{ style, explode }, value] = values.find(([each]) => each['name'] === name) ?? [{}, '']
+    const parts = partsOf(value, explode === true, (text) => encode(checked(name, text)))
+    if (parts.length === 0) checked(name, '')
+    if (parts.length * name.length > TARGET_LINE_BYTES_MAX) throw tooLong()
+    if (style === 'label') return `.${parts.join(explode === true ? '.' : ',')}`
+    if (style !== 'matrix') return parts.join()
+    const start = explode === true && isRecord(value) ? ';' : `;${encode(name)}=`
+    return start + parts.join(explode === true ? start : ',')
+  }
+  // Some documents tell operations apart by a fragment, which is not sent.
+  const template = operation.path.replace(/#.*/s, '')
+  const path = template
+    .split(/\{([^{}]*)\}/)
+    .map((part, at) => (at % 2 === 1 ? fill(part) : literal(part)))
+    .join('')
+  if (path.length > TARGET_LINE_BYTES_MAX) throw tooLong()
+  if (values.length > 0 && isOtherOperation(path, operation.path, paths.get(operation.method)))
+    throw new BadArguments(`The path ${path} belongs to another operation. Use other values.`)
+  return literal(base) + path
+}
+
+function literal(text: string): string {
+  return text.replaceAll(/[^\w!$&'()*+,;=:@~./%-]+/g, encode)
+}
+
+/** Refuses a value that any server could read as a step up, or as nothing. Some servers decode a path twice. */
+function checked(name: string, text: string): string {
+  const parts = text.replaceAll(/%2e/gi, '.').split(/[/\\;]|%(?:2f|5c|3b)/i)
+  if (!parts.some((part) => /^\.{0,2}$/.test(part.trim())) && !/\p{Cc}/u.test(text)) return text
+  throw new BadArguments(
+    `"${name}" is part of a path. It must not be empty, "." or "..", begin or end with a slash, or contain such segments or control characters.`,
+  )
+}
+
+/** Whether a server that decodes slashes or ignores case could choose another operation for the path. */
+function isOtherOperation(
+  path: string,
+  own: string,
+  known: ReturnType<Catalog['paths']['get']>,
+): boolean {
+  const template = known?.find((each) => each.path === own)?.template
+  const exact = path.toLowerCase().split('/').filter(Boolean)
+  const decoded = exact.map((segment) =>
+    segment.replaceAll(/%(?:25)?([2-7][\da-f])/g, (_all, hex: string) =>
+      String.fromCharCode(Number.parseInt(hex, 16)).toLowerCase(),
+    ),
+  )
+  const split = decoded.flatMap((segment) => segment.split(/[/\\]/))
+  const bare = split.map((segment) => segment.replace(/;.*/s, '').trim())
+  return [decoded, split, bare].some((segments) =>
+    known?.some(
+      ({ template: other }) =>
+        other.segments.length === segments.length &&
+        (segments.length !== exact.length || other.rank < (template?.rank ?? '')) &&
+        matchPath(other, segments) !== null,
+    ),
+  )
+}
+
+function* queryPairs(parameter: JsonObject, value: unknown): Generator<Pair> {
+  const name = textIn(parameter, 'name')
+  const style = textIn(parameter, 'style') || 'form'
+  const { explode = style === 'form' } = parameter
+  if (style === 'deepObject') yield* deepPairs(name, value)
+  else if (explode !== true) yield [name, partsOf(value, false), SEPARATORS[style] ?? ',']
+  else yield* formPairs(isRecord(value) ? value : { [name]: value })
+}
+
+/** Lists repeat their name. Objects are written with brackets, as Stripe, Rails and PHP read them. */
+function* formPairs(members: JsonObject): Generator<Pair> {
+  for (const [name, value] of Object.entries(members)) {
+    if (!Array.isArray(value) || value.some(isRecord)) yield* deepPairs(name, value)
+    else for (const each of value) yield [name, [textOf(each)]]
+  }
+}
+
+function* deepPairs(name: string, value: unknown): Generator<Pair> {
+  if (!isRecord(value) && !Array.isArray(value)) return yield [name, [textOf(value)]]
+  for (const [key, each] of Object.entries(value)) yield* deepPairs(`${name}[${key}]`, each)
+}
+
+function* bounded(pairs: Iterable<Pair>, charsMax: number, overhead = 2): Generator<Pair> {
+  let room = charsMax
+  for (const pair of pairs) {
+    room -= pair[0].length + pair[1].join().length + overhead
+    if (room < 0) throw tooLong()
+    yield pair
+  }
+}
+
+function encodePairs(
+  pairs: Iterable<Pair>,
+  charsMax: number,
+  isReserved: (name: string) => boolean = () => false,
+): string {
+  return Array.from(bounded(pairs, charsMax), ([name, parts, separator]) => {
+    if (isReserved(name)) throw new BadArguments(`"${name}" cannot be set by a tool. Omit it.`)
+    return `${encode(name)}=${parts.map(encode).join(separator)}`
+  }).join('&')
+}
+
+function bodyOf(
+  { bodyArgument, operation, parameters }: Tool,
+  values: ReadonlyMap<string, unknown>,
+  root: JsonObject,
+): { readonly type: string; readonly body: string } {
+  const { type = '', schema, required, encoding } = operation.body ?? {}
+  const members = [...values].filter(([name]) => !parameters.has(name))
+  if (members.length === 0 && required !== true) return { type, body: '' }
+  const value = bodyArgument === null ? Object.fromEntries(members) : values.get(bodyArgument)
+  // Several frameworks read the method from this member.
+  if (Object.keys(membersOf(value)).some((name) => /^ *[._]method$/.test(name)))
+    throw new BadArguments('"_method" cannot be set by a tool. Omit it.')
+  const bare = bareType(type)
+  if (isJsonType(bare) || bare === '*/*') {
+    const json = JSON.stringify(value)
+    const body = LONG_INTEGER.test(json)
+      ? JSON.stringify(withLongIntegers(value, [schema], root))
+      : json
+    return { type: bare.includes('*') ? 'application/json' : type, body }
+  }
+  if (!FORMS.includes(bare)) return { type, body: textOf(value) }
+  if (!isRecord(value)) throw new BadArguments(`"${bodyArgument}" must be an object.`)
+  if (bare === 'multipart/form-data') return multipart(value, deref(root, schema))
+  const pairs = Object.entries(value)
+    .values()
+    .flatMap(([name, each]) => {
+      const { style, explode } = membersOf(memberOf(encoding, name))
+      return style === undefined && explode === undefined
+        ? formPairs({ [name]: each })
+        : queryPairs({ name, style, explode }, each)
+    })
+  return { type, body: encodePairs(pairs, FORM_BYTES_MAX) }
+}
+
+/** Arguments are text, so files are too. */
+function multipart(value: JsonObject, schema: JsonObject | null): ReturnType<typeof bodyOf> {
+  const boundary = randomUUID()
+  const pairs = Object.entries(value).flatMap(([name, given]) =>
+    [given].flat().map((each): Pair => [name, [textOf(each)]]),
+  )
+  const parts = Array.from(bounded(pairs, FORM_BYTES_MAX, PART_HEAD_BYTES), ([name, [text]]) => {
+    const quoted = `"${name.replaceAll(/["\\\r\n]/g, encode)}"`
+    const isFile = textIn(memberOf(schema?.['properties'], name), 'format') === 'binary'
+    const file = isFile ? `; filename=${quoted}` : ''
+    return `--${boundary}\r\nContent-Disposition: form-data; name=${quoted}${file}\r\n\r\n${text}\r\n`
+  })
+  return {
+    type: `multipart/form-data; boundary=${boundary}`,
+    body: `${parts.join('')}--${boundary}--\r\n`,
+  }
+}

@@ -1,0 +1,185 @@
+import type { CredentialNames } from '../../../gateway/plugin.ts'
+import type { Issue } from '../../../shared/errors.ts'
+import { FIELD, fieldIdOfName } from '../../../shared/http1/field-names.ts'
+import { METHOD_OVERRIDES } from '../../../shared/http1/method-overrides.ts'
+import { deref, readOpenApi } from '../../../shared/openapi/document.ts'
+import { compilePath, type PathTemplate } from '../../../shared/openapi/path-template.ts'
+import { mapInSteps } from '../../../shared/steps.ts'
+import { isObject, memberOf, membersOf, type JsonObject } from '../../../shared/text/json.ts'
+import {
+  allOperations,
+  READING,
+  selectOperations,
+  serverPath,
+  textIn,
+  type Exposed,
+} from './operations.ts'
+import type { McpFromOpenapiOptions } from './options.ts'
+import { Schemas } from './schemas.ts'
+
+/** Size of the list of tools of `mcp-from-openapi`, in which each tool repeats the schemas that it uses. @limit Other plugins */
+const TOOL_LIST_BYTES_MAX = 4 * 1_024 * 1_024
+
+export type Tool = {
+  readonly operation: Exposed
+  /** The path before that of the operation, without a trailing slash. */
+  readonly base: string
+  /** By the name of the argument. */
+  readonly parameters: ReadonlyMap<string, JsonObject>
+  /** The argument that is the whole body. Null: the other arguments are its members, or there is no body. */
+  readonly bodyArgument: string | null
+  readonly names: ReadonlySet<string>
+  readonly required: readonly string[]
+  /** Its entry in `tools/list`, as JSON. */
+  readonly json: string
+}
+
+/** The tools of a document. */
+export type Catalog = {
+  readonly root: JsonObject
+  readonly tools: ReadonlyMap<string, Tool>
+  /** The paths of all operations in lower case, including those that are not tools, by method. */
+  readonly paths: ReadonlyMap<string, readonly KnownPath[]>
+  /** Whether arguments must not set a header or a query parameter. */
+  readonly isReserved: (place: unknown, name: string) => boolean
+}
+
+type KnownPath = { readonly method: string; readonly path: string; readonly template: PathTemplate }
+type CatalogResult =
+  | ({ readonly ok: true } & Catalog)
+  | { readonly ok: false; readonly issues: readonly Issue[] }
+
+/** Credentials, identity, and what the gateway sets for each call. Underscores count as hyphens. */
+const RESERVED_HEADERS =
+  /^(?:authorization|cookie|x-api-key|signature(?:-input)?|dpop|origin|referer|trace(?:parent|state)|accept(?:-encoding)?|content-(?:type|encoding)|destination|x-consumer-.*)$/
+const TOKEN = /^[\w!#$%&'*+^`|~.-]+$/
+
+/** Creates the tools. `credentials` are those of the route. Yields often, because a large document would block the process. */
+export function* readTools(
+  options: Pick<McpFromOpenapiOptions, 'openapi' | 'tools' | 'basePath'>,
+  credentials: CredentialNames = { headers: [], parameters: [] },
+): Generator<undefined, CatalogResult> {
+  const read = yield* readOpenApi(options.openapi)
+  if (!read.ok) return read
+  const { root } = read.openApi
+  const { exposed, issues } = yield* selectOperations(read.openApi, options.tools)
+  if (issues.length > 0) return { ok: false, issues }
+  const isReserved = reservedIn(root, credentials)
+  const tools = new Map<string, Tool>()
+  let bytes = 0
+  for (const operation of exposed) {
+    const base = options.basePath?.replace(/\/$/, '') ?? serverPath(root, operation)
+    const tool = yield* toolOf(operation, base, { root, isReserved })
+    tools.set(operation.name, tool)
+    bytes += Buffer.byteLength(tool.json)
+    if (bytes > TOOL_LIST_BYTES_MAX) {
+      const message = `results in more than ${TOOL_LIST_BYTES_MAX} bytes of tools (TOOL_LIST_BYTES_MAX): list fewer operations in tools`
+      return { ok: false, issues: [{ path: '', message }] }
+    }
+    yield
+  }
+  const known = yield* mapInSteps(allOperations(read.openApi), (line): KnownPath => {
+    const [method = '', path = ''] = line.split(/ (.*)/s)
+    return { method, path, template: compilePath(path.toLowerCase().replace(/(.)\/$/, '$1')) }
+  })
+  return { ok: true, root, tools, isReserved, paths: Map.groupBy(known, ({ method }) => method) }
+}
+
+function reservedIn(root: JsonObject, credentials: CredentialNames): Catalog['isReserved'] {
+  const schemes = Object.values(membersOf(memberOf(root['components'], 'securitySchemes')))
+  // PHP reads dots and spaces in a name as underscores, and `key[]` as `key`. Other servers ignore case.
+  const normal = (name: string): string =>
+    name.trim().toLowerCase().replace(/\[.*/s, '').replaceAll(/[_. ]/g, '-')
+  const namesIn = (place: string, more: readonly string[]): ReadonlySet<string> => {
+    const own = schemes.map((each) => deref(root, each)).filter((each) => each?.['in'] === place)
+    return new Set([...own.map((each) => textIn(each, 'name')), ...more].map(normal))
+  }
+  const headers = namesIn('header', [...credentials.headers, ...METHOD_OVERRIDES])
+  const parameters = namesIn('query', [...credentials.parameters, 'access_token', '_method'])
+  return (place, given) => {
+    const name = normal(given)
+    if (place !== 'header') return place === 'query' && parameters.has(name)
+    const isOfGateway = RESERVED_HEADERS.test(name) || fieldIdOfName(name) !== FIELD.OTHER
+    return isOfGateway || headers.has(name) || !TOKEN.test(given)
+  }
+}
+
+function* toolOf(
+  operation: Exposed,
+  base: string,
+  { root, isReserved }: Pick<Catalog, 'root' | 'isReserved'>,
+): Generator<undefined, Tool> {
+  const schemas = new Schemas(root, '#/$defs/')
+  const properties = new Map<string, JsonObject>()
+  const parameters = new Map<string, JsonObject>()
+  const required: string[] = []
+  const add = (wanted: string, place: string, schema: JsonObject, isRequired: boolean): string => {
+    let name = wanted
+    while (properties.has(name)) name += `__${place}`
+    properties.set(name, schema)
+    if (isRequired) required.push(name)
+    return name
+  }
+  for (const parameter of operation.parameters) {
+    const [name = '', place = '', description] = ['name', 'in', 'description'].map((each) =>
+      textIn(parameter, each),
+    )
+    if (isReserved(place, name)) continue
+    const [media = parameter] = Object.values(membersOf(parameter['content']))
+    const schema = {
+      ...schemas.convert(memberOf(media, 'schema')),
+      ...(description && { description }),
+    }
+    parameters.set(add(name, place, schema, parameter['required'] === true), parameter)
+  }
+  const { body, method, name, path, value } = operation
+  let bodyArgument: string | null = null
+  const object = deref(root, body?.schema)
+  if (body !== null && isFlat(object, properties)) {
+    const { properties: members, required: needed } = schemas.convert(object)
+    for (const [member, schema] of Object.entries(membersOf(members)))
+      add(member, 'body', membersOf(schema), body.required && [needed].flat().includes(member))
+  } else if (body !== null) {
+    bodyArgument = add('body', 'body', schemas.convert(body.schema), body.required)
+  }
+  const $defs = yield* schemas.definitions()
+  const [summary, description] = ['summary', 'description'].map((each) =>
+    textIn(value, each).trim(),
+  )
+  const isReading = READING.includes(method)
+  const json = JSON.stringify({
+    name,
+    title: summary || undefined,
+    description:
+      [...new Set([summary, description])].filter(Boolean).join('\n\n') || `${method} ${path}`,
+    inputSchema: {
+      type: 'object',
+      properties: Object.fromEntries(properties),
+      ...(required.length > 0 && { required }),
+      additionalProperties: false,
+      ...(Object.keys($defs).length > 0 && { $defs }),
+    },
+    // Even a POST may destroy something, such as `POST /orders/1/cancel`.
+    annotations: {
+      readOnlyHint: isReading,
+      destructiveHint: !isReading,
+      idempotentHint: isReading || method === 'PUT' || method === 'DELETE',
+    },
+  })
+  return {
+    operation,
+    base,
+    parameters,
+    bodyArgument,
+    names: new Set(properties.keys()),
+    required,
+    json,
+  }
+}
+
+/** Whether the members of a body can stand beside the parameters, which models find easier. */
+function isFlat(schema: JsonObject | null, taken: ReadonlyMap<string, unknown>): boolean {
+  const { properties, additionalProperties, patternProperties, allOf, anyOf, oneOf } = schema ?? {}
+  const isOpen = Boolean(additionalProperties || patternProperties || allOf || anyOf || oneOf)
+  return isObject(properties) && !isOpen && !Object.keys(properties).some((name) => taken.has(name))
+}

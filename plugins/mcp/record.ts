@@ -1,0 +1,24 @@
+import type { PluginServices, RequestContext } from '../../gateway/plugin.ts'
+import { manifest } from './manifest.ts'
+import type { McpOperation } from './operation.ts'
+
+/** Sets the record field and the metrics of a finished call. `isServed`: it has reached a server. */
+export function recordCall(
+  context: RequestContext,
+  { method, name }: McpOperation,
+  isServed: boolean,
+  { metrics, now }: PluginServices,
+): void {
+  const { identity, route, status } = context
+  if (method === null) return
+  context.record({ operation: name === null ? method : `${method} ${name}` })
+  // Rejected anonymous clients get no series: they could fill the table with arbitrary names.
+  if (route === null || (identity === null && !isServed)) return
+  const tool = method === 'tools/call' ? name || 'other' : ''
+  const labels = { route: route.id, method: method || 'other', tool }
+  const classes = manifest.metrics.calls.labels.class
+  const ofStatus = classes[Math.min(5, Math.trunc(status / 100)) - 1] ?? 'aborted'
+  const { calls, duration } = metrics.of(manifest)
+  calls.add(1, { ...labels, class: ofStatus })
+  duration.observe(now() - context.startedAtMs, labels)
+}

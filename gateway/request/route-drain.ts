@@ -112,7 +112,10 @@ export class RouteDrain {
   #look(hold: Hold, nowMs: number): void {
     hold.isNew = false
     if (hold.route !== null && isUnchanged(this.#table, hold.route)) return
-    const { context } = hold
+    // An inner request may have the route of its envelope, which does not match its own path.
+    const { sentBy } = hold.context
+    const isBorrowed = sentBy !== null && sentBy.route?.id === hold.context.route?.id
+    const context = isBorrowed ? sentBy : hold.context
     const route = matchRoute(this.#table, context.exchange)
     if (route !== null && leadsTo(route, context.internal.upstreamKey)) {
       hold.route = route

@@ -177,10 +177,10 @@ function* rulesOfText(text: string): Generator<undefined, FindRules> {
  */
 function operationOf(
   openApi: OpenApi,
-  { exchange, outgoing, route }: RequestContext,
+  { exchange, route }: RequestContext,
 ): FoundOperation | Issue | null {
   const { method, path } = exchange
-  const paths = new Set([outgoing.address?.path ?? route?.traits.rewritePath(path) ?? path, path])
+  const paths = new Set([route?.traits.rewritePath(path) ?? path, path])
   for (const each of paths) {
     const found = findOperation(openApi, method, each)
     if (found === null) continue

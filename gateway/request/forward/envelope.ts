@@ -2,13 +2,14 @@ import type { Fields } from '../../../shared/http1/fields.ts'
 import { FIELD } from '../../../shared/http1/field-names.ts'
 import { METHOD_OVERRIDES } from '../../../shared/http1/method-overrides.ts'
 import { readLines } from '../../../shared/http1/read-lines.ts'
-import { parameterName } from '../../../shared/routing/match/query-parameters.ts'
+import { parameterName, queryValues } from '../../../shared/routing/match/query-parameters.ts'
+import { KEEP_PATH } from '../../../shared/routing/compile/rewrite.ts'
 import { matchRoute } from '../../../shared/routing/table.ts'
 import type { CompiledRoute } from '../../../shared/routing/types.ts'
 import { cookieValue } from '../../../shared/text/cookies.ts'
 import { assert } from '../../../shared/assert.ts'
 import { RequestContext } from '../context.ts'
-import { dropCookies, dropFields } from '../phases/header-edits.ts'
+import { dropCookies, dropFields, dropParameter } from '../phases/header-edits.ts'
 import { traceParentText } from '../tracing/trace-parent.ts'
 import { InnerExchange, type InnerMessage, type InnerResponse } from './inner-exchange.ts'
 import type { RequestServices } from '../services.ts'
@@ -81,10 +82,8 @@ export class Envelope {
     const exchange = new InnerExchange(outer.exchange, message, after)
     const inner = new RequestContext(exchange, now())
     inner.sentBy = outer
-    inner.route = route
+    inner.route = route === matched ? route : withoutRewrites(route)
     inner.internal.cookies = outer.internal.cookies
-    // The rewrites of a route apply only to its own paths.
-    if (route !== matched) inner.outgoing.address = { path: request.path, query: null }
     this.#hideCredentials(inner)
     outer.whenOver({ requestOver: () => exchange.cancel() })
     metrics.requestBegan()
@@ -144,6 +143,15 @@ export class Envelope {
       const kept = readLines(outgoing.lines).get('cookie')
       dropCookies(inner, (name) => cookieValue(kept, name) === undefined)
     }
+    for (const name of this.credentialNames().parameters) {
+      if (outgoing.query !== null && queryValues(outgoing.query, name).length === 0)
+        dropParameter(inner, name)
+    }
     dropFields(inner, access.fields.filter(isHidden))
   }
+}
+
+/** The rewrites of a route apply only to its own paths. */
+function withoutRewrites(route: CompiledRoute): CompiledRoute {
+  return { ...route, traits: { ...route.traits, ...KEEP_PATH, rewrite: null } }
 }

@@ -11,7 +11,7 @@ describe.each(SDKS)('the client for %s', (sdk) => {
     const ask = sdks.client(sdk, context)
     expect(await ask('connect', `${worker.url}/mcp`, version, 'ada')).toBe(version)
     expect(await ask('list')).toBe(
-      'pets_list createPet getPet putPet deletePet exportPets get_pets_id_owner sendForm upload',
+      'pets_list createPet getPet putPet deletePet exportPets get_pets_id_owner upload sendForm',
     )
     const long = '12345678901234567891'
     const chip = sdk === 'TypeScript' ? `"${long}"` : long

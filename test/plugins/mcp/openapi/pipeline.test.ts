@@ -1,5 +1,7 @@
 // Goal: a tool call is treated like the caller's own request to the API, counts once, and reaches nothing else.
 import { once } from 'node:events'
+import type { ServerResponse } from 'node:http'
+import { connect } from 'node:net'
 import { expect, onTestFinished, test } from 'vitest'
 import type { RouteSpec } from '../../../../shared/definitions/api.ts'
 import { api, targets } from '../../../gateway/support/definitions.ts'
@@ -46,7 +48,7 @@ test('mcp-tools hides tools and refuses their calls, also when the whole API has
   expect(await call('sendForm', { body: { a: 1 } }, as('ada'))).toBe('POST /forms a=1')
 })
 
-const QUOTAS = { quotas: [{ name: 'calls', limit: 3, period: 'total' as const }] }
+const QUOTAS = { quotas: [{ name: 'calls', limit: 3, period: 'forever' as const }] }
 
 test.each<[string, Parameters<typeof toolBench>[0]]>([
   ['a limit of the API', { spec: { plugins: { ...KEYS, 'rate-limit': limitOf(3) } } }],
@@ -101,7 +103,11 @@ test('a tool reaches no other API and no MCP route', async () => {
 
 test('an API with only the MCP route sends tool calls to its upstream, through the plugins of that route', async () => {
   const own = { ...KEYS, validate: { openapi: JSON.stringify(PETS) } }
-  const { call, received, worker } = await toolBench({ own, spec: { routes: [] } })
+  const { call, received, worker } = await toolBench({
+    own,
+    route: { stripPrefix: true },
+    spec: { routes: [] },
+  })
   expect(await call('pets_list', { limit: 1 }, as('ada'))).toBe('GET /pets?limit=1')
   expect(await call('pets_list', { limit: 0 }, as('ada'))).toMatch(/^error: HTTP 400/)
   expect((await fetch(`${worker.url}/pets`, as('ada'))).status).toBe(404)
@@ -124,16 +130,20 @@ test('a key in the query authenticates the tool call, and an argument cannot rep
   expect(open.received).toMatchObject([{ headers: { 'x-consumer-name': 'bob' } }])
 })
 
-test('credentials that the MCP route hides do not reach the target of an open route', async () => {
-  const { call, received } = await toolBench({
-    own: { 'key-auth': { query: 'key', cookie: 'key' } },
-  })
-  await call('pets_list', {}, as('ada'))
-  await call('pets_list', {}, { query: '?key=ada' })
-  await call('pets_list', {}, { headers: { cookie: 'a=1; key=ada' } })
-  expect(received.map(({ headers }) => headers.cookie)).toEqual([undefined, undefined, 'a=1'])
-  expect(JSON.stringify(received)).not.toContain('ada')
-})
+test.each([{}, { 'key-auth': { query: 'key', cookie: 'key', keep: true } }])(
+  'credentials that the MCP route hides do not reach the target of a route with %j',
+  async (plugins) => {
+    const { call, received } = await toolBench({
+      spec: { routes: [{ path: '/', plugins }] },
+      own: { 'key-auth': { query: 'key', cookie: 'key' } },
+    })
+    await call('pets_list', {}, as('ada'))
+    await call('pets_list', {}, { query: '?key=ada' })
+    await call('pets_list', {}, { headers: { cookie: 'a=1; key=ada' } })
+    expect(received.map(({ headers }) => headers.cookie)).toEqual([undefined, undefined, 'a=1'])
+    expect(JSON.stringify(received)).not.toContain('ada')
+  },
+)
 
 test("the client's headers pass and win over arguments, except those about the MCP message", async () => {
   const { call, received } = await toolBench()
@@ -168,9 +178,9 @@ test('forward-auth decides on the path of the operation', async () => {
 test('the span of the inner request is a child of the span of the tool call', async () => {
   const collector = await toolBench()
   const traces = { gateway: 'gw1', url: collector.worker.url, sample: 1 }
-  const { call, worker } = await toolBench({ worker: { traces } })
+  const { call } = await toolBench({ worker: { traces } })
   await call('getPet', { id: 1 })
-  await worker.stop()
+  await expect.poll(() => collector.received).not.toEqual([])
   const exported = collector.received.map(({ body }) => body).join()
   const ids = (name: string) =>
     Array.from(exported.matchAll(new RegExp(`"${name}":"(\\w+)"`, 'g')), ([, id]) => id)
@@ -179,29 +189,49 @@ test('the span of the inner request is a child of the span of the tool call', as
   expect(ids('spanId')).toEqual(expect.arrayContaining(ids('parentSpanId')))
 })
 
-test.each(['the client disconnects', 'the response is too large', 'the time is up'])(
-  'the request to the target ends when %s',
-  async (cause) => {
-    const client = new AbortController()
-    const closed = Promise.withResolvers<unknown>()
-    const { call, received, worker } = await toolBench({
-      options: { responseBytesMax: 10, ...(cause.includes('time') && { timeoutMs: 50 }) },
-      respond(_request, response) {
-        closed.resolve(once(response, 'close'))
-        if (cause.includes('client')) client.abort()
-        if (cause.includes('large')) response.write('a'.repeat(11))
-      },
-    })
-    const text = await call('getPet', { id: 1 }, { signal: client.signal }).catch(String)
-    expect(text).toMatch(
-      cause.includes('client')
-        ? 'AbortError'
-        : cause.includes('large')
-          ? 'truncated'
-          : 'took too long',
-    )
-    // On a busy machine, the time may be up before the target has the request.
-    if (received.length > 0) await closed.promise
-    await expect.poll(() => worker.allRecords()).toHaveLength(2)
-  },
-)
+test('a slow call in an API with only tools is not mistaken for a request whose route was removed', async () => {
+  const held: ServerResponse[] = []
+  const { call, worker } = await toolBench({
+    spec: { routes: [] },
+    definitions: (url) => [api('other', '/other', targets(url))],
+    respond: (_request, response) => held.push(response),
+  })
+  const slow = call('getPet', { id: 1 })
+  await expect.poll(() => held).toHaveLength(1)
+  const removed = fetch(`${worker.url}/other`)
+  await expect.poll(() => held).toHaveLength(2)
+  worker.remove('Api', 'other')
+  expect(await (await removed).text()).toContain('ROUTE_REMOVED')
+  held[0]?.end('late')
+  expect(await slow).toBe('late')
+})
+
+test('the request to the target ends when the client disconnects', async () => {
+  const reached = Promise.withResolvers<ServerResponse>()
+  const { worker } = await toolBench({ respond: (_request, response) => reached.resolve(response) })
+  const body = '{"jsonrpc":"2.0","id":1,"method":"tools/call","params":{"name":"pets_list"}}'
+  const head = `Host: a\r\nContent-Type: application/json\r\nContent-Length: ${body.length}`
+  const client = connect(worker.port, '127.0.0.1')
+  client.write(`POST /mcp HTTP/1.1\r\n${head}\r\n\r\n${body}`)
+  const closed = once(await reached.promise, 'close')
+  client.resetAndDestroy()
+  await closed
+  expect(worker.allRecords().map(({ path }) => path)).toEqual(['/mcp', '/pets'])
+})
+
+test.each([
+  [{ responseBytesMax: 10 }, 'truncated'],
+  [{ timeoutMs: 50 }, 'took too long'],
+])('an endless response is cancelled by %j', async (options, note) => {
+  let open = 0
+  const { call, worker } = await toolBench({
+    options,
+    respond(_request, response) {
+      open++
+      response.on('close', () => open--).write('a'.repeat(11))
+    },
+  })
+  expect(await call('getPet', { id: 1 })).toContain(note)
+  await expect.poll(() => open).toBe(0)
+  expect(worker.allRecords()).toHaveLength(2)
+})

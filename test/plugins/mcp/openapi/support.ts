@@ -2,7 +2,7 @@ import type { ServerResponse } from 'node:http'
 import { text } from 'node:stream/consumers'
 import { onTestFinished } from 'vitest'
 import type { McpFromOpenapiOptions } from '../../../../plugins/mcp/openapi/options.ts'
-import type { ApiSpec } from '../../../../shared/definitions/api.ts'
+import type { ApiSpec, RouteSpec } from '../../../../shared/definitions/api.ts'
 import type { DefinitionInput } from '../../../../shared/definitions/kinds.ts'
 import type { PluginsOrOff } from '../../../../shared/plugins/schema.ts'
 import { api, targets } from '../../../gateway/support/definitions.ts'
@@ -112,6 +112,7 @@ type BenchOptions = {
   readonly options?: Partial<McpFromOpenapiOptions>
   /** Further plugins of the route `/mcp`. */
   readonly own?: PluginsOrOff
+  readonly route?: Partial<RouteSpec>
   /** `routes` are those beside `/mcp`. Default: `/`. */
   readonly spec?: Partial<ApiSpec>
   readonly definitions?: (targetUrl: string) => readonly DefinitionInput[]
@@ -131,7 +132,11 @@ export async function toolBench(given: BenchOptions = {}) {
     })
   })
   const options = { openapi: JSON.stringify(PETS), tools: ['*'], ...given.options }
-  const own = { path: '/mcp', plugins: { 'mcp-from-openapi': options, ...given.own } }
+  const own = {
+    path: '/mcp',
+    ...given.route,
+    plugins: { 'mcp-from-openapi': options, ...given.own },
+  }
   const routes = [...(given.spec?.routes ?? [{ path: '/' }]), own]
   const worker = await startImpatientWorker(
     given.worker ?? {},
@@ -143,13 +148,12 @@ export async function toolBench(given: BenchOptions = {}) {
   onTestFinished(async () => {
     await Promise.all([worker.stop({ drainMs: 0 }), target.close()])
   })
-  type More = { headers?: Record<string, string>; query?: string; signal?: AbortSignal }
-  const post = (sent: string, { headers, query = '', signal }: More = {}) =>
+  type More = { headers?: Record<string, string>; query?: string }
+  const post = (sent: string, { headers, query = '' }: More = {}) =>
     fetch(`${worker.url}/mcp${query}`, {
       method: 'POST',
       headers: { 'content-type': 'application/json', ...headers },
       body: sent,
-      signal: signal ?? null,
     })
   const rpc = async (method: string, params: object = {}, more?: More) =>
     (await (

@@ -153,5 +153,9 @@ export class Envelope {
 
 /** The rewrites of a route apply only to its own paths. */
 function withoutRewrites(route: CompiledRoute): CompiledRoute {
-  return { ...route, traits: { ...route.traits, ...KEEP_PATH, rewrite: null } }
+  const traits = { ...route.traits, ...KEEP_PATH, rewrite: null }
+  // A copy would lose the getters of the route, such as its id.
+  return new Proxy(route, {
+    get: (own, name): unknown => (name === 'traits' ? traits : Reflect.get(own, name)),
+  })
 }

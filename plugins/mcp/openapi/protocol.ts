@@ -89,7 +89,7 @@ function versionError(version: string | undefined, meta: JsonObject): RpcError |
   if (requested !== undefined && requested !== version)
     return { code: CODES.headers, message: 'MCP-Protocol-Version differs from the body' }
   if (!MODERN.includes(version ?? '')) {
-    const data = { supported: [...MODERN, ...LEGACY], requested: version }
+    const data = { supported: MODERN, requested: version }
     return { code: CODES.version, message: 'the protocol version is not supported', data }
   }
   if (requested !== undefined && isObject(meta[`${META}clientCapabilities`])) return null

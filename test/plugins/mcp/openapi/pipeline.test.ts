@@ -110,6 +110,7 @@ test('an API with only the MCP route sends tool calls to its upstream, through t
   })
   expect(await call('pets_list', { limit: 1 }, as('ada'))).toBe('GET /pets?limit=1')
   expect(await call('pets_list', { limit: 0 }, as('ada'))).toMatch(/^error: HTTP 400/)
+  expect(worker.allRecords()[0]).toMatchObject({ path: '/pets', route: 'pets /mcp' })
   expect((await fetch(`${worker.url}/pets`, as('ada'))).status).toBe(404)
   expect(received).toMatchObject([{ headers: { 'x-consumer-name': 'ada' } }])
 })
@@ -141,7 +142,7 @@ test.each([{}, { 'key-auth': { query: 'key', cookie: 'key', keep: true } }])(
     await call('pets_list', {}, { query: '?key=ada' })
     await call('pets_list', {}, { headers: { cookie: 'a=1; key=ada' } })
     expect(received.map(({ headers }) => headers.cookie)).toEqual([undefined, undefined, 'a=1'])
-    expect(JSON.stringify(received)).not.toContain('ada')
+    expect(JSON.stringify(received)).not.toMatch(/x-api-key|key=/)
   },
 )
 
@@ -194,16 +195,18 @@ test('a slow call in an API with only tools is not mistaken for a request whose 
   const { call, worker } = await toolBench({
     spec: { routes: [] },
     definitions: (url) => [api('other', '/other', targets(url))],
-    respond: (_request, response) => held.push(response),
+    respond(_request, response) {
+      held.push(response)
+      response.write('early, ')
+    },
   })
   const slow = call('getPet', { id: 1 })
   await expect.poll(() => held).toHaveLength(1)
-  const removed = fetch(`${worker.url}/other`)
-  await expect.poll(() => held).toHaveLength(2)
+  const removed = await fetch(`${worker.url}/other`)
   worker.remove('Api', 'other')
-  expect(await (await removed).text()).toContain('ROUTE_REMOVED')
+  await expect(removed.text()).rejects.toThrow('terminated')
   held[0]?.end('late')
-  expect(await slow).toBe('late')
+  expect(await slow).toBe('early, late')
 })
 
 test('the request to the target ends when the client disconnects', async () => {

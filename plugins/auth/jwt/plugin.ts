@@ -48,10 +48,8 @@ export function jwt(
   const documents = sources.flatMap(({ document }) => (document === null ? [] : [document]))
   const known = new KnownTokens(identifier(options, consumers), consumers)
   const revoked = new Set(options.revoked)
-  const isRevoked = (claims: Claims | null): boolean => {
-    const id = claims?.['jti']
-    return typeof id === 'string' && revoked.has(id)
-  }
+  const isRevoked = (claims: Claims | null): boolean =>
+    typeof claims?.['jti'] === 'string' && revoked.has(claims['jti'])
   const rules = rulesOf(options)
   let stamp = -1
 

@@ -177,8 +177,8 @@ function* formPairs(members: JsonObject): Generator<Pair> {
 }
 
 function* deepPairs(name: string, value: unknown): Generator<Pair> {
-  if (!isRecord(value) && !Array.isArray(value)) return yield [name, [textOf(value)]]
-  for (const [key, each] of Object.entries(value)) yield* deepPairs(`${name}[${key}]`, each)
+  if (!isRecord(value) && !Array.isArray(value)) yield [name, [textOf(value)]]
+  else for (const [key, each] of Object.entries(value)) yield* deepPairs(`${name}[${key}]`, each)
 }
 
 function* bounded(pairs: Iterable<Pair>, charsMax: number, overhead = 2): Generator<Pair> {

@@ -146,7 +146,6 @@ function* toolOf(
   const [summary, description] = ['summary', 'description'].map((each) =>
     textIn(value, each).trim(),
   )
-  const isReading = READING.includes(method)
   const json = JSON.stringify({
     name,
     title: summary || undefined,
@@ -159,12 +158,7 @@ function* toolOf(
       additionalProperties: false,
       ...(Object.keys($defs).length > 0 && { $defs }),
     },
-    // Even a POST may destroy something, such as `POST /orders/1/cancel`.
-    annotations: {
-      readOnlyHint: isReading,
-      destructiveHint: !isReading,
-      idempotentHint: isReading || method === 'PUT' || method === 'DELETE',
-    },
+    annotations: hintsOf(method),
   })
   return {
     operation,
@@ -174,6 +168,16 @@ function* toolOf(
     names: new Set(properties.keys()),
     required,
     json,
+  }
+}
+
+/** Even a POST may destroy something, such as `POST /orders/1/cancel`. */
+function hintsOf(method: string): object {
+  const isReading = READING.includes(method)
+  return {
+    readOnlyHint: isReading,
+    destructiveHint: !isReading,
+    idempotentHint: isReading || method === 'PUT' || method === 'DELETE',
   }
 }
 

@@ -8,8 +8,7 @@ import { toolBench } from './support.ts'
 async function firstClient(url: string): Promise<Client> {
   const client = new Client({ name: 'test', version: '1' })
   const transport = new StreamableHTTPClientTransport(new URL(url))
-  // Its own types disagree about optional members.
-  await client.connect(transport as Parameters<Client['connect']>[0])
+  await client.connect(transport)
   return client
 }
 
@@ -68,7 +67,7 @@ test('a malformed or unsupported request gets the status and the code of the spe
   ]
   for (const [body, headers, status, code] of cases) {
     const response = await post(body, { headers })
-    expect([response.status, await response.json()], body.slice(0, 99)).toMatchObject([
+    expect([response.status, await response.json()], `for ${body.slice(0, 99)}`).toMatchObject([
       status,
       { error: { code } },
     ])

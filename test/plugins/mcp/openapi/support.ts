@@ -127,8 +127,8 @@ export async function toolBench(given: BenchOptions = {}) {
     const { method = '', url = '', headers } = request
     void text(request).then((sent) => {
       received.push({ method, url, headers, body: sent })
-      if (given.respond) given.respond({ method, url, headers, body: sent }, response)
-      else response.end(`${method} ${url} ${sent}`.trim())
+      if (given.respond) return given.respond({ method, url, headers, body: sent }, response)
+      return response.end(`${method} ${url} ${sent}`.trim())
     })
   })
   const options = { openapi: JSON.stringify(PETS), tools: ['*'], ...given.options }

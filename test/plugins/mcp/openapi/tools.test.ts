@@ -1,7 +1,7 @@
 // Goal: operations become tools that clients accept, and arguments become exactly the request that the document describes.
 import { gzipSync } from 'node:zlib'
 import { Ajv2020 } from 'ajv/dist/2020.js'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { selectedDocument } from '../../../../plugins/mcp/openapi/selected-document.ts'
 import { readTools } from '../../../../plugins/mcp/openapi/tools.ts'
@@ -179,13 +179,15 @@ test('arguments that would change the path, the method or a credential are tool 
     [],
     {},
   ])
-    expect(await call('getPet', { id }), JSON.stringify(id)).toMatch(
+    expect(await call('getPet', { id }), `id ${JSON.stringify(id)}`).toMatch(
       /^error: "id" is part of a path/,
     )
   for (const id of ['export', 'EXPORT', 'export;a', '%65xport', '1/owner', '1%2Fowner', '1\\Owner'])
-    expect(await call('getPet', { id }), id).toMatch(/^error: .* belongs to another operation/)
+    expect(await call('getPet', { id }), `id ${id}`).toMatch(
+      /^error: .* belongs to another operation/,
+    )
   for (const name of ['secret', 'SECRET', 'secret[]', 'access_token', '_method', '.method'])
-    expect(await call('pets_list', { filter: { [name]: 'a' } }), name).toMatch(
+    expect(await call('pets_list', { filter: { [name]: 'a' } }), `name ${name}`).toMatch(
       /^error: .* cannot be set/,
     )
   expect(await call('sendForm', { body: { _method: 'DELETE' } })).toMatch(
@@ -253,7 +255,7 @@ test('each kind of response becomes a result that a model can use', async () => 
     broken: expect.stringMatching(/^error: .*broke off/s),
   }
   for (const [id, text] of Object.entries(expected))
-    expect(await call('getPet', { id }), id).toEqual(text)
+    expect(await call('getPet', { id }), `id ${id}`).toEqual(text)
   expect((await result('getPet', { id: 'image' })).content).toEqual([
     { type: 'image', mimeType: 'image/png', data: btoa('png') },
   ])

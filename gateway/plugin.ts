@@ -49,7 +49,7 @@ export type {
   ResponseWriter,
 } from './http/exchange.ts'
 export type { Subrequest, Subresponse } from './request/forward/subrequest.ts'
-export { Envelope, type CredentialNames } from './request/forward/envelope.ts'
+export { Envelope } from './request/forward/envelope.ts'
 export type { InnerMessage, InnerResponse } from './request/forward/inner-exchange.ts'
 
 // Replies

@@ -13,7 +13,6 @@ import type { Reply, ResponseHandler, StageResult } from '../http/reply.ts'
 import { setPluginFields } from './records/plugin-fields.ts'
 import type { Trace } from './tracing/trace-parent.ts'
 import type { FetchHandler } from './fetch-handler.ts'
-import type { RequestServices } from './services.ts'
 
 const NO_FIELDS: readonly string[] = []
 const NO_IDENTITIES: readonly Identity[] = []
@@ -29,10 +28,6 @@ export class RequestContext {
   isPreflight = false
   /** In an internal API, the request that it continues. Null: the request comes from a client. */
   calledBy: RequestContext | null = null
-  /** For an inner request, the client's request that carries it. See `Envelope`. */
-  sentBy: RequestContext | null = null
-  /** The request only carries inner requests, so descriptions of the API do not apply to it. */
-  isEnvelope = false
   /** Null if no route matches. A request keeps its route when the config changes. */
   route: CompiledRoute | null = null
   /** A plugin may choose another one before the request is forwarded. */
@@ -48,6 +43,8 @@ export class RequestContext {
     isGuessable: false,
     fields: NO_FIELDS,
     isExempt: false,
+    isEnvelope: false,
+    sentBy: null,
   }
   /** What limits and quotas count instead of requests. Null: they count requests only. */
   metering: Metering | null = null
@@ -151,6 +148,10 @@ type Access = {
   fields: readonly string[]
   /** The request counts against no limit or quota. */
   isExempt: boolean
+  /** The request only carries inner requests, so descriptions of the API do not apply to it. See `Envelope`. */
+  isEnvelope: boolean
+  /** For an inner request, the client's request that carries it. */
+  sentBy: RequestContext | null
 }
 
 /** The tokens that a request uses. Limits and quotas read them when it has ended. */
@@ -274,11 +275,8 @@ type Internal = {
   } | null
   /** The client's request that `fetch` is a copy of. Internal APIs see its caller. */
   copyOf: RequestContext | null
-  /** Runs inner requests. Null: the request does not come from a client, and must not send any. */
-  pipeline: {
-    readonly services: RequestServices
-    readonly run: (inner: RequestContext) => void
-  } | null
+  /** An `InnerPipeline`. Null: the request does not come from a client, and must not send any. */
+  pipeline: object | null
   /** The Cookie header as received, if private cookies were removed from it. */
   cookies: string | undefined
 }

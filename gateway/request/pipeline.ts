@@ -2,6 +2,7 @@ import type { CutOff, Exchange, ExchangeHandler } from '../http/exchange.ts'
 import { errorReply, MISDIRECTED, NOT_FOUND, type Reply, type StageResult } from '../http/reply.ts'
 import { hasInternalApi } from '../../shared/routing/table.ts'
 import { apiConnection, type ServeCall } from './forward/api-call.ts'
+import { InnerPipeline } from './forward/envelope.ts'
 import { Forwarding, maySwitchTo } from './forward/forward.ts'
 import { forwarderOf } from './forward/forwarder.ts'
 import { gatherStage } from './phases/gather.ts'
@@ -41,7 +42,7 @@ const NO_UPSTREAM = errorReply('INTERNAL.no-upstream')
 export class Pipeline {
   readonly #services: RequestServices
   readonly #forwarder: Forwarder
-  readonly #forEnvelopes: RequestContext['internal']['pipeline']
+  readonly #forEnvelopes: InnerPipeline
 
   /** Serves one exchange. Never throws: errors become responses. */
   readonly serve = (exchange: Exchange): void => {
@@ -59,7 +60,7 @@ export class Pipeline {
   constructor(services: RequestServices) {
     this.#services = services
     this.#forwarder = forwarderOf(services)
-    this.#forEnvelopes = { services, run: (inner) => this.#run(inner, 0) }
+    this.#forEnvelopes = new InnerPipeline(services, (inner) => this.#run(inner, 0))
     services.upstreams.serveApis((api) => apiConnection(api, this.#serveCall))
   }
 

@@ -113,7 +113,7 @@ export class RouteDrain {
     hold.isNew = false
     if (hold.route !== null && isUnchanged(this.#table, hold.route)) return
     // An inner request may have the route of its envelope, which does not match its own path.
-    const { sentBy } = hold.context
+    const { sentBy } = hold.context.access
     const isBorrowed = sentBy !== null && sentBy.route?.id === hold.context.route?.id
     const context = isBorrowed ? sentBy : hold.context
     const route = matchRoute(this.#table, context.exchange)

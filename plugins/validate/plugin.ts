@@ -69,7 +69,7 @@ export const compile: CompilePlugin<typeof declaration> = (options, services, si
   }
   return {
     request: (context) =>
-      context.isEnvelope
+      context.access.isEnvelope
         ? undefined
         : whenReady(findRules, context, (find) => check(context, find)),
     requestBody(context) {

@@ -21,7 +21,7 @@ export type InnerRequest = InnerMessage & {
 }
 
 /** Where the authentication plugins of a route look for credentials. Header names are in lower case. */
-export type CredentialNames = {
+type CredentialNames = {
   readonly headers: readonly string[]
   readonly parameters: readonly string[]
 }
@@ -31,6 +31,17 @@ const OF_MESSAGE =
   /^(?:accept(?:-.*)?|content-.*|if-.*|mcp-.*|range|(?:repr-)?digest|idempotency-key|last-event-id)$/
 /** Headers about the sender that the gateway rewrites. */
 const OF_SENDER: ReadonlySet<number> = new Set([FIELD.VIA, FIELD.X_FORWARDED_FOR, FIELD.OF_PROXIES])
+
+/** What envelopes need from the pipeline of a worker. `run` starts the stages for a request. */
+export class InnerPipeline {
+  readonly services: RequestServices
+  readonly run: (inner: RequestContext) => void
+
+  constructor(services: RequestServices, run: InnerPipeline['run']) {
+    this.services = services
+    this.run = run
+  }
+}
 
 /**
  * A client's request that only carries other requests, such as an MCP tool call. Each inner request passes the whole pipeline of the
@@ -46,8 +57,8 @@ export class Envelope {
   /** Call it in the phase `request`. Throws for an inner request and in an internal API, so envelopes cannot be nested. */
   constructor(context: RequestContext) {
     const { pipeline } = context.internal
-    assert(pipeline !== null, 'only the request of a client can be an envelope')
-    context.isEnvelope = true
+    assert(pipeline instanceof InnerPipeline, 'only the request of a client can be an envelope')
+    context.access.isEnvelope = true
     this.#context = context
     this.#services = pipeline.services
     this.#run = pipeline.run
@@ -81,7 +92,7 @@ export class Envelope {
     const message = this.#withCredentials(request, route, ofClient)
     const exchange = new InnerExchange(outer.exchange, message, after)
     const inner = new RequestContext(exchange, now())
-    inner.sentBy = outer
+    inner.access.sentBy = outer
     inner.route = route === matched ? route : withoutRewrites(route)
     inner.internal.cookies = outer.internal.cookies
     this.#hideCredentials(inner)

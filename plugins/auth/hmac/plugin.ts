@@ -94,10 +94,11 @@ function hmac(options: HmacOptions, dependencies: PluginServices, digests: Diges
   const verify = judgement(options, dependencies, digests)
   // A signature covers the request that the client sent. Its inner requests have the same signer, if they have the same rules.
   const judge: Judge = (context, given) => {
-    const outer = context.sentBy === null ? undefined : SIGNERS.get(context.sentBy)
+    const outer = context.access.sentBy === null ? undefined : SIGNERS.get(context.access.sentBy)
     if (outer !== undefined && sameJson(outer.options, options)) return outer.signer
     const signer = verify(context, given)
-    if (context.isEnvelope && signer instanceof Identity) SIGNERS.set(context, { options, signer })
+    if (context.access.isEnvelope && signer instanceof Identity)
+      SIGNERS.set(context, { options, signer })
     return signer
   }
 

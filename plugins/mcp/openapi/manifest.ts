@@ -18,7 +18,8 @@ export const manifest = {
           })
         : null,
     checkApi(api, report) {
-      if (api.internal === true)
+      const { internal } = api
+      if (internal === true)
         report('internal', `cannot be combined with ${NAME}: set the plugin on the calling API`)
       if (hasOnlyTools(api)) return
       for (const [at, route] of api.routes.entries()) {

@@ -74,7 +74,7 @@ export const compile: CompilePlugin<typeof declaration> = (options, services, si
   return {
     request(context) {
       // In an API that has only tools, their requests pass this route too.
-      if (context.sentBy !== null) return undefined
+      if (context.access.sentBy !== null) return undefined
       if (!hasAllowedOrigin(context, services.current.table)) return ORIGIN_DENIED
       const envelope = new Envelope(context)
       const operation = { method: null, name: null }

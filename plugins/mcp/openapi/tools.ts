@@ -1,4 +1,3 @@
-import type { CredentialNames } from '../../../gateway/plugin.ts'
 import type { Issue } from '../../../shared/errors.ts'
 import { FIELD, fieldIdOfName } from '../../../shared/http1/field-names.ts'
 import { METHOD_OVERRIDES } from '../../../shared/http1/method-overrides.ts'
@@ -14,7 +13,6 @@ import {
   textIn,
   type Exposed,
 } from './operations.ts'
-import type { McpFromOpenapiOptions } from './options.ts'
 import { Schemas } from './schemas.ts'
 
 /** Size of the list of tools of `mcp-from-openapi`, in which each tool repeats the schemas that it uses. @limit Other plugins */
@@ -44,6 +42,12 @@ export type Catalog = {
   readonly isReserved: (place: unknown, name: string) => boolean
 }
 
+type ToolOptions = {
+  readonly openapi: string
+  readonly tools?: readonly string[] | undefined
+  readonly basePath?: string | undefined
+}
+type CredentialNames = Readonly<Record<'headers' | 'parameters', readonly string[]>>
 type KnownPath = { readonly method: string; readonly path: string; readonly template: PathTemplate }
 type CatalogResult =
   | ({ readonly ok: true } & Catalog)
@@ -56,7 +60,7 @@ const TOKEN = /^[\w!#$%&'*+^`|~.-]+$/
 
 /** Creates the tools. `credentials` are those of the route. Yields often, because a large document would block the process. */
 export function* readTools(
-  options: Pick<McpFromOpenapiOptions, 'openapi' | 'tools' | 'basePath'>,
+  options: ToolOptions,
   credentials: CredentialNames = { headers: [], parameters: [] },
 ): Generator<undefined, CatalogResult> {
   const read = yield* readOpenApi(options.openapi)

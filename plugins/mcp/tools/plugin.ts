@@ -122,7 +122,7 @@ export const compile: CompilePlugin<typeof declaration> = (options, services, { 
 
 /** A request that a tool of `mcp-from-openapi` makes is not an MCP message, unless it goes to an MCP server. */
 function isRestCall(context: RequestContext): boolean {
-  return context.sentBy !== null && CALLS.get(context) === undefined
+  return context.access.sentBy !== null && CALLS.get(context) === undefined
 }
 
 function limitsOf({ limits = [] }: McpToolsOptions, services: PluginServices, bucket: string) {

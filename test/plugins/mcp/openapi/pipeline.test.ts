@@ -105,7 +105,7 @@ test('an API with only the MCP route sends tool calls to its upstream, through t
   const own = { ...KEYS, validate: { openapi: JSON.stringify(PETS) } }
   const { call, received, worker } = await toolBench({
     own,
-    route: { stripPrefix: true },
+    route: { rewrite: { prefix: '/other' } },
     spec: { routes: [] },
   })
   expect(await call('pets_list', { limit: 1 }, as('ada'))).toBe('GET /pets?limit=1')

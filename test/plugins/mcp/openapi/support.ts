@@ -99,7 +99,7 @@ export const PETS = {
   },
 }
 
-export type ToolResult = {
+type ToolResult = {
   readonly content: readonly Record<string, string>[]
   readonly isError: boolean
 }

@@ -44,6 +44,8 @@ export class RequestContext {
     isGuessable: false,
     fields: NO_FIELDS,
     isExempt: false,
+    isEnvelope: false,
+    sentBy: null,
   }
   /** What limits and quotas count instead of requests. Null: they count requests only. */
   metering: Metering | null = null
@@ -89,6 +91,7 @@ export class RequestContext {
     trace: null,
     fetch: null,
     copyOf: null,
+    pipeline: null,
     cookies: undefined,
   }
 
@@ -146,6 +149,10 @@ type Access = {
   fields: readonly string[]
   /** The request counts against no limit or quota. */
   isExempt: boolean
+  /** The request only carries inner requests, so descriptions of the API do not apply to it. See `Envelope`. */
+  isEnvelope: boolean
+  /** For an inner request, the client's request that carries it. */
+  sentBy: RequestContext | null
 }
 
 /** The tokens that a request uses. Limits and quotas read them when it has ended. */
@@ -269,6 +276,8 @@ type Internal = {
   } | null
   /** The client's request that `fetch` is a copy of. Internal APIs see its caller. */
   copyOf: RequestContext | null
+  /** An `InnerPipeline`. Null: the request does not come from a client, and must not send any. */
+  pipeline: object | null
   /** The Cookie header as received, if private cookies were removed from it. */
   cookies: string | undefined
 }

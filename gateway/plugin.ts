@@ -18,6 +18,7 @@ export {
   RequestContext,
   RequestState,
   allowsOrigin,
+  chargeQueryCost,
   copyError,
   effectsOf,
   markAsPersonal,
@@ -40,6 +41,7 @@ export type {
   TakeBytes,
   WholeBody,
 } from './request/phases/body-filter.ts'
+export type { TunnelFilter, TunnelWriter } from './request/phases/tunnel-filter.ts'
 export { errorOf } from './request/phases/error-of.ts'
 export type {
   ClientCertificateFacts,
@@ -125,5 +127,5 @@ export { countByGroups, hashGroup } from './request/limits/client-groups.ts'
 export { networkText, type CompiledLimit } from './request/limits/compiled-limit.ts'
 export { placeOf } from './request/limits/limit-namespace.ts'
 export { MergedLimits } from './request/limits/merged-limits.ts'
-export { isFor } from './request/limits/limit-scope.ts'
+export { fitsUnit, isFor } from './request/limits/limit-scope.ts'
 export { rateLimit } from './request/limits/rate-limit.ts'

@@ -18,6 +18,7 @@ import { manifest as headers } from './headers/manifest.ts'
 import { manifest as cache } from './cache/manifest.ts'
 import { manifest as deprecation } from './deprecation/manifest.ts'
 import { manifest as files } from './files/manifest.ts'
+import { manifest as graphql } from './graphql/manifest.ts'
 import { manifest as mcp } from './mcp/manifest.ts'
 import { manifest as model } from './model/manifest.ts'
 import { manifest as script } from './script/manifest.ts'
@@ -199,6 +200,12 @@ export const PLUGINS = {
     declared: () => import('./model/options.ts'),
     code: () => import('./model/plugin.ts'),
     manifest: model,
+  },
+  // Also before them. It checks the request as they have left it.
+  graphql: {
+    declared: () => import('./graphql/options.ts'),
+    code: () => import('./graphql/plugin.ts'),
+    manifest: graphql,
   },
   transform: {
     declared: () => import('./transform/options.ts'),

@@ -7,6 +7,7 @@ import type { Identity } from '../callers/consumers/identity.ts'
 import type { Fields } from '../../shared/http1/fields.ts'
 import type { Exchange, ExchangeHandler, ResponseWriter } from '../http/exchange.ts'
 import type { BodyFilter } from './phases/body-filter.ts'
+import type { TunnelFilter, TunnelWriter } from './phases/tunnel-filter.ts'
 import { PLUGIN_SCOPE, type PluginScope } from './phases/plugin-scope.ts'
 import { isGrpc } from '../http/grpc.ts'
 import type { Reply, ResponseHandler, StageResult } from '../http/reply.ts'
@@ -46,6 +47,8 @@ export class RequestContext {
   }
   /** What limits and quotas count instead of requests. Null: they count requests only. */
   metering: Metering | null = null
+  /** What limits and quotas with `count: query-cost` charge: an integer below 2^31. Null: they do not apply. */
+  queryCost: number | null = null
   readonly outgoing: OutgoingRequest
   readonly attempt: Attempt = {
     target: null,
@@ -315,6 +318,17 @@ export function allowsOrigin(context: RequestContext): boolean {
   return context.internal.plugins?.allowsOrigin?.some((allows) => allows(context)) === true
 }
 
+/**
+ * Charges a query in the request's tunnel to the limits and quotas with `count: query-cost`. Returns their refusal, if any. The plugin
+ * must have the phase `beforeLimits`, and await the result before it charges the next query.
+ */
+export function chargeQueryCost(context: RequestContext, cost: number): StageResult {
+  context.queryCost = cost
+  // The head has been sent, so the lines of limits would only pile up.
+  context.response.lines = ''
+  return context.internal.plugins?.lateLimits?.(context)
+}
+
 /** Ends a request and notifies its watchers. Call it once. */
 export function endRequest({ internal }: RequestContext): void {
   const { watchers } = internal
@@ -462,6 +476,8 @@ export type PluginPhases = {
     owner: ResponseHandler,
     out: ResponseWriter,
   ) => ResponseWriter
+  /** Returns a filter for the bytes of a WebSocket or another tunnel, once the target has accepted it. Null: they pass unchanged. */
+  readonly tunnel?: (context: RequestContext, tunnel: TunnelWriter) => TunnelFilter | null
   /** Changes a reply of the gateway that is not an error. */
   readonly ownResponse?: (context: RequestContext, reply: Reply) => Reply
   /** Changes an error of the gateway. */
@@ -486,6 +502,8 @@ export type Effects = {
   readonly uniqueHeaders?: readonly string[]
   /** Text that differs between the callers that it has admitted without setting `context.identity`. */
   readonly credentialsOf?: (context: RequestContext) => string
+  /** Its targets report errors with status 200, so a cache must not assume that a response is fresh. */
+  readonly needsExplicitFreshness?: boolean
   /** Whether it compresses responses of this content type. */
   readonly compresses?: (contentType: string) => boolean
 }
@@ -495,6 +513,8 @@ export type RoutePhases = {
   readonly [Name in keyof PluginPhases]-?: readonly NonNullable<PluginPhases[Name]>[] | null
 } & {
   readonly checks: readonly Check[]
+  /** The check of limits and quotas, if it waits for the phase `beforeLimits`. */
+  readonly lateLimits: Check | null
   /** There is a `responseBody` or a `responseWriter`. */
   readonly changesResponse: boolean
   readonly effects: readonly Effects[]

@@ -20,7 +20,9 @@ export type CacheSettings = {
 
 export function settingsOf(options: CacheOptions, effects: readonly Effects[] = []): CacheSettings {
   return {
-    defaultSeconds: options.defaultSeconds ?? 0,
+    defaultSeconds: effects.some((each) => each.needsExplicitFreshness)
+      ? 0
+      : (options.defaultSeconds ?? 0),
     statuses: options.statuses ?? null,
     isStoredType: options.types === undefined ? () => true : typeMatcher(options.types),
     isCompressedHere: (type) => effects.some(({ compresses }) => compresses?.(type)),

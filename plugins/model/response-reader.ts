@@ -1,4 +1,3 @@
-import { brotliDecompressSync, constants, unzipSync, zstdDecompressSync } from 'node:zlib'
 import {
   errorReply,
   withReason,
@@ -6,6 +5,7 @@ import {
   type StreamedBody,
   type TakeBytes,
 } from '../../gateway/plugin.ts'
+import { unpackedSync } from '../../shared/plugins/unpack.ts'
 import { MODEL_READ_BYTES_MAX, EventReader } from './event-reader.ts'
 import { JsonMembers, memberOf, parseJson } from './json-members.ts'
 import { BYTES_PER_TOKEN, NO_USAGE, readUsage, type Usage } from './usage.ts'
@@ -122,7 +122,10 @@ export function codedReader(coding: string, plain: ResponseReader): ResponseRead
   let length = 0
   let reading: Reading | null = null
   const read = (): Reading => {
-    const body = length > MODEL_READ_BYTES_MAX ? null : unpack(Buffer.concat(pieces), coding)
+    const body =
+      length > MODEL_READ_BYTES_MAX
+        ? null
+        : unpackedSync(Buffer.concat(pieces), coding, MODEL_READ_BYTES_MAX)
     if (body === null) return { usage: NO_USAGE, estimate: length, isCut: false }
     plain.data(body, 0, body.length, DROP)
     return plain.reading()
@@ -136,20 +139,5 @@ export function codedReader(coding: string, plain: ResponseReader): ResponseRead
     },
     end: () => ((reading ??= read()).isCut ? BROKEN : undefined),
     reading: () => (reading ??= read()),
-  }
-}
-
-/** Also decompresses a truncated body. Null: it is damaged or too large, or the coding is unknown. */
-function unpack(bytes: Buffer, coding: string): Buffer | null {
-  const maxOutputLength = MODEL_READ_BYTES_MAX
-  try {
-    if (coding === 'zstd')
-      return zstdDecompressSync(bytes, { maxOutputLength, finishFlush: constants.ZSTD_e_flush })
-    if (coding !== 'br')
-      return unzipSync(bytes, { maxOutputLength, finishFlush: constants.Z_SYNC_FLUSH })
-    const finishFlush = constants.BROTLI_OPERATION_FLUSH
-    return brotliDecompressSync(bytes, { maxOutputLength, finishFlush })
-  } catch {
-    return null
   }
 }

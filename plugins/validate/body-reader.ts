@@ -1,10 +1,11 @@
 import { isUtf8 } from 'node:buffer'
 import type { Run } from './json-schema/run.ts'
 import { typesOf } from './json-schema/text-values.ts'
-import { isJsonType, parseMediaType, type MediaType } from '../../shared/openapi/media-types.ts'
+import { isJsonType, type MediaType } from '../../shared/openapi/media-types.ts'
 import type { BodyMedia } from './openapi/request-body.ts'
 import { parseJsonBody, VALIDATED_LISTS_MAX, type JsonBody } from '../../shared/text/json-body.ts'
-import { formValue, splitForm, type FormPart } from './form-values.ts'
+import { splitMultipart } from '../../shared/text/multipart.ts'
+import { formValue, splitForm } from './form-values.ts'
 
 /** Size of a body that `validate` checks. @limit Request validation */
 export const VALIDATED_BYTES_MAX = 1_024 * 1_024
@@ -44,7 +45,11 @@ export function bodyReaderFor(
     const read: BodyReader['read'] = (bytes, run) => {
       const parts = splitMultipart(bytes, boundary)
       if (parts === null) return { fault: 'is not well-formed multipart/form-data' }
-      return { values: [formValue(parts, media, false, run)] }
+      const texts = parts.map((part) => ({
+        ...part,
+        raw: part.content.toString(part.isFile ? 'latin1' : 'utf8'),
+      }))
+      return { values: [formValue(texts, media, false, run)] }
     }
     return { bytesMax: VALIDATED_FORM_BYTES_MAX, read }
   }
@@ -77,60 +82,4 @@ function readLines(bytes: Buffer): JsonBody {
     }
   }
   return { values: [items] }
-}
-
-/** Parts of a multipart form. @limit Request validation */
-const VALIDATED_PARTS_MAX = 1_000
-
-/** Names and file names are quoted. Only `filename*` (RFC 8187) is not. */
-const DISPOSITION =
-  /^form-data((?:; *(?:(?:file)?name="[^"\\]*"|filename\*=[\w!#$&+.^`|~%'-]+))+)$/i
-
-const BREAK = Buffer.from('\r\n')
-const HEAD_END = Buffer.from('\r\n\r\n')
-
-/**
- * Splits a body of `multipart/form-data` (RFC 7578) into its parts. Null if anything in it could be read in two ways, such
- * as text before the first part, or a name that is escaped.
- */
-function splitMultipart(body: Buffer, boundary: string): readonly FormPart[] | null {
-  if (!/^[\w'()+,./:=? -]{1,70}$/.test(boundary)) return null
-  const delimiter = Buffer.from(`\r\n--${boundary}`)
-  const first = delimiter.subarray(2)
-  if (!body.subarray(0, first.length).equals(first)) return null
-  const parts: FormPart[] = []
-  let at = first.length
-  while (parts.length <= VALIDATED_PARTS_MAX) {
-    const behind = body.toString('latin1', at, at + 4)
-    if (behind === '--' || behind === '--\r\n') return parts
-    if (!behind.startsWith('\r\n')) return null
-    const end = body.indexOf(delimiter, at)
-    const part = end < 0 ? null : partOf(body.subarray(at, end))
-    if (part === null) return null
-    parts.push(part)
-    at = end + delimiter.length
-  }
-  return null
-}
-
-/** `bytes` begins with the line break after the boundary. */
-function partOf(bytes: Buffer): FormPart | null {
-  const end = bytes.indexOf(HEAD_END)
-  if (end < 0) return null
-  const fields = new Map<string, string>()
-  for (const line of bytes.toString('utf8', BREAK.length, end).split('\r\n')) {
-    const [, name, value] = /^([\w-]+):[ \t]*(.*)$/.exec(line) ?? []
-    if (name === undefined || value === undefined || fields.has(name.toLowerCase())) return null
-    fields.set(name.toLowerCase(), value)
-  }
-  const coding = fields.get('content-transfer-encoding') ?? 'binary'
-  if (!/^(7bit|8bit|binary)$/i.test(coding)) return null
-  const disposition = DISPOSITION.exec(fields.get('content-disposition') ?? '')
-  const [name, ...others] = [...(disposition?.[1] ?? '').matchAll(/; *name="([^"]*)"/gi)]
-  if (name?.[1] === undefined || others.length > 0) return null
-  const type = fields.get('content-type')
-  if (type !== undefined && parseMediaType(type) === null) return null
-  const content = bytes.subarray(end + HEAD_END.length)
-  const isFile = /; *filename\*?=/i.test(disposition?.[1] ?? '')
-  return { name: name[1], raw: content.toString(isFile ? 'latin1' : 'utf8'), type: type ?? null }
 }

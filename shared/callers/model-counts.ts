@@ -5,7 +5,12 @@ type Counting = Counted & { readonly by?: unknown }
 
 /** Whether a limit or quota counts tokens, not requests. */
 export function countsTokens({ count }: Counted): boolean {
-  return count !== undefined && count !== 'requests'
+  return count !== undefined && count.endsWith('tokens')
+}
+
+/** Whether a limit or quota counts the cost of queries, not requests. */
+export function countsQueryCost({ count }: Counted): boolean {
+  return count === 'query-cost'
 }
 
 /** Whether a limit or quota applies only to model calls. */

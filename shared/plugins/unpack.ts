@@ -1,10 +1,13 @@
 import { promisify } from 'node:util'
 import {
   brotliDecompress,
+  brotliDecompressSync,
   constants,
   gunzip,
   inflate,
+  unzipSync,
   zstdDecompress,
+  zstdDecompressSync,
   type BrotliOptions,
   type ZlibOptions,
   type ZstdOptions,
@@ -51,6 +54,24 @@ export async function unpacked(
     // The last 4 bytes of each gzip member contain its length (RFC 1952 2.3.1).
     const isGzip = coding.endsWith('gzip')
     return isGzip && bytes.readUInt32LE(bytes.length - 4) !== body.length ? null : body
+  } catch {
+    return null
+  }
+}
+
+/** Unpacks a body on this thread, even a truncated one. Null: it is damaged or has more than `maxOutputLength` bytes, or the coding is unknown. */
+export function unpackedSync(
+  bytes: Buffer,
+  coding: string,
+  maxOutputLength: number,
+): Buffer | null {
+  try {
+    if (coding === 'zstd')
+      return zstdDecompressSync(bytes, { maxOutputLength, finishFlush: constants.ZSTD_e_flush })
+    if (coding !== 'br')
+      return unzipSync(bytes, { maxOutputLength, finishFlush: constants.Z_SYNC_FLUSH })
+    const finishFlush = constants.BROTLI_OPERATION_FLUSH
+    return brotliDecompressSync(bytes, { maxOutputLength, finishFlush })
   } catch {
     return null
   }

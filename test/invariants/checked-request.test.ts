@@ -28,6 +28,20 @@ const ATTEMPTS: readonly TestRequest[] = [
   { ...POST, headers: { 'content-type': 'application/x-www-form-urlencoded' } },
 ]
 
+const SECRET_QUERY = '"query":"{secret}"'
+
+/** Each request tries to select a field that `graphql` denies. */
+const QUERIES: readonly TestRequest[] = [
+  { path: `${GET.path}?query=%7Bsecret%7D` },
+  { path: `${GET.path}?query=%7Bping%7D&query=%7Bsecret%7D` },
+  { headers: { 'x-query': 'query=%7Bsecret%7D' } },
+  { ...POST, path: `${POST.path}?query=%7Bsecret%7D` },
+  { ...POST, body: POST.body.replace('"query":"{ping}"', SECRET_QUERY) },
+  { ...POST, body: POST.body.replace('{', `{${SECRET_QUERY},`) },
+  { ...POST, body: POST.body.replace('{', `{"Query":"{secret}",`) },
+  { ...POST, headers: { ...POST.headers, 'x-field': 'secret' } },
+]
+
 /** What the most lenient server would make of a request. */
 function lenientReading({ method, url, headers }: Received) {
   const named = headers['x-original-url'] ?? headers['x_rewrite_url'] ?? url
@@ -56,6 +70,20 @@ test('through every pair of plugins, the target gets only what the route and the
       expect(received.body).not.toContain('delete')
       expect(received.headers['content-type']).toBe('application/json')
     }
+  })
+})
+
+test('next to every plugin, the target gets no GraphQL field that is denied', async () => {
+  const source = `
+    function requestHead(request) { if (request.headers.get('x-query')) request.query = request.headers.get('x-query') }
+    function requestBody(request) { request.body = request.body.replace('{ping}', '{' + (request.headers.get('x-field') ?? 'ping') + '}') }`
+  const pairs = await startPairs({ only: 'graphql', options: { script: { source } } })
+  await pairs.forEach(async (pair) => {
+    if (!pair.isForwarded) return
+    for (const attempt of [POST, ...QUERIES]) await pairs.send(pair, attempt)
+    const received = pairs.received(pair).map(({ url, body }) => url + body).join('\n')
+    expect(received).toContain('{ping}')
+    expect(received).not.toContain('secret')
   })
 })
 

@@ -55,7 +55,7 @@ export const POST = {
   method: 'POST',
   path: '/v1/chat/completions',
   headers: { 'content-type': 'application/json' },
-  body: '{"jsonrpc":"2.0","id":1,"method":"ping","model":"small"}',
+  body: '{"jsonrpc":"2.0","id":1,"method":"ping","model":"small","query":"{ping}"}',
 } as const
 
 /** The root of `files`. Other paths fall through to the target. */

@@ -154,6 +154,7 @@ function optionsFor(
     'mcp-tools': { allow: [{ tools: ['search'] }] },
     reply: { status: 200, body: 'fixed' },
     model: {},
+    graphql: { deniedFields: ['Query.secret'] },
     files: { root: 'site', fallthrough: true },
     transform: { response: { template: '{{json .}}' } },
     headers: { request: { set: { 'X-Added': '{{header.x-given}}' } } },

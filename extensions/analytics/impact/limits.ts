@@ -7,7 +7,7 @@ import {
 } from '../../../gateway/callers/limits/rules.ts'
 import { networkText } from '../../../gateway/request/limits/compiled-limit.ts'
 import { mergeLimits } from '../../../shared/callers/merge-limits.ts'
-import { isForModels } from '../../../shared/callers/model-counts.ts'
+import { countsQueryCost, isForModels } from '../../../shared/callers/model-counts.ts'
 import { holderOf, sharedName } from '../../../shared/callers/quota-count.ts'
 import { calendarStart, periodEnd } from '../../../shared/callers/quota-period.ts'
 import type { QuotaSpec } from '../../../shared/definitions/consumers/quota.ts'
@@ -85,6 +85,7 @@ function limitsOf(visit: Visit, sender: Sender): readonly Charge[] {
     const isKnown =
       !values.includes(undefined) &&
       !isForModels(spec) &&
+      !countsQueryCost(spec) &&
       algorithm !== 'concurrency' &&
       typeof cost === 'number'
     const rule = { algorithm, limit, windowMs, burst: limit === 0 ? 0 : (spec.burst ?? limit) }
@@ -141,7 +142,10 @@ function quotasOf(visit: Visit, sender: Sender): readonly Charge[] {
     return {
       title: `quota "${name}"`,
       isGiven,
-      key: isForModels(spec) ? null : `${holderOf(consumer.name, counted)} ${counted}`,
+      key:
+        isForModels(spec) || countsQueryCost(spec)
+          ? null
+          : `${holderOf(consumer.name, counted)} ${counted}`,
       isPerGateway: false,
       counting: { quota: { limit, period, utcOffsetMinutes, everyMs }, cost },
     }

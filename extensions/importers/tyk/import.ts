@@ -19,6 +19,7 @@ import { Names } from '../parts/names.ts'
 import { apisOf, type ReadApis } from './apis.ts'
 import type { Context } from './context.ts'
 import { readFiles, type TykFiles } from './files.ts'
+import { withGraphql } from './graphql.ts'
 import { Loops } from './loops.ts'
 import { segmentsOf } from './segments.ts'
 import { settingsOf } from './settings.ts'
@@ -63,7 +64,12 @@ export function importTyk(input: ImportInput): ImportOutput {
     ...webhooksOf(files.definitions, apis.made, context),
   ]
   const shared = shareUpstreams(apis.definitions)
-  const served = input.options.defaults ? liftDefaults(shared) : shared
+  const served = withGraphql(input.options.defaults ? liftDefaults(shared) : shared, {
+    files,
+    made: apis.made,
+    consumers: consumers.flatMap(({ kind, name }) => (kind === 'Consumer' ? name : [])),
+    context,
+  })
   return {
     definitions: [...secrets, ...served, ...plans, ...consumers, ...others],
     losses: remarks.losses,

@@ -6,6 +6,7 @@ import type { RouteDrain, RouteHolder } from '../route-drain.ts'
 import type { RequestContext } from '../context.ts'
 import { httpDate } from '../../http/http-date.ts'
 import { translateAddresses } from './translate-addresses.ts'
+import { filteredTunnel } from '../phases/tunnel-filter.ts'
 import { Splice, type SpliceOwner } from '../splice.ts'
 
 /** How often a tunnel checks for inactivity. */
@@ -116,5 +117,10 @@ export function openTunnel(
   context.status = 101
   const lines = translateAddresses(rewriteUpgrade(fields, upgrade ?? '', httpDate), context)
   const client = exchange.switchProtocols(lines + context.response.cookies)
-  tunnels.open({ client, target, context }, onEnd)
+  // The filter of the last plugin is next to the target.
+  const filtered = (context.internal.plugins?.tunnel ?? []).reduceRight(
+    (inner, filterOf) => filteredTunnel(inner, (writer) => filterOf(context, writer)),
+    target,
+  )
+  tunnels.open({ client, target: filtered, context }, onEnd)
 }

@@ -1,6 +1,6 @@
 import { parseAddress } from '../../../shared/addresses/ip-address.ts'
 import { Networks } from '../../../shared/addresses/networks.ts'
-import { countsTokens, isForModels } from '../../../shared/callers/model-counts.ts'
+import { countsQueryCost, countsTokens, isForModels } from '../../../shared/callers/model-counts.ts'
 import type { Counted } from '../../../shared/definitions/consumers/counted.ts'
 import type { RateLimitSpec } from '../../../shared/definitions/consumers/rate-limit.ts'
 import type { CountedLimit, CounterName } from '../../../shared/protocols/reading-protocol.ts'
@@ -33,6 +33,7 @@ export type CompiledLimit = {
   readonly callerAt: number
   /** What the limit counts of calls to models. Null: it applies to all requests. */
   readonly ofModels: Counted | null
+  readonly countsQueryCost: boolean
   /** 0 for tokens: they count when the call has ended. */
   readonly costOf: (context: RequestContext) => number
   /** The limit's part of the RateLimit-Policy field. */
@@ -72,8 +73,9 @@ export function compileLimit(spec: RateLimitSpec, place: LimitNamespace): Compil
     hashKey: hasherOf(spec, beginning),
     callerAt: callerAtOf(spec),
     ofModels: isForModels(spec) ? spec : null,
-    costOf: costOf(countsTokens(spec) ? 0 : (spec.cost ?? 1)),
-    policy: policyOf(spec.name, rule) + (countsTokens(spec) ? ';qu="tokens"' : ''),
+    countsQueryCost: countsQueryCost(spec),
+    costOf: costOf(spec),
+    policy: policyOf(spec.name, rule) + unitOf(spec),
   }
 }
 
@@ -108,6 +110,11 @@ function policyOf(name: string, { algorithm, limit, windowMs, burst }: Rule): st
   if (algorithm === 'concurrency') return `"${name}";q=${limit};qu="concurrent-requests"`
   const quota = algorithm === 'token-bucket' ? burst : limit
   return `"${name}";q=${quota};w=${Math.ceil(windowMs / 1_000)}`
+}
+
+function unitOf(spec: RateLimitSpec): string {
+  if (countsQueryCost(spec)) return ';qu="query-cost"'
+  return countsTokens(spec) ? ';qu="tokens"' : ''
 }
 
 /** Whether the client is authenticated, not anonymous. */
@@ -230,7 +237,9 @@ export function networkText(address: string, bytes = 8): string {
   return parsed === null || parsed.length === 4 ? address : parsed.subarray(0, bytes).join('.')
 }
 
-function costOf(cost: NonNullable<RateLimitSpec['cost']>): CompiledLimit['costOf'] {
+function costOf(spec: RateLimitSpec): CompiledLimit['costOf'] {
+  if (countsQueryCost(spec)) return ({ queryCost }) => queryCost ?? 0
+  const cost = countsTokens(spec) ? 0 : (spec.cost ?? 1)
   if (typeof cost === 'number') return () => cost
   const { header, max, default: usual = 1 } = cost
   const name = header.toLowerCase()

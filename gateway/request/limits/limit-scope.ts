@@ -9,3 +9,8 @@ export function isFor(
 ): boolean {
   return only === undefined || (route !== null && isAmong(only, route, exchange.method))
 }
+
+/** Whether a limit or quota counts now. Query cost needs a query. Requests are not counted again for the queries in their tunnel. */
+export function fitsUnit(countsQueryCost: boolean, { queryCost, status }: RequestContext): boolean {
+  return countsQueryCost ? queryCost !== null : status !== 101
+}

@@ -14,6 +14,7 @@ import { placeOf } from './limit-namespace.ts'
 import { countByGroups } from './client-groups.ts'
 import { MergedLimits } from './merged-limits.ts'
 import type { CompiledLimit } from './compiled-limit.ts'
+import { fitsUnit } from './limit-scope.ts'
 import { withRetryAfter } from './retry-after.ts'
 import { isEnforced } from '../../../shared/plugins/enforce.ts'
 
@@ -117,8 +118,9 @@ export function rateLimit(options: RateLimitOptions, dependencies: PluginService
   }
 }
 
-function fitsCall({ ofModels }: CompiledLimit, { metering }: RequestContext): boolean {
-  return ofModels === null || isForCall(ofModels, metering)
+function fitsCall({ countsQueryCost, ofModels }: CompiledLimit, context: RequestContext): boolean {
+  if (!fitsUnit(countsQueryCost, context)) return false
+  return ofModels === null || isForCall(ofModels, context.metering)
 }
 
 const NONE = { limits: [], states: [] }

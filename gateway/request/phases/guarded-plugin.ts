@@ -253,6 +253,7 @@ const WRAPPERS: Wrappers = {
     const writer = scope.runOrFail(() => writerOf(context, owner, out), null)
     return writer === out ? out : new GuardedWriter(writer, out, scope)
   },
+  tunnel: guardedTunnel,
   ownResponse: guardedChange,
   ownError: guardedChange,
   done: (done, guard) => (context) => {
@@ -340,6 +341,33 @@ function guardedFilters(
       data: (bytes, from, to, pass) =>
         scope.expect(() => filter.data(bytes, from, to, pass), isBoolean),
       end: (pass) => scope.expect(() => filter.end?.(pass), isUndefined),
+    }
+  }
+}
+
+/** After an exception, nothing passes, and the tunnel is aborted. */
+function guardedTunnel(
+  filterOf: NonNullable<PluginPhases['tunnel']>,
+  guard: Guard,
+): NonNullable<PluginPhases['tunnel']> {
+  return (context, tunnel) => {
+    const scope = guard(context)
+    const abortIf = (result: unknown): void => {
+      if (result !== FAILED) return
+      context.code = 'INTERNAL'
+      tunnel.abort()
+    }
+    const filter = scope.run(() => filterOf(context, tunnel), FAILED)
+    if (filter === null) return null
+    if (isReply(filter)) {
+      // The tunnel is not connected yet.
+      queueMicrotask(() => abortIf(filter))
+      return { fromClient() {}, fromTarget() {} }
+    }
+    return {
+      fromClient: async (bytes) =>
+        abortIf(await scope.await(() => filter.fromClient(bytes), isUndefined)),
+      fromTarget: (bytes) => abortIf(scope.expect(() => filter.fromTarget(bytes), isUndefined)),
     }
   }
 }

@@ -224,6 +224,7 @@ function byPhase(
   }
   return {
     checks: inOrder(checks, compiled, services),
+    lateLimits: late.length > 0 ? (limits ?? null) : null,
     serve: phase('serve'),
     requestHead: phase('requestHead'),
     requestBody: phase('requestBody'),
@@ -235,6 +236,7 @@ function byPhase(
     responseBody: phase('responseBody'),
     responseWriter: phase('responseWriter'),
     changesResponse: plugins.some((plugin) => plugin.responseBody ?? plugin.responseWriter),
+    tunnel: phase('tunnel'),
     ownResponse: phase('ownResponse'),
     ownError: phase('ownError'),
     done: phase('done'),

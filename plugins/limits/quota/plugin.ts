@@ -1,5 +1,6 @@
 import {
   errorReply,
+  fitsUnit,
   retryAfterLines,
   withReason,
   type Check,
@@ -10,7 +11,7 @@ import {
   type RequestContext,
 } from '../../../gateway/plugin.ts'
 import { holds, mergedQuotas, ownerOf, type MergedQuota } from '../merged-quotas.ts'
-import { isForCall, tokensOf } from '../../../shared/callers/model-counts.ts'
+import { countsQueryCost, isForCall, tokensOf } from '../../../shared/callers/model-counts.ts'
 import type { declaration, QuotaOptions } from './options.ts'
 import type { QuotaSpec } from '../../../shared/definitions/consumers/quota.ts'
 import { isEnforced } from '../../../shared/plugins/enforce.ts'
@@ -50,7 +51,8 @@ function quota(
     for (const merged of quotas) {
       const { spec, countsTokens } = merged
       if (!applies(merged, context, identity.consumer.name)) continue
-      const cost = countsTokens ? 0 : requestCost
+      const ofRequest = countsQueryCost(spec) ? (context.queryCost ?? 0) : requestCost
+      const cost = countsTokens ? 0 : ofRequest
       const needed = countsTokens ? 1 : cost
       const owner = ownerOf(merged, identity.consumer, identity)
       const entry = usage.entry(owner, spec, nowMs)
@@ -115,12 +117,15 @@ function countedQuotas(options: QuotaOptions, api: string): ReturnType<typeof me
 /** Whether a request counts against a quota here. */
 function applies(merged: MergedQuota, context: RequestContext, consumer: string): boolean {
   const { calledBy, metering } = context
+  const isCost = countsQueryCost(merged.spec)
+  if (!fitsUnit(isCost, context)) return false
   if (merged.isForModels && !isForCall(merged.spec, metering)) return false
-  // An internal API continues a request that was already charged to the Consumer's quotas. Tokens are the exception, because only
-  // `model` counts them.
+  // An internal API continues a request that was already charged to the Consumer's quotas. Tokens and query cost are the
+  // exceptions, because only some routes count them.
   const isCounted =
     calledBy?.identity?.consumer?.name === consumer &&
-    (!merged.isForModels || calledBy.metering !== null)
+    (!merged.isForModels || calledBy.metering !== null) &&
+    (!isCost || calledBy.queryCost !== null)
   return !(isCounted && merged.isConsumers) && holds(merged, context)
 }
 

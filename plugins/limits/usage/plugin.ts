@@ -133,7 +133,7 @@ function limitItem({ limit, standing }: Awaited<ReturnType<LimitStandings>>[numb
   return {
     name: limit.name,
     limit: most,
-    ...unitOf(limit.ofModels ?? {}),
+    ...unitOf(limit.ofModels ?? (limit.countsQueryCost ? { count: 'query-cost' } : {})),
     ...(algorithm === 'concurrency' ? { algorithm } : { windowMs }),
     ...(algorithm === 'token-bucket' ? { burst } : {}),
     left: standing?.remaining ?? null,

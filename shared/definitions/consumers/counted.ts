@@ -7,14 +7,14 @@ export const MODELS_MAX = 1_000
 /** The name of a model, as clients or providers write it. */
 export const modelNameSchema = z.string().min(1).max(MODEL_NAME_CHARS_MAX)
 
-/** The fields of limits and quotas for model calls. */
+/** The fields of limits and quotas that select what they count. */
 export const COUNTED_FIELDS = {
   count: z
-    .enum(['requests', 'tokens', 'input-tokens', 'output-tokens'])
+    .enum(['requests', 'tokens', 'input-tokens', 'output-tokens', 'query-cost'])
     .optional()
     .describe(
       'What `limit` counts. Default requests. Tokens count on routes with the plugin `model`: a call passes while a token is ' +
-        'left, and its usage is counted when it ends.',
+        'left, and its usage is counted when it ends. `query-cost` counts on routes with a plugin that calculates the cost of queries: a query passes if its whole cost is left.',
     ),
   models: z
     .array(modelNameSchema)

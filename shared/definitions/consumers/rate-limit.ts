@@ -7,7 +7,7 @@ import {
   LIMIT_WINDOW_MS_MAX,
   ROLES_MAX,
 } from '../../limits.ts'
-import { countsTokens } from '../../callers/model-counts.ts'
+import { countsQueryCost, countsTokens } from '../../callers/model-counts.ts'
 import { accessRulesSchema } from './access-rule.ts'
 import { COUNTED_FIELDS } from './counted.ts'
 import { byLabelSchema, labelsSchema, nameSchema, networksSchema, roleSchema } from '../common.ts'
@@ -170,8 +170,11 @@ const rateLimitSchema = z
       say('burst', 'applies only to algorithm token-bucket')
     }
     if (countsTokens(limit) && limit.cost !== undefined) say('cost', 'does not apply to tokens')
+    if (countsQueryCost(limit) && limit.cost !== undefined)
+      say('cost', 'does not apply to query-cost')
     if (!isConcurrency) return
-    if (countsTokens(limit)) say('count', 'must be requests for algorithm concurrency')
+    if (countsTokens(limit) || countsQueryCost(limit))
+      say('count', 'must be requests for algorithm concurrency')
     if (limit.windowMs !== undefined) say('windowMs', 'does not apply to algorithm concurrency')
     if (limit.cost !== undefined) say('cost', 'does not apply to algorithm concurrency')
   })

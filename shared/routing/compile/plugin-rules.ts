@@ -1,12 +1,21 @@
 import type { PluginSet, PluginsOrOff } from '../../plugins/schema.ts'
-import { isForModels } from '../../callers/model-counts.ts'
+import { countsQueryCost, isForModels } from '../../callers/model-counts.ts'
 import type { ApiSpec } from '../../definitions/api.ts'
 import type { RequestToExplain } from '../../plugins/manifest.ts'
 import type { ExplainedResponse, Report } from '../types.ts'
 import { optionsOf, RULES, withRules } from '../../plugins/manifests.ts'
 
-/** The plugins that count tokens. */
-const METERING = [...RULES].filter(([, { countsTokens }]) => countsTokens).map(([name]) => name)
+/** Limits and quotas that count only on routes with a plugin that measures their unit. */
+const METERS = (
+  [
+    { isMeant: isForModels, rule: 'countsTokens', purpose: 'calls to models' },
+    { isMeant: countsQueryCost, rule: 'countsQueryCost', purpose: 'the cost of queries' },
+  ] as const
+).map(({ isMeant, rule, purpose }) => {
+  const names = [...RULES].filter(([, rules]) => rules[rule]).map(([name]) => name)
+  const message = `is for ${purpose}, and would never count: add the plugin \`${names.join('` or `')}\``
+  return { isMeant, names, message }
+})
 
 /** Whether a route with these plugins needs an upstream. */
 export function needsUpstream(plugins: PluginSet | null): boolean {
@@ -55,7 +64,7 @@ export function upstreamsOfPlugins(
 /** Lets the plugins of an API check it as a whole. */
 export function checkByPlugins(spec: ApiSpec, report: Report): void {
   const { plugins, routes } = spec
-  checkModelLimits(plugins, routes, report)
+  for (const meter of METERS) checkMeteredLimits(spec, meter, report)
   for (const [name, { checkApi }] of RULES) {
     if (checkApi === undefined) continue
     const isUsed =
@@ -64,15 +73,15 @@ export function checkByPlugins(spec: ApiSpec, report: Report): void {
   }
 }
 
-/** Reports limits and quotas for models on routes where no plugin counts tokens. They would never count. */
-function checkModelLimits(
-  plugins: ApiSpec['plugins'],
-  routes: ApiSpec['routes'],
+/** Reports limits and quotas on routes where no plugin measures their unit. They would never count. */
+function checkMeteredLimits(
+  { plugins, routes }: ApiSpec,
+  { isMeant, names, message }: (typeof METERS)[number],
   report: Report,
 ): void {
-  const hasModel = (own: PluginsOrOff | undefined): boolean => {
+  const hasMeter = (own: PluginsOrOff | undefined): boolean => {
     const all: Readonly<Record<string, unknown>> = { ...plugins, ...own }
-    return METERING.some((name) => all[name])
+    return names.some((name) => all[name])
   }
   const check = (own: PluginsOrOff, path: string, isServed: () => boolean): void => {
     const { quota, 'rate-limit': rateLimit } = own
@@ -81,17 +90,15 @@ function checkModelLimits(
       'quota.quotas': quota ? quota.quotas : undefined,
     }
     for (const [name, list] of Object.entries(lists)) {
-      const at = list?.findIndex(isForModels) ?? -1
-      if (at >= 0 && !isServed()) report(`${path}.${name}.${at}`, NO_PLUGIN)
+      const at = list?.findIndex(isMeant) ?? -1
+      if (at >= 0 && !isServed()) report(`${path}.${name}.${at}`, message)
     }
   }
   if (plugins !== undefined) {
-    check(plugins, 'plugins', () => routes.some((route) => hasModel(route.plugins)))
+    check(plugins, 'plugins', () => routes.some((route) => hasMeter(route.plugins)))
   }
   for (let at = 0; at < routes.length; at++) {
     const own = routes[at]?.plugins
-    if (own !== undefined) check(own, `routes.${at}.plugins`, () => hasModel(own))
+    if (own !== undefined) check(own, `routes.${at}.plugins`, () => hasMeter(own))
   }
 }
-
-const NO_PLUGIN = `is for calls to models, and would never count: add the plugin \`${METERING.join('` or `')}\``

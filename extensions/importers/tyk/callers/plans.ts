@@ -27,10 +27,10 @@ export function accessOf(rights: Field, made: MadeApis): PlanSpec['access'] {
 /** For Plans that give access to nothing. */
 export const NOTHING = [{ api: 'no-api' }] as const
 
-/** Returns a part of an access right that refuses requests and has no equivalent: limits of endpoints, and rules for GraphQL. */
+/** Returns a part of an access right that refuses requests and has no equivalent: limits of endpoints. */
 export function lostPartOf(right: Field): Field | undefined {
-  const names = ['endpoints', 'restricted_types', 'allowed_types', 'field_access_rights']
-  return names.map((name) => right.at(name)).find(({ isEmpty }) => !isEmpty)
+  const endpoints = right.at('endpoints')
+  return endpoints.isEmpty ? undefined : endpoints
 }
 
 function rulesFor(id: string, right: Field, { apis, pathFor }: MadeApis): readonly AccessRule[] {

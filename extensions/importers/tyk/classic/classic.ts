@@ -74,9 +74,7 @@ function reportPlugins(field: Field, refusals: Refusals): void {
     refusals.add(bundle, `the bundle ${bundle.text}`)
   }
   const graphql = field.at('graphql')
-  const isPlain =
-    graphql.at('execution_mode').text === 'proxyOnly' &&
-    !graphql.at('introspection', 'disabled').isOn
+  const isPlain = graphql.at('execution_mode').text === 'proxyOnly'
   if (graphql.at('enabled').isOn && !isPlain) refusals.add(graphql, 'the GraphQL engine')
   const pins = field.at('pinned_public_keys')
   // Without verification, the pins were the only check of the target.

@@ -1,0 +1,155 @@
+import { parse } from 'graphql/language/parser.js'
+import { membersOf } from '../../../shared/text/json.ts'
+import { withoutEmpty } from '../parts/values.ts'
+import type { ImportedDefinition } from '../source.ts'
+import type { MadeApi } from './api.ts'
+import { policiesOf } from './callers/keys.ts'
+import { idOf } from './callers/policies.ts'
+import type { Context } from './context.ts'
+import type { Field } from './field.ts'
+import type { TykFiles } from './files.ts'
+
+/** The highest `depthMax` of the plugin. */
+const DEPTH_MAX = 1_000
+
+type Sources = {
+  readonly files: TykFiles
+  readonly made: readonly MadeApi[]
+  /** The name of each session's Consumer, in the order of the sessions. */
+  readonly consumers: readonly string[]
+  readonly context: Context
+}
+
+/** One GraphQL API. `fields` has `Type.field` and `Type.*` for its whole schema, and is null if that cannot be read. */
+type Graph = { readonly id: string; readonly fields: ReadonlySet<string> | null; readonly context: Context }
+
+/** Adds the plugin `graphql` to the APIs that proxy GraphQL, with the depth limits and field permissions of policies and keys. */
+export function withGraphql(definitions: readonly ImportedDefinition[], sources: Sources): readonly ImportedDefinition[] {
+  const byName = new Map<string, object>()
+  for (const field of sources.files.definitions) {
+    const id = field.at('api_id').text || field.at('id').text || field.at('slug').text
+    const apis = sources.made.filter((api) => api.id === id)
+    if (!field.at('graphql', 'enabled').isOn || apis.length === 0) continue
+    const options = optionsOf(field, id, sources)
+    for (const { definition } of apis) byName.set(definition.name, options)
+  }
+  return definitions.map((definition) => {
+    const graphql = definition.kind === 'Api' ? byName.get(definition.name) : undefined
+    if (graphql === undefined) return definition
+    const spec = membersOf(definition.spec)
+    return { ...definition, spec: { ...spec, plugins: { ...membersOf(spec['plugins']), graphql } } }
+  })
+}
+
+function optionsOf(api: Field, id: string, { consumers, context, files }: Sources): object {
+  const schema = api.at('graphql', 'schema')
+  const graph = { id, fields: fieldsOf(schema.text), context }
+  if (graph.fields === null)
+    context.remarks.changed(schema, 'the schema is missing or malformed, so a restricted field is denied on every type')
+  const ofKeys = files.sessions.flatMap((session, at) => {
+    const policies = policiesOf(session).flatMap((each) => context.policies.byId(each)?.field ?? [])
+    if (policies.length === 1 && policies[0]?.at('partitions').isEmpty === true) return []
+    const settings = settingsOf(policies, session.field, graph)
+    // Even without settings, a rule keeps those of the key's Plans from applying.
+    const isNeeded = Object.keys(settings).length > 0 || (policies.length > 1 && policies.some((each) => rightIn(each, id)))
+    return isNeeded ? [{ names: [consumers[at] ?? ''], settings }] : []
+  })
+  const ofPolicies = context.policies.forApi(id).flatMap(({ field, plan, tokenPlan }) => {
+    const settings = settingsOf([field], null, graph)
+    return Object.keys(settings).length === 0 ? [] : [{ names: [plan, tokenPlan], settings }]
+  })
+  const hasTokens = api.at('enable_jwt').isOn || api.at('use_openid').isOn
+  if (hasTokens && ofPolicies.length > 1)
+    context.remarks.changed(api.at('graphql'), 'a token with several policies gets the first matching rule of `graphql`, not their combination')
+  const rules = [...grouped(ofKeys, 'consumers'), ...grouped(ofPolicies, 'plans')]
+  return {
+    ...(api.at('graphql', 'introspection', 'disabled').isOn && { introspection: false }),
+    ...withoutEmpty({ rules }),
+    // Tyk validates queries, so fields outside its schema never reached the target.
+    ...(graph.fields !== null && { allowedFields: [...graph.fields].filter((each) => each.endsWith('*')), schema: schema.text }),
+  }
+}
+
+/** Callers with the same settings share a rule. */
+function grouped(all: readonly { readonly names: readonly string[]; readonly settings: object }[], list: string): readonly object[] {
+  return Array.from(Map.groupBy(all, ({ settings }) => JSON.stringify(settings)).values(), (same) => ({
+    [list]: [...new Set(same.flatMap(({ names }) => names))],
+    ...same[0]?.settings,
+  }))
+}
+
+/** Merges policies as Tyk does: the highest depth, and the union of each list. The key supplies the partitions that they leave to it. */
+function settingsOf(policies: readonly Field[], key: Field | null, graph: Graph): object {
+  const holdersOf = (part: string): readonly Field[] => {
+    const own = policies.filter((each) => {
+      const partitions = each.at('partitions')
+      return partitions.isEmpty || partitions.at(part).isOn || partitions.at('per_api').isOn
+    })
+    return own.length > 0 || key === null ? own : [key]
+  }
+  const rights = holdersOf('acl').flatMap((holder) => rightIn(holder, graph.id) ?? [])
+  if (rights.length === 0) return {}
+  const depthMax = Math.min(depthOf(holdersOf('complexity'), graph.id), ...rights.map((right) => fieldDepthOf(right, graph)))
+  return {
+    ...(depthMax < DEPTH_MAX && { depthMax }),
+    ...(rights.some((right) => right.at('disable_introspection').isOn) && { introspection: false }),
+    ...permissionsOf(rights, graph),
+  }
+}
+
+function rightIn(holder: Field, id: string): Field | undefined {
+  return holder.at('access_rights').members.find(([key, right]) => idOf(key, right) === id)?.[1]
+}
+
+/** -1 is unlimited, and 0 is unset. */
+function depthOf(holders: readonly Field[], id: string): number {
+  const depths = holders.flatMap((holder) => {
+    const right = rightIn(holder, id)
+    if (right === undefined && holder.at('access_rights').members.length > 0) return []
+    const own = right?.at('limit', 'max_query_depth').number ?? 0
+    const common = holder.at('max_query_depth').number
+    const isPerApi = holder.at('partitions').value === undefined || holder.at('partitions', 'per_api').isOn
+    const depth = isPerApi ? own || common : common || own
+    return depth === 0 ? [] : depth < 0 ? Infinity : depth
+  })
+  return depths.length === 0 ? Infinity : Math.max(...depths)
+}
+
+/** Tyk counts the depth of a root field without the field itself. */
+function fieldDepthOf(right: Field, { context }: Graph): number {
+  const field = right.at('field_access_rights')
+  const depths = field.items.map((each) => each.at('limits', 'max_query_depth').number).filter((depth) => depth > 0)
+  if (!field.isEmpty) context.remarks.changed(field, 'the lowest depth limit applies to all fields')
+  return Math.min(...depths) + 1
+}
+
+/** Tyk ignores `restricted_types` if there are `allowed_types`. */
+function permissionsOf(rights: readonly Field[], { context, fields }: Graph): object {
+  const listed = (name: string): readonly string[] => [
+    ...new Set(
+      rights
+        .flatMap((right) => right.at(name).items)
+        .flatMap((type) => type.at('fields').texts.map((field) => `${type.at('name').text}.${field}`)),
+    ),
+  ]
+  const hasAllowed = rights.some((right) => !right.at('allowed_types').isEmpty)
+  const all = listed(hasAllowed ? 'allowed_types' : 'restricted_types')
+  if (fields === null && (hasAllowed || all.some((each) => each.endsWith('*')))) {
+    for (const right of rights) context.remarks.lost(right, 'these field permissions need the schema, so all operations are refused')
+    return { operations: [] }
+  }
+  const known = all.filter((each) => fields?.has(each) ?? true)
+  if (!hasAllowed) return withoutEmpty({ deniedFields: known })
+  return known.length === 0 ? { operations: [] } : { allowedFields: known }
+}
+
+function fieldsOf(schema: string): ReadonlySet<string> | null {
+  try {
+    const fields = parse(schema, { noLocation: true }).definitions.flatMap((type) =>
+      'interfaces' in type ? ['*', ...(type.fields ?? []).map(({ name }) => name.value)].map((name) => `${type.name.value}.${name}`) : [],
+    )
+    return fields.length === 0 ? null : new Set(fields)
+  } catch {
+    return null
+  }
+}

@@ -1,0 +1,186 @@
+import { isUtf8 } from 'node:buffer'
+import type { RequestContext } from '../../gateway/plugin.ts'
+import { isObject, memberOf, type JsonObject } from '../../shared/text/json.ts'
+import { splitMultipart } from '../../shared/text/multipart.ts'
+import {
+  checkSpelling,
+  DECIDING,
+  editJson,
+  PARAMETERS_MAX,
+  parseStrictly,
+  splitJson,
+} from './parameters.ts'
+import { badRequest } from './refusal.ts'
+
+type Outgoing = RequestContext['outgoing']
+
+/** How to read requests. */
+export type Reading = {
+  /** `Checker.check` for the current request. */
+  readonly check: (request: unknown) => readonly (JsonObject | null)[]
+  readonly bodyBytesMax: number
+  readonly allowsUploads: boolean
+}
+
+/** Servers that decode another character set would find another query in the same bytes. */
+const TEXT_TYPE =
+  /^(?:application\/(json|graphql)|text\/plain)\s*(?:;\s*charset\s*=\s*"?utf-?8"?\s*)?$/i
+const FORM_TYPE = /^multipart\/form-data\s*;\s*boundary=("?)([\w'+.-]+)\1$/i
+/** CGI servers do not distinguish `_` from `-`. */
+const CONTENT_LINES = /^content[-_](?:type|encoding):.*/gim
+
+/**
+ * Checks the request that the target will get, and replaces the ids of persisted queries in it. Throws a Refusal for everything
+ * that might contain an operation and cannot be checked. A GET without GraphQL parameters passes, such as one for GraphiQL.
+ */
+export function checkHttpRequest(outgoing: Outgoing, reading: Reading): void {
+  const { method, body, path } = outgoing
+  const question = path.indexOf('?')
+  const base = question < 0 ? path : path.slice(0, question)
+  const pairs = question < 0 ? [] : readQuery(path.slice(question + 1))
+  const deciding = pairs.filter(({ name }) => DECIDING.includes(name))
+  if (method === 'POST' && body !== null) {
+    const check: Reading['check'] = (request) => {
+      // Clients add the name to the URL for their logs.
+      const isSame = ({ name, value }: Pair) =>
+        name === 'operationName' && value === memberOf(request, name)
+      if (!deciding.every(isSame))
+        throw badRequest('a POST must have its GraphQL parameters in the body, not in the URL')
+      return reading.check(request)
+    }
+    outgoing.body = checkBody(body, contentTypeOf(outgoing.lines), { ...reading, check })
+    outgoing.bodyLength = outgoing.body.length
+    return
+  }
+  if (!['GET', 'HEAD', 'OPTIONS'].includes(method) || (body?.length ?? outgoing.bodyLength) !== 0)
+    throw badRequest('a GraphQL request must be a POST with a body, or a GET without one')
+  if (deciding.length === 0) return
+  // A preflight has the URL of the request that it announces, and must succeed for the client to see a refusal.
+  const [edits = null] = method === 'OPTIONS' ? [NO_OPERATION] : reading.check(membersOf(deciding))
+  if (edits !== null) outgoing.path = base + editQuery(pairs, edits)
+}
+
+const NO_OPERATION = Object.fromEntries(DECIDING.map((name) => [name, undefined]))
+
+type Pair = { readonly name: string; readonly value: string; readonly text: string }
+
+function readQuery(query: string): readonly Pair[] {
+  // Some servers split parameters there too.
+  if (query.includes(';'))
+    throw badRequest('a semicolon in the query string must be written as %3B')
+  const texts = query.split('&')
+  if (texts.length > PARAMETERS_MAX)
+    throw badRequest(`the URL has more than ${PARAMETERS_MAX} parameters`)
+  const pairs = texts.map((text) => {
+    const [name = ''] = text.split('=', 1)
+    return { name: decode(name), value: decode(text.slice(name.length + 1)), text }
+  })
+  checkSpelling(
+    pairs.map(({ name }) => name),
+    DECIDING,
+  )
+  return pairs
+}
+
+function decode(text: string): string {
+  try {
+    return decodeURIComponent(text.replaceAll('+', ' '))
+  } catch {
+    throw badRequest('the query string is not percent-encoded UTF-8')
+  }
+}
+
+function membersOf(pairs: readonly Pair[]): JsonObject {
+  const members: Record<string, unknown> = {}
+  for (const { name, value } of pairs) {
+    if (name in members) throw badRequest(`the URL has the parameter ${name} twice`)
+    const isJson = name === 'variables' || name === 'extensions'
+    members[name] = isJson ? parseStrictly(Buffer.from(value || 'null'), name) : value
+  }
+  return members
+}
+
+function editQuery(pairs: readonly Pair[], edits: JsonObject): string {
+  const kept = pairs.flatMap(({ name, text }) => (Object.hasOwn(edits, name) ? [] : text))
+  const added = Object.entries(edits).flatMap(([name, value]) =>
+    value === undefined
+      ? []
+      : `${name}=${encodeURIComponent(typeof value === 'string' ? value : JSON.stringify(value))}`,
+  )
+  return kept.length + added.length === 0 ? '' : `?${[...kept, ...added].join('&')}`
+}
+
+function contentTypeOf(lines: string): string {
+  const found = (lines.match(CONTENT_LINES) ?? []).filter(
+    (line) => !/encoding:\s*identity$/i.test(line),
+  )
+  const [line = ''] = found
+  if (found.length === 1 && /^content-type:/i.test(line))
+    return line.slice('content-type:'.length).trim()
+  throw badRequest('the request must have one Content-Type, and no Content-Encoding')
+}
+
+/** Returns the body for the target. */
+function checkBody(body: Buffer, type: string, reading: Reading): Buffer {
+  const format = TEXT_TYPE.exec(type)?.[1]?.toLowerCase()
+  if (format === 'json') return checkJson(body, reading).bytes
+  if (format === 'graphql' && isUtf8(body)) {
+    reading.check({ query: body.toString() })
+    return body
+  }
+  const boundary = FORM_TYPE.exec(type)?.[2]
+  if (boundary === undefined) throw badRequest('the body must be application/json in UTF-8')
+  if (!reading.allowsUploads) throw badRequest('file uploads are not allowed (uploadBytesMax)')
+  return checkUpload(body, boundary, reading)
+}
+
+function checkJson(
+  bytes: Buffer,
+  { bodyBytesMax, check }: Reading,
+): { readonly bytes: Buffer; readonly request: unknown } {
+  if (bytes.length > bodyBytesMax)
+    throw badRequest(`the request has more than ${bodyBytesMax} bytes of JSON (bodyBytesMax)`)
+  const request = parseStrictly(bytes, 'the body')
+  const edits = check(request)
+  if (edits.every((each) => each === null)) return { bytes, request }
+  const isBatch = Array.isArray(request)
+  const texts = isBatch ? splitJson(bytes.toString()) : [bytes.toString()]
+  const edited = texts.map((text, at) => editJson(text, edits[at] ?? {})).join(',')
+  return { bytes: Buffer.from(isBatch ? `[${edited}]` : edited), request }
+}
+
+/** Source: GraphQL multipart request specification, version 2. */
+function checkUpload(body: Buffer, boundary: string, reading: Reading): Buffer {
+  const [operations, map, ...files] = splitMultipart(body, boundary) ?? []
+  const isPlain = [operations, map].every(
+    (part) => part?.isFile === false && TEXT_TYPE.test(part.type ?? 'text/plain'),
+  )
+  const hasFiles = files.every(({ isFile, name }) => isFile && !/^(?:operations|map)$/i.test(name))
+  if (operations?.name !== 'operations' || map?.name !== 'map' || !isPlain || !hasFiles)
+    throw badRequest('an upload must consist of the parts operations and map, followed by files')
+  checkSpelling(
+    files.map(({ name }) => name.toUpperCase()),
+    DECIDING,
+  )
+  const { content } = operations
+  const { bytes, request } = checkJson(content, reading)
+  const places = map.content.length > MAP_BYTES_MAX ? null : parseStrictly(map.content, 'map')
+  if (
+    !isObject(places) ||
+    !Object.values(places)
+      .flat()
+      .every((path) => isEmptyVariable(request, path))
+  )
+    throw badRequest('map may assign files only to variables that are null')
+  if (bytes === content) return body
+  const from = content.byteOffset - body.byteOffset
+  return Buffer.concat([body.subarray(0, from), bytes, body.subarray(from + content.length)])
+}
+
+const MAP_BYTES_MAX = 64 * 1_024
+
+/** Servers write a file to any path, including `query`. */
+function isEmptyVariable(request: unknown, path: unknown): boolean {
+  if (typeof path !== 'string' || !/^(?:\d+\.)?variables\./.test(path)) return false
+  return path.split('.').reduce<unknown>(memberOf, request) === null
+}

@@ -1,0 +1,50 @@
+import { errorOf, without, type Reply } from '../../gateway/plugin.ts'
+import { manifest } from './manifest.ts'
+
+/** Messages may quote names from a query. */
+const MESSAGE_CHARS_MAX = 300
+const GRAPHQL_TYPE = 'application/graphql-response+json'
+
+/** Ends the check of a request. */
+export class Refusal extends Error {
+  readonly reply: Reply
+
+  /** `reason` replaces the message in the access record, if the message may quote a value of the client. */
+  constructor(code: keyof typeof manifest.errors, text?: string, reason?: string) {
+    super(code)
+    const reply = errorOf(manifest, code)
+    const message = text?.slice(0, MESSAGE_CHARS_MAX) ?? manifest.errors[code].message
+    // The same URL may succeed for another caller, or once its hash is registered.
+    const lines = `${reply.lines}Cache-Control: no-store\r\n`
+    this.reply = { ...reply, lines, message, reason: reason ?? message, isFormatted: true }
+  }
+}
+
+/** Refuses a request that is malformed, or that a target could interpret differently. */
+export function badRequest(message: string): Refusal {
+  return new Refusal('GRAPHQL_BAD_REQUEST', message)
+}
+
+/** Returns the result of `check`, or the reply of the Refusal that it throws. */
+export function orRefusal<T>(check: () => T): T | Reply {
+  try {
+    return check()
+  } catch (error) {
+    if (error instanceof Refusal) return error.reply
+    throw error
+  }
+}
+
+/** Converts an error of the gateway to an entry of `errors`. */
+export function graphqlError({ code, message = '' }: Reply): object {
+  return { message, extensions: { code } }
+}
+
+/** Formats an error of the gateway as a GraphQL response. Apollo Client reads the errors of a 4xx or 5xx only with GRAPHQL_TYPE. */
+export function asGraphqlResponse(reply: Reply, accept = ''): Reply {
+  const type = accept.includes(GRAPHQL_TYPE) ? GRAPHQL_TYPE : 'application/json'
+  const vary = reply.lines.includes('Vary: Accept\r\n') ? '' : 'Vary: Accept\r\n'
+  const lines = `Content-Type: ${type}\r\n${without(reply.lines, ['content-type'])}${vary}`
+  const body = Buffer.from(`${JSON.stringify({ errors: [graphqlError(reply)] })}\n`)
+  return { ...reply, lines, body }
+}

@@ -1,0 +1,90 @@
+import type { StreamedBody, TakeBytes } from '../../gateway/plugin.ts'
+import { unpackedSync } from '../../shared/plugins/unpack.ts'
+
+/** Size of a compressed GraphQL response, after unpacking, in which errors are counted. @limit Other plugins */
+const GRAPHQL_UNPACKED_BYTES_MAX = 1_024 * 1_024
+
+const QUOTE = 0x22
+const BACKSLASH = 0x5c
+const OPEN = 0x7b
+const CLOSE = 0x7d
+
+const mix = (hash: number, byte: number): number => (Math.imul(hash, 31) + byte) | 0
+const hashOf = (name: string): number => Buffer.from(name).reduce(mix, 0)
+const ERRORS = hashOf('errors')
+/** Members whose objects have `errors` of their own, in the formats of `@defer` and of Apollo's multipart subscriptions. */
+const ENVELOPES = ['incremental', 'completed', 'payload'].map(hashOf)
+
+/**
+ * Counts the GraphQL errors in a response while its bytes pass. It follows only the nesting of objects, so a result may be
+ * in a batch, an event or a multipart part. Nothing is held back.
+ */
+export class ErrorCounter implements StreamedBody {
+  readonly keepsLength = true
+  readonly #coding: string | null
+  /** Copies of the compressed bytes. */
+  readonly #packed: Buffer[] = []
+  #packedBytes = 0
+  #count = 0
+  #depth = 0
+  #isInString = false
+  /** Bytes to skip at the start of the next piece. */
+  #escaped = 0
+  /** Hash of the latest string. Before an object or a list of objects, that is the name of the member. */
+  #latest = 0
+  /** `#latest` when the enclosing objects at depths 2 and 3 began. */
+  #outer = 0
+  #inner = 0
+
+  /** `coding`: the Content-Encoding in lower case. Null: none. */
+  constructor(coding: string | null) {
+    this.#coding = coding
+  }
+
+  data(bytes: Buffer, from: number, to: number, pass: TakeBytes): boolean {
+    if (this.#coding === null) this.#scan(bytes, from, to)
+    else if ((this.#packedBytes += to - from) <= GRAPHQL_UNPACKED_BYTES_MAX)
+      this.#packed.push(Buffer.from(bytes.subarray(from, to)))
+    return pass(bytes, from, to)
+  }
+
+  /** Returns the number of errors. Call it once, when the response has ended or was aborted. */
+  finish(): number {
+    const body =
+      this.#coding === null
+        ? null
+        : unpackedSync(Buffer.concat(this.#packed), this.#coding, GRAPHQL_UNPACKED_BYTES_MAX)
+    if (body !== null) this.#scan(body, 0, body.length)
+    return this.#count
+  }
+
+  #scan(bytes: Buffer, from: number, to: number): void {
+    let at = from + this.#escaped
+    let isInString = this.#isInString
+    let latest = this.#latest
+    for (; at < to; at++) {
+      const byte = bytes[at] ?? 0
+      if (isInString) {
+        if (byte === QUOTE) isInString = false
+        else if (byte === BACKSLASH) at++
+        else latest = mix(latest, byte)
+      } else if (byte === QUOTE && this.#depth > 0) {
+        isInString = true
+        latest = 0
+      } else if (byte === OPEN) this.#open(latest)
+      else if (byte === CLOSE && this.#depth > 0)
+        latest = --this.#depth === 1 ? this.#outer : this.#inner
+    }
+    this.#escaped = at - to
+    this.#isInString = isInString
+    this.#latest = latest
+  }
+
+  #open(name: number): void {
+    const depth = ++this.#depth
+    if (depth === 2) this.#outer = name
+    else if (depth === 3) this.#inner = name
+    if (name === ERRORS && (depth === 2 || (depth === 3 && ENVELOPES.includes(this.#outer))))
+      this.#count++
+  }
+}

@@ -11,7 +11,7 @@ import { badRequest, Refusal } from './refusal.ts'
 import { readSchema } from './schema.ts'
 
 /** Characters in all GraphQL queries of a request. Variables do not count. @limit Other plugins */
-const GRAPHQL_QUERY_CHARS_MAX = 256 * 1_024
+const GRAPHQL_QUERY_CHARS_MAX = 128 * 1_024
 /** Analyses and hashes that a worker keeps, for all routes together. */
 const CACHED_MAX = 2_000
 const CACHED_CHARS_MAX = 2 * 1_024 * 1_024
@@ -57,7 +57,7 @@ export class Checker {
 
   constructor(options: GraphqlOptions) {
     const {
-      tokensMax = 15_000,
+      tokensMax = 10_000,
       sizeArguments = ['first', 'last', 'limit'],
       persistedQueries,
     } = options

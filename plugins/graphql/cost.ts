@@ -41,7 +41,9 @@ export function costOf({ steps, defaults }: CostFormula, variables: JsonObject):
   // A large value may be used thousands of times.
   const values = new Map<string, number>()
   const resolve = (size: Size): number =>
-    typeof size === 'number' ? size : getOrCreate(values, `${size.variable}.${size.path.join('.')}`, () => valueOf(size))
+    typeof size === 'number'
+      ? size
+      : getOrCreate(values, `${size.variable}.${size.path.join('.')}`, () => valueOf(size))
   const largest = (sizes: readonly Size[]): number =>
     sizes.reduce<number>((most, size) => Math.max(most, resolve(size)), 1)
   const costs: number[] = []

@@ -26,6 +26,7 @@ export type Reading = {
 const TEXT_TYPE =
   /^(?:application\/(json|graphql)|text\/plain)\s*(?:;\s*charset\s*=\s*"?utf-?8"?\s*)?$/i
 const FORM_TYPE = /^multipart\/form-data\s*;\s*boundary=("?)([\w'+.-]+)\1$/i
+const USUAL_LINE = 'Content-Type: application/json'
 /** CGI servers do not distinguish `_` from `-`. */
 const CONTENT_LINES = /^content[-_](?:type|encoding):.*/gim
 
@@ -111,9 +112,9 @@ function editQuery(pairs: readonly Pair[], edits: JsonObject): string {
 }
 
 function contentTypeOf(lines: string): string {
-  const found = (lines.match(CONTENT_LINES) ?? []).filter(
-    (line) => !/encoding:\s*identity$/i.test(line),
-  )
+  const all = lines.match(CONTENT_LINES) ?? []
+  if (all.length === 1 && all[0] === USUAL_LINE) return 'application/json'
+  const found = all.filter((line) => !/encoding:\s*identity$/i.test(line))
   const [line = ''] = found
   if (found.length === 1 && /^content-type:/i.test(line))
     return line.slice('content-type:'.length).trim()

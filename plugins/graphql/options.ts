@@ -87,9 +87,9 @@ const graphqlSchema = z.strictObject({
   tokensMax: z
     .int()
     .min(1)
-    .max(30_000)
+    .max(20_000)
     .optional()
-    .describe('Lexical tokens in all queries of a request. Default 15,000.'),
+    .describe('Lexical tokens in all queries of a request. Default 10,000.'),
   batchMax: z
     .int()
     .min(0)

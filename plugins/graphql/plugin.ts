@@ -68,7 +68,10 @@ export const compile: CompilePlugin<typeof declaration> = (options, services) =>
       if (status !== 200 || call === undefined || call.operations.length === 0) return
       const coding = codingOf(head.get('content-encoding'))
       // Yoga sends event streams with `Content-Encoding: none`.
-      call.errors = new ErrorCounter(coding === 'none' ? null : coding)
+      call.errors = new ErrorCounter(
+        coding === 'none' ? null : coding,
+        Number(head.get('content-length')),
+      )
     },
     responseBody: (context) => CALLS.get(context)?.errors ?? null,
     tunnel: (context, tunnel) => new SocketFilter(tunnel, socketChecks(context, settings)),

@@ -9,6 +9,8 @@ import type { Schema } from './schema.ts'
 export type Policy = PolicyOptions & {
   /** Whether a field of `Analysis.fields` may be selected. Null: all may. */
   readonly maySelect: ((field: string) => boolean) | null
+  /** The operations that `checkOperation` has allowed. */
+  readonly passed: WeakSet<Analysis>
 }
 
 /** Returns the function that finds the policy of a request's caller. */
@@ -27,7 +29,7 @@ export function compilePolicies(
   const policies = new Map<number, Policy>()
   const compile = (at: number): Policy => {
     const options = { ...common, ...rules[at] }
-    return { ...options, maySelect: fieldCheck(options, schema) }
+    return { ...options, maySelect: fieldCheck(options, schema), passed: new WeakSet() }
   }
   return ({ identity, access: { entitlements } }) => {
     let at = consumers.get(identity?.consumer?.name ?? '') ?? rules.length
@@ -39,6 +41,7 @@ export function compilePolicies(
 
 /** Throws a Refusal if the policy does not allow the operation. */
 export function checkOperation(operation: Analysis, policy: Policy): void {
+  if (policy.passed.has(operation)) return
   const { introspection, name, type } = operation
   if (introspection !== 'none' && policy.introspection === false)
     throw forbidden('introspection is not allowed')
@@ -50,6 +53,7 @@ export function checkOperation(operation: Analysis, policy: Policy): void {
   const { maySelect } = policy
   const denied = maySelect === null ? undefined : operation.fields.find((each) => !maySelect(each))
   if (denied !== undefined) throw forbidden(`the field ${denied.replace(/^\./, '')} is not allowed`)
+  policy.passed.add(operation)
 }
 
 /** Throws a Refusal if a value exceeds the option `…Max`. */
@@ -82,17 +86,15 @@ function fieldCheck(
   const isIn = (list: ReadonlySet<string>, type: string, name: string): boolean =>
     list.has(`${type}.${name}`) ||
     (list.has(`${type}.*`) && schema?.fields.has(`${type}.${name}`) === true)
-  const decide = (field: string): boolean => {
-    const [type = '', name = ''] = field.split('.')
+  return (field) => {
+    const dot = field.indexOf('.')
+    const [type, name] = [field.slice(0, dot), field.slice(dot + 1)]
     if (type === '') return allowed === null && !deniedNames.has(name) && !deniedNames.has('*')
+    if (allowed !== null && !isIn(allowed, type, name)) return false
     // An interface returns the field of its implementation.
-    const related = [...(schema?.related.get(type) ?? [])]
-    return (
-      (allowed === null || isIn(allowed, type, name)) &&
-      !related.some((each) => isIn(denied, each, name))
-    )
+    return !schema?.related
+      .get(type)
+      ?.values()
+      .some((each) => isIn(denied, each, name))
   }
-  // Only fields of the schema are stored, so this is bounded.
-  const decisions = new Map<string, boolean>()
-  return (field) => (field.startsWith('.') ? decide(field) : getOrCreate(decisions, field, decide))
 }

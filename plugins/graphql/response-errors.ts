@@ -22,6 +22,7 @@ const ENVELOPES = ['incremental', 'completed', 'payload'].map(hashOf)
 export class ErrorCounter implements StreamedBody {
   readonly keepsLength = true
   readonly #coding: string | null
+  readonly #length: number
   /** Copies of the compressed bytes. */
   readonly #packed: Buffer[] = []
   #packedBytes = 0
@@ -36,9 +37,10 @@ export class ErrorCounter implements StreamedBody {
   #outer = 0
   #inner = 0
 
-  /** `coding`: the Content-Encoding in lower case. Null: none. */
-  constructor(coding: string | null) {
+  /** `coding`: the Content-Encoding in lower case, or null. `length`: the Content-Length, or NaN. */
+  constructor(coding: string | null, length: number) {
     this.#coding = coding
+    this.#length = length
   }
 
   data(bytes: Buffer, from: number, to: number, pass: TakeBytes): boolean {
@@ -59,6 +61,9 @@ export class ErrorCounter implements StreamedBody {
   }
 
   #scan(bytes: Buffer, from: number, to: number): void {
+    // Most responses arrive in one piece, and a native search is ten times as fast.
+    if (to - from === this.#length && !bytes.toString('latin1', from, to).includes('errors"'))
+      return
     let at = from + this.#escaped
     let isInString = this.#isInString
     let latest = this.#latest

@@ -16,10 +16,14 @@ const COLON = 0x3a
 const BRACE = 0x7b
 const BRACKET = 0x5b
 
+/** Names by level, in the object that is open there. Shared by all calls, because allocating it takes longer than a small text. */
+const open = new Int32Array(LEVELS_MAX + 2)
+/** Beyond this length, a native search finds the end of a text faster than a loop. */
+const SHORT_TEXT_BYTES = 48
+
 /** Counts in one pass over the bytes of a JSON text, and stops at too many levels. A million bytes take 2 ms. */
 export function sizeOfJson(bytes: Uint8Array): JsonSize {
-  /** Names by level, in the object that is open there. */
-  const open = new Int32Array(LEVELS_MAX + 2)
+  open[0] = 0
   let [level, levels, lists, names, namesInOne] = [0, 0, 0, 0, 0]
   const { length } = bytes
   for (let at = 0; at < length && level <= LEVELS_MAX; at++) {
@@ -43,8 +47,16 @@ export function sizeOfJson(bytes: Uint8Array): JsonSize {
 function endOfText(bytes: Uint8Array, start: number): number {
   let at = start + 1
   for (;;) {
-    const byte = bytes[at] ?? QUOTE
-    if (byte === QUOTE) return at
-    at += byte === BACKSLASH ? 2 : 1
+    for (const end = at + SHORT_TEXT_BYTES; at < end;) {
+      const byte = bytes[at] ?? QUOTE
+      if (byte === QUOTE) return at
+      at += byte === BACKSLASH ? 2 : 1
+    }
+    const quote = bytes.indexOf(QUOTE, at)
+    if (quote < 0) return bytes.length
+    let from = quote
+    while (from > at && bytes[from - 1] === BACKSLASH) from--
+    if ((quote - from) % 2 === 0) return quote
+    at = quote + 1
   }
 }

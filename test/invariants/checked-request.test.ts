@@ -81,7 +81,10 @@ test('next to every plugin, the target gets no GraphQL field that is denied', as
   await pairs.forEach(async (pair) => {
     if (!pair.isForwarded) return
     for (const attempt of [POST, ...QUERIES]) await pairs.send(pair, attempt)
-    const received = pairs.received(pair).map(({ url, body }) => url + body).join('\n')
+    const received = pairs
+      .received(pair)
+      .map(({ url, body }) => url + body)
+      .join('\n')
     expect(received).toContain('{ping}')
     expect(received).not.toContain('secret')
   })

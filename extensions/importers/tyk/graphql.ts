@@ -21,10 +21,17 @@ type Sources = {
 }
 
 /** One GraphQL API. `fields` has `Type.field` and `Type.*` for its whole schema, and is null if that cannot be read. */
-type Graph = { readonly id: string; readonly fields: ReadonlySet<string> | null; readonly context: Context }
+type Graph = {
+  readonly id: string
+  readonly fields: ReadonlySet<string> | null
+  readonly context: Context
+}
 
 /** Adds the plugin `graphql` to the APIs that proxy GraphQL, with the depth limits and field permissions of policies and keys. */
-export function withGraphql(definitions: readonly ImportedDefinition[], sources: Sources): readonly ImportedDefinition[] {
+export function withGraphql(
+  definitions: readonly ImportedDefinition[],
+  sources: Sources,
+): readonly ImportedDefinition[] {
   const byName = new Map<string, object>()
   for (const field of sources.files.definitions) {
     const id = field.at('api_id').text || field.at('id').text || field.at('slug').text
@@ -45,13 +52,18 @@ function optionsOf(api: Field, id: string, { consumers, context, files }: Source
   const schema = api.at('graphql', 'schema')
   const graph = { id, fields: fieldsOf(schema.text), context }
   if (graph.fields === null)
-    context.remarks.changed(schema, 'the schema is missing or malformed, so a restricted field is denied on every type')
+    context.remarks.changed(
+      schema,
+      'the schema is missing or malformed, so a restricted field is denied on every type',
+    )
   const ofKeys = files.sessions.flatMap((session, at) => {
     const policies = policiesOf(session).flatMap((each) => context.policies.byId(each)?.field ?? [])
     if (policies.length === 1 && policies[0]?.at('partitions').isEmpty === true) return []
     const settings = settingsOf(policies, session.field, graph)
     // Even without settings, a rule keeps those of the key's Plans from applying.
-    const isNeeded = Object.keys(settings).length > 0 || (policies.length > 1 && policies.some((each) => rightIn(each, id)))
+    const isNeeded =
+      Object.keys(settings).length > 0 ||
+      (policies.length > 1 && policies.some((each) => rightIn(each, id)))
     return isNeeded ? [{ names: [consumers[at] ?? ''], settings }] : []
   })
   const ofPolicies = context.policies.forApi(id).flatMap(({ field, plan, tokenPlan }) => {
@@ -60,22 +72,34 @@ function optionsOf(api: Field, id: string, { consumers, context, files }: Source
   })
   const hasTokens = api.at('enable_jwt').isOn || api.at('use_openid').isOn
   if (hasTokens && ofPolicies.length > 1)
-    context.remarks.changed(api.at('graphql'), 'a token with several policies gets the first matching rule of `graphql`, not their combination')
+    context.remarks.changed(
+      api.at('graphql'),
+      'a token with several policies gets the first matching rule of `graphql`, not their combination',
+    )
   const rules = [...grouped(ofKeys, 'consumers'), ...grouped(ofPolicies, 'plans')]
   return {
     ...(api.at('graphql', 'introspection', 'disabled').isOn && { introspection: false }),
     ...withoutEmpty({ rules }),
     // Tyk validates queries, so fields outside its schema never reached the target.
-    ...(graph.fields !== null && { allowedFields: [...graph.fields].filter((each) => each.endsWith('*')), schema: schema.text }),
+    ...(graph.fields !== null && {
+      allowedFields: [...graph.fields].filter((each) => each.endsWith('*')),
+      schema: schema.text,
+    }),
   }
 }
 
 /** Callers with the same settings share a rule. */
-function grouped(all: readonly { readonly names: readonly string[]; readonly settings: object }[], list: string): readonly object[] {
-  return Array.from(Map.groupBy(all, ({ settings }) => JSON.stringify(settings)).values(), (same) => ({
-    [list]: [...new Set(same.flatMap(({ names }) => names))],
-    ...same[0]?.settings,
-  }))
+function grouped(
+  all: readonly { readonly names: readonly string[]; readonly settings: object }[],
+  list: string,
+): readonly object[] {
+  return Array.from(
+    Map.groupBy(all, ({ settings }) => JSON.stringify(settings)).values(),
+    (same) => ({
+      [list]: [...new Set(same.flatMap(({ names }) => names))],
+      ...same[0]?.settings,
+    }),
+  )
 }
 
 /** Merges policies as Tyk does: the highest depth, and the union of each list. The key supplies the partitions that they leave to it. */
@@ -89,7 +113,10 @@ function settingsOf(policies: readonly Field[], key: Field | null, graph: Graph)
   }
   const rights = holdersOf('acl').flatMap((holder) => rightIn(holder, graph.id) ?? [])
   if (rights.length === 0) return {}
-  const depthMax = Math.min(depthOf(holdersOf('complexity'), graph.id), ...rights.map((right) => fieldDepthOf(right, graph)))
+  const depthMax = Math.min(
+    depthOf(holdersOf('complexity'), graph.id),
+    ...rights.map((right) => fieldDepthOf(right, graph)),
+  )
   return {
     ...(depthMax < DEPTH_MAX && { depthMax }),
     ...(rights.some((right) => right.at('disable_introspection').isOn) && { introspection: false }),
@@ -108,7 +135,8 @@ function depthOf(holders: readonly Field[], id: string): number {
     if (right === undefined && holder.at('access_rights').members.length > 0) return []
     const own = right?.at('limit', 'max_query_depth').number ?? 0
     const common = holder.at('max_query_depth').number
-    const isPerApi = holder.at('partitions').value === undefined || holder.at('partitions', 'per_api').isOn
+    const isPerApi =
+      holder.at('partitions').value === undefined || holder.at('partitions', 'per_api').isOn
     const depth = isPerApi ? own || common : common || own
     return depth === 0 ? [] : depth < 0 ? Infinity : depth
   })
@@ -118,7 +146,9 @@ function depthOf(holders: readonly Field[], id: string): number {
 /** Tyk counts the depth of a root field without the field itself. */
 function fieldDepthOf(right: Field, { context }: Graph): number {
   const field = right.at('field_access_rights')
-  const depths = field.items.map((each) => each.at('limits', 'max_query_depth').number).filter((depth) => depth > 0)
+  const depths = field.items
+    .map((each) => each.at('limits', 'max_query_depth').number)
+    .filter((depth) => depth > 0)
   if (!field.isEmpty) context.remarks.changed(field, 'the lowest depth limit applies to all fields')
   return Math.min(...depths) + 1
 }
@@ -129,13 +159,19 @@ function permissionsOf(rights: readonly Field[], { context, fields }: Graph): ob
     ...new Set(
       rights
         .flatMap((right) => right.at(name).items)
-        .flatMap((type) => type.at('fields').texts.map((field) => `${type.at('name').text}.${field}`)),
+        .flatMap((type) =>
+          type.at('fields').texts.map((field) => `${type.at('name').text}.${field}`),
+        ),
     ),
   ]
   const hasAllowed = rights.some((right) => !right.at('allowed_types').isEmpty)
   const all = listed(hasAllowed ? 'allowed_types' : 'restricted_types')
   if (fields === null && (hasAllowed || all.some((each) => each.endsWith('*')))) {
-    for (const right of rights) context.remarks.lost(right, 'these field permissions need the schema, so all operations are refused')
+    for (const right of rights)
+      context.remarks.lost(
+        right,
+        'these field permissions need the schema, so all operations are refused',
+      )
     return { operations: [] }
   }
   const known = all.filter((each) => fields?.has(each) ?? true)
@@ -146,7 +182,11 @@ function permissionsOf(rights: readonly Field[], { context, fields }: Graph): ob
 function fieldsOf(schema: string): ReadonlySet<string> | null {
   try {
     const fields = parse(schema, { noLocation: true }).definitions.flatMap((type) =>
-      'interfaces' in type ? ['*', ...(type.fields ?? []).map(({ name }) => name.value)].map((name) => `${type.name.value}.${name}`) : [],
+      'interfaces' in type
+        ? ['*', ...(type.fields ?? []).map(({ name }) => name.value)].map(
+            (name) => `${type.name.value}.${name}`,
+          )
+        : [],
     )
     return fields.length === 0 ? null : new Set(fields)
   } catch {

@@ -25,7 +25,8 @@ export class GatheredBody {
 
   /** Returns the filtered body, or a reply that replaces the message. Rejects if a filter throws. */
   async filtered(): Promise<Buffer | Reply> {
-    let body: Buffer = Buffer.concat(this.#pieces)
+    const [first] = this.#pieces
+    let body = first?.length === this.#bytes ? first : Buffer.concat(this.#pieces)
     for (const filter of this.#filters) {
       const result = isWhole(filter) ? await filter.whole(body) : streamed(filter, body)
       if (!Buffer.isBuffer(result)) return result

@@ -36,8 +36,12 @@ const FREQUENT = new Set([
   'around',
   'authenticator',
   'requestHead',
+  'requestBody',
+  'beforeLimits',
   'respond',
   'responseHead',
+  'responseBody',
+  'done',
 ])
 
 /**

@@ -65,6 +65,9 @@ function requestOf(random: Random): RequestContext {
   const ofPlugins = {
     cache: orNull(random, 'pass'),
     notStored: orNull(random, 'set-cookie'),
+    graphqlOperation: orNull(random, textOf(random)),
+    graphqlCost: 1_201,
+    graphqlErrors: 2,
     operation: orNull(random, textOf(random)),
     model: orNull(random, textOf(random)),
     providerModel: orNull(random, textOf(random)),

@@ -57,6 +57,9 @@ export function referenceJson(
     ['group', value(group)],
     ['cache', value(fields?.cache ?? null)],
     ['notStored', value(fields?.notStored ?? null)],
+    ['graphqlOperation', value(fields?.graphqlOperation ?? null)],
+    ['graphqlCost', value(fields?.graphqlCost ?? 0)],
+    ['graphqlErrors', value(fields?.graphqlErrors ?? 0)],
     ['operation', value(fields?.operation ?? null)],
     ['model', value(fields?.model ?? null)],
     ['providerModel', value(fields?.providerModel ?? null)],
@@ -102,6 +105,9 @@ type PluginFields = Partial<
   Record<
     | 'cache'
     | 'notStored'
+    | 'graphqlOperation'
+    | 'graphqlCost'
+    | 'graphqlErrors'
     | 'operation'
     | 'model'
     | 'providerModel'

@@ -20,15 +20,16 @@ type Dependencies = {
   readonly owner: ResponseHandler
 }
 
-/** Maps the first writer of each chain to the last. */
-const LAST_WRITERS = new WeakMap<ResponseWriter, LastWriter>()
+/** The first writer of each chain refers to the last. A WeakMap would keep every request alive until the next full garbage collection. */
+const LAST = Symbol('last writer')
+type FirstWriter = ResponseWriter & { [LAST]?: LastWriter }
 
 /**
  * Runs `record` when the outcome for the client is certain. That is immediately, unless plugins are still processing the response and
  * may refuse or abort it. Call it before `end`.
  */
-export function whenDecided(response: ResponseWriter | null, record: () => void): void {
-  const last = response === null ? undefined : LAST_WRITERS.get(response)
+export function whenDecided(response: FirstWriter | null, record: () => void): void {
+  const last = response?.[LAST]
   if (last === undefined) record()
   else last.beforeEnd(record)
 }
@@ -49,7 +50,7 @@ export function responseWriter(
   first: BodyFilter | null = null,
 ): ResponseWriter {
   const last = new LastWriter(context, owner)
-  let out: ResponseWriter = last
+  let out: FirstWriter = last
   // The writer of the last plugin is next to the client.
   for (const writerOf of context.internal.plugins?.responseWriter?.toReversed() ?? []) {
     out = writerOf(context, last, out)
@@ -64,7 +65,7 @@ export function responseWriter(
         : new WholeResponse(filters, dependencies)
   }
   if (out === last) return context.exchange
-  LAST_WRITERS.set(out, last)
+  out[LAST] = last
   context.internal.filteredResponse = last
   return out
 }

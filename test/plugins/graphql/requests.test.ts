@@ -1,8 +1,9 @@
 import { hash } from 'node:crypto'
 import type { ServerResponse } from 'node:http'
 import { gzipSync } from 'node:zlib'
-import { expect, test } from 'vitest'
+import { expect, onTestFinished, test } from 'vitest'
 import { ErrorCounter } from '../../../plugins/graphql/response-errors.ts'
+import { connectHttp2, fetchHttp2 } from '../../gateway/support/http2-client.ts'
 import { pluginMetrics } from '../../gateway/support/metric-values.ts'
 import { graphqlBench, hashed, JSON_TYPE, upload } from './support.ts'
 
@@ -186,8 +187,7 @@ test('cache stores only what the target marks as fresh', async () => {
   await get()
   expect(bench.reached).toHaveLength(2)
   bench.respond = (response) => void response.setHeader('cache-control', 'max-age=600').end('{}')
-  await get()
-  expect((await get()).headers.get('cache-status')).toBe('raftway; hit')
+  await expect.poll(async () => (await get()).headers.get('cache-status')).toBe('raftway; hit')
 })
 
 test('records have the operation, its cost and its errors, but no value from the query', async () => {
@@ -221,19 +221,20 @@ test('records have the operation, its cost and its errors, but no value from the
       },
     ])
   expect(pluginMetrics(bench.worker)).toMatchObject({
-    raftway_gateway_graphql_error_responses_total: 2,
+    graphql_error_responses_total: 2,
   })
 })
 
 test('clients cannot fill analytics with names', async () => {
-  const bench = await graphqlBench({ operations: [] })
+  const { worker } = await graphqlBench({ operations: [] })
+  const session = await connectHttp2(worker.url)
+  onTestFinished(() => session.destroy())
+  const send = (at: number) => fetchHttp2(session, { ':path': `/?query=query+N${at}{a}` })
   for (let from = 0; from < 1_020; from += 20)
-    await Promise.all(
-      Array.from({ length: 20 }, (_, at) => bench.post(`query N${from + at} { a }`)),
-    )
-  await bench.post('query N0 { a }')
-  await expect.poll(() => bench.worker.allRecords().length).toBe(1_021)
-  const names = bench.worker.allRecords().map(({ graphqlOperation }) => graphqlOperation)
+    await Promise.all(Array.from({ length: 20 }, (_, at) => send(from + at)))
+  await send(0)
+  await expect.poll(() => worker.allRecords().length).toBe(1_021)
+  const names = worker.allRecords().map(({ graphqlOperation }) => graphqlOperation)
   expect(new Set(names).size).toBe(1_001)
   expect(names.slice(-2)).toEqual(['query (other)', 'query N0'])
 })

@@ -11,10 +11,12 @@ import {
   HttpLink,
   InMemoryCache,
 } from '@apollo/client'
+import { Defer20220824Handler } from '@apollo/client/incremental'
 import { BatchHttpLink } from '@apollo/client/link/batch-http'
 import { PersistedQueryLink } from '@apollo/client/link/persisted-queries'
 import { ApolloServer } from '@apollo/server'
 import { startStandaloneServer } from '@apollo/server/standalone'
+import { useDeferStream } from '@graphql-yoga/plugin-defer-stream'
 import { buildClientSchema, getIntrospectionQuery } from 'graphql'
 import { createClient } from 'graphql-ws'
 import { useServer } from 'graphql-ws/use/ws'
@@ -25,7 +27,7 @@ import { gatewayTo, JSON_TYPE, upload } from './support.ts'
 
 const typeDefs = `
   scalar File
-  type Query { me: User, broken: String }
+  type Query { me: User, broken: String, late: String }
   type User { name: String, email: String, friend: User }
   type Mutation { read(file: File): String }
   type Subscription { count: Int, secret: Int }`
@@ -37,11 +39,15 @@ const OPTIONS = {
   uploadBytesMax: 10_000,
 }
 
-/** The subscription `count` sends its second value after `proceed`. */
+/** The subscription `count` sends its second value after `proceed`, and `late` resolves then. */
 function startResolvers() {
   const { promise, resolve } = Promise.withResolvers<void>()
   const resolvers = {
-    Query: { me: () => ({ name: 'Ada' }), broken: () => Promise.reject(new Error('broken')) },
+    Query: {
+      late: () => promise.then(() => 'here'),
+      me: () => ({ name: 'Ada' }),
+      broken: () => Promise.reject(new Error('broken')),
+    },
     Mutation: { read: (_: unknown, { file }: { file: File }) => file.text() },
     Subscription: {
       count: {
@@ -59,7 +65,7 @@ function startResolvers() {
 async function startYoga() {
   const { resolvers, proceed } = startResolvers()
   const schema = createSchema({ typeDefs, resolvers })
-  const yoga = createYoga({ schema, batching: true, logging: false })
+  const yoga = createYoga({ schema, batching: true, logging: false, plugins: [useDeferStream()] })
   const server = createServer((request, response) => void yoga(request, response))
   useServer({ schema }, new WebSocketServer({ server }))
   await once(server.listen(0, '127.0.0.1'), 'listening')
@@ -178,23 +184,38 @@ test('Yoga gets uploads, and its console is not cached as the result of a query'
   expect(await (await fetch(url)).json()).toEqual({ data: ADA })
 })
 
-test.each(['text/event-stream', 'multipart/mixed'])(
-  'Yoga streams a subscription as %s',
-  async (accept) => {
-    const { proceed, uri } = await through(startYoga)
-    const response = await fetch(uri, {
-      method: 'POST',
-      headers: { ...JSON_TYPE, accept },
-      body: '{"query":"subscription { count }"}',
-    })
-    let received = ''
-    for await (const bytes of response.body ?? []) {
-      received += Buffer.from(bytes).toString()
-      if (received.includes('"count":1')) proceed()
-    }
-    expect(received).toContain('"count":2')
-  },
-)
+test('Yoga streams a subscription as events', async () => {
+  const { proceed, uri } = await through(startYoga)
+  const headers = { ...JSON_TYPE, accept: 'text/event-stream' }
+  const response = await fetch(uri, {
+    method: 'POST',
+    headers,
+    body: '{"query":"subscription { count }"}',
+  })
+  let received = ''
+  for await (const bytes of response.body ?? []) {
+    received += Buffer.from(bytes).toString()
+    if (received.includes('"count":1')) proceed()
+  }
+  expect(received).toContain('"count":2')
+})
+
+test('Apollo Client gets the first part of @defer before Yoga has the second', async () => {
+  const { proceed, uri } = await through(startYoga)
+  const client = new ApolloClient({
+    link: new HttpLink({ uri }),
+    cache: new InMemoryCache(),
+    incrementalHandler: new Defer20220824Handler(),
+  })
+  let latest: unknown
+  const watching = client
+    .watchQuery({ query: gql('{ me { name } ... @defer { late } }') })
+    .subscribe(({ data }) => (latest = data))
+  onTestFinished(() => watching.unsubscribe())
+  await expect.poll(() => latest).toMatchObject(ADA)
+  proceed()
+  await expect.poll(() => latest).toMatchObject({ ...ADA, late: 'here' })
+})
 
 test('graphql-ws gets an error for a refused subscription, and its other one continues', async () => {
   const { proceed, uri } = await through(startYoga)

@@ -16,7 +16,7 @@ const cacheSchema = z.strictObject({
   defaultSeconds: secondsSchema
     .optional()
     .describe(
-      'How long a response without caching headers is fresh. It applies to `statuses`, or to 200, 203 and 204. Default 0: such a response is not stored.',
+      'How long a response without caching headers is fresh. It applies to `statuses`, or to 200, 203 and 204. Default 0: such a response is not stored. Ignored on routes with `graphql`.',
     ),
   statuses: z
     .array(z.int().min(200).max(599))

@@ -2,6 +2,8 @@
  * Goal: one request never takes down another. Method: for every pair of plugins, each phase of both plugins throws for one request,
  * while another request waits at the target. Callbacks that throw need a process: see test/processes/plugin-phases.test.ts.
  */
+import { once } from 'node:events'
+import { connect } from 'node:net'
 import { expect, test } from 'vitest'
 import { SLOT } from '../../gateway/base/metrics/slots.ts'
 import type { RequestContext } from '../../gateway/request/context.ts'
@@ -12,7 +14,7 @@ import { NOT_FOUND } from '../../gateway/http/reply.ts'
 import { loadPluginCode, type PluginCode } from '../../gateway/request/phases/code.ts'
 import { api, targets } from '../gateway/support/definitions.ts'
 import { startImpatientWorker } from '../gateway/support/one-worker.ts'
-import { startTarget } from '../gateway/support/target.ts'
+import { startRawTarget, startTarget } from '../gateway/support/target.ts'
 import { echo, GET, POST, startPairs, type Pair } from './pairs.ts'
 
 const PASSING: BodyFilter = { data: (bytes, from, to, pass) => pass(bytes, from, to) }
@@ -64,8 +66,8 @@ class Faults {
   readonly byPlugin = new Map<string, readonly string[]>()
 
   #broken(name: string, plugin: CompiledPlugin): CompiledPlugin {
-    // test/plugins/api.test.ts covers `attemptFailed`, which needs a failing target.
-    const { allowsOrigin: _, attemptFailed: __, effects, ...tested } = plugin
+    // test/plugins/api.test.ts covers `attemptFailed`, which needs a failing target. `tunnel` has its own test below.
+    const { allowsOrigin: _, attemptFailed: __, tunnel: ___, effects, ...tested } = plugin
     const { authenticator, around, ...phases } = tested
     const own = Object.keys(tested)
     // Most plugins have only `request`, and its variants do not depend on the plugin.
@@ -210,3 +212,38 @@ test('a plugin that cannot be compiled closes its routes, and no others', async 
   expect((await fetch(`${worker.url}/closed`)).status).toBe(500)
   expect((await fetch(`${worker.url}/open`)).status).toBe(200)
 })
+
+function planted(): never {
+  throw new Error('planted')
+}
+
+test.for<[string, NonNullable<CompiledPlugin['tunnel']>]>([
+  ['tunnel', planted],
+  ['fromClient', () => ({ fromClient: async () => planted(), fromTarget() {} })],
+  ['fromTarget', (_context, { toTarget }) => ({ fromClient: toTarget, fromTarget: planted })],
+])(
+  'an exception in %s aborts its tunnel, and the client gets nothing unfiltered',
+  async ([, tunnel], { onTestFinished }) => {
+    const upgrade = 'Connection: Upgrade\r\nUpgrade: echo\r\n\r\n'
+    const target = await startRawTarget((socket, data) => {
+      socket.write(data.includes('GET') ? `HTTP/1.1 101 Switching Protocols\r\n${upgrade}` : data)
+    })
+    const pluginCode = new Map(await loadPluginCode()).set('headers', () => ({ tunnel }))
+    const plugins = { headers: { request: { remove: ['X-A'] } } }
+    const worker = await startImpatientWorker(
+      { pluginCode },
+      api('echo', '/', targets(target.url), { plugins }),
+    )
+    onTestFinished(async () => void (await Promise.all([worker.stop(), target.close()])))
+    const client = connect(worker.port, '127.0.0.1').on('error', () => {})
+    let received = ''
+    client.on('data', (data: Buffer) => (received += data.toString()))
+    client
+      .once('data', () => client.write('hello'))
+      .write(`GET / HTTP/1.1\r\nHost: a\r\n${upgrade}`)
+    await once(client, 'close').catch(() => {})
+    expect(received).not.toContain('hello')
+    await expect.poll(() => worker.allRecords()).toMatchObject([{ status: 101, code: 'INTERNAL' }])
+    expect(worker.slots[SLOT.pluginFailures]).toBe(1)
+  },
+)

@@ -51,8 +51,7 @@ function quota(
     for (const merged of quotas) {
       const { spec, countsTokens } = merged
       if (!applies(merged, context, identity.consumer.name)) continue
-      const ofRequest = countsQueryCost(spec) ? (context.queryCost ?? 0) : requestCost
-      const cost = countsTokens ? 0 : ofRequest
+      const cost = countsTokens ? 0 : costOf(spec, context, requestCost)
       const needed = countsTokens ? 1 : cost
       const owner = ownerOf(merged, identity.consumer, identity)
       const entry = usage.entry(owner, spec, nowMs)
@@ -112,6 +111,10 @@ function countedQuotas(options: QuotaOptions, api: string): ReturnType<typeof me
   const all = mergedQuotas(options.quotas ?? [], api)
   if (isEnforced(options) || options.quotas === undefined) return all
   return (entitlements) => all(entitlements).filter(({ isConsumers }) => !isConsumers)
+}
+
+function costOf(spec: QuotaSpec, { queryCost }: RequestContext, requestCost: number): number {
+  return countsQueryCost(spec) ? (queryCost ?? 0) : requestCost
 }
 
 /** Whether a request counts against a quota here. */

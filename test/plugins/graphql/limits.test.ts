@@ -183,7 +183,10 @@ test.each<[string, GraphqlOptions, readonly Case[]]>([
   // The second round finds the analyses in the cache.
   for (const [request, outcome] of [...cases, ...cases]) {
     const status = outcome === 'ok' ? 200 : 400
-    expect(await bench.post(request), JSON.stringify(request).slice(0, 200)).toMatchObject({
+    expect(
+      await bench.post(request),
+      `request ${JSON.stringify(request).slice(0, 200)}`,
+    ).toMatchObject({
       outcome,
       status,
     })

@@ -14,7 +14,7 @@ const NOT_LISTED = 'PERSISTED_QUERY_NOT_IN_LIST'
 const A = '{"query":"{a}"}'
 const UPLOAD = { query: 'mutation($file: Upload) { a(file: $file) }', variables: { file: null } }
 
-function post(body: string | Buffer, headers: Readonly<Record<string, string>> = {}): RequestInit {
+function post(body: string, headers: Readonly<Record<string, string>> = {}): RequestInit {
   return { method: 'POST', headers: { ...JSON_TYPE, ...headers }, body }
 }
 

@@ -1,4 +1,5 @@
 // Goal: real GraphQL clients and servers work through the plugin. Method: Apollo Client and graphql-ws call Yoga and Apollo Server.
+// Yoga's types add those of the DOM, so test/console/tsconfig.json checks this file.
 import { once } from 'node:events'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'

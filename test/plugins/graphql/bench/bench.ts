@@ -120,12 +120,13 @@ async function load(port: number): Promise<void> {
     )
   }
   socket.on('data', (data: Buffer) => {
-    if (data.toString('latin1', 0, 10) === 'HTTP/1.1 4') socket.destroy()
+    if (/^HTTP\/1.1 [45]/.test(data.toString('latin1', 0, 10)))
+      socket.destroy(new Error(data.toString()))
     else if (data.at(-1) !== '}'.charCodeAt(0)) return
     else if (--left > 0) send()
     else socket.destroy()
   })
   send()
   await once(socket, 'close')
-  if (left > 0) throw new Error('the gateway refused a request, or closed the connection')
+  if (left > 0) throw new Error('the gateway closed the connection')
 }

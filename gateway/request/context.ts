@@ -44,11 +44,10 @@ export class RequestContext {
     isGuessable: false,
     fields: NO_FIELDS,
     isExempt: false,
+    queryCost: null,
   }
   /** What limits and quotas count instead of requests. Null: they count requests only. */
   metering: Metering | null = null
-  /** What limits and quotas with `count: query-cost` charge: an integer below 2^31. Null: they do not apply. */
-  queryCost: number | null = null
   readonly outgoing: OutgoingRequest
   readonly attempt: Attempt = {
     target: null,
@@ -148,6 +147,8 @@ type Access = {
   fields: readonly string[]
   /** The request counts against no limit or quota. */
   isExempt: boolean
+  /** What limits and quotas with `count: query-cost` charge: an integer below 2^31. Null: they do not apply. */
+  queryCost: number | null
 }
 
 /** The tokens that a request uses. Limits and quotas read them when it has ended. */
@@ -323,7 +324,7 @@ export function allowsOrigin(context: RequestContext): boolean {
  * must have the phase `beforeLimits`, and await the result before it charges the next query.
  */
 export function chargeQueryCost(context: RequestContext, cost: number): StageResult {
-  context.queryCost = cost
+  context.access.queryCost = cost
   // The head has been sent, so the lines of limits would only pile up.
   context.response.lines = ''
   return context.internal.plugins?.lateLimits?.(context)

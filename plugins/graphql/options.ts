@@ -152,6 +152,7 @@ export const declaration = declarePlugin({
     introspection: false,
     rules: [{ roles: ['developer'], introspection: true }],
   },
+  codes: ['BODY_TOO_LARGE'],
   options: graphqlSchema.superRefine((options, context) =>
     checkPolicies(options, (path, message) => context.addIssue({ code: 'custom', path, message })),
   ),

@@ -121,7 +121,7 @@ function check(context: RequestContext, { checker, bodyBytesMax, allowsUploads }
   const { operations } = findings
   const cost = refusal === undefined ? findings.cost : 0
   // A refused query has used the gateway's time, too.
-  context.queryCost = refusal === undefined ? cost || null : 1
+  context.access.queryCost = refusal === undefined ? cost || null : 1
   context.response.isLive ||= operations.some(({ isStreamed }) => isStreamed)
   const { method, path, lines, body } = outgoing
   return CALLS.set(context, {

@@ -40,7 +40,7 @@ export type DefinitionRules = {
   readonly kinds?: readonly string[]
   /** It sets `context.metering`, so limits and quotas on its routes may count tokens. */
   readonly countsTokens?: true
-  /** It sets `context.queryCost`, so limits and quotas on its routes may count that. */
+  /** It sets `context.access.queryCost`, so limits and quotas on its routes may count that. */
   readonly countsQueryCost?: true
   /** It makes the leader write Consumers, so only a caller who may write all Consumers may use it. */
   readonly createsConsumers?: true

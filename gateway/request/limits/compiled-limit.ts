@@ -238,7 +238,7 @@ export function networkText(address: string, bytes = 8): string {
 }
 
 function costOf(spec: RateLimitSpec): CompiledLimit['costOf'] {
-  if (countsQueryCost(spec)) return ({ queryCost }) => queryCost ?? 0
+  if (countsQueryCost(spec)) return ({ access }) => access.queryCost ?? 0
   const cost = countsTokens(spec) ? 0 : (spec.cost ?? 1)
   if (typeof cost === 'number') return () => cost
   const { header, max, default: usual = 1 } = cost

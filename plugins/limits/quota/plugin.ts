@@ -113,8 +113,8 @@ function countedQuotas(options: QuotaOptions, api: string): ReturnType<typeof me
   return (entitlements) => all(entitlements).filter(({ isConsumers }) => !isConsumers)
 }
 
-function costOf(spec: QuotaSpec, { queryCost }: RequestContext, requestCost: number): number {
-  return countsQueryCost(spec) ? (queryCost ?? 0) : requestCost
+function costOf(spec: QuotaSpec, { access }: RequestContext, requestCost: number): number {
+  return countsQueryCost(spec) ? (access.queryCost ?? 0) : requestCost
 }
 
 /** Whether a request counts against a quota here. */
@@ -128,7 +128,7 @@ function applies(merged: MergedQuota, context: RequestContext, consumer: string)
   const isCounted =
     calledBy?.identity?.consumer?.name === consumer &&
     (!merged.isForModels || calledBy.metering !== null) &&
-    (!isCost || calledBy.queryCost !== null)
+    (!isCost || calledBy.access.queryCost !== null)
   return !(isCounted && merged.isConsumers) && holds(merged, context)
 }
 

@@ -106,8 +106,6 @@ type PluginFields = Partial<
     | 'cache'
     | 'notStored'
     | 'graphqlOperation'
-    | 'graphqlCost'
-    | 'graphqlErrors'
     | 'operation'
     | 'model'
     | 'providerModel'
@@ -117,5 +115,8 @@ type PluginFields = Partial<
     | 'rollout',
     string | null
   > &
-    Record<'inputTokens' | 'outputTokens' | 'firstTokenMs' | 'cost', number>
+    Record<
+      'graphqlCost' | 'graphqlErrors' | 'inputTokens' | 'outputTokens' | 'firstTokenMs' | 'cost',
+      number
+    >
 >

@@ -57,6 +57,9 @@ export function referenceJson(
     ['group', value(group)],
     ['cache', value(fields?.cache ?? null)],
     ['notStored', value(fields?.notStored ?? null)],
+    ['graphqlOperation', value(fields?.graphqlOperation ?? null)],
+    ['graphqlCost', String(fields?.graphqlCost ?? 0)],
+    ['graphqlErrors', String(fields?.graphqlErrors ?? 0)],
     ['operation', value(fields?.operation ?? null)],
     ['model', value(fields?.model ?? null)],
     ['providerModel', value(fields?.providerModel ?? null)],
@@ -102,6 +105,7 @@ type PluginFields = Partial<
   Record<
     | 'cache'
     | 'notStored'
+    | 'graphqlOperation'
     | 'operation'
     | 'model'
     | 'providerModel'
@@ -111,5 +115,8 @@ type PluginFields = Partial<
     | 'rollout',
     string | null
   > &
-    Record<'inputTokens' | 'outputTokens' | 'firstTokenMs' | 'cost', number>
+    Record<
+      'graphqlCost' | 'graphqlErrors' | 'inputTokens' | 'outputTokens' | 'firstTokenMs' | 'cost',
+      number
+    >
 >

@@ -87,7 +87,6 @@ export class RequestContext {
     mirrors: null,
     discovered: null,
     bodyFilters: null,
-    gathering: null,
     pendingChecks: null,
     filteredResponse: null,
     trace: null,
@@ -264,8 +263,6 @@ type Internal = {
   discovered: readonly { readonly target: CompiledTarget }[] | null
   /** Filters for the streamed request body. */
   bodyFilters: readonly BodyFilter[] | null
-  /** Receives the request body while it is buffered. */
-  gathering: Pick<ExchangeHandler, 'onBodyData' | 'onBodyEnd'> | null
   /** Checks with `enforce: false` that may outlast the request. Never rejects. */
   pendingChecks: Promise<unknown> | null
   /** The response while plugins work on it. */

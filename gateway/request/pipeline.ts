@@ -5,9 +5,8 @@ import { apiConnection, type ServeCall } from './forward/api-call.ts'
 import { InnerPipeline } from './forward/envelope.ts'
 import { Forwarding, maySwitchTo } from './forward/forward.ts'
 import { forwarderOf } from './forward/forwarder.ts'
-import { gatherStage } from './phases/gather.ts'
+import { gatherStage, Gathering } from './phases/gather.ts'
 import { replyFor } from './forward/upstream-replies.ts'
-import type { Fields } from '../../shared/http1/fields.ts'
 import { removePrivateCookies } from './private-cookies.ts'
 import { RequestContext, type Forwarder } from './context.ts'
 import type { RequestServices } from './services.ts'
@@ -19,8 +18,11 @@ import { rewriteStage } from './rewrite.ts'
 import { checkTarget } from './target-address.ts'
 import { httpsRedirect } from './https-redirect.ts'
 
-/** The stages before forwarding, in order. A stage returns a reply to end the request, or `undefined` to continue. */
-const STAGES: readonly ((context: RequestContext, services: RequestServices) => StageResult)[] = [
+/** Returns a reply to end the request, `undefined` to continue, or something to wait for. */
+type Stage = (context: RequestContext, services: RequestServices) => StageResult | Gathering
+
+/** The stages before forwarding, in order. */
+const STAGES: readonly Stage[] = [
   matchStage,
   secureStage,
   accessStage,
@@ -90,8 +92,8 @@ export class Pipeline {
         break
       const result = STAGES[at]?.(context, this.#services)
       if (result === undefined) continue
-      if (result instanceof Promise) this.#wait(context, result, at + 1)
-      else this.#reply(context, result)
+      if (result instanceof Gathering) this.#gather(context, result, at + 1)
+      else this.#take(context, result, at + 1)
       return
     }
     const { upstream } = context
@@ -110,14 +112,33 @@ export class Pipeline {
     else new Forwarding(context, upstream, this.#services).start()
   }
 
+  /** Acts on the result of the stage before `next`. */
+  #take(context: RequestContext, result: StageResult, next: number): void {
+    if (result === undefined) this.#run(context, next)
+    else if (result instanceof Promise) this.#wait(context, result, next)
+    else this.#reply(context, result)
+  }
+
+  /** Continues at stage `next` when the body has arrived. */
+  #gather(context: RequestContext, gathering: Gathering, next: number): void {
+    const waiting = this.#attachPending(context, gathering)
+    gathering.start((result) => {
+      if (!waiting.isOver) this.#take(context, result, next)
+    })
+  }
+
   /** Continues at stage `next` when the promise resolves, unless the client has disconnected. */
   #wait(context: RequestContext, result: Promise<Reply | undefined>, next: number): void {
-    const waiting = new PendingExchange(context, {
+    void this.#goOn(context, result, { waiting: this.#attachPending(context, null), next })
+  }
+
+  #attachPending(context: RequestContext, gathering: Gathering | null): PendingExchange {
+    const waiting = new PendingExchange(gathering, {
       onAbort: () => record(context, this.#services),
       onCutOff: (code) => this.#reply(context, replyFor({ code })),
     })
     context.exchange.attach(waiting)
-    void this.#goOn(context, result, { waiting, next })
+    return waiting
   }
 
   /** Never rejects. */
@@ -132,9 +153,7 @@ export class Pipeline {
     } catch {
       reply = CHECK_FAILED
     }
-    if (waiting.isOver) return
-    if (reply === undefined) this.#run(context, next)
-    else this.#reply(context, reply)
+    if (!waiting.isOver) this.#take(context, reply, next)
   }
 
   #reply(context: RequestContext, given: Reply): void {
@@ -167,12 +186,12 @@ type PendingExchangeOwner = Pick<ExchangeHandler, 'onAbort' | 'onCutOff'>
 
 /** Handles an exchange while a stage waits. Reads the body only if a plugin needs it whole. */
 class PendingExchange implements ExchangeHandler {
-  readonly #context: RequestContext
+  readonly #gathering: Gathering | null
   readonly #owner: PendingExchangeOwner
   #isOver = false
 
-  constructor(context: RequestContext, owner: PendingExchangeOwner) {
-    this.#context = context
+  constructor(gathering: Gathering | null, owner: PendingExchangeOwner) {
+    this.#gathering = gathering
     this.#owner = owner
   }
 
@@ -183,11 +202,11 @@ class PendingExchange implements ExchangeHandler {
 
   /** The body flows only while it is buffered. */
   onBodyData(bytes: Buffer, from: number, to: number): boolean {
-    return this.#context.internal.gathering?.onBodyData(bytes, from, to) ?? false
+    return this.#gathering?.onBodyData(bytes, from, to) ?? false
   }
 
-  onBodyEnd(trailers: Fields | null): void {
-    this.#context.internal.gathering?.onBodyEnd(trailers)
+  onBodyEnd(): void {
+    this.#gathering?.onBodyEnd()
   }
 
   onBodyPause(): void {}

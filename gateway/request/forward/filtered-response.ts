@@ -277,7 +277,7 @@ class WholeResponse implements ResponseWriter {
 
   async #send(trailers: string): Promise<void> {
     const { context, out } = this.#dependencies
-    const body = await this.#body.filtered().catch(() => FAILED)
+    const body = await Promise.try(() => this.#body.filtered()).catch(() => FAILED)
     const sent = Buffer.isBuffer(body) ? { ...this.#head, body } : refusedResponse(context, body)
     out.start(sent.status, sent.lines, sent.body.length)
     if (sent.body.length > 0) out.write(sent.body, 0, sent.body.length)

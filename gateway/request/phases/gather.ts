@@ -4,42 +4,64 @@ import { keepLength, requestFilters } from './body-filters.ts'
 import { GatheredBody } from './gathered-body.ts'
 import { BODY_TOO_LARGE, type Reply, type StageResult } from '../../http/reply.ts'
 
-/** Prepares the filters for the request body. If a plugin needs the whole body, reads it before the request is forwarded. */
-export function gatherStage(context: RequestContext): StageResult {
+/** Prepares the filters for the request body. If a plugin needs the whole body, the pipeline must read it before it goes on. */
+export function gatherStage(context: RequestContext): Gathering | undefined {
   if (context.exchange.bodyLength === 0) return undefined
   const filters = requestFilters(context)
   if (filters === null) return undefined
-  if (filters.some(isWhole)) return gather(context, filters)
+  if (filters.some(isWhole)) return new Gathering(context, filters)
   context.internal.bodyFilters = filters
   if (!keepLength(filters)) context.outgoing.bodyLength = null
   return undefined
 }
 
-async function gather(
-  context: RequestContext,
-  filters: readonly BodyFilter[],
-): Promise<Reply | undefined> {
-  const { exchange } = context
-  const body = new GatheredBody(filters)
-  const { promise, resolve } = Promise.withResolvers<Reply | undefined>()
-  context.internal.gathering = {
-    onBodyData(bytes, from, to) {
-      context.outgoing.bytes += to - from
-      if (!body.add(bytes, from, to)) resolve(body.strictest.tooLarge ?? BODY_TOO_LARGE)
-      return true
-    },
-    onBodyEnd: () => resolve(undefined),
+/**
+ * Reads a whole request body into `outgoing.body`. It uses no promise unless a filter does, so a body that came with its head goes to
+ * the target in the same turn, and the client's socket is not paused.
+ */
+export class Gathering {
+  readonly #context: RequestContext
+  readonly #body: GatheredBody
+  /** Null before the start, and after the result. */
+  #onResult: ((result: StageResult) => void) | null = null
+
+  constructor(context: RequestContext, filters: readonly BodyFilter[]) {
+    this.#context = context
+    this.#body = new GatheredBody(filters)
   }
-  // The pipeline attaches the body's handler in this tick.
-  await Promise.resolve()
-  if (exchange.expectsContinue) exchange.inform(100, '')
-  exchange.startBody()
-  const refusal = await promise
-  context.internal.gathering = null
-  if (refusal !== undefined) return refusal
-  const result = await body.filtered()
-  if (!Buffer.isBuffer(result)) return result
-  context.outgoing.body = result
-  context.outgoing.bodyLength = result.length
-  return undefined
+
+  /** Call it when the exchange's handler passes the body here. Calls `onResult` at most once. */
+  start(onResult: (result: StageResult) => void): void {
+    const { exchange } = this.#context
+    this.#onResult = onResult
+    if (exchange.expectsContinue) exchange.inform(100, '')
+    exchange.startBody()
+  }
+
+  onBodyData(bytes: Buffer, from: number, to: number): boolean {
+    this.#context.outgoing.bytes += to - from
+    if (!this.#body.add(bytes, from, to)) this.#end(this.#body.strictest.tooLarge ?? BODY_TOO_LARGE)
+    return true
+  }
+
+  onBodyEnd(): void {
+    if (this.#onResult === null) return
+    const result = this.#body.filtered()
+    this.#end(
+      result instanceof Promise ? result.then((later) => this.#keep(later)) : this.#keep(result),
+    )
+  }
+
+  #keep(result: Buffer | Reply): Reply | undefined {
+    if (!Buffer.isBuffer(result)) return result
+    this.#context.outgoing.body = result
+    this.#context.outgoing.bodyLength = result.length
+    return undefined
+  }
+
+  #end(result: StageResult): void {
+    const onResult = this.#onResult
+    this.#onResult = null
+    onResult?.(result)
+  }
 }

@@ -1,6 +1,8 @@
 import { BODY_TOO_LARGE, type Reply } from '../../http/reply.ts'
 import { FilterChain, isWhole, type BodyFilter, type WholeBody } from './body-filter.ts'
 
+type Filtered = Buffer | Reply | Promise<Buffer | Reply>
+
 /** Gathers a body, then runs it through its filters. */
 export class GatheredBody {
   readonly #filters: readonly BodyFilter[]
@@ -23,16 +25,18 @@ export class GatheredBody {
     return true
   }
 
-  /** Returns the filtered body, or a reply that replaces the message. Rejects if a filter throws. */
-  async filtered(): Promise<Buffer | Reply> {
+  /** Returns the filtered body, or a reply that replaces the message. It is a promise only if a filter returns one. */
+  filtered(): Filtered {
     const [first] = this.#pieces
-    let body = first?.length === this.#bytes ? first : Buffer.concat(this.#pieces)
-    for (const filter of this.#filters) {
-      const result = isWhole(filter) ? await filter.whole(body) : streamed(filter, body)
-      if (!Buffer.isBuffer(result)) return result
-      body = result
-    }
-    return body
+    return this.#filter(first?.length === this.#bytes ? first : Buffer.concat(this.#pieces), 0)
+  }
+
+  #filter(body: Buffer | Reply, at: number): Filtered {
+    const filter = this.#filters[at]
+    if (filter === undefined || !Buffer.isBuffer(body)) return body
+    const result = isWhole(filter) ? filter.whole(body) : streamed(filter, body)
+    if (result instanceof Promise) return result.then((later) => this.#filter(later, at + 1))
+    return this.#filter(result, at + 1)
   }
 }
 

@@ -9,8 +9,8 @@ const PLUS = 43
 const SEMICOLON = 59
 
 /** Whether a request is a gRPC call. gRPC-Web is plain HTTP, so it does not count. */
-export function isGrpc(exchange: Pick<Exchange, 'protocol' | 'header'>): boolean {
-  if (exchange.protocol !== 'HTTP/2') return false
+export function isGrpc(exchange: Pick<Exchange, 'method' | 'protocol' | 'header'>): boolean {
+  if (exchange.protocol !== 'HTTP/2' || exchange.method !== 'POST') return false
   return isGrpcType(exchange.header('content-type'))
 }
 

@@ -75,17 +75,20 @@ export function isRpc(request: RpcRequest): boolean {
 /**
  * Returns an error in the form that the client's RPC library reads, with the message `CODE: text`. Except for unary calls of Connect,
  * the HTTP status becomes 200. Other replies, and those for other clients, are returned as they are.
+ *
+ * Only a POST may get that 200. Caches would store it for a GET. Authorization checks are GETs with the client's headers, and would
+ * read it as a permission.
  */
 export function rpcReply(request: RpcRequest, reply: Formatted): Formatted {
   const { code, status } = reply
-  if (code === null && status < 400) return reply
+  if ((code === null && status < 400) || !isRpc(request)) return reply
   const error = code === null ? null : grpcErrorOf(code, reply)
   const web = grpcWebCallOf(request)
   if (web !== null) {
     // Other libraries derive a status from a plain HTTP error. Google's reports "unknown".
     const lines = statusLines(error ?? { status: grpcStatusOf(status), message: `HTTP ${status}` })
-    const exposed = /^Access-Control-Allow-Origin:/im.test(reply.lines) ? EXPOSE_LINE : ''
-    const typed = retyped(reply, web.responseType) + lines + exposed
+    // A calling API or a proxy may still allow the origin.
+    const typed = retyped(reply, web.responseType) + lines + EXPOSE_LINE
     return { ...reply, status: 200, lines: typed, body: NOTHING }
   }
   if (error === null) return reply
@@ -108,18 +111,18 @@ function connectReply(
     const body = envelope(END_OF_STREAM, Buffer.from(JSON.stringify({ error })))
     return { ...reply, status: 200, lines: retyped(reply, streamType), body }
   }
-  if (!isConnectUnary(request)) return reply
   const body = Buffer.from(JSON.stringify(error))
   return { ...reply, lines: retyped(reply, 'application/json'), body }
 }
 
 function connectStreamTypeOf(request: RpcRequest): string | undefined {
+  if (request.method !== 'POST') return undefined
   return CONNECT_STREAM_TYPE.exec(request.header('content-type') ?? '')?.[0]
 }
 
 /** The content type may be plain JSON, so only the version identifies the protocol. */
 function isConnectUnary(request: RpcRequest): boolean {
-  if (request.header('connect-protocol-version') !== undefined) return true
+  if (request.method === 'POST') return request.header('connect-protocol-version') !== undefined
   return request.method === 'GET' && CONNECT_QUERY.test(request.query)
 }
 

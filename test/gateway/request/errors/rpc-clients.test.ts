@@ -79,10 +79,60 @@ test("an error with a plugin's own code is readable, also for native gRPC", asyn
 
 test('a GET of Connect is recognized by its query', async () => {
   const { url } = await gatewayWith({})
+  const headers = { 'content-type': 'application/connect+json' }
+  expect((await fetch(`${url}/a?connect=v1`, { headers })).status).toBe(502)
   expect(await (await fetch(`${url}/a?encoding=json&connect=v1`)).json()).toMatchObject({
     code: 'unavailable',
   })
   expect(await (await fetch(`${url}/a?reconnect=v1`)).json()).toHaveProperty('error.code')
+})
+
+const RPC_HEADERS: readonly Record<string, string>[] = [
+  { 'content-type': 'application/connect+json' },
+  { 'content-type': 'application/grpc' },
+  { 'content-type': BINARY },
+  { 'connect-protocol-version': '1' },
+]
+
+test.each(RPC_HEADERS)('%j changes only the errors of POST requests', async (headers) => {
+  const session = await connectHttp2((await gatewayWith({ plugins: { 'key-auth': {} } })).url)
+  onTestFinished(() => session.destroy())
+  for (const method of ['GET', 'PUT', 'DELETE', 'OPTIONS']) {
+    const { status, body } = await fetchHttp2(session, { ':method': method, ...headers }, '')
+    expect([method, status, body]).toEqual([method, 401, expect.stringMatching(/^\{"error":/)])
+  }
+})
+
+test('a content type cannot turn the refusal of a gateway into a permission for forward-auth', async () => {
+  const service = await gatewayWith({ plugins: { 'key-auth': {} } })
+  const plugins = { 'forward-auth': { url: service.url }, reply: { status: 200 } }
+  const { url } = await gatewayWith({ plugins })
+  for (const headers of RPC_HEADERS) expect((await fetch(url, { headers })).status).toBe(401)
+})
+
+test('a content type cannot put the error of an internal API into the cache', async () => {
+  const gateway = await gatewayWith({})
+  gateway.adopt(
+    api('inner', '/', targets(await deadUrl()), { internal: true }),
+    api('a', '/', { api: 'inner' }, { plugins: { cache: { defaultSeconds: 60 } } }),
+  )
+  for (const headers of RPC_HEADERS) {
+    await (await fetch(gateway.url, { headers })).arrayBuffer()
+    expect((await fetch(gateway.url)).status).toBe(502)
+  }
+})
+
+test('a page can read the error of an internal API if the calling API has cors', async () => {
+  const origin = 'https://app.example.com'
+  const gateway = await gatewayWith({})
+  gateway.adopt(
+    api('inner', '/', targets(await deadUrl()), { internal: true }),
+    api('a', '/', { api: 'inner' }, { plugins: { cors: { origins: [origin] } } }),
+  )
+  expect((await call(gateway, { headers: { origin } })).headers).toMatchObject({
+    'grpc-status': '14',
+    'access-control-expose-headers': expect.stringContaining('grpc-status, grpc-message'),
+  })
 })
 
 test.each([1, 2] as const)(

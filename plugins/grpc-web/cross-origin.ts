@@ -1,17 +1,21 @@
 import {
+  allowsOrigin,
+  errorReply,
   grpcWebCallOf,
+  withReason,
   type Check,
   type CompiledPlugin,
   type Exchange,
   type PluginSite,
   type Reply,
+  type RequestContext,
 } from '../../gateway/plugin.ts'
 
 /** The CORS behavior of one route. */
 export type CrossOriginRules = {
   readonly phases: CompiledPlugin
-  /** Answers a preflight on a route without `cors`. */
-  readonly preflight: Check
+  /** Replaces the check of `cors` on a route without it. */
+  readonly check: Check
   /** Returns the header lines of a response, with a line that lets the page read them, if its origin is allowed. */
   readonly expose: (lines: string) => string
 }
@@ -29,17 +33,36 @@ const METADATA = /^(?!access-control-|(?:content-type|date|set-cookie|vary|via):
 const PREFLIGHT_AGE_SECONDS = 7_200
 const VARY = 'Vary: Access-Control-Request-Method, Access-Control-Request-Headers\r\n'
 
+const NOT_A_CALL = withReason(
+  errorReply('ORIGIN_DENIED'),
+  'without cors, grpc-web accepts only gRPC-Web calls from other origins',
+)
+const HAS_CERTIFICATE = withReason(
+  errorReply('ORIGIN_DENIED'),
+  'without cors, grpc-web accepts no client certificates from other origins',
+)
+
 /**
  * With `cors`, that plugin decides on origins and credentials, and these rules add the headers of the protocol. Without it, pages of
- * any origin may call. Browsers then send no cookies or client certificates, because the permission is `*`.
+ * any origin may call. Browsers then send no cookies, because the permission is `*`.
  */
-export function crossOriginRules(cors: PluginSite['plugins']['cors']): CrossOriginRules {
+export function crossOriginRules({ cors, mtls }: PluginSite['plugins']): CrossOriginRules {
   const expose = (lines: string): string => {
     const names = lines.match(cors?.exposedOnly === true ? STATUS : METADATA)
     if (names === null || !PERMISSION.test(lines)) return lines
     return `${lines}Access-Control-Expose-Headers: ${[...new Set(names)].join(', ')}\r\n`
   }
-  return { phases: cors === undefined ? ANY_ORIGIN : WITH_CORS, preflight, expose }
+  const check: Check = (context) => {
+    const { exchange, isGrpc, isPreflight } = context
+    if (isPreflight) return preflight(exchange)
+    if (exchange.method !== 'POST' || !isFromOtherOrigin(context)) return undefined
+    // The preflight has allowed any POST, with any headers.
+    if (!isGrpc) return NOT_A_CALL
+    // Chromium sends client certificates even in requests without credentials (crbug.com/40089326).
+    const hasCertificate = mtls !== undefined || (exchange.tls?.client ?? null) !== null
+    return hasCertificate ? HAS_CERTIFICATE : undefined
+  }
+  return { phases: cors === undefined ? ANY_ORIGIN : WITH_CORS, check, expose }
 }
 
 const WITH_CORS: CompiledPlugin = {
@@ -62,8 +85,19 @@ const ANY_ORIGIN: CompiledPlugin = {
       : { ...reply, lines: `${reply.lines}Access-Control-Expose-Headers: *\r\n` },
 }
 
-const preflight: Check = ({ exchange, isPreflight }) => {
-  if (!isPreflight) return undefined
+/** Whether a script sent the request from an origin that no `cors` of a calling API allows. */
+function isFromOtherOrigin(context: RequestContext): boolean {
+  const { calledBy, exchange } = context
+  if (calledBy !== null) return !allowsOrigin(calledBy) && isFromOtherOrigin(calledBy)
+  const origin = exchange.header('origin')
+  // Browsers send Sec-Fetch headers only to secure origins.
+  if (origin === undefined || exchange.header('sec-fetch-mode') === 'navigate') return false
+  const site = exchange.header('sec-fetch-site')
+  if (site !== undefined) return site !== 'same-origin'
+  return origin !== `${exchange.isTls ? 'https' : 'http'}://${exchange.authority}`
+}
+
+function preflight(exchange: Exchange): Reply {
   if (!announcesCall(exchange)) return noContent(VARY)
   return noContent(
     'Access-Control-Allow-Origin: *\r\nAccess-Control-Allow-Methods: POST\r\n' +

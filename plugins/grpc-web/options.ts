@@ -7,6 +7,6 @@ export const declaration = declarePlugin({
   summary:
     'Translates gRPC-Web calls from browsers to gRPC. Pages of any origin may call without cookies, unless the route has `cors`.',
   example: {},
-  codes: ['BAD_REQUEST', 'UPSTREAM_BAD_RESPONSE'],
+  codes: ['BAD_REQUEST', 'ORIGIN_DENIED', 'UPSTREAM_BAD_RESPONSE'],
   options: z.strictObject({}),
 })

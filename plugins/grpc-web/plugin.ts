@@ -9,12 +9,12 @@ import { WebResponse } from './web-response.ts'
  * its trailers. Messages pass unchanged, in any codec and compression.
  */
 export const compile: CompilePlugin<typeof declaration> = (_options, _services, { plugins }) => {
-  const { phases, preflight, expose } = crossOriginRules(plugins.cors)
+  const { phases, check, expose } = crossOriginRules(plugins)
   const begin =
     (cors: Check | null): Check =>
     (context) => {
       if (grpcWebCallOf(context.exchange) !== null) context.isGrpc = true
-      return (cors ?? preflight)(context)
+      return (cors ?? check)(context)
     }
   return {
     ...phases,

@@ -4,8 +4,8 @@ import { expect, test } from 'vitest'
 import { framed, grpcTarget, respond, TEXT } from '../plugins/grpc-web/support.ts'
 import { POST, startPairs } from './pairs.ts'
 
-/** These plugins accept only JSON. */
-const NEED_JSON = ['mcp-tools', 'model']
+/** `mtls` closes the route to other origins. The others accept only JSON. */
+const REFUSING = ['mtls', 'mcp-tools', 'model']
 
 test('with every other plugin, the target gets the decoded call of a verified caller, and a foreign page gets no credentials', async () => {
   const reached: { readonly host: string; readonly caller: unknown; readonly body: Buffer }[] = []
@@ -41,7 +41,7 @@ test('with every other plugin, the target gets the decoded call of a verified ca
       )
       expect(response.headers['access-control-allow-credentials']).toBeUndefined()
     }
-    const isForwarded = pair.isForwarded && !pair.plugins.some((name) => NEED_JSON.includes(name))
+    const isForwarded = pair.isForwarded && !pair.plugins.some((name) => REFUSING.includes(name))
     const sent = { caller: pair.hasCaller ? 'ada' : undefined, body: framed('hello') }
     expect(reached.filter(({ host }) => host.startsWith(`${pair.name}.`))).toMatchObject(
       isForwarded ? [sent] : [],

@@ -19,7 +19,7 @@ import { TestAuthority } from '../../gateway/support/test-authority.ts'
 import { pathOf } from '../../programs.ts'
 import { needs } from '../../skips/needs.ts'
 import { consumer, withKey } from '../support.ts'
-import { framed, grpcTarget, respond, webGateway } from './support.ts'
+import { BINARY, framed, grpcTarget, respond, webGateway } from './support.ts'
 
 const WEB_CLIENTS = ['google-text', 'google-binary', 'connect-grpc-web']
 const KEY = { 'x-api-key': 'k' }
@@ -137,6 +137,22 @@ describe('in Chromium', needs('chromium', 'grpc-web-clients'), () => {
       expect(await codeWith(origin)).toBe(5)
       expect([2, 14]).toContain(await codeWith('https://other.example.com'))
     })
+  })
+
+  test('without cors, a page can send neither cookies nor other requests than calls', async () => {
+    const target = await grpcTarget()
+    const { url } = await webGateway(target.upstream)
+    await page.context().addCookies([{ name: 'session', value: 'secret', url }])
+    const post = (type: string, credentials: string): Promise<boolean> => {
+      const init = { method: 'POST', headers: { 'content-type': type }, body: '', credentials }
+      return page.evaluate(`fetch('${url}', ${JSON.stringify(init)}).then(() => true, () => false)`)
+    }
+    // The browser caches the permission of this call.
+    expect(await post(BINARY, 'omit')).toBe(true)
+    expect(await post(BINARY, 'include')).toBe(false)
+    expect(await post('application/json', 'include')).toBe(false)
+    expect(await post('application/json', 'omit')).toBe(false)
+    expect(target.requests.map(({ cookie }) => cookie)).toEqual([undefined])
   })
 
   test.each([...WEB_CLIENTS, 'connect'])(

@@ -4,6 +4,7 @@ import { createHmac, hash } from 'node:crypto'
 import { once } from 'node:events'
 import { request, type IncomingMessage } from 'node:http'
 import { constants, type ServerHttp2Stream } from 'node:http2'
+import { text as readText } from 'node:stream/consumers'
 import { gzipSync } from 'node:zlib'
 import * as fc from 'fast-check'
 import { describe, expect, onTestFinished, test } from 'vitest'
@@ -195,6 +196,21 @@ test('a message arrives before the stream ends, also with compress, and a discon
   expect(String(await once(response, 'data'))).toBe(framed('ab').toString('base64'))
   response.destroy()
   await expect.poll(() => target.ends).toEqual([constants.NGHTTP2_CANCEL])
+})
+
+test.each<[string, string, (gateway: OneWorker) => unknown]>([
+  ['a drain', 'GATEWAY_STOPPING', (gateway) => gateway.stop({ drainMs: 0 })],
+  ['the removal of its route', 'ROUTE_REMOVED', (gateway) => gateway.remove('Api', 'a')],
+])('%s ends a stream with a status', async (_name, code, cut) => {
+  const target = await grpcTarget((stream) => {
+    respond(stream)
+    stream.write(framed('a'))
+  })
+  const gateway = await webGateway(target.upstream)
+  const response = await openStream(gateway)
+  await once(response, 'readable')
+  const [text] = await Promise.all([readText(response), cut(gateway)])
+  expect(atob(text)).toContain(`grpc-status: 14\r\ngrpc-message: ${code}`)
 })
 
 test('a client that does not read holds the target back', async () => {

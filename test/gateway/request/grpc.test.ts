@@ -264,11 +264,14 @@ test('expired client deadlines do not open the circuit breaker', async () => {
   closing.push(() => gateway.stop())
   const session = await connectHttp2(gateway.url)
   closing.push(() => session.destroy())
-  const hasty = await fetchHttp2(session, { ...CALL, 'grpc-timeout': '20m' }, 'x')
-  expect(hasty.headers['grpc-status']).toBe(String(status.DEADLINE_EXCEEDED))
+  // On a busy machine, a deadline may expire before the target has the call.
+  while (target.requests.length === 0) {
+    const hasty = await fetchHttp2(session, { ...CALL, 'grpc-timeout': '20m' }, 'x')
+    expect(hasty.headers['grpc-status']).toBe(String(status.DEADLINE_EXCEEDED))
+  }
   const patient = await fetchHttp2(session, CALL, 'x')
   expect(patient.headers['grpc-status']).toBeUndefined()
-  expect(target.requests).toHaveLength(2)
+  expect(target.requests.filter((each) => each['grpc-timeout'] === undefined)).toHaveLength(1)
 })
 
 test('a call that the target aborts ends with a status', async () => {

@@ -2,7 +2,7 @@ import { METHOD_OVERRIDES } from '../../shared/http1/method-overrides.ts'
 import { isStricter, matchRoute, otherRoutes } from '../../shared/routing/table.ts'
 import type { CompiledRoute } from '../../shared/routing/types.ts'
 import { errorReply, type Reply } from '../http/reply.ts'
-import type { RequestContext } from './context.ts'
+import { hasBorrowedRoute, type RequestContext } from './context.ts'
 import type { SharedServices } from './phases/plugin.ts'
 import type { RoutingTable } from '../../shared/routing/compile/draft.ts'
 
@@ -20,14 +20,17 @@ const OVERRIDES_MAX = 4
  * decides whether it is refused, only counted, or allowed.
  */
 export function refuseAmbiguousPath(
-  { exchange, route }: RequestContext,
+  context: RequestContext,
   { current, metrics }: SharedServices,
   canRefuse: (other: CompiledRoute, chosen: CompiledRoute, table: RoutingTable) => boolean,
 ): Reply | undefined {
+  const { exchange, route } = context
   if (route === null) return undefined
   const { table } = current
   for (const other of otherRoutes(table, exchange, route)) {
     if (other.traits.ambiguousPaths === 'allow' || !canRefuse(other, route, table)) continue
+    // No spelling of the path would lead such a request to another API.
+    if (other.api !== route.api && hasBorrowedRoute(context)) continue
     metrics.pathWasAmbiguous(other.id)
     if (other.traits.ambiguousPaths === 'refuse') return AMBIGUOUS_PATH
   }

@@ -509,3 +509,8 @@ export type RoutePhases = {
   readonly changesResponse: boolean
   readonly effects: readonly Effects[]
 }
+
+/** Whether an inner request has the route of its envelope, which need not match its own path. */
+export function hasBorrowedRoute({ access: { sentBy }, route }: RequestContext): boolean {
+  return sentBy !== null && sentBy.route?.id === route?.id
+}

@@ -4,7 +4,7 @@ import type { CurrentTable } from '../base/current-table.ts'
 import type { Deadline, Deadlines } from '../base/deadlines.ts'
 import type { CutOff } from '../http/exchange.ts'
 import type { Caller, RevocationCheck } from './revocation-check.ts'
-import type { RequestContext } from './context.ts'
+import { hasBorrowedRoute, type RequestContext } from './context.ts'
 
 /** How often long requests check whether their route still exists, if the config has changed. */
 export const ROUTE_CHECK_MS = 250
@@ -112,10 +112,8 @@ export class RouteDrain {
   #look(hold: Hold, nowMs: number): void {
     hold.isNew = false
     if (hold.route !== null && isUnchanged(this.#table, hold.route)) return
-    // An inner request may have the route of its envelope, which does not match its own path.
     const { sentBy } = hold.context.access
-    const isBorrowed = sentBy !== null && sentBy.route?.id === hold.context.route?.id
-    const context = isBorrowed ? sentBy : hold.context
+    const context = sentBy !== null && hasBorrowedRoute(hold.context) ? sentBy : hold.context
     const route = matchRoute(this.#table, context.exchange)
     if (route !== null && leadsTo(route, context.internal.upstreamKey)) {
       hold.route = route

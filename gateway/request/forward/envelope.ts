@@ -83,13 +83,18 @@ export class Envelope {
     const { current, metrics, now, after } = this.#services
     const { host, localPort } = outer.exchange
     const ofClient = this.#clientLines()
-    const fields = readLines(ofClient + request.lines)
-    const header = (name: string): string | undefined => fields.get(name)
     const own = (route: CompiledRoute | null) => (route?.api === outer.route?.api ? route : null)
-    const matched = own(matchRoute(current.table, { ...request, host, localPort, header }))
+    const match = (message: InnerMessage): CompiledRoute | null => {
+      const fields = readLines(message.lines)
+      const header = (name: string): string | undefined => fields.get(name)
+      return own(matchRoute(current.table, { ...message, host, localPort, header }))
+    }
+    const matched = match(this.#withCredentials(request, outer.route, ofClient))
     const route = own(request.route(matched))
     if (route === null || outer.isOver) return null
     const message = this.#withCredentials(request, route, ofClient)
+    // A header or parameter that is omitted as a credential of the route must not have selected that route.
+    if (match(message) !== matched) return null
     const exchange = new InnerExchange(outer.exchange, message, after)
     const inner = new RequestContext(exchange, now())
     inner.access.sentBy = outer
@@ -123,7 +128,11 @@ export class Envelope {
     return requestId === null ? lines : `${lines}X-Request-Id: ${requestId}\r\n`
   }
 
-  #withCredentials(request: InnerRequest, route: CompiledRoute, ofClient: string): InnerMessage {
+  #withCredentials(
+    request: InnerRequest,
+    route: CompiledRoute | null,
+    ofClient: string,
+  ): InnerMessage {
     const [outer, inner] = [this.credentialNames(), this.credentialNames(route)]
     const taken = ofClient.toLowerCase().match(/^[^:\n]+/gm) ?? []
     const headers = [...outer.headers, ...inner.headers, ...taken].map((name) =>

@@ -101,6 +101,38 @@ test('a tool reaches no other API and no MCP route', async () => {
   expect(JSON.stringify(worker.warnings)).toContain('basePath')
 })
 
+test('the route is chosen by the headers and the query that are sent, not by arguments that are omitted', async () => {
+  const forEditors = { roles: { any: ['editor'] } }
+  const routes: RouteSpec[] = [
+    { path: '/' },
+    { path: '/pets', headers: { 'X-Tenant': 'vip' }, plugins: forEditors },
+  ]
+  const { call, received } = await toolBench({ spec: { routes, plugins: KEYS } })
+  const headers = { 'x-api-key': 'bob', 'x-tenant': 'vip' }
+  expect(await call('pets_list', { 'X-Tenant': 'a' }, { headers })).toMatch(/^error: HTTP 403/)
+  const withKeyInQuery = { 'key-auth': { query: 'key', header: 'X-Api-Key' } }
+  const other = await toolBench({
+    spec: {
+      routes: [
+        { path: '/pets', plugins: { ...KEYS, ...forEditors } },
+        { path: '/pets', query: { key: { present: true } }, plugins: withKeyInQuery },
+      ],
+    },
+  })
+  expect(await other.call('pets_list', { filter: { key: 'a' } }, as('bob'))).toMatch(/^error: /)
+  expect([...received, ...other.received]).toEqual([])
+})
+
+test('in an API with only tools, only its own routes make the path of a call ambiguous', async () => {
+  const guarded = { 'mcp-from-openapi': { openapi: JSON.stringify(PETS) }, ...KEYS }
+  const { call } = await toolBench({
+    spec: { routes: [{ path: '/pets/secret', plugins: guarded }] },
+    definitions: (url) => [api('other', '/', targets(url), { plugins: KEYS })],
+  })
+  expect(await call('getPet', { id: 'Rex' })).toBe('GET /pets/Rex')
+  expect(await call('getPet', { id: 'Secret' })).toContain('AMBIGUOUS_PATH')
+})
+
 test('an API with only the MCP route sends tool calls to its upstream, through the plugins of that route', async () => {
   const own = { ...KEYS, validate: { openapi: JSON.stringify(PETS) } }
   const { call, received, worker } = await toolBench({

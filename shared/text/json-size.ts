@@ -3,6 +3,8 @@ export type JsonSize = {
   readonly levels: number
   readonly lists: number
   readonly names: number
+  /** Outside of strings. Each value after the first of its list or object has one. */
+  readonly commas: number
   /** In the object that has most. */
   readonly namesInOne: number
 }
@@ -11,6 +13,7 @@ export type JsonSize = {
 const LEVELS_MAX = 100
 const QUOTE = 0x22
 const BACKSLASH = 0x5c
+const COMMA = 0x2c
 const COLON = 0x3a
 /** The bracket that closes has the next code but one. */
 const BRACE = 0x7b
@@ -20,11 +23,12 @@ const BRACKET = 0x5b
 export function sizeOfJson(bytes: Uint8Array): JsonSize {
   /** Names by level, in the object that is open there. */
   const open = new Int32Array(LEVELS_MAX + 2)
-  let [level, levels, lists, names, namesInOne] = [0, 0, 0, 0, 0]
+  let [level, levels, lists, names, namesInOne, commas] = [0, 0, 0, 0, 0, 0]
   const { length } = bytes
   for (let at = 0; at < length && level <= LEVELS_MAX; at++) {
     const byte = bytes[at] ?? 0
     if (byte === QUOTE) at = endOfText(bytes, at)
+    else if (byte === COMMA) commas++
     else if (byte === COLON) {
       const count = (open[level] ?? 0) + 1
       open[level] = count
@@ -36,7 +40,7 @@ export function sizeOfJson(bytes: Uint8Array): JsonSize {
       if (level > levels) levels = level
     } else if (byte === BRACE + 2 || byte === BRACKET + 2) level--
   }
-  return { levels, lists, names, namesInOne }
+  return { levels, lists, names, namesInOne, commas }
 }
 
 /** Returns the position of the quotation mark that ends a text. */

@@ -24,14 +24,18 @@ export const READING = ['GET', 'HEAD', 'QUERY']
 
 /** Model APIs accept no longer names of tools. */
 const NAME_CHARS_MAX = 64
+/** Parameters and media types of all tools of `mcp-from-openapi`. Operations may share them, and each counts. @limit Other plugins */
+const TOOL_INPUTS_MAX = 50_000
+/** The syntax of a method, and of the name of a header (RFC 9110 5.6.2). */
+export const TOKEN = /^[\w!#$%&'*+^`|~.-]+$/
 /** The media types of forms, the simpler one first. */
 export const FORMS = ['application/x-www-form-urlencoded', 'multipart/form-data']
 
-/** Returns the operations that `tools` selects. An entry that matches none is an issue, and so is an empty result. */
+/** Returns the operations that `tools` selects. An entry that matches none is an issue, and so is an empty result. Null: they are too large. */
 export function* selectOperations(
   { operations, root }: OpenApi,
   tools: readonly string[] | undefined,
-): Generator<undefined, { readonly exposed: readonly Exposed[]; readonly issues: Issue[] }> {
+): Generator<undefined, { readonly exposed: readonly Exposed[] | null; readonly issues: Issue[] }> {
   const taken = new Set<string>()
   const named = operations.map((operation) => {
     const { method, path, value } = operation
@@ -60,11 +64,27 @@ export function* selectOperations(
   if (chosen.size === 0 && tools === undefined)
     issues.push({ path: '', message: 'has no operation that only reads: list others in tools' })
   const exposed: Exposed[] = []
+  let inputs = 0
   for (const each of named.filter((operation) => chosen.has(operation))) {
+    inputs += inputCount(root, each)
+    if (inputs > TOOL_INPUTS_MAX) {
+      const message = `has more than ${TOOL_INPUTS_MAX} parameters and media types in its tools (TOOL_INPUTS_MAX): list fewer operations in tools`
+      return { exposed: null, issues: [{ path: '', message }] }
+    }
+    if ((!TOKEN.test(each.method) || each.method === 'CONNECT') && issues.length < ISSUES_MAX)
+      issues.push({
+        path: each.place,
+        message: 'has a method that cannot be sent: omit it from tools',
+      })
     exposed.push({ ...each, parameters: parametersOf(root, each), body: bodyOf(root, each) })
     yield
   }
   return { exposed, issues }
+}
+
+function inputCount(root: JsonObject, { item, value }: Operation): number {
+  const types = Object.keys(membersOf(deref(root, value['requestBody'])?.['content']))
+  return [types, item['parameters'] ?? [], value['parameters'] ?? []].flat().length
 }
 
 function cleaned(text: string): string {

@@ -15,6 +15,9 @@ export type Message = {
   readonly isModern: boolean
 }
 
+/** Values in a message to `mcp-from-openapi`. They determine how long it blocks a worker. @limit Other plugins */
+const TOOL_CALL_VALUES_MAX = 20_000
+
 /** The versions without `initialize`, and those with it. The newest comes first. */
 export const MODERN = ['2026-07-28']
 export const LEGACY = ['2025-11-25', '2025-06-18', '2025-03-26']
@@ -60,10 +63,13 @@ export function readMessage(exchange: Exchange, body: Buffer): Message | Reply {
   }
   if (!isPlainJson((name) => exchange.header(name)))
     return refuse(415, CODES.request, 'the body must be uncompressed application/json in UTF-8')
-  const isShallow = sizeOfJson(body).levels <= BODY_DEPTH_MAX
-  const value = isShallow ? parseExactly(body.toString('utf8')) : undefined
-  if (value === undefined)
-    return refuse(400, CODES.parse, `the body must be JSON with at most ${BODY_DEPTH_MAX} levels`)
+  const { commas, levels, lists } = sizeOfJson(body)
+  const isSmall = levels <= BODY_DEPTH_MAX && commas + lists < TOOL_CALL_VALUES_MAX
+  const value = isSmall ? parseExactly(body.toString('utf8')) : undefined
+  if (value === undefined) {
+    const bounds = `${BODY_DEPTH_MAX} levels and ${TOOL_CALL_VALUES_MAX} values`
+    return refuse(400, CODES.parse, `the body must be JSON with at most ${bounds}`)
+  }
   const { jsonrpc, id, method, params = {} } = membersOf(value)
   const isId = ['undefined', 'string', 'number'].includes(typeof id) || JSON.isRawJSON(id)
   if (jsonrpc !== '2.0' || typeof method !== 'string' || !isId || !isObject(params))

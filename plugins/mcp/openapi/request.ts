@@ -6,8 +6,8 @@ import { isJsonType } from '../../../shared/openapi/media-types.ts'
 import { matchPath } from '../../../shared/openapi/path-template.ts'
 import { isObject, memberOf, membersOf, type JsonObject } from '../../../shared/text/json.ts'
 import { bareType, FORMS, textIn } from './operations.ts'
-import { LONG_INTEGER, withLongIntegers } from './schemas.ts'
-import type { Catalog, Tool } from './tools.ts'
+import { LONG_INTEGER, withAlternatives, withLongIntegers } from './schemas.ts'
+import { normalName, type Catalog, type Tool } from './tools.ts'
 
 /** The HTTP request of a tool call. */
 export type ToolRequest = Pick<InnerMessage, 'method' | 'path' | 'query' | 'lines' | 'body'>
@@ -42,7 +42,7 @@ export function requestOf(tool: Tool, given: JsonObject, catalog: Catalog): Tool
     const path = pathOf(tool, at('path'), catalog)
     const pairs = at('query')
       .values()
-      .flatMap(([parameter, value]) => queryPairs(parameter, value))
+      .flatMap(([parameter, value]) => queryPairs(parameter, value, catalog.root))
     const isReserved = (name: string): boolean => catalog.isReserved('query', name)
     const query = encodePairs(pairs, TARGET_LINE_BYTES_MAX, isReserved)
     const headers = at('header').map(([parameter, value]) =>
@@ -159,13 +159,20 @@ function isOtherOperation(
   )
 }
 
-function* queryPairs(parameter: JsonObject, value: unknown): Generator<Pair> {
+function* queryPairs(parameter: JsonObject, value: unknown, root: JsonObject): Generator<Pair> {
   const name = textIn(parameter, 'name')
   const style = textIn(parameter, 'style') || 'form'
   const { explode = style === 'form' } = parameter
   if (style === 'deepObject') yield* deepPairs(name, value)
   else if (explode !== true) yield [name, partsOf(value, false), SEPARATORS[style] ?? ',']
-  else yield* formPairs(isRecord(value) ? value : { [name]: value })
+  else if (!isRecord(value)) yield* formPairs({ [name]: value })
+  else {
+    // Its members become parameters with names of the caller's choice, so the document must expect that.
+    const types = withAlternatives([parameter['schema']], root).flatMap(({ type }) => type ?? [])
+    if (types.length > 0 && !types.includes('object'))
+      throw new BadArguments(`"${name}" must not be an object.`)
+    yield* formPairs(value)
+  }
 }
 
 /** Lists repeat their name. Objects are written with brackets, as Stripe, Rails and PHP read them. */
@@ -193,7 +200,7 @@ function* bounded(pairs: Iterable<Pair>, charsMax: number, overhead = 2): Genera
 function encodePairs(
   pairs: Iterable<Pair>,
   charsMax: number,
-  isReserved: (name: string) => boolean = () => false,
+  isReserved: (name: string) => boolean,
 ): string {
   return Array.from(bounded(pairs, charsMax), ([name, parts, separator]) => {
     if (isReserved(name)) throw new BadArguments(`"${name}" cannot be set by a tool. Omit it.`)
@@ -210,8 +217,7 @@ function bodyOf(
   const members = [...values].filter(([name]) => !parameters.has(name))
   if (members.length === 0 && required !== true) return { type, body: '' }
   const value = bodyArgument === null ? Object.fromEntries(members) : values.get(bodyArgument)
-  // Several frameworks read the method from this member.
-  if (Object.keys(membersOf(value)).some((name) => /^ *[._]method$/.test(name)))
+  if (Object.keys(membersOf(value)).some(isMethodOverride))
     throw new BadArguments('"_method" cannot be set by a tool. Omit it.')
   const bare = bareType(type)
   if (isJsonType(bare) || bare === '*/*') {
@@ -230,9 +236,14 @@ function bodyOf(
       const { style, explode } = membersOf(memberOf(encoding, name))
       return style === undefined && explode === undefined
         ? formPairs({ [name]: each })
-        : queryPairs({ name, style, explode }, each)
+        : queryPairs({ name, style, explode }, each, root)
     })
-  return { type, body: encodePairs(pairs, FORM_BYTES_MAX) }
+  return { type, body: encodePairs(pairs, FORM_BYTES_MAX, isMethodOverride) }
+}
+
+/** Several frameworks read the method from this member of a body. */
+function isMethodOverride(name: string): boolean {
+  return normalName(name) === '-method'
 }
 
 /** Arguments are text, so files are too. */

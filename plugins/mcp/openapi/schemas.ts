@@ -21,8 +21,8 @@ const NAMED = words('properties patternProperties')
 export class Schemas {
   readonly #root: JsonObject
   readonly #prefix: string
-  /** The referenced schemas, by their pointers in the document. */
-  readonly #names = new Map<string, string>()
+  /** The referenced schemas, with their names. Pointers are not the keys, because one has many spellings. */
+  readonly #names = new Map<unknown, string>()
   readonly #taken = new Set<string>()
 
   /** References become `prefix` and a name in `definitions`. */
@@ -49,8 +49,8 @@ export class Schemas {
       }
     }
     const { $ref, required, type } = given
-    if (typeof $ref === 'string' && resolvePointer(this.#root, $ref) !== undefined)
-      schema['$ref'] = this.#prefix + this.#nameOf($ref)
+    const target = typeof $ref === 'string' ? resolvePointer(this.#root, $ref) : undefined
+    if (target !== undefined) schema['$ref'] = this.#prefix + this.#nameOf(target, String($ref))
     if (Array.isArray(required)) schema['required'] = required.filter((name) => !isReadOnly(name))
     else delete schema['required']
     // OpenAPI 3.0 has its own forms of these.
@@ -67,20 +67,20 @@ export class Schemas {
   *definitions(): Generator<undefined, JsonObject> {
     const entries: [string, JsonObject][] = []
     // The map grows while the loop runs.
-    for (const [pointer, name] of this.#names) {
-      entries.push([name, this.convert(resolvePointer(this.#root, pointer))])
+    for (const [target, name] of this.#names) {
+      entries.push([name, this.convert(target)])
       yield
     }
     return Object.fromEntries(entries)
   }
 
-  #nameOf(pointer: string): string {
-    const known = this.#names.get(pointer)
+  #nameOf(target: unknown, pointer: string): string {
+    const known = this.#names.get(target)
     if (known !== undefined) return known
     let name = (stepsOf(pointer).at(-1) || 'root').replaceAll(/[^\w.-]/g, '_')
     while (this.#taken.has(name)) name += `_${this.#taken.size}`
     this.#taken.add(name)
-    this.#names.set(pointer, name)
+    this.#names.set(target, name)
     return name
   }
 }
@@ -99,13 +99,8 @@ export function withLongIntegers(
   schemas: readonly unknown[],
   root: JsonObject,
 ): unknown {
-  const all = new Set(schemas.map((each) => deref(root, each)).filter((each) => each !== null))
-  // The set grows while the loop runs.
-  for (const { allOf, anyOf, oneOf } of all) {
-    for (const part of [allOf, anyOf, oneOf].flat().map((each) => deref(root, each)))
-      if (part !== null) all.add(part)
-  }
-  const pick = (read: (schema: JsonObject) => unknown): unknown[] => [...all].flatMap(read)
+  const all = withAlternatives(schemas, root)
+  const pick = (read: (schema: JsonObject) => unknown): unknown[] => all.flatMap(read)
   const convert = (each: unknown, read: (schema: JsonObject) => unknown): unknown =>
     typeof each === 'object' || isLong(each) ? withLongIntegers(each, pick(read), root) : each
   if (isLong(value)) {
@@ -120,6 +115,17 @@ export function withLongIntegers(
       convert(each, ({ properties }) => membersOf(properties)[name]),
     ]),
   )
+}
+
+/** Returns the schemas and all that they combine, with references resolved. */
+export function withAlternatives(schemas: readonly unknown[], root: JsonObject): JsonObject[] {
+  const all = new Set(schemas.map((each) => deref(root, each)).filter((each) => each !== null))
+  // The set grows while the loop runs.
+  for (const { allOf, anyOf, oneOf } of all) {
+    for (const part of [allOf, anyOf, oneOf].flat().map((each) => deref(root, each)))
+      if (part !== null) all.add(part)
+  }
+  return [...all]
 }
 
 /** Matches a string that `withLongIntegers` may convert, in JSON text. */

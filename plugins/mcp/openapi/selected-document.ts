@@ -22,6 +22,7 @@ export function selectedDocument(
   const read = runToEnd(readOpenApi(text, Infinity))
   if (!read.ok) return null
   const { exposed } = runToEnd(selectOperations(read.openApi, tools))
+  if (exposed === null) return null
   const json = JSON.stringify(documentOf(read.openApi, exposed))
   const count = `${exposed.length} of ${read.openApi.operations.length} operations`
   return {

@@ -11,6 +11,7 @@ import {
   selectOperations,
   serverPath,
   textIn,
+  TOKEN,
   type Exposed,
 } from './operations.ts'
 import { Schemas } from './schemas.ts'
@@ -56,7 +57,6 @@ type CatalogResult =
 /** Credentials, identity, and what the gateway sets for each call. Underscores count as hyphens. */
 const RESERVED_HEADERS =
   /^(?:authorization|cookie|x-api-key|signature(?:-input)?|dpop|origin|referer|trace(?:parent|state)|accept(?:-encoding)?|content-(?:type|encoding)|destination|x-consumer-.*)$/
-const TOKEN = /^[\w!#$%&'*+^`|~.-]+$/
 
 /** Creates the tools. `credentials` are those of the route. Yields often, because a large document would block the process. */
 export function* readTools(
@@ -67,7 +67,7 @@ export function* readTools(
   if (!read.ok) return read
   const { root } = read.openApi
   const { exposed, issues } = yield* selectOperations(read.openApi, options.tools)
-  if (issues.length > 0) return { ok: false, issues }
+  if (exposed === null || issues.length > 0) return { ok: false, issues }
   const isReserved = reservedIn(root, credentials)
   const tools = new Map<string, Tool>()
   let bytes = 0
@@ -91,21 +91,27 @@ export function* readTools(
 
 function reservedIn(root: JsonObject, credentials: CredentialNames): Catalog['isReserved'] {
   const schemes = Object.values(membersOf(memberOf(root['components'], 'securitySchemes')))
-  // PHP reads dots and spaces in a name as underscores, and `key[]` as `key`. Other servers ignore case.
-  const normal = (name: string): string =>
-    name.trim().toLowerCase().replace(/\[.*/s, '').replaceAll(/[_. ]/g, '-')
   const namesIn = (place: string, more: readonly string[]): ReadonlySet<string> => {
     const own = schemes.map((each) => deref(root, each)).filter((each) => each?.['in'] === place)
-    return new Set([...own.map((each) => textIn(each, 'name')), ...more].map(normal))
+    return new Set([...own.map((each) => textIn(each, 'name')), ...more].map(normalName))
   }
   const headers = namesIn('header', [...credentials.headers, ...METHOD_OVERRIDES])
   const parameters = namesIn('query', [...credentials.parameters, 'access_token', '_method'])
   return (place, given) => {
-    const name = normal(given)
+    const name = normalName(given)
     if (place !== 'header') return place === 'query' && parameters.has(name)
     const isOfGateway = RESERVED_HEADERS.test(name) || fieldIdOfName(name) !== FIELD.OTHER
     return isOfGateway || headers.has(name) || !TOKEN.test(given)
   }
+}
+
+/**
+ * Returns one spelling for all names that some server reads as the same. PHP reads dots and spaces as underscores, and `key[]` as
+ * `key`. It stops at NUL. Rack reads `[key]` as `key`. Other servers ignore case.
+ */
+export function normalName(name: string): string {
+  const [, first = ''] = /^[\s[\]]*([^[\]\0]*)/.exec(name) ?? []
+  return first.trim().toLowerCase().replaceAll(/[_. ]/g, '-')
 }
 
 function* toolOf(

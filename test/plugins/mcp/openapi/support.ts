@@ -68,6 +68,7 @@ export const PETS = {
         operationId: 'sendForm',
         requestBody: body({ type: 'object' }, 'application/x-www-form-urlencoded', {
           expand: { style: 'deepObject' },
+          spread: { explode: true },
         }),
       },
       put: {

@@ -94,6 +94,31 @@ test('a document whose tools repeat too many schemas is refused', () => {
   ).toThrow('TOOL_LIST_BYTES_MAX')
 })
 
+test('a schema is defined once, however its references are spelled', () => {
+  const anyOf = ['#/ab', '#/%61b', '#/a%62'].map(($ref) => ({ $ref }))
+  const get = { parameters: [{ name: 'a', in: 'query', schema: { anyOf } }] }
+  const [tool] = listOf({ openapi: '3.1.0', paths: { '/': { get } }, ab: { type: 'string' } })
+  expect(tool?.inputSchema).toHaveProperty('$defs', { ab: { type: 'string' } })
+})
+
+test.each([
+  { get: {}, parameters: Array.from({ length: 1_000 }, () => ({})) },
+  { get: { requestBody: { content: { ...Array.from({ length: 1_000 }, () => 0) } } } },
+])('a document whose operations share too many inputs is refused (%#)', (item) => {
+  const paths = Object.fromEntries(
+    Array.from({ length: 51 }, (_, at) => [`/${at}`, { $ref: '#/item' }]),
+  )
+  expect(() => listOf({ openapi: '3.1.0', paths, item })).toThrow('TOOL_INPUTS_MAX')
+})
+
+test.each(['GET /admin HTTP/1.1\r\nX:', 'CONNECT', ''])(
+  'the method %j cannot be a tool',
+  (name) => {
+    const paths = { '/': { additionalOperations: { [name]: { operationId: 'odd' } } } }
+    expect(() => listOf({ openapi: '3.2.0', paths }, ['odd'])).toThrow('cannot be sent')
+  },
+)
+
 const LIST = ['a', 'b,c']
 const COLOR = { R: 1, G: 2 }
 
@@ -190,18 +215,32 @@ test('arguments that would change the path, the method or a credential are tool 
     expect(await call('pets_list', { filter: { [name]: 'a' } }), `name ${name}`).toMatch(
       /^error: .* cannot be set/,
     )
-  expect(await call('sendForm', { body: { _method: 'DELETE' } })).toMatch(
-    /^error: .* cannot be set/,
+  for (const name of ['_method', '_METHOD', '[_method]', '_method]', '_method\0a']) {
+    const members = { [name]: 'DELETE' }
+    for (const body of [members, { spread: members }])
+      expect(await call('sendForm', { body }), `name ${name}`).toMatch(/^error: .* cannot be set/)
+    expect(await call('pets_list', { filter: members })).toMatch(/^error: .* cannot be set/)
+  }
+  expect(await call('pets_list', { limit: { action: 'delete' } })).toBe(
+    'error: "limit" must not be an object.',
   )
-  expect(
-    await call('sendForm', { body: { ['a'.repeat(100_000)]: Array(100_000).fill(1) } }),
-  ).toMatch(/too long/)
+  expect(await call('sendForm', { body: { ['a'.repeat(100_000)]: Array(1_000).fill(1) } })).toMatch(
+    /too long/,
+  )
   expect(await call('getPet', { id: 'a'.repeat(9_000) })).toMatch(/too long/)
   expect(await call('getPet', { id: null })).toBe('error: Missing required arguments: id.')
   expect(await call('pets_list', { Authorization: 'a' })).toBe(
     'error: Unknown argument "Authorization". The arguments are: limit, filter, X-Tenant.',
   )
   expect(received).toEqual([])
+})
+
+test('a message with too many values is refused before it is parsed', async () => {
+  const { call, rpc } = await toolBench()
+  const values = (body: unknown) => ({ id: 1, body })
+  const many = { name: 'putPet', arguments: values(Array(20_000).fill(1)) }
+  expect((await rpc('tools/call', many)).error?.code).toBe(-32_700)
+  expect(await call('putPet', values([','.repeat(20_000)]))).toMatch(/^PUT /)
 })
 
 test('whatever the value of a path parameter, the request stays below the path of its operation', async () => {

@@ -27,6 +27,7 @@ export const publicationSchema = z.strictObject({
     ),
   openapi: z
     .string()
+    .meta({ contentMediaType: 'application/yaml' })
     .optional()
     .describe(
       'An OpenAPI 3 document for the reference page, as JSON or YAML. In a file, write `{file: PATH}`. It keeps its descriptions. ' +

@@ -55,6 +55,7 @@ const replySchema = z
       ),
     openapi: z
       .string()
+      .meta({ contentMediaType: 'application/yaml' })
       .optional()
       .describe(
         'An OpenAPI document, version 3.0 to 3.2, as JSON or YAML text. The gateway responds with its examples, as a mock of ' +

@@ -27,6 +27,7 @@ const validateSchema = z
   .strictObject({
     openapi: z
       .string()
+      .meta({ contentMediaType: 'application/yaml' })
       .optional()
       .describe(
         'An OpenAPI document, version 3.0 to 3.2, as JSON or YAML text. Requests must conform to it. For the ' +

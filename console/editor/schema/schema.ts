@@ -20,6 +20,7 @@ export type Schema = {
   readonly maximum?: number
   readonly minItems?: number
   readonly maxLength?: number
+  readonly contentMediaType?: string
 }
 
 /** The schemas of the API by name, as `/openapi.json` has them. */

@@ -31,7 +31,10 @@ export function shapeOf(form: Schema): Shape {
   if (form.enum !== undefined) return { type: 'choice', values: form.enum.map(String) }
   switch (form.type) {
     case 'string':
-      return { type: 'text', isLong: (form.maxLength ?? 0) > LINE_CHARS_MAX }
+      return {
+        type: 'text',
+        isLong: (form.maxLength ?? 0) > LINE_CHARS_MAX || form.contentMediaType !== undefined,
+      }
     case 'integer':
     case 'number':
       return { type: 'number', min: form.minimum, max: form.maximum }

@@ -21,6 +21,7 @@ const toolsSchema = z
 const optionsSchema = z.strictObject({
   openapi: z
     .string()
+    .meta({ contentMediaType: 'application/yaml' })
     .describe(
       'An OpenAPI document, version 3.0 to 3.2, as JSON or YAML text. For the command line: {file: PATH}.',
     ),

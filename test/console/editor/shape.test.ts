@@ -47,3 +47,14 @@ test('a plugin that is added from the list is valid immediately', () => {
     expect([name, SPEC_SCHEMAS.Defaults.safeParse(spec).error?.issues]).toEqual([name, undefined])
   }
 })
+
+test('an OpenAPI document gets an input with several lines, so that pasted YAML stays valid', () => {
+  const shapes = new Set<string>()
+  for (const kind of KIND_NAMES) {
+    walk(SCHEMAS[`${kind}Spec`] ?? {}, kind, (schema, path) => {
+      if (!path.endsWith('.openapi')) return
+      for (const form of formsOf(SCHEMAS, schema)) shapes.add(JSON.stringify(shapeOf(form)))
+    })
+  }
+  expect([...shapes]).toEqual(['{"type":"text","isLong":true}'])
+})

@@ -103,7 +103,7 @@ test('a schema is defined once, however its references are spelled', () => {
 
 test.each([
   { get: {}, parameters: Array.from({ length: 1_000 }, () => ({})) },
-  { get: { requestBody: { content: { ...Array.from({ length: 1_000 }, () => 0) } } } },
+  { get: { requestBody: { content: Object.fromEntries(Array(1_000).fill(0).entries()) } } },
 ])('a document whose operations share too many inputs is refused (%#)', (item) => {
   const paths = Object.fromEntries(
     Array.from({ length: 51 }, (_, at) => [`/${at}`, { $ref: '#/item' }]),

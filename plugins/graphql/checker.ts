@@ -38,6 +38,8 @@ export type Findings = {
   readonly operations: Analysis[]
   /** Of all operations. Set when they have passed, and then at least 1. */
   cost: number
+  /** The number of operations in the batch. Absent or 0: the request is not a batch. */
+  batchSize?: number
 }
 
 /** Checks the operations of requests against the options of the plugin. */
@@ -82,7 +84,10 @@ export class Checker {
   ): readonly (JsonObject | null)[] {
     const all: readonly unknown[] = Array.isArray(request) ? request : [request]
     if (all.length === 0) throw badRequest('the batch is empty')
-    if (all === request) checkLimit('batch', all.length, this.#batchMax)
+    if (all === request) {
+      findings.batchSize = all.length
+      checkLimit('batch', all.length, this.#batchMax)
+    }
     const policy = this.#policyOf(context)
     const { tokensMax } = this.#settings
     const sum = { chars: 0, tokens: 0, aliases: 0, cost: 0, exempt: 0 }
@@ -95,7 +100,10 @@ export class Checker {
       findings.operations.push(operation)
       if ((sum.tokens += operation.tokens) > tokensMax) throw tooManyTokens(tokensMax)
       checkOperation(operation, policy)
-      const cost = costOf(operation.cost, parameters.variables)
+      const cost = Math.max(
+        costOf(operation.cost, parameters.variables),
+        parameters.areVariablesText ? costOf(operation.cost, {}) : 0,
+      )
       // Only one per request, or a batch could repeat it for free.
       if (operation.introspection === 'standard') sum.exempt = cost
       sum.cost += cost

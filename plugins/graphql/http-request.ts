@@ -1,4 +1,4 @@
-import { isUtf8 } from 'node:buffer'
+import { isAscii, isUtf8 } from 'node:buffer'
 import type { RequestContext } from '../../gateway/plugin.ts'
 import { isObject, memberOf, type JsonObject } from '../../shared/text/json.ts'
 import { splitMultipart } from '../../shared/text/multipart.ts'
@@ -20,15 +20,20 @@ export type Reading = {
   readonly check: (request: unknown) => readonly (JsonObject | null)[]
   readonly bodyBytesMax: number
   readonly allowsUploads: boolean
+  /** The host that the client has sent. */
+  readonly authority: string
 }
 
 /** Servers that decode another character set would find another query in the same bytes. */
 const TEXT_TYPE =
   /^(?:application\/(json|graphql)|text\/plain)\s*(?:;\s*charset\s*=\s*"?utf-?8"?\s*)?$/i
+/** The defaults of Java's HTTP clients. They read ASCII as UTF-8 does. */
+const LATIN_CHARSET = /;\s*charset=(?:iso-8859-1|us-ascii)$/i
 const FORM_TYPE = /^multipart\/form-data\s*;\s*boundary=("?)([\w'+.-]+)\1$/i
 const USUAL_LINE = 'Content-Type: application/json'
 /** CGI servers do not distinguish `_` from `-`. */
 const CONTENT_LINES = /^content[-_](?:type|encoding):.*/gim
+const AMPERSAND_HOST = /^(?:x-forwarded-)?host:.*&/im
 
 /**
  * Checks the request that the target will get, and replaces the ids of persisted queries in it. Throws a Refusal for everything
@@ -55,6 +60,12 @@ export function checkHttpRequest(outgoing: Outgoing, reading: Reading): void {
   }
   if (!['GET', 'HEAD', 'OPTIONS'].includes(method) || (body?.length ?? outgoing.bodyLength) !== 0)
     throw badRequest('a GraphQL request must be a POST with a body, or a GET without one')
+  // Servers disagree on where the parameters of such a URL begin.
+  if (
+    question < 0 &&
+    (`${reading.authority}${path}`.includes('&') || AMPERSAND_HOST.test(outgoing.lines))
+  )
+    throw badRequest('the host and the path must not contain an ampersand')
   if (deciding.length === 0) return
   // A preflight has the URL of the request that it announces, and must succeed for the client to see a refusal.
   const [edits = null] = method === 'OPTIONS' ? [NO_OPERATION] : reading.check(membersOf(deciding))
@@ -123,7 +134,9 @@ function contentTypeOf(lines: string): string {
 
 /** Returns the body for the target. */
 function checkBody(body: Buffer, type: string, reading: Reading): Buffer {
-  const format = TEXT_TYPE.exec(type)?.[1]?.toLowerCase()
+  const match =
+    TEXT_TYPE.exec(type) ?? (isAscii(body) ? TEXT_TYPE.exec(type.replace(LATIN_CHARSET, '')) : null)
+  const format = match?.[1]?.toLowerCase()
   if (format === 'json') return checkJson(body, reading).bytes
   if (format === 'graphql' && isUtf8(body)) {
     reading.check({ query: body.toString() })

@@ -9,6 +9,8 @@ export type Parameters = {
   /** Empty: none. */
   readonly operationName: string
   readonly variables: JsonObject
+  /** The variables were JSON in a string, which some servers read and others ignore. */
+  readonly areVariablesText: boolean
   /** The id of a persisted query. Null: none. */
   readonly id: string | null
   /** The hash of an automatic persisted query. Null: none. */
@@ -23,6 +25,8 @@ const ID_NAMES = ['documentId', 'doc_id', 'id', 'operationId', 'queryId']
 /** The parameters that decide what a server runs. */
 export const DECIDING = ['query', 'operationName', 'variables', 'extensions', ...ID_NAMES]
 const IN_EXTENSIONS = ['persistedQuery', ...ID_NAMES]
+/** urql adds `miss` when it sends the text for an unknown hash. */
+const IN_PERSISTED = ['version', 'sha256Hash', 'miss']
 const NO_MEMBERS: JsonObject = {}
 
 /** Parses JSON that all servers read the same way. Otherwise throws a Refusal that begins with `subject`. */
@@ -35,7 +39,7 @@ export function parseStrictly(bytes: Buffer, subject: string): unknown {
 
 /**
  * Throws a Refusal if a name is another spelling of one of `known`. Servers in Go and .NET ignore case. Those in PHP and Ruby ignore
- * leading spaces, and read `variables[a]` as a member of `variables`.
+ * leading spaces, and read `variables[a]` as a member of `variables`. URLSearchParams ignores a leading `?`.
  */
 export function checkSpelling(names: readonly string[], known: readonly string[]): void {
   for (const name of names) {
@@ -48,7 +52,7 @@ export function checkSpelling(names: readonly string[], known: readonly string[]
 
 /** Upper case first: Unicode has letters beyond ASCII whose upper case is in ASCII. */
 function fold(name: string): string {
-  const [, word = ''] = /^[\s[\]]*([^[\]\0]{0,32})/.exec(name) ?? []
+  const [, word = ''] = /^[\s[\]?]*([^[\]\0]{0,32})/.exec(name) ?? []
   return word
     .toUpperCase()
     .toLowerCase()
@@ -71,7 +75,8 @@ export function readParameters(members: unknown): Parameters {
   return {
     query: textIn(members, 'query') || null,
     operationName: textIn(members, 'operationName') ?? '',
-    variables: objectIn(members, 'variables'),
+    variables: variablesOf(members['variables']),
+    areVariablesText: typeof members['variables'] === 'string',
     id: idIn(members, names) ?? idIn(extensions, extensionNames),
     hash,
     members,
@@ -83,10 +88,7 @@ export const PARAMETERS_MAX = 64
 const TOO_MANY = `the request has more than ${PARAMETERS_MAX} parameters or extensions`
 
 function checkPersisted(persisted: JsonObject, hash: string | null): void {
-  if (
-    hash === null ||
-    Object.keys(persisted).some((name) => name !== 'version' && name !== 'sha256Hash')
-  )
+  if (hash === null || Object.keys(persisted).some((name) => !IN_PERSISTED.includes(name)))
     throw badRequest('persistedQuery must have only the members version and sha256Hash')
 }
 
@@ -130,6 +132,16 @@ export function splitJson(text: string): readonly string[] {
     }
   }
   return parts
+}
+
+/** Older clients send a string, and PHP encodes an empty object as a list. */
+function variablesOf(given: unknown): JsonObject {
+  const value =
+    typeof given === 'string' ? parseStrictly(Buffer.from(given || 'null'), 'variables') : given
+  if (isObject(value)) return value
+  if (value === undefined || value === null || (Array.isArray(value) && value.length === 0))
+    return NO_MEMBERS
+  throw badRequest('variables must be an object')
 }
 
 function idIn(members: JsonObject, names: readonly string[]): string | null {

@@ -75,7 +75,8 @@ export const compile: CompilePlugin<typeof declaration> = (options, services) =>
     },
     responseBody: (context) => CALLS.get(context)?.errors ?? null,
     tunnel: (context, tunnel) => new SocketFilter(tunnel, socketChecks(context, settings)),
-    ownError: ({ exchange }, reply) => asGraphqlResponse(reply, exchange.header('accept')),
+    ownError: (context, reply) =>
+      asGraphqlResponse(reply, context.exchange.header('accept'), CALLS.get(context)?.batchSize),
     done(context) {
       const call = CALLS.get(context)
       const first = call?.operations[0]
@@ -111,6 +112,7 @@ function check(context: RequestContext, { checker, bodyBytesMax, allowsUploads }
     checkHttpRequest(outgoing, {
       bodyBytesMax,
       allowsUploads,
+      authority: context.exchange.authority,
       check: (request) => checker.check(request, context, findings),
     })
     // GraphQL over HTTP, "GET": links and caches must not be able to change data.
@@ -118,7 +120,7 @@ function check(context: RequestContext, { checker, bodyBytesMax, allowsUploads }
       throw badRequest('a mutation must be sent with POST')
     return undefined
   })
-  const { operations } = findings
+  const { batchSize = 0, operations } = findings
   const cost = refusal === undefined ? findings.cost : 0
   // A refused query has used the gateway's time, too.
   context.access.queryCost = refusal === undefined ? cost || null : 1
@@ -127,6 +129,7 @@ function check(context: RequestContext, { checker, bodyBytesMax, allowsUploads }
   return CALLS.set(context, {
     operations,
     cost,
+    batchSize,
     refusal,
     errors: null,
     checked: { method, path, lines, body },

@@ -3,6 +3,8 @@ import { manifest } from './manifest.ts'
 
 /** Messages may quote names from a query. */
 const MESSAGE_CHARS_MAX = 300
+/** A larger batch gets one error, so that a refusal stays small. */
+const RESULTS_MAX = 100
 const GRAPHQL_TYPE = 'application/graphql-response+json'
 
 /** Ends the check of a request. */
@@ -40,11 +42,17 @@ export function graphqlError({ code, message = '' }: Reply): object {
   return { message, extensions: { code } }
 }
 
-/** Formats an error of the gateway as a GraphQL response. Apollo Client reads the errors of a 4xx or 5xx only with GRAPHQL_TYPE. */
-export function asGraphqlResponse(reply: Reply, accept = ''): Reply {
+/**
+ * Formats an error of the gateway as a GraphQL response. Apollo Client reads the errors of a 4xx or 5xx only with GRAPHQL_TYPE, and
+ * then requires a result for each operation of a batch. `batchSize` is 0 for other requests.
+ */
+export function asGraphqlResponse(reply: Reply, accept = '', batchSize = 0): Reply {
   const type = accept.includes(GRAPHQL_TYPE) ? GRAPHQL_TYPE : 'application/json'
   const vary = reply.lines.includes('Vary: Accept\r\n') ? '' : 'Vary: Accept\r\n'
   const lines = `Content-Type: ${type}\r\n${without(reply.lines, ['content-type'])}${vary}`
-  const body = Buffer.from(`${JSON.stringify({ errors: [graphqlError(reply)] })}\n`)
+  const result = { errors: [graphqlError(reply)] }
+  const isList = type === GRAPHQL_TYPE && batchSize > 0 && batchSize <= RESULTS_MAX
+  const results = isList ? Array.from({ length: batchSize }, () => result) : result
+  const body = Buffer.from(`${JSON.stringify(results)}\n`)
   return { ...reply, lines, body }
 }

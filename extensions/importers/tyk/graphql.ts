@@ -1,10 +1,11 @@
+import { isDeepStrictEqual } from 'node:util'
 import { parse } from 'graphql/language/parser.js'
 import { membersOf } from '../../../shared/text/json.ts'
 import { withoutEmpty } from '../parts/values.ts'
 import type { ImportedDefinition } from '../source.ts'
 import type { MadeApi } from './api.ts'
 import { policiesOf } from './callers/keys.ts'
-import { idOf } from './callers/policies.ts'
+import { idOf, type Policy } from './callers/policies.ts'
 import type { Context } from './context.ts'
 import type { Field } from './field.ts'
 import type { TykFiles } from './files.ts'
@@ -26,6 +27,17 @@ type Graph = {
   readonly fields: ReadonlySet<string> | null
   readonly context: Context
 }
+
+/** What a rule of the plugin restricts. */
+type Settings = {
+  readonly depthMax?: number
+  readonly introspection?: false
+  readonly operations?: readonly []
+  readonly deniedFields?: readonly string[]
+  readonly allowedFields?: readonly string[]
+}
+
+type Rule = { readonly names: readonly string[]; readonly settings: Settings }
 
 /** Adds the plugin `graphql` to the APIs that proxy GraphQL, with the depth limits and field permissions of policies and keys. */
 export function withGraphql(
@@ -66,17 +78,18 @@ function optionsOf(api: Field, id: string, { consumers, context, files }: Source
       (policies.length > 1 && policies.some((each) => rightIn(each, id)))
     return isNeeded ? [{ names: [consumers[at] ?? ''], settings }] : []
   })
+  const hasTokens = api.at('enable_jwt').isOn
   const ofPolicies = context.policies.forApi(id).flatMap(({ field, plan, tokenPlan }) => {
     const settings = settingsOf([field], null, graph)
-    return Object.keys(settings).length === 0 ? [] : [{ names: [plan, tokenPlan], settings }]
+    const names = hasTokens ? [plan].filter((name) => name !== tokenPlan) : [plan, tokenPlan]
+    return names.length === 0 || Object.keys(settings).length === 0 ? [] : [{ names, settings }]
   })
-  const hasTokens = api.at('enable_jwt').isOn || api.at('use_openid').isOn
-  if (hasTokens && ofPolicies.length > 1)
-    context.remarks.changed(
-      api.at('graphql'),
-      'a token with several policies gets the first matching rule of `graphql`, not their combination',
-    )
-  const rules = [...grouped(ofKeys, 'consumers'), ...grouped(ofPolicies, 'plans')]
+  const rules = [
+    ...grouped(ofKeys, 'consumers'),
+    ...grouped(ofPolicies, 'plans'),
+    // Grouping would change their order.
+    ...(hasTokens ? tokenRules(api, graph) : []),
+  ]
   return {
     ...(api.at('graphql', 'introspection', 'disabled').isOn && { introspection: false }),
     ...withoutEmpty({ rules }),
@@ -88,11 +101,66 @@ function optionsOf(api: Field, id: string, { consumers, context, files }: Source
   }
 }
 
+/**
+ * Tyk combines the policies of a token, but only the first matching rule applies. So the strictest rules come first, and each also has
+ * the restrictions of the policies that may come with it.
+ */
+function tokenRules(api: Field, graph: Graph): readonly object[] {
+  const { policies, remarks } = graph.context
+  const find = (ids: readonly string[]): readonly Policy[] =>
+    ids.flatMap((id) => policies.byId(id) ?? [])
+  const mappings = [
+    api.at('jwt_scope_to_policy_mapping'),
+    api.at('scopes', 'jwt', 'scope_to_policy'),
+  ]
+  const ofScopes = find(mappings.flatMap(({ members }) => members.map(([, { text }]) => text)))
+  const [usual, ...otherDefaults] = find(api.at('jwt_default_policies').texts)
+  // With this claim, a token gets no Plans for its scopes.
+  const hasClaim = api.at('jwt_policy_field_name').text !== ''
+  const ranked = policies
+    .forApi(graph.id)
+    .map((policy) => ({ policy, own: settingsOf([policy.field], null, graph) }))
+    .toSorted((a, b) => strictnessOf(b.own) - strictnessOf(a.own))
+  const earlier = new Set<Policy>()
+  return ranked.flatMap(({ own, policy }) => {
+    earlier.add(policy)
+    const later = ofScopes.includes(policy) ? ofScopes.filter((each) => !earlier.has(each)) : []
+    const others = [...(hasClaim ? ofScopes : later), ...(policy === usual ? otherDefaults : [])]
+    const settings = others
+      .map(({ field }) => settingsOf([policy.field, field], null, graph))
+      .reduce(stricterOf, own)
+    if (!isDeepStrictEqual(settings, own))
+      remarks.changed(
+        policy.field,
+        'its tokens also get the GraphQL restrictions of other policies that a token may have',
+      )
+    return Object.keys(settings).length === 0 ? [] : { plans: [policy.tokenPlan], ...settings }
+  })
+}
+
+/** An estimate. It only determines how many rules get restrictions of others. */
+function strictnessOf(settings: Settings): number {
+  const { allowedFields, deniedFields = [], depthMax, introspection, operations } = settings
+  if (operations !== undefined || allowedFields !== undefined) return Number.MAX_SAFE_INTEGER
+  return deniedFields.length + Number(introspection === false) + 1 / (depthMax ?? Infinity)
+}
+
+/** Allows only what both allow. */
+function stricterOf(a: Settings, b: Settings): Settings {
+  const depthMax = Math.min(a.depthMax ?? Infinity, b.depthMax ?? Infinity)
+  const denied = [...new Set([...(a.deniedFields ?? []), ...(b.deniedFields ?? [])])]
+  const allowed = a.allowedFields?.filter((each) => b.allowedFields?.includes(each) ?? true)
+  return {
+    ...a,
+    ...b,
+    ...(depthMax < Infinity && { depthMax }),
+    ...(denied.length > 0 && { deniedFields: denied }),
+    ...(allowed && (allowed.length === 0 ? { operations: [] } : { allowedFields: allowed })),
+  }
+}
+
 /** Callers with the same settings share a rule. */
-function grouped(
-  all: readonly { readonly names: readonly string[]; readonly settings: object }[],
-  list: string,
-): readonly object[] {
+function grouped(all: readonly Rule[], list: string): readonly object[] {
   return Array.from(
     Map.groupBy(all, ({ settings }) => JSON.stringify(settings)).values(),
     (same) => ({
@@ -103,7 +171,7 @@ function grouped(
 }
 
 /** Merges policies as Tyk does: the highest depth, and the union of each list. The key supplies the partitions that they leave to it. */
-function settingsOf(policies: readonly Field[], key: Field | null, graph: Graph): object {
+function settingsOf(policies: readonly Field[], key: Field | null, graph: Graph): Settings {
   const holdersOf = (part: string): readonly Field[] => {
     const own = policies.filter((each) => {
       const partitions = each.at('partitions')
@@ -154,7 +222,7 @@ function fieldDepthOf(right: Field, { context }: Graph): number {
 }
 
 /** Tyk ignores `restricted_types` if there are `allowed_types`. */
-function permissionsOf(rights: readonly Field[], { context, fields }: Graph): object {
+function permissionsOf(rights: readonly Field[], { context, fields }: Graph): Settings {
   const listed = (name: string): readonly string[] => [
     ...new Set(
       rights
@@ -175,7 +243,7 @@ function permissionsOf(rights: readonly Field[], { context, fields }: Graph): ob
     return { operations: [] }
   }
   const known = all.filter((each) => fields?.has(each) ?? true)
-  if (!hasAllowed) return withoutEmpty({ deniedFields: known })
+  if (!hasAllowed) return known.length === 0 ? {} : { deniedFields: known }
   return known.length === 0 ? { operations: [] } : { allowedFields: known }
 }
 

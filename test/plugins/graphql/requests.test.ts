@@ -5,6 +5,7 @@ import { expect, onTestFinished, test } from 'vitest'
 import { ErrorCounter } from '../../../plugins/graphql/response-errors.ts'
 import { connectHttp2, fetchHttp2 } from '../../gateway/support/http2-client.ts'
 import { pluginMetrics } from '../../gateway/support/metric-values.ts'
+import { sendRaw } from '../../gateway/support/raw-client.ts'
 import { graphqlBench, hashed, JSON_TYPE, upload } from './support.ts'
 
 const DENY = { deniedFields: ['Query.secret'] }
@@ -41,6 +42,8 @@ test('each way to send a query is checked or refused', async () => {
     ['/?query={a}&variables[n]=5', {}, BAD],
     ['/?a=1;query={secret}', {}, BAD],
     ['/?query={a}%ff', {}, BAD],
+    ['/?%3Fid=1', {}, BAD],
+    ['/a&b', {}, BAD],
     [`/?${'a&'.repeat(70)}query={a}`, {}, BAD],
     ['/?documentId=1', {}, NOT_LISTED],
     ['/', post(A, { 'content-type': 'application/json; charset=UTF-8' }), 'ok'],
@@ -51,7 +54,13 @@ test('each way to send a query is checked or refused', async () => {
     ['/', post('{"query":"{secret}","query":"{a}"}'), BAD],
     ['/', post('{"query":"{a}","QUERY":"{secret}"}'), BAD],
     ['/', post('{"query":"{a}","variables":{"n":9,"n":1}}'), BAD],
-    ['/', post('{"query":"{a}","variables":"{}"}'), BAD],
+    ['/', post('{"query":"{a}","variables":"{}"}'), 'ok'],
+    ['/', post('{"query":"{a}","variables":""}'), 'ok'],
+    ['/', post('{"query":"{a}","variables":[]}'), 'ok'],
+    ['/', post('{"query":"{a}","variables":[1]}'), BAD],
+    ['/', post(JSON.stringify({ query: '{a}', variables: '{"n":9,"n":1}' })), BAD],
+    ['/', post(A, { 'content-type': 'application/json; charset=ISO-8859-1' }), 'ok'],
+    ['/', post('{"query":"{a}#é"}', { 'content-type': 'application/json;charset=us-ascii' }), BAD],
     ['/', post('{"query":["{secret}"]}'), BAD],
     ['/', post(`[${A},{"query":"{secret}"}]`), FORBIDDEN],
     ['/', post(`[[${A}]]`), BAD],
@@ -77,6 +86,8 @@ test('each way to send a query is checked or refused', async () => {
     expect((await bench.send(path, init)).outcome, `case ${at}: ${path}`).toBe(outcome)
   expect(bench.reached).toHaveLength(cases.filter((each) => each[2] === 'ok').length)
   expect((await fetch(`${bench.worker.url}/?query={secret}`, { method: 'HEAD' })).status).toBe(400)
+  const ofOddHost = 'GET / HTTP/1.1\r\nHost: a&b\r\nConnection: close\r\n\r\n'
+  expect(await sendRaw(bench.worker.port, ofOddHost)).toContain(BAD)
   await bench.send('/?query={secret}&a=1', { method: 'OPTIONS' })
   expect(bench.reached.at(-1)?.url).toBe('/?a=1')
 })
@@ -116,6 +127,23 @@ test('a hash passes only if the gateway knows its query, and is checked with eac
     'GRAPHQL_LIMIT_EXCEEDED',
   )
   expect(bench.reached.map(({ url }) => url)).toEqual(['/', urlOf({ extensions })])
+})
+
+test('urql may mark the request that registers a hash', async () => {
+  const bench = await graphqlBench({})
+  const persistedQuery = { version: 1, sha256Hash: hash('sha256', '{a}'), miss: true }
+  expect((await bench.post({ query: '{a}', extensions: { persistedQuery } })).outcome).toBe('ok')
+})
+
+test('variables in a string cost the most of what a target may do: read them or ignore them', async () => {
+  const bench = await graphqlBench({ costMax: 10 })
+  const outcomeOf = async (fallback: number, n: number): Promise<string> => {
+    const query = `query($n: Int = ${fallback}) { a(first: $n) { b } }`
+    return (await bench.post({ query, variables: JSON.stringify({ n }) })).outcome
+  }
+  expect(await outcomeOf(1, 9)).toBe('ok')
+  expect(await outcomeOf(1, 10)).toBe('GRAPHQL_LIMIT_EXCEEDED')
+  expect(await outcomeOf(10, 1)).toBe('GRAPHQL_LIMIT_EXCEEDED')
 })
 
 test('an id next to a query does not reach the target', async () => {

@@ -185,6 +185,15 @@ test('Yoga gets uploads, and its console is not cached as the result of a query'
   expect(await (await fetch(url)).json()).toEqual({ data: ADA })
 })
 
+test('Apollo Client registers persisted queries in a batch, and shows the refusal of a batch', async () => {
+  const { uri } = await through(startApollo)
+  const query = clientOf(new PersistedQueryLink({ sha256 }), new BatchHttpLink({ uri }))
+  expect(await Promise.all([query(ME), query('{ me { name } }')])).toMatchObject([ADA, ADA])
+  const refused = { reason: { errors: [{ extensions: { code: 'GRAPHQL_FORBIDDEN' } }] } }
+  const results = await Promise.allSettled([query(ME), query('{ me { email } }')])
+  expect(results[1]).toMatchObject(refused)
+})
+
 test('Yoga streams a subscription as events', async () => {
   const { proceed, uri } = await through(startYoga)
   const headers = { ...JSON_TYPE, accept: 'text/event-stream' }

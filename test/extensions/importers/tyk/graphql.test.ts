@@ -1,6 +1,7 @@
 import { expect, onTestFinished, test } from 'vitest'
 import { startOneWorker } from '../../../gateway/support/one-worker.ts'
 import { startTarget } from '../../../gateway/support/target.ts'
+import { sharedToken } from '../../../gateway/support/tokens.ts'
 import { importFiles } from './import-files.ts'
 
 const SCHEMA = `
@@ -40,8 +41,14 @@ const POLICIES = {
   }),
 }
 
-/** Imports an API with one key, and returns the names of the queries that the key may run. */
-async function allowedFor(session: object, graphql: object = { schema: SCHEMA }): Promise<string> {
+const KEY_LOGIN = { api: { use_standard_auth: true }, authorization: 'the-key-of-the-test' }
+
+/** Imports an API with one key, and returns the names of the queries that the caller may run. */
+async function allowedFor(
+  session: object,
+  graphql: object = { schema: SCHEMA },
+  { api, authorization }: { api: object; authorization: string } = KEY_LOGIN,
+): Promise<string> {
   const target = await startTarget((_request, response) => response.end('{}'))
   onTestFinished(() => target.close())
   const definitions = importFiles(
@@ -49,7 +56,7 @@ async function allowedFor(session: object, graphql: object = { schema: SCHEMA })
       'apps/graph.json': {
         api_id: 'graph',
         name: 'graph',
-        use_standard_auth: true,
+        ...api,
         auth: { auth_header_name: 'Authorization' },
         version_data: { not_versioned: true, versions: { Default: { name: 'Default' } } },
         proxy: { listen_path: '/graph/', target_url: target.url },
@@ -62,7 +69,7 @@ async function allowedFor(session: object, graphql: object = { schema: SCHEMA })
   )
   const worker = await startOneWorker(...definitions)
   onTestFinished(() => worker.stop())
-  const headers = { authorization: 'the-key-of-the-test', 'content-type': 'application/json' }
+  const headers = { authorization, 'content-type': 'application/json' }
   const allowed: string[] = []
   for (const [name, query] of Object.entries(QUERIES)) {
     const { status } = await fetch(`${worker.url}/graph/`, {
@@ -86,6 +93,30 @@ test.each([
   [['shallow', 'private', 'shopless'], 'name'],
 ])('a key with the policies %j may run: %s', async (apply_policies, allowed) => {
   expect(await allowedFor({ apply_policies })).toBe(allowed)
+})
+
+const SECRET = 'a-secret-of-the-test-with-32-bytes'
+const scopes = (...ids: string[]) => ({
+  jwt_scope_to_policy_mapping: Object.fromEntries(ids.map((id) => [id, id])),
+})
+
+test.each([
+  [scopes('shallow', 'private', 'shopless'), { scope: 'shallow private shopless' }, 'name'],
+  [scopes('shallow', 'private', 'open'), { scope: 'shallow' }, 'name email shop schema'],
+  [scopes('shallow', 'private', 'open'), { scope: 'open' }, 'name email shop deep schema'],
+  [scopes('shallow', 'listed'), { scope: 'shallow listed' }, 'shop schema'],
+  [{ jwt_default_policies: ['shallow', 'private'] }, {}, 'name shop'],
+  [{ jwt_policy_field_name: 'pol' }, { pol: 'private' }, 'name shop deep'],
+  [
+    { jwt_policy_field_name: 'pol', ...scopes('private') },
+    { pol: 'shallow', scope: 'private' },
+    'name shop',
+  ],
+])('with %j, a token with %j may run: %s', async (settings, claims, allowed) => {
+  const jwt = { enable_jwt: true, jwt_signing_method: 'hmac', jwt_source: btoa(SECRET) }
+  const authorization = `Bearer ${sharedToken('HS256', SECRET, { sub: 'ada', ...claims })}`
+  const login = { api: { ...jwt, ...settings }, authorization }
+  expect(await allowedFor({ apply_policies: ['shallow'] }, undefined, login)).toBe(allowed)
 })
 
 test('a key without policies keeps its own depth limit and permissions', async () => {

@@ -25,6 +25,8 @@ const SLOW_GROUPS = {
   /** Long scenarios with several processes. `npm test` keeps the shorter ones, including a failover under load. */
   processes: [
     'test/plugins/files/streaming.test.ts',
+    'test/extensions/importers/{nginx/real-nginx,tyk/protection}.test.ts',
+    'test/processes/{large-bodies,launcher,plugin-manifest,plugin-services}.test.ts',
     'test/extensions/{hooks,analytics/removed,analytics/processes,portal/flood}.test.ts',
     'test/processes/{access,adopted-keys,changes-under-load,clocks,dev,gateways-alone,guides}.test.ts',
     'test/processes/{hostile-clients,membership,quiet-restarts,quotas,renewals,restarts,rollouts,tls,upstream-auth}.test.ts',

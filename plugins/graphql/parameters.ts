@@ -1,4 +1,5 @@
 import { parseJsonBody } from '../../shared/text/json-body.ts'
+import { sizeOfJson } from '../../shared/text/json-size.ts'
 import { isObject, memberOf, type JsonObject } from '../../shared/text/json.ts'
 import { badRequest } from './refusal.ts'
 
@@ -28,9 +29,15 @@ const IN_EXTENSIONS = ['persistedQuery', ...ID_NAMES]
 /** urql adds `miss` when it sends the text for an unknown hash. */
 const IN_PERSISTED = ['version', 'sha256Hash', 'miss']
 const NO_MEMBERS: JsonObject = {}
+/** Values in the JSON of a GraphQL request, including its variables. They determine how long it blocks a worker. @limit Other plugins */
+const GRAPHQL_VALUES_MAX = 50_000
+/** A string, a bracket or a comma in JSON. */
+const STRUCTURE = /"[^"\\]*(?:\\.[^"\\]*)*"|[[\]{},]/g
 
 /** Parses JSON that all servers read the same way. Otherwise throws a Refusal that begins with `subject`. */
 export function parseStrictly(bytes: Buffer, subject: string): unknown {
+  if (bytes.length > GRAPHQL_VALUES_MAX && sizeOfJson(bytes).commas >= GRAPHQL_VALUES_MAX)
+    throw badRequest(`${subject} has more than ${GRAPHQL_VALUES_MAX} values (GRAPHQL_VALUES_MAX)`)
   const parsed = parseJsonBody(bytes)
   if ('fault' in parsed) throw badRequest(`${subject} ${parsed.fault}`)
   if (parsed.values.length > 1) throw badRequest(`${subject} has a duplicate name in an object`)
@@ -117,18 +124,12 @@ export function nameOf(member: string): string {
 /** Splits the well-formed text of a JSON object or list into the texts of its members. */
 export function splitJson(text: string): readonly string[] {
   const parts: string[] = []
-  let [depth, from, isInString] = [0, 0, false]
-  for (let at = 0; at < text.length; at++) {
-    const character = text[at]
-    if (character === '\\') at++
-    else if (character === '"') isInString = !isInString
-    else if (isInString) continue
-    else if (character === '{' || character === '[') from = ++depth === 1 ? at + 1 : from
-    else if (
-      character === ',' ? depth === 1 : (character === '}' || character === ']') && --depth === 0
-    ) {
-      parts.push(text.slice(from, at))
-      from = at + 1
+  let [depth, from] = [0, 0]
+  for (const { 0: token, index } of text.matchAll(STRUCTURE)) {
+    if (token === '{' || token === '[') from = ++depth === 1 ? index + 1 : from
+    else if (token === ',' ? depth === 1 : !token.startsWith('"') && --depth === 0) {
+      parts.push(text.slice(from, index))
+      from = index + 1
     }
   }
   return parts

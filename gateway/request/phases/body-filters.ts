@@ -10,7 +10,7 @@ export function requestFilters(context: RequestContext): readonly BodyFilter[] |
   const bytesMax = exchange.bodyLength === null ? (route?.traits.bodyBytesMax ?? null) : null
   const phase = plugins === null ? null : plugins.requestBody
   if (phase === null && bytesMax === null) return null
-  const filters = (phase ?? []).flatMap((filterOf) => filterOf(context) ?? [])
+  const filters = filtersOf(phase ?? [], context)
   if (bytesMax !== null) filters.unshift(boundedBody(bytesMax))
   return filters.length === 0 ? null : filters
 }
@@ -21,8 +21,15 @@ export function responseFilters(context: RequestContext): readonly BodyFilter[] 
   const { plugins } = context.internal
   const phase = plugins === null ? null : plugins.responseBody
   if (phase === null || exchange.method === 'HEAD' || status === 204 || status === 304) return null
-  const filters = phase.flatMap((filterOf) => filterOf(context) ?? [])
+  const filters = filtersOf(phase, context)
   return filters.length === 0 ? null : filters
+}
+
+function filtersOf(
+  phase: readonly ((context: RequestContext) => BodyFilter | null)[],
+  context: RequestContext,
+): BodyFilter[] {
+  return phase.map((filterOf) => filterOf(context)).filter((filter) => filter !== null)
 }
 
 /** Whether the filters keep the length of a body, so that Content-Length stays correct. */

@@ -9,7 +9,7 @@ import { join } from 'node:path'
 import type { PluginSet } from '../../../shared/plugins/schema.ts'
 import { freePort } from '../../free-port.ts'
 import { until } from '../../processes/processes.ts'
-import { cpuUsOf } from './observed.ts'
+import { cpuUsOf, threadCpuUsOf } from './observed.ts'
 
 const RAFTWAY = join(import.meta.dirname, '../../../bin/raftway.js')
 const BODY = `${'x'.repeat(96)}END\n`
@@ -116,6 +116,13 @@ export class BenchGateway {
   /** Processor time used so far, in microseconds. */
   cpuUs(): number {
     return cpuUsOf(this.#child.pid ?? 0)
+  }
+
+  /** Returns a clock for the worker: the processor time, in microseconds, of the thread that has used most so far. */
+  workerClock(): () => number {
+    const read = () => threadCpuUsOf(this.#child.pid ?? 0)
+    const [[worker = ''] = []] = [...read()].toSorted(([, a], [, b]) => b - a)
+    return () => read().get(worker) ?? NaN
   }
 
   signal(name: NodeJS.Signals): void {

@@ -5,12 +5,17 @@ import { join } from 'node:path'
 
 /** Processor time of its threads in microseconds. `stat` would count in steps of 10 ms. */
 export function cpuUsOf(pid: number): number {
+  return threadCpuUsOf(pid)
+    .values()
+    .reduce((sum, one) => sum + one, 0)
+}
+
+/** Processor time in microseconds, by the id of the thread. */
+export function threadCpuUsOf(pid: number): ReadonlyMap<string, number> {
   const tasks = `/proc/${pid}/task`
-  const ns = readdirSync(tasks).map((task) => {
-    const [used] = readFileSync(join(tasks, task, 'schedstat'), 'utf8').split(' ', 1)
-    return Number(used)
-  })
-  return ns.reduce((sum, one) => sum + one, 0) / 1_000
+  const usedUs = (task: string): number =>
+    Number(readFileSync(join(tasks, task, 'schedstat'), 'utf8').split(' ', 1)[0]) / 1_000
+  return new Map(readdirSync(tasks).map((task) => [task, usedUs(task)]))
 }
 
 /** Resident memory in MB. */

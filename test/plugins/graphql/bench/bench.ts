@@ -1,14 +1,14 @@
 // Goal: what the plugin `graphql` costs. Method: two gateways on one core take turns with the same POST of a 1 KB query, whose
 // variables differ between requests; one has no plugin. Then single requests that are as expensive to check as the limits allow, each
-// new to the gateway: their processor time bounds how long they hold the worker. BENCH_ROUNDS (default 9) changes the size.
+// new to the gateway: the processor time of the worker's thread bounds how long they hold it. BENCH_ROUNDS (default 41) changes the size.
 import { once } from 'node:events'
 import { connect, createServer, type AddressInfo } from 'node:net'
 import { percentile, printFigure } from '../../../bench/figures.ts'
 import { BenchGateway } from '../../../bench/gateway/load.ts'
 
-const ROUNDS = Number(process.env['BENCH_ROUNDS'] ?? 9)
+const ROUNDS = Number(process.env['BENCH_ROUNDS'] ?? 41)
 const CONNECTIONS = 32
-const REQUESTS = 500
+const REQUESTS = 100
 
 const times = (count: number, text: (at: number) => string, separator = ' '): string =>
   Array.from({ length: count }, (_, at) => text(at)).join(separator)
@@ -37,7 +37,7 @@ const LARGE: Readonly<Record<string, { query: string; variables?: object; id?: s
   'syntax error': { query: `${'\n'.repeat(130_000)} ?` },
   variables: {
     query: '{ a }',
-    variables: { list: Array.from({ length: 500_000 }, () => 1) },
+    variables: { list: Array.from({ length: 49_000 }, (_, at) => `value ${at}\n`) },
     id: 'replaced',
   },
 }
@@ -66,22 +66,26 @@ export async function run(): Promise<void> {
       graphqlUs,
       ratio: graphqlUs / plainUs,
     })
+    const workerUs = guarded.workerClock()
     for (const [shape, request] of Object.entries(LARGE)) {
       const allMs: number[] = []
+      let status = 0
       for (let round = 0; round < ROUNDS; round++) {
         const body = JSON.stringify({ ...request, query: `#${round}\n${request.query}` })
-        const before = guarded.cpuUs()
+        const before = workerUs()
         const response = await fetch(`http://127.0.0.1:${guarded.port}/route-0/`, {
           method: 'POST',
           headers: { 'content-type': 'application/json' },
           body,
         })
         await response.arrayBuffer()
-        allMs.push((guarded.cpuUs() - before) / 1_000)
+        status = response.status
+        allMs.push((workerUs() - before) / 1_000)
       }
       printFigure({
         bench: 'graphql',
         shape,
+        status,
         medianMs: percentile(allMs, 0.5),
         longestMs: Math.max(...allMs),
       })
@@ -96,7 +100,7 @@ export async function run(): Promise<void> {
 async function measure(gateways: readonly BenchGateway[]): Promise<readonly number[]> {
   const costsUs = gateways.map((): number[] => [])
   // The first rounds warm up.
-  for (let round = -3; round < ROUNDS; round++) {
+  for (let round = -12; round < ROUNDS; round++) {
     for (const [at, gateway] of gateways.entries()) {
       const before = gateway.cpuUs()
       await Promise.all(Array.from({ length: CONNECTIONS }, () => load(gateway.port)))
@@ -116,7 +120,7 @@ async function load(port: number): Promise<void> {
       query: QUERY,
     })
     socket.write(
-      `POST /route-0/ HTTP/1.1\r\nHost: a\r\nContent-Type: application/json\r\nContent-Length: ${body.length}\r\n\r\n${body}`,
+      `POST /route-0/graphql HTTP/1.1\r\nHost: a\r\nContent-Type: application/json\r\nContent-Length: ${body.length}\r\n\r\n${body}`,
     )
   }
   socket.on('data', (data: Buffer) => {

@@ -121,7 +121,7 @@ export class BenchGateway {
   /** Returns a clock for the worker: the processor time, in microseconds, of the thread that has used most so far. */
   workerClock(): () => number {
     const read = () => threadCpuUsOf(this.#child.pid ?? 0)
-    const [[worker = ''] = []] = [...read()].toSorted(([, a], [, b]) => b - a)
+    const worker = [...read()].toSorted(([, a], [, b]) => b - a)[0]?.[0] ?? ''
     return () => read().get(worker) ?? NaN
   }
 

@@ -68,6 +68,7 @@ export function upstreamsOfPlugins(
 /** Lets the plugins of an API check it as a whole. */
 export function checkByPlugins(spec: ApiSpec, report: Report): void {
   const { plugins, routes } = spec
+  if (plugins === undefined && routes.every((route) => route.plugins === undefined)) return
   for (const meter of METERS) checkMeteredLimits(spec, meter, report)
   for (const [name, { checkApi }] of RULES) {
     if (checkApi === undefined) continue

@@ -5,7 +5,7 @@ import { framed, grpcTarget, respond, TEXT } from '../plugins/grpc-web/support.t
 import { POST, startPairs } from './pairs.ts'
 
 /** `mtls` closes the route to other origins. The others accept only JSON. */
-const REFUSING = ['mtls', 'mcp-tools', 'model']
+const REFUSING = ['mtls', 'graphql', 'mcp-tools', 'model']
 
 test('with every other plugin, the target gets the decoded call of a verified caller, and a foreign page gets no credentials', async () => {
   const reached: { readonly host: string; readonly caller: unknown; readonly body: Buffer }[] = []

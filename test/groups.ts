@@ -25,8 +25,10 @@ const SLOW_GROUPS = {
   /** Long scenarios with several processes. `npm test` keeps the shorter ones, including a failover under load. */
   processes: [
     'test/plugins/files/streaming.test.ts',
+    'test/{control-plane,plugins}/slow-documents.test.ts',
+    'test/extensions/analytics/deliveries.test.ts',
     'test/extensions/importers/{nginx/real-nginx,tyk/protection}.test.ts',
-    'test/processes/{large-bodies,launcher,plugin-manifest,plugin-services}.test.ts',
+    'test/processes/{bundle,large-bodies,launcher,plugin-manifest,plugin-services}.test.ts',
     'test/extensions/{hooks,analytics/removed,analytics/processes,portal/flood}.test.ts',
     'test/processes/{access,adopted-keys,changes-under-load,clocks,dev,gateways-alone,guides}.test.ts',
     'test/processes/{hostile-clients,membership,quiet-restarts,quotas,renewals,restarts,rollouts,tls,upstream-auth}.test.ts',
@@ -34,7 +36,10 @@ const SLOW_GROUPS = {
   /** Outside servers and SDKs. */
   real: ['test/**/*.real.test.ts'],
   /** More random cases than `npm test` tries. */
-  simulation: ['test/simulation/storms-*.test.ts', 'test/gateway/http/http2/fuzz/long.test.ts'],
+  simulation: [
+    'test/simulation/{reproducible,storms-*}.test.ts',
+    'test/gateway/http/http2/fuzz/long.test.ts',
+  ],
 } as const
 
 export type SlowGroup = keyof typeof SLOW_GROUPS

@@ -86,10 +86,18 @@ test('each way to send a query is checked or refused', async () => {
     expect((await bench.send(path, init)).outcome, `case ${at}: ${path}`).toBe(outcome)
   expect(bench.reached).toHaveLength(cases.filter((each) => each[2] === 'ok').length)
   expect((await fetch(`${bench.worker.url}/?query={secret}`, { method: 'HEAD' })).status).toBe(400)
-  const ofOddHost = 'GET / HTTP/1.1\r\nHost: a&b\r\nConnection: close\r\n\r\n'
-  expect(await sendRaw(bench.worker.port, ofOddHost)).toContain(BAD)
   await bench.send('/?query={secret}&a=1', { method: 'OPTIONS' })
   expect(bench.reached.at(-1)?.url).toBe('/?a=1')
+})
+
+test.each([
+  ['a&b', 'c'],
+  ['a', 'b&c'],
+])('the host %s, forwarded as %s, is refused', async (host, forwarded) => {
+  const headers = { request: { set: { 'X-Forwarded-Host': forwarded } } }
+  const { worker } = await graphqlBench({}, { headers })
+  const request = `GET / HTTP/1.1\r\nHost: ${host}\r\nConnection: close\r\n\r\n`
+  expect(await sendRaw(worker.port, request)).toContain(BAD)
 })
 
 test('uploads are refused by default, and bodies are bounded', async () => {

@@ -35,9 +35,14 @@ export async function startGateway(
     secrets,
   )
   const ports = await supervisor.start()
-  settleHeap(SETTLE_AGAIN_MS, settings.workers === 1 ? ONE_WORKER_REST_MS : 0, { firstRestMs: 0 })
+  const restMs = settings.workers === 1 ? ONE_WORKER_REST_MS : 0
+  const stopSettling = settleHeap(SETTLE_AGAIN_MS, restMs, { firstRestMs: 0 })
   return {
-    stop: () => supervisor.announceStop().then(() => supervisor.stop()),
+    async stop() {
+      stopSettling()
+      await supervisor.announceStop()
+      await supervisor.stop()
+    },
     reopenRecords: () => supervisor.reopenRecords(),
     ...ports,
   }

@@ -1,6 +1,16 @@
 // Vitest runs this before each test file.
 import { join } from 'node:path'
+import { pathToFileURL } from 'node:url'
+import { afterAll } from 'vitest'
+import { startFromBundle } from '../shared/process/entry-file.ts'
+import { removeTemporaryFolders } from './kit/folders.ts'
 import './seed.ts'
+
+// Hooks run in reverse order, so this one is the last.
+afterAll(removeTemporaryFolders)
+
+const { TEST_BUNDLE } = process.env
+if (TEST_BUNDLE !== undefined) startFromBundle(pathToFileURL(`${TEST_BUNDLE}/`))
 
 // Commands that tests start must not find the developer's contexts. This folder does not exist.
 process.env['RAFTWAY_CONFIG_DIR'] = join(import.meta.dirname, 'no-contexts')

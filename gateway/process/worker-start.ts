@@ -3,6 +3,7 @@ import { dirname } from 'node:path'
 import { MessageChannel, type MessagePort, Worker } from 'node:worker_threads'
 import { describeError } from '../../shared/errors.ts'
 import { containStrayErrors } from '../request/phases/plugin-scope.ts'
+import { entryFile } from '../../shared/process/entry-file.ts'
 import type { WorkerStart } from './worker-protocol.ts'
 
 /**
@@ -10,9 +11,6 @@ import type { WorkerStart } from './worker-protocol.ts'
  * flight survive two collections, and an HTTP/2 request costs a sixth more (test/bench/proxy.ts).
  */
 const WORKER_YOUNG_MIB_MAX = 24
-
-// The bundle contains no TypeScript.
-const THREAD_FILE = import.meta.url.endsWith('.ts') ? './worker-thread.ts' : './worker-thread.js'
 
 /** A worker, wherever it runs. */
 export type RunningWorker = {
@@ -23,7 +21,7 @@ export type RunningWorker = {
 /** Starts a worker in its own thread. `onGone` is called once, when it has ended for any reason. */
 export function inNewThread(start: WorkerStart, onGone: (reason: string) => void): RunningWorker {
   const cache = getCompileCacheDir()
-  const thread = new Worker(new URL(THREAD_FILE, import.meta.url), {
+  const thread = new Worker(entryFile('./worker-thread.ts', import.meta.url), {
     workerData: start,
     name: 'raftway worker',
     resourceLimits: { maxYoungGenerationSizeMb: WORKER_YOUNG_MIB_MAX },

@@ -32,12 +32,13 @@ type Settled = { readonly atMs: number; readonly usedBytes: number; readonly res
  * `onLongPause` is called before such a collection.
  *
  * With nothing to collect, no timer runs until V8 collects by itself, which shows that the thread works again.
+ * Returns a function that stops all of this.
  */
 export function settleHeap(
   againMs = SETTLE_AGAIN_MS,
   restMs = 0,
   { onLongPause = (): void => {}, firstRestMs = restMs } = {},
-): void {
+): () => void {
   let utilization = performance.eventLoopUtilization()
   let lookedMs = performance.now()
   let busyMs = lookedMs
@@ -74,6 +75,10 @@ export function settleHeap(
     timer = setInterval(look, SETTLE_LOOK_MS).unref()
   })
   let timer = setInterval(look, SETTLE_LOOK_MS).unref()
+  return () => {
+    clearInterval(timer)
+    collections.disconnect()
+  }
 }
 
 function isWorthwhile(settled: Settled | null): boolean {

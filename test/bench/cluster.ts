@@ -39,7 +39,7 @@ export async function run(): Promise<void> {
 }
 
 async function withFleet(work: (fleet: Fleet) => Promise<void>): Promise<void> {
-  const fleet = await Fleet.open()
+  const fleet = new Fleet()
   try {
     await fleet.form(3)
     await work(fleet)

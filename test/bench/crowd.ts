@@ -27,7 +27,7 @@ const IDLE_US = 50_000
 /** Prints a line for the start, and one for the changes after it. */
 export async function run(): Promise<void> {
   for (const consumers of [FEW, MANY]) {
-    const fleet = await Fleet.open()
+    const fleet = new Fleet()
     const dir = KEPT === null ? fleet.dir : `${KEPT}/${consumers}`
     try {
       if (!existsSync(join(dir, 'n1'))) await fill(dir, consumers)

@@ -1,9 +1,9 @@
 // How many functions of Raftway one plain GET runs: those that V8's precise coverage counts at least 950 times over 1,000 GETs on one
 // connection. `BENCH_LIST=1` also lists them.
-import { mkdtemp, readFile, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { readFile, rm } from 'node:fs/promises'
 import { join } from 'node:path'
-import { until } from '../processes/processes.ts'
+import { eventually } from '../kit/until.ts'
+import { temporaryFolder } from '../kit/folders.ts'
 import type { CalledFunction } from './gateway/coverage-child.ts'
 import { printFigure } from './figures.ts'
 import { BareTarget, BenchGateway, load } from './gateway/load.ts'
@@ -12,7 +12,7 @@ const REQUESTS = 1_000
 const CALLS_MIN = 950
 
 export async function run(): Promise<void> {
-  const dir = await mkdtemp(join(tmpdir(), 'raftway-bench-'))
+  const dir = temporaryFolder()
   const file = join(dir, 'coverage.json')
   const target = await BareTarget.open()
   const child = join(import.meta.dirname, 'gateway/coverage-child.ts')
@@ -38,7 +38,9 @@ export async function run(): Promise<void> {
 /** Returns the functions that the worker has called since the previous call. */
 async function countCalls(gateway: BenchGateway, file: string): Promise<readonly CalledFunction[]> {
   gateway.signal('SIGUSR2')
-  const text = await until('the worker has counted', () => readFile(file, 'utf8').catch(() => null))
+  const text = await eventually('the worker has counted', () =>
+    readFile(file, 'utf8').catch(() => null),
+  )
   await rm(file)
   return JSON.parse(text) as readonly CalledFunction[]
 }

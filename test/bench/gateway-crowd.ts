@@ -6,13 +6,13 @@
 // and BENCH_ROUNDS (3) change the size.
 import { spawn, type ChildProcess } from 'node:child_process'
 import { once } from 'node:events'
-import { mkdtemp, rm, stat } from 'node:fs/promises'
+import { rm, stat } from 'node:fs/promises'
 import { connect, type Socket } from 'node:net'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as rest } from 'node:timers/promises'
 import { freePort } from '../free-port.ts'
-import { until } from '../processes/processes.ts'
+import { eventually } from '../kit/until.ts'
+import { temporaryFolder } from '../kit/folders.ts'
 import { percentile, printFigure } from './figures.ts'
 import { CrowdNode, firstKey } from './gateway/crowd-node.ts'
 import { BareTarget } from './gateway/load.ts'
@@ -41,7 +41,7 @@ async function measure(
   consumers: number,
   how: { readonly changes: number; readonly requests: number; readonly rounds: number },
 ): Promise<void> {
-  const dir = await mkdtemp(join(tmpdir(), 'raftway-bench-'))
+  const dir = temporaryFolder()
   const target = await BareTarget.open()
   const node = await CrowdNode.open(consumers, target.url)
   const { url } = node
@@ -50,7 +50,7 @@ async function measure(
   try {
     const first = await CrowdGateway.start(dir, url)
     print('start to ready from a node', { s: first.readyMs / 1_000, cpuS: first.readyCpuS })
-    await until('the config is saved', () => isSaved(dir), START_MS_MAX)
+    await eventually('the config is saved', () => isSaved(dir), START_MS_MAX)
     await rest(REST_MS)
     print('resident memory after a rest', { MB: first.memoryMb() })
     const times = await changeKeys(first.port, node, { consumers, changes: how.changes })
@@ -114,7 +114,7 @@ class CrowdGateway {
     const began = performance.now()
     const child = spawn(process.execPath, args, { stdio: ['ignore', 'ignore', 'inherit'] })
     const isReady = async () => (await answersOk(`http://127.0.0.1:${status}/readyz`)) || null
-    await until('the gateway is ready', isReady, START_MS_MAX)
+    await eventually('the gateway is ready', isReady, START_MS_MAX)
     return new CrowdGateway(child, port, performance.now() - began)
   }
 

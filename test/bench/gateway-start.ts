@@ -3,14 +3,14 @@
 // ready.
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { mkdir, mkdtemp, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { mkdir, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { LastGoodFile, type SavedConfig } from '../../gateway/config/last-good/last-good-file.ts'
 import { ConfigHash } from '../../shared/config-hash.ts'
 import { SILENT } from '../../shared/logger.ts'
 import { freePort } from '../free-port.ts'
-import { until } from '../processes/processes.ts'
+import { eventually } from '../kit/until.ts'
+import { temporaryFolder } from '../kit/folders.ts'
 import { percentile, printFigure } from './figures.ts'
 import { answersOk, residentMb } from './gateway/observed.ts'
 
@@ -27,7 +27,7 @@ const REST_MS = 5_000
 export async function run(): Promise<void> {
   const rounds = Number(process.env['BENCH_ROUNDS'] ?? 5)
   for (const { apis, routesPerApi } of CONFIGS) {
-    const dir = await mkdtemp(join(tmpdir(), 'raftway-bench-'))
+    const dir = temporaryFolder()
     try {
       await save(dir, apis, routesPerApi)
       const starts: Started[] = []
@@ -85,7 +85,7 @@ async function startAndRest(dir: string): Promise<Started> {
   const child = spawn(process.execPath, args, { stdio: ['ignore', 'ignore', 'inherit'] })
   try {
     const isReady = async () => (await answersOk(`http://127.0.0.1:${status}/readyz`)) || null
-    await until('the gateway is ready', isReady)
+    await eventually('the gateway is ready', isReady)
     const readyMs = performance.now() - began
     const readyMb = residentMb(child.pid ?? 0)
     await new Promise((resolve) => setTimeout(resolve, REST_MS))

@@ -22,7 +22,7 @@ type Node = { readonly port: number; readonly pid: number; readonly longest: Flo
 /** Prints how long each type of call can block the event loop of a node. */
 export async function run(): Promise<void> {
   const only = process.env['BENCH_ONLY']
-  const fleet = await Fleet.open()
+  const fleet = new Fleet()
   try {
     await fleet.form(1)
     const [process] = fleet.nodes

@@ -13,7 +13,7 @@ const LAUNCHER = join(import.meta.dirname, '../../bin/raftway.js')
 
 /** Prints the duration of an import, and of one without changes. */
 export async function run(): Promise<void> {
-  const fleet = await Fleet.open()
+  const fleet = new Fleet()
   try {
     await fleet.form(3)
     const file = join(fleet.dir, 'consumers.csv')

@@ -16,7 +16,8 @@ import { definitionKey, type DefinitionChange } from '../../shared/changes.ts'
 import type { Definition } from '../../shared/definitions/kinds.ts'
 import { SILENT } from '../../shared/logger.ts'
 import { adoptChanges, EMPTY_TABLE, type RoutingTable } from '../../shared/routing/table.ts'
-import { call, Fleet, until, type Json } from '../processes/processes.ts'
+import { call, Fleet, type Json } from '../processes/processes.ts'
+import { eventually } from '../kit/until.ts'
 import { percentile, printFigure } from './figures.ts'
 
 const GATEWAYS = 100
@@ -85,7 +86,7 @@ class Watcher {
 
 /** Prints how long changes take to reach all of 100 gateways, p50 and p99. */
 export async function run(): Promise<void> {
-  const fleet = await Fleet.open()
+  const fleet = new Fleet()
   const watchers: Watcher[] = []
   try {
     await fleet.form(3)
@@ -96,7 +97,7 @@ export async function run(): Promise<void> {
     if (written.status !== 200) throw new Error(JSON.stringify(written.body))
     const start = await startOf(follower.url)
     // Each node writes 10,000 definition files after its response. Measure after that.
-    await until(
+    await eventually(
       'the definition files',
       async () => {
         const shown = await Promise.all(
@@ -122,7 +123,7 @@ export async function run(): Promise<void> {
         }),
       )
     }
-    await until('every watcher watches', () =>
+    await eventually('every watcher watches', () =>
       watchers.every(({ isConnected }) => isConnected) ? true : null,
     )
     const samples: Samples = { sent: [], acknowledged: [], last: [], waited: [] }

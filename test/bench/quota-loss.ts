@@ -11,7 +11,7 @@ const SETTLE_MS = 2_000
 
 export async function run(): Promise<void> {
   const seconds = Number(process.env['BENCH_SECONDS'] ?? 30)
-  const fleet = await Fleet.open()
+  const fleet = new Fleet()
   try {
     const { answered, counted } = await killed(fleet, seconds)
     const lost = (answered - counted) / answered

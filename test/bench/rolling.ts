@@ -25,7 +25,7 @@ type Writers = {
 
 /** Prints the longest gaps between acknowledged writes around each stop of a leader and of a follower. */
 export async function run(): Promise<void> {
-  const fleet = await Fleet.open()
+  const fleet = new Fleet()
   try {
     await fleet.form(3)
     const writers = startWriters(fleet)

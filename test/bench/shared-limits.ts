@@ -19,7 +19,7 @@ export async function run(): Promise<void> {
   const clients = Number(env['BENCH_CLIENTS'] ?? 4)
   for (const text of (env['BENCH_GATEWAYS'] ?? '1,4,16').split(',')) {
     const gateways = Number(text)
-    const fleet = await Fleet.open()
+    const fleet = new Fleet()
     try {
       printFigure({
         bench: 'shared-limits',

@@ -103,7 +103,7 @@ async function startNode(
   site: Site,
   stack: AsyncDisposableStack,
 ): Promise<string> {
-  const fleet = stack.adopt(await Fleet.open(), (open) => open.close())
+  const fleet = stack.adopt(new Fleet(), (open) => open.close())
   fleet.launcher = launcher
   await fleet.form(1)
   const { url } = await fleet.leader()

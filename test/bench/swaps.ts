@@ -8,7 +8,8 @@
 import { execFileSync } from 'node:child_process'
 import { mkdir, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { call, Fleet, until } from '../processes/processes.ts'
+import { call, Fleet } from '../processes/processes.ts'
+import { eventually } from '../kit/until.ts'
 import { percentile, printFigure } from './figures.ts'
 import { BareTarget, openLoad } from './gateway/load.ts'
 import { cpuUsOf, residentMb } from './gateway/observed.ts'
@@ -26,7 +27,7 @@ export async function run(): Promise<void> {
   const { env } = process
   const rounds = Number(env['BENCH_ROUNDS'] ?? 12)
   const changes = Number(env['BENCH_CHANGES'] ?? 10_000)
-  const fleet = await Fleet.open()
+  const fleet = new Fleet()
   const target = await BareTarget.open()
   try {
     pin(process.pid, 1)
@@ -64,7 +65,7 @@ function pin(pid: number, core: 0 | 1): void {
 
 async function ready(gateway: Awaited<ReturnType<Fleet['gateway']>>): Promise<Gateway> {
   await gateway.ready()
-  await until('the routes', async () =>
+  await eventually('the routes', async () =>
     (await fetch(`${gateway.traffic}/route-0/x`)).status === 200 ? true : null,
   )
   pin(gateway.pid, 0)

@@ -1,17 +1,16 @@
 import { execFile } from 'node:child_process'
-import { mkdtemp, rm, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { afterEach, beforeEach, expect, test } from 'vitest'
+import { beforeEach, expect, test } from 'vitest'
 import { Random } from '../../shared/random.ts'
+import { temporaryFolder } from '../kit/folders.ts'
 import { formatOperation, type Operation } from './history.ts'
 import { playRegister } from './random-register.ts'
 
 let directory = ''
-beforeEach(async () => {
-  directory = await mkdtemp(join(tmpdir(), 'raftway-history-'))
+beforeEach(() => {
+  directory = temporaryFolder()
 })
-afterEach(() => rm(directory, { recursive: true }))
 
 async function judge(text: string): Promise<{ readonly code: number; readonly output: string }> {
   const file = join(directory, 'history.jsonl')

@@ -11,6 +11,7 @@ import { putApi, putUpstream } from '../nodes/support.ts'
 import { SmallDisk } from '../processes/chaos/small-disk.ts'
 import { Fleet } from '../processes/processes.ts'
 import { needs } from '../skips/needs.ts'
+import { temporaryFolder } from '../kit/folders.ts'
 import { raftway } from './terminal.ts'
 
 async function shown(url: string, command: string): Promise<string> {
@@ -34,10 +35,10 @@ async function gateway(url: string, dataDir: string, log: LineLogger): Promise<R
 test('a lost gateway is shown until it is forgotten, and a stopped one is not', async () => {
   const nodes = await cluster(1)
   const url = nodes.url(0)
-  const fleet = await Fleet.open()
+  const fleet = new Fleet()
   onTestFinished(() => fleet.close())
   const lost = await fleet.gateway(['--control', url])
-  await (await gateway(url, await nodes.directory(), new LineLogger())).stop()
+  await (await gateway(url, temporaryFolder(), new LineLogger())).stop()
   await expect.poll(() => shown(url, 'gateways')).toMatch(/^gw1 +n1 +yes +0 /m)
   await lost.kill('SIGKILL')
   await expect.poll(() => shown(url, 'cluster status')).toContain('gateways: 0 connected, 1 lost')

@@ -1,22 +1,20 @@
 // Goal: the input of a command reads no file outside its folder, unless the command line allows it.
-import { mkdir, mkdtemp, rm, symlink, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { mkdir, symlink, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { afterAll, beforeAll, expect, test } from 'vitest'
+import { beforeAll, expect, test } from 'vitest'
+import { temporaryFolder } from '../kit/folders.ts'
 import { raftway } from './terminal.ts'
 
 let root = ''
 const inRoot = (path: string): string => join(root, path)
 
 beforeAll(async () => {
-  root = await mkdtemp(join(tmpdir(), 'raftway-allowed-'))
+  root = temporaryFolder()
   await mkdir(inRoot('in/.git'), { recursive: true })
   await mkdir(inRoot('private'))
   for (const file of ['private/token', 'in/.git/config']) await writeFile(inRoot(file), 'hunter2')
   await symlink('../private', inRoot('in/link'))
 })
-
-afterAll(() => rm(root, { recursive: true }))
 
 test('a definition can reference files only under the folder of -f or --allow-files', async () => {
   const validate = async (file: string, ...more: readonly string[]) => {

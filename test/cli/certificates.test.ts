@@ -7,6 +7,7 @@ import { clientRuleIssues } from '../../shared/routing/client-rules.ts'
 import { call } from '../conformance/api-client.ts'
 import { TestAuthority, type Pair } from '../gateway/support/test-authority.ts'
 import { SEAL_KEYS } from '../nodes/watched-node.ts'
+import { tryPut } from '../kit/put.ts'
 import { CommandBench } from './command-bench.ts'
 import type { Ran } from './terminal.ts'
 
@@ -116,20 +117,19 @@ test('a certificate that clients would reject is accepted with a warning', async
 })
 
 test('a Certificate for one name cannot turn off the client certificates that a wildcard requires', async () => {
-  const put = async (name: string, host: string, more: object = {}) =>
-    call(node.url, `PUT /v1/certificates/${name}`, {
-      json: { spec: { ...(await authority.issue([host])), ...more } },
-    })
+  const putCertificate = async (name: string, host: string, more: object = {}) =>
+    tryPut(node.url, `certificates/${name}`, { ...(await authority.issue([host])), ...more })
   const clients = { mode: 'require', authorities: authority.pem }
-  expect((await put('wildcard', '*.closed.example', { clients })).status).toBe(201)
-  expect((await put('open', 'a.closed.example')).body.issues).toEqual([
+  expect((await putCertificate('wildcard', '*.closed.example', { clients })).status).toBe(201)
+  expect((await putCertificate('open', 'a.closed.example')).body.issues).toEqual([
     { path: 'spec.clients', message: expect.stringContaining('"wildcard"') },
   ])
-  expect((await put('closed', 'a.closed.example', { clients })).status).toBe(201)
+  expect((await putCertificate('closed', 'a.closed.example', { clients })).status).toBe(201)
   expect(
-    (await put('wildcard', '*.closed.example', { clients, hosts: ['b.closed.example'] })).status,
+    (await putCertificate('wildcard', '*.closed.example', { clients, hosts: ['b.closed.example'] }))
+      .status,
   ).toBe(200)
-  expect((await put('open', 'c.closed.example')).status).toBe(201)
+  expect((await putCertificate('open', 'c.closed.example')).status).toBe(201)
 })
 
 test('a conflict between stored Certificates does not block the write of another one', async () => {

@@ -1,6 +1,6 @@
 // Goal: a command goes to the cluster that the user expects, and a saved token goes nowhere else.
 import { once } from 'node:events'
-import { mkdtemp, readFile, rm, stat, writeFile } from 'node:fs/promises'
+import { readFile, rm, stat, writeFile } from 'node:fs/promises'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { join } from 'node:path'
@@ -8,6 +8,7 @@ import { afterAll, beforeAll, beforeEach, expect, onTestFinished, test } from 'v
 import { loadCommands } from '../../cli/parse/command-tree.ts'
 import { readTrust } from '../../cli/trust.ts'
 import { startCluster } from '../nodes/cluster.ts'
+import { temporaryFolder } from '../kit/folders.ts'
 import { CommandBench } from './command-bench.ts'
 import { raftway, type Around, type Ran } from './terminal.ts'
 
@@ -25,7 +26,7 @@ beforeAll(async () => {
 })
 afterAll(() => Promise.all([staging.close(), other.close()]))
 beforeEach(async () => {
-  home = await mkdtemp(join(staging.folder, 'home-'))
+  home = temporaryFolder()
   login = await run(`login ${staging.url} --name staging --token ${token}`)
 })
 

@@ -1,24 +1,20 @@
-import { mkdir, mkdtemp, rm, symlink, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { mkdir, symlink, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { Readable } from 'node:stream'
-import { afterEach, beforeEach, describe, expect, test } from 'vitest'
+import { beforeEach, describe, expect, test } from 'vitest'
 import { AllowedFiles } from '../../cli/documents/allowed-files.ts'
 import { loadDefinitions } from '../../cli/documents/load-definitions.ts'
 import { readInputs } from '../../cli/documents/read-inputs.ts'
 import { splitText } from '../../shared/documents/split-text.ts'
 import { InvalidInput, UsageError } from '../../shared/command/failures.ts'
+import { temporaryFolder } from '../kit/folders.ts'
 
 const NOTHING = Readable.from([])
 const FILE = (file: string): { readonly file: string } => ({ file })
 let folder = ''
 
-beforeEach(async () => {
-  folder = await mkdtemp(join(tmpdir(), 'raftway-documents-'))
-})
-
-afterEach(async () => {
-  await rm(folder, { recursive: true, force: true })
+beforeEach(() => {
+  folder = temporaryFolder()
 })
 
 async function put(name: string, text: string | Uint8Array): Promise<string> {

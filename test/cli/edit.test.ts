@@ -1,9 +1,10 @@
 // Goal: `raftway edit` writes what the user saved, or keeps it. Method: the editor is a shell script.
 import { randomBytes } from 'node:crypto'
-import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
+import { readFile, rm, writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest'
 import { sealKeyOf } from '../../shared/definitions/secrets/seal.ts'
+import { temporaryFolder } from '../kit/folders.ts'
 import { CommandBench } from './command-bench.ts'
 import type { Ran } from './terminal.ts'
 
@@ -24,7 +25,7 @@ beforeAll(async () => {
 })
 afterAll(() => node.close())
 beforeEach(async () => {
-  folder = await mkdtemp(join(node.folder, 'editor-'))
+  folder = temporaryFolder()
   await node.empty()
   await node.run('apply -f -', { stdin: DEFINITIONS })
 })

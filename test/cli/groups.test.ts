@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { startGateway, type RunningGateway } from '../../gateway/main.ts'
 import { SILENT } from '../../shared/logger.ts'
-import { until } from '../gateway/support/until.ts'
+import { until } from '../kit/until.ts'
 import { CommandBench } from './command-bench.ts'
 
 let node: CommandBench

@@ -1,7 +1,9 @@
-import { mkdir, mkdtemp, writeFile } from 'node:fs/promises'
+import { mkdir, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { request } from 'undici'
 import { afterAll, beforeAll, expect, test } from 'vitest'
+import { temporaryFolder } from '../kit/folders.ts'
+import { tryPut } from '../kit/put.ts'
 import { CommandBench } from './command-bench.ts'
 
 const DOCUMENT = `openapi: 3.1.0
@@ -40,22 +42,17 @@ beforeAll(async () => {
 
 afterAll(() => node.close())
 
-async function put(openapi: string): Promise<{ readonly status: number; readonly text: string }> {
-  const spec = {
+function putDocument(openapi: string) {
+  const plugins = { validate: { openapi } }
+  return tryPut(node.url, 'apis/a', {
     routes: [{ path: '/' }],
     upstream: 'http://127.0.0.1:1',
-    plugins: { validate: { openapi } },
-  }
-  const response = await request(`${node.url}/v1/apis/a`, {
-    method: 'PUT',
-    headers: { 'content-type': 'application/json' },
-    body: JSON.stringify({ spec }),
+    plugins,
   })
-  return { status: response.statusCode, text: await response.body.text() }
 }
 
 test('a YAML document is stored as JSON by every client, and shows no diff afterwards', async () => {
-  const { status, text } = await put(DOCUMENT)
+  const { status, text } = await putDocument(DOCUMENT)
   expect(status).toBe(201)
   const stored = JSON.parse(text) as { spec: { plugins: { validate: { openapi: string } } } }
   expect(JSON.parse(stored.spec.plugins.validate.openapi)).toEqual(AS_JSON)
@@ -75,7 +72,7 @@ test.each([
 ])(
   '%j is refused with its reason, by the node and by the command line',
   async (document, reason) => {
-    const { status, text } = await put(document)
+    const { status, text } = await putDocument(document)
     expect(status).toBe(422)
     const { issues } = JSON.parse(text) as { issues: readonly { path: string; message: string }[] }
     expect(issues).toEqual([
@@ -104,7 +101,7 @@ test('a JSON Schema may be a file, too', async () => {
 
 /** Writes an API with these plugins, which may reference `./doc.json`. Returns its folder. */
 async function folderWith(document: object, plugins: object): Promise<string> {
-  const folder = await mkdtemp(join(node.folder, 'api-'))
+  const folder = temporaryFolder()
   const spec = {
     hosts: ['big.example'],
     routes: [{ path: '/' }],

@@ -4,10 +4,11 @@ import { expect, onTestFinished, test } from 'vitest'
 import { startGateway } from '../../gateway/main.ts'
 import { call } from '../conformance/api-client.ts'
 import { deadUrl, startTarget } from '../gateway/support/target.ts'
-import { until } from '../gateway/support/until.ts'
 import { LineLogger } from '../nodes/line-logger.ts'
 import { clusterForTest } from '../nodes/support.ts'
 import { addToken, callAs } from '../nodes/tokens.ts'
+import { until } from '../kit/until.ts'
+import { temporaryFolder } from '../kit/folders.ts'
 import { raftway } from './terminal.ts'
 
 function apiOf(path: string, url = 'http://127.0.0.1:9') {
@@ -24,7 +25,7 @@ test('a target that fails is shown by the status port, the log and `raftway targ
   await call(url, 'PUT /v1/apis/shop', { json: apiOf('/shop', dead) })
   const log = new LineLogger()
   const ports = { http: '127.0.0.1:0', status: '127.0.0.1:0' }
-  const dataDir = await cluster.directory()
+  const dataDir = temporaryFolder()
   const gateway = await startGateway(
     { name: 'gw1', controlUrls: [url], dataDir, workers: 2, ...ports },
     log,

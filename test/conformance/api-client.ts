@@ -143,20 +143,6 @@ export class TestWatch {
   }
 }
 
-/** Resolves once `isMet` holds. */
-export async function until(
-  isMet: () => boolean | Promise<boolean>,
-  timeoutMs = 60_000,
-): Promise<void> {
-  const deadline = Date.now() + timeoutMs
-  while (!(await isMet())) {
-    if (Date.now() > deadline) throw new Error('the condition did not come about')
-    await new Promise((resolve) => {
-      setTimeout(resolve, 5)
-    })
-  }
-}
-
 /** The spec of an API on a host of its own. */
 export function apiSpec(name: string, target = 'http://127.0.0.1:9001'): object {
   return {

@@ -1,7 +1,8 @@
 // Problems are asserted by expectProblem, and a failed status shows the response: the lint rules recognize neither.
 /* oxlint-disable vitest/expect-expect, vitest/valid-expect */
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { apiSpec, call, TestWatch, until, type Line, type Reply } from './api-client.ts'
+import { until } from '../kit/until.ts'
+import { apiSpec, call, TestWatch, type Line, type Reply } from './api-client.ts'
 
 /** A formed cluster of at least two nodes, by the URLs of their APIs. */
 export type ApiSubject = {

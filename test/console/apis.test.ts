@@ -4,6 +4,7 @@ import { request } from 'undici'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { call, Fleet } from '../processes/processes.ts'
 import { needs } from '../skips/needs.ts'
+import { put } from '../kit/put.ts'
 import { errorsOf, expectAccessible, expectFits, shoot, useBrowser } from './support/browser.ts'
 
 const browser = useBrowser()
@@ -13,7 +14,7 @@ let traffic = ''
 let target = ''
 
 beforeAll(async () => {
-  fleet = await Fleet.open()
+  fleet = new Fleet()
   await fleet.form(1)
   api = fleet.nodes[0]!.url
   traffic = (await fleet.gateway()).traffic
@@ -29,11 +30,6 @@ afterAll(async () => {
 
 async function open(path: string): Promise<Page> {
   return browser.open(`${api}/console/#/${path}`)
-}
-
-async function put(name: string, spec: object, more: object = {}): Promise<void> {
-  const { status } = await call(`${api}/v1/apis/${name}`, 'PUT', { spec, ...more })
-  expect(status).toBeLessThan(300)
 }
 
 async function specOf(name: string): Promise<unknown> {
@@ -82,7 +78,7 @@ describe('the editor', needs('chromium'), () => {
 
   test('changes one value in the form, shows the difference, and leaves everything else alone', async () => {
     const spec = specFor('edited')
-    await put('edited', spec, { labels: { team: 'pets' } })
+    await put(api, 'apis/edited', spec, { labels: { team: 'pets' } })
     const page = await open('apis/edited/edit')
     const errors = errorsOf(page)
     await page.getByLabel('Path', { exact: true }).fill('/b/')
@@ -107,7 +103,7 @@ describe('the editor', needs('chromium'), () => {
 
   test('adds a plugin from a list with descriptions, using only the keyboard', async () => {
     const spec = specFor('plugged')
-    await put('plugged', spec)
+    await put(api, 'apis/plugged', spec)
     const page = await open('apis/plugged/edit')
     await page
       .getByRole('region', { name: 'Plugins' })
@@ -126,7 +122,7 @@ describe('the editor', needs('chromium'), () => {
 
   test('shows the same definition as YAML, with inline errors and suggestions', async () => {
     const spec = specFor('written')
-    await put('written', spec)
+    await put(api, 'apis/written', spec)
     const page = await open('apis/written/edit')
     const errors = errorsOf(page)
     await page.getByLabel('Path', { exact: true }).fill('/from-the-form/')
@@ -165,7 +161,7 @@ describe('the editor', needs('chromium'), () => {
   })
 
   test('loses no keystroke in YAML mode, even if the user types faster than the page renders', async () => {
-    await put('fast', specFor('fast'))
+    await put(api, 'apis/fast', specFor('fast'))
     const page = await open('apis/fast/edit?as=yaml')
     const text = page.getByRole('textbox', { name: 'Definition as YAML' })
     await text.press('Control+End')
@@ -180,12 +176,12 @@ describe('the editor', needs('chromium'), () => {
 
   test('merges the changes of two users, and prompts where they conflict', async () => {
     const spec = specFor('shared')
-    await put('shared', spec)
+    await put(api, 'apis/shared', spec)
     const page = await open('apis/shared/edit')
     await page.getByLabel('Path', { exact: true }).fill('/mine/')
     await page.getByRole('textbox', { name: 'hosts' }).fill('mine.example.com')
     const theirs = { ...spec, hosts: ['theirs.example.com'], https: 'redirect' }
-    await put('shared', theirs)
+    await put(api, 'apis/shared', theirs)
     await page.getByText('Someone else has changed this in the meantime').waitFor()
     await page.getByRole('button', { name: 'Review and save' }).click()
     await page.getByRole('region', { name: 'Their changes' }).getByText('https: redirect').waitFor()
@@ -207,7 +203,7 @@ describe('the editor', needs('chromium'), () => {
 
   test('keeps unsaved input while the user visits another page', async () => {
     const spec = specFor('kept')
-    await put('kept', spec)
+    await put(api, 'apis/kept', spec)
     const page = await open('apis/kept/edit')
     await page.getByLabel('Path', { exact: true }).fill('/not-saved/')
     await page.getByRole('link', { name: 'Overview' }).last().click()
@@ -267,7 +263,7 @@ describe('the tabs of an API', needs('chromium'), () => {
 
   test('share one draft, and change only the fields that were edited', async () => {
     const spec = richSpec('tabs')
-    await put('tabs', spec)
+    await put(api, 'apis/tabs', spec)
     const page = await open('apis/tabs/routes')
     const errors = errorsOf(page)
     const tab = (name: string) =>
@@ -331,7 +327,7 @@ describe('the tabs of an API', needs('chromium'), () => {
   })
 
   test('add files from the catalog, with a root', async () => {
-    await put('website', {
+    await put(api, 'apis/website', {
       routes: [{ path: '/website/' }],
       upstream: { targets: [{ url: target }] },
     })
@@ -344,7 +340,7 @@ describe('the tabs of an API', needs('chromium'), () => {
   })
 
   test('add the common plugins from a catalog in groups', async () => {
-    await put('common', {
+    await put(api, 'apis/common', {
       routes: [{ path: '/common/' }],
       upstream: { targets: [{ url: target }] },
     })
@@ -418,7 +414,7 @@ describe('the page of an API', needs('chromium'), () => {
       targets: [{ url: 'http://127.0.0.1:1' }],
       health: { active: { path: '/', intervalMs: 100, unhealthyAfter: 1 } },
     }
-    await put('ill', { routes: [{ path: '/ill/' }], upstream })
+    await put(api, 'apis/ill', { routes: [{ path: '/ill/' }], upstream })
     const page = await open('apis/ill')
     await page.getByText('A target is failing').waitFor()
     expect(await page.getByRole('alert').innerText()).toContain('http://127.0.0.1:1')
@@ -450,8 +446,8 @@ describe('a request', needs('chromium'), () => {
   test('is explained in plain language: the matching route, the plugins, the target and the losing routes', async () => {
     const upstream = { targets: [{ url: target }] }
     const plugins = { 'key-auth': {} }
-    await put('wide', { routes: [{ path: '/why/' }], upstream })
-    await put('narrow', {
+    await put(api, 'apis/wide', { routes: [{ path: '/why/' }], upstream })
+    await put(api, 'apis/narrow', {
       routes: [{ path: '/why/not/', rewrite: { prefix: '/v2/' } }],
       upstream,
       plugins,
@@ -479,7 +475,7 @@ test('a managed API is read-only, and names the object to edit', needs('chromium
     'kubernetes/namespace': 'store',
     'kubernetes/name': 'cart',
   }
-  await put('managed', { routes: [{ path: '/managed/' }], upstream: target }, { labels })
+  await put(api, 'apis/managed', { routes: [{ path: '/managed/' }], upstream: target }, { labels })
   const page = await open('apis/managed')
   await page.getByText('HTTPRoute store/cart').waitFor()
   await page.getByText(/^curl /).waitFor()

@@ -1,8 +1,9 @@
 // Goal: operators can manage callers without a command line. Method: a real cluster with a gateway, and a real browser.
 import { request } from 'undici'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { call, Fleet } from '../processes/processes.ts'
+import { Fleet } from '../processes/processes.ts'
 import { needs } from '../skips/needs.ts'
+import { put } from '../kit/put.ts'
 import { errorsOf, expectAccessible, expectFits, shoot, useBrowser } from './support/browser.ts'
 
 const browser = useBrowser()
@@ -11,16 +12,16 @@ let node = ''
 let traffic = ''
 
 beforeAll(async () => {
-  fleet = await Fleet.open()
+  fleet = new Fleet()
   await fleet.form(1)
   node = fleet.nodes[0]!.url
   ;({ traffic } = await fleet.gateway())
   await fleet.connected(1)
-  await put('plans/gold', {
+  await put(node, 'plans/gold?wait=applied', {
     limits: [{ name: 'burst', limit: 100, windowMs: 60_000 }],
     quotas: [{ name: 'monthly', limit: 10, period: 'month' }],
   })
-  await put('apis/shop', {
+  await put(node, 'apis/shop?wait=applied', {
     routes: [{ path: '/shop/' }],
     plugins: { 'key-auth': {}, reply: { status: 200, body: 'welcome' } },
   })
@@ -68,7 +69,12 @@ describe('Consumers', needs('chromium'), () => {
   })
 
   test('a duplicate name is reported, and the search finds labels and keys', async () => {
-    await put('consumers/acme', { roles: ['buyer'] }, { team: 'sales' })
+    await put(
+      node,
+      'consumers/acme?wait=applied',
+      { roles: ['buyer'] },
+      { labels: { team: 'sales' } },
+    )
     const page = await browser.open(`${node}/console/#/consumers/+new`)
     await page.getByLabel('Name').fill('acme')
     await page.getByRole('button', { name: 'Add the Consumer and create a key' }).click()
@@ -82,11 +88,6 @@ describe('Consumers', needs('chromium'), () => {
     await shoot(page, 'consumers')
   })
 })
-
-async function put(path: string, spec: unknown, labels?: unknown): Promise<void> {
-  const { status, body } = await call(`${node}/v1/${path}?wait=applied`, 'PUT', { labels, spec })
-  expect([status, body]).toEqual([201, body])
-}
 
 async function statusWith(key: string): Promise<number> {
   const { statusCode, body } = await request(`${traffic}/shop/`, { headers: { 'x-api-key': key } })

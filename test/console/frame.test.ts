@@ -12,7 +12,7 @@ let fleet: Fleet
 let url = ''
 
 beforeAll(async () => {
-  fleet = await Fleet.open()
+  fleet = new Fleet()
   await fleet.form(1)
   url = fleet.nodes[0]!.url
 })

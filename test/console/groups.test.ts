@@ -10,7 +10,7 @@ let api = ''
 let traffic = ''
 
 beforeAll(async () => {
-  fleet = await Fleet.open()
+  fleet = new Fleet()
   await fleet.form(1)
   api = fleet.nodes[0]!.url
   await fleet.gateway()

@@ -1,14 +1,12 @@
 // Goal: the most common tasks take at most five clicks from Overview, and every page works with realistic data. Method:
 // `raftway dev --demo` and a real browser.
-import { mkdtemp, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
 import type { Locator, Page } from 'playwright-core'
 import { request } from 'undici'
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
 import { Command, LAUNCHER, ROOT } from '../processes/command.ts'
 import { freePort } from '../free-port.ts'
 import { needs } from '../skips/needs.ts'
+import { temporaryFolder } from '../kit/folders.ts'
 import { errorsOf, expectAccessible, expectFits, shoot, useBrowser } from './support/browser.ts'
 
 const CLICKS_MAX = 5
@@ -48,7 +46,7 @@ async function send(path: string, key: string) {
 
 describe('the demo', needs('chromium'), () => {
   beforeAll(async () => {
-    folder = await mkdtemp(join(tmpdir(), 'raftway-demo-'))
+    folder = temporaryFolder()
     const args = ['dev', '--demo', '--nodes', '1', '--ports', 'auto', '--data-dir', folder]
     dev = new Command(process.execPath, [LAUNCHER, ...args], ROOT)
     await dev.says(/Who changed what\n.*\n/)
@@ -59,7 +57,6 @@ describe('the demo', needs('chromium'), () => {
   afterAll(async () => {
     dev.process.kill('SIGINT')
     await dev.ended
-    await rm(folder, { recursive: true, force: true })
   })
 
   test('journey: find why an API is failing, and undo the change that broke it', async () => {

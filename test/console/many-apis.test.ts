@@ -16,7 +16,7 @@ let fleet: Fleet
 let api = ''
 
 beforeAll(async () => {
-  fleet = await Fleet.open()
+  fleet = new Fleet()
   await fleet.form(1)
   api = fleet.nodes[0]!.url
   for (let from = 0; from < COUNT; from += BATCH) {

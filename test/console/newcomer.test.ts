@@ -1,14 +1,12 @@
 // Goal: what README promises for the first five minutes, without a command line. Method: `raftway dev`, the address that it
 // prints, a real browser, and a target that sometimes fails.
-import { mkdtemp, rm } from 'node:fs/promises'
 import { createServer, type Server } from 'node:http'
 import type { AddressInfo } from 'node:net'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
 import { request } from 'undici'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { Command, LAUNCHER, ROOT } from '../processes/command.ts'
 import { needs } from '../skips/needs.ts'
+import { temporaryFolder } from '../kit/folders.ts'
 import { errorsOf, shoot, useBrowser } from './support/browser.ts'
 
 const browser = useBrowser()
@@ -26,7 +24,7 @@ beforeAll(async () => {
     target.listen(0, '127.0.0.1', resolve)
   })
   targetUrl = `http://127.0.0.1:${(target.address() as AddressInfo).port}`
-  folder = await mkdtemp(join(tmpdir(), 'raftway-newcomer-'))
+  folder = temporaryFolder()
   const args = ['dev', '--ports', 'auto', '--data-dir', folder]
   dev = new Command(process.execPath, [LAUNCHER, ...args], ROOT)
   await dev.says(/cluster status --control \S+\n$/)
@@ -36,7 +34,6 @@ afterAll(async () => {
   dev.process.kill('SIGINT')
   await dev.ended
   target.close()
-  await rm(folder, { recursive: true, force: true })
 })
 
 test(

@@ -2,8 +2,9 @@
 // gateway, and a real browser.
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import type { Page } from 'playwright-core'
-import { call, Fleet, until, type Json } from '../processes/processes.ts'
+import { call, Fleet, type Json } from '../processes/processes.ts'
 import { needs } from '../skips/needs.ts'
+import { eventually } from '../kit/until.ts'
 import { errorsOf, expectAccessible, expectFits, shoot, useBrowser } from './support/browser.ts'
 
 const browser = useBrowser()
@@ -34,7 +35,7 @@ async function write(message: string, ...operations: readonly Json[]): Promise<v
 
 describe('a cluster with a gateway', needs('chromium'), () => {
   beforeAll(async () => {
-    fleet = await Fleet.open()
+    fleet = new Fleet()
     await fleet.form(3, ['--analytics', 'on'])
     url = fleet.nodes[0]!.url
     await fleet.gateway()
@@ -63,7 +64,7 @@ describe('a cluster with a gateway', needs('chromium'), () => {
     await page.getByText('1 of 1 gateway up to date').waitFor()
     await page.getByText('move the shop').waitFor()
     const [gateway] = fleet.gateways
-    await until('a request is counted', async () => {
+    await eventually('a request is counted', async () => {
       await call(gateway!.traffic, 'GET', undefined, { host: 'new.example.com' })
       const seen = await call(`${url}/v1/analytics`)
       return (seen.body['rows'] as Json[])[0]

@@ -7,7 +7,7 @@ import { errorsOf, expectAccessible, expectFits, shoot, useBrowser } from './sup
 const browser = useBrowser()
 
 test('the overview follows rollouts, and aborts or promotes them', needs('chromium'), async () => {
-  const fleet = await Fleet.open()
+  const fleet = new Fleet()
   onTestFinished(() => fleet.close())
   await fleet.form(1)
   await fleet.gateway()

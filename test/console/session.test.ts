@@ -9,8 +9,9 @@ import {
   startOpenIdProvider,
   type OpenIdProvider,
 } from '../gateway/support/openid-provider.ts'
-import { call, Fleet, until } from '../processes/processes.ts'
+import { call, Fleet } from '../processes/processes.ts'
 import { needs } from '../skips/needs.ts'
+import { eventually } from '../kit/until.ts'
 import { expectAccessible, expectFits, shoot, useBrowser } from './support/browser.ts'
 import { startProxy } from './support/proxy.ts'
 
@@ -23,7 +24,7 @@ describe('with tokens', needs('chromium'), () => {
   let provider: OpenIdProvider
 
   beforeAll(async () => {
-    fleet = await Fleet.open()
+    fleet = new Fleet()
     provider = await startOpenIdProvider()
     provider.habits.claims = { groups: ['ops'], email: 'ada@example.com', email_verified: true }
     const openId = ['--openid-issuer', provider.issuer, '--openid-client-id', CLIENT_ID]
@@ -31,7 +32,10 @@ describe('with tokens', needs('chromium'), () => {
     await fleet.form(1, ['--auth', 'on', ...openId, ...roles])
     const [node] = fleet.nodes
     url = node!.url
-    admin = await until('the first token', () => /rwt_bootstrap\.[\w-]+/.exec(node!.output)?.[0])
+    admin = await eventually(
+      'the first token',
+      () => /rwt_bootstrap\.[\w-]+/.exec(node!.output)?.[0],
+    )
   })
 
   afterAll(async () => {
@@ -138,7 +142,7 @@ describe('three nodes', needs('chromium'), () => {
   let fleet: Fleet
 
   beforeAll(async () => {
-    fleet = await Fleet.open()
+    fleet = new Fleet()
     await fleet.form(3)
   })
 

@@ -5,9 +5,9 @@ import { ConfigFollower } from '../../gateway/config/follower.ts'
 import { ConfigReplica } from '../../gateway/config/config-replica.ts'
 import { SILENT } from '../../shared/logger.ts'
 import { raftway } from '../cli/terminal.ts'
-import { until } from '../conformance/api-client.ts'
 import { putUpstream } from '../nodes/support.ts'
 import { startRelayed } from '../nodes/network.ts'
+import { until } from '../kit/until.ts'
 
 test('a gateway leaves a partitioned node, and receives the changes of the majority', async () => {
   const cluster = await startRelayed(3)

@@ -5,10 +5,11 @@ import { mkdir, open, readdir, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { raftway } from '../cli/terminal.ts'
-import { call, TestWatch, until } from '../conformance/api-client.ts'
+import { call, TestWatch } from '../conformance/api-client.ts'
 import { ready } from '../nodes/node.ts'
 import { clusterForTest, configOf, putUpstream } from '../nodes/support.ts'
 import { needs } from '../skips/needs.ts'
+import { until } from '../kit/until.ts'
 
 const MIB = 2 ** 20
 const RESERVE = { diskReserveBytes: 8 * MIB }

@@ -3,9 +3,10 @@
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
-import { call, TestWatch, until } from '../conformance/api-client.ts'
+import { call, TestWatch } from '../conformance/api-client.ts'
 import { ready } from '../nodes/node.ts'
 import { clusterForTest } from '../nodes/support.ts'
+import { until } from '../kit/until.ts'
 
 async function behindOf(apiUrl: string): Promise<readonly { readonly name: string }[]> {
   const json = { spec: { routes: [{ path: '/' }], upstream: 'http://127.0.0.1:1' } }

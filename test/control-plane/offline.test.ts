@@ -10,9 +10,10 @@ import { REVISION_BUMP } from '../../shared/limits.ts'
 import { SILENT } from '../../shared/logger.ts'
 import { Random } from '../../shared/random.ts'
 import { raftway } from '../cli/terminal.ts'
-import { call, TestWatch, until } from '../conformance/api-client.ts'
+import { call, TestWatch } from '../conformance/api-client.ts'
 import { ready } from '../nodes/node.ts'
 import { clusterForTest, configOf, putApi, putUpstream } from '../nodes/support.ts'
+import { until } from '../kit/until.ts'
 
 async function json(argv: readonly string[]) {
   const { exit, out, said } = await raftway([...argv, '-o', 'json'])

@@ -3,10 +3,10 @@
 import { mkdir, readdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
-import { until } from '../gateway/support/until.ts'
 import type { Cluster } from '../nodes/cluster.ts'
 import { ready, type TestNode } from '../nodes/node.ts'
 import { clusterForTest, configOf, putUpstream } from '../nodes/support.ts'
+import { until } from '../kit/until.ts'
 
 /** Founds a cluster of two, and removes the second node while it runs. */
 async function removeSecond(cluster: Cluster): Promise<TestNode> {

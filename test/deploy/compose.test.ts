@@ -9,10 +9,11 @@ import { parse } from 'yaml'
 import { ENVIRONMENT } from '../../deploy/packages/main.ts'
 import { homeOf, isInstalled } from '../install/recipe.ts'
 import { Boxes } from '../processes/boxes.ts'
-import { ROOT, until, type Command } from '../processes/command.ts'
+import { ROOT, type Command } from '../processes/command.ts'
 import { pathOf } from '../programs.ts'
 import { CLICKHOUSE_ENGINE } from '../servers/catalog/clickhouse-engine.ts'
 import { needs, skipWithout } from '../skips/needs.ts'
+import { until } from '../kit/until.ts'
 
 const FILE = join(ROOT, 'deploy/compose.yaml')
 
@@ -68,8 +69,8 @@ class Fleet {
       const line = shellText(check.slice(1), service)
       // Gateways are ready once they have a config, which may be empty.
       await until(
-        async () => (await this.#boxes.box(name).start(line).ended).code === 0,
         () => `${name} to be healthy:\n${this.#running.get(name)?.text}`,
+        async () => (await this.#boxes.box(name).start(line).ended).code === 0,
       )
     }
     for (const [name, service] of services) {
@@ -182,8 +183,8 @@ test(
     const count = `curl -sS -u raftway:example http://clickhouse:8123 -d "${query}" || true`
     let last = ''
     await until(
-      async () => (last = await fleet.run(count)) === '4\n',
       () => `four records in ClickHouse: ${last}`,
+      async () => (last = await fleet.run(count)) === '4\n',
     )
   },
 )

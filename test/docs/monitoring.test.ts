@@ -1,14 +1,14 @@
 // Goal: dashboards, alerts and their documentation match what nodes and gateways export. Method: sample metrics with one instance of
 // every named item, read from the code that prints them, and promtool to parse the queries.
 import { spawnSync } from 'node:child_process'
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { beforeAll, describe, expect, test } from 'vitest'
 import { parse } from 'yaml'
 import { dashboards } from '../../docs/generator/dashboards/dashboards.ts'
 import { metricFamilies } from '../../docs/generator/metrics.ts'
 import { needs } from '../skips/needs.ts'
+import { temporaryFolder } from '../kit/folders.ts'
 
 const ROOT = join(import.meta.dirname, '../..')
 const RULES = join(ROOT, 'deploy/prometheus/rules.yml')
@@ -157,7 +157,7 @@ describe('promtool', needs('promtool'), () => {
   })
 
   test('parses every query of the dashboards', () => {
-    const dir = mkdtempSync(join(tmpdir(), 'raftway-rules-'))
+    const dir = temporaryFolder()
     const asRules = queries.map(({ expr }, at) => ({
       record: `query:${at}`,
       expr: expr.replaceAll('$__rate_interval', '5m'),
@@ -167,6 +167,5 @@ describe('promtool', needs('promtool'), () => {
       JSON.stringify({ groups: [{ name: 'dashboards', rules: asRules }] }),
     )
     expect(run('check', 'rules', join(dir, 'rules.yml'))).toBe('')
-    rmSync(dir, { recursive: true })
   })
 })

@@ -2,11 +2,10 @@
 import { execFile, spawn } from 'node:child_process'
 import { randomBytes } from 'node:crypto'
 import { once } from 'node:events'
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import type { AddressInfo } from 'node:net'
 import { createServer as createHttpServer } from 'node:http'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { buffer } from 'node:stream/consumers'
 import { promisify } from 'node:util'
@@ -23,6 +22,7 @@ import { startTarget } from '../gateway/support/target.ts'
 import { consumer, withKey } from '../plugins/support.ts'
 import { pathOf } from '../programs.ts'
 import { needs } from '../skips/needs.ts'
+import { temporaryFolder } from '../kit/folders.ts'
 
 const PAGE = readFileSync(join(import.meta.dirname, '../../docs/guides/recipes.md'), 'utf8')
 const KEY = 'the-key-of-the-recipes'
@@ -48,14 +48,8 @@ async function gatewayFor(name: string, ...ports: readonly number[]): Promise<st
   return `127.0.0.1:${worker.port}`
 }
 
-function folder(): string {
-  const path = mkdtempSync(join(tmpdir(), 'raftway-recipes-'))
-  onTestFinished(() => rmSync(path, { recursive: true, force: true }))
-  return path
-}
-
 async function run(program: string, ...args: readonly string[]): Promise<string> {
-  const env = { PATH: process.env['PATH'], HOME: folder(), GIT_TERMINAL_PROMPT: '0' }
+  const env = { PATH: process.env['PATH'], HOME: temporaryFolder(), GIT_TERMINAL_PROMPT: '0' }
   return (await promisify(execFile)(pathOf(program), args, { env })).stdout
 }
 
@@ -65,7 +59,10 @@ async function serve(
   argsOf: (port: number) => readonly string[],
 ): Promise<number> {
   const port = await freePort()
-  const server = spawn(pathOf(program), argsOf(port), { stdio: 'ignore', env: { HOME: folder() } })
+  const server = spawn(pathOf(program), argsOf(port), {
+    stdio: 'ignore',
+    env: { HOME: temporaryFolder() },
+  })
   const exited = once(server, 'exit')
   onTestFinished(async () => {
     server.kill('SIGKILL')
@@ -88,7 +85,7 @@ function load(name: string): any {
 }
 
 test('S3: rclone and the AWS SDK get the bytes that they stored', needs('rclone'), async () => {
-  const [root, local] = [folder(), folder()]
+  const [root, local] = [temporaryFolder(), temporaryFolder()]
   mkdirSync(join(root, 'bucket'))
   const port = await serve('rclone', (own) => [
     'serve',
@@ -118,7 +115,7 @@ test('S3: rclone and the AWS SDK get the bytes that they stored', needs('rclone'
 })
 
 test('git: pushes and clones with the key as its password', needs('git'), async () => {
-  const [root, work] = [folder(), folder()]
+  const [root, work] = [temporaryFolder(), temporaryFolder()]
   await run('git', 'init', '--bare', '-b', 'main', join(root, 'a.git'))
   const port = await portOf((incoming, response) => {
     const { pathname, search } = new URL(incoming.url ?? '', 'http://git')
@@ -161,7 +158,7 @@ test(
   'container registry: skopeo logs in, pushes and pulls',
   needs('docker-registry', 'skopeo'),
   async () => {
-    const root = folder()
+    const root = temporaryFolder()
     const port = await serve('docker-registry', (own) => {
       const config = {
         version: '0.1',
@@ -195,7 +192,7 @@ test(
 )
 
 test('tus: uploads in pieces, and pages may read the offset', needs('web-packages'), async () => {
-  const directory = folder()
+  const directory = temporaryFolder()
   const server = new (load('@tus/server').Server)({
     path: '/files',
     datastore: new (load('@tus/file-store').FileStore)({ directory }),
@@ -245,7 +242,7 @@ test(
 )
 
 test('Vite: serves modules and its WebSocket under a public name', async () => {
-  const root = folder()
+  const root = temporaryFolder()
   writeFileSync(join(root, 'main.js'), 'export const answer = 42')
   const port = await freePort()
   const vite = await createVite({
@@ -276,7 +273,7 @@ test(
       '--ip=127.0.0.1',
       '--allow-root',
       '--IdentityProvider.token=token',
-      `--ServerApp.root_dir=${folder()}`,
+      `--ServerApp.root_dir=${temporaryFolder()}`,
       '--ServerApp.base_url=/jupyter',
       '--ServerApp.allow_remote_access=True',
     ])
@@ -295,7 +292,7 @@ test(
 )
 
 test('WebDAV: rclone uploads, moves and lists', needs('rclone'), async () => {
-  const [root, local] = [folder(), folder()]
+  const [root, local] = [temporaryFolder(), temporaryFolder()]
   const port = await serve('rclone', (own) => [
     'serve',
     'webdav',

@@ -1,12 +1,13 @@
 // npm run docs:screenshots -- [MINUTES]: starts the demo cluster, and saves pages of its console to docs/images/, light and
 // dark. It first collects traffic for 5 minutes, or for MINUTES, so that the charts are not empty.
-import { mkdtemp, readFile, rm } from 'node:fs/promises'
-import { hostname, tmpdir, userInfo } from 'node:os'
+import { readFile } from 'node:fs/promises'
+import { hostname, userInfo } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
 import { chromium, type Page } from 'playwright-core'
 import { Command, LAUNCHER, ROOT } from '../processes/command.ts'
 import { programOf } from '../programs.ts'
+import { temporaryFolder } from '../kit/folders.ts'
 
 /** File name → address in the console. */
 const PAGES = {
@@ -33,7 +34,7 @@ if (executablePath === null) {
   console.error('Chromium is not installed. Run: npm run test:install -- chromium')
   process.exit(1)
 }
-const folder = await mkdtemp(join(tmpdir(), 'raftway-screenshots-'))
+const folder = temporaryFolder()
 const args = ['dev', '--demo', '--ports', 'auto', '--data-dir', folder]
 const cluster = new Command(process.execPath, [LAUNCHER, ...args], ROOT)
 // The cluster has its own process group, which Ctrl-C does not reach.
@@ -57,7 +58,6 @@ try {
 } finally {
   cluster.process.kill()
   await cluster.ended
-  await rm(folder, { recursive: true, force: true })
 }
 
 /** Opens a page and waits for its data. Throws if the console does not start, or if a request fails. */

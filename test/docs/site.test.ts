@@ -1,9 +1,8 @@
 // Goal: the documentation site builds, and works in a browser. Method: run the build, and serve its files below a path.
 import { once } from 'node:events'
-import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
+import { readFile, writeFile } from 'node:fs/promises'
 import type { Server } from 'node:http'
 import type { AddressInfo } from 'node:net'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import express from 'express'
 import { afterAll, beforeAll, expect, test } from 'vitest'
@@ -11,6 +10,7 @@ import { brokenLinks } from '../../docs/.vitepress/broken-links.ts'
 import { errorsOf, expectFits, useBrowser } from '../console/support/browser.ts'
 import { paste, ROOT } from '../processes/command.ts'
 import { needs } from '../skips/needs.ts'
+import { temporaryFolder } from '../kit/folders.ts'
 
 const BASE = '/raftway/'
 const browser = useBrowser()
@@ -19,7 +19,7 @@ let server: Server | undefined
 let site = ''
 
 beforeAll(async () => {
-  folder = await mkdtemp(join(tmpdir(), 'raftway-site-'))
+  folder = temporaryFolder()
   const built = await paste(`npm run docs:site -- --base ${BASE} --outDir ${folder}`, ROOT)
   if (built.code !== 0) throw new Error(built.text)
   server = express().use(BASE, express.static(folder)).listen(0, '127.0.0.1')
@@ -29,7 +29,6 @@ beforeAll(async () => {
 
 afterAll(async () => {
   server?.close()
-  await rm(folder, { recursive: true, force: true })
 })
 
 test(

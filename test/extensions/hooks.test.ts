@@ -71,7 +71,7 @@ test('an extension adds a kind, an admin call, a command and a leader task', asy
     "export { notes } from './notes/manifest.ts'\n",
   )
   checkout.checkTypes()
-  const fleet = await Fleet.open()
+  const fleet = new Fleet()
   onTestFinished(() => fleet.close())
   fleet.launcher = checkout.launcher
   await fleet.form(1)

@@ -1,16 +1,16 @@
 // Goal: a definition reads files on a gateway only below the folders of --allow-files.
-import { mkdir, mkdtemp, rm, symlink, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { mkdir, symlink, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { startGateway } from '../../gateway/main.ts'
 import { SILENT } from '../../shared/logger.ts'
+import { temporaryFolder } from '../kit/folders.ts'
 import { api, targets } from './support/definitions.ts'
 import { startTarget } from './support/target.ts'
 import { TestAuthority } from './support/test-authority.ts'
 
 test('a definition cannot name a file outside the allowed folders, also by `..` or a link', async () => {
-  const root = await mkdtemp(join(tmpdir(), 'raftway-allowed-'))
+  const root = temporaryFolder()
   const target = await startTarget((_request, response) => response.end('hello'))
   const { certificate, key } = await (await TestAuthority.make('a')).issue(['client.test'])
   for (const folder of ['open', 'open-not']) {
@@ -45,7 +45,6 @@ test('a definition cannot name a file outside the allowed folders, also by `..` 
   onTestFinished(async () => {
     await gateway.stop()
     await target.close()
-    await rm(root, { recursive: true })
   })
   const outcomesOf = (use: string): Promise<string[]> =>
     Promise.all(

@@ -3,13 +3,13 @@
 import type { ServerHttp2Stream } from 'node:http2'
 import type { Socket } from 'node:net'
 import { afterEach, describe, expect, test } from 'vitest'
+import { until } from '../kit/until.ts'
 import { api, targets } from './support/definitions.ts'
 import { responseOf, connectHttp2 } from './support/http2-client.ts'
 import { startHttp2Target } from './support/http2-target.ts'
 import { startOneWorker } from './support/one-worker.ts'
 import { openRaw } from './support/raw-client.ts'
 import { startRawTarget, startTarget } from './support/target.ts'
-import { until } from './support/until.ts'
 
 const EVENT = 'data: {"token":"Hello"}\n\n'
 const closing: (() => void | Promise<void>)[] = []

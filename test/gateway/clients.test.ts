@@ -3,10 +3,9 @@
 import { execFile, spawn, type ChildProcess } from 'node:child_process'
 import { createHash, randomBytes } from 'node:crypto'
 import { once } from 'node:events'
-import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises'
+import { mkdir, writeFile } from 'node:fs/promises'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { Pool } from 'undici'
@@ -16,11 +15,12 @@ import type { DefinitionInput } from '../../shared/definitions/kinds.ts'
 import { freePort } from '../free-port.ts'
 import { pathOf } from '../programs.ts'
 import { needs } from '../skips/needs.ts'
+import { until } from '../kit/until.ts'
+import { temporaryFolder } from '../kit/folders.ts'
 import { api, targets } from './support/definitions.ts'
 import { startImpatientWorker, startOneWorker, type OneWorker } from './support/one-worker.ts'
 import { startTarget, type TestTarget } from './support/target.ts'
 import { TestAuthority } from './support/test-authority.ts'
-import { until } from './support/until.ts'
 
 const run = promisify(execFile)
 
@@ -65,12 +65,6 @@ async function curl(...args: readonly string[]): Promise<string> {
   return stdout
 }
 
-async function temporaryDirectory(): Promise<string> {
-  const dir = await mkdtemp(join(tmpdir(), 'raftway-clients-'))
-  onTestFinished(() => rm(dir, { recursive: true, force: true }))
-  return dir
-}
-
 test('curl: requests of all kinds, on one connection and on several', needs('curl'), async () => {
   const { url } = worker
   expect(JSON.parse(await curl(`${url}/a?x=1`))).toMatchObject({ method: 'GET', url: '/a?x=1' })
@@ -83,7 +77,7 @@ test('curl: requests of all kinds, on one connection and on several', needs('cur
 
 test('curl: a body of a known length, a chunked one, and a form', needs('curl'), async () => {
   const { url } = worker
-  const dir = await temporaryDirectory()
+  const dir = temporaryFolder()
   const bytes = randomBytes(300_000)
   const file = join(dir, 'body')
   await writeFile(file, bytes)
@@ -107,7 +101,7 @@ test('curl: HTTP/2 by prior knowledge, with a body and without', needs('curl-htt
 
 test('curl: HTTP/2 negotiated in the TLS handshake', needs('curl-http2'), async () => {
   const authority = await TestAuthority.make('servers')
-  const dir = await temporaryDirectory()
+  const dir = temporaryFolder()
   await writeFile(join(dir, 'ca.pem'), authority.pem)
   const spec = await authority.issue(['one.test'])
   const secure = await startImpatientWorker({ https: {} }, to(target.url), {
@@ -192,7 +186,7 @@ test('ws: text and bytes both ways, even large ones, and the closing handshake',
 
 /** Starts nginx with this configuration, and waits until it responds on `port`. */
 async function nginx(server: string, port: number): Promise<void> {
-  const dir = await temporaryDirectory()
+  const dir = temporaryFolder()
   await mkdir(join(dir, 'logs'))
   const config = `daemon off;
     master_process off;
@@ -255,7 +249,7 @@ test(
 
 test('nginx as a target: files, ranges, not modified, and its errors', needs('nginx'), async () => {
   const port = await freePort()
-  const dir = await temporaryDirectory()
+  const dir = temporaryFolder()
   const bytes = randomBytes(600_000)
   await writeFile(join(dir, 'file.bin'), bytes)
   await nginx(`server { listen 127.0.0.1:${port}; root ${dir}; keepalive_requests 3; }`, port)

@@ -1,15 +1,9 @@
-/**
- * Goal: every worker of a gateway knows a Consumer from the same moment on, even after a restart without a control
- * plane. Method: a whole gateway with its worker threads, and enough connections to reach them all.
- */
-import { mkdtemp, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { startGateway, type RunningGateway } from '../../gateway/main.ts'
 import { hashApiKey } from '../../shared/definitions/consumers/api-key.ts'
 import type { DefinitionInput } from '../../shared/definitions/kinds.ts'
 import { SILENT } from '../../shared/logger.ts'
+import { temporaryFolder } from '../kit/folders.ts'
 import { openRaw, readUntil } from './support/raw-client.ts'
 import { startTarget, type TestTarget } from './support/target.ts'
 import { WatchedNode } from '../nodes/watched-node.ts'
@@ -25,14 +19,13 @@ const closing: (() => Promise<void>)[] = []
 beforeEach(async () => {
   node = await WatchedNode.start()
   target = await startTarget((_request, response) => response.end('here'))
-  directory = await mkdtemp(join(tmpdir(), 'raftway-consumers-'))
+  directory = temporaryFolder()
 })
 
 afterEach(async () => {
   for (const close of closing.splice(0).toReversed()) await close()
   await target.close()
   await node.close()
-  await rm(directory, { recursive: true })
 })
 
 async function start(): Promise<RunningGateway> {

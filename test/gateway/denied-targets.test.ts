@@ -1,21 +1,15 @@
-/**
- * Goal: no definition can make a gateway call its own status port, or an address that its operator denies. Method: a whole gateway
- * with a real node, and every kind of definition that contains an address.
- */
-import { mkdtemp, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { startGateway, type RunningGateway } from '../../gateway/main.ts'
 import type { GatewayOptions } from '../../gateway/process/options.ts'
 import type { UpstreamReport } from '../../gateway/upstream/report.ts'
 import type { UpstreamSpec } from '../../shared/definitions/upstreams/upstream.ts'
 import { freePort } from '../free-port.ts'
+import { until } from '../kit/until.ts'
+import { temporaryFolder } from '../kit/folders.ts'
 import { api, targets } from './support/definitions.ts'
 import { stream } from './support/one-streams.ts'
 import { openRaw, readToEnd } from './support/raw-client.ts'
 import { startTarget, type TestTarget } from './support/target.ts'
-import { until } from './support/until.ts'
 import { WatchedNode } from '../nodes/watched-node.ts'
 
 let node: WatchedNode
@@ -25,14 +19,13 @@ const closing: (() => Promise<unknown>)[] = []
 
 beforeEach(async () => {
   node = await WatchedNode.start()
-  directory = await mkdtemp(join(tmpdir(), 'raftway-denied-'))
+  directory = temporaryFolder()
   warnings = []
 })
 
 afterEach(async () => {
   for (const close of closing.splice(0).toReversed()) await close()
   await node.close()
-  await rm(directory, { recursive: true })
 })
 
 async function start(more: Partial<GatewayOptions> = {}): Promise<RunningGateway> {

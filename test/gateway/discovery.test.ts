@@ -3,20 +3,20 @@
  * registry, and targets on several loopback addresses.
  */
 import { execFileSync } from 'node:child_process'
-import { mkdtemp, rename, rm, writeFile } from 'node:fs/promises'
+import { rename, writeFile } from 'node:fs/promises'
 import { createServer, type Server } from 'node:http'
 import type { AddressInfo } from 'node:net'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, describe, expect, test } from 'vitest'
 import type { DefinitionInput } from '../../shared/definitions/kinds.ts'
 import type { UpstreamSpec } from '../../shared/definitions/upstreams/upstream.ts'
 import { reportUpstreams, type UpstreamReport } from '../../gateway/upstream/report.ts'
+import { until } from '../kit/until.ts'
+import { temporaryFolder } from '../kit/folders.ts'
 import { a, soa, startDns, type DnsReply, type TestDns } from './support/dns-server.ts'
 import { api } from './support/definitions.ts'
 import { startOneWorker, type OneWorker } from './support/one-worker.ts'
 import { startTarget } from './support/target.ts'
-import { until } from './support/until.ts'
 
 const closing: (() => Promise<void>)[] = []
 
@@ -264,8 +264,7 @@ test('over HTTP: the list is followed, and a failing registry changes nothing', 
 
 test('in a file: a new list is used, and an incomplete one is not', async () => {
   const [one, two] = [await box('127.0.0.1'), await box('127.0.0.2')]
-  const directory = await mkdtemp(join(tmpdir(), 'raftway-discovery-'))
-  closing.push(() => rm(directory, { recursive: true }))
+  const directory = temporaryFolder()
   const path = join(directory, 'targets.json')
   const texts = [`127.0.0.1:${one.port}`, `127.0.0.2:${two.port}`]
   await writeFile(path, JSON.stringify(texts.slice(0, 1)))
@@ -281,8 +280,7 @@ test('in a file: a new list is used, and an incomplete one is not', async () => 
 })
 
 test('a pipe or device instead of the file is not read, because it may never end', async () => {
-  const directory = await mkdtemp(join(tmpdir(), 'raftway-discovery-'))
-  closing.push(() => rm(directory, { recursive: true }))
+  const directory = temporaryFolder()
   const pipe = join(directory, 'pipe')
   execFileSync('mkfifo', [pipe])
   const gateway = await worker(

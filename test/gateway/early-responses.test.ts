@@ -5,6 +5,7 @@ import type { AddressInfo, Socket } from 'node:net'
 import { createServer } from 'node:tls'
 import { afterEach, describe, expect, test } from 'vitest'
 import type { UpstreamSpec } from '../../shared/definitions/upstreams/upstream.ts'
+import { until } from '../kit/until.ts'
 import { api, targets } from './support/definitions.ts'
 import { responseOf, connectHttp2 } from './support/http2-client.ts'
 import { startHttp2Target } from './support/http2-target.ts'
@@ -12,7 +13,6 @@ import { startOneWorker, type OneWorker } from './support/one-worker.ts'
 import { openRaw, readUntil } from './support/raw-client.ts'
 import { startRawTarget, startTarget } from './support/target.ts'
 import { TestAuthority } from './support/test-authority.ts'
-import { until } from './support/until.ts'
 
 const MIB = 1024 * 1024
 const PIECE = Buffer.alloc(64 * 1024, 'x')

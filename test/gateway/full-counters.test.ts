@@ -1,19 +1,13 @@
-/**
- * Goal: a client that invents keys cannot disable limits for others or the limit on guessing, and operators are notified. Method: a
- * whole gateway with two workers and few counters, and a client that keeps sending new values from new addresses.
- */
-import { mkdtemp, rm } from 'node:fs/promises'
 import type { IncomingMessage, ServerResponse } from 'node:http'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
 import { Agent, request } from 'undici'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { startGateway, type RunningGateway } from '../../gateway/main.ts'
 import { SILENT } from '../../shared/logger.ts'
+import { until } from '../kit/until.ts'
+import { temporaryFolder } from '../kit/folders.ts'
 import { api, targets } from './support/definitions.ts'
 import { textOf } from './support/openid-provider.ts'
 import { startTarget, type TestTarget } from './support/target.ts'
-import { until } from './support/until.ts'
 import { consumer, withKey } from '../plugins/support.ts'
 import { WatchedNode } from '../nodes/watched-node.ts'
 
@@ -31,7 +25,7 @@ beforeEach(async () => {
   heard = []
   agent = new Agent({ connections: 20 })
   const node = await WatchedNode.start()
-  const directory = await mkdtemp(join(tmpdir(), 'raftway-full-'))
+  const directory = temporaryFolder()
   const hear = async (incoming: IncomingMessage, response: ServerResponse): Promise<void> => {
     const told = JSON.parse(await textOf(incoming)) as { readonly events: typeof heard }
     heard.push(...told.events)
@@ -54,7 +48,6 @@ beforeEach(async () => {
     { ...SILENT, warn: (about, text) => warnings.push({ about, text }) },
   )
   closing.push(
-    () => rm(directory, { recursive: true }),
     () => node.close(),
     () => hook.close(),
     () => target.close(),

@@ -2,10 +2,9 @@
  * Goal: a whole gateway works, with its worker threads. Method: `startGateway`, as the command line calls it, with real
  * targets and a real node.
  */
-import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
+import { readFile, writeFile } from 'node:fs/promises'
 import type { ServerResponse } from 'node:http'
 import { createServer, type Socket } from 'node:net'
-import { tmpdir } from 'node:os'
 import { connect as connectTls } from 'node:tls'
 import { join } from 'node:path'
 import { Worker } from 'node:worker_threads'
@@ -17,12 +16,13 @@ import { SILENT } from '../../shared/logger.ts'
 import { VERSION } from '../../shared/version.ts'
 import { gatewayReportSchema, type WatchLine } from '../../shared/protocols/watch-protocol.ts'
 import { consumer, withKey } from '../plugins/support.ts'
+import { until } from '../kit/until.ts'
+import { temporaryFolder } from '../kit/folders.ts'
 import { api, targets } from './support/definitions.ts'
 import { openRaw, readToEnd, readUntil, sendRaw } from './support/raw-client.ts'
 import type { UpstreamReport } from '../../gateway/upstream/report.ts'
 import { deadUrl, startTarget, type TestTarget } from './support/target.ts'
 import { TestAuthority } from './support/test-authority.ts'
-import { until } from './support/until.ts'
 import { WatchedNode } from '../nodes/watched-node.ts'
 import { ConfigHash } from '../../shared/config-hash.ts'
 
@@ -35,13 +35,12 @@ const closing: (() => Promise<void>)[] = []
 
 beforeEach(async () => {
   node = await WatchedNode.start()
-  directory = await mkdtemp(join(tmpdir(), 'raftway-gateway-'))
+  directory = temporaryFolder()
 })
 
 afterEach(async () => {
   for (const close of closing.splice(0).toReversed()) await close()
   await node.close()
-  await rm(directory, { recursive: true })
   vi.restoreAllMocks()
 })
 
@@ -622,8 +621,7 @@ test('at the end of its drain time a stop refuses requests without a response, a
 
 test('a directory of definitions is enough', async () => {
   const a = await target('a')
-  const definitions = await mkdtemp(join(tmpdir(), 'raftway-definitions-'))
-  closing.push(() => rm(definitions, { recursive: true }))
+  const definitions = temporaryFolder()
   await writeFile(join(definitions, 'a.json'), JSON.stringify(api('a', '/a', targets(a.url))))
   const gateway = await start({ ...ONE_WORKER, controlUrls: [], definitionsDir: definitions })
   expect((await ask(gateway, '/a')).status).toBe(200)

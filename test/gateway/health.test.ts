@@ -3,10 +3,10 @@ import { afterEach, expect, test } from 'vitest'
 import type { DefinitionInput } from '../../shared/definitions/kinds.ts'
 import type { UpstreamSpec } from '../../shared/definitions/upstreams/upstream.ts'
 import { reportUpstreams, type TargetReport } from '../../gateway/upstream/report.ts'
+import { until } from '../kit/until.ts'
 import { api, targets } from './support/definitions.ts'
 import { startOneWorker, type OneWorker } from './support/one-worker.ts'
 import { deadUrl, startTarget, type TestTarget } from './support/target.ts'
-import { until } from './support/until.ts'
 
 const closing: (() => Promise<void>)[] = []
 

@@ -2,13 +2,13 @@
 // target. Method: targets with short timeouts, and clients that take longer.
 import { afterEach, expect, test } from 'vitest'
 import type { UpstreamSpec } from '../../shared/definitions/upstreams/upstream.ts'
+import { until } from '../kit/until.ts'
 import { api, targets } from './support/definitions.ts'
 import { responseOf, connectHttp2 } from './support/http2-client.ts'
 import { startHttp2Target } from './support/http2-target.ts'
 import { startOneWorker, type OneWorker } from './support/one-worker.ts'
 import { openRaw, readUntil } from './support/raw-client.ts'
 import { startTarget } from './support/target.ts'
-import { until } from './support/until.ts'
 
 const TARGET_MS = 150
 const PROTOCOLS = ['http1', 'http2'] as const

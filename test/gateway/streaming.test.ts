@@ -5,11 +5,11 @@
 import { createHash, randomBytes } from 'node:crypto'
 import { request } from 'node:http'
 import { afterEach, expect, test } from 'vitest'
+import { until } from '../kit/until.ts'
 import { api, targets } from './support/definitions.ts'
 import { startOneWorker } from './support/one-worker.ts'
 import { openRaw } from './support/raw-client.ts'
 import { startTarget } from './support/target.ts'
-import { until } from './support/until.ts'
 
 const MIB = 1024 * 1024
 const TOTAL = 200 * MIB

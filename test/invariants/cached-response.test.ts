@@ -67,7 +67,9 @@ test('with every pair of plugins, no client gets a response that was meant for a
     if (!pair.isForwarded) return
     for (const [name, request] of Object.entries(REQUESTS)) {
       const { body, status } = await pairs.send(pair, request)
-      const others = Object.keys(REQUESTS).filter((other) => other !== name && body.includes(other))
+      // An encrypted session cookie can contain a short name by chance.
+      const text = body.replaceAll(/[\w-]{100,}/g, '')
+      const others = Object.keys(REQUESTS).filter((other) => other !== name && text.includes(other))
       expect({ status, others }).toEqual({ status: 200, others: [] })
     }
     // A cache that stores nothing would pass too. With two authentication plugins, the unused credential prevents storing.

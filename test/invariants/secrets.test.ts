@@ -1,6 +1,5 @@
 // Invariant 1: a Secret leaves at one point, when bytes are written to a destination that was checked at that moment.
-import { mkdtemp, rm, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
 import { expect, onTestFinished, test } from 'vitest'
@@ -11,7 +10,8 @@ import { api, targets } from '../gateway/support/definitions.ts'
 import { startImpatientWorker, type OneWorker } from '../gateway/support/one-worker.ts'
 import { sendRaw } from '../gateway/support/raw-client.ts'
 import { deadUrl, startTarget, type TestTarget } from '../gateway/support/target.ts'
-import { until } from '../gateway/support/until.ts'
+import { until } from '../kit/until.ts'
+import { temporaryFolder } from '../kit/folders.ts'
 import { GET, POST, startPairs } from './pairs.ts'
 import { TARGET_TOKEN } from './samples.ts'
 
@@ -63,8 +63,7 @@ async function recorder(status = 200): Promise<Recorder> {
 }
 
 async function discovering({ authority }: TestTarget): Promise<UpstreamSpec> {
-  const folder = await mkdtemp(join(tmpdir(), 'raftway-secrets-'))
-  onTestFinished(() => rm(folder, { recursive: true }))
+  const folder = temporaryFolder()
   const path = join(folder, 'targets.json')
   await writeFile(path, JSON.stringify([authority]))
   return { discover: { file: { path } } }

@@ -1,8 +1,8 @@
 import { execFile, spawn } from 'node:child_process'
-import { cp, mkdir, mkdtemp, readFile, rm, symlink, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { cp, mkdir, readFile, rm, symlink, writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { promisify } from 'node:util'
+import { temporaryFolder } from '../kit/folders.ts'
 import type { Mutant } from './mutant.ts'
 
 const exec = promisify(execFile)
@@ -41,7 +41,7 @@ export class Workspace {
 
   /** Copies every file that git tracks or does not ignore. */
   static async make(root: string): Promise<Workspace> {
-    const path = await mkdtemp(join(tmpdir(), 'raftway-mutant-'))
+    const path = temporaryFolder()
     const listing = ['ls-files', '-co', '--exclude-standard']
     const { stdout } = await exec('git', listing, { cwd: root, maxBuffer: 64 * 1024 * 1024 })
     for (const file of new Set(stdout.split('\n').filter((name) => name !== ''))) {

@@ -1,7 +1,5 @@
 import { randomBytes } from 'node:crypto'
-import { mkdtempSync } from 'node:fs'
-import { mkdtemp, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { makeFoundingToken } from '../../control-plane/founding-token.ts'
 import type { Server } from '../../control-plane/main.ts'
@@ -10,7 +8,8 @@ import { OWN_RELEASE } from '../../shared/features.ts'
 import { SILENT } from '../../shared/logger.ts'
 import { makeOwnDirectory } from '../../shared/process/own-directory.ts'
 import { freePort } from '../free-port.ts'
-import { until } from '../gateway/support/until.ts'
+import { until } from '../kit/until.ts'
+import { temporaryFolder } from '../kit/folders.ts'
 import { ready, SMALL_SEGMENTS, TestNode, type NodeLocation, type NodeOptions } from './node.ts'
 
 /** The same options for all founders, or a function that returns those of each. */
@@ -41,7 +40,7 @@ export class Cluster {
 
   /** A temporary directory. Tests may put their own files there. */
   get dir(): string {
-    return (this.#dir ??= mkdtempSync(join(tmpdir(), 'raftway-nodes-')))
+    return (this.#dir ??= temporaryFolder())
   }
 
   node(at: number): TestNode {
@@ -52,11 +51,6 @@ export class Cluster {
 
   url(at: number): string {
     return this.node(at).url
-  }
-
-  /** Creates an empty directory in `dir`. */
-  directory(): Promise<string> {
-    return mkdtemp(join(this.dir, 'other-'))
   }
 
   /** Reserves addresses and a data directory for a node, without starting it. */

@@ -9,7 +9,8 @@ import { hashApiKey } from '../../shared/definitions/consumers/api-key.ts'
 import { SILENT } from '../../shared/logger.ts'
 import { startTarget } from '../gateway/support/target.ts'
 import { TestAuthority } from '../gateway/support/test-authority.ts'
-import { until } from '../gateway/support/until.ts'
+import { until } from '../kit/until.ts'
+import { temporaryFolder } from '../kit/folders.ts'
 import { startCluster } from './cluster.ts'
 import { addToken, callAs } from './tokens.ts'
 import { SEAL_KEYS } from './watched-node.ts'
@@ -78,7 +79,7 @@ async function start(nodes = 1) {
       group: string,
       given: { readonly dataDir?: string; readonly node?: number } = {},
     ) => {
-      const dataDir = given.dataDir ?? (await cluster.directory())
+      const dataDir = given.dataDir ?? temporaryFolder()
       const options = {
         name: `gw-${group}`,
         group,

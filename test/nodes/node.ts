@@ -1,6 +1,6 @@
 import { startServer, type Server, type ServerOptions } from '../../control-plane/main.ts'
 import type { ControlPlane, StateReader } from '../../control-plane/ports.ts'
-import { until } from '../gateway/support/until.ts'
+import { until } from '../kit/until.ts'
 import { LineLogger } from './line-logger.ts'
 
 /** Options that differ from those of an ordinary test node. */

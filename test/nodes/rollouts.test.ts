@@ -9,7 +9,8 @@ import { SILENT } from '../../shared/logger.ts'
 import { raftway } from '../cli/terminal.ts'
 import { startTarget } from '../gateway/support/target.ts'
 import { TestAuthority } from '../gateway/support/test-authority.ts'
-import { until } from '../gateway/support/until.ts'
+import { until } from '../kit/until.ts'
+import { temporaryFolder } from '../kit/folders.ts'
 import { startCluster } from './cluster.ts'
 import { addToken, callAs } from './tokens.ts'
 import { SEAL_KEYS } from './watched-node.ts'
@@ -78,7 +79,7 @@ async function start() {
       name: string,
       given: { group?: string; dataDir?: string; control?: string } = {},
     ) => {
-      const { group = 'default', dataDir = await cluster.directory(), control } = given
+      const { group = 'default', dataDir = temporaryFolder(), control } = given
       const ports = { http: '127.0.0.1:0', https: '127.0.0.1:0', status: '127.0.0.1:0' }
       const controlUrls = [control ?? cluster.url(0)]
       const options = { name, group, dataDir, workers: 1, ...ports, controlUrls, token }

@@ -7,7 +7,9 @@ import { SILENT } from '../../shared/logger.ts'
 import { TEST_RESPONSE_BYTES_MAX } from '../../shared/protocols/test-request-protocol.ts'
 import { startTarget } from '../gateway/support/target.ts'
 import { TestAuthority } from '../gateway/support/test-authority.ts'
-import { until } from '../gateway/support/until.ts'
+import { until } from '../kit/until.ts'
+import { put } from '../kit/put.ts'
+import { temporaryFolder } from '../kit/folders.ts'
 import { startCluster, type Cluster } from './cluster.ts'
 import { addToken, callAs } from './tokens.ts'
 import { SEAL_KEYS } from './watched-node.ts'
@@ -30,7 +32,7 @@ beforeAll(async () => {
   gateway = await startGateway(
     {
       name: 'gw',
-      dataDir: await cluster.directory(),
+      dataDir: temporaryFolder(),
       workers: 1,
       http: '127.0.0.1:0',
       status: '127.0.0.1:0',
@@ -141,7 +143,7 @@ test('an https URL goes to the TLS listener, with its host as the server name', 
     {
       name: 'secure',
       group: 'secure',
-      dataDir: await cluster.directory(),
+      dataDir: temporaryFolder(),
       workers: 1,
       http: '127.0.0.1:0',
       https: '127.0.0.1:0',
@@ -187,12 +189,10 @@ test('a token may test only the APIs that it may change', async () => {
     expect((await send({ url: '/open/' }, token)).body.code).toBe('FORBIDDEN')
 })
 
-async function put(name: string, team: string, spec: object): Promise<void> {
-  const json = { labels: { team }, spec: { upstream: target.url, ...spec } }
-  const line = `PUT /v1/apis/${name}?wait=applied&timeoutMs=30000`
-  expect(
-    (await callAs(cluster.adminToken, cluster.url(0), line, { json })).body,
-  ).not.toHaveProperty('issues')
+function putTeamApi(name: string, team: string, spec: object) {
+  const path = `apis/${name}?wait=applied&timeoutMs=30000`
+  const options = { labels: { team }, token: cluster.adminToken }
+  return put(cluster.url(0), path, { upstream: target.url, ...spec }, options)
 }
 
 test.each(['x-request-id', 'connection', 'content-length'])(
@@ -203,7 +203,7 @@ test.each(['x-request-id', 'connection', 'content-length'])(
       scope: { labels: { team: 'own' } },
     })
     const routes = [{ path: '/open/', headers: { [header]: { present: false } } }]
-    await put('own', 'own', { hosts: ['own.example.com'], routes })
+    await putTeamApi('own', 'own', { hosts: ['own.example.com'], routes })
     const request = { method: 'POST', url: 'http://own.example.com/open/' }
     await expect.poll(async () => (await send(request, team)).body.code).toBe('FORBIDDEN')
   },
@@ -217,7 +217,7 @@ test('a token may not test an API that is also in other groups, or on other host
       scope: { labels: { team: 'wide' }, hosts: ['a.example.com'] },
     }),
   ]
-  await put('wide', 'wide', {
+  await putTeamApi('wide', 'wide', {
     hosts: ['b.example.com'],
     groups: ['default', 'edge'],
     routes: [{ path: '/' }],

@@ -1,12 +1,9 @@
-import { mkdtemp, rm } from 'node:fs/promises'
 import {
   request,
   type IncomingHttpHeaders,
   type IncomingMessage,
   type ServerResponse,
 } from 'node:http'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
 import { onTestFinished } from 'vitest'
 import { startGateway, type RunningGateway } from '../../gateway/main.ts'
 import type { GatewayOptions } from '../../gateway/process/options.ts'
@@ -17,6 +14,7 @@ import type { PluginSet } from '../../shared/plugins/schema.ts'
 import { api, targets } from '../gateway/support/definitions.ts'
 import { startImpatientWorker, type OneWorker } from '../gateway/support/one-worker.ts'
 import { startTarget } from '../gateway/support/target.ts'
+import { temporaryFolder } from '../kit/folders.ts'
 import { T0 } from './support.ts'
 import { WatchedNode } from '../nodes/watched-node.ts'
 
@@ -75,8 +73,7 @@ export async function openBench(
 ): Promise<CacheBench> {
   const node = await WatchedNode.start()
   closing.push(() => node.close())
-  const dataDir = await mkdtemp(join(tmpdir(), 'raftway-cache-'))
-  closing.push(() => rm(dataDir, { recursive: true }))
+  const dataDir = temporaryFolder()
   const bench = { answer: (_request, response) => void response.end('ok') } as { answer: Handler }
   const target = await startTarget((...exchange) => bench.answer(...exchange))
   closing.push(() => target.close())

@@ -17,7 +17,7 @@ import { startHttp2Target } from '../gateway/support/http2-target.ts'
 import { startOneWorker, type OneWorker } from '../gateway/support/one-worker.ts'
 import { openRaw, readToEnd, readUntil, sendRaw } from '../gateway/support/raw-client.ts'
 import { startRawTarget, startTarget } from '../gateway/support/target.ts'
-import { until } from '../gateway/support/until.ts'
+import { until } from '../kit/until.ts'
 import { bodyBench, PROTOCOLS } from './body-bench.ts'
 
 const closing: (() => void | Promise<void>)[] = []

@@ -8,7 +8,7 @@ import { declarationOf } from '../../shared/plugins/declared.ts'
 import { api, targets } from '../gateway/support/definitions.ts'
 import { startOneWorker, type OneWorker } from '../gateway/support/one-worker.ts'
 import { startTarget } from '../gateway/support/target.ts'
-import { until } from '../gateway/support/until.ts'
+import { until } from '../kit/until.ts'
 import { bodyBench, PROTOCOLS } from './body-bench.ts'
 import { benchOf, consumer, golden, plan, pluginBench, withKey } from './support.ts'
 

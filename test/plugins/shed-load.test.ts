@@ -6,7 +6,7 @@ import { api, targets } from '../gateway/support/definitions.ts'
 import { startImpatientWorker } from '../gateway/support/one-worker.ts'
 import { sendRaw } from '../gateway/support/raw-client.ts'
 import { startRawTarget } from '../gateway/support/target.ts'
-import { until } from '../gateway/support/until.ts'
+import { until } from '../kit/until.ts'
 import { consumer, plan, withKey } from './support.ts'
 
 /** The statuses of requests by path, while a worker sheds this share of its load. */

@@ -4,13 +4,14 @@ import { mkdir, readFile, rename, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { freePort } from '../free-port.ts'
-import { call, Fleet, Process, until } from './processes.ts'
+import { eventually } from '../kit/until.ts'
+import { call, Fleet, Process } from './processes.ts'
 
 let fleet: Fleet
 let gateway: Process | null = null
 
-beforeEach(async () => {
-  fleet = await Fleet.open()
+beforeEach(() => {
+  fleet = new Fleet()
 })
 
 afterEach(async () => {
@@ -49,11 +50,11 @@ test('SIGHUP reopens the log file under its name', async () => {
     await call(`http://127.0.0.1:${http}${asked.at(-1)}`)
   }
   for (let i = 0; i < 50; i++) await ask()
-  await until('records', async () => ((await pathsIn(log)).length > 0 ? true : null))
+  await eventually('records', async () => ((await pathsIn(log)).length > 0 ? true : null))
   await rename(log, old)
   for (let i = 0; i < 50; i++) await ask()
   gateway.signal('SIGHUP')
-  await until('another file', async () => {
+  await eventually('another file', async () => {
     await ask()
     return (await pathsIn(log)).length > 0 ? true : null
   })

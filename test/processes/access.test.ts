@@ -9,8 +9,9 @@ import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { makeFoundingToken } from '../../control-plane/founding-token.ts'
 import { openSecret, readSealKeys } from '../../shared/definitions/secrets/seal.ts'
+import { eventually } from '../kit/until.ts'
 import { LAUNCHER } from './command.ts'
-import { call, Fleet, until, type Json, type Process } from './processes.ts'
+import { call, Fleet, type Json, type Process } from './processes.ts'
 
 const SECRET = 'correct-horse-battery-staple'
 const TOKEN = /bootstrap admin token: (rwt_bootstrap\.\S+)/
@@ -20,7 +21,7 @@ let fleet: Fleet
 let printed: string[]
 
 beforeEach(async () => {
-  fleet = await Fleet.open()
+  fleet = new Fleet()
   printed = []
 })
 
@@ -59,7 +60,7 @@ async function secured(count: number): Promise<{ admin: string; keyFile: string 
   await writeFile(keyFile, randomBytes(32).toString('base64'))
   const founding = ['--join-token', await makeFoundingToken()]
   await fleet.form(count, ['--auth', 'on', '--seal-key', keyFile, ...founding])
-  const admin = await until('the bootstrap token', () => {
+  const admin = await eventually('the bootstrap token', () => {
     const found = fleet.nodes.flatMap((node) => TOKEN.exec(node.output)?.[1] ?? [])
     return found.length > 0 ? found : null
   })
@@ -131,7 +132,7 @@ test('tokens work on every node, after a restart and after a snapshot, until the
 
   expect(raftway(admin, 'token', 'revoke', 'ci', '--reason', 'test').code).toBe(0)
   for (const node of fleet.nodes) {
-    await until('the revocation', async () => {
+    await eventually('the revocation', async () => {
       const reply = await call(`${node.url}/v1/apis`, 'GET', undefined, bearer(editor))
       return reply.status === 401 ? true : null
     })
@@ -184,7 +185,7 @@ test('no process writes a secret or token anywhere, and a gateway can open the s
   const keys = readSealKeys(await readFile(keyFile, 'utf8'))
   if (!keys.ok) throw new Error(keys.message)
   // The definition files of a node hold the encrypted form, which needs the key.
-  await until('the definition file', async () => {
+  await eventually('the definition file', async () => {
     const path = join(fleet.nodes[0]?.dataDir ?? '', 'definitions/secret/db.json')
     const definition = JSON.parse(await readFile(path, 'utf8')) as {
       spec: { value: { sealed: string } }

@@ -6,7 +6,9 @@ import { createServer, type IncomingMessage, type Server } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { hashApiKey } from '../../shared/definitions/consumers/api-key.ts'
-import { call, Fleet, until, type Json } from './processes.ts'
+import { eventually } from '../kit/until.ts'
+import { put } from '../kit/put.ts'
+import { call, Fleet, type Json } from './processes.ts'
 
 const GOOD = ['good-key-0123456789-a', 'good-key-0123456789-b', 'good-key-0123456789-c']
 
@@ -17,7 +19,7 @@ let old: Server
 let status: (request: IncomingMessage) => number
 
 beforeEach(async () => {
-  fleet = await Fleet.open()
+  fleet = new Fleet()
   asked = []
   status = ({ url, headers }) =>
     GOOD.some((key) => headers['x-api-key'] === key || url?.includes(key) === true) ? 200 : 403
@@ -39,19 +41,19 @@ afterEach(async () => {
 async function setUp(gateways: number, until = '2999-01-01T00:00:00Z') {
   await fleet.form(1)
   const node = fleet.nodes[0]?.url ?? ''
-  const put = async (path: string, spec: object): Promise<void> => {
-    expect(
-      (await call(`${node}/v1/${path}`, 'PUT', { labels: { team: 'shop' }, spec })).status,
-    ).toBeLessThan(300)
-  }
-  await put('plans/gold', {})
+  await put(node, 'plans/gold', {}, { labels: { team: 'shop' } })
   const { port } = old.address() as AddressInfo
   const adopt = { url: `http://127.0.0.1:${port}/v1/ping?a=b`, until, plans: ['gold'] }
-  await put('apis/shop', {
-    routes: [{ path: '/' }],
-    upstream: { targets: [{ url: await fleet.target('a') }] },
-    plugins: { 'key-auth': { query: 'api_key', adopt } },
-  })
+  await put(
+    node,
+    'apis/shop',
+    {
+      routes: [{ path: '/' }],
+      upstream: { targets: [{ url: await fleet.target('a') }] },
+      plugins: { 'key-auth': { query: 'api_key', adopt } },
+    },
+    { labels: { team: 'shop' } },
+  )
   const started = await Promise.all(Array.from({ length: gateways }, () => fleet.gateway()))
   await Promise.all(started.map((gateway) => gateway.ready()))
   return { node, gateways: started.map(({ traffic }) => traffic) }
@@ -82,7 +84,7 @@ test('the old gateway is queried once, and then every gateway knows the key', as
       },
     },
   })
-  await until('the other gateway knows it', async () =>
+  await eventually('the other gateway knows it', async () =>
     (await get(two, first)).status === 200 ? true : null,
   )
   expect(asked.length).toBeLessThanOrEqual(2)
@@ -117,7 +119,7 @@ test('a rejection is cached, and an inconclusive response is not a rejection', a
   for (const _ of [1, 2]) expect((await get(traffic, GOOD[1] ?? '')).status).toBe(503)
   expect((await get(traffic, GOOD[0] ?? '')).status).toBe(200)
   fleet.nodes[0]?.start()
-  await until('the key is stored', async () =>
+  await eventually('the key is stored', async () =>
     (await get(traffic, GOOD[1] ?? '')).status === 200 ? true : null,
   )
   expect(asked).toHaveLength(1)
@@ -132,7 +134,7 @@ test('a rejection is cached, and an inconclusive response is not a rejection', a
   // A key that was revoked here stays revoked, whatever the old gateway responds.
   const name = `adopted-${hashApiKey(GOOD[0] ?? '').slice(0, 32)}`
   expect((await call(`${node}/v1/consumers/${name}/keys/adopted`, 'DELETE')).status).toBe(200)
-  await until('it is refused', async () =>
+  await eventually('it is refused', async () =>
     (await get(traffic, GOOD[0] ?? '')).status === 401 ? true : null,
   )
 })

@@ -4,10 +4,11 @@
 import { execFileSync, spawn, type ChildProcess } from 'node:child_process'
 import { once } from 'node:events'
 import { readFileSync } from 'node:fs'
-import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { mkdir, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { Command, LAUNCHER, until } from './command.ts'
+import { until } from '../kit/until.ts'
+import { temporaryFolder } from '../kit/folders.ts'
+import { Command, LAUNCHER } from './command.ts'
 
 /** Longer than any test. Boxes of a killed test end automatically. */
 const HOLD_SECONDS = 900
@@ -28,15 +29,12 @@ class Holder {
     const child = spawn('unshare', [...spaces, 'sleep', String(HOLD_SECONDS)], { stdio: 'ignore' })
     await once(child, 'spawn')
     const at = `/proc/${child.pid}/task/${child.pid}/children`
-    const pid = await until(
-      () => {
-        const first = readFileSync(at, 'utf8').trim()
-        // The process creates its namespaces before it becomes `sleep`.
-        const isUp = first !== '' && readFileSync(`/proc/${first}/comm`, 'utf8').trim() === 'sleep'
-        return isUp ? Number(first) : null
-      },
-      () => 'namespaces',
-    )
+    const pid = await until('namespaces', () => {
+      const first = readFileSync(at, 'utf8').trim()
+      // The process creates its namespaces before it becomes `sleep`.
+      const isUp = first !== '' && readFileSync(`/proc/${first}/comm`, 'utf8').trim() === 'sleep'
+      return isUp ? Number(first) : null
+    })
     return new Holder(child, pid)
   }
 
@@ -109,7 +107,7 @@ export class Boxes {
 
   /** Creates boxes with these names. The first has address 10.0.0.1, the second 10.0.0.2, and so on. */
   static async open(names: readonly string[]): Promise<Boxes> {
-    const dir = await mkdtemp(join(tmpdir(), 'raftway-boxes-'))
+    const dir = temporaryFolder()
     const bin = join(dir, 'bin')
     await mkdir(bin)
     const script = `#!/bin/sh\nexec '${process.execPath}' '${LAUNCHER}' "$@"\n`

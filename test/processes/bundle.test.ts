@@ -1,11 +1,12 @@
 // Goal: the bundle does everything that needs more than its own chunks: threads, processes, native code, WebAssembly and
 // operators' plugins. Method: build it, and run a node and gateways from it.
 import { execFile } from 'node:child_process'
-import { mkdir, mkdtemp, readdir, rename, rm, stat, writeFile } from 'node:fs/promises'
+import { mkdir, readdir, rename, stat, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { LAUNCHER, pasteWell, ROOT } from './command.ts'
+import { temporaryFolder } from '../kit/folders.ts'
+import { SOURCE_LAUNCHER, pasteWell, ROOT } from './command.ts'
 import { call, Fleet, type Process } from './processes.ts'
 
 const PLUGINS = ['--plugins', join(ROOT, 'test/plugins/own-faults')]
@@ -18,9 +19,9 @@ let node: Process
 beforeAll(async () => {
   // The bundle finds the console and the installed libraries from its place in `dist`.
   await mkdir(join(ROOT, 'dist'), { recursive: true })
-  dir = await mkdtemp(join(ROOT, 'dist/.bundle-'))
+  dir = temporaryFolder(join(ROOT, 'dist'))
   raftway = join(dir, 'bin/raftway')
-  fleet = await Fleet.open()
+  fleet = new Fleet()
   fleet.launcher = raftway
   await pasteWell(`${process.execPath} deploy/bundle/main.ts ${dir}`, ROOT)
   await fleet.form(1, ['--analytics', 'on', ...PLUGINS])
@@ -39,7 +40,6 @@ beforeAll(async () => {
 
 afterAll(async () => {
   await fleet.close()
-  await rm(dir, { recursive: true })
 })
 
 test.each([
@@ -66,7 +66,7 @@ test('commands print what those of the checkout print', async () => {
   const lines = ['--help', 'apply --help', 'schema api', `get apis --control ${node.url}`]
   const outputs = (command: string) =>
     Promise.all(lines.map((line) => pasteWell(`${command} ${line}`, ROOT)))
-  expect(await outputs(raftway)).toEqual(await outputs(`${process.execPath} ${LAUNCHER}`))
+  expect(await outputs(raftway)).toEqual(await outputs(`${process.execPath} ${SOURCE_LAUNCHER}`))
 })
 
 test('every chunk loads', async () => {

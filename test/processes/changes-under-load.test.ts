@@ -2,7 +2,8 @@
 // constant load. `npm run bench -- swaps` measures the throughput.
 import { readFileSync } from 'node:fs'
 import { afterEach, beforeEach, expect, test } from 'vitest'
-import { call, Fleet, Load, until } from './processes.ts'
+import { eventually } from '../kit/until.ts'
+import { call, Fleet, Load } from './processes.ts'
 
 const CHANGES = 12_000
 /** Each keeps changing a route of its own. */
@@ -12,8 +13,8 @@ const WARM = CHANGES / 3
 
 let fleet: Fleet
 
-beforeEach(async () => {
-  fleet = await Fleet.open()
+beforeEach(() => {
+  fleet = new Fleet()
 })
 
 afterEach(async () => {
@@ -45,7 +46,7 @@ test('12,000 route changes under load: only 2xx responses, and no memory leak', 
     })
   await all(0, WRITERS)
   await gateway.ready()
-  await until('the routes', async () =>
+  await eventually('the routes', async () =>
     (await call(`${gateway.traffic}/busy-${WRITERS - 1}`)).status === 200 ? true : null,
   )
 

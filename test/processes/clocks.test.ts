@@ -5,16 +5,18 @@ import { hashApiKey } from '../../shared/definitions/consumers/api-key.ts'
 import { freePort } from '../free-port.ts'
 import { pathOf } from '../programs.ts'
 import { needs } from '../skips/needs.ts'
+import { eventually } from '../kit/until.ts'
+import { put } from '../kit/put.ts'
 import { FakeClock } from './chaos/fake-clock.ts'
-import { call, Fleet, until } from './processes.ts'
+import { call, Fleet } from './processes.ts'
 
 const KEY = 'k-0123456789'
 const YEAR_SECONDS = 366 * 86_400
 
 let fleet: Fleet
 
-beforeEach(async () => {
-  fleet = await Fleet.open()
+beforeEach(() => {
+  fleet = new Fleet()
 })
 
 afterEach(async () => {
@@ -29,15 +31,12 @@ async function setUp(wrong: 'gateway' | 'both') {
   const node = fleet.addNode({ apiPort, peer, options: [], env: wrong === 'both' ? clock.env : {} })
   node.start()
   await node.ready()
-  const put = async (path: string, spec: object): Promise<void> => {
-    expect((await call(`${node.url}/v1/${path}`, 'PUT', { spec })).status).toBeLessThan(300)
-  }
-  await put('consumers/ada', {
+  await put(node.url, 'consumers/ada', {
     quotas: [{ name: 'calls', limit: 5, period: 'year' }],
     credentials: { keys: [{ name: 'main', hash: hashApiKey(KEY) }] },
   })
   const limits = [{ name: 'daily', limit: 2, windowMs: 86_400_000, algorithm: 'token-bucket' }]
-  await put('apis/shop', {
+  await put(node.url, 'apis/shop', {
     routes: [
       { path: '/quota', plugins: { 'key-auth': {}, quota: {} } },
       { path: '/limit', plugins: { 'rate-limit': { limits } } },
@@ -57,7 +56,7 @@ async function setUp(wrong: 'gateway' | 'both') {
     jump: async (seconds: number): Promise<void> => {
       await clock.set(seconds)
       for (const url of urls) {
-        await until('the clock has jumped', async () => {
+        await eventually('the clock has jumped', async () => {
           const aheadMs = Date.parse(String((await call(url)).headers['date'])) - Date.now()
           return Math.abs(aheadMs / 1_000 - seconds) < 3_600 ? true : null
         })

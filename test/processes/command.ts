@@ -1,11 +1,15 @@
 import { spawn, type ChildProcess } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { setTimeout as pause } from 'node:timers/promises'
+import { until } from '../kit/until.ts'
 
 /** The checkout. */
 export const ROOT = join(import.meta.dirname, '../..')
-export const LAUNCHER = join(ROOT, 'bin/raftway.js')
+/** The command as a checkout runs it: from the TypeScript sources. */
+export const SOURCE_LAUNCHER = join(ROOT, 'bin/raftway.js')
+const { TEST_BUNDLE } = process.env
+/** The command that tests run: from the bundle of `test/kit/bundle.ts`, if this run has one. */
+export const LAUNCHER = TEST_BUNDLE === undefined ? SOURCE_LAUNCHER : join(TEST_BUNDLE, 'main.js')
 
 /** A process under test with its output. `ended` resolves when it exits. */
 export class Command {
@@ -56,13 +60,13 @@ export class Command {
     }
     void this.ended.then(onEnd, onEnd)
     return until(
+      () => `${pattern} in:\n${this.text}`,
       () => {
         const found = pattern.exec(this.out) ?? pattern.exec(this.said)
         if (found === null && hasEnded)
           throw new Error(`it ended without ${pattern}:\n${this.text}`)
         return found
       },
-      () => `${pattern} in:\n${this.text}`,
       timeoutMs,
     )
   }
@@ -83,21 +87,6 @@ export async function pasteWell(line: string, cwd: string): Promise<string> {
   const { code, out, text } = await paste(line, cwd)
   if (code !== 0) throw new Error(`exit ${code} from: ${line}\n${text}`)
   return out
-}
-
-/** Polls until `check` returns something other than null and false. Fails after the timeout. */
-export async function until<T>(
-  check: () => T | null | false | Promise<T | null | false>,
-  what: () => string,
-  timeoutMs = 60_000,
-): Promise<T> {
-  const deadline = performance.now() + timeoutMs
-  for (;;) {
-    const found = await check()
-    if (found !== null && found !== false) return found
-    if (performance.now() > deadline) throw new Error(`waited in vain for ${what()}`)
-    await pause(25)
-  }
 }
 
 /** Whether the process is gone. A zombie process counts as gone. */

@@ -1,12 +1,13 @@
 // Goal: `npm start` runs a whole cluster, every command that it prints works, and no process is left behind. Method:
 // run the real command, paste its output into shells, and check the process ids that it names.
-import { mkdir, mkdtemp, readFile, rm, symlink, writeFile } from 'node:fs/promises'
+import { mkdir, readFile, symlink, writeFile } from 'node:fs/promises'
 import { createServer } from 'node:net'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest'
+import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { blocksOf } from '../pages.ts'
-import { Command, isGone, LAUNCHER, paste, pasteWell, ROOT, until } from './command.ts'
+import { until } from '../kit/until.ts'
+import { temporaryFolder } from '../kit/folders.ts'
+import { Command, isGone, LAUNCHER, paste, pasteWell, ROOT } from './command.ts'
 
 const started: Command[] = []
 
@@ -49,14 +50,10 @@ describe('a cluster of three with a gateway', () => {
   let first: Command
 
   beforeAll(async () => {
-    folder = await mkdtemp(join(tmpdir(), 'raftway-dev-'))
+    folder = temporaryFolder()
     first = dev('--ports', 'auto', '--data-dir', folder)
     await first.says(READY)
     summary = first.out
-  })
-
-  afterAll(async () => {
-    await rm(folder, { recursive: true, force: true })
   })
 
   test('runs four processes with one leader', () => {
@@ -127,11 +124,11 @@ describe('a cluster of three with a gateway', () => {
     try {
       const status = lines.at(-1) ?? ''
       await until(
+        () => `the restarted node to catch up:\n${again.text}`,
         async () =>
           new RegExp(`^${killed?.name} +voter +\\w+ +up +0 `, 'm').test(
             (await paste(status, ROOT)).out,
           ),
-        () => `the restarted node to catch up:\n${again.text}`,
       )
     } finally {
       again.process.kill('SIGTERM')
@@ -169,8 +166,8 @@ describe('a cluster of three with a gateway', () => {
     third.process.kill('SIGKILL')
     await third.ended
     await until(
-      () => pids.every(isGone),
       () => `the children to end: ${pids.filter((pid) => !isGone(pid)).join(', ')}`,
+      () => pids.every(isGone),
     )
   })
 
@@ -203,12 +200,8 @@ describe('a cluster of three with a gateway', () => {
 describe('in a separate folder', () => {
   let folder = ''
 
-  beforeEach(async () => {
-    folder = await mkdtemp(join(tmpdir(), 'raftway-dev-'))
-  })
-
-  afterEach(async () => {
-    await rm(folder, { recursive: true, force: true })
+  beforeEach(() => {
+    folder = temporaryFolder()
   })
 
   test('one node prints only JSON for programs, and --reset starts over', async () => {

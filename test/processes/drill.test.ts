@@ -5,9 +5,10 @@ import { copyFile, readdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { needs } from '../skips/needs.ts'
+import { until } from '../kit/until.ts'
 import { Boxes, type Box } from './boxes.ts'
 import { blocksOf, PAGES, type Block } from '../pages.ts'
-import { until, type Command } from './command.ts'
+import { type Command } from './command.ts'
 
 const NAMES = ['n1', 'n2', 'n3', 'n4', 'gw', 'spare', 'admin']
 /** In the order in which their commands are run. */
@@ -88,6 +89,8 @@ describe('operating a cluster as the documentation describes', needs('root', 'ip
 
   async function votersUp(names: readonly string[], more = ''): Promise<Status> {
     return until(
+      () =>
+        `${names.join()} voting; ${[...running.values()].map(({ text }) => text.slice(-2_000)).join('\n---\n')}`,
       async () => {
         const seen = await status(more).catch(() => null)
         if (seen === null) return null
@@ -95,8 +98,6 @@ describe('operating a cluster as the documentation describes', needs('root', 'ip
         const found = up.map(({ name }) => name).toSorted()
         return found.join() === [...names].toSorted().join() ? seen : null
       },
-      () =>
-        `${names.join()} voting; ${[...running.values()].map(({ text }) => text.slice(-2_000)).join('\n---\n')}`,
     )
   }
 
@@ -110,11 +111,11 @@ describe('operating a cluster as the documentation describes', needs('root', 'ip
     await type('admin', 'token create --role node --founding')
     for (const name of ['n1', 'n2', 'n3']) await type(name, 'server start')
     await until(
+      () => ['n1', 'n2', 'n3'].map((name) => node(name).text).join('\n---\n'),
       () =>
         ['n1', 'n2', 'n3'].some((name) => /bootstrap admin token/.test(node(name).out))
           ? true
           : null,
-      () => ['n1', 'n2', 'n3'].map((name) => node(name).text).join('\n---\n'),
     )
     const printed = ['n1', 'n2', 'n3'].map((name) => node(name).out).join('\n')
     const tokens = [...printed.matchAll(/^bootstrap admin token: (rwt_bootstrap\.\S+)$/gm)]
@@ -142,9 +143,9 @@ describe('operating a cluster as the documentation describes', needs('root', 'ip
     const api =
       '{"kind":"Api","name":"hello","spec":{"routes":[{"path":"/hello"}],"upstream":{"targets":[{"url":"http://127.0.0.1:9000"}]}}}'
     await until(
+      () => `a connected gateway: ${node('gw').text.slice(-3_000)}`,
       async () =>
         (await onAdmin('raftway gateways -o json')).includes('"connected": true') ? true : null,
-      () => `a connected gateway: ${node('gw').text.slice(-3_000)}`,
     )
     await onAdmin(`echo '${api}' | raftway apply -f - --wait`)
     expect(await boxes.box('gw').run('curl -sf http://10.0.0.5:8080/hello')).toBe('from the target')
@@ -207,9 +208,9 @@ describe('operating a cluster as the documentation describes', needs('root', 'ip
     await votersUp(['n1', 'n2'])
     // The gateway finds the new cluster automatically, and keeps serving.
     await until(
+      () => `the gateway again: ${node('gw').text.slice(-3_000)}`,
       async () =>
         (await onAdmin('raftway gateways -o json')).includes('"connected": true') ? true : null,
-      () => `the gateway again: ${node('gw').text.slice(-3_000)}`,
     )
     expect(await boxes.box('gw').run('curl -sf http://10.0.0.5:8080/hello')).toBe('from the target')
   })

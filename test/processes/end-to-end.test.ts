@@ -1,12 +1,13 @@
 // Goal: a definition written to any node reaches every gateway, and losing the leader loses no acknowledged write.
 // Method: real processes, real disks, SIGKILL.
 import { afterEach, beforeEach, expect, test } from 'vitest'
-import { call, definitionFiles, Fleet, Load, until, type Json, type Process } from './processes.ts'
+import { eventually } from '../kit/until.ts'
+import { call, definitionFiles, Fleet, Load, type Json, type Process } from './processes.ts'
 
 let fleet: Fleet
 
-beforeEach(async () => {
-  fleet = await Fleet.open()
+beforeEach(() => {
+  fleet = new Fleet()
 })
 
 afterEach(async () => {
@@ -37,7 +38,7 @@ test('a definition written to a follower is served by every gateway, and stored 
   // Without waiting, the gateways get it too. test/bench/propagation.ts measures how soon.
   expect((await call(`${follower.url}/v1/apis/next`, 'PUT', api('/next', target))).status).toBe(201)
   for (const gateway of gateways) {
-    await until('the route', async () =>
+    await eventually('the route', async () =>
       (await call(`${gateway.traffic}/next`)).status === 200 ? true : null,
     )
   }
@@ -60,7 +61,7 @@ test('a definition written to a follower is served by every gateway, and stored 
   // All three nodes have identical files.
   const { revision } = waited.body
   const trees = await Promise.all(
-    fleet.nodes.map((node) => until('the files', () => definitionFiles(node, revision))),
+    fleet.nodes.map((node) => eventually('the files', () => definitionFiles(node, revision))),
   )
   expect([...(trees[0]?.keys() ?? [])].length).toBe(4)
   expect(trees[1]).toEqual(trees[0])
@@ -76,7 +77,7 @@ test('killing the leader under load loses no acknowledged write and fails no req
   await call(`${follower.url}/v1/apis/steady`, 'PUT', api('/steady', target))
   await Promise.all(gateways.map((gateway) => gateway.ready()))
   for (const gateway of gateways) {
-    await until('the route', async () =>
+    await eventually('the route', async () =>
       (await call(`${gateway.traffic}/steady`)).status === 200 ? true : null,
     )
   }
@@ -97,11 +98,11 @@ test('killing the leader under load loses no acknowledged write and fails no req
     }
   })()
 
-  await until('writes', () => (acknowledged.size >= 20 ? true : null))
+  await eventually('writes', () => (acknowledged.size >= 20 ? true : null))
   await leader.kill('SIGKILL')
   const atKill = acknowledged.size
-  await until('writes after the kill', () => (acknowledged.size > atKill + 1 ? true : null))
-  await until('more writes', () => (acknowledged.size >= atKill + 20 ? true : null))
+  await eventually('writes after the kill', () => (acknowledged.size > atKill + 1 ? true : null))
+  await eventually('more writes', () => (acknowledged.size >= atKill + 20 ? true : null))
   stop.abort()
   await writer
   await load.stop()
@@ -132,7 +133,7 @@ test('a fourth node with the same options joins, catches up and votes', async ()
   await call(`${first?.url}/v1/apis/early`, 'PUT', api('/early', target))
   const fourth = await fleet.another()
   await fourth.ready()
-  await until('a fourth voter', async () => {
+  await eventually('a fourth voter', async () => {
     const { body } = await call(`${first?.url}/v1/cluster`)
     const members = body['members'] as Json[]
     return members.length === 4 && members.every(({ role }) => role === 'voter') ? true : null
@@ -163,7 +164,7 @@ test('a node killed at any moment restarts with everything that it acknowledged'
         if (answer?.status === 201) acknowledged.push(name)
       }
     })
-    await until('some writes', () => (acknowledged.length >= before + 10 ? true : null))
+    await eventually('some writes', () => (acknowledged.length >= before + 10 ? true : null))
     await node.kill('SIGKILL')
     killed.abort()
     await Promise.all(writers)

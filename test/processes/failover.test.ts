@@ -13,7 +13,7 @@ afterEach(async () => {
 })
 
 test('founders elect a leader immediately, and so do the survivors of a killed leader', async () => {
-  fleet = await Fleet.open()
+  fleet = new Fleet()
   await fleet.form(3, ['--election-ms', String(ELECTION_MS)])
   for (const left of [2, 1]) {
     const leader = await fleet.leader()

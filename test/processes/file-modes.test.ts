@@ -4,8 +4,9 @@ import { chmod, mkdir, readdir, stat, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { freePort } from '../free-port.ts'
+import { eventually } from '../kit/until.ts'
 import { Command, LAUNCHER } from './command.ts'
-import { Fleet, Process, until } from './processes.ts'
+import { Fleet, Process } from './processes.ts'
 
 const DIRECTORY = 0o700
 const FILE = 0o600
@@ -49,7 +50,7 @@ async function file(name: string, text: string): Promise<string> {
 }
 
 beforeAll(async () => {
-  fleet = await Fleet.open()
+  fleet = new Fleet()
   const dataDir = join(fleet.dir, 'n1')
   // A directory that was created with wider permissions.
   await mkdir(join(dataDir, 'definitions/api'), { recursive: true })
@@ -61,7 +62,7 @@ beforeAll(async () => {
   args.push('--api', `127.0.0.1:${api}`, '--peer', `127.0.0.1:${peer}`, '--seal-key', sealKey)
   node = new Process('n1', `https://127.0.0.1:${api}`, dataDir, [...args, '--auth', 'on'])
   node.start()
-  const token = await until(
+  const token = await eventually(
     'the first token',
     () => /^bootstrap admin token: (\S+)$/m.exec(node.output)?.[1],
   )
@@ -76,7 +77,7 @@ afterAll(async () => {
 test('a node makes its data directory private, including existing files', async () => {
   const secret = { kind: 'Secret', name: 's', spec: { value: 'x'.repeat(20) } }
   await raftway('apply', '-f', await file('secret.json', JSON.stringify(secret)))
-  await until('it is written', async () =>
+  await eventually('it is written', async () =>
     (await modesIn(node.dataDir)).has('definitions/secret/s.json') ? true : null,
   )
   const names = [...(await modesIn(node.dataDir)).keys()]
@@ -91,7 +92,7 @@ test('a gateway makes its data directory private, but log shippers may read its 
   const options = ['--control', node.url, '--token', token.trim(), '--access-log', log]
   const gateway = await fleet.gateway(options)
   await gateway.ready()
-  await until('the config is kept', async () =>
+  await eventually('the config is kept', async () =>
     (await modesIn(gateway.dataDir)).has('last-good.previous.json') ? true : null,
   )
   const names = [...(await modesIn(gateway.dataDir)).keys()]

@@ -1,10 +1,10 @@
 // Goal: `npm start` works as the first command in a fresh clone, and later does only the work that is needed.
 // Method: copy the checkout without its dependencies, and run npm there with the machine's own Node.
-import { appendFile, mkdtemp, readFile, rm, stat, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { appendFile, readFile, stat, writeFile } from 'node:fs/promises'
 import { delimiter, join } from 'node:path'
 import { request } from 'undici'
 import { afterAll, beforeAll, expect, test } from 'vitest'
+import { temporaryFolder } from '../kit/folders.ts'
 import { Command, pasteWell, ROOT } from './command.ts'
 
 /** The environment of a shell, without what npm added for this test run. */
@@ -21,7 +21,7 @@ let start: Command
 let consoleUrl = ''
 
 beforeAll(async () => {
-  clone = await mkdtemp(join(tmpdir(), 'raftway-clone-'))
+  clone = temporaryFolder()
   const files = 'git ls-files -z -co --exclude-standard'
   await pasteWell(`${files} | tar -c --null --ignore-failed-read -T - | tar -x -C ${clone}`, ROOT)
   const options = ['--nodes', '1', '--gateways', '0', '--ports', 'auto']
@@ -33,7 +33,6 @@ beforeAll(async () => {
 afterAll(async () => {
   if (start.process.exitCode === null) start.signalGroup('SIGINT')
   await start.ended
-  await rm(clone, { recursive: true, force: true })
 })
 
 /** Runs npm or npx to a successful end, and returns its messages. */

@@ -3,6 +3,7 @@
 import { readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
+import { SOURCE_LAUNCHER } from './command.ts'
 import { call, Fleet } from './processes.ts'
 
 const HOOK = `import { appendFileSync } from 'node:fs'
@@ -26,8 +27,8 @@ const VARIABLES = {
 
 let fleet: Fleet
 
-beforeEach(async () => {
-  fleet = await Fleet.open()
+beforeEach(() => {
+  fleet = new Fleet()
 })
 afterEach(() => fleet.close())
 
@@ -43,6 +44,8 @@ test('an idle gateway that follows a node loads no yargs, zod or undici, and onl
   const hook = join(fleet.dir, 'hook.mjs')
   await writeFile(hook, HOOK)
   const env = { ...VARIABLES, NODE_OPTIONS: `--import=${hook}` }
+  // The hook cannot see the modules inside a bundle.
+  fleet.launcher = SOURCE_LAUNCHER
   const gateway = await fleet.gateway(['--stop-delay=1s'], fleet.nodes, env)
   await gateway.ready()
   await fleet.connected(1)

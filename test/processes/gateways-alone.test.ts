@@ -2,12 +2,13 @@
 import { readdir, readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
-import { call, Fleet, Load, until, type Json } from './processes.ts'
+import { eventually } from '../kit/until.ts'
+import { call, Fleet, Load, type Json } from './processes.ts'
 
 let fleet: Fleet
 
-beforeEach(async () => {
-  fleet = await Fleet.open()
+beforeEach(() => {
+  fleet = new Fleet()
 })
 
 afterEach(async () => {
@@ -37,7 +38,7 @@ test('with all nodes down, gateways keep serving, even after a restart, and repo
 
   const load = new Load([`${stays.traffic}/a`], 1)
   await Promise.all(fleet.nodes.map((node) => node.kill('SIGKILL')))
-  const away = await until('the loss', async () => {
+  const away = await eventually('the loss', async () => {
     const { body } = await call(`${stays.url}/status`)
     return (body['controlPlane'] as Json)['connected'] === false ? body : null
   })
@@ -89,12 +90,12 @@ test('a gateway detects a damaged last-good file by its checksum, and does not s
     await writeFile(path, bytes)
   }
   gateway.start()
-  await until('the gateway is up', async () =>
+  await eventually('the gateway is up', async () =>
     (await call(`${gateway.url}/healthz`)).status === 200 ? true : null,
   )
-  await until('it says so', () => (/checksum/i.test(gateway.output) ? true : null))
+  await eventually('it says so', () => (/checksum/i.test(gateway.output) ? true : null))
   expect((await call(`${gateway.url}/readyz`)).status).toBe(503)
-  const refused = await until('it takes requests', () => call(`${gateway.traffic}/a`))
+  const refused = await eventually('it takes requests', () => call(`${gateway.traffic}/a`))
   expect(refused.status).toBe(503)
   expect(refused.body).toMatchObject({ error: { code: 'NO_CONFIG' } })
 })
@@ -105,7 +106,9 @@ test('a gateway serves a definitions directory without a control plane', async (
   const [node] = fleet.nodes
   await call(`${node?.url}/v1/apis/a`, 'PUT', { spec: spec('/a', target) })
   const dir = join(node?.dataDir ?? '', 'definitions')
-  await until('the file', async () => ((await readdir(dir)).includes('REVISION') ? true : null))
+  await eventually('the file', async () =>
+    (await readdir(dir)).includes('REVISION') ? true : null,
+  )
   await node?.kill('SIGTERM')
   fleet.nodes.length = 0
   const gateway = await fleet.gateway(['--definitions', dir])

@@ -4,12 +4,12 @@
 // - ```sh dev: executed. A server that it starts runs until the end of the page.
 // - ```text right after it: lines that must appear in the output, in this order. `…` matches any text.
 // @module-tag smoke
-import { mkdir, mkdtemp, readFile, rm, symlink, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { mkdir, readFile, symlink, writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest'
 import { freePort } from '../free-port.ts'
 import { blocksOf, PAGES, shown, type Block } from '../pages.ts'
+import { temporaryFolder } from '../kit/folders.ts'
 import { Command, LAUNCHER, paste, ROOT } from './command.ts'
 
 /** Ports of the second gateway, of Streams, and of targets that the guides start. */
@@ -39,7 +39,7 @@ describe('the commands of', () => {
   const running: Command[] = []
 
   beforeAll(async () => {
-    folder = await mkdtemp(join(tmpdir(), 'raftway-guides-'))
+    folder = temporaryFolder()
     const data = join(folder, '.raftway')
     const args = ['dev', '--ports', 'auto', '--data-dir', data]
     cluster = new Command(process.execPath, [LAUNCHER, ...args], ROOT)
@@ -65,7 +65,6 @@ describe('the commands of', () => {
   afterAll(async () => {
     cluster.signalGroup('SIGTERM')
     await cluster.ended
-    await rm(folder, { recursive: true, force: true })
   })
 
   function withPorts(text: string): string {

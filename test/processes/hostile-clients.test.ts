@@ -9,7 +9,8 @@ import { afterEach, beforeEach, expect, test } from 'vitest'
 import { makeFoundingToken } from '../../control-plane/founding-token.ts'
 import { call, type Answer } from '../control-plane/tls/client.ts'
 import { freePort } from '../free-port.ts'
-import { Fleet, Process, until } from './processes.ts'
+import { eventually } from '../kit/until.ts'
+import { Fleet, Process } from './processes.ts'
 
 const WRITES = 40
 /**
@@ -22,8 +23,8 @@ const TOKEN = /bootstrap admin token: (rwt_bootstrap\.\S+)/
 let fleet: Fleet
 const nodes: Process[] = []
 
-beforeEach(async () => {
-  fleet = await Fleet.open()
+beforeEach(() => {
+  fleet = new Fleet()
 })
 
 afterEach(async () => {
@@ -50,7 +51,7 @@ async function form(): Promise<{
     nodes.push(node)
     node.start()
   }
-  const admin = await until(
+  const admin = await eventually(
     'the first admin’s token',
     () => nodes.flatMap(({ output }) => TOKEN.exec(output)?.[1] ?? [])[0],
   )
@@ -68,7 +69,7 @@ test('two hundred hostile connections neither unseat the leader nor fail the wri
   if (first === undefined) throw new Error('there are nodes')
   const cluster = async (): Promise<Record<string, unknown>> =>
     (await ask(first, 'GET /v1/cluster')).body
-  const before = await until('three voters and a leader', async () => {
+  const before = await eventually('three voters and a leader', async () => {
     const body = await cluster()
     const voters = (body['members'] as { role: string }[]).filter(({ role }) => role === 'voter')
     return voters.length === 3 && body['leader'] !== null ? body : null
@@ -87,7 +88,7 @@ test('two hundred hostile connections neither unseat the leader nor fail the wri
       said = String(text)
     })
     const haveAllBegun = () => (Object.keys(JSON.parse(said) as object).length === 4 ? true : null)
-    await until('each way was tried', haveAllBegun)
+    await eventually('each way was tried', haveAllBegun)
     const statuses: number[] = []
     for (let at = 0; at < WRITES; at++) {
       const spec = {

@@ -4,10 +4,9 @@
 // parts of Kubernetes: DNS, the API, the kubelet that stops pods, and the Service that follows readiness.
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
+import { mkdir, readFile, writeFile } from 'node:fs/promises'
 import { createServer as createHttps } from 'node:https'
 import { connect, createServer, type AddressInfo } from 'node:net'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { Agent, request } from 'undici'
 import { afterEach, beforeEach, expect, test } from 'vitest'
@@ -15,8 +14,10 @@ import { DnsServer } from '../control-plane/cluster/dns-server.ts'
 import { argumentsOf, FOLDER, resourcesOf } from '../deploy/kubernetes/manifests.ts'
 import { freePort } from '../free-port.ts'
 import { TestAuthority } from '../gateway/support/test-authority.ts'
+import { eventually } from '../kit/until.ts'
+import { temporaryFolder } from '../kit/folders.ts'
 import { Command, LAUNCHER, pasteWell } from './command.ts'
-import { Load, Process, until } from './processes.ts'
+import { Load, Process } from './processes.ts'
 
 const RESOURCES = resourcesOf('raftway.yaml')
 const SET = RESOURCES.find(({ kind }) => kind === 'StatefulSet')
@@ -33,7 +34,7 @@ let ports: { api: number; peer: number }
 const closing: (() => unknown)[] = []
 
 beforeEach(async () => {
-  dir = await mkdtemp(join(tmpdir(), 'raftway-kubernetes-'))
+  dir = temporaryFolder()
   dns = await DnsServer.open()
   ports = { api: await freePort(), peer: await freePort() }
   await mkdir(join(dir, 'founding'))
@@ -44,7 +45,6 @@ beforeEach(async () => {
 afterEach(async () => {
   for (const close of closing.splice(0).toReversed()) await close()
   dns.close()
-  await rm(dir, { recursive: true, force: true })
 })
 
 /** Checks no certificate, like the kubelet. */
@@ -57,7 +57,7 @@ async function isReady(url: string): Promise<boolean> {
 }
 
 async function ready(pod: Process): Promise<void> {
-  await until(`${pod.name} is ready`, async () => {
+  await eventually(`${pod.name} is ready`, async () => {
     if (!pod.isRunning) throw new Error(`${pod.name} ended:\n${pod.output.slice(-2_000)}`)
     return (await isReady(pod.url)) || null
   })
@@ -139,7 +139,9 @@ async function startService(pods: readonly (Process & { port: number })[]): Prom
   server.listen(0, '127.0.0.1')
   await once(server, 'listening')
   closing.push(() => (clearInterval(look), server.close()))
-  await until('the Service has gateways', () => (lastReadyMs.size === pods.length ? true : null))
+  await eventually('the Service has gateways', () =>
+    lastReadyMs.size === pods.length ? true : null,
+  )
   return `http://127.0.0.1:${(server.address() as AddressInfo).port}`
 }
 
@@ -304,7 +306,7 @@ test('a rolling update loses no request, and only a smaller StatefulSet removes 
   expect(await members()).toEqual(all)
 
   // A pod that is down runs no hook. The other one that leaves removes both.
-  await until(
+  await eventually(
     'three voters',
     async () => !(await raftway('cluster members')).includes('learner') || null,
   )

@@ -1,14 +1,14 @@
 // Goal: a gateway streams bodies, so its memory does not grow with their size. Method: a real gateway, and a target and
 // client that send and count bytes without storing them. The test watches the gateway's memory.
 // RAFTWAY_LARGE_BODY_BYTES sets the size: 10737418240 for 10 GiB.
-import { mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
+import { mkdir, readFile, writeFile } from 'node:fs/promises'
 import { createServer, type IncomingMessage, type Server } from 'node:http'
 import { request } from 'node:http'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { Writable } from 'node:stream'
 import { afterEach, expect, test } from 'vitest'
 import { freePort } from '../free-port.ts'
+import { temporaryFolder } from '../kit/folders.ts'
 import { Process } from './processes.ts'
 
 const MIB = 1024 * 1024
@@ -66,8 +66,7 @@ async function startTarget(): Promise<number> {
 
 /** A gateway with one worker in front of the target. */
 async function startGateway(targetPort: number): Promise<{ port: number; pid: number }> {
-  const dir = await mkdtemp(join(tmpdir(), 'raftway-large-'))
-  closing.push(() => rm(dir, { recursive: true, force: true }))
+  const dir = temporaryFolder()
   await mkdir(join(dir, 'definitions', 'api'), { recursive: true })
   const upstream = { targets: [{ url: `http://127.0.0.1:${targetPort}` }] }
   const spec = { routes: [{ path: '/' }], upstream }

@@ -1,22 +1,19 @@
 // Goal: the command runs on the pinned Node whatever the machine has, and ends with its launcher. Method: start it with
 // a Node that is too old for the project.
-import { chmod, mkdtemp, readdir, readFile, rm, stat } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { chmod, readdir, readFile, rm, stat } from 'node:fs/promises'
 import { join } from 'node:path'
-import { afterEach, beforeEach, describe, expect, test } from 'vitest'
+import { beforeEach, describe, expect, test } from 'vitest'
 import { freePort } from '../free-port.ts'
 import { pathOf, programOf } from '../programs.ts'
 import { needs } from '../skips/needs.ts'
-import { Command, isGone, LAUNCHER, pasteWell, ROOT, until } from './command.ts'
+import { until } from '../kit/until.ts'
+import { temporaryFolder } from '../kit/folders.ts'
+import { Command, isGone, SOURCE_LAUNCHER, pasteWell, ROOT } from './command.ts'
 
 let folder = ''
 
-beforeEach(async () => {
-  folder = await mkdtemp(join(tmpdir(), 'raftway-launcher-'))
-})
-
-afterEach(async () => {
-  await rm(folder, { recursive: true, force: true })
+beforeEach(() => {
+  folder = temporaryFolder()
 })
 
 /**
@@ -29,7 +26,7 @@ async function serverStart(): Promise<readonly string[]> {
 
 describe('started by a Node that is too old', needs('old-node'), () => {
   const launch = (...args: readonly string[]): Command =>
-    new Command(pathOf('old-node'), [LAUNCHER, ...args], folder)
+    new Command(pathOf('old-node'), [SOURCE_LAUNCHER, ...args], folder)
 
   test('the command runs on the pinned Node, and returns its exit code', async () => {
     const version = launch('version', '-o', 'json', '--control', 'http://127.0.0.1:1')
@@ -56,8 +53,8 @@ describe('started by a Node that is too old', needs('old-node'), () => {
     server.process.kill('SIGKILL')
     await server.ended
     await until(
-      () => isGone(Number(pid)),
       () => `process ${pid} to end`,
+      () => isGone(Number(pid)),
     )
     expect(server.said).not.toContain('"stopped"')
   })
@@ -71,7 +68,7 @@ describe.each([
 ])('the compile cache, started by %s', (_name, node, options) => {
   const kept = async (): Promise<readonly string[]> => {
     const { NODE_COMPILE_CACHE: _given, ...env } = process.env
-    const args = [LAUNCHER, '--version']
+    const args = [SOURCE_LAUNCHER, '--version']
     const command = new Command(node, args, folder, { ...env, TMPDIR: folder })
     expect((await command.ended).code).toBe(0)
     return readdir(folder)
@@ -109,8 +106,8 @@ describe('under npx', () => {
     const [, pid] = await server.says(/"pid":(\d+).*part of a cluster/)
     stop(server)
     await until(
-      () => isGone(Number(pid)),
       () => `process ${pid} to end`,
+      () => isGone(Number(pid)),
     )
     await server.ended
     expect(server.said).toMatch(lastWords)

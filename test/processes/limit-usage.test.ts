@@ -3,15 +3,17 @@
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { hashApiKey } from '../../shared/definitions/consumers/api-key.ts'
 import { raftway } from '../cli/terminal.ts'
-import { call, Fleet, until } from './processes.ts'
+import { eventually } from '../kit/until.ts'
+import { put } from '../kit/put.ts'
+import { call, Fleet } from './processes.ts'
 
 const KEY = 'k-0123456789'
 const DAY_MS = 86_400_000
 
 let fleet: Fleet
 
-beforeEach(async () => {
-  fleet = await Fleet.open()
+beforeEach(() => {
+  fleet = new Fleet()
 })
 
 afterEach(async () => {
@@ -27,16 +29,13 @@ async function usage(url: string): Promise<string> {
 test('the remaining count of each limit is shown per gateway or in total, whichever node is queried', async () => {
   await fleet.form(3)
   const [url = '', other = ''] = fleet.nodes.map((node) => node.url)
-  const put = async (path: string, spec: object): Promise<void> => {
-    expect((await call(`${url}/v1/${path}`, 'PUT', { spec })).status).toBeLessThan(300)
-  }
   const each = { name: 'each', limit: 100, windowMs: DAY_MS }
   const all = { name: 'all', limit: 1_000, windowMs: DAY_MS, scope: 'cluster' }
   const shop = { name: 'shop', limit: 50, windowMs: DAY_MS, scope: 'worker' }
-  await put('plans/gold', { limits: [each, all] })
+  await put(url, 'plans/gold', { limits: [each, all] })
   const keys = [{ name: 'main', hash: hashApiKey(KEY) }]
-  await put('consumers/ada', { plans: ['gold'], credentials: { keys } })
-  await put('apis/shop', {
+  await put(url, 'consumers/ada', { plans: ['gold'], credentials: { keys } })
+  await put(url, 'apis/shop', {
     routes: [{ path: '/' }],
     upstream: { targets: [{ url: await fleet.target('a') }] },
     plugins: { 'key-auth': {}, 'rate-limit': { limits: [shop] } },
@@ -53,7 +52,7 @@ test('the remaining count of each limit is shown per gateway or in total, whiche
     expect(status).toBe(200)
   }
 
-  await until('every gateway has heard of all', async () => {
+  await eventually('every gateway has heard of all', async () => {
     const out = await usage(url)
     return /^all +1000 +1d +4 +996 +\d+[dhms] +all +plan gold$/m.test(out) ? true : null
   })
@@ -69,7 +68,7 @@ test('the remaining count of each limit is shown per gateway or in total, whiche
   gateways[1]?.signal('SIGSTOP')
   expect(await usage(other)).toMatch(/^no response from gw2 \(release \S+\): /m)
   await gateways[1]?.kill('SIGKILL')
-  await until('its end is known', async () =>
+  await eventually('its end is known', async () =>
     (await usage(url)).includes('gw2 (not connected)') ? true : null,
   )
   expect(await usage(url)).toMatch(/^each +100 +1d +3 +97 +\d+[dhms] +gw1 +plan gold$/m)

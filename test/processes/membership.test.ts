@@ -2,13 +2,15 @@
 import { rm } from 'node:fs/promises'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { freePort } from '../free-port.ts'
-import { call, Fleet, Process, until, type Json } from './processes.ts'
+import { eventually } from '../kit/until.ts'
+import { tryPut } from '../kit/put.ts'
+import { call, Fleet, Process, type Json } from './processes.ts'
 
 let fleet: Fleet
 let moved: Process[] = []
 
-beforeEach(async () => {
-  fleet = await Fleet.open()
+beforeEach(() => {
+  fleet = new Fleet()
 })
 
 afterEach(async () => {
@@ -21,15 +23,13 @@ async function membersOf(node: Process): Promise<readonly Json[]> {
   return (await call(`${node.url}/v1/cluster`)).body['members'] as Json[]
 }
 
-function put(node: Process, name: string): Promise<{ status: number; body: Json }> {
+function putApi(node: Process, name: string) {
   const upstream = { targets: [{ url: 'http://127.0.0.1:9' }] }
-  return call(`${node.url}/v1/apis/${name}`, 'PUT', {
-    spec: { routes: [{ path: `/${name}` }], upstream },
-  })
+  return tryPut(node.url, `apis/${name}`, { routes: [{ path: `/${name}` }], upstream })
 }
 
 async function exitCode(node: Process): Promise<number | null> {
-  await until(`${node.name} ends`, () => (node.isRunning ? null : true))
+  await eventually(`${node.name} ends`, () => (node.isRunning ? null : true))
   return node.kill('SIGTERM')
 }
 
@@ -62,7 +62,7 @@ test('a removed node exits with its own code and the reason, even after a restar
 
   await rm(node.dataDir, { recursive: true })
   node.start()
-  await until('it votes again', async () => {
+  await eventually('it votes again', async () => {
     const members = await membersOf(leader)
     return members.some(({ name, role }) => name === node.name && role === 'voter') ? true : null
   })
@@ -74,14 +74,14 @@ test('with --rejoin, a node that was removed while it was down joins again, and 
   const node = fleet.nodes.find((one) => one !== leader)
   if (node === undefined) throw new Error('no follower')
   const remove = () =>
-    until('the removal', async () => {
+    eventually('the removal', async () => {
       const { status } = await call(`${leader.url}/v1/cluster/members/${node.name}`, 'DELETE', {})
       return status === 200 ? true : null
     })
   await node.kill('SIGTERM')
   await remove()
   node.start(['--rejoin'])
-  await until('it votes again', async () => {
+  await eventually('it votes again', async () => {
     const members = await membersOf(leader)
     return members.some(({ name, role }) => name === node.name && role === 'voter') ? true : null
   })
@@ -93,7 +93,7 @@ test('with --rejoin, a node that was removed while it was down joins again, and 
 
 test('all members change ports at once, and find each other through the new join lists', async () => {
   await fleet.form(3)
-  expect((await put(await fleet.leader(), 'before')).status).toBe(201)
+  expect((await putApi(await fleet.leader(), 'before')).status).toBe(201)
   const codes = await Promise.all(fleet.nodes.map((node) => node.kill('SIGTERM')))
   expect(codes).toEqual([0, 0, 0])
   const peers: string[] = []
@@ -104,9 +104,9 @@ test('all members change ports at once, and find each other through the new join
   await Promise.all(nodes.map((node) => node.ready()))
   const [first] = nodes
   if (first === undefined) throw new Error('no node')
-  await until('everybody is known at the new address', async () => {
+  await eventually('everybody is known at the new address', async () => {
     const known = (await membersOf(first)).map(({ peer }) => String(peer)).toSorted()
     return known.join() === peers.toSorted().join() ? true : null
   })
-  expect((await put(first, 'after')).body['revision']).toBe(2)
+  expect((await putApi(first, 'after')).body['revision']).toBe(2)
 })

@@ -6,7 +6,8 @@ import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { hasOneWorker } from '../../cli/start/one-worker.ts'
 import { REPORT_MS } from '../../shared/limits.ts'
-import { call, Fleet, until } from './processes.ts'
+import { eventually } from '../kit/until.ts'
+import { call, Fleet } from './processes.ts'
 
 const PLUGINS = ['--plugins', join(import.meta.dirname, '../plugins/own-faults')]
 
@@ -20,7 +21,7 @@ let fleet: Fleet
 let target = ''
 
 beforeAll(async () => {
-  fleet = await Fleet.open()
+  fleet = new Fleet()
   target = await fleet.target('a')
 })
 afterAll(() => fleet.close())
@@ -77,7 +78,7 @@ describe('one worker', () => {
 test('a crash of the only worker ends the process with exit code 1', async () => {
   const gateway = await faultyGateway()
   await call(`${gateway.traffic}/crash`).catch(() => null)
-  expect(await until('the gateway ends', () => gateway.exitCode)).toBe(1)
+  expect(await eventually('the gateway ends', () => gateway.exitCode)).toBe(1)
   await expect.poll(() => gateway.output).toContain('a bug outside of any request')
 })
 
@@ -86,7 +87,7 @@ test('a plugin that cannot be loaded ends the start', async () => {
   await mkdir(join(dir, 'broken'), { recursive: true })
   await writeFile(join(dir, 'broken/plugin.mjs'), 'export const other = 1')
   const gateway = await fleet.gateway(['--plugins', dir, '--control', 'http://127.0.0.1:1'], [])
-  expect(await until('the gateway ends', () => gateway.exitCode)).toBe(1)
+  expect(await eventually('the gateway ends', () => gateway.exitCode)).toBe(1)
   await expect.poll(() => gateway.output).toContain('must export `compile`')
 })
 

@@ -16,8 +16,8 @@ const PLUGINS = ['--plugins', join(ROOT, 'examples/plugins')]
 let fleet: Fleet
 const servers: Server[] = []
 
-beforeEach(async () => {
-  fleet = await Fleet.open()
+beforeEach(() => {
+  fleet = new Fleet()
 })
 
 afterEach(async () => {

@@ -1,17 +1,17 @@
 // Goal: `npm pack` creates a working program. Method: pack it, install it into an empty folder, and run it there.
-import { cp, mkdtemp, readdir, rm, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { cp, readdir, writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { request } from 'undici'
-import { afterAll, beforeAll, expect, test } from 'vitest'
+import { beforeAll, expect, test } from 'vitest'
 import manifest from '../../package.json' with { type: 'json' }
+import { temporaryFolder } from '../kit/folders.ts'
 import { Command, isGone, pasteWell, ROOT } from './command.ts'
 
 let folder = ''
 let command = ''
 
 beforeAll(async () => {
-  folder = await mkdtemp(join(tmpdir(), 'raftway-package-'))
+  folder = temporaryFolder()
   await pasteWell(`npm pack --pack-destination ${folder}`, ROOT)
   await writeFile(join(folder, 'package.json'), '{"name":"empty","private":true}')
   const tarball = join(folder, `raftway-${manifest.version}.tgz`)
@@ -19,10 +19,6 @@ beforeAll(async () => {
   await pasteWell(install, folder)
   command = join(folder, 'node_modules/.bin/raftway')
 }, 300_000)
-
-afterAll(async () => {
-  await rm(folder, { recursive: true, force: true })
-})
 
 /** Runs the installed command on the Node of this test, because other versions may be too old. */
 function raftway(...args: readonly string[]): Command {

@@ -38,8 +38,8 @@ export const compile = (_options, { metrics }) => ({
 
 let fleet: Fleet
 
-beforeEach(async () => {
-  fleet = await Fleet.open()
+beforeEach(() => {
+  fleet = new Fleet()
 })
 afterEach(() => fleet.close())
 

@@ -13,8 +13,9 @@ import type { AddressInfo } from 'node:net'
 import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
 import { afterAll, beforeAll, expect, test } from 'vitest'
+import { eventually } from '../kit/until.ts'
 import { ROOT } from './command.ts'
-import { Fleet, until } from './processes.ts'
+import { Fleet } from './processes.ts'
 
 let fleet: Fleet
 let target: Server
@@ -49,7 +50,7 @@ beforeAll(async () => {
   }).listen(0, '127.0.0.1')
   await once(target, 'listening')
   const url = `http://127.0.0.1:${(target.address() as AddressInfo).port}`
-  fleet = await Fleet.open()
+  fleet = new Fleet()
   const routes = Object.entries(PATHS).map(([path, options]) => ({
     path,
     plugins: { 'every-phase': options },
@@ -92,7 +93,9 @@ async function post(
 
 /** Waits for a log line. Workers send theirs to the logging process a moment later. */
 async function says(pattern: RegExp): Promise<void> {
-  await until(`the log has ${pattern}`, () => Promise.resolve(pattern.test(gateway.output) || null))
+  await eventually(`the log has ${pattern}`, () =>
+    Promise.resolve(pattern.test(gateway.output) || null),
+  )
 }
 
 test('streamed bodies can be changed, and lose their Content-Length', async () => {

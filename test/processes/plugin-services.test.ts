@@ -54,7 +54,7 @@ beforeAll(async () => {
     { path: '/cached/', plugins: { cache: {}, standby: { upstream: 'spare' } } },
     { path: '/mcp/', plugins: { standby: { upstream: 'tools' } } },
   ]
-  fleet = await Fleet.open()
+  fleet = new Fleet()
   file = join(fleet.dir, 'definitions.json')
   await writeFile(
     file,

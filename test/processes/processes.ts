@@ -1,34 +1,14 @@
 // Real processes for tests. They run the command of the checkout, and are ended by process id.
 import { spawn, type ChildProcess } from 'node:child_process'
 import { once } from 'node:events'
-import { mkdtemp, readdir, readFile, rm } from 'node:fs/promises'
+import { readdir, readFile, rm } from 'node:fs/promises'
 import { createServer, type Server } from 'node:http'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { request } from 'undici'
 import { freePort } from '../free-port.ts'
-
-const RAFTWAY = join(import.meta.dirname, '../../bin/raftway.js')
-
-/** Waits until `probe` returns something other than null or undefined. Fails with the last result. */
-export async function until<T>(
-  what: string,
-  probe: () => Promise<T | null | undefined> | T | null | undefined,
-  timeoutMs = 60_000,
-): Promise<T> {
-  const deadline = Date.now() + timeoutMs
-  let last: unknown = 'nothing'
-  while (Date.now() < deadline) {
-    try {
-      const value = await probe()
-      if (value !== null && value !== undefined) return value
-    } catch (error) {
-      last = error
-    }
-    await new Promise((resolve) => setTimeout(resolve, 5))
-  }
-  throw new Error(`${what}: not within ${timeoutMs} ms; last: ${String(last)}`)
-}
+import { eventually } from '../kit/until.ts'
+import { temporaryFolder } from '../kit/folders.ts'
+import { LAUNCHER } from './command.ts'
 
 export type Json = Record<string, unknown>
 
@@ -62,7 +42,7 @@ export class Process {
   readonly args: readonly string[]
   readonly #env: NodeJS.ProcessEnv
   /** The command to run. Benchmarks set that of another checkout. */
-  launcher = RAFTWAY
+  launcher = LAUNCHER
   output = ''
   #child: ChildProcess | null = null
 
@@ -130,7 +110,7 @@ export class Process {
   }
 
   async ready(timeoutMs = 60_000): Promise<void> {
-    await until(
+    await eventually(
       `${this.name} is ready`,
       async () => {
         if (!this.isRunning) throw new Error(`${this.name} ended:\n${this.output.slice(-4_000)}`)
@@ -156,21 +136,13 @@ export type NodePlan = {
 
 /** The nodes, gateways and targets of one test. `close` ends all of them. */
 export class Fleet {
-  readonly dir: string
+  readonly dir = temporaryFolder()
   readonly nodes: Process[] = []
   readonly gateways: (Process & { traffic: string })[] = []
   readonly #targets: Server[] = []
   /** The command that new nodes and gateways run. */
-  launcher = RAFTWAY
+  launcher = LAUNCHER
   #peers: string[] = []
-
-  private constructor(dir: string) {
-    this.dir = dir
-  }
-
-  static async open(): Promise<Fleet> {
-    return new Fleet(await mkdtemp(join(tmpdir(), 'raftway-test-')))
-  }
 
   /** Starts `count` fresh nodes that form a cluster, and waits until they serve. */
   async form(count: number, options: readonly string[] = []): Promise<void> {
@@ -269,7 +241,7 @@ export class Fleet {
 
   /** Waits until every running node knows this many connected gateways. */
   async connected(count: number, headers: Record<string, string> = {}): Promise<void> {
-    await until(`${count} gateways are known to every node`, async () => {
+    await eventually(`${count} gateways are known to every node`, async () => {
       const running = this.nodes.filter((node) => node.isRunning)
       const seen = await Promise.all(
         running.map((node) => call(`${node.url}/v1/gateways`, 'GET', undefined, headers)),
@@ -283,7 +255,7 @@ export class Fleet {
 
   /** Returns the leader once the running nodes agree on it. */
   async leader(): Promise<Process> {
-    return until('a leader', async () => {
+    return eventually('a leader', async () => {
       const running = this.nodes.filter((node) => node.isRunning)
       const seen = await Promise.all(running.map((node) => call(`${node.url}/v1/cluster`)))
       const names = new Set(seen.map(({ body }) => body['leader']))

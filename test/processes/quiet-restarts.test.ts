@@ -1,7 +1,8 @@
 // Goal: warnings are only for problems that an operator must solve. Planned restarts and leadership transfers log none. Method:
 // restart a cluster with gateways and writes node by node, as in an upgrade. Then search the logs of all processes.
 import { afterEach, expect, test } from 'vitest'
-import { call, Fleet, until } from './processes.ts'
+import { eventually } from '../kit/until.ts'
+import { call, Fleet } from './processes.ts'
 
 let fleet: Fleet | null = null
 
@@ -11,7 +12,7 @@ afterEach(async () => {
 })
 
 test('a rolling restart and a leadership transfer log no warnings', async () => {
-  const started = await Fleet.open()
+  const started = new Fleet()
   fleet = started
   await started.form(3)
   await started.gateway()
@@ -38,7 +39,7 @@ test('a rolling restart and a leadership transfer log no warnings', async () => 
   const leader = await started.leader()
   const next = started.nodes.find((node) => node !== leader)
   await call(`${leader.url}/v1/cluster/leader`, 'POST', { name: next?.name })
-  await until('the next leader', async () => ((await started.leader()) === next ? true : null))
+  await eventually('the next leader', async () => ((await started.leader()) === next ? true : null))
   done.abort()
   await Promise.all(writers)
   const all = [...started.nodes, ...started.gateways]

@@ -1,15 +1,17 @@
 // Goal: quota counts are exact enough for billing. Method: kill and stop real nodes and gateways.
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { hashApiKey } from '../../shared/definitions/consumers/api-key.ts'
-import { call, Fleet, until, type Process } from './processes.ts'
+import { eventually } from '../kit/until.ts'
+import { put } from '../kit/put.ts'
+import { call, Fleet, type Process } from './processes.ts'
 
 const KEY = 'k-0123456789'
 const LIMIT = 1_000_000
 
 let fleet: Fleet
 
-beforeEach(async () => {
-  fleet = await Fleet.open()
+beforeEach(() => {
+  fleet = new Fleet()
 })
 
 afterEach(async () => {
@@ -20,13 +22,10 @@ async function setUp(nodes: number): Promise<void> {
   await fleet.form(nodes)
   const url = fleet.nodes[0]?.url ?? ''
   const upstream = { targets: [{ url: await fleet.target('a') }] }
-  const put = async (path: string, spec: object): Promise<void> => {
-    expect((await call(`${url}/v1/${path}`, 'PUT', { spec })).status).toBeLessThan(300)
-  }
-  await put('plans/gold', { quotas: [{ name: 'calls', limit: LIMIT, period: 'year' }] })
+  await put(url, 'plans/gold', { quotas: [{ name: 'calls', limit: LIMIT, period: 'year' }] })
   const keys = [{ name: 'main', hash: hashApiKey(KEY) }]
-  await put('consumers/ada', { plans: ['gold'], credentials: { keys } })
-  await put('apis/shop', {
+  await put(url, 'consumers/ada', { plans: ['gold'], credentials: { keys } })
+  await put(url, 'apis/shop', {
     routes: [{ path: '/' }, { path: '/usage', match: 'exact', plugins: { usage: {} } }],
     upstream,
     plugins: { 'key-auth': {}, quota: {} },
@@ -77,7 +76,7 @@ test('a graceful stop loses no usage, even without the control plane', async () 
   await node?.ready()
   expect(await usedOn(node)).toBeLessThan(answered)
   gateway.start()
-  await until('what was kept is counted', async () =>
+  await eventually('what was kept is counted', async () =>
     (await usedOn(node)) === answered ? true : null,
   )
 })
@@ -90,7 +89,9 @@ test('a killed gateway loses only the usage of its last moment', async () => {
   const loading = load(gateway.traffic, () => false)
   // Each new total is one report. The kill follows a report, so only the requests since then are lost.
   const totals = new Set<number>()
-  await until('fifty reports', async () => (totals.add(await usedOn(node)).size > 50 ? true : null))
+  await eventually('fifty reports', async () =>
+    totals.add(await usedOn(node)).size > 50 ? true : null,
+  )
   await gateway.kill('SIGKILL')
   const answered = await loading
   const used = await usedOn(node)
@@ -109,11 +110,11 @@ test('gateways share a quota, and killing the leader loses none of it', async ()
   const loading = Promise.all(
     [one, two].map(({ traffic }) => load(traffic, () => Date.now() > end)),
   )
-  await until('half of the load', () => (Date.now() > end - 1_500 ? true : null))
+  await eventually('half of the load', () => (Date.now() > end - 1_500 ? true : null))
   await leader.kill('SIGKILL')
   const answered = (await loading).reduce((sum, count) => sum + count, 0)
   const other = fleet.nodes.find((node) => node !== leader)
-  await until('all is counted', async () => ((await usedOn(other)) === answered ? true : null))
+  await eventually('all is counted', async () => ((await usedOn(other)) === answered ? true : null))
 
   // A worker that has counted almost nothing must know it too.
   for (const { traffic } of [one, two, one, two]) {
@@ -134,8 +135,8 @@ test('gateways share a quota, and killing the leader loses none of it', async ()
   await call(`${other?.url}/v1/consumers/ada/quotas/calls/reset`, 'POST')
   const ask = async ({ traffic }: { readonly traffic: string }): Promise<number> =>
     (await call(traffic, 'GET', undefined, { 'x-api-key': KEY })).status
-  await until('the reset is known', async () => ((await ask(one)) === 200 ? true : null))
-  await until('the quota is used up on both', async () => {
+  await eventually('the reset is known', async () => ((await ask(one)) === 200 ? true : null))
+  await eventually('the quota is used up on both', async () => {
     const statuses = [await ask(one), await ask(two)]
     return statuses.every((status) => status === 429) ? true : null
   })
@@ -162,7 +163,7 @@ test('Consumers of one organisation share a quota across gateways and restarts, 
     (await ask('eve', 1)).status,
   ]
   for (let times = 0; times < 5; times++) expect(await statuses()).toEqual([200, 200])
-  await until('all is counted', async () => ((await usedOn(node, 'bob')) === 10 ? true : null))
+  await eventually('all is counted', async () => ((await usedOn(node, 'bob')) === 10 ? true : null))
   expect(await usedOn(node, 'eve')).toBe(10)
   // A request makes its gateway ask the cluster for the total.
   for (const at of [0, 1]) {
@@ -177,7 +178,7 @@ test('Consumers of one organisation share a quota across gateways and restarts, 
   expect(await usedOn(node, 'eve')).toBe(10)
   const path = '/v1/consumers/eve/quotas/team:org=acme/top-up'
   expect((await call(`${url}${path}`, 'POST', { amount: 4 })).body['used']).toBe(6)
-  await until('the top-up is known', async () =>
+  await eventually('the top-up is known', async () =>
     (await ask('eve', 0)).status === 200 ? true : null,
   )
 })

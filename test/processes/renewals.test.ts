@@ -13,13 +13,14 @@ import {
   startOpenIdProvider,
   type OpenIdProvider,
 } from '../gateway/support/openid-provider.ts'
-import { call, filesBelow, Fleet, until } from './processes.ts'
+import { eventually } from '../kit/until.ts'
+import { call, filesBelow, Fleet } from './processes.ts'
 
 let fleet: Fleet
 let provider: OpenIdProvider
 
 beforeEach(async () => {
-  fleet = await Fleet.open()
+  fleet = new Fleet()
   provider = await startOpenIdProvider()
 })
 
@@ -63,7 +64,7 @@ async function expiredSession(gateway: string): Promise<string> {
   const { cookie } = await get((await get(sent.location)).location, sent.cookie)
   const expiryMs = Date.now() + 1_000
   provider.habits.expiresIn = 300
-  await until('the tokens to expire', async () => Date.now() > expiryMs || undefined)
+  await eventually('the tokens to expire', async () => Date.now() > expiryMs || undefined)
   return cookie
 }
 

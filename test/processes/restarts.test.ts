@@ -5,7 +5,8 @@ import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { raftway } from '../cli/terminal.ts'
 import { startCluster, type Cluster } from '../nodes/cluster.ts'
-import { call, Fleet, until } from './processes.ts'
+import { eventually } from '../kit/until.ts'
+import { call, Fleet } from './processes.ts'
 
 const PLUGINS = join(import.meta.dirname, '../../examples/plugins')
 /** Options that make a gateway load other code, or keep other files. DIR is the test's directory. */
@@ -32,7 +33,7 @@ async function admin(line: string, stdin = ''): Promise<string> {
 }
 
 beforeAll(async () => {
-  fleet = await Fleet.open()
+  fleet = new Fleet()
   cluster = await startCluster(1, { tls: 'on', auth: 'on' })
   await writeFile(join(fleet.dir, 'seal.key'), 'ab'.repeat(32), { mode: 0o600 })
   const upstream = { targets: [{ url: await fleet.target('shop') }] }
@@ -50,7 +51,7 @@ async function startTwice(options: readonly string[]): Promise<unknown> {
   const token = await admin(`token create --role gateway --name t${fleet.gateways.length}`)
   const gateway = await fleet.gateway(['--control', cluster.url(0), '--token', token, ...options])
   const serve = async (): Promise<unknown> => {
-    const outcome = await until('a connection to the node, or the exit', async () => {
+    const outcome = await eventually('a connection to the node, or the exit', async () => {
       if (!gateway.isRunning) return gateway.output
       const { controlPlane } = (await call(`${gateway.url}/status`)).body
       const { target } = (await call(gateway.traffic)).body

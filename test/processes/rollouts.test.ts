@@ -2,7 +2,8 @@
 // a target that fails 2 % of all requests.
 import { afterEach, beforeEach, expect, onTestFinished, test } from 'vitest'
 import { startTarget } from '../gateway/support/target.ts'
-import { call, Fleet, Load, until, type Json } from './processes.ts'
+import { eventually } from '../kit/until.ts'
+import { call, Fleet, Load, type Json } from './processes.ts'
 
 let fleet: Fleet
 let target = ''
@@ -14,13 +15,13 @@ beforeEach(async () => {
   )
   onTestFinished(() => failing.close())
   target = failing.url
-  fleet = await Fleet.open()
+  fleet = new Fleet()
   await fleet.form(3)
   for (let count = 0; count < 3; count++) await fleet.gateway(['--workers', '2'])
   await fleet.connected(3)
   const spec = specOf('/orders', 'old')
   // An election may refuse the first attempt.
-  await until(
+  await eventually(
     'the API',
     async () => (await admin('PUT /v1/apis/orders?wait=applied', { spec }))['spec'],
   )
@@ -48,14 +49,14 @@ function status(id: string, isSo: (status: Json) => boolean): Promise<Json> {
     const found = await admin(`GET /v1/rollouts/${id}`)
     return isSo(found) ? found : null
   }
-  return until(`rollout ${id}`, look, 100_000)
+  return eventually(`rollout ${id}`, look, 100_000)
 }
 
 const hasEnded = ({ state }: Json): boolean => state !== undefined && state !== 'running'
 const hasBegun = ({ step }: Json): boolean => Number(step) > 0
 
 function allServe(url: string): Promise<unknown> {
-  return until(`all running gateways serve ${url}`, async () => {
+  return eventually(`all running gateways serve ${url}`, async () => {
     const running = fleet.gateways.filter(({ isRunning }) => isRunning)
     const all = await Promise.all(running.map(({ traffic }) => call(`${traffic}/orders`)))
     return all.every(({ body }) => body['url'] === url) || null
@@ -94,7 +95,7 @@ test('a canary that is killed halts its rollout, and one without nodes returns t
   const [next] = (await status(second, hasBegun))['canaries'] as string[]
   const { traffic = '' } = fleet.gateways.find((each) => each.name === next) ?? {}
   const servesNew = async () => (await call(`${traffic}/orders`)).body['url'] === '/new' || null
-  await until('the canary serves the change', servesNew)
+  await eventually('the canary serves the change', servesNew)
   await Promise.all(fleet.nodes.map((node) => node.kill('SIGKILL')))
   await allServe('/old')
 })

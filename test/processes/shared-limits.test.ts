@@ -1,14 +1,15 @@
 // Goal: a limit of scope cluster applies to all gateways together. Method: real nodes, and gateways connected to
 // different nodes.
 import { afterEach, beforeEach, expect, test } from 'vitest'
-import { call, Fleet, until } from './processes.ts'
+import { eventually } from '../kit/until.ts'
+import { call, Fleet } from './processes.ts'
 
 const LIMIT = 1_000
 
 let fleet: Fleet
 
-beforeEach(async () => {
-  fleet = await Fleet.open()
+beforeEach(() => {
+  fleet = new Fleet()
 })
 
 afterEach(async () => {
@@ -43,7 +44,7 @@ test('requests admitted by one gateway count for the others', async () => {
   // keys.
   for (const at of [1, 2]) {
     let before = LIMIT
-    await until(`gateway ${at} counts what gateway 0 lets pass`, async () => {
+    await eventually(`gateway ${at} counts what gateway 0 lets pass`, async () => {
       await ask(0)
       const { left } = await ask(at)
       const isMore = before - left > 1
@@ -54,8 +55,8 @@ test('requests admitted by one gateway count for the others', async () => {
   const before = asked
   let passed = 0
   while ((await ask(0)).status === 200) passed += 1
-  await until('the second has heard of it', () => isRefused(1))
-  await until('the third has heard of it', () => isRefused(2))
+  await eventually('the second has heard of it', () => isRefused(1))
+  await eventually('the third has heard of it', () => isRefused(2))
   expect(passed).toBeLessThanOrEqual(LIMIT)
   expect(passed).toBeGreaterThanOrEqual(LIMIT - before)
 })

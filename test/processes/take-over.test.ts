@@ -9,7 +9,8 @@ import { request } from 'undici'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import type { Definition } from '../../shared/definitions/kinds.ts'
 import { freePort } from '../free-port.ts'
-import { Fleet, Load, Process, until } from './processes.ts'
+import { eventually } from '../kit/until.ts'
+import { Fleet, Load, Process } from './processes.ts'
 
 const ROUNDS = 2
 
@@ -19,7 +20,7 @@ const running: Process[] = []
 const finish: (() => void)[] = []
 
 beforeEach(async () => {
-  fleet = await Fleet.open()
+  fleet = new Fleet()
   slow = createServer((_request, response) => {
     response.write('begun ')
     finish.push(() => response.end('and finished'))
@@ -70,12 +71,12 @@ test('a new process takes over the port while the old one finishes its requests,
   const load = new Load([`http://127.0.0.1:${port}/fast`], 6)
 
   for (let round = 1; round <= ROUNDS; round++) {
-    await until('answers', () => (load.answers > 200 * round ? true : null))
+    await eventually('answers', () => (load.answers > 200 * round ? true : null))
     const underWay = await request(`http://127.0.0.1:${port}/slow`)
     const next = await gateway(`gw${round}`, port, ['--share-port'])
     await next.ready()
     const stopped = old.kill('SIGTERM')
-    await until('the old one takes no more', async () => {
+    await eventually('the old one takes no more', async () => {
       const seen = await request(`${old.url}/readyz`).catch(() => null)
       await seen?.body.dump()
       return seen?.statusCode === 503 ? true : null
@@ -87,7 +88,7 @@ test('a new process takes over the port while the old one finishes its requests,
   }
 
   const answers = load.answers
-  await until('answers of the last one', () => (load.answers > answers + 200 ? true : null))
+  await eventually('answers of the last one', () => (load.answers > answers + 200 ? true : null))
   await load.stop()
   expect(load.failures).toEqual([])
 })
@@ -129,7 +130,7 @@ test('Stream ports are taken over too: open connections stay with the old proces
     socket.destroy()
   }
   const stopped = old.kill('SIGTERM')
-  await until('the old one takes no more', async () => {
+  await eventually('the old one takes no more', async () => {
     const seen = await request(`${old.url}/readyz`).catch(() => null)
     await seen?.body.dump()
     return seen?.statusCode === 503 ? true : null
@@ -150,7 +151,7 @@ test('without --share-port, a second process refuses a port in use', async () =>
   const first = await gateway('gw0', port, ['--share-port'])
   await first.ready()
   const second = await gateway('gw1', port, [])
-  await until('its end', () => second.exitCode)
+  await eventually('its end', () => second.exitCode)
   expect(second.output).toContain(`cannot listen on 127.0.0.1:${port}`)
   expect((await request(`http://127.0.0.1:${port}/fast`)).statusCode).toBe(200)
 })

@@ -3,9 +3,10 @@
 import { readFile, rename, stat, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { eventually } from '../kit/until.ts'
 import { Command, LAUNCHER } from './command.ts'
 import { freePort } from '../free-port.ts'
-import { filesBelow, Fleet, Process, until } from './processes.ts'
+import { filesBelow, Fleet, Process } from './processes.ts'
 
 let fleet: Fleet
 let target = ''
@@ -14,7 +15,7 @@ const boxes: Process[] = []
 let env: NodeJS.ProcessEnv = {}
 
 beforeAll(async () => {
-  fleet = await Fleet.open()
+  fleet = new Fleet()
   target = await fleet.target('a')
 })
 afterAll(async () => {
@@ -78,7 +79,7 @@ describe('three machines with TLS', () => {
       start(aBox(`n${i + 1}`, one), more)
     }
     const printed = /^bootstrap admin token: (rwt_bootstrap\.[\w-]{43}\.[0-9a-f]{40})$/m
-    const admin = await until(
+    const admin = await eventually(
       'the first admin’s token',
       () => boxes.flatMap(({ output }) => printed.exec(output)?.[1] ?? [])[0],
     )
@@ -87,7 +88,7 @@ describe('three machines with TLS', () => {
       RAFTWAY_TOKEN: `@${await secretFile('admin.token', admin)}`,
     }
     const isWhole = async () => ((await names('voter')).length === 3 ? true : null)
-    await until('three voters', isWhole)
+    await eventually('three voters', isWhole)
     expect((await raftway('cluster', 'status')).code).toBe(0)
   })
 
@@ -120,10 +121,10 @@ describe('three machines with TLS', () => {
     const fourth = aBox('n4', await ports())
     start(fourth, ['--join', join, '--join-token', `@${token}`])
     const votes = async () => ((await names('voter')).includes('n4') ? true : null)
-    await until('it votes', votes)
+    await eventually('it votes', votes)
     const fifth = aBox('n5', await ports())
     start(fifth, ['--join', join, '--join-token', `@${token}`])
-    await until('it is refused', () => (fifth.isRunning ? null : true))
+    await eventually('it is refused', () => (fifth.isRunning ? null : true))
     expect(fifth.output).toContain('TOKEN_USED_UP')
     expect(fifth.exitCode).not.toBe(0)
   })
@@ -150,12 +151,12 @@ describe('three machines with TLS', () => {
       return status.controlPlane
     }
     const isRefused = async () => ((await connection()).reason?.includes('revoked') ? true : null)
-    await until('it hears why', isRefused)
+    await eventually('it hears why', isRefused)
     expect((await fetch(`${gateway.traffic}/y`)).status).toBe(200)
     await gateway.kill('SIGTERM')
     gateway.start()
     await gateway.ready()
-    await until('it hears why again', isRefused)
+    await eventually('it hears why again', isRefused)
     expect((await fetch(`${gateway.traffic}/y`)).status).toBe(200)
 
     // Another token admits it again.
@@ -163,7 +164,7 @@ describe('three machines with TLS', () => {
     const given = gateway.args as string[]
     given[given.indexOf('--token') + 1] = await gatewayToken('gw-again')
     gateway.start()
-    await until('it watches again', async () => ((await connection()).connected ? true : null))
+    await eventually('it watches again', async () => ((await connection()).connected ? true : null))
   })
 
   test('restart one by one after kill -9 with the same command, although the founding token was deleted', async () => {
@@ -176,7 +177,7 @@ describe('three machines with TLS', () => {
         const ran = await raftway('cluster', 'status', '--control', box.url)
         return ran.code === 0 ? true : null
       }
-      await until(`${box.name} is back`, isBack)
+      await eventually(`${box.name} is back`, isBack)
     }
     expect((await raftway('get', 'apis')).out).toContain('pets')
     await rename(`${token}.elsewhere`, token)

@@ -21,7 +21,7 @@ async function start(
   options: readonly string[] = [],
   env = {},
 ) {
-  const fleet = await Fleet.open()
+  const fleet = new Fleet()
   onTestFinished(() => fleet.close())
   const file = join(fleet.dir, 'definitions.json')
   await writeFile(file, JSON.stringify(definitions))

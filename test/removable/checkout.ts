@@ -4,21 +4,20 @@ import {
   cpSync,
   existsSync,
   globSync,
-  mkdtempSync,
   readFileSync,
   rmSync,
   symlinkSync,
   writeFileSync,
 } from 'node:fs'
-import { tmpdir } from 'node:os'
 import { basename, join } from 'node:path'
 import { call, type Fleet } from '../processes/processes.ts'
+import { temporaryFolder } from '../kit/folders.ts'
 
 const ROOT = join(import.meta.dirname, '../..')
 
 /** A copy of the files that git does not ignore. Disposing it deletes it. */
 export class Checkout {
-  readonly dir = mkdtempSync(join(tmpdir(), 'raftway-checkout-'))
+  readonly dir = temporaryFolder()
   /** The command of this copy. */
   readonly launcher = join(this.dir, 'bin/raftway.js')
 

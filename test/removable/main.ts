@@ -40,7 +40,7 @@ async function checkWithout(part: string): Promise<void> {
   using checkout = new Checkout()
   checkout.remove(part)
   checkout.checkTypes()
-  const fleet = await Fleet.open()
+  const fleet = new Fleet()
   try {
     fleet.launcher = checkout.launcher
     await fleet.form(1)

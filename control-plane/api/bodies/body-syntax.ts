@@ -5,6 +5,7 @@ import { RaftwayError, type Issue } from '../../../shared/errors.ts'
 import { runInSlices } from '../../../shared/process/slices.ts'
 import { BadJson, parseJsonInSteps } from '../../../shared/text/json-in-steps.ts'
 import { foreignDocumentsIn, withPart } from '../../../shared/openapi/foreign-documents.ts'
+import { entryFile } from '../../../shared/process/entry-file.ts'
 import type { FromYamlThread, ToYamlThread } from './yaml-thread.ts'
 
 /** Few bodies contain OpenAPI documents or schemas, and only those are searched. */
@@ -104,8 +105,6 @@ const YAML_BODY_BYTES_MAX = 128 * 1024
 const YAML_BODY_MS_MAX = 10_000
 const YAML_BODIES_WAITING_MAX = 16
 
-// The compiled package contains only JavaScript.
-const THREAD_FILE = import.meta.url.endsWith('.ts') ? './yaml-thread.ts' : './yaml-thread.js'
 const THREAD_MIB_MAX = 256
 /** The thread exits after being idle for this long. */
 const THREAD_REST_MS = 10_000
@@ -140,7 +139,7 @@ async function readYaml(text: string, layout: ToYamlThread['layout']): Promise<F
 }
 
 async function readInThread(message: ToYamlThread): Promise<FromYamlThread> {
-  thread ??= new Worker(new URL(THREAD_FILE, import.meta.url), {
+  thread ??= new Worker(entryFile('./yaml-thread.ts', import.meta.url), {
     name: 'raftway yaml',
     resourceLimits: { maxOldGenerationSizeMb: THREAD_MIB_MAX },
   })

@@ -3,11 +3,7 @@ import { Worker } from 'node:worker_threads'
 import { NODE } from '../../../shared/api/cluster.ts'
 import { sendResponse } from '../response.ts'
 import { rawCall } from '../calls.ts'
-
-// The compiled package contains only JavaScript.
-const THREAD_FILE = import.meta.url.endsWith('.ts')
-  ? './document-thread.ts'
-  : './document-thread.js'
+import { entryFile } from '../../../shared/process/entry-file.ts'
 
 let text: Promise<Buffer> | null = null
 
@@ -21,7 +17,9 @@ export const OPENAPI_CALL = rawCall(NODE.getOpenApi, async ({ api, response }) =
 })
 
 async function generate(): Promise<Buffer> {
-  const thread = new Worker(new URL(THREAD_FILE, import.meta.url), { name: 'raftway openapi' })
+  const thread = new Worker(entryFile('./document-thread.ts', import.meta.url), {
+    name: 'raftway openapi',
+  })
   thread.unref()
   const [json] = await once(thread, 'message')
   return Buffer.from(String(json))

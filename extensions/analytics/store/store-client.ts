@@ -5,10 +5,9 @@ import { fileURLToPath } from 'node:url'
 import type { Alarms } from '../../../shared/alarms.ts'
 import { RaftwayError } from '../../../shared/errors.ts'
 import type { Logger } from '../../../shared/logger.ts'
+import { entryFile } from '../../../shared/process/entry-file.ts'
 import type { FromStore, StoreCall, StoreCalls, StoreOptions, StoreReport } from './protocol.ts'
 
-// The compiled package contains only JavaScript.
-const PROCESS_FILE = import.meta.url.endsWith('.ts') ? './store-process.ts' : './store-process.js'
 /** Heap of the process. DuckDB has its own memory. */
 const HEAP_MIB = 64
 /** Size of the young generation, enough for the objects of one batch. */
@@ -172,7 +171,7 @@ export class StoreClient {
   }
 
   #start(): ChildProcess {
-    const file = fileURLToPath(new URL(PROCESS_FILE, import.meta.url))
+    const file = fileURLToPath(entryFile('./store-process.ts', import.meta.url))
     const started = fork(file, [], {
       serialization: 'advanced',
       // Otherwise, each thread of the C library keeps memory of its own.

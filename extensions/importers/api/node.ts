@@ -5,13 +5,11 @@ import type { ApiContext } from '../../../control-plane/api/context.ts'
 import type { NodeExtension } from '../../../control-plane/api/extensions.ts'
 import { RaftwayError } from '../../../shared/errors.ts'
 import { IMPORTS } from '../contracts.ts'
+import { entryFile } from '../../../shared/process/entry-file.ts'
 import type { FromOpenApiThread } from './openapi-thread.ts'
 
 const CONVERSION_MS_MAX = 30_000
 const CONVERSION_HEAP_MIB_MAX = 256
-
-// The compiled package contains only JavaScript.
-const THREAD_FILE = import.meta.url.endsWith('.ts') ? './openapi-thread.ts' : './openapi-thread.js'
 
 /** Nodes that are converting a document. Each converts one at a time. */
 const busy = new WeakSet<ApiContext>()
@@ -33,7 +31,7 @@ export const NODE: NodeExtension = {
 }
 
 async function convert(workerData: object): Promise<FromOpenApiThread> {
-  const thread = new Worker(new URL(THREAD_FILE, import.meta.url), {
+  const thread = new Worker(entryFile('./openapi-thread.ts', import.meta.url), {
     name: 'raftway import',
     workerData,
     resourceLimits: { maxOldGenerationSizeMb: CONVERSION_HEAP_MIB_MAX },

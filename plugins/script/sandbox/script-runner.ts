@@ -1,5 +1,6 @@
 import { Worker } from 'node:worker_threads'
 import { describeError } from '../../../shared/errors.ts'
+import { entryFile } from '../../../shared/process/entry-file.ts'
 import { OUT_OF_TIME, SCRIPT_CPU_MS_MAX, SCRIPTS_AT_ONCE, SLOW_SCRIPT_CPU_MS } from './bounds.ts'
 import {
   RUNNING,
@@ -65,7 +66,6 @@ const LOOK_MS = 50
 /** The engine's builtins do not check the clock. If a run exceeds this CPU time, its thread is terminated. */
 const STUCK_MS = 2 * SCRIPT_CPU_MS_MAX
 const LOSSES_MAX = 3
-const FILE = import.meta.url.endsWith('.ts') ? './script-thread.ts' : './script-thread.js'
 
 /**
  * Runs scripts in a thread. A slow script moves to the `slower` runner with all its calls. If a run hangs, its thread is terminated,
@@ -157,7 +157,7 @@ export class ScriptRunner {
   #start(): Worker {
     this.#state.fill(0)
     this.#seen = null
-    const thread = new Worker(new URL(FILE, import.meta.url), {
+    const thread = new Worker(entryFile('./script-thread.ts', import.meta.url), {
       workerData: this.#state,
       name: 'raftway scripts',
     })

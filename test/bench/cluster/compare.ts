@@ -2,8 +2,9 @@
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
-import { call, until, type Fleet } from '../../processes/processes.ts'
+import { call, type Fleet } from '../../processes/processes.ts'
 import { percentile, printFigure } from '../figures.ts'
+import { eventually } from '../../kit/until.ts'
 import { grpcClient, httpClient, puts, ranges, transactions, type Etcd } from './etcd.ts'
 import { runLoad, type Client, type LoadResult } from './load.ts'
 import {
@@ -117,7 +118,7 @@ async function filesWritten(fleet: Fleet): Promise<void> {
   const { body } = await call(`${fleet.nodes[0]?.url ?? ''}/v1/cluster`)
   const shown = ({ dataDir }: { readonly dataDir: string }) =>
     readFile(join(dataDir, 'definitions', 'REVISION'), 'utf8')
-  await until(
+  await eventually(
     'the definition files',
     async () => {
       const revisions = await Promise.all(fleet.nodes.map(shown))

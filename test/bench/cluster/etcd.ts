@@ -3,7 +3,8 @@ import { execFileSync, spawn, type ChildProcess } from 'node:child_process'
 import { once } from 'node:events'
 import { join } from 'node:path'
 import { freePort } from '../../free-port.ts'
-import { call, until } from '../../processes/processes.ts'
+import { call } from '../../processes/processes.ts'
+import { eventually } from '../../kit/until.ts'
 import { bytesField, grpcCall, RawGrpc, type GrpcCall } from './raw-grpc.ts'
 import { RawHttp, requestBytes } from './raw-http.ts'
 import type { Client } from './load.ts'
@@ -68,7 +69,7 @@ export class Etcd {
 
   /** Returns the index of the leader. */
   leaderAt(): Promise<number> {
-    return until('a leader of etcd', async () => {
+    return eventually('a leader of etcd', async () => {
       for (const [at, { port }] of this.#members.entries()) {
         const { body } = await call(`http://127.0.0.1:${port}/v3/maintenance/status`, 'POST', {})
         const header = body['header'] as { member_id?: string } | undefined

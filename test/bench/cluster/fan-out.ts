@@ -1,7 +1,8 @@
 import { connect, type Socket } from 'node:net'
 import { setTimeout as pause } from 'node:timers/promises'
-import { until, type Fleet } from '../../processes/processes.ts'
+import { type Fleet } from '../../processes/processes.ts'
 import { percentile, printFigure } from '../figures.ts'
+import { eventually } from '../../kit/until.ts'
 import { cpuMsOf } from './load.ts'
 import { RAFTWAY_PUTS, raftwayClient } from './raftway.ts'
 
@@ -27,7 +28,11 @@ export async function measureFanOut(fleet: Fleet): Promise<void> {
     }
     sockets.push(watch(ports[i % ports.length] ?? 0, onLine))
   }
-  await until('every watcher has its snapshot', () => (ready === WATCHERS ? true : null), 60_000)
+  await eventually(
+    'every watcher has its snapshot',
+    () => (ready === WATCHERS ? true : null),
+    60_000,
+  )
   const idle = await cpuOf(pids, () => pause(CHANGES * 10))
   const toAllMs: number[] = []
   const respondedMs: number[] = []

@@ -17,7 +17,7 @@ export async function measureRaftThread({ rounds, roundMs, warmMs }: Pace): Prom
   const sides = await Promise.all(
     ['off', 'on'].map(async (thread) => ({
       thread,
-      fleet: await Fleet.open(),
+      fleet: new Fleet(),
       results: [] as LoadResult[],
       idleMb: 0,
     })),

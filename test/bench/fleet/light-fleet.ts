@@ -1,6 +1,6 @@
 // The light gateways of one run.
 import { REPORT_MS } from '../../../shared/limits.ts'
-import { until } from '../../processes/processes.ts'
+import { eventually } from '../../kit/until.ts'
 import { LightGateway, type Surroundings } from './light-gateway.ts'
 import type { Nodes } from './nodes.ts'
 
@@ -62,7 +62,7 @@ export class LightFleet {
   async followed(revision: number): Promise<void> {
     const follows = (each: LightGateway) => each.port !== null && (each.revision ?? -1) >= revision
     const all = () => (this.gateways.every(follows) ? true : null)
-    await until(`all follow revision ${revision}`, all, PATIENCE_MS)
+    await eventually(`all follow revision ${revision}`, all, PATIENCE_MS)
   }
 
   /** When the last gateway applied a revision. Infinity if some have not. */

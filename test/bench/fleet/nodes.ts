@@ -6,7 +6,8 @@ import { createSecureContext, type SecureContext } from 'node:tls'
 import { Agent } from 'undici'
 import { newKey } from '../../../gateway/control/control-access.ts'
 import { signEnrolment } from '../../../shared/protocols/enrolment.ts'
-import { Fleet, until, type Process, type Json } from '../../processes/processes.ts'
+import { Fleet, type Process, type Json } from '../../processes/processes.ts'
+import { eventually } from '../../kit/until.ts'
 
 const START_MS_MAX = 120_000
 const ADMIN_TOKEN = /^bootstrap admin token: (\S+)$/m
@@ -30,7 +31,7 @@ export class Nodes {
   }
 
   static async open(): Promise<Nodes> {
-    return new Nodes(await Fleet.open())
+    return new Nodes(new Fleet())
   }
 
   /** Starts the nodes of the checkout in `root`, and waits until they serve. */
@@ -51,7 +52,11 @@ export class Nodes {
 
   async ready(): Promise<void> {
     for (const node of this.all)
-      await until(`${node.name} is ready`, () => this.call('GET /readyz', null, node), START_MS_MAX)
+      await eventually(
+        `${node.name} is ready`,
+        () => this.call('GET /readyz', null, node),
+        START_MS_MAX,
+      )
   }
 
   /** Calls a running node. Rejects unless the status is 2xx. */
@@ -86,12 +91,12 @@ export class Nodes {
         }
       })
       const write = () => this.call('POST /v1/transactions', { operations })
-      revision = Number((await until('routes are written', write, START_MS_MAX))['revision'])
+      revision = Number((await eventually('routes are written', write, START_MS_MAX))['revision'])
     }
     for (const { dataDir } of this.all) {
       const written = () => readFile(join(dataDir, 'definitions/REVISION'), 'utf8')
       const isDone = async () => (Number(await written()) >= revision ? true : null)
-      await until('definition files are written', isDone, 5 * START_MS_MAX)
+      await eventually('definition files are written', isDone, 5 * START_MS_MAX)
     }
     return revision
   }
@@ -108,7 +113,7 @@ export class Nodes {
       const node = this.all.find(({ name, isRunning }) => isRunning && name === leader)
       return node === undefined ? null : { node, term: Number(term) }
     }
-    return until('a leader', look, START_MS_MAX)
+    return eventually('a leader', look, START_MS_MAX)
   }
 
   /** Gets a certificate for a gateway, as a real one does. Null without TLS. */
@@ -117,7 +122,7 @@ export class Nodes {
     const keys = newKey()
     const asked = signEnrolment({ role: 'gateway', name, nodeId: null, hosts: [] }, keys)
     const ask = () => this.call('POST /v1/enrolments', asked, this.#running(), this.#gatewayToken)
-    const { certificate } = await until(`${name} is enrolled`, ask, START_MS_MAX)
+    const { certificate } = await eventually(`${name} is enrolled`, ask, START_MS_MAX)
     const key = keys.privateKey.export({ type: 'pkcs8', format: 'pem' })
     return createSecureContext({ ca: this.#ca, key, cert: String(certificate) })
   }
@@ -152,9 +157,9 @@ export class Nodes {
 
   async #logIn(): Promise<void> {
     const printed = () => ADMIN_TOKEN.exec(this.all.map(({ output }) => output).join('\n'))?.[1]
-    this.#adminToken = await until('the first admin’s token', printed, START_MS_MAX)
+    this.#adminToken = await eventually('the first admin’s token', printed, START_MS_MAX)
     const file = join(this.#running().dataDir, 'tls/authority.crt')
-    this.#ca = await until('the authority', () => readFile(file, 'utf8'), START_MS_MAX)
+    this.#ca = await eventually('the authority', () => readFile(file, 'utf8'), START_MS_MAX)
     this.#agent = new Agent({ connect: { ca: this.#ca } })
   }
 }

@@ -4,9 +4,10 @@ import { describeError } from '../../../shared/errors.ts'
 import { USAGE_ASK_MS } from '../../../gateway/callers/quotas/usage-book.ts'
 import { USAGE_REPORT_MS } from '../../../gateway/process/worker.ts'
 import { COUNTS_MS } from '../../../shared/limits.ts'
-import { until, type Json, type Process } from '../../processes/processes.ts'
+import { type Json, type Process } from '../../processes/processes.ts'
 import { cpuMsOf } from '../cluster/load.ts'
 import { percentile } from '../figures.ts'
+import { eventually } from '../../kit/until.ts'
 import { inTurn, PATIENCE_MS, type LightFleet } from './light-fleet.ts'
 import type { Nodes } from './nodes.ts'
 
@@ -131,7 +132,7 @@ async function failover({ nodes, fleet }: Stage): Promise<Figures> {
   const { node } = await nodes.leader()
   const killedMs = performance.now()
   await node.kill('SIGKILL')
-  const { revision } = await until('a write', () => nodes.change(), PATIENCE_MS)
+  const { revision } = await eventually('a write', () => nodes.change(), PATIENCE_MS)
   const writtenMs = performance.now() - killedMs
   await fleet.followed(Number(revision))
   const followedMs = performance.now() - killedMs
@@ -142,7 +143,7 @@ async function failover({ nodes, fleet }: Stage): Promise<Figures> {
 
 /** All gateways start at the same time without a config, during one change per second. */
 async function cold({ nodes, fleet }: Stage): Promise<Figures> {
-  const { revision } = await until('a write', () => nodes.change(), PATIENCE_MS)
+  const { revision } = await eventually('a write', () => nodes.change(), PATIENCE_MS)
   for (const gateway of fleet.gateways) gateway.stop()
   await pause(WARM_UP_MS)
   let failed = 0

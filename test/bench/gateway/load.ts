@@ -2,13 +2,13 @@
 // process of the bench on the other.
 import { spawn, type ChildProcess } from 'node:child_process'
 import { once } from 'node:events'
-import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises'
+import { mkdir, rm, writeFile } from 'node:fs/promises'
 import { connect, createServer, type AddressInfo, type Server, type Socket } from 'node:net'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { PluginSet } from '../../../shared/plugins/schema.ts'
 import { freePort } from '../../free-port.ts'
-import { until } from '../../processes/processes.ts'
+import { eventually } from '../../kit/until.ts'
+import { temporaryFolder } from '../../kit/folders.ts'
 import { cpuUsOf, threadCpuUsOf } from './observed.ts'
 
 const RAFTWAY = join(import.meta.dirname, '../../../bin/raftway.js')
@@ -80,7 +80,7 @@ export class BenchGateway {
     env: Readonly<Record<string, string>> = {},
     plugins: PluginSet = {},
   ): Promise<BenchGateway> {
-    const dir = await mkdtemp(join(tmpdir(), 'raftway-bench-'))
+    const dir = temporaryFolder()
     await mkdir(join(dir, 'definitions', 'api'), { recursive: true })
     const definition = { ...benchApi(targetUrl, plugins), revision: 1, createdRevision: 1 }
     const file = join(dir, 'definitions', 'api', 'bench.json')
@@ -90,7 +90,7 @@ export class BenchGateway {
 
   /** Starts one that gets its config from a node. */
   static async watching(controlUrl: string): Promise<BenchGateway> {
-    const dir = await mkdtemp(join(tmpdir(), 'raftway-bench-'))
+    const dir = temporaryFolder()
     return BenchGateway.#start(dir, ['--control', controlUrl], {})
   }
 
@@ -109,7 +109,10 @@ export class BenchGateway {
       env: { ...process.env, ...env },
     })
     const statusUrl = `http://127.0.0.1:${status}`
-    await until('the gateway serves', async () => (await fetch(`${statusUrl}/readyz`)).ok || null)
+    await eventually(
+      'the gateway serves',
+      async () => (await fetch(`${statusUrl}/readyz`)).ok || null,
+    )
     return new BenchGateway({ child, dir, port, statusUrl })
   }
 

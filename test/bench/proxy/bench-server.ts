@@ -1,12 +1,11 @@
 // A server under load: one process on one core, and its processor time.
 import { spawn, type ChildProcess } from 'node:child_process'
 import { once } from 'node:events'
-import { mkdtemp, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { rm } from 'node:fs/promises'
 import { freePort } from '../../free-port.ts'
-import { until } from '../../processes/processes.ts'
 import { answersOk, cpuUsOf, privateMb, residentMb } from '../gateway/observed.ts'
+import { eventually } from '../../kit/until.ts'
+import { temporaryFolder } from '../../kit/folders.ts'
 
 /** Some peers take a while to read 100,000 routes. */
 const START_MS_MAX = 60_000
@@ -67,7 +66,7 @@ export class BenchServer {
     path: string,
     prepare: (place: Place) => Promise<readonly string[]> | readonly string[],
   ): Promise<BenchServer> {
-    const dir = await mkdtemp(join(tmpdir(), 'raftway-bench-'))
+    const dir = temporaryFolder()
     const place = { dir, port: await freePort(), tlsPort: await freePort() }
     const command = await prepare(place)
     const child = spawn('taskset', ['-c', String(core), ...command], {
@@ -79,7 +78,7 @@ export class BenchServer {
     const url = `http://127.0.0.1:${place.port}${path}`
     const serves = async () => (child.exitCode === null ? await answersOk(url) : true) || null
     try {
-      await until(`${name} serves`, serves, START_MS_MAX)
+      await eventually(`${name} serves`, serves, START_MS_MAX)
       if (child.exitCode !== null) throw new Error(`${name} has ended with ${child.exitCode}`)
       return server
     } catch (error) {

@@ -1,10 +1,10 @@
 // Creates load with Debian's programs on the second core: wrk for HTTP/1.1, h2load for HTTP/2.
 import { execFile } from 'node:child_process'
-import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { readFile, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { percentile } from '../figures.ts'
+import { temporaryFolder } from '../../kit/folders.ts'
 
 const run = promisify(execFile)
 /** Concurrent streams on one HTTP/2 connection. */
@@ -147,7 +147,7 @@ async function byH2load(
 }
 
 async function inDirectory<T>(work: (dir: string) => Promise<T>): Promise<T> {
-  const dir = await mkdtemp(join(tmpdir(), 'raftway-bench-'))
+  const dir = temporaryFolder()
   try {
     return await work(dir)
   } finally {

@@ -1,18 +1,14 @@
-import { mkdtemp, readFile, rm, stat } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { readFile, stat } from 'node:fs/promises'
 import { join } from 'node:path'
-import { afterEach, beforeEach, expect, test } from 'vitest'
+import { beforeEach, expect, test } from 'vitest'
 import { adminTokenHandler } from '../../../cli/start/admin-token-file.ts'
 import { SILENT } from '../../../shared/logger.ts'
+import { temporaryFolder } from '../../kit/folders.ts'
 
 let folder = ''
 
-beforeEach(async () => {
-  folder = await mkdtemp(join(tmpdir(), 'raftway-admin-token-'))
-})
-
-afterEach(async () => {
-  await rm(folder, { recursive: true, force: true })
+beforeEach(() => {
+  folder = temporaryFolder()
 })
 
 function taken(file: string | undefined): string {

@@ -1,17 +1,16 @@
 // Goal: a gateway with a saved config restarts even if its token file was deleted.
-import { mkdtemp, rm, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { afterEach, beforeEach, expect, test } from 'vitest'
+import { beforeEach, expect, test } from 'vitest'
 import { readGatewayToken } from '../../../cli/start/gateway-token.ts'
 import { aToken } from '../../control-plane/tls/client.ts'
 import { LineLogger } from '../../nodes/line-logger.ts'
+import { temporaryFolder } from '../../kit/folders.ts'
 
 let dataDir = ''
-beforeEach(async () => {
-  dataDir = await mkdtemp(join(tmpdir(), 'raftway-gateway-token-'))
+beforeEach(() => {
+  dataDir = temporaryFolder()
 })
-afterEach(() => rm(dataDir, { recursive: true }))
 
 async function read(token: string): Promise<{ token: string | null; log: LineLogger }> {
   const log = new LineLogger()

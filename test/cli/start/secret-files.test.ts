@@ -1,19 +1,18 @@
 // Goal: starting a node or gateway warns about secret files that every user can read.
-import { chmod, mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises'
+import { chmod, mkdir, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { afterEach, beforeEach, expect, test } from 'vitest'
+import { beforeEach, expect, test } from 'vitest'
 import { warnOfReaders } from '../../../cli/start/secret-files.ts'
 import { LineLogger } from '../../nodes/line-logger.ts'
+import { temporaryFolder } from '../../kit/folders.ts'
 
 let folder = ''
 
 beforeEach(async () => {
   // Not `tmpdir`, which is private on some systems.
-  folder = await mkdtemp('/tmp/raftway-secret-')
+  folder = temporaryFolder('/tmp')
   await chmod(folder, 0o755)
 })
-
-afterEach(() => rm(folder, { recursive: true }))
 
 async function file(path: string, mode: number): Promise<string> {
   const whole = join(folder, path)

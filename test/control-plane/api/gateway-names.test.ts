@@ -1,9 +1,9 @@
 // Goal: a gateway can only use a name that its token allows, in every call with a gateway name.
 import { generateKeyPairSync, randomUUID } from 'node:crypto'
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest'
-import type { TokenSpec } from '../../../shared/definitions/consumers/access.ts'
 import { signEnrolment } from '../../../shared/protocols/enrolment.ts'
 import { TestWatch } from '../../conformance/api-client.ts'
+import { tryPut } from '../../kit/put.ts'
 import { CALLS, GATEWAY_CALLS } from './rights-table.ts'
 import { addToken, callAs, makeToken } from '../../nodes/tokens.ts'
 import { startRelayed, type RelayedCluster } from '../../nodes/network.ts'
@@ -113,13 +113,19 @@ test('without a leader a new gateway waits, and a known gateway is accepted', as
 
 test('an open watch ends once its token is bound to other names', async () => {
   const made = makeToken('renamed', { role: 'gateway', names: ['gw*'] })
-  const put = (spec: TokenSpec) =>
-    callAs(running.adminToken, running.url(0), 'PUT /v1/tokens/renamed', { json: { spec } })
-  expect((await put(made.spec)).status).toBe(201)
+  expect(
+    (await tryPut(running.url(0), 'tokens/renamed', made.spec, { token: running.adminToken }))
+      .status,
+  ).toBe(201)
   const headers = { authorization: `Bearer ${made.text}` }
   const watch = await TestWatch.open(running.url(1), '?gateway=gw1', headers)
   await watch.nextOf('snapshot-end')
-  await put({ ...made.spec, names: ['edge-*'] })
+  await tryPut(
+    running.url(0),
+    'tokens/renamed',
+    { ...made.spec, names: ['edge-*'] },
+    { token: running.adminToken },
+  )
   const closed = await watch.nextOf('closed')
   expect(closed.reason).toContain('for edge-*, not for gw1')
 })

@@ -3,10 +3,11 @@
 import { once } from 'node:events'
 import { connect, type Socket } from 'node:net'
 import { afterEach, expect, test } from 'vitest'
-import { apiSpec, call, until } from '../../conformance/api-client.ts'
+import { apiSpec, call } from '../../conformance/api-client.ts'
 import { processorMs } from '../../processor-time.ts'
 import { startCluster, type Cluster } from '../../nodes/cluster.ts'
 import { callAs } from '../../nodes/tokens.ts'
+import { until } from '../../kit/until.ts'
 
 const MIB = 1024 * 1024
 

@@ -3,6 +3,7 @@ import { afterEach, beforeEach, expect, test } from 'vitest'
 import type { Reply } from '../../conformance/api-client.ts'
 import { startCluster, type Cluster } from '../../nodes/cluster.ts'
 import { addToken, callAs } from '../../nodes/tokens.ts'
+import { tryPut } from '../../kit/put.ts'
 
 let running: Cluster
 beforeEach(async () => {
@@ -20,19 +21,20 @@ function createKey(token: string, at: number, consumer: string): Promise<Reply> 
 test('two callers may use the same key, and each gets its own result through another node', async () => {
   const alice = await addToken(running, 'alice', { role: 'editor' })
   const bob = await addToken(running, 'bob', { role: 'editor' })
-  const put = (token: string, at: number, name: string): Promise<Reply> =>
-    callAs(token, running.url(at), `PUT /v1/consumers/${name}`, {
-      headers: HEADERS,
-      json: { spec: {} },
-    })
-  const first = await put(alice, 0, 'a')
-  const second = await put(bob, 1, 'b')
+  const first = await tryPut(running.url(0), 'consumers/a', {}, { token: alice, headers: HEADERS })
+  const second = await tryPut(running.url(1), 'consumers/b', {}, { token: bob, headers: HEADERS })
   expect([first.status, second.status]).toEqual([201, 201])
   const { revision } = running.node(0).state
-  expect((await put(alice, 1, 'a')).body).toEqual(first.body)
-  expect((await put(bob, 0, 'b')).body).toEqual(second.body)
+  expect(
+    (await tryPut(running.url(1), 'consumers/a', {}, { token: alice, headers: HEADERS })).body,
+  ).toEqual(first.body)
+  expect(
+    (await tryPut(running.url(0), 'consumers/b', {}, { token: bob, headers: HEADERS })).body,
+  ).toEqual(second.body)
   expect(running.node(0).state.revision).toBe(revision)
-  expect((await put(alice, 1, 'b')).body).toMatchObject({
+  expect(
+    (await tryPut(running.url(1), 'consumers/b', {}, { token: alice, headers: HEADERS })).body,
+  ).toMatchObject({
     code: 'IDEMPOTENCY_KEY_REUSED',
     detail: expect.stringContaining('"deploy-1"') as string,
   })

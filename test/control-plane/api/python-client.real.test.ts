@@ -1,8 +1,7 @@
 // Goal: a client that openapi-python-client generates from GET /openapi.json is complete, and works against a node.
 import { execFile } from 'node:child_process'
 import { globSync } from 'node:fs'
-import { mkdtemp, rm, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { expect, onTestFinished, test } from 'vitest'
@@ -10,6 +9,7 @@ import { call } from '../../conformance/api-client.ts'
 import { startCluster } from '../../nodes/cluster.ts'
 import { pathOf } from '../../programs.ts'
 import { needs } from '../../skips/needs.ts'
+import { temporaryFolder } from '../../kit/folders.ts'
 
 /** The generator does not know the media type of streams. The hooks only format the code. */
 const CONFIG = { content_type_overrides: { 'application/x-ndjson': 'text/plain' }, post_hooks: [] }
@@ -52,8 +52,7 @@ test(
   async () => {
     const running = await startCluster(1)
     onTestFinished(() => running.close())
-    const cwd = await mkdtemp(join(tmpdir(), 'raftway-python-'))
-    onTestFinished(() => rm(cwd, { recursive: true }))
+    const cwd = temporaryFolder()
     const python = (...args: string[]) =>
       promisify(execFile)(pathOf('openapi-python-client'), args, { cwd })
     const { text } = await call(running.url(0), 'GET /openapi.json')

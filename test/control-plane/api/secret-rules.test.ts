@@ -10,6 +10,7 @@ import { readSealKeys } from '../../../shared/definitions/secrets/seal.ts'
 import type { Reply } from '../../conformance/api-client.ts'
 import { startCluster, type Cluster } from '../../nodes/cluster.ts'
 import { addToken, callAs } from '../../nodes/tokens.ts'
+import { tryPut } from '../../kit/put.ts'
 
 const EVIL = 'https://evil.test/take'
 const GOOD = 'https://id.example.com/introspect'
@@ -26,20 +27,31 @@ beforeAll(async () => {
   running = await startCluster(2, { auth: 'on', sealKeys: read.keys })
   limited = await addToken(running, 'limited', { role: 'editor', kinds: ['Api', 'Webhook'] })
   editor = await addToken(running, 'editor', { role: 'editor' })
-  await put(running.adminToken, 'secrets/payroll-db', { value: 'hunter2' })
+  await tryPut(
+    running.url(1),
+    'secrets/payroll-db',
+    { value: 'hunter2' },
+    { token: running.adminToken },
+  )
   const usableBy = { kinds: ['Api'], labels: { team: 'shop' } }
-  await put(running.adminToken, 'secrets/shared', {
-    value: 'x',
-    hosts: ['id.example.com'],
-    usableBy,
-  })
-  await put(running.adminToken, 'secrets/bound', { value: 'x', hosts: ['id.example.com'] })
+  await tryPut(
+    running.url(1),
+    'secrets/shared',
+    {
+      value: 'x',
+      hosts: ['id.example.com'],
+      usableBy,
+    },
+    { token: running.adminToken },
+  )
+  await tryPut(
+    running.url(1),
+    'secrets/bound',
+    { value: 'x', hosts: ['id.example.com'] },
+    { token: running.adminToken },
+  )
 })
 afterAll(() => running.close())
-
-function put(token: string, place: string, spec: object, labels?: object): Promise<Reply> {
-  return callAs(token, running.url(1), `PUT /v1/${place}`, { json: { spec, labels } })
-}
 
 function introspection(secret: string, url: string): object {
   return { 'oauth2-introspection': { url, clientId: 'gw', clientSecret: { secret } } }
@@ -109,7 +121,7 @@ test.each([
 ])(
   'a caller that may not write Secrets cannot reference one in %s',
   async (_, place, spec, path) => {
-    const refused = await put(limited, place, spec)
+    const refused = await tryPut(running.url(1), place, spec, { token: limited })
     expectForbidden(refused, path, 'a token that may write Secrets', '`usableBy`')
     expect(refused.body.detail).toMatch(/^(Api|Webhook) "thief" references the Secret "/)
     const dry = await callAs(limited, running.url(1), `PUT /v1/${place}?dryRun=true`, {
@@ -131,27 +143,41 @@ test.each([
 
 test('a Secret may be used only for its listed hosts', async () => {
   const labels = { team: 'shop' }
-  const written = await put(limited, 'apis/shop', api(introspection('shared', GOOD)), labels)
+  const written = await tryPut(running.url(1), 'apis/shop', api(introspection('shared', GOOD)), {
+    token: limited,
+    labels,
+  })
   expect(written.status, written.text).toBe(201)
   const sent = 'spec.plugins.oauth2-introspection.url'
   for (const url of [EVIL, GOOD.replace('https', 'http'), GOOD.replace('.com', '.com:8443')]) {
-    const moved = await put(limited, 'apis/shop', api(introspection('shared', url)), labels)
+    const moved = await tryPut(running.url(1), 'apis/shop', api(introspection('shared', url)), {
+      token: limited,
+      labels,
+    })
     expectForbidden(moved, sent, '`hosts`')
   }
 })
 
 test('the hosts of a Secret apply to admins too, and the refusal says what to add', async () => {
-  const refused = await put(
-    running.adminToken,
+  const refused = await tryPut(
+    running.url(1),
     'webhooks/w',
     webhook('bound', 'http://10.0.0.7:9000/x'),
+    { token: running.adminToken },
   )
   expectForbidden(refused, 'spec.url', '"http://10.0.0.7:9000"', '`hosts`')
-  expect((await put(running.adminToken, 'webhooks/w', webhook('bound', GOOD))).status).toBe(201)
-  const login = await put(
-    running.adminToken,
+  expect(
+    (
+      await tryPut(running.url(1), 'webhooks/w', webhook('bound', GOOD), {
+        token: running.adminToken,
+      })
+    ).status,
+  ).toBe(201)
+  const login = await tryPut(
+    running.url(1),
     'apis/login',
     api(oidc({ client: 'bound', session: 'bound' })),
+    { token: running.adminToken },
   )
   expectForbidden(login, 'spec.plugins.oidc.issuer')
   expect(login.body.issues).toHaveLength(1)
@@ -159,22 +185,31 @@ test('the hosts of a Secret apply to admins too, and the refusal says what to ad
 
 test('a Secret is sent to the targets of a named Upstream only if it allows their hosts', async () => {
   const targets = (host: string): object => ({ targets: [{ url: `https://${host}` }] })
-  await put(running.adminToken, 'upstreams/good', targets('id.example.com'))
-  await put(running.adminToken, 'upstreams/other', targets('other.example.com'))
+  await tryPut(running.url(1), 'upstreams/good', targets('id.example.com'), {
+    token: running.adminToken,
+  })
+  await tryPut(running.url(1), 'upstreams/other', targets('other.example.com'), {
+    token: running.adminToken,
+  })
   const headers = { request: { set: { 'X-Key': '{{secret.bound}}' } } }
   const spec = (upstream: string): object => ({
     ...api({ headers }, undefined, 'n.test'),
     upstream,
   })
-  const refused = await put(running.adminToken, 'apis/named', spec('other'))
+  const refused = await tryPut(running.url(1), 'apis/named', spec('other'), {
+    token: running.adminToken,
+  })
   expectForbidden(refused, 'spec.upstream', '"other.example.com"', '`hosts`')
-  expect((await put(running.adminToken, 'apis/named', spec('good'))).status).toBe(201)
+  expect(
+    (await tryPut(running.url(1), 'apis/named', spec('good'), { token: running.adminToken }))
+      .status,
+  ).toBe(201)
 })
 
 test('a caller that may write Secrets can reference any, and others can only keep or delete such a definition', async () => {
   const named = api(introspection('payroll-db', GOOD), undefined, 'pay.example.com')
-  expect((await put(editor, 'apis/payroll', named)).status).toBe(201)
-  expect((await put(limited, 'apis/payroll', named)).status).toBe(200)
+  expect((await tryPut(running.url(1), 'apis/payroll', named, { token: editor })).status).toBe(201)
+  expect((await tryPut(running.url(1), 'apis/payroll', named, { token: limited })).status).toBe(200)
   const operations = [
     { op: 'put', kind: 'Api', name: 'payroll', spec: named, ifChanged: true },
     { op: 'put', kind: 'Api', name: 'beside', spec: api(undefined, undefined, 'b.example.com') },
@@ -183,11 +218,22 @@ test('a caller that may write Secrets can reference any, and others can only kee
   const applied = await callAs(limited, running.url(1), 'POST /v1/transactions', { json })
   expect(applied.status, applied.text).toBe(200)
   const path = 'spec.plugins.oauth2-introspection.clientSecret'
-  expectForbidden(await put(limited, 'apis/payroll', api(introspection('payroll-db', EVIL))), path)
-  expectForbidden(await put(limited, 'apis/payroll', named, { team: 'mine' }), path)
+  expectForbidden(
+    await tryPut(running.url(1), 'apis/payroll', api(introspection('payroll-db', EVIL)), {
+      token: limited,
+    }),
+    path,
+  )
+  expectForbidden(
+    await tryPut(running.url(1), 'apis/payroll', named, {
+      token: limited,
+      labels: { team: 'mine' },
+    }),
+    path,
+  )
   // Deleting and creating the definition again does not avoid the check.
   expect((await callAs(limited, running.url(1), 'DELETE /v1/apis/payroll')).status).toBe(200)
-  expectForbidden(await put(limited, 'apis/payroll', named), path)
+  expectForbidden(await tryPut(running.url(1), 'apis/payroll', named, { token: limited }), path)
 })
 
 test('a write is checked against the Secrets after it, also when the whole config is replaced', async () => {
@@ -220,10 +266,18 @@ test('Defaults cannot send a Secret to the targets of all APIs', async () => {
   const naming = (secret: string) => ({
     plugins: { headers: { request: { set: { Authorization: `Bearer {{secret.${secret}}}` } } } },
   })
-  const reply = await put(running.adminToken, 'defaults/default', naming('payroll-db'))
+  const reply = await tryPut(running.url(1), 'defaults/default', naming('payroll-db'), {
+    token: running.adminToken,
+  })
   const place = 'spec.plugins.headers.request.set.Authorization'
   expectForbidden(reply, place, 'every API', 'hosts')
-  expect((await put(running.adminToken, 'defaults/default', naming('bound'))).status).toBe(201)
+  expect(
+    (
+      await tryPut(running.url(1), 'defaults/default', naming('bound'), {
+        token: running.adminToken,
+      })
+    ).status,
+  ).toBe(201)
   await callAs(running.adminToken, running.url(1), 'DELETE /v1/defaults/default')
 })
 
@@ -232,7 +286,9 @@ test('a Sink of any type can reference only existing Secrets, and only for their
   const kafka = (secret: string) => ({
     kafka: { brokers, topic: 't', username: 'u', password: { secret } },
   })
-  const unknown = await put(running.adminToken, 'sinks/events', kafka('not-there'))
+  const unknown = await tryPut(running.url(1), 'sinks/events', kafka('not-there'), {
+    token: running.adminToken,
+  })
   expect(unknown.body, unknown.text).toMatchObject({ status: 422 })
   expect(unknown.body.issues).toEqual([
     {
@@ -240,15 +296,21 @@ test('a Sink of any type can reference only existing Secrets, and only for their
       message: expect.stringContaining('"not-there", which does not exist') as string,
     },
   ])
-  const elsewhere = await put(running.adminToken, 'sinks/events', kafka('bound'))
+  const elsewhere = await tryPut(running.url(1), 'sinks/events', kafka('bound'), {
+    token: running.adminToken,
+  })
   expectForbidden(elsewhere, 'spec.kafka.brokers.0', 'id.example.com:9093', '`hosts`')
   const url = 'postgres://raftway@db.example.com/logs'
   const postgres = { postgres: { url, password: { secret: 'bound' }, table: 'access' } }
-  const database = await put(running.adminToken, 'sinks/rows', postgres)
+  const database = await tryPut(running.url(1), 'sinks/rows', postgres, {
+    token: running.adminToken,
+  })
   expectForbidden(database, 'spec.postgres.url', '"db.example.com:5432"')
   // The key only signs requests.
   const s3 = { bucket: 'logs', region: 'x', accessKeyId: 'a', secretAccessKey: { secret: 'bound' } }
-  expect((await put(running.adminToken, 'sinks/files', { s3 })).status).toBe(201)
+  expect(
+    (await tryPut(running.url(1), 'sinks/files', { s3 }, { token: running.adminToken })).status,
+  ).toBe(201)
   const operations = [
     { op: 'put', kind: 'Sink', name: 'events', spec: kafka('not-there') },
     { op: 'put', kind: 'Secret', name: 'not-there', spec: { value: 'x' } },
@@ -265,8 +327,24 @@ test('a Secret in use cannot be deleted, and no team can create one that another
   const [a, b] = [await tokenOf('a'), await tokenOf('b')]
   const send = (secret: string, host: string): object =>
     api({ headers: { request: { set: { 'X-Key': `{{secret.${secret}}}` } } } }, undefined, host)
-  expect((await put(a, 'secrets/k', { value: 'of a' }, { team: 'a' })).status).toBe(201)
-  expect((await put(a, 'apis/of-a', send('k', 'a.test'), { team: 'a' })).status).toBe(201)
+  expect(
+    (
+      await tryPut(
+        running.url(1),
+        'secrets/k',
+        { value: 'of a' },
+        { token: a, labels: { team: 'a' } },
+      )
+    ).status,
+  ).toBe(201)
+  expect(
+    (
+      await tryPut(running.url(1), 'apis/of-a', send('k', 'a.test'), {
+        token: a,
+        labels: { team: 'a' },
+      })
+    ).status,
+  ).toBe(201)
   const refused = await callAs(a, running.url(1), 'DELETE /v1/secrets/k')
   expect(refused.status).toBe(422)
   expect(JSON.stringify(refused.body)).toContain('is still used by Api \\"of-a\\"')
@@ -278,16 +356,43 @@ test('a Secret in use cannot be deleted, and no team can create one that another
   expect(both.status).toBe(200)
 
   // An admin may reference a Secret before it exists.
-  await put(running.adminToken, 'apis/early', send('later', 'early.test'), { team: 'a' })
-  const taken = await put(b, 'secrets/later', { value: 'of b' }, { team: 'b' })
+  await tryPut(running.url(1), 'apis/early', send('later', 'early.test'), {
+    token: running.adminToken,
+    labels: { team: 'a' },
+  })
+  const taken = await tryPut(
+    running.url(1),
+    'secrets/later',
+    { value: 'of b' },
+    { token: b, labels: { team: 'b' } },
+  )
   expect(taken.status).toBe(403)
   expect(JSON.stringify(taken.body)).not.toContain('early')
-  expect((await put(a, 'secrets/later', { value: 'of a' }, { team: 'a' })).status).toBe(201)
+  expect(
+    (
+      await tryPut(
+        running.url(1),
+        'secrets/later',
+        { value: 'of a' },
+        { token: a, labels: { team: 'a' } },
+      )
+    ).status,
+  ).toBe(201)
 
   const login = api({ jwt: { keys: [{ secret: 'signing' }] } }, undefined, 'login.test')
-  expect((await put(running.adminToken, 'apis/login', login, { team: 'a' })).status).toBe(201)
+  expect(
+    (
+      await tryPut(running.url(1), 'apis/login', login, {
+        token: running.adminToken,
+        labels: { team: 'a' },
+      })
+    ).status,
+  ).toBe(201)
   const forged = { value: 'x'.repeat(32), hosts: [], usableBy: {} }
-  expect((await put(b, 'secrets/signing', forged, { team: 'b' })).status).toBe(403)
+  expect(
+    (await tryPut(running.url(1), 'secrets/signing', forged, { token: b, labels: { team: 'b' } }))
+      .status,
+  ).toBe(403)
 })
 
 test.each([
@@ -308,10 +413,11 @@ test.each([
     },
   ],
 ])('upstream-auth cannot use the Secret of another team as %s', async (path, options) => {
-  const reply = await put(
-    limited,
+  const reply = await tryPut(
+    running.url(1),
     'apis/signer',
     api({ 'upstream-auth': options }, undefined, 'signer.example.com'),
+    { token: limited },
   )
   expectForbidden(reply, `spec.plugins.upstream-auth.${path}`, 'payroll-db')
   expect(reply.text).not.toContain('hunter2')

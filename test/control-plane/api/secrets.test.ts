@@ -9,10 +9,11 @@ import {
   sealSecret,
   type SealKey,
 } from '../../../shared/definitions/secrets/seal.ts'
-import { call, TestWatch, type Reply } from '../../conformance/api-client.ts'
+import { call, TestWatch } from '../../conformance/api-client.ts'
 import { startCluster, type Cluster } from '../../nodes/cluster.ts'
 import { ready } from '../../nodes/node.ts'
 import { putApi } from '../../nodes/support.ts'
+import { tryPut } from '../../kit/put.ts'
 
 const SECRET = 'hunter2-is-the-secret'
 const OLD_KEY = freshKey()
@@ -30,10 +31,6 @@ beforeEach(async () => {
   running = await startCluster(2, { sealKeys: [OLD_KEY] })
 })
 afterEach(() => running.close())
-
-function put(value: unknown, at = 1, name = 'db'): Promise<Reply> {
-  return call(running.url(at), `PUT /v1/secrets/${name}`, { json: { spec: { value } } })
-}
 
 /** The sealed text in the state of a node. */
 function sealedOf(name = 'db', at = 0): string {
@@ -72,7 +69,7 @@ describe('a secret', () => {
 
   test('a secret is sealed before it is proposed, and redacted in every response', async () => {
     const watch = await TestWatch.open(running.url(1))
-    const created = await put(SECRET)
+    const created = await tryPut(running.url(1), 'secrets/db', { value: SECRET })
     expect(created.status, created.text).toBe(201)
     const { redacted } = created.body.spec.value
     expect(redacted).toMatch(/^[0-9a-f]{32}$/)
@@ -109,7 +106,7 @@ describe('a secret', () => {
   test('gateways receive the sealed secret, and the value under the key of their watch', async () => {
     const live = await TestWatch.open(running.url(1), '?gateway=gw1')
     await live.nextOf('snapshot-end')
-    await put(SECRET)
+    await tryPut(running.url(1), 'secrets/db', { value: SECRET })
     const plugins = { headers: { request: { set: { 'x-db': '{{secret.db}}' } } } }
     await putApi(running.url(1), 'shop', 'http://127.0.0.1:9', { plugins })
     const late = await TestWatch.open(running.url(1), '?gateway=gw2')
@@ -126,9 +123,9 @@ describe('a secret', () => {
   })
 
   test('writing the same secret again stores the same bytes', async () => {
-    await put(SECRET)
+    await tryPut(running.url(1), 'secrets/db', { value: SECRET })
     const first = sealedOf()
-    await put(SECRET)
+    await tryPut(running.url(1), 'secrets/db', { value: SECRET })
     expect(sealedOf()).toBe(first)
     const headers = { 'idempotency-key': 'same' }
     const json = { operations: [operation(SECRET)] }
@@ -138,7 +135,7 @@ describe('a secret', () => {
   })
 
   test('an unchanged secret with `ifChanged` is skipped, and a retry is not a conflict', async () => {
-    await put(SECRET)
+    await tryPut(running.url(1), 'secrets/db', { value: SECRET })
     const { revision } = running.node(0).state
     const json = { operations: [operation(SECRET, { ifChanged: true })] }
     const same = await call(running.url(1), 'POST /v1/transactions', { json })
@@ -152,17 +149,19 @@ describe('a secret', () => {
   })
 
   test('an exported secret can be written back, and an outdated export is refused with the path', async () => {
-    await put(SECRET)
+    await tryPut(running.url(1), 'secrets/db', { value: SECRET })
     const exported = await call(running.url(1), 'GET /v1/config')
     const before = sealedOf()
     const back = await call(running.url(1), 'PUT /v1/config', {
       json: { definitions: exported.body.definitions },
     })
     expect(back.body.unchanged).toBe(true)
-    const single = await put(exported.body.definitions[0].spec.value)
+    const single = await tryPut(running.url(1), 'secrets/db', {
+      value: exported.body.definitions[0].spec.value,
+    })
     expect(single.status, single.text).toBe(200)
     expect(sealedOf()).toBe(before)
-    await put('another value')
+    await tryPut(running.url(1), 'secrets/db', { value: 'another value' })
     for (const [line, json, path] of [
       ['PUT /v1/secrets/db', { spec: exported.body.definitions[0].spec }, 'spec.value'],
       [
@@ -176,18 +175,24 @@ describe('a secret', () => {
       expect(stale.body, stale.text).toMatchObject({ code: 'INVALID_DEFINITION' })
       expect(stale.body.issues[0].path).toBe(path)
     }
-    const elsewhere = await put(exported.body.definitions[0].spec.value, 1, 'copy')
+    const elsewhere = await tryPut(running.url(1), 'secrets/copy', {
+      value: exported.body.definitions[0].spec.value,
+    })
     expect(elsewhere.body.code).toBe('INVALID_DEFINITION')
   })
 
   test('a sealed secret is accepted only at its original path', async () => {
     const own = sealSecret(OLD_KEY, place(), SECRET)
-    expect((await put({ sealed: own })).status).toBe(201)
+    expect((await tryPut(running.url(1), 'secrets/db', { value: { sealed: own } })).status).toBe(
+      201,
+    )
     expect(sealedOf()).toBe(own)
-    const moved = await put({ sealed: own }, 1, 'thief')
+    const moved = await tryPut(running.url(1), 'secrets/thief', { value: { sealed: own } })
     expect(moved.body).toMatchObject({ code: 'INVALID_DEFINITION' })
     expect(moved.body.issues[0].path).toBe('spec.value')
-    const foreign = await put({ sealed: sealSecret(NEW_KEY, place(), SECRET) })
+    const foreign = await tryPut(running.url(1), 'secrets/db', {
+      value: { sealed: sealSecret(NEW_KEY, place(), SECRET) },
+    })
     expect(foreign.body).toMatchObject({ status: 422, code: 'SEAL_KEY_MISSING' })
     expect(foreign.body.detail).toContain(NEW_KEY.id)
   })
@@ -244,9 +249,11 @@ describe('a new key', () => {
     await running.close()
     running = await startCluster(2, { sealKeys: [NEW_KEY, OLD_KEY] })
     for (const name of ['a', 'b']) {
-      await put({ sealed: sealSecret(OLD_KEY, place(name), `value of ${name}`) }, 0, name)
+      await tryPut(running.url(0), `secrets/${name}`, {
+        value: { sealed: sealSecret(OLD_KEY, place(name), `value of ${name}`) },
+      })
     }
-    await put('new already', 0, 'c')
+    await tryPut(running.url(0), 'secrets/c', { value: 'new already' })
     const untouched = sealedOf('c')
     const dry = await call(running.url(1), 'POST /v1/reseal?dryRun=true')
     expect(dry.body.results).toHaveLength(2)
@@ -267,7 +274,7 @@ describe('a new key', () => {
   test('resealing without the old key changes nothing, and names the missing key', async () => {
     await running.close()
     running = await startCluster(1, { sealKeys: [OLD_KEY] })
-    await put(SECRET, 0)
+    await tryPut(running.url(0), 'secrets/db', { value: SECRET })
     await running.node(0).stop()
     await ready(await running.node(0).start({ sealKeys: [NEW_KEY] }))
     const reply = await call(running.url(0), 'POST /v1/reseal')

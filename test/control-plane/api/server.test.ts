@@ -2,8 +2,9 @@ import { connect, type Socket } from 'node:net'
 import { once } from 'node:events'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import type { Logger } from '../../../shared/logger.ts'
-import { apiSpec, call, until } from '../../conformance/api-client.ts'
+import { apiSpec, call } from '../../conformance/api-client.ts'
 import { startCluster, type Cluster } from '../../nodes/cluster.ts'
+import { until } from '../../kit/until.ts'
 
 // The server around the calls: limits, failures, start and stop.
 

@@ -1,8 +1,7 @@
 // Goal: a node always has a valid certificate for its current name and addresses, and only its owner can read its
 // secrets.
 import { randomBytes, X509Certificate } from 'node:crypto'
-import { mkdtemp, readdir, readFile, rm, stat, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { readdir, readFile, stat, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import { openAuthority } from '../../../control-plane/cluster/authority.ts'
@@ -13,6 +12,7 @@ import { readSealKeys, type SealKeys } from '../../../shared/definitions/secrets
 import { RaftwayError } from '../../../shared/errors.ts'
 import { ManualClock } from '../manual-clock.ts'
 import { LineLogger } from '../../nodes/line-logger.ts'
+import { temporaryFolder } from '../../kit/folders.ts'
 
 const SEED = randomBytes(32)
 const LIFETIME_MS = 30_000
@@ -27,14 +27,13 @@ let dir = ''
 let clock: ManualClock
 let log: LineLogger
 const opened: Credentials[] = []
-beforeEach(async () => {
-  dir = await mkdtemp(join(tmpdir(), 'raftway-credentials-'))
+beforeEach(() => {
+  dir = temporaryFolder()
   clock = new ManualClock()
   log = new LineLogger()
 })
 afterEach(async () => {
   await Promise.all(opened.splice(0).map((credentials) => credentials.close()))
-  await rm(dir, { recursive: true })
 })
 
 function sealKeys(): SealKeys {

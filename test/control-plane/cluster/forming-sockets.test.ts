@@ -5,7 +5,8 @@ import { Random } from '../../../shared/random.ts'
 import { formOrJoin, FormingResponder } from '../../../control-plane/cluster/forming.ts'
 import type { Formation } from '../../../control-plane/cluster/formation-state.ts'
 import { SYSTEM_CLOCK } from '../../../control-plane/system-clock.ts'
-import { TestNodes, until, type TestNode } from '../transport/nodes.ts'
+import { TestNodes, type TestNode } from '../transport/nodes.ts'
+import { until } from '../../kit/until.ts'
 
 const nodes = new TestNodes()
 afterEach(() => nodes.closeAll())

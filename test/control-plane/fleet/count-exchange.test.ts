@@ -1,11 +1,12 @@
 // Goal: every gateway receives the counts of all others, once. Method: two real nodes.
 import { afterEach, beforeEach, expect, test } from 'vitest'
-import { call, until } from '../../conformance/api-client.ts'
+import { call } from '../../conformance/api-client.ts'
 import type { CountsResponse } from '../../../shared/protocols/count-protocol.ts'
 import type { Counted } from '../../../shared/protocols/count-sum.ts'
 import { startCluster, type Cluster } from '../../nodes/cluster.ts'
 import { Network } from '../../nodes/network.ts'
 import { putGuardedApi } from '../../nodes/support.ts'
+import { until } from '../../kit/until.ts'
 
 let running: Cluster
 

@@ -6,9 +6,10 @@ import type { AddressInfo } from 'node:net'
 import { expect, test, type TestContext } from 'vitest'
 import type { Server } from '../../../control-plane/main.ts'
 import { FLEET_EVENTS } from '../../../shared/events.ts'
-import { call, TestWatch, until } from '../../conformance/api-client.ts'
+import { call, TestWatch } from '../../conformance/api-client.ts'
 import { ready } from '../../nodes/node.ts'
 import { clusterForTest, putUpstream } from '../../nodes/support.ts'
+import { until } from '../../kit/until.ts'
 
 type Told = { readonly id: string; readonly event: string; readonly [field: string]: unknown }
 

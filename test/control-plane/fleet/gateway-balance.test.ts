@@ -4,8 +4,9 @@ import { afterEach, expect, onTestFinished, test } from 'vitest'
 import { ConfigFollower } from '../../../gateway/config/follower.ts'
 import { ConfigReplica } from '../../../gateway/config/config-replica.ts'
 import { SILENT } from '../../../shared/logger.ts'
-import { TestWatch, until } from '../../conformance/api-client.ts'
+import { TestWatch } from '../../conformance/api-client.ts'
 import { startCluster, type Cluster } from '../../nodes/cluster.ts'
+import { until } from '../../kit/until.ts'
 
 let running: Cluster
 

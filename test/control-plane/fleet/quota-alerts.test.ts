@@ -7,8 +7,10 @@ import type { AddressInfo } from 'node:net'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { readSealKeys } from '../../../shared/definitions/secrets/seal.ts'
 import { SILENT } from '../../../shared/logger.ts'
-import { call, until } from '../../conformance/api-client.ts'
+import { call } from '../../conformance/api-client.ts'
 import { startCluster, type Cluster } from '../../nodes/cluster.ts'
+import { until } from '../../kit/until.ts'
+import { put } from '../../kit/put.ts'
 
 let running: Cluster
 let hook: Server
@@ -58,11 +60,6 @@ function hookUrl(path: string): string {
   return `http://127.0.0.1:${port}${path}`
 }
 
-async function put(path: string, spec: object): Promise<void> {
-  const { status } = await call(running.url(0), `PUT /v1/${path}`, { json: { spec } })
-  expect(status).toBeLessThan(300)
-}
-
 async function use(
   sequence: number,
   used: number,
@@ -94,7 +91,9 @@ test('each threshold is reported when it is reached, and again in the next perio
 test('an alert of a shared quota names the Consumer that reached the threshold', async () => {
   const alerts = { percents: [50], url: hookUrl('/hook') }
   const by = { label: 'org' }
-  await put('plans/gold', { quotas: [{ name: 'calls', limit: 10, period: 'day', by, alerts }] })
+  await put(running.url(0), 'plans/gold', {
+    quotas: [{ name: 'calls', limit: 10, period: 'day', by, alerts }],
+  })
   await use(1, 5, 86_400_000, 'calls:org=acme')
   await until(() => heard.length === 1)
   expect(heard).toMatchObject([{ consumer: 'ada', quota: 'calls', key: null, group: 'org=acme' }])
@@ -115,17 +114,34 @@ test('an alert is repeated until the receiver accepts it', async () => {
 
 test('Webhooks for quota events get alerts in batches, with their Secret, even if the quota has no url', async () => {
   const authorization = { secret: 'hook' }
-  await put('secrets/hook', { value: 'Bearer s3cret' })
-  await put('webhooks/billing', { url: hookUrl('/all'), events: ['quota'], authorization })
-  await put('webhooks/on-call', { url: hookUrl('/none'), events: ['over-quota'] })
+  await put(running.url(0), 'secrets/hook', { value: 'Bearer s3cret' })
+  await put(running.url(0), 'webhooks/billing', {
+    url: hookUrl('/all'),
+    events: ['quota'],
+    authorization,
+  })
+  await put(running.url(0), 'webhooks/on-call', { url: hookUrl('/none'), events: ['over-quota'] })
   const lacking = { secret: 'gone' }
-  await put('webhooks/closed', { url: hookUrl('/x'), events: ['quota'], authorization: lacking })
+  await put(running.url(0), 'webhooks/closed', {
+    url: hookUrl('/x'),
+    events: ['quota'],
+    authorization: lacking,
+  })
   // Written before the Secret was limited to a host.
   const bound = { secret: 'bound' }
-  await put('webhooks/elsewhere', { url: hookUrl('/y'), events: ['quota'], authorization: bound })
-  await put('secrets/bound', { value: 'Bearer s3cret', hosts: ['hooks.example.com'] })
+  await put(running.url(0), 'webhooks/elsewhere', {
+    url: hookUrl('/y'),
+    events: ['quota'],
+    authorization: bound,
+  })
+  await put(running.url(0), 'secrets/bound', {
+    value: 'Bearer s3cret',
+    hosts: ['hooks.example.com'],
+  })
   const alerts = { percents: [50, 100] }
-  await put('plans/gold', { quotas: [{ name: 'calls', limit: 10, period: 'day', alerts }] })
+  await put(running.url(0), 'plans/gold', {
+    quotas: [{ name: 'calls', limit: 10, period: 'day', alerts }],
+  })
   await use(1, 10)
   await until(() => told.length > 0)
   const about = { event: 'quota', consumer: 'ada', quota: 'calls', used: 10, limit: 10 }
@@ -147,10 +163,13 @@ test('no alert is sent to ports of the node itself or to denied addresses', asyn
   const api = running.url(0).replace('127.0.0.1', 'localhost')
   const { peer } = running.node(0)
   const urls = [`${api}/v1/cluster/leader`, `http://${peer}/`, 'https://10.9.9.9/']
-  for (const [at, url] of urls.entries()) await put(`webhooks/w${at}`, { url, events: ['quota'] })
+  for (const [at, url] of urls.entries())
+    await put(running.url(0), `webhooks/w${at}`, { url, events: ['quota'] })
   const alerts = { percents: [50] }
-  await put('plans/gold', { quotas: [{ name: 'calls', limit: 10, period: 'day', alerts }] })
-  await put('consumers/ada', { plans: ['gold'] })
+  await put(running.url(0), 'plans/gold', {
+    quotas: [{ name: 'calls', limit: 10, period: 'day', alerts }],
+  })
+  await put(running.url(0), 'consumers/ada', { plans: ['gold'] })
   await use(1, 5)
   await until(() => denials.length === 3)
   expect(denials).toEqual(

@@ -1,7 +1,6 @@
 // Real nodes in one process: real stores, real links, bootstrapped by hand.
 import { randomInt, randomUUID } from 'node:crypto'
-import { mkdir, mkdtemp, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { mkdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { NodeOptions } from '../../../control-plane/node/node-options.ts'
 
@@ -22,6 +21,8 @@ import { TestDiskSpace } from '../rooms.ts'
 import { OWN_RELEASE, type Release } from '../../../shared/features.ts'
 import { SILENT } from '../../../shared/logger.ts'
 import { freePort } from '../../free-port.ts'
+import { until } from '../../kit/until.ts'
+import { temporaryFolder } from '../../kit/folders.ts'
 
 const CLUSTER_ID = 'a'.repeat(32)
 
@@ -161,7 +162,7 @@ export async function foundCluster(
   count: number,
   wrap?: (files: SegmentFiles, at: number) => SegmentFiles,
 ): Promise<{ dir: string; nodes: TestNode[]; close(): Promise<void> }> {
-  const dir = await mkdtemp(join(tmpdir(), 'raftway-node-'))
+  const dir = temporaryFolder()
   const prepared = await Promise.all(
     Array.from({ length: count }, (_, at) =>
       TestNode.prepare(dir, `n${at + 1}`, 0, `n${at + 1}`, {
@@ -190,24 +191,8 @@ export async function foundCluster(
     nodes,
     async close() {
       await Promise.all(nodes.map((node) => node.stop(0)))
-      await rm(dir, { recursive: true, force: true })
     },
   }
-}
-
-/** Waits for a condition; fails after `timeoutMs`. */
-export async function eventually<T>(
-  what: string,
-  probe: () => T | null | undefined | false,
-  timeoutMs = 60_000,
-): Promise<T> {
-  const deadline = performance.now() + timeoutMs
-  while (performance.now() < deadline) {
-    const value = probe()
-    if (value !== null && value !== undefined && value !== false) return value
-    await new Promise((resolve) => setTimeout(resolve, 5))
-  }
-  throw new Error(`${what}: not within ${timeoutMs} ms`)
 }
 
 /**
@@ -216,7 +201,7 @@ export async function eventually<T>(
  * not.
  */
 export function leaderOf(nodes: readonly TestNode[]): Promise<TestNode> {
-  return eventually('a leader whom all follow', () =>
+  return until('a leader whom all follow', () =>
     nodes.find(
       ({ node: { isLeader, self } }) =>
         isLeader && nodes.every(({ node }) => node.leader()?.id === self.id),

@@ -2,7 +2,8 @@
 // disks. The test waits for a full round trip on the links before it checks that no message came.
 import { afterEach, expect, test } from 'vitest'
 import { makeEntry } from '../../../control-plane/raft/entry.ts'
-import { eventually, foundCluster, leaderOf, putApi, TestNode } from './cluster.ts'
+import { until } from '../../kit/until.ts'
+import { foundCluster, leaderOf, putApi, TestNode } from './cluster.ts'
 import { HeldLog } from './held-log.ts'
 
 let close: (() => Promise<void>) | null = null
@@ -39,9 +40,9 @@ test('a follower acknowledges an entry only after its disk has it', async () => 
   const disk = diskOf(nodes, follower)
   disk.hold()
   const write = leader.node.write(putApi('held'))
-  await eventually('the entry is at the disk', () => disk.waiting > 0)
+  await until('the entry is at the disk', () => disk.waiting > 0)
   // Now only the acknowledgement of the follower is missing.
-  await eventually('the leader has it', () => leader.store.log.lastIndex() > commitIndex)
+  await until('the leader has it', () => leader.store.log.lastIndex() > commitIndex)
   await roundTrips(leader)
   expect(leader.node.status().commitIndex).toBe(commitIndex)
   disk.release()
@@ -57,8 +58,8 @@ test('a leader counts itself only once its own disk has the entry', async () => 
   const disk = diskOf(nodes, leader)
   disk.hold()
   const write = leader.node.write(putApi('held'))
-  await eventually('the entry is at the disk', () => disk.waiting > 0)
-  await eventually('the follower has it', () => follower.store.log.lastIndex() > commitIndex)
+  await until('the entry is at the disk', () => disk.waiting > 0)
+  await until('the follower has it', () => follower.store.log.lastIndex() > commitIndex)
   await roundTrips(leader)
   expect(leader.node.status().commitIndex).toBe(commitIndex)
   disk.release()
@@ -73,15 +74,15 @@ test('a vote in an already known term is durable before it is sent', async () =>
   const [two, three] = others.map((other) => other.node.self.id)
   const hardState = () => one!.store.log.initialState().hardState
   const term = hardState().term + 10
-  await eventually('nobody leads', () => node.leader() === null)
+  await until('nobody leads', () => node.leader() === null)
   // A candidate with a short log raises the term and gets no vote. The next candidate gets the vote, so only the vote
   // changes.
   const vote = { type: 'vote', to: node.self.id, term, isTransfer: false } as const
   node.onMessage({ ...vote, from: two!, last: { term: 0, index: 0 } })
-  await eventually('the term is durable', () => hardState().term === term)
+  await until('the term is durable', () => hardState().term === term)
   expect(hardState().vote).toBe(0)
   node.onMessage({ ...vote, from: three!, last: { term, index: 1_000 } })
-  await eventually('the vote is durable', () => hardState().vote === three)
+  await until('the vote is durable', () => hardState().vote === three)
 })
 
 test('entries that arrive with a snapshot are durable before they are acknowledged', async () => {
@@ -112,7 +113,7 @@ test('entries that arrive with a snapshot are durable before they are acknowledg
   const entry = makeEntry({ term: 9, index: 501 }, 'normal', new Uint8Array())
   const prev = { term: 9, index: 500 }
   one.node.onMessage({ type: 'app', ...from, prev, entries: [entry], commit: 501 })
-  await eventually('both are applied', () => one.fatal ?? one.node.status().appliedIndex === 501)
+  await until('both are applied', () => one.fatal ?? one.node.status().appliedIndex === 501)
   expect(one.fatal).toBeNull()
   expect(one.store.log.entries(501, 502, Infinity)).toEqual([entry])
   await snapshot.close()
@@ -129,10 +130,10 @@ test('a failed leadership transfer does not affect pending writes', async () => 
   // A target whose log is behind never gets the request to campaign, and the missing entries cannot reach it.
   for (const node of nodes) if (node !== leader) diskOf(nodes, node).hold()
   const underWay = leader.node.write(putApi('under-way'))
-  await eventually('it is in the log', () => last() > before)
+  await until('it is in the log', () => last() > before)
   await leader.node.handOver(10)
   const next = leader.node.write(putApi('next'))
-  await eventually('the log takes writes again', () => last() > before + 1)
+  await until('the log takes writes again', () => last() > before + 1)
   for (const disk of disks) disk.release()
   expect([(await underWay).revision, (await next).revision]).toEqual([2, 3])
 })

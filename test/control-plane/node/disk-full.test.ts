@@ -1,7 +1,8 @@
 // Goal: a node without disk space writes nothing, acknowledges nothing, and recovers automatically. Method: nodes in one process. The
 // test decides the free space that they see; the real disks have enough.
 import { expect, onTestFinished, test } from 'vitest'
-import { eventually, foundCluster, leaderOf, putApi, type TestNode } from './cluster.ts'
+import { until } from '../../kit/until.ts'
+import { foundCluster, leaderOf, putApi, type TestNode } from './cluster.ts'
 import { HeldLog } from './held-log.ts'
 
 async function open(count: number): Promise<TestNode[]> {
@@ -40,7 +41,7 @@ test('pending writes when the disk fills up are answered: done if the log has th
   await lone.node.write(putApi('a'))
   disk.hold()
   const atDisk = lone.node.write(putApi('b'))
-  await eventually('it is at the disk', () => disk.waiting > 0)
+  await until('it is at the disk', () => disk.waiting > 0)
   const behind = lone.node.write(putApi('c')).catch((error: unknown) => error)
   await lone.node.readBarrier(5_000)
   lone.space.become('none')
@@ -62,13 +63,13 @@ test('a full leader transfers leadership to a voter with space, and does not cam
   const [full, roomy] = others(nodes, leader)
   if (full === undefined || roomy === undefined) throw new Error('no nodes')
   full.space.become('low')
-  await eventually('the leader knows', () =>
+  await until('the leader knows', () =>
     leader.node.status().members.some(({ name, disk }) => name === full.name && disk === 'low'),
   )
   leader.space.become('low')
-  await eventually('the one with room leads', () => roomy.node.isLeader)
+  await until('the one with room leads', () => roomy.node.isLeader)
   expect(await roomy.node.write(putApi('b'))).toMatchObject({ revision: 2 })
-  await eventually('everybody knows', () => {
+  await until('everybody knows', () => {
     const disks = roomy.node.status().members.map(({ disk }) => disk)
     return disks.filter((disk) => disk === 'low').length === 2
   })
@@ -78,7 +79,7 @@ test('when every voter is full, the leader refuses writes and keeps leading', as
   const nodes = await open(3)
   const leader = await leaderOf(nodes)
   for (const node of others(nodes, leader)) node.space.become('low')
-  await eventually('the leader knows', () =>
+  await until('the leader knows', () =>
     others(nodes, leader).every(({ name }) =>
       leader.node.status().members.some((one) => one.name === name && one.disk === 'low'),
     ),
@@ -104,7 +105,7 @@ test('a follower without space acknowledges nothing, and catches up once there i
   expect(silent.store.log.lastIndex()).toBe(held)
   const { matchIndex } = leader.node.status().members.find(({ name }) => name === silent.name) ?? {}
   expect(matchIndex).toBe(held)
-  await eventually('it knows that it is behind', () => silent.node.notReadyReason() !== null)
+  await until('it knows that it is behind', () => silent.node.notReadyReason() !== null)
   expect(silent.node.notReadyReason()).toMatch(/^the disk is full/)
   expect(other.node.notReadyReason()).toBeNull()
   // With a second silent node there is no majority, so no write is acknowledged.

@@ -2,7 +2,8 @@
 // enabled. Method: real nodes on real ports.
 import { rm } from 'node:fs/promises'
 import { afterEach, expect, test } from 'vitest'
-import { eventually, foundCluster, leaderOf, putApi, TestNode } from './cluster.ts'
+import { until } from '../../kit/until.ts'
+import { foundCluster, leaderOf, putApi, TestNode } from './cluster.ts'
 
 let running: TestNode[] = []
 let dir = ''
@@ -40,7 +41,7 @@ test('a leader that should remove itself transfers leadership first, and the nex
   const others = running.filter((one) => one !== leader)
   const next = await leaderOf(others)
   await next.node.membership.remove(leader.name)
-  await eventually('the old leader ends', () => leader.fatal)
+  await until('the old leader ends', () => leader.fatal)
   expect(leader.fatal).toMatchObject({ code: 'MEMBER_REMOVED' })
   await kill(leader)
   expect((await next.node.write(putApi('after'))).revision).toBe(2)
@@ -52,7 +53,7 @@ test('with one of three members dead, only the dead one may be removed', async (
   const [dead, alive] = running.filter((one) => one !== leader)
   if (dead === undefined || alive === undefined) throw new Error('two followers')
   await kill(dead)
-  await eventually('its silence shows', () =>
+  await until('its silence shows', () =>
     leader.node.status().members.some(({ name, healthy }) => name === dead.name && !healthy),
   )
   await expect(leader.node.membership.remove(alive.name)).rejects.toMatchObject({
@@ -70,11 +71,11 @@ test('a silent member is removed automatically if that is enabled, but never bel
   const [dead, next] = running.filter((one) => one !== leader)
   if (dead === undefined || next === undefined) throw new Error('two followers')
   await kill(dead)
-  await eventually('the dead one is out', () => !namesOf(leader).includes(dead.name))
+  await until('the dead one is out', () => !namesOf(leader).includes(dead.name))
   expect(leader.node.deadMembersRemoved).toBe(1)
   await kill(next)
   const since = performance.now()
-  await eventually('it has been silent for long', () => performance.now() - since > 1_500)
+  await until('it has been silent for long', () => performance.now() - since > 1_500)
   expect(namesOf(leader)).toContain(next.name)
   expect((await leader.node.write(putApi('after'))).revision).toBe(2)
 })
@@ -85,7 +86,7 @@ test('no member is removed automatically by default', async () => {
   if (dead === undefined) throw new Error('no follower')
   await kill(dead)
   const since = performance.now()
-  await eventually('it has been silent for long', () => performance.now() - since > 1_500)
+  await until('it has been silent for long', () => performance.now() - since > 1_500)
   expect(namesOf(leader)).toContain(dead.name)
   expect(leader.node.deadMembersRemoved).toBe(0)
 })

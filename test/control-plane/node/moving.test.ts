@@ -3,7 +3,8 @@
 import { rm } from 'node:fs/promises'
 import { afterEach, expect, test } from 'vitest'
 import { assertNotRemoved } from '../../../control-plane/node/membership/removal.ts'
-import { eventually, foundCluster, leaderOf, putApi, TestNode } from './cluster.ts'
+import { until } from '../../kit/until.ts'
+import { foundCluster, leaderOf, putApi, TestNode } from './cluster.ts'
 
 let running: TestNode[] = []
 let dir = ''
@@ -42,7 +43,7 @@ function peersOf(one: TestNode): string[] {
 /** The membership of every node has the current address of every node. */
 async function settled(): Promise<void> {
   const wanted = running.map(({ node }) => `${node.self.name} ${node.self.peer}`).toSorted()
-  await eventually('every node knows all addresses', () =>
+  await until('every node knows all addresses', () =>
     running.every((one) => peersOf(one).join() === wanted.join()),
   )
 }
@@ -116,7 +117,7 @@ test('a member with a new name is renamed, unless another member has that name',
   await other.stop(0)
   const clashing = await restart(other, [], 'renamed')
   // It continues under its old name.
-  await eventually('it has a leader', () => clashing.node.leader())
+  await until('it has a leader', () => clashing.node.leader())
   expect(await writes('after')).toBe(2)
   expect(clashing.node.status().members.map(({ name }) => name)).toContain(other.name)
 })
@@ -129,7 +130,7 @@ test('a member that was removed while it was down learns that at its next start,
   await away.stop(0)
   await leader.node.membership.remove(away.name)
   const again = await restart(away)
-  const end = await eventually('it ends', () => again.fatal)
+  const end = await until('it ends', () => again.fatal)
   expect(end).toMatchObject({ code: 'MEMBER_REMOVED', message: expect.stringContaining(away.name) })
   await expect(assertNotRemoved(again.store.notes)).rejects.toMatchObject({
     code: 'MEMBER_REMOVED',
@@ -145,11 +146,11 @@ test('a node without a majority does not mistake silence for its removal', async
   const [last, ...others] = running
   await Promise.all(others.map((one) => one.stop(0)))
   running = last === undefined ? [] : [last]
-  await eventually('it has lost its leader', () => last?.node.leader() === null)
+  await until('it has lost its leader', () => last?.node.leader() === null)
   const companion = others[0]
   if (companion === undefined) throw new Error('no companion')
   await restart(companion)
   await leaderOf(running)
-  await eventually('both are told', () => running.every(({ node }) => node.leader() !== null))
+  await until('both are told', () => running.every(({ node }) => node.leader() !== null))
   expect(running.map(({ fatal }) => fatal)).toEqual([null, null])
 })

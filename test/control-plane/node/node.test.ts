@@ -4,7 +4,8 @@ import { assertNothingLost } from '../../../control-plane/node/recovery/lost-ent
 import type { AppliedChange, WriteRequest } from '../../../control-plane/ports.ts'
 import type { Definition, DefinitionInput } from '../../../shared/definitions/kinds.ts'
 import { isRaftwayError } from '../../../shared/errors.ts'
-import { eventually, foundCluster, leaderOf, putApi, TestNode } from './cluster.ts'
+import { until } from '../../kit/until.ts'
+import { foundCluster, leaderOf, putApi, TestNode } from './cluster.ts'
 
 let close: (() => Promise<void>) | null = null
 
@@ -76,7 +77,7 @@ test('a linearizable read on a follower sees every write that was acknowledged b
 test('a follower refuses writes and names the leader, or NO_LEADER without one', async () => {
   const nodes = await open(3)
   const leader = await leaderOf(nodes)
-  const follower = await eventually('a follower that knows', () =>
+  const follower = await until('a follower that knows', () =>
     nodes.find(({ node }) => !node.isLeader && node.leader() !== null),
   )
   await expect(follower.node.write(putApi('a'))).rejects.toMatchObject({ code: 'NOT_LEADER' })
@@ -130,7 +131,7 @@ test('leadership is transferred on request, and the next leader accepts writes',
   await leader.node.write(putApi('a'))
   const next = await leader.node.membership.transferLeadership(null)
   expect(next).not.toBe(leader.name)
-  const successor = await eventually('the successor leads', () =>
+  const successor = await until('the successor leads', () =>
     nodes.find(({ name, node }) => name === next && node.isLeader),
   )
   expect((await successor.node.write(putApi('b'))).revision).toBe(2)
@@ -226,7 +227,7 @@ test('a node that lost acknowledged entries stops and reports that', async () =>
   follower.node.onMessage({ ...heartbeat, type: 'heartbeat', commit: commitIndex })
   expect(follower.fatal).toBe(null)
   follower.node.onMessage({ ...heartbeat, type: 'heartbeat', commit: commitIndex + 1_000 })
-  await eventually('its end', () => follower.fatal !== null)
+  await until('its end', () => follower.fatal !== null)
   expect(follower.fatal).toMatchObject({ code: 'STORAGE_CORRUPT' })
   // The node stores this, and refuses its next start.
   await expect(assertNothingLost(follower.store.notes)).rejects.toMatchObject({
@@ -241,7 +242,7 @@ test('leadership can be transferred at any moment, also right after a check of t
   let leader = await leaderOf(nodes)
   for (let i = 0; i < 30; i++) {
     leaders.push(await leader.node.membership.transferLeadership(null))
-    leader = await eventually('the next one leads', () =>
+    leader = await until('the next one leads', () =>
       nodes.find(({ name, node }) => name === leaders.at(-1) && node.isLeader),
     )
   }
@@ -321,9 +322,7 @@ test('a new node joins as a learner, gets the state by snapshot, and is promoted
   }
   await two.node.waitForRevision(30, 5_000)
   expect(two.node.state.hash).toBe(one.node.state.hash)
-  await eventually('two voters', () =>
-    one.node.status().members.every(({ role }) => role === 'voter'),
-  )
+  await until('two voters', () => one.node.status().members.every(({ role }) => role === 'voter'))
   expect(one.node.status().members.map(({ name }) => name)).toEqual(['n1', 'n2'])
 
   // Now a write needs both nodes. The history came with the snapshot.
@@ -338,7 +337,7 @@ test('a new node joins as a learner, gets the state by snapshot, and is promoted
   const leader = await leaderOf([one, two])
   const other = leader === one ? two : one
   await leader.node.membership.remove(other.name)
-  await eventually('the removed node ends', () => other.fatal)
+  await until('the removed node ends', () => other.fatal)
   expect(String(other.fatal)).toContain('was removed from cluster')
   expect((await leader.node.write(putApi('alone'))).revision).toBe(32)
 })

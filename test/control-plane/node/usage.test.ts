@@ -2,7 +2,8 @@
 import { afterEach, expect, test } from 'vitest'
 import type { WriteRequest } from '../../../control-plane/ports.ts'
 import type { UsageReport } from '../../../shared/protocols/usage-protocol.ts'
-import { eventually, foundCluster, leaderOf, putApi, type TestNode } from './cluster.ts'
+import { until } from '../../kit/until.ts'
+import { foundCluster, leaderOf, putApi, type TestNode } from './cluster.ts'
 
 let cluster: Awaited<ReturnType<typeof foundCluster>> | null = null
 
@@ -44,7 +45,7 @@ test('counted usage is on every node, and survives repeats and a change of leade
   expect(answers[1]?.totals).toEqual([
     { consumer: 'ada', quota: 'calls', startMs: 1_000, used: 12 },
   ])
-  await eventually('every node has counted', () => nodes.every((node) => usedOn(node) === 12))
+  await until('every node has counted', () => nodes.every((node) => usedOn(node) === 12))
   const followers = nodes.filter((node) => node !== leader)
   await expect(followers[0]?.node.usage.count(report(2, 1))).rejects.toMatchObject({
     code: 'NOT_LEADER',

@@ -6,7 +6,8 @@ import { afterEach, expect, test } from 'vitest'
 import type { Command, WriteRequest } from '../../../control-plane/ports.ts'
 import { makeEntry } from '../../../control-plane/raft/entry.ts'
 import { OWN_RELEASE, type Release } from '../../../shared/features.ts'
-import { eventually, foundCluster, leaderOf, putApi, TestNode } from './cluster.ts'
+import { until } from '../../kit/until.ts'
+import { foundCluster, leaderOf, putApi, TestNode } from './cluster.ts'
 import { HeldLog } from './held-log.ts'
 
 const NOW: Release = OWN_RELEASE
@@ -63,7 +64,7 @@ async function write(request: WriteRequest): Promise<number> {
   const deadline = performance.now() + 15_000
   for (;;) {
     try {
-      const leader = await eventually('a leader', () => running.find(({ node }) => node.isLeader))
+      const leader = await until('a leader', () => running.find(({ node }) => node.isLeader))
       return (await leader.node.write(request)).revision
     } catch (error) {
       const { code } = error as { readonly code?: string }
@@ -75,7 +76,7 @@ async function write(request: WriteRequest): Promise<number> {
 
 /** Waits until the leader reports this feature level for the cluster. */
 async function levelBecomes(level: number): Promise<void> {
-  await eventually(
+  await until(
     `level ${level}`,
     () => running.find(({ node }) => node.isLeader)?.node.status().featureLevel === level,
   )
@@ -104,7 +105,7 @@ test('a new feature is enabled after the last member is upgraded, and disabled a
     )
     // Old and new nodes work together, and writes without new features succeed all the time.
     await write(putApi(`while-${name}`))
-    await eventually('its version is known', () => {
+    await until('its version is known', () => {
       const leader = running.find(({ node }) => node.isLeader)
       const member = leader?.node.status().members.find((one) => one.name === name)
       return member?.version === LATER.version
@@ -190,7 +191,7 @@ async function withOlderNewcomer(
 test('while an older node joins, features that it does not support are refused', () =>
   withOlderNewcomer(async ({ leader, disk, join }) => {
     const joined = join()
-    await eventually('the admission is being written', () => disk.waiting > 0)
+    await until('the admission is being written', () => disk.waiting > 0)
     expect(leader.node.status().members).toHaveLength(1)
     expect(await whoIsBehind()).toEqual(['n2'])
     disk.release()
@@ -201,7 +202,7 @@ test('while an older node joins, features that it does not support are refused',
 test('a node does not join while an entry that it cannot read is being written', () =>
   withOlderNewcomer(async ({ leader, disk, join }) => {
     const written = leader.node.write(putApi('fancy', { message: NEW }))
-    await eventually('the write is being written', () => disk.waiting > 0)
+    await until('the write is being written', () => disk.waiting > 0)
     await expect(join()).rejects.toMatchObject({ code: 'VERSION_TOO_OLD' })
     disk.release()
     expect(await written).toMatchObject({ revision: 2 })
@@ -222,7 +223,7 @@ test('an entry of a later version stops the node, and stays in the log for that 
   await store.close()
 
   const stopped = await start(name, NOW)
-  await eventually('it ends', () => stopped.fatal)
+  await until('it ends', () => stopped.fatal)
   expect(stopped.fatal).toMatchObject({
     code: 'VERSION_TOO_OLD',
     message: expect.stringMatching(

@@ -4,7 +4,8 @@ import { get } from 'node:https'
 import { join } from 'node:path'
 import { afterEach, expect, test, vi } from 'vitest'
 import { clusterForTest, putUpstream } from '../../nodes/support.ts'
-import { call, until } from '../tls/client.ts'
+import { call } from '../tls/client.ts'
+import { until } from '../../kit/until.ts'
 
 const DAY_MS = 86_400_000
 

@@ -8,8 +8,9 @@ import { describeError, isRaftwayError } from '../../../shared/errors.ts'
 import { SILENT } from '../../../shared/logger.ts'
 import { Random } from '../../../shared/random.ts'
 import { api, del, put, upstream, write } from '../state-machine/samples.ts'
+import { temporaryFolder } from '../../kit/folders.ts'
 import { filesOf, flipFileBit, flipStoredBit, storedKeys } from './damage.ts'
-import { Applying, bootstrapped, logText, segmentsOf, temporaryDirectory } from './samples.ts'
+import { Applying, bootstrapped, logText, segmentsOf } from './samples.ts'
 
 /** Everything that can be read from a store, as text. Throws STORAGE_CORRUPT if any of it is damaged. */
 async function contentOf(dir: string): Promise<string> {
@@ -43,7 +44,7 @@ async function readingOf(dir: string): Promise<string> {
 }
 
 async function sample(): Promise<string> {
-  const dir = await temporaryDirectory()
+  const dir = temporaryFolder()
   const store = await bootstrapped(dir)
   const applying = new Applying(store)
   for (let n = 0; n < 10; n++) {
@@ -76,7 +77,7 @@ test('a flipped bit in a record of any kind is found', async () => {
   const found: Record<string, string> = {}
   for (const [kind, key] of byKind) {
     for (const bit of [0, 33, 1_000]) {
-      const copy = await temporaryDirectory()
+      const copy = temporaryFolder()
       await cp(dir, copy, { recursive: true })
       await flipStoredBit(join(copy, 'db'), key, bit)
       found[`${kind} ${bit}`] = await readingOf(copy)
@@ -95,7 +96,7 @@ test('a flipped bit anywhere in the files of database and log has no effect, or 
   const wrong: unknown[] = []
   let damaged = 0
   for (let round = 0; round < 200; round++) {
-    const copy = await temporaryDirectory()
+    const copy = temporaryFolder()
     await cp(dir, copy, { recursive: true })
     const file = files[random.below(files.length)] ?? ''
     const { size } = await stat(file)

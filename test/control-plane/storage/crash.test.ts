@@ -6,7 +6,8 @@ import { createInterface } from 'node:readline'
 import { expect, test } from 'vitest'
 import { ReplicatedState } from '../../../control-plane/state-machine/state.ts'
 import { ConfigHash } from '../../../shared/config-hash.ts'
-import { bootstrapped, logText, openStore, temporaryDirectory } from './samples.ts'
+import { temporaryFolder } from '../../kit/folders.ts'
+import { bootstrapped, logText, openStore } from './samples.ts'
 
 /** Runs the writer until it has printed `lines` lines, kills it, and returns all printed lines. */
 async function writeAndKill(dir: string, lines: number): Promise<string[]> {
@@ -23,7 +24,7 @@ async function writeAndKill(dir: string, lines: number): Promise<string[]> {
 }
 
 test('no acknowledged write is lost when the process is killed', async () => {
-  const dir = await temporaryDirectory()
+  const dir = temporaryFolder()
   await (await bootstrapped(dir)).close()
   let lastIndex = 1
   for (const lines of [150, 301, 77]) {

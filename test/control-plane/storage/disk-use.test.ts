@@ -4,7 +4,8 @@ import { readdir, stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { put, upstream, write } from '../state-machine/samples.ts'
-import { Applying, bootstrapped, temporaryDirectory } from './samples.ts'
+import { temporaryFolder } from '../../kit/folders.ts'
+import { Applying, bootstrapped } from './samples.ts'
 
 async function bytesOf(dir: string): Promise<number> {
   const names = await readdir(join(dir, 'db'))
@@ -15,7 +16,7 @@ async function bytesOf(dir: string): Promise<number> {
 }
 
 test('compacted history frees its disk space, and the rest can be read', async () => {
-  const dir = await temporaryDirectory()
+  const dir = temporaryFolder()
   const store = await bootstrapped(dir)
   const applying = new Applying(store)
   const rounds = 150

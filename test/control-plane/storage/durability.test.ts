@@ -15,6 +15,7 @@ import {
 import { SYSTEM_CLOCK } from '../../../control-plane/system-clock.ts'
 import { SILENT } from '../../../shared/logger.ts'
 import { needs } from '../../skips/needs.ts'
+import { temporaryFolder } from '../../kit/folders.ts'
 import {
   Applying,
   bootstrapped,
@@ -22,7 +23,6 @@ import {
   crashCopy,
   entriesBetween,
   MEMBERS,
-  temporaryDirectory,
 } from './samples.ts'
 import { put, upstream, write } from '../state-machine/samples.ts'
 
@@ -67,7 +67,7 @@ class NotedLog extends SegmentDirectory {
 async function openNoted(
   dir?: string,
 ): Promise<{ readonly store: NodeStore; readonly noted: Noted[] }> {
-  const path = join(dir ?? (await temporaryDirectory()), 'db')
+  const path = join(dir ?? temporaryFolder(), 'db')
   await mkdir(path, { recursive: true })
   const disk: Disk = await LevelDisk.open(path)
   const noted: Noted[] = []
@@ -131,7 +131,7 @@ test('entries and hard state are one write to the log, and nothing else is writt
 })
 
 test('a write to the log resolves only after it is durable', needs('linux'), async () => {
-  const path = await temporaryDirectory()
+  const path = temporaryFolder()
   const files = new SegmentDirectory(path)
   const open = [await files.make(1, 4_096), await files.open(1)]
   onTestFinished(async () => {
@@ -142,7 +142,7 @@ test('a write to the log resolves only after it is durable', needs('linux'), asy
 })
 
 test('after a crash, the remaining data is synced before it is used: the database first, then the log', async () => {
-  const dir = await temporaryDirectory()
+  const dir = temporaryFolder()
   const store = await bootstrapped(dir)
   await store.persist({ entries: entriesBetween(2, 9), hardState: null })
   const { noted, store: reopened } = await openNoted(await crashCopy(dir))

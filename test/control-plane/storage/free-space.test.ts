@@ -5,14 +5,14 @@ import { LevelDisk } from '../../../control-plane/storage/level-disk.ts'
 import { StateStore } from '../../../control-plane/storage/state-store.ts'
 import { ManualClock } from '../manual-clock.ts'
 import { TestDiskSpace } from '../rooms.ts'
+import { temporaryFolder } from '../../kit/folders.ts'
 import { CONF_STATE } from './sample-entries.ts'
-import { temporaryDirectory } from './samples.ts'
 
 /** Longer than the time for collecting batches, and longer than the pause after a full disk. */
 const LONG_MS = 1_000
 
 async function open() {
-  const disk = await LevelDisk.open(await temporaryDirectory())
+  const disk = await LevelDisk.open(temporaryFolder())
   onTestFinished(() => disk.close())
   const [clock, room] = [new ManualClock(), new TestDiskSpace()]
   const store = await StateStore.open(disk, clock, room)

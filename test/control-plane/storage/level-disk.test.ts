@@ -6,10 +6,10 @@ import type { Write, WriteJob } from '../../../control-plane/storage/disk.ts'
 import { LevelDisk } from '../../../control-plane/storage/level-disk.ts'
 import { metaKey } from '../../../control-plane/storage/keys.ts'
 import { syncIfThere } from '../../../control-plane/storage/log/wal-sync.ts'
-import { temporaryDirectory } from './samples.ts'
+import { temporaryFolder } from '../../kit/folders.ts'
 
 test('writes happen in the order of their calls, and each batch is built when its turn comes', async () => {
-  const disk = await LevelDisk.open(await temporaryDirectory())
+  const disk = await LevelDisk.open(temporaryFolder())
   const order: string[] = []
   const job = (name: string, sync: boolean) => ({
     sync,
@@ -30,7 +30,7 @@ test('writes happen in the order of their calls, and each batch is built when it
 })
 
 test('a large batch is built in slices, and takes effect in order and at once', async () => {
-  const disk = await LevelDisk.open(await temporaryDirectory())
+  const disk = await LevelDisk.open(temporaryFolder())
   const put = (name: string): Write => ({
     type: 'put',
     key: metaKey(name),
@@ -52,7 +52,7 @@ test('a large batch is built in slices, and takes effect in order and at once', 
 })
 
 test('a synchronous write makes all earlier writes durable, also when LevelDB has started a new log', async () => {
-  const dir = await temporaryDirectory()
+  const dir = temporaryFolder()
   const sizes = new Map<string, number>()
   const disk = await LevelDisk.open(dir, (path) => {
     // LevelDB may delete a log after it was listed. Its content is then in a durable table.
@@ -77,7 +77,7 @@ test('a synchronous write makes all earlier writes durable, also when LevelDB ha
 })
 
 test('a log that LevelDB deletes after it was listed does not fail a synchronous write', async () => {
-  const dir = await temporaryDirectory()
+  const dir = temporaryFolder()
   const gone: string[] = []
   const disk = await LevelDisk.open(dir, async (path) => {
     // LevelDB no longer uses a file with this name.
@@ -96,7 +96,7 @@ test('a log that LevelDB deletes after it was listed does not fail a synchronous
 })
 
 test('a real database accepts more data than its write buffer holds', async () => {
-  const dir = await temporaryDirectory()
+  const dir = temporaryFolder()
   const disk = await LevelDisk.open(dir)
   for (let n = 0; n < 40; n++) {
     const value = Buffer.alloc(1024 * 1024, n)
@@ -110,7 +110,7 @@ test('a real database accepts more data than its write buffer holds', async () =
 })
 
 test('the memory buffer is written into a table only when it is large enough, and only once', async () => {
-  const dir = await temporaryDirectory()
+  const dir = temporaryFolder()
   const disk = await LevelDisk.open(dir)
   const tables = () => readdirSync(dir).filter((name) => name.endsWith('.ldb')).length
   const write = async (name: string, bytes: number): Promise<void> => {

@@ -1,5 +1,6 @@
 import { readFile, writeFile } from 'node:fs/promises'
 import { expect, test } from 'vitest'
+import { temporaryFolder } from '../../kit/folders.ts'
 import {
   bootstrapped,
   CONF_STATE,
@@ -10,14 +11,13 @@ import {
   MEMBERS,
   openStore,
   segmentsOf,
-  temporaryDirectory,
 } from './samples.ts'
 import type { NodeStore } from '../../../control-plane/storage/node-store.ts'
 import { openStoreIn } from '../../../control-plane/storage/open-store.ts'
 import { SILENT } from '../../../shared/logger.ts'
 
 test('a new store has a permanent node id and nothing else', async () => {
-  const dir = await temporaryDirectory()
+  const dir = temporaryFolder()
   const store = await openStore(dir)
   expect(store.nodeId).toBeGreaterThan(0)
   expect(store.nodeId).toBeLessThan(2 ** 48)
@@ -31,17 +31,17 @@ test('a new store has a permanent node id and nothing else', async () => {
   })
   await store.close()
   expect((await openStore(dir)).nodeId).toBe(store.nodeId)
-  expect((await openStore(await temporaryDirectory())).nodeId).not.toBe(store.nodeId)
+  expect((await openStore(temporaryFolder())).nodeId).not.toBe(store.nodeId)
 })
 
 test('only one process can open a store', async () => {
-  const dir = await temporaryDirectory()
+  const dir = temporaryFolder()
   await openStore(dir)
   await expect(openStoreIn(dir, SILENT)).rejects.toMatchObject({ code: 'DATA_DIRECTORY_IN_USE' })
 })
 
 test('identity and notes survive a restart', async () => {
-  const dir = await temporaryDirectory()
+  const dir = temporaryFolder()
   const store = await openStore(dir)
   const identity = { clusterId: 'c', nodeId: store.nodeId }
   await store.saveIdentity(identity)
@@ -55,7 +55,7 @@ test('identity and notes survive a restart', async () => {
 })
 
 test('a founder starts with a snapshot at index 1, before and after a restart', async () => {
-  const dir = await temporaryDirectory()
+  const dir = temporaryFolder()
   const store = await bootstrapped(dir)
   const check = (each: NodeStore) => {
     expect([each.log.firstIndex(), each.log.lastIndex(), each.log.term(1)]).toEqual([2, 1, 1])
@@ -77,7 +77,7 @@ test('a founder starts with a snapshot at index 1, before and after a restart', 
 })
 
 test('entries are in memory once `persist` has resolved, and survive a crash', async () => {
-  const dir = await temporaryDirectory()
+  const dir = temporaryFolder()
   const store = await bootstrapped(dir)
   const hardState = { term: 2, vote: 3, commit: 1 }
   const persisted = store.persist({ entries: entriesBetween(2, 4, 2), hardState })
@@ -90,7 +90,7 @@ test('entries are in memory once `persist` has resolved, and survive a crash', a
 })
 
 test('every type of entry keeps its type and data', async () => {
-  const dir = await temporaryDirectory()
+  const dir = temporaryFolder()
   const store = await bootstrapped(dir)
   const entries = (['normal', 'conf-change', 'conf-change-v2'] as const).map((type, i) => {
     return { ...entry(2 + i), type, data: Uint8Array.of(0, i, 255) }
@@ -106,7 +106,7 @@ test('every type of entry keeps its type and data', async () => {
 })
 
 test('overwriting the middle of the log removes the later entries, in memory and on disk', async () => {
-  const dir = await temporaryDirectory()
+  const dir = temporaryFolder()
   const store = await bootstrapped(dir)
   await store.persist({ entries: entriesBetween(2, 9), hardState: null })
   await store.persist({ entries: entriesBetween(4, 5, 3), hardState: null })
@@ -116,13 +116,13 @@ test('overwriting the middle of the log removes the later entries, in memory and
 })
 
 test('a gap in the log is an assertion error', async () => {
-  const store = await bootstrapped(await temporaryDirectory())
+  const store = await bootstrapped(temporaryFolder())
   await expect(store.persist({ entries: [entry(3)], hardState: null })).rejects.toThrow(/no gaps/)
   await store.persist({ entries: [entry(2)], hardState: null })
 })
 
 test('the log is compacted at most up to the index that is applied on disk', async () => {
-  const dir = await temporaryDirectory()
+  const dir = temporaryFolder()
   const store = await bootstrapped(dir)
   await store.persist({ entries: entriesBetween(2, 9), hardState: null })
   const confState = { ...CONF_STATE, voters: [1, 2] }
@@ -144,7 +144,7 @@ test.each([
   ['the last batch', 'last-entry'],
   ['a batch in the middle', 'entry 3'],
 ])('a bit flip in %s of the log is detected and located', async (_, text) => {
-  const dir = await temporaryDirectory()
+  const dir = temporaryFolder()
   const store = await bootstrapped(dir)
   await store.persist({ entries: [entry(2), entry(3)], hardState: null })
   await store.persist({ entries: [entry(4), entry(5, 1, 'last-entry')], hardState: null })
@@ -157,7 +157,7 @@ test.each([
 })
 
 test('a write that a crash interrupted was never acknowledged, and is removed permanently', async () => {
-  const dir = await temporaryDirectory()
+  const dir = temporaryFolder()
   const store = await bootstrapped(dir)
   await store.persist({ entries: [entry(2)], hardState: null })
   const before = await contentOf(dir)
@@ -176,7 +176,7 @@ test('a write that a crash interrupted was never acknowledged, and is removed pe
 })
 
 test('a log without its committed entries is refused', async () => {
-  const dir = await temporaryDirectory()
+  const dir = temporaryFolder()
   const store = await bootstrapped(dir)
   await store.persist({ entries: [entry(2)], hardState: { term: 1, vote: 1, commit: 1 } })
   await store.persist({ entries: [], hardState: { term: 1, vote: 1, commit: 9 } })

@@ -1,5 +1,4 @@
-import { cp, mkdtemp, readdir, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { cp, readdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import { onTestFinished } from 'vitest'
 import type { AppliedBatch, NodeAddress, WriteCommand } from '../../../control-plane/ports.ts'
@@ -8,6 +7,7 @@ import { ReplicatedState } from '../../../control-plane/state-machine/state.ts'
 import type { NodeStore } from '../../../control-plane/storage/node-store.ts'
 import { openStoreIn } from '../../../control-plane/storage/open-store.ts'
 import { SILENT } from '../../../shared/logger.ts'
+import { temporaryFolder } from '../../kit/folders.ts'
 import { CONF_STATE, entry } from './sample-entries.ts'
 
 export { CONF_STATE, entry }
@@ -15,13 +15,6 @@ export { CONF_STATE, entry }
 export const MEMBERS: readonly NodeAddress[] = [1, 2, 3].map((id) => {
   return { id, name: `n${id}`, api: `http://127.0.0.1:${id}`, peer: `127.0.0.1:${id}` }
 })
-
-/** A directory that is removed after the test. */
-export async function temporaryDirectory(): Promise<string> {
-  const dir = await mkdtemp(join(tmpdir(), 'raftway-storage-'))
-  onTestFinished(() => rm(dir, { recursive: true, force: true }))
-  return dir
-}
 
 /** Opens a store. It closes after the test, unless the test closes it earlier. */
 export async function openStore(dir: string): Promise<NodeStore> {
@@ -32,7 +25,7 @@ export async function openStore(dir: string): Promise<NodeStore> {
 
 /** Simulates a crash of the process: copies the files while they are in use. */
 export async function crashCopy(dir: string): Promise<string> {
-  const copy = await temporaryDirectory()
+  const copy = temporaryFolder()
   await cp(dir, copy, { recursive: true, filter: (path) => !path.endsWith('/LOCK') })
   return copy
 }

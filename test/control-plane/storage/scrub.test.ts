@@ -8,13 +8,14 @@ import { damagedTable } from '../../../control-plane/storage/table-check.ts'
 import { SYSTEM_CLOCK } from '../../../control-plane/system-clock.ts'
 import { SILENT } from '../../../shared/logger.ts'
 import { ManualClock } from '../manual-clock.ts'
+import { temporaryFolder } from '../../kit/folders.ts'
 import { filesOf, flipFileBit } from './damage.ts'
-import { bootstrapped, entriesBetween, temporaryDirectory } from './samples.ts'
+import { bootstrapped, entriesBetween } from './samples.ts'
 
 const AT_ONCE = () => Promise.resolve()
 
 test('a flipped bit in a table of an open database is found, in the middle or at the end', async () => {
-  const dir = await temporaryDirectory()
+  const dir = temporaryFolder()
   const store = await bootstrapped(dir)
   await store.persist({ entries: entriesBetween(2, 500), hardState: null })
   // Makes the database write its memory buffer into a table.
@@ -32,7 +33,7 @@ test('a flipped bit in a table of an open database is found, in the middle or at
 })
 
 test('a database under constant writes and compaction is not reported as damaged', async () => {
-  const dir = await temporaryDirectory()
+  const dir = temporaryFolder()
   const store = await bootstrapped(dir)
   const db = join(dir, 'db')
   const work = { isOver: false }

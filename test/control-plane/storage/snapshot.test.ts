@@ -5,6 +5,7 @@ import type { NodeStore } from '../../../control-plane/storage/node-store.ts'
 import { OWN_RELEASE } from '../../../shared/features.ts'
 import { SNAPSHOT_CHUNK_BYTES } from '../../../control-plane/storage/history/retention.ts'
 import { api, del, put, upstream, write } from '../state-machine/samples.ts'
+import { temporaryFolder } from '../../kit/folders.ts'
 import {
   Applying,
   bootstrapped,
@@ -14,7 +15,6 @@ import {
   logText,
   MEMBERS,
   openStore,
-  temporaryDirectory,
 } from './samples.ts'
 
 const HARD_STATE = { term: 5, vote: 2, commit: 3 }
@@ -41,7 +41,7 @@ async function source(): Promise<{
   meta: OutgoingSnapshot['meta']
   chunks: Uint8Array[]
 }> {
-  const applying = new Applying(await bootstrapped(await temporaryDirectory()))
+  const applying = new Applying(await bootstrapped(temporaryFolder()))
   await applying.apply(write([put(upstream('u')), put(api('a', 'u'))], { key: 'one' }))
   await applying.apply(write([del('Api', 'a'), put(api('b', 'u'))]))
   const snapshot = await applying.store.openSnapshot()
@@ -51,7 +51,7 @@ async function source(): Promise<{
 test('a snapshot makes another store equal, with history, keys and members', async () => {
   const { applying, meta, chunks } = await source()
   expect(meta).toEqual({ index: 3, term: 1, confState: CONF_STATE })
-  const dir = await temporaryDirectory()
+  const dir = temporaryFolder()
   const store = await openStore(dir)
   await store.persist({ entries: entriesBetween(1, 2, 4), hardState: null })
   const incoming = await stage(store, meta, chunks)
@@ -82,7 +82,7 @@ test('a snapshot makes another store equal, with history, keys and members', asy
 
 test('an installed snapshot replaces everything, and writes continue after it', async () => {
   const { applying, meta, chunks } = await source()
-  const dir = await temporaryDirectory()
+  const dir = temporaryFolder()
   const other = new Applying(await bootstrapped(dir))
   await other.apply(write([put(api('stale')), put(api('b'))]))
   const incoming = await stage(other.store, meta, chunks)
@@ -99,14 +99,14 @@ test('an installed snapshot replaces everything, and writes continue after it', 
 })
 
 test('a snapshot contains the state at one index, whatever is applied while it is sent', async () => {
-  const applying = new Applying(await bootstrapped(await temporaryDirectory()))
+  const applying = new Applying(await bootstrapped(temporaryFolder()))
   await applying.apply(write([put(api('a'))]))
   const snapshot = await applying.store.openSnapshot()
   const before = applying.state.hash
   await applying.apply(write([del('Api', 'a'), put(api('b'))]))
   await applying.store.compactHistory(2)
   const chunks = await collect(snapshot)
-  const store = await openStore(await temporaryDirectory())
+  const store = await openStore(temporaryFolder())
   const incoming = await stage(store, snapshot.meta, chunks)
   await incoming.finish()
   const restored = await store.installSnapshot(incoming, HARD_STATE)
@@ -114,13 +114,13 @@ test('a snapshot contains the state at one index, whatever is applied while it i
 })
 
 test('10,000 definitions are sent in chunks, at the speed of the receiver', async () => {
-  const applying = new Applying(await bootstrapped(await temporaryDirectory()))
+  const applying = new Applying(await bootstrapped(temporaryFolder()))
   for (let n = 0; n < 10; n++) {
     const puts = Array.from({ length: 1_000 }, (_, i) => put(api(`api-${n}-${i}`)))
     await applying.apply(write(puts))
   }
   const snapshot = await applying.store.openSnapshot()
-  const store = await openStore(await temporaryDirectory())
+  const store = await openStore(temporaryFolder())
   const incoming = await store.receiveSnapshot(snapshot.meta)
   const iterator = snapshot.chunks()[Symbol.asyncIterator]()
   let chunks = 0
@@ -149,11 +149,11 @@ test('a snapshot can be closed before its end', async () => {
 })
 
 test('definitions that are larger than a chunk arrive complete', async () => {
-  const applying = new Applying(await bootstrapped(await temporaryDirectory()))
+  const applying = new Applying(await bootstrapped(temporaryFolder()))
   const large = { ...api('large'), labels: { x: 'y'.repeat(3 * SNAPSHOT_CHUNK_BYTES) } }
   await applying.apply(write([put(large), put(api('small'))]))
   const snapshot = await applying.store.openSnapshot()
-  const store = await openStore(await temporaryDirectory())
+  const store = await openStore(temporaryFolder())
   const incoming = await stage(store, snapshot.meta, await collect(snapshot))
   await incoming.finish()
   const { definitions } = await store.installSnapshot(incoming, HARD_STATE)
@@ -168,7 +168,7 @@ test.each<[string, (chunks: Uint8Array[]) => Uint8Array[]]>([
   ['no chunk at all', () => []],
 ])('%s is refused, and leaves nothing behind', async (_, damage) => {
   const { meta, chunks } = await source()
-  const dir = await temporaryDirectory()
+  const dir = temporaryFolder()
   const store = await bootstrapped(dir)
   const incoming = await store.receiveSnapshot(meta)
   const staged = async () => {
@@ -188,7 +188,7 @@ test.each<[string, (chunks: Uint8Array[]) => Uint8Array[]]>([
 
 test('a snapshot with another index than the leader announced is refused', async () => {
   const { meta, chunks } = await source()
-  const store = await openStore(await temporaryDirectory())
+  const store = await openStore(temporaryFolder())
   await expect(stage(store, { ...meta, index: 4 }, chunks)).rejects.toMatchObject({
     code: 'STORAGE_CORRUPT',
     message: expect.stringMatching(/has index 3/),
@@ -203,7 +203,7 @@ test.each([
   'a crash with a snapshot %s keeps the old state, and removes the staged data',
   async (_, share, isFinished) => {
     const { meta, chunks } = await manyChunks()
-    const dir = await temporaryDirectory()
+    const dir = temporaryFolder()
     const applying = new Applying(await bootstrapped(dir))
     await applying.apply(write([put(api('old'))]))
     const incoming = await stage(
@@ -228,7 +228,7 @@ test.each([
 
 test('two snapshots may be staged at the same time, and the newer one is installed', async () => {
   const { applying, meta, chunks } = await source()
-  const store = await openStore(await temporaryDirectory())
+  const store = await openStore(temporaryFolder())
   const older = await stage(store, meta, chunks)
   await applying.apply(write([put(api('newer', 'u'))]))
   const snapshot = await applying.store.openSnapshot()
@@ -243,7 +243,7 @@ test('two snapshots may be staged at the same time, and the newer one is install
 })
 
 async function manyChunks() {
-  const applying = new Applying(await bootstrapped(await temporaryDirectory()))
+  const applying = new Applying(await bootstrapped(temporaryFolder()))
   for (let n = 0; n < 4; n++) {
     await applying.apply(write(Array.from({ length: 500 }, (_, i) => put(api(`api-${n}-${i}`)))))
   }
@@ -272,7 +272,7 @@ test('the feature level is part of the snapshot, and an unknown level is refused
       records: [{ type: 'feature-level', level }],
     })
     const snapshot = await applying.store.openSnapshot()
-    const store = await openStore(await temporaryDirectory())
+    const store = await openStore(temporaryFolder())
     const incoming = await stage(store, snapshot.meta, await collect(snapshot))
     const code = await incoming.finish().then(
       () => null,
@@ -292,7 +292,7 @@ test('the feature level stays when a state becomes another cluster', async () =>
   const confState = CONF_STATE
   await applying.store.apply({ appliedIndex: 4, appliedTerm: 1, confState, records })
   const snapshot = await applying.store.openSnapshot()
-  const dir = await temporaryDirectory()
+  const dir = temporaryFolder()
   const store = await openStore(dir)
   const incoming = await store.receiveState(snapshot.meta)
   for (const chunk of await collect(snapshot)) await incoming.write(chunk)
@@ -311,7 +311,7 @@ test('the feature level stays when a state becomes another cluster', async () =>
 
 test('the access of the first admin survives a crash, and is part of a snapshot', async () => {
   const access = { bootstrapHash: 'a'.repeat(64), clusterSecret: 'secret', atMs: 7 }
-  const dir = await temporaryDirectory()
+  const dir = temporaryFolder()
   const from = await bootstrapped(dir)
   expect(from.restored.access).toBeNull()
   const hardState = { term: 1, vote: 0, commit: 2 }
@@ -325,7 +325,7 @@ test('the access of the first admin survives a crash, and is part of a snapshot'
   const snapshot = await from.openSnapshot()
   const { meta } = snapshot
   const chunks = await collect(snapshot)
-  const into = await openStore(await temporaryDirectory())
+  const into = await openStore(temporaryFolder())
   await into.persist({ entries: entriesBetween(1, 1, 1), hardState: null })
   const incoming = await stage(into, meta, chunks)
   await incoming.finish()

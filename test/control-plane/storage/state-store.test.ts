@@ -7,11 +7,11 @@ import { StateStore } from '../../../control-plane/storage/state-store.ts'
 import { ReplicatedState } from '../../../control-plane/state-machine/state.ts'
 import { ManualClock } from '../manual-clock.ts'
 import { api, del, put, write } from '../state-machine/samples.ts'
+import { temporaryFolder } from '../../kit/folders.ts'
 import { CONF_STATE } from './sample-entries.ts'
-import { temporaryDirectory } from './samples.ts'
 
 test('transactions reach the disk even if the event loop is busy, and do not pile up', async () => {
-  const disk = await LevelDisk.open(await temporaryDirectory())
+  const disk = await LevelDisk.open(temporaryFolder())
   onTestFinished(() => disk.close())
   const clock = new ManualClock()
   const store = await StateStore.open(disk, clock)
@@ -26,7 +26,7 @@ test('transactions reach the disk even if the event loop is busy, and do not pil
 })
 
 test('a definition that changes again before it is written is written once, in its last version', async () => {
-  const level = await LevelDisk.open(await temporaryDirectory())
+  const level = await LevelDisk.open(temporaryFolder())
   onTestFinished(() => level.close())
   const written: string[] = []
   const disk: Disk = {

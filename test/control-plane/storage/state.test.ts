@@ -4,6 +4,7 @@ import { ReplicatedState } from '../../../control-plane/state-machine/state.ts'
 import { openStoreIn } from '../../../control-plane/storage/open-store.ts'
 import { SILENT } from '../../../shared/logger.ts'
 import { api, del, put, upstream, write } from '../state-machine/samples.ts'
+import { temporaryFolder } from '../../kit/folders.ts'
 import {
   Applying,
   bootstrapped,
@@ -12,11 +13,10 @@ import {
   databaseFiles,
   MEMBERS,
   openStore,
-  temporaryDirectory,
 } from './samples.ts'
 
 test('the applied state survives a crash, with its hash, keys and members', async () => {
-  const dir = await temporaryDirectory()
+  const dir = temporaryFolder()
   const applying = new Applying(await bootstrapped(dir))
   const { state } = applying
   await applying.apply(write([put(upstream('u')), put(api('a', 'u'))], { key: 'one' }))
@@ -38,7 +38,7 @@ test('the applied state survives a crash, with its hash, keys and members', asyn
 })
 
 test('one batch may contain several revisions and membership changes', async () => {
-  const dir = await temporaryDirectory()
+  const dir = temporaryFolder()
   const store = await bootstrapped(dir)
   const state = ReplicatedState.restore(store.restored)
   const first = state.apply(write([put(api('a'))], { key: 'k1' }), 2)
@@ -66,13 +66,13 @@ test('one batch may contain several revisions and membership changes', async () 
 })
 
 test('the restored state is released once the first entry is applied', async () => {
-  const store = await bootstrapped(await temporaryDirectory())
+  const store = await bootstrapped(temporaryFolder())
   await new Applying(store).apply(write([put(api('a'))]))
   expect(() => store.restored).toThrow(/before anything is applied/)
 })
 
 test('a state beyond the end of the log is refused', async () => {
-  const dir = await temporaryDirectory()
+  const dir = temporaryFolder()
   const store = await bootstrapped(dir)
   await store.apply({ appliedIndex: 9, appliedTerm: 1, confState: CONF_STATE, records: [] })
   await expect(openStoreIn(await crashCopy(dir), SILENT)).rejects.toMatchObject({
@@ -82,7 +82,7 @@ test('a state beyond the end of the log is refused', async () => {
 })
 
 test('a flipped bit in a definition is found at the start', async () => {
-  const dir = await temporaryDirectory()
+  const dir = temporaryFolder()
   const store = await bootstrapped(dir)
   await new Applying(store).apply(
     write([put(api('a', null, { x: 'needle-4711-unlike-any-other' }))]),
@@ -109,7 +109,7 @@ test('a flipped bit in a definition is found at the start', async () => {
 })
 
 test('after a failed write every later write fails the same way', async () => {
-  const store = await bootstrapped(await temporaryDirectory())
+  const store = await bootstrapped(temporaryFolder())
   await store.close()
   const failed = store.persist({ entries: [], hardState: { term: 2, vote: 1, commit: 1 } })
   await expect(failed).rejects.toMatchObject({ code: 'STORAGE_FAILED' })

@@ -6,8 +6,10 @@ import { connect } from 'node:tls'
 import { promisify } from 'node:util'
 import { afterEach, describe, expect, test } from 'vitest'
 import { needs } from '../../skips/needs.ts'
+import { until } from '../../kit/until.ts'
+import { temporaryFolder } from '../../kit/folders.ts'
 import { anAuthority, aPair } from './certificates.ts'
-import { call, tlsCluster, until } from './client.ts'
+import { call, tlsCluster } from './client.ts'
 import type { TestNode } from '../../nodes/node.ts'
 
 const run = promisify(execFile)
@@ -115,7 +117,7 @@ describe('a client with a certificate', () => {
 
 describe('with files of its own', () => {
   test('clients get this certificate, changed files are reloaded, and other nodes do not get it', async () => {
-    const dir = await nodes.directory()
+    const dir = temporaryFolder()
     const [apiCert, apiKey] = [join(dir, 'api.crt'), join(dir, 'api.key')]
     const other = await anAuthority()
     const put = async (name: string): Promise<string> => {
@@ -148,7 +150,7 @@ describe('with files of its own', () => {
   })
 
   test('with unusable files the node does not start', async () => {
-    const dir = await nodes.directory()
+    const dir = temporaryFolder()
     const start = nodes.start('n1', { apiCert: join(dir, 'no.crt'), apiKey: join(dir, 'no.key') })
     await expect(start).rejects.toThrow('--api-cert and --api-key cannot be used')
   })

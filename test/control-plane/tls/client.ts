@@ -60,18 +60,3 @@ export function aToken(
   const text = formatToken({ letter, name, secret, fingerprint })
   return { name, text, spec: { ...spec, hash: hashOfSecret(secret) } }
 }
-
-/** Resolves when `isTrue` returns true, or rejects with `what` after `ms`. */
-export async function until(
-  what: string,
-  isTrue: () => boolean | Promise<boolean>,
-  ms = 60_000,
-): Promise<void> {
-  const deadline = performance.now() + ms
-  while (!(await isTrue())) {
-    if (performance.now() > deadline) throw new Error(`not within ${ms} ms: ${what}`)
-    await new Promise((resolve) => {
-      setTimeout(resolve, 20)
-    })
-  }
-}

@@ -12,7 +12,8 @@ import {
   type OpenIdProvider,
 } from '../../gateway/support/openid-provider.ts'
 import { sessionOfLogin, type SessionHeaders } from '../../nodes/sessions.ts'
-import { call, tlsCluster, until } from './client.ts'
+import { until } from '../../kit/until.ts'
+import { call, tlsCluster } from './client.ts'
 import { lone, two, type Lone } from './stolen-credentials.ts'
 
 const nodes = tlsCluster()

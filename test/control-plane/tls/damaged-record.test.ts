@@ -5,7 +5,8 @@ import { connect } from 'node:net'
 import { Duplex } from 'node:stream'
 import { connect as connectTls } from 'node:tls'
 import { afterEach, expect, onTestFinished, test } from 'vitest'
-import { tlsCluster, until } from './client.ts'
+import { until } from '../../kit/until.ts'
+import { tlsCluster } from './client.ts'
 
 const nodes = tlsCluster()
 afterEach(() => nodes.close())

@@ -5,7 +5,8 @@ import { afterEach, describe, expect, test } from 'vitest'
 import { makeFoundingToken } from '../../../control-plane/founding-token.ts'
 import { parseToken } from '../../../shared/callers/token-text.ts'
 import { freePort } from '../../free-port.ts'
-import { aToken, call, tlsCluster, until } from './client.ts'
+import { until } from '../../kit/until.ts'
+import { aToken, call, tlsCluster } from './client.ts'
 import type { TestNode } from '../../nodes/node.ts'
 
 const nodes = tlsCluster()

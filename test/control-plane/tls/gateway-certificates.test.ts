@@ -6,7 +6,8 @@ import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
 import { signEnrolment } from '../../../shared/protocols/enrolment.ts'
 import { GATEWAY_CALLS } from '../api/rights-table.ts'
-import { aToken, call, tlsCluster, until, type Answer } from './client.ts'
+import { until } from '../../kit/until.ts'
+import { aToken, call, tlsCluster, type Answer } from './client.ts'
 import type { TestNode } from '../../nodes/node.ts'
 
 const nodes = tlsCluster()

@@ -8,8 +8,10 @@ import { afterEach, describe, expect, test } from 'vitest'
 import { encodeCaller, type Caller } from '../../../control-plane/access/caller.ts'
 import { readCertificate } from '../../../shared/callers/certificate.ts'
 import { TestNodes, type TestNode as Peer } from '../transport/nodes.ts'
+import { until } from '../../kit/until.ts'
+import { temporaryFolder } from '../../kit/folders.ts'
 import { linksOf } from './certificates.ts'
-import { call, tlsCluster, until, type Answer } from './client.ts'
+import { call, tlsCluster, type Answer } from './client.ts'
 import {
   enrolled,
   joinToken,
@@ -85,7 +87,7 @@ describe('a certificate whose holder never joined', () => {
   test('can be issued for a member only with the key of that member', async () => {
     const cluster = await lone(nodes)
     const { privateKey } = generateKeyPairSync('ed25519')
-    const dataDir = await nodes.directory()
+    const dataDir = temporaryFolder()
     await mkdir(join(dataDir, 'tls'))
     const key = privateKey.export({ type: 'pkcs8', format: 'pem' })
     await writeFile(join(dataDir, 'tls/node.pem'), key)
@@ -155,7 +157,7 @@ describe('the certificate of a member', () => {
     peer.transport.setPeers([{ ...self, id: await idOf(cluster), peer: node.server.peer }])
     await until('n1 refuses its messages', () => node.log.has('n2 was removed from this cluster'))
     // With its key, and the token that admitted it.
-    const dataDir = await nodes.directory()
+    const dataDir = temporaryFolder()
     await cp(join(second.dataDir, 'tls/node.pem'), join(dataDir, 'tls/node.pem'))
     const again = nodes.start('n2', { dataDir, joinToken: token, join: [node.server.peer] })
     await expect(again).rejects.toMatchObject({ code: 'TOKEN_USED_UP' })

@@ -194,14 +194,3 @@ function shut(server: Server, sockets: Set<Socket>): Promise<void> {
 function addressOf(server: Server): string {
   return `127.0.0.1:${(server.address() as AddressInfo).port}`
 }
-
-/** Resolves when `isTrue` returns true, or rejects with `what` after `ms`. */
-export async function until(what: string, isTrue: () => boolean, ms = 60_000): Promise<void> {
-  const deadline = performance.now() + ms
-  while (!isTrue()) {
-    if (performance.now() > deadline) throw new Error(`not within ${ms} ms: ${what}`)
-    await new Promise((resolve) => {
-      setTimeout(resolve, 2)
-    })
-  }
-}

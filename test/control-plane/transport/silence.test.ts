@@ -4,7 +4,8 @@ import { afterAll, expect, test } from 'vitest'
 import { PEER_HELLO_MS_MAX } from '../../../control-plane/limits.ts'
 import { PEER_SILENT_MS_MAX } from '../../../control-plane/transport/connection.ts'
 import { PEER_PING_MS } from '../../../control-plane/transport/tcp-transport.ts'
-import { TestNodes, until } from './nodes.ts'
+import { until } from '../../kit/until.ts'
+import { TestNodes } from './nodes.ts'
 
 const nodes = new TestNodes()
 afterAll(() => nodes.closeAll())

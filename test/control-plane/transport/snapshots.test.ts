@@ -6,7 +6,8 @@ import { SNAPSHOT_CHUNK_BYTES } from '../../../control-plane/storage/history/ret
 import { SNAPSHOT_QUEUE_BYTES_MAX } from '../../../control-plane/transport/snapshot-receiver.ts'
 import type { MessageOf } from '../../../control-plane/raft/messages.ts'
 import type { OutgoingSnapshot } from '../../../control-plane/ports.ts'
-import { TestNodes, until, type TestNode } from './nodes.ts'
+import { until } from '../../kit/until.ts'
+import { TestNodes, type TestNode } from './nodes.ts'
 
 const nodes = new TestNodes()
 afterEach(() => nodes.closeAll())

@@ -11,7 +11,8 @@ import { makeEntry } from '../../../control-plane/raft/entry.ts'
 import { tcpLinks } from '../../../control-plane/transport/links.ts'
 import { encodeMessage } from '../../../control-plane/transport/message-codec.ts'
 import { encodeHello, FRAME } from '../../../control-plane/transport/wire.ts'
-import { TestNodes, until, type TestNode } from './nodes.ts'
+import { until } from '../../kit/until.ts'
+import { TestNodes, type TestNode } from './nodes.ts'
 
 const nodes = new TestNodes()
 afterEach(() => nodes.closeAll())

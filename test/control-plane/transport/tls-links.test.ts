@@ -15,7 +15,8 @@ import {
   TestRevocations,
   type Wanted,
 } from '../tls/certificates.ts'
-import { TestNodes, until, type TestNode } from './nodes.ts'
+import { until } from '../../kit/until.ts'
+import { TestNodes, type TestNode } from './nodes.ts'
 import { CallClient } from '../../../control-plane/transport/call-client.ts'
 import { PEER_UNVERIFIED_BYTES_MAX, dial } from '../../../control-plane/transport/greeting.ts'
 import { pinnedLinks } from '../../../control-plane/transport/tls-links.ts'

@@ -1,13 +1,13 @@
 // Goal: scaling and lost disks destroy neither data nor traffic on Kubernetes. Method: the chart and the image on a real
 // cluster with one machine. The tests share one installation, and run from the least to the most destructive.
 // To save a minute: TEST_PACKAGES=DIR has a finished image.
-import { mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { mkdir, readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { afterAll, beforeAll, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest'
+import { beforeAll, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest'
 import { blocksOf } from '../../pages.ts'
 import { sharedServer } from '../../servers/shared-server.ts'
 import { needs } from '../../skips/needs.ts'
+import { temporaryFolder } from '../../kit/folders.ts'
 import {
   IMAGE,
   importImage,
@@ -157,7 +157,7 @@ describe(
     beforeAll(async () => {
       const info = server.info()
       if (info === null) return
-      dir = await mkdtemp(join(tmpdir(), 'raftway-chart-'))
+      dir = temporaryFolder()
       cluster = kubernetesOf(info, dir)
       await importImage(cluster)
       // The controller's pods would disturb the counts. test/extensions/kubernetes/ runs them.
@@ -167,10 +167,6 @@ describe(
     }, 900_000)
 
     beforeEach((context) => void server.of(context))
-
-    afterAll(async () => {
-      if (dir !== '') await rm(dir, { recursive: true, force: true })
-    })
 
     test('no secret is in a log or in the release, and an upgrade keeps them all', async () => {
       const secrets = await allSecrets()

@@ -1,8 +1,7 @@
 // Goal: Kubernetes accepts the manifests, and `raftway` accepts the command lines in them. Method: the schemas of
 // Kubernetes (from the package kubernetes-validate), and our own parser.
 import { execFileSync, spawnSync } from 'node:child_process'
-import { mkdtemp, readFile, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { readFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { expect, test } from 'vitest'
 import { parse, parseAllDocuments } from 'yaml'
@@ -11,6 +10,7 @@ import { parseArguments } from '../../../cli/parse/parser.ts'
 import { parseDefinition } from '../../../shared/definitions/parse.ts'
 import { pathOf } from '../../programs.ts'
 import { needs } from '../../skips/needs.ts'
+import { temporaryFolder } from '../../kit/folders.ts'
 import { argumentsOf, FILES, FOLDER, parseResources, resourcesOf } from './manifests.ts'
 
 const VERSIONS = ['1.33', '1.35', '1.37']
@@ -97,14 +97,13 @@ test(
   'the plain YAML matches the rendered chart (deploy/kubernetes/render.sh)',
   needs('helm'),
   async () => {
-    const folder = await mkdtemp(join(tmpdir(), 'raftway-chart-'))
+    const folder = temporaryFolder()
     const PATH = `${dirname(pathOf('helm'))}:${process.env['PATH']}`
     execFileSync(join(FOLDER, 'render.sh'), [folder], { env: { ...process.env, PATH } })
     for (const file of ['raftway.yaml', 'gateway-daemonset.yaml', 'gateway-class.yaml'])
       expect(await readFile(join(folder, file), 'utf8')).toBe(
         await readFile(join(FOLDER, file), 'utf8'),
       )
-    await rm(folder, { recursive: true })
   },
 )
 

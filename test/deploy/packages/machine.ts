@@ -2,7 +2,8 @@ import { execFileSync, spawn, type ChildProcess } from 'node:child_process'
 import { once } from 'node:events'
 import { mkdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { Command, until } from '../../processes/command.ts'
+import { Command } from '../../processes/command.ts'
+import { until } from '../../kit/until.ts'
 
 const NAMESPACES = ['mount', 'pid', 'net', 'uts', 'ipc', 'cgroup'] as const
 /** What a test must declare with `needs` to run machines. */
@@ -76,13 +77,13 @@ export class Machine {
     ]
     const outer = spawn('unshare', args, { stdio: 'ignore' })
     const pid = await until(
+      'a first process',
       () => Number(readFileSync(`/proc/${outer.pid}/task/${outer.pid}/children`, 'utf8')) || null,
-      () => 'a first process',
     )
     const machine = new Machine(root, outer, pid)
     await until(
-      async () => (await machine.try('systemctl is-system-running')).text.includes('running'),
       () => `the boot: ${readFileSync(`${root}.log`, 'utf8').slice(-2_000)}`,
+      async () => (await machine.try('systemctl is-system-running')).text.includes('running'),
     )
     return machine
   }

@@ -3,16 +3,16 @@
 // `installDebian`, and TEST_PACKAGES=DIR has prebuilt packages.
 import { execFileSync } from 'node:child_process'
 import { existsSync, globSync, mkdirSync, readFileSync, statSync } from 'node:fs'
-import { copyFile, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { copyFile, readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest'
+import { afterEach, beforeAll, describe, expect, test } from 'vitest'
 import { blocksOf, readPage, shown } from '../../pages.ts'
 import { pasteWell, ROOT } from '../../processes/command.ts'
 import { isInstalled } from '../../install/recipe.ts'
 import { OAUTH2_PROXY } from '../../servers/catalog/oauth2-proxy.ts'
 import { PEBBLE } from '../../servers/catalog/pebble.ts'
 import { has, needs, skipWithout } from '../../skips/needs.ts'
+import { temporaryFolder } from '../../kit/folders.ts'
 import { installDebian, Machine, MACHINE_NEEDS, unpackDisk } from './machine.ts'
 import { startOutsideWorld } from './outside-world.ts'
 
@@ -29,7 +29,7 @@ describe('packages', needs(...MACHINE_NEEDS), () => {
   let steps: string | null = null
 
   beforeAll(async () => {
-    folder = await mkdtemp(join(tmpdir(), 'raftway-packages-'))
+    folder = temporaryFolder()
     const install = disk === '' ? installDebian(join(folder, 'disk.tar')) : null
     if (disk === '') disk = join(folder, 'disk.tar')
     if (process.env['TEST_PACKAGES'] === undefined) {
@@ -40,10 +40,6 @@ describe('packages', needs(...MACHINE_NEEDS), () => {
 
   afterEach(async () => {
     await Promise.all(machines.splice(0).map((machine) => machine.close()))
-  })
-
-  afterAll(async () => {
-    await rm(folder, { recursive: true, force: true })
   })
 
   test('building shows its steps', ({ skip }) => {

@@ -6,10 +6,12 @@ import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, onTestFinished, test, type TestContext } from 'vitest'
 import { freePort } from '../../free-port.ts'
-import { call, Fleet, until, type Json, type Process } from '../../processes/processes.ts'
+import { call, Fleet, type Json, type Process } from '../../processes/processes.ts'
 import { pathOf } from '../../programs.ts'
 import { sharedServer } from '../../servers/shared-server.ts'
 import { needs } from '../../skips/needs.ts'
+import { eventually } from '../../kit/until.ts'
+import { put } from '../../kit/put.ts'
 import { AuthorityRelay, callInsecurely, presented, startDnsWebhook } from './support.ts'
 
 const pebble = sharedServer('pebble')
@@ -26,26 +28,21 @@ const TEST_MS_MAX = 600_000
 
 async function open(context: TestContext) {
   const info = pebble.of(context)
-  const fleet = await Fleet.open()
+  const fleet = new Fleet()
   onTestFinished(() => fleet.close())
   await writeFile(join(fleet.dir, 'seal.key'), randomBytes(32).toString('base64'))
   await fleet.form(3, ['--seal-key', join(fleet.dir, 'seal.key')])
   const port = Number(info['tlsPort'])
   await fleet.gateway(['--https', `127.0.0.1:${port}`])
   await fleet.connected(1)
-  const put = async (host: string, acme: object): Promise<void> => {
-    const { url } = await fleet.leader()
-    expect(
-      (await call(`${url}/v1/certificates/${host}`, 'PUT', { spec: { hosts: [host], acme } }))
-        .status,
-    ).toBe(201)
-  }
-  return { info, fleet, port, put }
+  const putCertificate = async (host: string, acme: object) =>
+    put((await fleet.leader()).url, `certificates/${host}`, { hosts: [host], acme })
+  return { info, fleet, port, putCertificate }
 }
 
 /** Orders one certificate for each point of failure. Returns how many the authority has issued for each. */
 async function killAtEachStep(
-  { fleet, port, put }: Awaited<ReturnType<typeof open>>,
+  { fleet, port, putCertificate }: Awaited<ReturnType<typeof open>>,
   relay: AuthorityRelay,
   acme: object,
 ): Promise<Json> {
@@ -67,8 +64,8 @@ async function killAtEachStep(
       return null
     }
     // A new contact needs a new account.
-    await put(host, { ...relay.acme, ...acme, email: `ops@${host}` })
-    await until(`the certificate of ${host}`, () => presented(port, host))
+    await putCertificate(host, { ...relay.acme, ...acme, email: `ops@${host}` })
+    await eventually(`the certificate of ${host}`, () => presented(port, host))
     counts[host] = killed === null ? 'not killed' : relay.issuedCount - before
     const stopped = fleet.nodes.filter(({ isRunning }) => !isRunning)
     for (const node of stopped) node.start()
@@ -107,9 +104,11 @@ test(
   async (context) => {
     const bench = await open(context)
     const { relay, dns } = await startCaddy(bench, '5m')
-    await bench.put('short.example.com', { ...relay.acme, dns })
-    const first = await until('a certificate', () => presented(bench.port, 'short.example.com'))
-    const second = await until(
+    await bench.putCertificate('short.example.com', { ...relay.acme, dns })
+    const first = await eventually('a certificate', () =>
+      presented(bench.port, 'short.example.com'),
+    )
+    const second = await eventually(
       'its renewal',
       async () => {
         const seen = await presented(bench.port, 'short.example.com')
@@ -129,12 +128,12 @@ test(
     const bench = await open(context)
     const { relay, dns } = await startCaddy(bench, '12h')
     // This path deletes the record.
-    await bench.put('lost.example.com', {
+    await bench.putCertificate('lost.example.com', {
       ...relay.acme,
       dns: { ...dns, url: `${dns.url}/nowhere` },
     })
     const { url } = await bench.fleet.leader()
-    const error = await until(
+    const error = await eventually(
       'the failure',
       async () =>
         ((await call(`${url}/v1/certificate-status`)).body['items'] as Json[])[0]?.['error'],
@@ -159,7 +158,7 @@ async function startCaddy({ fleet, info }: Awaited<ReturnType<typeof open>>, lif
   const caddy = spawn(pathOf('caddy'), ['run', '--config', file], { env, stdio: 'ignore' })
   onTestFinished(() => void caddy.kill('SIGKILL'))
   const directory = `https://127.0.0.1:${port}/acme/local/directory`
-  await until('Caddy', () => callInsecurely(directory).catch(() => null))
+  await eventually('Caddy', () => callInsecurely(directory).catch(() => null))
   const { url } = await startDnsWebhook(String(info['dnsUrl']))
   return { relay: await AuthorityRelay.start(directory), dns: { url, propagationSeconds: 0 } }
 }

@@ -12,12 +12,14 @@ import { readSealKeys } from '../../../shared/definitions/secrets/seal.ts'
 import { SILENT } from '../../../shared/logger.ts'
 import { raftway } from '../../cli/terminal.ts'
 import { call } from '../../conformance/api-client.ts'
-import { until } from '../../gateway/support/until.ts'
 import { clusterForTest } from '../../nodes/support.ts'
 import { SEAL_KEYS } from '../../nodes/watched-node.ts'
 import { filesBelow } from '../../processes/processes.ts'
 import { blocksOf, shown } from '../../pages.ts'
 import { sharedServer } from '../../servers/shared-server.ts'
+import { until } from '../../kit/until.ts'
+import { put } from '../../kit/put.ts'
+import { temporaryFolder } from '../../kit/folders.ts'
 import { AuthorityRelay, callInsecurely, listen, presented, startDnsWebhook } from './support.ts'
 
 const pebble = sharedServer('pebble')
@@ -33,7 +35,7 @@ async function open(context: TestContext, gatewayCount = 2) {
     const [http, https, status] = Array<string>(3).fill('127.0.0.1:0')
     const options = {
       name: `gw${gateways.length}`,
-      dataDir: await cluster.directory(),
+      dataDir: temporaryFolder(),
       workers: 1,
       drainMs: 0,
     }
@@ -59,12 +61,8 @@ async function open(context: TestContext, gatewayCount = 2) {
     async () => (await call(url, 'GET /v1/gateways')).body.items.length === gatewayCount,
   )
   const status = async () => (await call(url, 'GET /v1/certificate-status')).body.items[0]
-  const put = async (hosts: readonly string[], acme: object = {}, more: object = {}) => {
-    const spec = { hosts, acme: { ...relay.acme, ...acme }, ...more }
-    const reply = await call(url, 'PUT /v1/certificates/shop', { json: { spec } })
-    expect(reply.body).toMatchObject({ name: 'shop' })
-    return reply.body
-  }
+  const putCertificate = async (hosts: readonly string[], acme: object = {}, more: object = {}) =>
+    (await put(url, 'certificates/shop', { hosts, acme: { ...relay.acme, ...acme }, ...more })).body
   /** Waits until all gateways present the node's certificate, and it differs from `old`. */
   const served = (name: string | undefined, old?: string) =>
     until('the certificate', async () => {
@@ -86,13 +84,25 @@ async function open(context: TestContext, gatewayCount = 2) {
   const failure = () => until('a failure', async () => (await status())?.error)
   const run = (line: string, stdin = '') =>
     raftway(line.split(' '), { env: { RAFTWAY_CONTROL: url }, stdin })
-  return { info, cluster, url, relay, gateways, addGateway, status, put, served, failure, run }
+  return {
+    info,
+    cluster,
+    url,
+    relay,
+    gateways,
+    addGateway,
+    status,
+    putCertificate,
+    served,
+    failure,
+    run,
+  }
 }
 
 test.for(['http-01', 'tls-alpn-01'])(
   '%s passes before redirects, authentication and client certificates',
   async (challenge, context) => {
-    const { url, relay, put, served, cluster, gateways } = await open(context)
+    const { url, relay, putCertificate, served, cluster, gateways } = await open(context)
     const spec = {
       https: 'redirect',
       routes: [{ path: '/' }],
@@ -101,7 +111,11 @@ test.for(['http-01', 'tls-alpn-01'])(
     }
     await call(url, 'PUT /v1/apis/all', { json: { spec } })
     const clients = { mode: 'ask', authorities: (relay.acme as { trust: string }).trust }
-    await put(['Shop.example.com', 'b.example.com', '127.0.0.1'], { challenge }, { clients })
+    await putCertificate(
+      ['Shop.example.com', 'b.example.com', '127.0.0.1'],
+      { challenge },
+      { clients },
+    )
     await served('shop.example.com')
     const leaf = await presented(gateways[0]?.httpsPort ?? 0)
     expect(leaf?.subjectAltName?.split(', ').toSorted()).toEqual([
@@ -118,13 +132,13 @@ test.for(['http-01', 'tls-alpn-01'])(
 )
 
 test('dns-01 issues a wildcard with an external account, a profile and an RSA key', async (context) => {
-  const { info, url, relay, put, served, gateways, cluster } = await open(context)
+  const { info, url, relay, putCertificate, served, gateways, cluster } = await open(context)
   const webhook = await startDnsWebhook(String(info['dnsUrl']))
   const { id: keyId, key } = info['externalAccount'] as unknown as { id: string; key: string }
   await call(url, 'PUT /v1/secrets/eab', { json: { spec: { value: key } } })
   await call(url, 'PUT /v1/secrets/dns', { json: { spec: { value: 'Bearer dns' } } })
   const dns = { url: webhook.url, authorization: { secret: 'dns' }, propagationSeconds: 0 }
-  await put(['*.wild.example.com', 'wild.example.com'], {
+  await putCertificate(['*.wild.example.com', 'wild.example.com'], {
     dns,
     externalAccount: { keyId, key: { secret: 'eab' } },
     profile: 'default',
@@ -145,8 +159,8 @@ test('dns-01 issues a wildcard with an external account, a profile and an RSA ke
 })
 
 test('apply, prune, rollback, revert and reseal keep the newest certificate, and order nothing', async (context) => {
-  const { url, relay, put, served, run, cluster } = await open(context)
-  const { revision: created } = await put(['shop.example.com'])
+  const { url, relay, putCertificate, served, run, cluster } = await open(context)
+  const { revision: created } = await putCertificate(['shop.example.com'])
   const first = await served('shop.example.com')
   const issued = cluster.node(0).state.revision
   expect((await run('certificate renew shop')).exit).toBe(0)
@@ -184,23 +198,23 @@ test('apply, prune, rollback, revert and reseal keep the newest certificate, and
 })
 
 test('a rollback to other hosts needs no order, and another group does not inherit a key', async (context) => {
-  const { url, relay, put, served, run, failure, status } = await open(context)
-  const { revision } = await put(['a.example.com'])
+  const { url, relay, putCertificate, served, run, failure, status } = await open(context)
+  const { revision } = await putCertificate(['a.example.com'])
   const first = await served('a.example.com')
-  await put(['b.example.com'])
+  await putCertificate(['b.example.com'])
   await served('b.example.com', first)
   await run(`rollback ${revision}`)
   expect(await served('a.example.com')).toBe(first)
   expect(relay.issuedCount).toBe(2)
   await call(url, 'DELETE /v1/certificates/shop')
-  await put(['a.example.com'], {}, { groups: ['other'] })
+  await putCertificate(['a.example.com'], {}, { groups: ['other'] })
   expect((await failure()).message).toBe('waiting for a gateway of the group other to connect')
   expect(await status()).toMatchObject({ state: 'pending' })
 })
 
 test('the window of the authority decides the renewal', async (context) => {
-  const { info, relay, put, served, gateways, cluster } = await open(context)
-  await put(['ari.example.com'])
+  const { info, relay, putCertificate, served, gateways, cluster } = await open(context)
+  await putCertificate(['ari.example.com'])
   const first = await served('ari.example.com')
   const Certificate = String(await presented(gateways[0]?.httpsPort ?? 0, 'ari.example.com'))
   const ARIResponse = JSON.stringify({
@@ -221,8 +235,8 @@ test('the window of the authority decides the renewal', async (context) => {
 })
 
 test('validation waits for gateways', async (context) => {
-  const { relay, put, served, failure, addGateway, status } = await open(context, 0)
-  await put(['late.example.com'])
+  const { relay, putCertificate, served, failure, addGateway, status } = await open(context, 0)
+  await putCertificate(['late.example.com'])
   expect((await failure()).message).toContain('waiting for a gateway')
   expect(relay.accepted).toEqual([])
   await addGateway()
@@ -231,7 +245,7 @@ test('validation waits for gateways', async (context) => {
 })
 
 test('a wrong host pauses the orders, and shows in the table, the metrics and Webhooks', async (context) => {
-  const { info, url, relay, put, served, failure, run, cluster } = await open(context)
+  const { info, url, relay, putCertificate, served, failure, run, cluster } = await open(context)
   const events: { event: string }[] = []
   const hook = createHttpServer(
     (request, response) =>
@@ -250,7 +264,7 @@ test('a wrong host pauses the orders, and shows in the table, the metrics and We
       body: '{"host":"wrong.example.com.","addresses":["127.0.0.2"]}',
     })
   await dns('add-a')
-  await put(['wrong.example.com'])
+  await putCertificate(['wrong.example.com'])
   const error = await failure()
   expect(error.message).toMatch(/could not validate wrong.example.com.*connection/)
   expect(Date.parse(error.retryAt) - Date.parse(error.since)).toBe(60_000)
@@ -266,7 +280,7 @@ test('a wrong host pauses the orders, and shows in the table, the metrics and We
   await call(url, 'DELETE /v1/certificates/shop')
   await cluster.node(0).stop()
   await cluster.node(0).start({ sealKeys: SEAL_KEYS })
-  await put(['wrong.example.com'])
+  await putCertificate(['wrong.example.com'])
   expect(await failure()).toEqual(error)
   expect(relay.calls('new-order')).toHaveLength(1)
 
@@ -282,7 +296,7 @@ test('a wrong host pauses the orders, and shows in the table, the metrics and We
 })
 
 test('Retry-After holds, even against a manual renewal', async (context) => {
-  const { relay, put, failure, run, status } = await open(context)
+  const { relay, putCertificate, failure, run, status } = await open(context)
   const retryAt = new Date(Math.ceil(Date.now() / 1_000 + 86_400) * 1_000)
   const text = JSON.stringify({
     type: 'urn:ietf:params:acme:error:rateLimited',
@@ -297,13 +311,13 @@ test('Retry-After holds, even against a manual renewal', async (context) => {
           bytes: Buffer.from(text),
         }
       : forward()
-  await put(['busy.example.com'])
+  await putCertificate(['busy.example.com'])
   expect(await failure()).toMatchObject({
     message: expect.stringContaining('429: too many (rateLimited)'),
     retryAt: retryAt.toISOString(),
   })
   await run('certificate renew shop')
-  await put(['busy.example.com'], {}, { minVersion: '1.3' })
+  await putCertificate(['busy.example.com'], {}, { minVersion: '1.3' })
   expect((await status()).error.retryAt).toBe(retryAt.toISOString())
 })
 
@@ -312,8 +326,8 @@ test.for([
   [{ trust: undefined }, 'configure its authority as `acme.trust`'],
   [{ directory: 'https://169.254.169.254/dir' }, '169.254'],
 ] as const)('%j fails with a remedy', async ([acme, message], context) => {
-  const { put, failure } = await open(context, 1)
-  await put(['bad.example.com'], acme)
+  const { putCertificate, failure } = await open(context, 1)
+  await putCertificate(['bad.example.com'], acme)
   expect((await failure()).message).toContain(message)
 })
 
@@ -336,8 +350,8 @@ test('the guide works as written, with the directory of Pebble', async (context)
 })
 
 test('a renewal continues during a rollout, and its promotion keeps the new certificate', async (context) => {
-  const { url, relay, put, served, run } = await open(context)
-  await put(['rollout.example.com'])
+  const { url, relay, putCertificate, served, run } = await open(context)
+  await putCertificate(['rollout.example.com'])
   const first = await served('rollout.example.com')
   const spec = { hosts: ['rollout.example.com'], acme: relay.acme, minVersion: '1.3' }
   expect(
@@ -357,10 +371,10 @@ test('a renewal continues during a rollout, and its promotion keeps the new cert
 })
 
 test('a lost seal key is reported, and a manual renewal replaces the keys', async (context) => {
-  const { put, served, run, failure, cluster } = await open(context)
-  await put(['lost.example.com'], { email: 'old@example.com' })
+  const { putCertificate, served, run, failure, cluster } = await open(context)
+  await putCertificate(['lost.example.com'], { email: 'old@example.com' })
   const first = await served('lost.example.com')
-  await put(['lost.example.com'])
+  await putCertificate(['lost.example.com'])
   const keys = readSealKeys('cd'.repeat(32))
   await cluster.node(0).stop()
   await cluster.node(0).start({ sealKeys: keys.ok ? keys.keys : [] })
@@ -372,7 +386,7 @@ test('a lost seal key is reported, and a manual renewal replaces the keys', asyn
 })
 
 test('orders that wait for DNS do not hold back others', async (context) => {
-  const { info, url, relay, put, served } = await open(context)
+  const { info, url, relay, putCertificate, served } = await open(context)
   const webhook = await startDnsWebhook(String(info['dnsUrl']))
   const acme = { ...relay.acme, dns: { url: webhook.url, propagationSeconds: 3_600 } }
   const operations = Array.from({ length: 33 }, (_, at) => ({
@@ -383,16 +397,16 @@ test('orders that wait for DNS do not hold back others', async (context) => {
   }))
   await call(url, 'POST /v1/transactions', { json: { operations } })
   await until('all records', () => webhook.records.size === operations.length)
-  await put(['fast.example.com'])
+  await putCertificate(['fast.example.com'])
   await served('fast.example.com')
   expect(relay.issuedCount).toBe(1)
 })
 
 test('an outage does not lengthen the pause after the first refusal', async (context) => {
-  const { relay, put, status } = await open(context, 1)
+  const { relay, putCertificate, status } = await open(context, 1)
   let outages = 0
   relay.intercept = async (_call, forward) => (outages++ < 1 ? null : forward())
-  await put(['mixed.example.com'], { profile: 'unknown' })
+  await putCertificate(['mixed.example.com'], { profile: 'unknown' })
   const error = await until('the refusal', async () =>
     (await status()).error?.message.includes('profile') ? (await status()).error : null,
   )

@@ -1,10 +1,10 @@
-import { mkdtemp, readdir, readFile, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { readdir, readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import stringWidth from 'string-width'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { encodeRecords } from '../../../shared/records/codec.ts'
 import { call } from '../../conformance/api-client.ts'
+import { temporaryFolder } from '../../kit/folders.ts'
 import { ANALYTICS } from './store/store-options.ts'
 import { accessRecord } from '../../shared/records/access-record.ts'
 import { raftway } from '../../cli/terminal.ts'
@@ -14,7 +14,7 @@ let dir: string
 let running: Cluster
 
 beforeAll(async () => {
-  dir = await mkdtemp(join(tmpdir(), 'raftway-traffic-'))
+  dir = temporaryFolder()
   running = await startCluster(1, { analytics: ANALYTICS })
   const time = Date.now() - 5_000
   const records = [
@@ -36,7 +36,6 @@ beforeAll(async () => {
 })
 afterAll(async () => {
   await running.close()
-  await rm(dir, { recursive: true })
 })
 
 function run(line: string, around = {}) {

@@ -3,17 +3,17 @@
  * threads, and real nodes behind proxies that record the batches they accept.
  */
 import { globSync } from 'node:fs'
-import { access, mkdtemp, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { access } from 'node:fs/promises'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { startGateway, type RunningGateway } from '../../../gateway/main.ts'
 import { SILENT } from '../../../shared/logger.ts'
 import { api, targets } from '../../gateway/support/definitions.ts'
 import { startTarget, type TestTarget } from '../../gateway/support/target.ts'
-import { until } from '../../gateway/support/until.ts'
 import { WatchedNode } from '../../nodes/watched-node.ts'
 import { decodeRecords } from '../../../shared/records/codec.ts'
+import { until } from '../../kit/until.ts'
+import { temporaryFolder } from '../../kit/folders.ts'
 import { ANALYTICS } from './store/store-options.ts'
 import type { NodeOptions } from '../../nodes/node.ts'
 
@@ -23,7 +23,7 @@ const nodes: Receiver[] = []
 const gateways: RunningGateway[] = []
 
 beforeEach(async () => {
-  directory = await mkdtemp(join(tmpdir(), 'raftway-deliveries-'))
+  directory = temporaryFolder()
   behind = await startTarget((_request, response) => response.end('hello'))
 })
 
@@ -31,7 +31,6 @@ afterEach(async () => {
   for (const gateway of gateways.splice(0)) await gateway.stop()
   for (const node of nodes.splice(0)) await node.close()
   await behind.close()
-  await rm(directory, { recursive: true })
 })
 
 type Batch = { readonly id: string; readonly sentTo: string; readonly paths: readonly string[] }

@@ -1,8 +1,5 @@
 // Goal: the preview predicts what a gateway then does. Method: random pairs of configs, each on its own host. The same requests go
 // through a real gateway under both, and the differences between the responses are compared with the prediction.
-import { mkdtemp, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
 import { Client } from 'undici'
 import { expect, test } from 'vitest'
 import type { Effect } from '../../../extensions/analytics/contracts.ts'
@@ -16,6 +13,7 @@ import { targets } from '../../gateway/support/definitions.ts'
 import { startTarget } from '../../gateway/support/target.ts'
 import { WatchedNode } from '../../nodes/watched-node.ts'
 import { SEED } from '../../seed.ts'
+import { temporaryFolder } from '../../kit/folders.ts'
 import { ANALYTICS } from './store/store-options.ts'
 
 const SCENES = 24
@@ -76,8 +74,7 @@ function configsOf(random: Random, scene: number, flavor: Flavor): DefinitionInp
 }
 
 async function startFleet(stack: AsyncDisposableStack) {
-  const dataDir = await mkdtemp(join(tmpdir(), 'raftway-impact-'))
-  stack.defer(() => rm(dataDir, { recursive: true }))
+  const dataDir = temporaryFolder()
   const node = await WatchedNode.start({ analytics: ANALYTICS })
   stack.defer(() => node.close())
   for (const name of ['u0', 'u1', 'u2', 'u3']) {

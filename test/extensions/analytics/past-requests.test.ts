@@ -6,9 +6,11 @@ import { encodeRecords } from '../../../shared/records/codec.ts'
 import { raftway } from '../../cli/terminal.ts'
 import { call } from '../../conformance/api-client.ts'
 import { deadUrl } from '../../gateway/support/target.ts'
-import { until } from '../../gateway/support/until.ts'
 import { clusterForTest } from '../../nodes/support.ts'
 import { accessRecord } from '../../shared/records/access-record.ts'
+import { until } from '../../kit/until.ts'
+import { put } from '../../kit/put.ts'
+import { temporaryFolder } from '../../kit/folders.ts'
 import { ANALYTICS } from './store/store-options.ts'
 
 test.concurrent('a recorded request is explained under the config that served it', async (context) => {
@@ -17,12 +19,11 @@ test.concurrent('a recorded request is explained under the config that served it
   const url = cluster.url(0)
   const run = (line: string) => raftway([...line.split(' '), '--control', url])
   const upstream = await deadUrl()
-  const put = async (path: string): Promise<number> =>
-    (await call(url, 'PUT /v1/apis/shop', { json: { spec: { routes: [{ path }], upstream } } }))
-      .body.revision
-  const served = await put('/orders')
+  const putRoute = async (path: string): Promise<number> =>
+    (await put(url, 'apis/shop', { routes: [{ path }], upstream })).body.revision
+  const served = await putRoute('/orders')
   const ports = { http: '127.0.0.1:0', status: '127.0.0.1:0' }
-  const dataDir = await cluster.directory()
+  const dataDir = temporaryFolder()
   const gateway = await startGateway(
     { name: 'gw1', controlUrls: [url], dataDir, workers: 1, ...ports },
     SILENT,
@@ -35,7 +36,7 @@ test.concurrent('a recorded request is explained under the config that served it
     return /r-1 +the connection was refused/.test((await run('requests')).out)
   })
   expect((await run('stats --by code,reason')).out).toMatch(/UNREACHABLE +the connection was/)
-  const typo = await put('/order')
+  const typo = await putRoute('/order')
 
   const { exit, out } = await run('explain --request r-1')
   expect(exit).toBe(0)

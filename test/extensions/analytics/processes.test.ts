@@ -18,8 +18,8 @@ const ON = ['--analytics', 'on']
 let fleet: Fleet
 let ids = 0
 
-beforeEach(async () => {
-  fleet = await Fleet.open()
+beforeEach(() => {
+  fleet = new Fleet()
 })
 afterEach(() => fleet.close())
 

@@ -6,7 +6,7 @@ import { Checkout, proxyOnce } from '../../removable/checkout.ts'
 test('a gateway stops sending records when its node returns without the extension', async () => {
   using checkout = new Checkout()
   checkout.remove('extensions/analytics')
-  const fleet = await Fleet.open()
+  const fleet = new Fleet()
   onTestFinished(() => fleet.close())
   await fleet.addFounders(1, [])
   const node = fleet.nodes[0]!

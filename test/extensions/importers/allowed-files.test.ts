@@ -1,23 +1,21 @@
 // Goal: an import reads no file outside its folder, and no variable, unless the command line allows it.
-import { mkdir, mkdtemp, rm, symlink, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { mkdir, symlink, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { afterAll, beforeAll, expect, test } from 'vitest'
+import { beforeAll, expect, test } from 'vitest'
 import { raftway } from '../../cli/terminal.ts'
+import { temporaryFolder } from '../../kit/folders.ts'
 
 let root = ''
 const inRoot = (path: string): string => join(root, path)
 
 beforeAll(async () => {
-  root = await mkdtemp(join(tmpdir(), 'raftway-allowed-'))
+  root = temporaryFolder()
   await mkdir(inRoot('in/.git'), { recursive: true })
   await mkdir(inRoot('private'))
   for (const file of ['private/token', 'in/.git/config']) await writeFile(inRoot(file), 'hunter2')
   await writeFile(inRoot('private/more.conf'), 'return 200 hunter2;')
   await symlink('../private', inRoot('in/link'))
 })
-
-afterAll(() => rm(root, { recursive: true }))
 
 test('an import reads other files only below its folder, or that of --allow-files', async () => {
   const file = inRoot('in/nginx.conf')

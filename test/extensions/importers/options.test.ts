@@ -1,14 +1,12 @@
 // Goal: `--keep-errors` and `--defaults` work for API Umbrella, nginx and OpenAPI. Method: import a small configuration with both
 // options, and send requests to a gateway with the result.
-import { mkdtemp, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
-import { expect, onTestFinished, test } from 'vitest'
+import { expect, test } from 'vitest'
 import { importApiUmbrella } from '../../../extensions/importers/api-umbrella/import.ts'
 import { importNginx } from '../../../extensions/importers/nginx/import.ts'
 import { importOpenapi } from '../../../extensions/importers/openapi/import.ts'
 import type { ImportedDefinition, ImportSource } from '../../../extensions/importers/source.ts'
 import { importedYaml } from '../../../extensions/importers/yaml.ts'
+import { temporaryFolder } from '../../kit/folders.ts'
 import { runRequests, type Difference } from './support/run-requests.ts'
 import type { SampleRequest } from './support/sample.ts'
 
@@ -29,8 +27,7 @@ async function refusals(
   definitions: readonly ImportedDefinition[],
   responses: Readonly<Record<string, SampleRequest['response']>>,
 ): Promise<readonly Difference[]> {
-  const folder = await mkdtemp(join(tmpdir(), 'raftway-options-'))
-  onTestFinished(() => rm(folder, { recursive: true, force: true }))
+  const folder = temporaryFolder()
   const requests = Object.entries(responses).map(([url, response]) => ({
     send: { method: 'GET', url, headers: {}, body: '' },
     reply: { status: 200, headers: {}, body: 'ok' },

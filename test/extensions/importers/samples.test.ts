@@ -1,14 +1,6 @@
-/**
- * Goal: `raftway import` keeps what clients and targets of the old gateway rely on. Method: each sample is a configuration as
- * its users write it, with requests and what must happen to them. The test imports it by the command, serves the result with
- * stand-ins for the targets, and compares.
- *
- * Samples are in `samples/SOURCE/`, and samples/README.md describes their format. FIELD_SAMPLES=DIR adds those of another folder.
- */
-import { mkdtemp, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
-import { join, resolve } from 'node:path'
-import { afterEach, beforeEach, describe, expect, test } from 'vitest'
+import { resolve } from 'node:path'
+import { beforeEach, describe, expect, test } from 'vitest'
+import { temporaryFolder } from '../../kit/folders.ts'
 import { runRequests } from './support/run-requests.ts'
 import { runSample } from './support/run-sample.ts'
 import { findSamples, type RequestFile } from './support/sample.ts'
@@ -19,11 +11,9 @@ const FOLDERS = ['test/extensions/importers/samples', ...(FIELD === undefined ? 
 
 let folder: string
 
-beforeEach(async () => {
-  folder = await mkdtemp(join(tmpdir(), 'raftway-sample-'))
+beforeEach(() => {
+  folder = temporaryFolder()
 })
-
-afterEach(() => rm(folder, { recursive: true, force: true }))
 
 describe.each(FOLDERS)('samples in %s', (path) => {
   const samples = findSamples(resolve(ROOT, path))

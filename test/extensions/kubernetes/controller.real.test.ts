@@ -9,11 +9,12 @@ import { startGateway, type RunningGateway } from '../../../gateway/main.ts'
 import { SILENT } from '../../../shared/logger.ts'
 import { call } from '../../conformance/api-client.ts'
 import { freePort } from '../../free-port.ts'
-import { until } from '../../gateway/support/until.ts'
 import { startCluster, type Cluster } from '../../nodes/cluster.ts'
 import { LineLogger } from '../../nodes/line-logger.ts'
 import { SEAL_KEYS } from '../../nodes/watched-node.ts'
 import { sharedServer } from '../../servers/shared-server.ts'
+import { until } from '../../kit/until.ts'
+import { temporaryFolder } from '../../kit/folders.ts'
 import { ADDRESS, ApiServer, gatewayText, routeText } from './api-server.ts'
 
 const server = sharedServer('kubernetes')
@@ -94,7 +95,7 @@ test('a route is programmed only when a gateway serves it', async () => {
   const own = {
     name: 'gw',
     group: 'default.edge',
-    dataDir: await cluster.directory(),
+    dataDir: temporaryFolder(),
     workers: 1,
     http: '127.0.0.1:0',
     status: '127.0.0.1:0',

@@ -1,14 +1,14 @@
 // Goal: the guide works as written, and a rolling update of its backend loses no request. Method: its commands on a real node. Only the
 // locations of the images and of the CRDs are replaced. To save a minute: TEST_PACKAGES=DIR has a finished image.
-import { mkdtemp, rm, symlink, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { symlink, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { expect, onTestFinished, test } from 'vitest'
+import { expect, test } from 'vitest'
 import { IMAGE, importImage, kubernetesOf } from '../../deploy/kubernetes/installation.ts'
 import { blocksOf, shown } from '../../pages.ts'
 import { ROOT } from '../../processes/command.ts'
 import { sharedServer } from '../../servers/shared-server.ts'
 import { needs } from '../../skips/needs.ts'
+import { temporaryFolder } from '../../kit/folders.ts'
 
 const server = sharedServer('kubernetes-node')
 
@@ -29,8 +29,7 @@ test(
   { ...needs('root', 'buildah', 'mmdebstrap'), timeout: 1_200_000 },
   async (context) => {
     const info = server.of(context)
-    const dir = await mkdtemp(join(tmpdir(), 'raftway-guide-'))
-    onTestFinished(() => rm(dir, { recursive: true, force: true }))
+    const dir = temporaryFolder()
     const cluster = kubernetesOf(info, dir)
     await importImage(cluster)
     await symlink(join(ROOT, 'deploy'), join(dir, 'deploy'))

@@ -6,6 +6,7 @@ import { SILENT } from '../../../shared/logger.ts'
 import { ANALYTICS } from '../analytics/store/store-options.ts'
 import { call } from '../../conformance/api-client.ts'
 import { startCluster, type Cluster } from '../../nodes/cluster.ts'
+import { temporaryFolder } from '../../kit/folders.ts'
 import { refusal, TestPortal } from './leader.ts'
 
 let cluster: Cluster
@@ -19,7 +20,7 @@ beforeAll(async () => {
   await call(url, 'PUT /v1/apis/shop', { json: { spec } })
   const addresses = { http: '127.0.0.1:0', status: '127.0.0.1:0', controlUrls: [cluster.url(2)] }
   gateway = await startGateway(
-    { name: 'gw', dataDir: await cluster.directory(), workers: 1, drainMs: 0, ...addresses },
+    { name: 'gw', dataDir: temporaryFolder(), workers: 1, drainMs: 0, ...addresses },
     SILENT,
   )
 })

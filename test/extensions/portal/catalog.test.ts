@@ -6,9 +6,10 @@ import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
 import { startGateway, type RunningGateway } from '../../../gateway/main.ts'
 import { SILENT } from '../../../shared/logger.ts'
 import { raftway } from '../../cli/terminal.ts'
-import { until } from '../../gateway/support/until.ts'
 import { startCluster, type Cluster } from '../../nodes/cluster.ts'
 import { addToken, callAs } from '../../nodes/tokens.ts'
+import { until } from '../../kit/until.ts'
+import { temporaryFolder } from '../../kit/folders.ts'
 import { petsApi, petstore, PLANS, portalApi } from './petstore.ts'
 
 const TARGET = 'http://127.0.0.1:9'
@@ -30,7 +31,7 @@ beforeAll(async () => {
     catalog: { labels: { public: 'yes' } },
   })
   await put(...PLANS, portal, petsApi(TARGET))
-  gateway = await start('gw', await cluster.directory())
+  gateway = await start('gw', temporaryFolder())
 })
 
 afterAll(async () => {
@@ -184,7 +185,7 @@ test('a portal lists the API of another group without serving it, and that group
   })
   expect((await get('../maps/')).status).toBe(404)
 
-  const dataDir = await cluster.directory()
+  const dataDir = temporaryFolder()
   await (await start('sidecar', dataDir, { group: 'sidecar' })).stop()
   const files = (await readdir(dataDir, { withFileTypes: true })).filter((each) => each.isFile())
   const saved = (await Promise.all(files.map(({ name }) => readFile(join(dataDir, name))))).join()
@@ -193,7 +194,7 @@ test('a portal lists the API of another group without serving it, and that group
 })
 
 test('a document of 4 MiB gets from its file to the catalog, which survives a restart without the control plane', async () => {
-  const folder = await cluster.directory()
+  const folder = temporaryFolder()
   const description = 'Costs ${PRICE}. '.repeat(MIB / 4)
   await writeFile(join(folder, 'large.json'), JSON.stringify(petstore(description), null, 2))
   const file = join(folder, 'publication.json')
@@ -203,7 +204,7 @@ test('a document of 4 MiB gets from its file to the catalog, which survives a re
   expect(applied).toMatchObject({ exit: 0, said: expect.not.stringContaining('note:') })
   expect(await raftway(['diff', '-f', file], { env })).toMatchObject({ exit: 0 })
 
-  const dataDir = await cluster.directory()
+  const dataDir = temporaryFolder()
   await (await start('second', dataDir)).stop()
   const alone = await start('second', dataDir, { controlUrls: [TARGET] })
   onTestFinished(() => alone.stop())

@@ -7,6 +7,7 @@ import { startCluster } from '../../nodes/cluster.ts'
 import { sharedServer } from '../../servers/shared-server.ts'
 import { newDatabase, urlOf } from '../analytics/clickhouse/support.ts'
 import { ANALYTICS } from '../analytics/store/store-options.ts'
+import { temporaryFolder } from '../../kit/folders.ts'
 import { TestPortal } from './leader.ts'
 
 const server = sharedServer('clickhouse-engine')
@@ -23,7 +24,7 @@ test('a developer sees the requests that a gateway served for them, and no other
   const bob = await portal.signUp('bob@example.com')
   const addresses = { http: '127.0.0.1:0', status: '127.0.0.1:0', controlUrls: [url] }
   const gateway = await startGateway(
-    { name: 'gw', dataDir: await cluster.directory(), workers: 1, drainMs: 0, ...addresses },
+    { name: 'gw', dataDir: temporaryFolder(), workers: 1, drainMs: 0, ...addresses },
     SILENT,
   )
   onTestFinished(() => gateway.stop())

@@ -15,8 +15,9 @@ import { SEAL_KEYS } from '../../nodes/watched-node.ts'
 import { sharedServer } from '../../servers/shared-server.ts'
 import { needs } from '../../skips/needs.ts'
 import { ANALYTICS } from '../analytics/store/store-options.ts'
+import { put } from '../../kit/put.ts'
 import { petstore } from './petstore.ts'
-import { put, startPortalGateway } from './visitor.ts'
+import { startPortalGateway } from './visitor.ts'
 
 const smtp = sharedServer('smtp')
 const browser = useBrowser()
@@ -52,15 +53,17 @@ async function startPortal(context: TestContext): Promise<string> {
   const gateway = await startPortalGateway(cluster, 'gw')
   onTestFinished(() => gateway.stop())
   const origin = `http://127.0.0.1:${gateway.httpPort}`
-  await put(url, 'secrets/smtp', { value: password, hosts: [new URL(server).host] })
-  await put(url, 'plans/free', { quotas: [{ name: 'monthly', limit: 1_000, period: 'month' }] })
-  await put(url, 'plans/business', {})
-  await put(url, 'apis/pets', {
+  await put(url, 'secrets/smtp?wait=applied', { value: password, hosts: [new URL(server).host] })
+  await put(url, 'plans/free?wait=applied', {
+    quotas: [{ name: 'monthly', limit: 1_000, period: 'month' }],
+  })
+  await put(url, 'plans/business?wait=applied', {})
+  await put(url, 'apis/pets?wait=applied', {
     routes: [{ path: '/pets' }, { path: '/pets/0', plugins: { reply: { status: 404 } } }],
     plugins: { 'key-auth': {}, reply: { status: 200, body: 'Rex' } },
   })
   const openapi = JSON.stringify(petstore('All about pets.'))
-  await put(url, 'publications/pets', { api: 'pets', title: 'Pets', openapi })
+  await put(url, 'publications/pets?wait=applied', { api: 'pets', title: 'Pets', openapi })
   const mail = {
     url: server,
     user,
@@ -69,7 +72,10 @@ async function startPortal(context: TestContext): Promise<string> {
     from: 'api@example.com',
   }
   const portal = { ...LOOK, url: `${origin}/developers`, plans: PLANS, mail }
-  await put(url, 'apis/portal', { routes: [{ path: '/developers' }], plugins: { portal } })
+  await put(url, 'apis/portal?wait=applied', {
+    routes: [{ path: '/developers' }],
+    plugins: { portal },
+  })
   return origin
 }
 

@@ -12,8 +12,9 @@ import { startCluster, type Cluster } from '../../nodes/cluster.ts'
 import { clusterForTest } from '../../nodes/support.ts'
 import { SEAL_KEYS } from '../../nodes/watched-node.ts'
 import { ANALYTICS } from '../analytics/store/store-options.ts'
+import { put } from '../../kit/put.ts'
 import { TestPortal } from './leader.ts'
-import { put, startPortalGateway, Visitor, type Response } from './visitor.ts'
+import { startPortalGateway, Visitor, type Response } from './visitor.ts'
 
 let cluster: Cluster
 let first: RunningGateway
@@ -26,7 +27,11 @@ beforeAll(async () => {
   first = await startPortalGateway(cluster, 'first')
   second = await startPortalGateway(cluster, 'second')
   const plugins = { 'key-auth': {}, reply: { status: 200 } }
-  await put(url, 'apis/shop', { hosts: ['shop.test'], routes: [{ path: '/' }], plugins })
+  await put(url, 'apis/shop?wait=applied', {
+    hosts: ['shop.test'],
+    routes: [{ path: '/' }],
+    plugins,
+  })
 })
 
 afterAll(async () => {
@@ -43,7 +48,7 @@ async function open(options: Parameters<typeof TestPortal.open>[1] = {}, routes?
   const portal = await TestPortal.open(url, others)
   const { spec } = (await call(url, `GET /v1/apis/${portal.name}`)).body
   Object.assign(spec.plugins.portal, { openid })
-  await put(url, `apis/${portal.name}`, {
+  await put(url, `apis/${portal.name}?wait=applied`, {
     ...spec,
     ...(routes && { routes }),
   })
@@ -189,7 +194,7 @@ test('the session cookie reaches no target and no template, even below the path 
   const { loggedIn } = await open({}, [{ path: '/' }])
   const ann = await loggedIn('ann@example.com')
   const copy = { headers: { request: { set: { 'X-Copy': '{{header.cookie}}' } } } }
-  await put(url, 'apis/neighbor', {
+  await put(url, 'apis/neighbor?wait=applied', {
     hosts: [ann.host],
     routes: [{ path: '/account/plain' }, { path: '/account/copy', plugins: copy }],
     upstream: { targets: [{ url: target.url }] },
@@ -203,8 +208,10 @@ test('the session cookie reaches no target and no template, even below the path 
 test('a login with OpenID needs a verified address, and leaves only the cookie of the portal', async () => {
   const provider = await startOpenIdProvider()
   onTestFinished(() => provider.target.close())
-  await put(url, 'secrets/client', { value: CLIENT_SECRET, hosts: [provider.issuer] })
-  await put(url, 'secrets/session', { value: 'a secret that seals the sessions of oidc' })
+  await put(url, 'secrets/client?wait=applied', { value: CLIENT_SECRET, hosts: [provider.issuer] })
+  await put(url, 'secrets/session?wait=applied', {
+    value: 'a secret that seals the sessions of oidc',
+  })
   const secrets = { clientSecret: { secret: 'client' }, sessionSecret: { secret: 'session' } }
   const oidc = {
     issuer: provider.issuer,
@@ -375,7 +382,10 @@ test('a failing mail server and an absent control plane give a clear page, and p
 test('the plugin `cors` does not let another origin read an account', async () => {
   const { portal, spec, loggedIn } = await open()
   const cors = { origins: ['https://app.example.com'], credentials: true }
-  await put(url, `apis/${portal.name}`, { ...spec, plugins: { ...spec.plugins, cors } })
+  await put(url, `apis/${portal.name}?wait=applied`, {
+    ...spec,
+    plugins: { ...spec.plugins, cors },
+  })
   const ann = await loggedIn('ann@example.com')
   for (const more of [{}, { 'sec-fetch-site': 'same-site' }]) {
     const headers = { origin: 'https://app.example.com', ...more }
@@ -391,7 +401,10 @@ test('the plugin `cors` does not let another origin read an account', async () =
 test('the plugin `headers` cannot make a response for one visitor cacheable', async () => {
   const { portal, spec, visitor, loggedIn } = await open()
   const headers = { response: { set: { 'Cache-Control': 'public, max-age=600' } } }
-  await put(url, `apis/${portal.name}`, { ...spec, plugins: { ...spec.plugins, headers } })
+  await put(url, `apis/${portal.name}?wait=applied`, {
+    ...spec,
+    plugins: { ...spec.plugins, headers },
+  })
   const ann = await loggedIn('ann@example.com')
   const responses = [
     await visitor().send('GET /portal/account'),

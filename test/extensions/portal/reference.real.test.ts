@@ -14,6 +14,7 @@ import {
 import { startTarget } from '../../gateway/support/target.ts'
 import { startCluster } from '../../nodes/cluster.ts'
 import { needs } from '../../skips/needs.ts'
+import { temporaryFolder } from '../../kit/folders.ts'
 import { petsApi, petstore, PLANS, portalApi } from './petstore.ts'
 
 const KEY = 'the-key-of-ada-0123456789'
@@ -53,7 +54,7 @@ test(
       await call(cluster.url(0), 'POST /v1/transactions', { json: { operations } }),
     ).toMatchObject({ status: 200 })
     const gateway = await startGateway(
-      { name: 'gw', dataDir: await cluster.directory(), workers: 1, drainMs: 0, ...addresses },
+      { name: 'gw', dataDir: temporaryFolder(), workers: 1, drainMs: 0, ...addresses },
       SILENT,
     )
     onTestFinished(async () => {

@@ -5,8 +5,9 @@ import { request } from 'undici'
 import { startGateway, type RunningGateway } from '../../../gateway/main.ts'
 import { SILENT } from '../../../shared/logger.ts'
 import { call } from '../../conformance/api-client.ts'
-import { until } from '../../gateway/support/until.ts'
 import type { Cluster } from '../../nodes/cluster.ts'
+import { until } from '../../kit/until.ts'
+import { temporaryFolder } from '../../kit/folders.ts'
 
 export type Response = {
   readonly status: number
@@ -17,7 +18,7 @@ export type Response = {
 /** Starts a gateway that takes the address of a client from X-Forwarded-For. */
 export async function startPortalGateway(cluster: Cluster, name: string): Promise<RunningGateway> {
   const addresses = { http: '127.0.0.1:0', status: '127.0.0.1:0', controlUrls: [cluster.url(0)] }
-  const own = { name, dataDir: await cluster.directory(), workers: 1, drainMs: 0 }
+  const own = { name, dataDir: temporaryFolder(), workers: 1, drainMs: 0 }
   const gateway = await startGateway(
     { ...own, ...addresses, network: { trustedProxies: ['127.0.0.1'] } },
     SILENT,
@@ -26,12 +27,6 @@ export async function startPortalGateway(cluster: Cluster, name: string): Promis
     (await call(cluster.url(0), 'GET /v1/gateways')).text.includes(`"${name}"`),
   )
   return gateway
-}
-
-/** Writes a definition, and waits until the gateways serve it. */
-export async function put(url: string, path: string, spec: object): Promise<void> {
-  const { status, text } = await call(url, `PUT /v1/${path}?wait=applied`, { json: { spec } })
-  if (status > 201) throw new Error(text)
 }
 
 let visitors = 0

@@ -7,9 +7,10 @@ import { SILENT } from '../../../shared/logger.ts'
 import { raftway } from '../../cli/terminal.ts'
 import { startTarget } from '../../gateway/support/target.ts'
 import { TestAuthority } from '../../gateway/support/test-authority.ts'
-import { until } from '../../gateway/support/until.ts'
 import { addToken, callAs } from '../../nodes/tokens.ts'
 import { SEAL_KEYS } from '../../nodes/watched-node.ts'
+import { until } from '../../kit/until.ts'
+import { temporaryFolder } from '../../kit/folders.ts'
 import { openStores } from './support.ts'
 
 const STORES = {
@@ -29,7 +30,7 @@ test('a rotation reaches gateways without an apply, and the last value outlasts 
   onTestFinished(() => target.close())
   const start = async (source: object) => {
     const options = {
-      dataDir: await cluster.directory(),
+      dataDir: temporaryFolder(),
       workers: 1,
       http: '127.0.0.1:0',
       status: '127.0.0.1:0',

@@ -3,10 +3,10 @@ import { dirname, join } from 'node:path'
 import type { TestContext } from 'vitest'
 import { withOpenSecrets } from '../../../control-plane/access/seal-definition.ts'
 import { managedFieldsOf } from '../../../shared/definitions/managed.ts'
-import { until } from '../../gateway/support/until.ts'
 import { clusterForTest } from '../../nodes/support.ts'
 import { callAs } from '../../nodes/tokens.ts'
 import { SEAL_KEYS } from '../../nodes/watched-node.ts'
+import { until } from '../../kit/until.ts'
 
 /** Starts nodes with these contents of `--secret-stores`. `write` replaces a file next to it. */
 export async function openStores(

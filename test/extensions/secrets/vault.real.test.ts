@@ -6,8 +6,8 @@ import { expect, onTestFinished, test, type TestContext } from 'vitest'
 import { Vault } from '../../../extensions/secrets/vault.ts'
 import { generateKeyPair, SignJWT } from 'jose'
 import { TestAuthority } from '../../gateway/support/test-authority.ts'
-import { until } from '../../gateway/support/until.ts'
 import { sharedServer } from '../../servers/shared-server.ts'
+import { until } from '../../kit/until.ts'
 import { openStores } from './support.ts'
 
 const server = sharedServer('vault')

@@ -5,12 +5,13 @@ import { RedisServer } from '../../gateway/support/redis-server.ts'
 import { raftway } from '../../cli/terminal.ts'
 import { startCluster } from '../../nodes/cluster.ts'
 import { needs } from '../../skips/needs.ts'
+import { temporaryFolder } from '../../kit/folders.ts'
 import { sourceContract, storeContract } from './contract.ts'
-import { follow, newPrefix, publishTo, replying, tempFolder } from './support.ts'
+import { follow, newPrefix, publishTo, replying } from './support.ts'
 
 describe('a folder', () => {
   sourceContract(() => {
-    const [url, other] = [tempFolder(), tempFolder()]
+    const [url, other] = [temporaryFolder(), temporaryFolder()]
     const write = async (set: readonly object[]) => {
       writeFileSync(
         join(other, 'all.yaml'),
@@ -31,7 +32,7 @@ describe('Redis', needs('redis-server'), () => {
   storeContract(() => server.url)
 
   test('a gateway that moves from a store to nodes keeps its routes until it is confirmed', async () => {
-    const [url, dataDir] = [newPrefix(server.url), tempFolder()]
+    const [url, dataDir] = [newPrefix(server.url), temporaryFolder()]
     await publishTo(url, [replying('a')])
     const before = await follow(url, { dataDir })
     await before.serves('/a', 'a')

@@ -21,9 +21,10 @@ import { freePort } from '../../free-port.ts'
 import { longWindowMs } from '../../gateway/support/redis-server.ts'
 import { startTarget } from '../../gateway/support/target.ts'
 import { TestAuthority } from '../../gateway/support/test-authority.ts'
-import { until } from '../../gateway/support/until.ts'
 import { blocksOf, shown } from '../../pages.ts'
 import { Command, LAUNCHER, pasteWell } from '../../processes/command.ts'
+import { until } from '../../kit/until.ts'
+import { temporaryFolder } from '../../kit/folders.ts'
 import {
   follow,
   manyApis,
@@ -33,7 +34,6 @@ import {
   replying,
   storeAt,
   tempFile,
-  tempFolder,
   tryPublish,
   withKeys,
 } from './support.ts'
@@ -321,7 +321,7 @@ function damageTests(fresh: ServerOf): void {
 
   test('without its store, a gateway starts from the last good config, and a new one is not ready', async (context) => {
     const url = fresh(context)
-    const dataDir = tempFolder()
+    const dataDir = temporaryFolder()
     const first = await follow(url, { dataDir })
     expect((await first.ask('/readyz')).status).toBe(503)
     await publishTo(url, [replying('a')])
@@ -354,7 +354,7 @@ function damageTests(fresh: ServerOf): void {
       upstream: { targets: [{ url: target.url }], mcp: true },
     }
     await publishTo(url, [{ kind: 'Api', name: 'a', spec }])
-    const dataDir = join(tempFolder(), 'new')
+    const dataDir = join(temporaryFolder(), 'new')
     const signedId = async (): Promise<string | null> => {
       const gateway = await follow(url, { dataDir })
       const { headers } = await fetch(gateway.url)
@@ -411,7 +411,7 @@ function secretTests(fresh: ServerOf): void {
 export function guideTest(serverOf: (context: TestContext) => string | Promise<string>): void {
   test('the commands of the guide print what it shows', { tags: ['smoke'] }, async (context) => {
     const url = newPrefix(await serverOf(context))
-    const folder = tempFolder()
+    const folder = temporaryFolder()
     const [http, status] = [await freePort(), await freePort()]
     const local = (text: string): string =>
       text

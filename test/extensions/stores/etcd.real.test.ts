@@ -6,9 +6,10 @@ import { join } from 'node:path'
 import { expect, onTestFinished, test, type TestContext } from 'vitest'
 import { freePort } from '../../free-port.ts'
 import { TestAuthority } from '../../gateway/support/test-authority.ts'
-import { until } from '../../gateway/support/until.ts'
 import { Command } from '../../processes/command.ts'
 import { sharedServer } from '../../servers/shared-server.ts'
+import { until } from '../../kit/until.ts'
+import { temporaryFolder } from '../../kit/folders.ts'
 import { guideTest, storeContract } from './contract.ts'
 import {
   follow,
@@ -18,7 +19,6 @@ import {
   replying,
   storeAt,
   tempFile,
-  tempFolder,
   tryPublish,
 } from './support.ts'
 
@@ -37,7 +37,7 @@ guideTest(serverOf)
 /** A single member that the test can stop and start. */
 async function single(context: TestContext, flags: readonly string[] = [], scheme = 'http') {
   const bin = String(cluster.of(context)['bin'])
-  const folder = tempFolder()
+  const folder = temporaryFolder()
   const host = `127.0.0.1:${await freePort()}`
   const client = `${scheme}://${host}`
   const urls = [`--listen-client-urls=${client}`, `--advertise-client-urls=${client}`]

@@ -7,13 +7,14 @@ import { Invalid } from '../../../shared/process/options.ts'
 import { freePort } from '../../free-port.ts'
 import { RedisServer } from '../../gateway/support/redis-server.ts'
 import { TestAuthority } from '../../gateway/support/test-authority.ts'
-import { until } from '../../gateway/support/until.ts'
 import { Command } from '../../processes/command.ts'
 import { pathOf } from '../../programs.ts'
 import { sharedServer } from '../../servers/shared-server.ts'
 import { needs } from '../../skips/needs.ts'
+import { until } from '../../kit/until.ts'
+import { temporaryFolder } from '../../kit/folders.ts'
 import { guideTest, storeContract } from './contract.ts'
-import { follow, publishTo, replying, tempFile, tempFolder, tryPublish } from './support.ts'
+import { follow, publishTo, replying, tempFile, tryPublish } from './support.ts'
 
 async function open(...args: readonly string[]): Promise<RedisServer> {
   const server = await RedisServer.open(...args)
@@ -73,7 +74,7 @@ describe('a single server', needs('redis-server'), () => {
     await until('the replica', async () => (await replica.client.info()).includes('link_status:up'))
     const port = await freePort()
     const config = tempFile(`port ${port}\nsentinel monitor main 127.0.0.1 ${old.port} 1\n`)
-    const sentinel = new Command(pathOf('redis-server'), [config, '--sentinel'], tempFolder())
+    const sentinel = new Command(pathOf('redis-server'), [config, '--sentinel'], temporaryFolder())
     onTestFinished(async () => {
       sentinel.process.kill('SIGKILL')
       await sentinel.ended

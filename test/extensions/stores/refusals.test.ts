@@ -1,7 +1,8 @@
 // Goal: bad input is refused with its place and a remedy, before any store is contacted.
 import { expect, test } from 'vitest'
 import { raftway } from '../../cli/terminal.ts'
-import { newKey, replying, tempFile, tempFolder, tryPublish } from './support.ts'
+import { temporaryFolder } from '../../kit/folders.ts'
+import { newKey, replying, tempFile, tryPublish } from './support.ts'
 
 const NOWHERE = 'etcd://127.0.0.1:1/raftway'
 const keyed = (name: string, hash: unknown) => ({
@@ -78,7 +79,7 @@ test.each([
   ['host:26379/a?sentinel-password=hunter2', /must be .*URL|must be etcd/],
 ])('%s is a usage error of both commands, without the password', async (url, message) => {
   const start = ['gateway', 'start', '--http', '127.0.0.1:0', '--status', '127.0.0.1:0']
-  const more = ['--workers', '1', '--log-level', 'error', '--data-dir', tempFolder()]
+  const more = ['--workers', '1', '--log-level', 'error', '--data-dir', temporaryFolder()]
   for (const ran of [
     await tryPublish(url, [replying('a')]),
     await raftway([...start, ...more], { env: { RAFTWAY_DEFINITIONS: url } }),

@@ -1,6 +1,5 @@
 import { randomBytes, randomUUID } from 'node:crypto'
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { request } from 'undici'
 import { onTestFinished } from 'vitest'
@@ -12,7 +11,8 @@ import type { Alarm } from '../../../shared/alarms.ts'
 import { readSealKeys } from '../../../shared/definitions/secrets/seal.ts'
 import { Invalid } from '../../../shared/process/options.ts'
 import { raftway, type Ran } from '../../cli/terminal.ts'
-import { until } from '../../gateway/support/until.ts'
+import { until } from '../../kit/until.ts'
+import { temporaryFolder } from '../../kit/folders.ts'
 
 type Status = {
   readonly revision: number
@@ -33,16 +33,9 @@ export function manyApis(count: number, body: string): readonly object[] {
   return Array.from({ length: count }, (_, at) => replying(`a${at}`, body))
 }
 
-/** A folder that is removed after the test. */
-export function tempFolder(): string {
-  const folder = mkdtempSync(join(tmpdir(), 'raftway-stores-'))
-  onTestFinished(() => rmSync(folder, { recursive: true, force: true }))
-  return folder
-}
-
-/** Writes a file that is removed after the test, and returns its path. */
+/** Writes a temporary file, and returns its path. */
 export function tempFile(text: string): string {
-  const file = join(tempFolder(), 'file')
+  const file = join(temporaryFolder(), 'file')
   writeFileSync(file, text, { mode: 0o600 })
   return file
 }
@@ -94,7 +87,7 @@ export async function follow(definitionsDir: string | undefined, options: Gatewa
     {
       ...ports,
       ...(definitionsDir && { definitionsDir }),
-      dataDir: tempFolder(),
+      dataDir: temporaryFolder(),
       workers: 1,
       drainMs: 0,
       ...options,

@@ -1,7 +1,6 @@
 // Goal: a gateway never replaces its config with that of an unrelated cluster, unless an operator confirms it. Method: a whole
 // gateway, and real clusters that take turns at its addresses.
-import { mkdtemp, readFile, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { forceNewCluster } from '../../../control-plane/offline.ts'
@@ -12,33 +11,34 @@ import { call } from '../../conformance/api-client.ts'
 import { startCluster, type Cluster } from '../../nodes/cluster.ts'
 import { ready, type TestNode } from '../../nodes/node.ts'
 import { Relay } from '../../nodes/relay.ts'
+import { temporaryFolder } from '../../kit/folders.ts'
+import { put } from '../../kit/put.ts'
 
 let dataDir: string
 let gateway: RunningGateway | null = null
 const closing: (() => unknown)[] = []
 
-beforeEach(async () => {
-  dataDir = await mkdtemp(join(tmpdir(), 'raftway-cluster-guard-'))
+beforeEach(() => {
+  dataDir = temporaryFolder()
 })
 
 afterEach(async () => {
   await gateway?.stop()
   gateway = null
   for (const close of closing.splice(0)) await close()
-  await rm(dataDir, { recursive: true })
 })
 
 /** A cluster whose API has responded with each of `bodies` in turn: one revision each. */
 async function clusterWith(nodes: number, ...bodies: readonly string[]): Promise<Cluster> {
   const cluster = await startCluster(nodes)
   closing.push(() => cluster.close())
-  for (const body of bodies) await put(cluster, body)
+  for (const body of bodies) await putReply(cluster, body)
   return cluster
 }
 
-async function put(cluster: Cluster, body: string, query = '') {
+async function putReply(cluster: Cluster, body: string, query = '') {
   const spec = { routes: [{ path: '/' }], plugins: { reply: { status: 200, body } } }
-  return (await call(cluster.url(0), `PUT /v1/apis/a${query}`, { json: { spec } })).body
+  return (await put(cluster.url(0), `apis/a${query}`, spec)).body
 }
 
 /** An address that leads to a node once it is opened. */
@@ -87,7 +87,7 @@ test('a cluster with a lower revision is followed only after a confirmation, eve
   await expect.poll(() => listed(empty)).toMatchObject({ ...WAITING, revision: 2, otherCluster })
   expect((await run(empty, 'gateways')).out).toContain('2 of another cluster')
   for (const body of ['one', 'two', 'new']) {
-    expect((await put(empty, body, '?wait=applied')).rollout).toMatchObject({
+    expect((await putReply(empty, body, '?wait=applied')).rollout).toMatchObject({
       applied: 0,
       behind: [{ name: 'gw1', reason: expect.stringContaining('raftway gateways confirm gw1') }],
     })
@@ -105,11 +105,11 @@ test('a cluster with a lower revision is followed only after a confirmation, eve
   })
   expect(await served()).toBe('new')
   expect(await listed(empty)).toMatchObject({ otherCluster: null, behind: 0, alarms: [] })
-  expect((await put(empty, 'newer', '?wait=applied')).rollout).toMatchObject({ applied: 1 })
+  expect((await putReply(empty, 'newer', '?wait=applied')).rollout).toMatchObject({ applied: 1 })
 
   // The cluster that the operator abandoned returns, and is ahead.
   await ready(await old.node(0).start())
-  for (const body of ['3', '4', '5']) await put(old, body)
+  for (const body of ['3', '4', '5']) await putReply(old, body)
   toEmpty.close()
   await expect.poll(() => listed(old)).toMatchObject(WAITING)
   expect(await served()).toBe('newer')
@@ -134,7 +134,7 @@ test('a running gateway returns to its own cluster without a confirmation, also 
   const options = { dataDir: node.dataDir, revision: null, nowMs: Date.now(), logger: SILENT }
   await forceNewCluster({ ...options, confirm: () => Promise.resolve(true) })
   await ready(await node.start())
-  await put(own, 'recovered')
+  await putReply(own, 'recovered')
   await expect.poll(served).toBe('recovered')
 })
 

@@ -1,5 +1,4 @@
-import { mkdir, mkdtemp, rename, rm, symlink, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { mkdir, rename, rm, symlink, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import {
@@ -8,22 +7,22 @@ import {
 } from '../../../gateway/config/definitions-dir.ts'
 import { readableJson } from '../../../shared/text/canonical-json.ts'
 import type { Logger } from '../../../shared/logger.ts'
-import { until } from '../support/until.ts'
+import { until } from '../../kit/until.ts'
+import { temporaryFolder } from '../../kit/folders.ts'
 
 let directory: string
 let reader: DefinitionsDirectory | null = null
 let configs: DirectoryConfig[]
 let errors: { readonly fields: object; readonly message: string }[]
 
-beforeEach(async () => {
-  directory = await mkdtemp(join(tmpdir(), 'raftway-definitions-'))
+beforeEach(() => {
+  directory = temporaryFolder()
   configs = []
   errors = []
 })
 
 afterEach(async () => {
   await reader?.stop()
-  await rm(directory, { recursive: true })
 })
 
 async function start(path = directory, group = 'default'): Promise<void> {

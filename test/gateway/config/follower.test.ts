@@ -9,10 +9,10 @@ import { ConfigReplica, type Delta } from '../../../gateway/config/config-replic
 import { SILENT, type Logger } from '../../../shared/logger.ts'
 import { VERSION } from '../../../shared/version.ts'
 import { api, targets } from '../support/definitions.ts'
-import { until } from '../support/until.ts'
 import { WatchedNode } from '../../nodes/watched-node.ts'
 import type { NodeOptions } from '../../nodes/node.ts'
 import { CLUSTER_ID_HEADER, GATEWAY_ROOM_HEADER } from '../../../shared/protocols/watch-format.ts'
+import { until } from '../../kit/until.ts'
 
 let node: WatchedNode
 const closing: (() => void | Promise<void>)[] = []

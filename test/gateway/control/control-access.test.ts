@@ -8,9 +8,11 @@ import { ControlAccess } from '../../../gateway/control/control-access.ts'
 import { ConfigFollower } from '../../../gateway/config/follower.ts'
 import { ConfigReplica } from '../../../gateway/config/config-replica.ts'
 import { parseToken } from '../../../shared/callers/token-text.ts'
-import { aToken, call, tlsCluster, until, type Answer } from '../../control-plane/tls/client.ts'
+import { aToken, call, tlsCluster, type Answer } from '../../control-plane/tls/client.ts'
 import { LineLogger } from '../../nodes/line-logger.ts'
 import type { TestNode } from '../../nodes/node.ts'
+import { until } from '../../kit/until.ts'
+import { temporaryFolder } from '../../kit/folders.ts'
 
 const nodes = tlsCluster()
 const followers: ConfigFollower[] = []
@@ -82,7 +84,7 @@ async function aGateway(
   },
 ): Promise<Gateway> {
   const log = new LineLogger()
-  const dataDir = given.dataDir ?? (await nodes.directory())
+  const dataDir = given.dataDir ?? temporaryFolder()
   const { token, tokenFile = null, name = 'gw1', ca = null } = given
   const access = new ControlAccess({ name, dataDir, token, tokenFile, ca, logger: log })
   const options = {
@@ -234,7 +236,7 @@ describe('a gateway whose token was revoked', () => {
 describe('a token file', () => {
   /** Returns a function that replaces the file as Kubernetes does: by moving a new link over the old one. */
   async function aTokenFile(token: string) {
-    const dir = await nodes.directory()
+    const dir = temporaryFolder()
     const tokenFile = join(dir, 'token')
     let versions = 0
     const replace = async (text: string): Promise<void> => {

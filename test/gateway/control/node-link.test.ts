@@ -12,8 +12,9 @@ import { ControlAccess } from '../../../gateway/control/control-access.ts'
 import { SILENT } from '../../../shared/logger.ts'
 import type { Counted } from '../../../shared/protocols/count-sum.ts'
 import type { GatewayReport } from '../../../shared/protocols/watch-protocol.ts'
-import { apiSpec, call, until } from '../../conformance/api-client.ts'
+import { apiSpec, call } from '../../conformance/api-client.ts'
 import { startCluster, type Cluster } from '../../nodes/cluster.ts'
+import { until } from '../../kit/until.ts'
 
 const WAIT_MS = 60_000
 

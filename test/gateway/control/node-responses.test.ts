@@ -1,7 +1,5 @@
 // Goal: workers get a node's counts and quotas complete or not at all. Method: a port where another server responds
 // first, then a node.
-import { mkdtemp, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { ControlAccess } from '../../../gateway/control/control-access.ts'
@@ -20,7 +18,8 @@ import {
 import { SILENT } from '../../../shared/logger.ts'
 import type { UsageReport } from '../../../shared/protocols/usage-protocol.ts'
 import { startTarget, type TestTarget } from '../support/target.ts'
-import { until } from '../support/until.ts'
+import { until } from '../../kit/until.ts'
+import { temporaryFolder } from '../../kit/folders.ts'
 
 const TOTAL = { consumer: 'ada', quota: 'calls', startMs: 5, used: -2 }
 const COUNTED = [-1, 2 ** 31 - 1, 0, 10, 1_000, 0, 3]
@@ -81,7 +80,7 @@ let node: TestTarget
 let answers: string[]
 
 beforeEach(async () => {
-  dir = await mkdtemp(join(tmpdir(), 'raftway-answers-'))
+  dir = temporaryFolder()
   access = new ControlAccess({ name: 'gw', dataDir: dir, token: null, ca: null, logger: SILENT })
   node = await startTarget((_request, response) => {
     response.end(answers.length > 1 ? answers.shift() : answers[0])
@@ -91,7 +90,6 @@ beforeEach(async () => {
 afterEach(async () => {
   access.close()
   await node.close()
-  await rm(dir, { recursive: true, force: true })
 })
 
 test('usage is sent until a node responds, and only a valid response counts', async () => {

@@ -15,7 +15,7 @@ import { responseOf, connectHttp2, fetchHttp2 } from '../support/http2-client.ts
 import { startImpatientWorker, type OneWorker } from '../support/one-worker.ts'
 import { openRaw, readToEnd, readUntil, sendRaw } from '../support/raw-client.ts'
 import { startTarget, type TestTarget } from '../support/target.ts'
-import { until } from '../support/until.ts'
+import { until } from '../../kit/until.ts'
 
 const closing: (() => Promise<void>)[] = []
 

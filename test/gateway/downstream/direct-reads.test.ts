@@ -9,7 +9,7 @@ import { expect, onTestFinished, test } from 'vitest'
 import { assert } from '../../../shared/assert.ts'
 import { DirectReads } from '../../../gateway/downstream/direct-reads.ts'
 import { TestAuthority } from '../support/test-authority.ts'
-import { until } from '../support/until.ts'
+import { until } from '../../kit/until.ts'
 
 const KINDS = ['plain', 'TLS'] as const
 const pair = await (await TestAuthority.make('reads')).issue(['reads.test'])

@@ -10,7 +10,7 @@ import { END_HEADERS, END_STREAM, FRAME, frame, FrameClient, literals } from '..
 import { connectHttp2, fetchHttp2 } from '../support/http2-client.ts'
 import { startOneWorker } from '../support/one-worker.ts'
 import { startTarget } from '../support/target.ts'
-import { until } from '../support/until.ts'
+import { until } from '../../kit/until.ts'
 
 const { NGHTTP2_ENHANCE_YOUR_CALM, NGHTTP2_REFUSED_STREAM } = constants
 const MIB = 1024 * 1024

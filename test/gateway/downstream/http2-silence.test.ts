@@ -7,7 +7,7 @@ import { END_HEADERS, END_STREAM, FRAME, frame, FrameClient, literals } from '..
 import { startImpatientWorker } from '../support/one-worker.ts'
 import { openRaw } from '../support/raw-client.ts'
 import { startTarget } from '../support/target.ts'
-import { until } from '../support/until.ts'
+import { until } from '../../kit/until.ts'
 
 const PREFACE = 'PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n'
 const PATIENCE = { headMs: 300, idleMs: 300, keepAliveMs: 300 }

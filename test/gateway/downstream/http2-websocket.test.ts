@@ -8,7 +8,7 @@ import { api, targets } from '../support/definitions.ts'
 import { responseOf, connectHttp2, fetchHttp2 } from '../support/http2-client.ts'
 import { startOneWorker, type OneWorker } from '../support/one-worker.ts'
 import { startTarget } from '../support/target.ts'
-import { until } from '../support/until.ts'
+import { until } from '../../kit/until.ts'
 
 const closing: (() => void | Promise<void>)[] = []
 

@@ -11,7 +11,7 @@ import { responseOf, connectHttp2, fetchHttp2 } from '../support/http2-client.ts
 import { startImpatientWorker, startOneWorker, type OneWorker } from '../support/one-worker.ts'
 import { openRaw, readUntil } from '../support/raw-client.ts'
 import { startTarget, type TestTarget } from '../support/target.ts'
-import { until } from '../support/until.ts'
+import { until } from '../../kit/until.ts'
 
 const MIB = 1024 * 1024
 const closing: (() => void | Promise<void>)[] = []

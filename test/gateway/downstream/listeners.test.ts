@@ -1,11 +1,8 @@
 // Goal: Listeners, and the features that depend on a port, work in a whole gateway without `--https`. Method: one gateway with two
 // workers and a real node. Each test has its own ports and names.
 import { once } from 'node:events'
-import { mkdtemp, rm } from 'node:fs/promises'
 import type { ServerResponse } from 'node:http'
 import { createServer } from 'node:net'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
 import { connect, type ConnectionOptions, type TLSSocket } from 'node:tls'
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
 import { startGateway, type RunningGateway } from '../../../gateway/main.ts'
@@ -23,7 +20,8 @@ import { openRaw, readToEnd, readUntil } from '../support/raw-client.ts'
 import { startSecureTarget } from '../support/secure-target.ts'
 import { startRawTarget, startTarget } from '../support/target.ts'
 import { TestAuthority } from '../support/test-authority.ts'
-import { until } from '../support/until.ts'
+import { until } from '../../kit/until.ts'
+import { temporaryFolder } from '../../kit/folders.ts'
 
 let node: WatchedNode
 let gateway: RunningGateway
@@ -32,7 +30,7 @@ let authority: TestAuthority
 
 beforeAll(async () => {
   node = await WatchedNode.start()
-  directory = await mkdtemp(join(tmpdir(), 'raftway-listeners-'))
+  directory = temporaryFolder()
   authority = await TestAuthority.make('listeners')
   const ports = ['1024-65535']
   const network = { listenerPorts: ports, streamPorts: ports, streamHost: '127.0.0.1' }
@@ -50,7 +48,6 @@ beforeAll(async () => {
 afterAll(async () => {
   await gateway.stop()
   await node.close()
-  await rm(directory, { recursive: true })
 })
 
 /** Writes definitions for the gateway's group, and returns what it has quarantined among them. */

@@ -16,7 +16,7 @@ import { HTTP2_UNSENT_BYTES_MAX } from '../../../gateway/downstream/http2-connec
 import { END_HEADERS, END_STREAM, FRAME, frame, FrameClient, literals } from '../support/frames.ts'
 import { responseOf, connectHttp2 } from '../support/http2-client.ts'
 import { readToEnd } from '../support/raw-client.ts'
-import { until } from '../support/until.ts'
+import { until } from '../../kit/until.ts'
 
 const closing: (() => void | Promise<void>)[] = []
 

@@ -11,7 +11,7 @@ import { api, targets } from '../support/definitions.ts'
 import { startImpatientWorker, type OneWorker } from '../support/one-worker.ts'
 import { openRaw, readToEnd, readUntil, sendRaw } from '../support/raw-client.ts'
 import { startTarget } from '../support/target.ts'
-import { until } from '../support/until.ts'
+import { until } from '../../kit/until.ts'
 
 const stops: (() => Promise<void>)[] = []
 

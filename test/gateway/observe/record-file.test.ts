@@ -1,27 +1,23 @@
 // Goal: the access log is complete and in order, and never delays requests. Method: real files, and /dev/full as a full
 // disk.
 import { existsSync } from 'node:fs'
-import { mkdtemp, readdir, readFile, rename, rm, stat, symlink } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { readdir, readFile, rename, rm, stat, symlink } from 'node:fs/promises'
 import { join } from 'node:path'
-import { afterEach, beforeEach, expect, test } from 'vitest'
+import { beforeEach, expect, test } from 'vitest'
 import { RecordFile } from '../../../gateway/observe/record-file.ts'
 import { Alarms } from '../../../shared/alarms.ts'
 import { SILENT } from '../../../shared/logger.ts'
-import { until } from '../support/until.ts'
+import { until } from '../../kit/until.ts'
+import { temporaryFolder } from '../../kit/folders.ts'
 
 let directory: string
 let path: string
 let alarms: Alarms
 
-beforeEach(async () => {
+beforeEach(() => {
   alarms = new Alarms(SILENT, Date.now)
-  directory = await mkdtemp(join(tmpdir(), 'raftway-records-'))
+  directory = temporaryFolder()
   path = join(directory, 'access.log')
-})
-
-afterEach(async () => {
-  await rm(directory, { recursive: true })
 })
 
 async function opened(bytesMax: number | null = null, kept = 2): Promise<RecordFile> {

@@ -1,8 +1,7 @@
 // Goal: a sidecar is ready only while its application can serve requests. Method: a whole gateway, and an application that starts later.
 import { once } from 'node:events'
-import { mkdtemp, rm, writeFile } from 'node:fs/promises'
+import { writeFile } from 'node:fs/promises'
 import { createServer, type RequestListener } from 'node:http'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { startGateway } from '../../../gateway/main.ts'
@@ -11,11 +10,12 @@ import { freePort } from '../../free-port.ts'
 import { api, targets } from '../support/definitions.ts'
 import { sendRaw } from '../support/raw-client.ts'
 import { invalidOptions } from '../support/settings.ts'
+import { temporaryFolder } from '../../kit/folders.ts'
 
 /** `check` is the value of `--ready-check`, with PORT for the port of the application. */
 async function aSidecar(check: string, upstream: object = {}) {
   const port = await freePort()
-  const dataDir = await mkdtemp(join(tmpdir(), 'raftway-sidecar-'))
+  const dataDir = temporaryFolder()
   const file = join(dataDir, 'api.json')
   const spec = { ...targets(`http://127.0.0.1:${port}`), ...upstream }
   await writeFile(file, JSON.stringify(api('a', '/', spec)))
@@ -27,7 +27,6 @@ async function aSidecar(check: string, upstream: object = {}) {
   )
   onTestFinished(async () => {
     await gateway.stop()
-    await rm(dataDir, { recursive: true })
   })
   const get = (at: number, path: string): Promise<string> =>
     sendRaw(at, `GET ${path} HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n`)

@@ -15,7 +15,7 @@ import { startImpatientWorker, type OneWorker } from '../support/one-worker.ts'
 import { openRaw, readUntil } from '../support/raw-client.ts'
 import { startTarget } from '../support/target.ts'
 import { TestAuthority } from '../support/test-authority.ts'
-import { until } from '../support/until.ts'
+import { until } from '../../kit/until.ts'
 
 const RECORDS = {
   gateway: 'gw',

@@ -1,7 +1,6 @@
 // Goal: load balancers notice a stop before the gateway refuses connections. Method: a whole gateway, and a new
 // connection for each request.
-import { mkdtemp, rm, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { startGateway } from '../../../gateway/main.ts'
@@ -9,13 +8,14 @@ import { SILENT } from '../../../shared/logger.ts'
 import { api, targets } from '../support/definitions.ts'
 import { sendRaw } from '../support/raw-client.ts'
 import { startTarget } from '../support/target.ts'
+import { temporaryFolder } from '../../kit/folders.ts'
 
 const STOP_DELAY_MS = 3_000
 const GET = 'GET /a HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n'
 
 test('a stopping gateway keeps serving for a while, and reports that it is not ready', async () => {
   const target = await startTarget((_request, response) => response.end('served'))
-  const dataDir = await mkdtemp(join(tmpdir(), 'raftway-stop-delay-'))
+  const dataDir = temporaryFolder()
   const file = join(dataDir, 'api.json')
   await writeFile(file, JSON.stringify(api('a', '/', targets(target.url))))
   const gateway = await startGateway(
@@ -44,5 +44,4 @@ test('a stopping gateway keeps serving for a while, and reports that it is not r
   expect(performance.now() - startMs).toBeGreaterThanOrEqual(STOP_DELAY_MS - 1)
   await expect(sendRaw(gateway.httpPort, GET)).rejects.toThrow('ECONNREFUSED')
   await target.close()
-  await rm(dataDir, { recursive: true })
 })

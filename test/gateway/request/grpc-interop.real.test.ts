@@ -9,7 +9,7 @@ import { needs } from '../../skips/needs.ts'
 import { api, targets } from '../support/definitions.ts'
 import { startOneWorker, type OneWorker } from '../support/one-worker.ts'
 import { openRaw } from '../support/raw-client.ts'
-import { until } from '../support/until.ts'
+import { until } from '../../kit/until.ts'
 
 const CASES = [
   'empty_unary',

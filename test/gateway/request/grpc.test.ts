@@ -20,10 +20,10 @@ import {
 import { afterEach, expect, test } from 'vitest'
 import { api } from '../support/definitions.ts'
 import { connectHttp2, fetchHttp2 } from '../support/http2-client.ts'
-import { until } from '../support/until.ts'
 import { startHttp2Target } from '../support/http2-target.ts'
 import { startOneWorker, type OneWorker } from '../support/one-worker.ts'
 import { deadUrl, startTarget } from '../support/target.ts'
+import { until } from '../../kit/until.ts'
 
 const closing: (() => void | Promise<void>)[] = []
 

@@ -27,7 +27,7 @@ import { openRaw, sendRaw } from '../support/raw-client.ts'
 import { deadUrl, startRawTarget, startTarget } from '../support/target.ts'
 import { TestAuthority } from '../support/test-authority.ts'
 import { newSigner, token } from '../support/tokens.ts'
-import { until } from '../support/until.ts'
+import { until } from '../../kit/until.ts'
 
 const SECRET = 'hunter2-hunter2-hunter2'
 

@@ -15,7 +15,7 @@ import { startImpatientWorker, type OneWorker } from '../support/one-worker.ts'
 import { openRaw, readToEnd, readUntil } from '../support/raw-client.ts'
 import { startRawTarget, type TestTarget } from '../support/target.ts'
 import { newSigner, token } from '../support/tokens.ts'
-import { until } from '../support/until.ts'
+import { until } from '../../kit/until.ts'
 
 const closing: (() => void | Promise<void>)[] = []
 

@@ -10,7 +10,7 @@ import { responseOf, connectHttp2 } from '../support/http2-client.ts'
 import { startImpatientWorker, type OneWorker } from '../support/one-worker.ts'
 import { openRaw, readToEnd, readUntil } from '../support/raw-client.ts'
 import { startTarget } from '../support/target.ts'
-import { until } from '../support/until.ts'
+import { until } from '../../kit/until.ts'
 
 const closing: (() => Promise<void>)[] = []
 

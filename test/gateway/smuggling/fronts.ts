@@ -1,13 +1,13 @@
 // Other proxies behind a gateway: nginx and haproxy, each forwarding everything to one target.
 import { spawn, type ChildProcess } from 'node:child_process'
 import { writeFileSync } from 'node:fs'
-import { mkdtemp, rm, writeFile } from 'node:fs/promises'
+import { writeFile } from 'node:fs/promises'
 import { connect } from 'node:net'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { freePort } from '../../free-port.ts'
 import type { Pair } from '../support/test-authority.ts'
-import { until } from '../support/until.ts'
+import { until } from '../../kit/until.ts'
+import { temporaryFolder } from '../../kit/folders.ts'
 
 /** A running proxy: its port, and how to stop it. */
 export type Front = { readonly url: string; close(): Promise<void> }
@@ -115,21 +115,20 @@ async function startFront(
   ) => { readonly file: string; readonly args: readonly string[]; readonly text: string },
 ): Promise<Front> {
   const port = await freePort()
-  const dir = await mkdtemp(join(tmpdir(), 'raftway-front-'))
+  const dir = temporaryFolder()
   const { file, args, text } = configOf(port, dir)
   await writeFile(join(dir, file), text)
   const child = spawn(program, args, { stdio: 'ignore' })
   await until('the front', () => isListening(port))
-  return { url: `http://127.0.0.1:${port}`, close: () => end(child, dir) }
+  return { url: `http://127.0.0.1:${port}`, close: () => end(child) }
 }
 
-async function end(child: ChildProcess, dir: string): Promise<void> {
+async function end(child: ChildProcess): Promise<void> {
   if (child.exitCode === null) {
     const gone = new Promise((resolve) => child.once('exit', resolve))
     child.kill('SIGTERM')
     await gone
   }
-  await rm(dir, { recursive: true, force: true })
 }
 
 function isListening(port: number): Promise<boolean> {

@@ -20,8 +20,8 @@ import { withRevision } from '../../../shared/definitions/parse.ts'
 import type { StreamSpec } from '../../../shared/definitions/stream.ts'
 import { Random } from '../../../shared/random.ts'
 import { upstreamOf } from '../../../shared/routing/table.ts'
+import { until } from '../../kit/until.ts'
 import { OPEN_GUARD } from './open-guard.ts'
-import { until } from './until.ts'
 
 /** The Streams of a worker in this thread, with real sockets. Tests can reach all parts. */
 export type OneStreams = {

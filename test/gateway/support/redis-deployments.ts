@@ -1,7 +1,7 @@
 import { slotOf, SLOTS } from '../../../shared/net/redis-topology.ts'
 import { freePort } from '../../free-port.ts'
+import { until } from '../../kit/until.ts'
 import { RedisServer, type ServerOptions } from './redis-server.ts'
-import { until } from './until.ts'
 
 /** Real servers that store limits together. */
 export type Deployment = {

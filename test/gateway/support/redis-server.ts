@@ -1,7 +1,6 @@
 import { spawn, type ChildProcess } from 'node:child_process'
 import { once } from 'node:events'
-import { mkdtemp, rm, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { Redis } from 'ioredis'
 import { RedisLimits } from '../../../gateway/callers/redis/redis-limits.ts'
@@ -14,6 +13,7 @@ import { Invalid } from '../../../shared/process/options.ts'
 import { Random } from '../../../shared/random.ts'
 import { freePort } from '../../free-port.ts'
 import { pathOf } from '../../programs.ts'
+import { temporaryFolder } from '../../kit/folders.ts'
 
 /** How to run a server. `config` is the text of its file, which a Sentinel requires. */
 export type ServerOptions = {
@@ -49,7 +49,7 @@ export class RedisServer {
   }
 
   static async openWith(options: ServerOptions): Promise<RedisServer> {
-    const directory = await mkdtemp(join(tmpdir(), 'raftway-redis-'))
+    const directory = temporaryFolder()
     await writeFile(join(directory, 'server.conf'), options.config ?? '')
     const server = new RedisServer(await freePort(), directory, options)
     await server.start()
@@ -106,7 +106,6 @@ export class RedisServer {
   async close(): Promise<void> {
     this.#client?.disconnect()
     await this.kill()
-    await rm(this.#directory, { recursive: true })
   }
 }
 

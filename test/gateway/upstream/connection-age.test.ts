@@ -7,7 +7,7 @@ import { Server as NetServer, type AddressInfo } from 'node:net'
 import { afterEach, expect, test } from 'vitest'
 import { api, targets } from '../support/definitions.ts'
 import { startOneWorker } from '../support/one-worker.ts'
-import { until } from '../support/until.ts'
+import { until } from '../../kit/until.ts'
 
 const closing: (() => void | Promise<void>)[] = []
 

@@ -3,9 +3,8 @@
 import type { Socket } from 'node:net'
 import { createServer as createTcpServer } from 'node:net'
 import { createServer } from 'node:https'
-import { mkdtemp, rm, writeFile } from 'node:fs/promises'
+import { writeFile } from 'node:fs/promises'
 import type { AddressInfo } from 'node:net'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { TLSSocket } from 'node:tls'
 import { randomBytes } from 'node:crypto'
@@ -26,7 +25,8 @@ import { startOneWorker, type OneWorker } from '../support/one-worker.ts'
 import { openRaw, readUntil } from '../support/raw-client.ts'
 import { startRawTarget, startTarget, type TestTarget } from '../support/target.ts'
 import { TestAuthority } from '../support/test-authority.ts'
-import { until } from '../support/until.ts'
+import { until } from '../../kit/until.ts'
+import { temporaryFolder } from '../../kit/folders.ts'
 
 const closing: (() => Promise<void>)[] = []
 
@@ -277,8 +277,7 @@ test('the upstream sets the trusted CAs and the client certificate for a TLS tar
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', () => resolve()))
   closing.push(() => new Promise((resolve) => void server.close(() => resolve())))
   const { port } = server.address() as AddressInfo
-  const dir = await mkdtemp(join(tmpdir(), 'raftway-tls-'))
-  closing.push(() => rm(dir, { recursive: true, force: true }))
+  const dir = temporaryFolder()
   const [certFile, keyFile] = [join(dir, 'cert.pem'), join(dir, 'key.pem')]
   const upstream = (tls: UpstreamTls) => ({ ...targets(`https://127.0.0.1:${port}`), tls })
   const named = { ca, serverName: 'pets.internal' }

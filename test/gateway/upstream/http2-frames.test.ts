@@ -7,7 +7,7 @@ import { ERROR, PREFACE } from '../../../gateway/http/http2/frames.ts'
 import { api } from '../support/definitions.ts'
 import { END_HEADERS, END_STREAM, FRAME, frame, literals } from '../support/frames.ts'
 import { startOneWorker } from '../support/one-worker.ts'
-import { until } from '../support/until.ts'
+import { until } from '../../kit/until.ts'
 
 type Field = readonly [string, string]
 

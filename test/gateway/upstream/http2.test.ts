@@ -14,7 +14,7 @@ import { startHttp2Target, type Http2Target } from '../support/http2-target.ts'
 import { startOneWorker, type OneWorker } from '../support/one-worker.ts'
 import { openRaw, sendRaw } from '../support/raw-client.ts'
 import { startRawTarget, startTarget } from '../support/target.ts'
-import { until } from '../support/until.ts'
+import { until } from '../../kit/until.ts'
 
 const closing: (() => void | Promise<void>)[] = []
 

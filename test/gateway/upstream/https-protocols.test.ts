@@ -1,8 +1,7 @@
 // Goal: for https targets with `auto`, the handshake selects the protocol, and certificates are always verified.
 // Method: node:http2 servers behind TLS that offer one protocol or both, and nginx.
-import { mkdtemp, rm, writeFile } from 'node:fs/promises'
+import { writeFile } from 'node:fs/promises'
 import { constants } from 'node:http2'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { TLSSocket } from 'node:tls'
 import { afterEach, beforeAll, expect, test } from 'vitest'
@@ -15,7 +14,8 @@ import { startOneWorker, type OneWorker } from '../support/one-worker.ts'
 import { startSecureTarget, type SecureTarget } from '../support/secure-target.ts'
 import { startTarget } from '../support/target.ts'
 import { TestAuthority, type Pair } from '../support/test-authority.ts'
-import { until } from '../support/until.ts'
+import { until } from '../../kit/until.ts'
+import { temporaryFolder } from '../../kit/folders.ts'
 
 const NAME = 'pets.internal'
 const closing: (() => void | Promise<void>)[] = []
@@ -141,8 +141,7 @@ test.each(['auto', 'http2'] as const)(
       { ca: clients.pem, requestCert: true, rejectUnauthorized: false },
       (request, response) => response.end(String((request.socket as TLSSocket).authorized)),
     )
-    const dir = await mkdtemp(join(tmpdir(), 'raftway-tls-'))
-    closing.push(() => rm(dir, { recursive: true, force: true }))
+    const dir = temporaryFolder()
     const [certFile, keyFile] = [join(dir, 'cert.pem'), join(dir, 'key.pem')]
     const gateway = await gatewayTo(behind.url, protocol)
     expect(await ask(gateway)).toBe('200 false')

@@ -3,8 +3,8 @@ import type { DefinitionInput } from '../../../shared/definitions/kinds.ts'
 import { api, targets } from '../support/definitions.ts'
 import { startOneWorker, type OneWorker } from '../support/one-worker.ts'
 import { startTarget, type TestTarget } from '../support/target.ts'
-import { until } from '../support/until.ts'
 import { SLOT } from '../../../gateway/base/metrics/slots.ts'
+import { until } from '../../kit/until.ts'
 
 const closing: (() => Promise<void>)[] = []
 

@@ -18,7 +18,7 @@ import { startImpatientWorker, type OneWorker } from '../support/one-worker.ts'
 import { sendRaw } from '../support/raw-client.ts'
 import { startRawTarget } from '../support/target.ts'
 import { TestAuthority } from '../support/test-authority.ts'
-import { until } from '../support/until.ts'
+import { until } from '../../kit/until.ts'
 
 const OK = 'HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nok'
 

@@ -7,7 +7,7 @@ import { startHttp2Target } from '../support/http2-target.ts'
 import { startOneWorker } from '../support/one-worker.ts'
 import { openRaw, readUntil } from '../support/raw-client.ts'
 import { startTarget } from '../support/target.ts'
-import { until } from '../support/until.ts'
+import { until } from '../../kit/until.ts'
 
 const PROTOCOLS = ['http1', 'http2'] as const
 const PIECE = Buffer.alloc(32 * 1024, 'x')

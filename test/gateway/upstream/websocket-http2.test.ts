@@ -11,7 +11,7 @@ import { startHttp2Target, type Http2Target } from '../support/http2-target.ts'
 import { startOneWorker, type OneWorker } from '../support/one-worker.ts'
 import { startSecureTarget } from '../support/secure-target.ts'
 import { TestAuthority } from '../support/test-authority.ts'
-import { until } from '../support/until.ts'
+import { until } from '../../kit/until.ts'
 
 const closing: (() => void | Promise<void>)[] = []
 

@@ -25,9 +25,9 @@ import {
   token,
   type Signer,
 } from '../../gateway/support/tokens.ts'
-import { until } from '../../gateway/support/until.ts'
 import { consumer, golden, plan, pluginBench, T0, type PluginBench } from '../support.ts'
 import type { Exchange } from '../../../gateway/http/exchange.ts'
+import { until } from '../../kit/until.ts'
 
 const ISSUER = 'https://id.example'
 const NOW = T0 / 1_000

@@ -3,23 +3,22 @@
  * new gateways. Method: whole gateways with the real APIs of two nodes, and a real OpenID provider.
  */
 import { randomBytes } from 'node:crypto'
-import { mkdtemp, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { request } from 'undici'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { startGateway, type RunningGateway } from '../../../gateway/main.ts'
 import { readSealKeys } from '../../../shared/definitions/secrets/seal.ts'
 import { SILENT } from '../../../shared/logger.ts'
-import { call } from '../../conformance/api-client.ts'
 import {
   CLIENT_ID,
   CLIENT_SECRET,
   startOpenIdProvider,
 } from '../../gateway/support/openid-provider.ts'
 import { startTarget } from '../../gateway/support/target.ts'
-import { until } from '../../gateway/support/until.ts'
 import { startCluster, type Cluster } from '../../nodes/cluster.ts'
+import { until } from '../../kit/until.ts'
+import { temporaryFolder } from '../../kit/folders.ts'
+import { put } from '../../kit/put.ts'
 
 const read = readSealKeys(randomBytes(32).toString('hex'))
 const sealKeys = read.ok ? read.keys : []
@@ -29,12 +28,11 @@ let directory: string
 const closing: (() => Promise<unknown>)[] = []
 
 beforeEach(async () => {
-  directory = await mkdtemp(join(tmpdir(), 'raftway-logout-'))
+  directory = temporaryFolder()
   cluster = await startCluster(2, { sealKeys })
   const provider = await startOpenIdProvider()
   const target = await startTarget((_request, response) => response.end('shop'))
   closing.push(
-    () => rm(directory, { recursive: true }),
     () => provider.target.close(),
     () => target.close(),
     () => cluster.close(),
@@ -48,21 +46,16 @@ beforeEach(async () => {
     logoutPath: '/out',
   }
   const upstream = { targets: [{ url: target.url }] }
-  await put('secrets/client', { value: CLIENT_SECRET })
-  await put('secrets/session', {
+  await put(cluster.url(0), 'secrets/client', { value: CLIENT_SECRET })
+  await put(cluster.url(0), 'secrets/session', {
     value: 'what seals the sessions of the shop, of which nobody knows',
   })
-  await put('apis/shop', { routes: [{ path: '/' }], upstream, plugins: { oidc } })
+  await put(cluster.url(0), 'apis/shop', { routes: [{ path: '/' }], upstream, plugins: { oidc } })
 })
 
 afterEach(async () => {
   for (const close of closing.splice(0).toReversed()) await close()
 })
-
-async function put(path: string, spec: object): Promise<void> {
-  const { status } = await call(cluster.url(0), `PUT /v1/${path}`, { json: { spec } })
-  expect(status).toBeLessThan(300)
-}
 
 /** A gateway that watches one of the nodes. */
 async function start(name: string, node: number): Promise<RunningGateway> {

@@ -3,8 +3,7 @@
  * memory in this thread. Then a real gateway with real threads gets one request over many connections.
  */
 import { createHmac } from 'node:crypto'
-import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { mkdir, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { afterEach, expect, test } from 'vitest'
 import { makeCounterMemory } from '../../../gateway/callers/limits/counter-memory.ts'
@@ -14,6 +13,7 @@ import { SILENT } from '../../../shared/logger.ts'
 import { api, targets } from '../../gateway/support/definitions.ts'
 import { sendRaw } from '../../gateway/support/raw-client.ts'
 import { startTarget } from '../../gateway/support/target.ts'
+import { temporaryFolder } from '../../kit/folders.ts'
 
 const NOW = 1_790_000_000_000
 const closing: (() => Promise<unknown>)[] = []
@@ -46,8 +46,7 @@ test('when the table is full, no nonce is accepted and none is forgotten', () =>
 })
 
 test('a replayed request on other connections passes only once', async () => {
-  const directory = await mkdtemp(join(tmpdir(), 'raftway-replay-'))
-  closing.push(() => rm(directory, { recursive: true }))
+  const directory = temporaryFolder()
   const target = await startTarget((_request, response) => response.end('ok'))
   closing.push(() => target.close())
   const definitionsDir = join(directory, 'definitions')

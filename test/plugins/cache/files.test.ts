@@ -6,10 +6,10 @@ import type { ServerResponse } from 'node:http'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { describe, expect, onTestFinished, test } from 'vitest'
-import { until } from '../../gateway/support/until.ts'
 import { SmallDisk } from '../../processes/chaos/small-disk.ts'
 import { needs } from '../../skips/needs.ts'
 import { cacheBench, readAll } from '../cache-support.ts'
+import { until } from '../../kit/until.ts'
 
 const PUBLIC = { 'Cache-Control': 'public, max-age=60' }
 const MIB = 1_048_576

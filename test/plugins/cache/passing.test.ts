@@ -2,8 +2,8 @@
 import { once } from 'node:events'
 import type { ServerResponse } from 'node:http'
 import { expect, test } from 'vitest'
-import { until } from '../../gateway/support/until.ts'
 import { cacheBench, clockBench, readAll } from '../cache-support.ts'
+import { until } from '../../kit/until.ts'
 
 const SECOND = 1_000
 const PUBLIC = { 'Cache-Control': 'public, max-age=60' }

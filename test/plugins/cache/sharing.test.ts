@@ -5,8 +5,8 @@
 import type { ServerResponse } from 'node:http'
 import { once } from 'node:events'
 import { describe, expect, test } from 'vitest'
-import { until } from '../../gateway/support/until.ts'
 import { cacheBench, readAll } from '../cache-support.ts'
+import { until } from '../../kit/until.ts'
 
 const CLIENTS = 50
 const PUBLIC = { 'Cache-Control': 'public, max-age=60' }

@@ -1,13 +1,13 @@
 import { once } from 'node:events'
-import { mkdir, mkdtemp, realpath, rm, writeFile } from 'node:fs/promises'
+import { mkdir, realpath, writeFile } from 'node:fs/promises'
 import { request, type IncomingHttpHeaders, type IncomingMessage } from 'node:http'
-import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { buffer } from 'node:stream/consumers'
 import { onTestFinished } from 'vitest'
 import type { ApiSpec } from '../../../shared/definitions/api.ts'
 import type { DefinitionInput } from '../../../shared/definitions/kinds.ts'
 import { startImpatientWorker, type OneWorker } from '../../gateway/support/one-worker.ts'
+import { temporaryFolder } from '../../kit/folders.ts'
 
 type Headers = Readonly<Record<string, string>>
 
@@ -31,8 +31,7 @@ type SiteResponse = {
 
 /** Writes files, by their paths below the root, to a temporary folder. Returns the parent of the root. */
 export async function writeSite(files: Readonly<Record<string, string | Buffer>>): Promise<string> {
-  const dir = await realpath(await mkdtemp(join(tmpdir(), 'raftway-files-')))
-  onTestFinished(() => rm(dir, { recursive: true, force: true }))
+  const dir = await realpath(temporaryFolder())
   for (const [path, content] of Object.entries(files)) {
     const file = join(dir, 'www', path)
     await mkdir(dirname(file), { recursive: true })

@@ -1,13 +1,13 @@
 // Goal: the gRPC-Web cases of connectrpc/conformance pass. Method: the suite's runner and client, a gateway, and the suite's grpc-go
 // server, which then accepts only gRPC.
 import { execFile } from 'node:child_process'
-import { mkdtempDisposable, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { expect, test } from 'vitest'
 import { pathOf } from '../../programs.ts'
 import { needs } from '../../skips/needs.ts'
+import { temporaryFolder } from '../../kit/folders.ts'
 
 /** The grpc-go server has no other codec or compression, and no TLS. */
 const FEATURES = {
@@ -29,8 +29,8 @@ const FAILING_IN_TARGET = ['unary', 'server-stream'].flatMap((type) => [
 ])
 
 test('the gRPC-Web cases pass', needs('connect-conformance', 'connect-grpc-server'), async () => {
-  await using folder = await mkdtempDisposable(join(tmpdir(), 'raftway-conformance-'))
-  const config = join(folder.path, 'config.yaml')
+  const folder = temporaryFolder()
+  const config = join(folder, 'config.yaml')
   await writeFile(config, JSON.stringify({ features: FEATURES }))
   const { stdout } = await promisify(execFile)(pathOf('connect-conformance'), [
     '--mode=server',

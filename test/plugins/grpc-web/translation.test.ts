@@ -13,8 +13,8 @@ import { api, targets } from '../../gateway/support/definitions.ts'
 import { connectHttp2, fetchHttp2 } from '../../gateway/support/http2-client.ts'
 import type { OneWorker } from '../../gateway/support/one-worker.ts'
 import { deadUrl } from '../../gateway/support/target.ts'
-import { until } from '../../gateway/support/until.ts'
 import { consumer, withKey } from '../support.ts'
+import { until } from '../../kit/until.ts'
 import {
   BINARY,
   call,

@@ -10,8 +10,8 @@ import { api, targets } from '../../gateway/support/definitions.ts'
 import { startOneWorker, type OneWorker } from '../../gateway/support/one-worker.ts'
 import { openRaw, readToEnd } from '../../gateway/support/raw-client.ts'
 import { startRawTarget } from '../../gateway/support/target.ts'
-import { until } from '../../gateway/support/until.ts'
 import { golden } from '../support.ts'
+import { until } from '../../kit/until.ts'
 
 const closing: (() => Promise<void>)[] = []
 

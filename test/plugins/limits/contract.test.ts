@@ -14,9 +14,9 @@ import {
 } from '../../gateway/support/redis-deployments.ts'
 import { limitsOf, longWindowMs, settingsOf } from '../../gateway/support/redis-server.ts'
 import { startTarget } from '../../gateway/support/target.ts'
-import { until } from '../../gateway/support/until.ts'
 import { needs } from '../../skips/needs.ts'
 import { benchOf, type PluginBench } from '../support.ts'
+import { until } from '../../kit/until.ts'
 
 const WINDOW = { scope: 'cluster', windowMs: longWindowMs() } as const
 const BY_CALLER = { by: { header: 'X-Caller' } } as const

@@ -10,7 +10,6 @@ import { startOneWorker } from '../../gateway/support/one-worker.ts'
 import { sendRaw } from '../../gateway/support/raw-client.ts'
 import { startRawTarget } from '../../gateway/support/target.ts'
 import { newSigner, token } from '../../gateway/support/tokens.ts'
-import { until } from '../../gateway/support/until.ts'
 import {
   benchOf,
   consumer,
@@ -21,6 +20,7 @@ import {
   withKey,
   type PluginBench,
 } from '../support.ts'
+import { until } from '../../kit/until.ts'
 
 const HOUR = 3_600_000
 const KEY = 'X-Api-Key: k'

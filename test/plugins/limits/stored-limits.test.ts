@@ -8,9 +8,9 @@ import type { PluginSet } from '../../../shared/plugins/schema.ts'
 import { SLOT } from '../../../gateway/base/metrics/slots.ts'
 import { api, targets } from '../../gateway/support/definitions.ts'
 import { limitsOf, longWindowMs, RedisServer } from '../../gateway/support/redis-server.ts'
-import { until } from '../../gateway/support/until.ts'
 import { needs } from '../../skips/needs.ts'
 import { benchOf, consumer, withKey, type PluginBench } from '../support.ts'
+import { until } from '../../kit/until.ts'
 
 const WINDOW_MS = longWindowMs()
 

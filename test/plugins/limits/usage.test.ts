@@ -7,9 +7,9 @@ import { expect, test } from 'vitest'
 import type { DefinitionInput } from '../../../shared/definitions/kinds.ts'
 import type { PluginSet } from '../../../shared/plugins/schema.ts'
 import { limitsOf, RedisServer } from '../../gateway/support/redis-server.ts'
-import { until } from '../../gateway/support/until.ts'
 import { needs } from '../../skips/needs.ts'
 import { benchOf, consumer, plan, T0, withKey, type PluginBench } from '../support.ts'
+import { until } from '../../kit/until.ts'
 
 const MINUTE = { name: 'minute', limit: 10, windowMs: 60_000 }
 

@@ -20,7 +20,7 @@ import {
 } from '../../gateway/support/real-mcp.ts'
 import { startTarget } from '../../gateway/support/target.ts'
 import { newSigner } from '../../gateway/support/tokens.ts'
-import { until } from '../../gateway/support/until.ts'
+import { until } from '../../kit/until.ts'
 
 const VERSIONS = [OLD, NEW] as const
 const ERROR = expect.stringMatching(/^error: /) as string

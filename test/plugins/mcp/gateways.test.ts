@@ -1,17 +1,12 @@
-/**
- * Goal: a session of an MCP client continues at every gateway of the cluster, and at one that restarts without a node. Method: whole
- * gateways at the real APIs of two nodes.
- */
-import { mkdtemp, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, expect, test } from 'vitest'
 import { startGateway, type RunningGateway } from '../../../gateway/main.ts'
 import { SILENT } from '../../../shared/logger.ts'
 import { call } from '../../conformance/api-client.ts'
 import { startMcpServer } from '../../gateway/support/mcp-server.ts'
-import { until } from '../../gateway/support/until.ts'
 import { startCluster, type Cluster } from '../../nodes/cluster.ts'
+import { until } from '../../kit/until.ts'
+import { temporaryFolder } from '../../kit/folders.ts'
 
 const closing: (() => Promise<unknown>)[] = []
 
@@ -20,8 +15,7 @@ afterEach(async () => {
 })
 
 test('a session continues at other gateways, and after restarts', async () => {
-  const directory = await mkdtemp(join(tmpdir(), 'raftway-mcp-'))
-  closing.push(() => rm(directory, { recursive: true }))
+  const directory = temporaryFolder()
   const cluster = await startCluster(2)
   closing.push(() => cluster.close())
   const servers = [await startMcpServer('a'), await startMcpServer('b')]

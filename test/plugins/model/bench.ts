@@ -7,8 +7,8 @@ import type { UpstreamSpec } from '../../../shared/definitions/upstreams/upstrea
 import type { AccessRecord } from '../../../shared/records/access-record.ts'
 import { api, targets } from '../../gateway/support/definitions.ts'
 import { startImpatientWorker, type OneWorker } from '../../gateway/support/one-worker.ts'
-import { until } from '../../gateway/support/until.ts'
 import { T0, withKey } from '../support.ts'
+import { until } from '../../kit/until.ts'
 import { startStandIn, type StandIn } from './stand-in.ts'
 
 /** A worker with the plugin `model`, and two providers. `first` is the route's upstream. Both are also Upstreams of their name. */

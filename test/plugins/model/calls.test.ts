@@ -7,7 +7,7 @@ import { AuthenticationError as AnthropicAuthenticationError } from '@anthropic-
 import { APIUserAbortError, AuthenticationError, type OpenAI } from 'openai'
 import { describe, expect, test } from 'vitest'
 import { pluginMetrics } from '../../gateway/support/metric-values.ts'
-import { until } from '../../gateway/support/until.ts'
+import { until } from '../../kit/until.ts'
 import {
   ALL_CALLS,
   anthropic,

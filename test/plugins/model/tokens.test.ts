@@ -3,13 +3,14 @@
 import { expect, onTestFinished, test } from 'vitest'
 import { hashApiKey } from '../../../shared/definitions/consumers/api-key.ts'
 import { longWindowMs } from '../../gateway/support/redis-server.ts'
+import { eventually } from '../../kit/until.ts'
 import { startStandIn } from './stand-in.ts'
-import { call, Fleet, until, type Json } from '../../processes/processes.ts'
+import { call, Fleet, type Json } from '../../processes/processes.ts'
 
 const LIMIT = 1_000_000
 
 test('tokens used at one gateway count at the other, and in analytics', async () => {
-  const [fleet, provider] = [await Fleet.open(), await startStandIn()]
+  const [fleet, provider] = [new Fleet(), await startStandIn()]
   onTestFinished(async () => void (await Promise.all([fleet.close(), provider.close()])))
   await fleet.form(1, ['--analytics', 'on'])
   const node = fleet.nodes[0]?.url
@@ -36,7 +37,7 @@ test('tokens used at one gateway count at the other, and in analytics', async ()
     call(`${gateway.traffic}${path}`, 'POST', { model: 'small' }, { 'x-api-key': `key-of-${name}` })
 
   let calls = 0
-  const used = await until('the other gateway knows of the tokens', async () => {
+  const used = await eventually('the other gateway knows of the tokens', async () => {
     expect((await ask(one, '/v1/messages', 'ann')).status).toBe(200)
     calls += 1
     // This call uses no tokens.
@@ -48,7 +49,7 @@ test('tokens used at one gateway count at the other, and in analytics', async ()
   })
   expect(used.map((each) => each % 42)).toEqual([0, 0])
 
-  const row = await until('analytics have all calls', async () => {
+  const row = await eventually('analytics have all calls', async () => {
     const { body } = await call(`${node}/v1/analytics?by=team,model`)
     return (body['rows'] as Json[]).find(({ requests }) => requests === 2 * calls) ?? null
   })

@@ -1,17 +1,11 @@
-import { mkdtemp, rm, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { afterAll, beforeAll, expect, test } from 'vitest'
+import { expect, test } from 'vitest'
 import { startTarget } from '../../gateway/support/target.ts'
 import { raftway, type Ran } from '../../cli/terminal.ts'
+import { temporaryFolder } from '../../kit/folders.ts'
 
-let cwd = ''
-
-beforeAll(async () => {
-  cwd = await mkdtemp(join(tmpdir(), 'raftway-script-'))
-})
-
-afterAll(() => rm(cwd, { recursive: true }))
+const cwd = temporaryFolder()
 
 async function tried(source: string, args: readonly string[] = []): Promise<Ran> {
   await writeFile(join(cwd, 'edit.js'), source)

@@ -8,7 +8,7 @@ import { SLOT } from '../../../gateway/base/metrics/slots.ts'
 import type { OauthOptions } from '../../../plugins/upstream-auth/options.ts'
 import type { PluginSet } from '../../../shared/plugins/schema.ts'
 import { api, targets } from '../../gateway/support/definitions.ts'
-import { until } from '../../gateway/support/until.ts'
+import { until } from '../../kit/until.ts'
 import {
   authorizations,
   clientAt,

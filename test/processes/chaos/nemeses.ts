@@ -1,5 +1,6 @@
 import type { Random } from '../../../shared/random.ts'
-import { call, until } from '../processes.ts'
+import { call } from '../processes.ts'
+import { eventually } from '../../kit/until.ts'
 import { cutTail, emptyDirectory, flipBit, hasWrittenLately, tearTail } from './damage.ts'
 import type { Fault } from './network.ts'
 import type { ChaosNode, Nodes } from './nodes.ts'
@@ -193,7 +194,7 @@ export const LONG_NEMESES = {
     await flipBit(victim.process.dataDir, field.random)
     victim.process.output = ''
     victim.process.start(['--heal-corrupt', 'off'])
-    await until(`${victim.name} ends`, () => !victim.process.isRunning || null, READY_MS_MAX)
+    await eventually(`${victim.name} ends`, () => !victim.process.isRunning || null, READY_MS_MAX)
     assertRefused(victim)
     await takeOut(field, victim)
     await emptyDirectory(victim.process.dataDir)
@@ -211,7 +212,7 @@ export const LONG_NEMESES = {
     const held = await nodes.view(await nodes.leader())
     victim.process.output = ''
     victim.process.start()
-    const isBack = await until(
+    const isBack = await eventually(
       `${victim.name} catches up or ends`,
       async () => {
         if (!victim.process.isRunning) return { ok: false }
@@ -234,7 +235,7 @@ export const LONG_NEMESES = {
     await emptyDirectory(victim.process.dataDir)
     victim.process.output = ''
     victim.process.start()
-    await until(`${victim.name} is refused`, () => {
+    await eventually(`${victim.name} is refused`, () => {
       if (!victim.process.isRunning) throw new Error(`it ended:\n${victim.process.output}`)
       return victim.process.output.includes('MEMBER_EXISTS') || null
     })
@@ -252,7 +253,7 @@ export const LONG_NEMESES = {
 
 /** Waits until the victim's log has something to damage. Clients write all the time. */
 async function somethingToDamage({ name, process }: ChaosNode): Promise<void> {
-  await until(
+  await eventually(
     `${name} writes`,
     async () => ((await hasWrittenLately(process.dataDir)) ? true : null),
     READY_MS_MAX,
@@ -265,7 +266,7 @@ export function diskNemeses(disk: SmallDisk, name: string): Readonly<Record<stri
     /** Fills the leader's disk for some seconds. The node transfers leadership, still serves reads, and recovers automatically. */
     'fill-disk': async ({ nodes, random, ...field }) => {
       const { process } = nodes.get(name)
-      await until(
+      await eventually(
         `${name} leads`,
         async () => {
           const leader = await nodes.leader()
@@ -277,7 +278,7 @@ export function diskNemeses(disk: SmallDisk, name: string): Readonly<Record<stri
       )
       field.mark('full disk')
       await disk.fill(random.below(64) * 1_024)
-      await until(
+      await eventually(
         `another node leads than ${name}`,
         async () => (await nodes.leader()).name !== name || null,
         READY_MS_MAX,
@@ -320,7 +321,7 @@ async function restart(victims: readonly ChaosNode[]): Promise<void> {
 /** Waits until a majority without `victim` has everything that it acknowledged and will lose. */
 async function othersHoldEverything({ nodes }: Field, victim: ChaosNode): Promise<void> {
   const last = await nodes.view(await nodes.leader())
-  await until(
+  await eventually(
     'the others hold everything',
     async () => {
       const others = nodes.all.filter((node) => node !== victim)
@@ -337,7 +338,7 @@ function assertRefused({ name, process }: ChaosNode): void {
 }
 
 async function takeOut({ nodes }: Field, { name }: ChaosNode): Promise<void> {
-  await until(
+  await eventually(
     `${name} is taken out`,
     async () => {
       const { process: leader } = await nodes.leader()
@@ -350,7 +351,7 @@ async function takeOut({ nodes }: Field, { name }: ChaosNode): Promise<void> {
 
 async function votes({ nodes }: Field, { name, process }: ChaosNode): Promise<void> {
   await process.ready(READY_MS_MAX)
-  await until(
+  await eventually(
     `${name} votes`,
     async () => {
       const view = await nodes.view(await nodes.leader())

@@ -4,7 +4,7 @@ import { once } from 'node:events'
 import { connect, createServer, type AddressInfo, type Server, type Socket } from 'node:net'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { encodeFrame } from '../../../control-plane/base/framing.ts'
-import { until } from '../processes.ts'
+import { eventually } from '../../kit/until.ts'
 import { nameOfForwarder, nameOfPeer } from './dialler.ts'
 import { Network } from './network.ts'
 
@@ -61,9 +61,9 @@ function dial(port: number, name: string): End {
 async function pair(): Promise<{ readonly a: End; readonly b: End; readonly place: Place }> {
   const place = await listen('b')
   const a = dial(place.port, 'a')
-  const b = await until('a connection', () => place.heard[0])
+  const b = await eventually('a connection', () => place.heard[0])
   b.socket.write('welcome')
-  await until('the welcome', () => a.text === 'welcome' || null)
+  await eventually('the welcome', () => a.text === 'welcome' || null)
   return { a, b, place }
 }
 
@@ -71,17 +71,17 @@ async function pair(): Promise<{ readonly a: End; readonly b: End; readonly plac
 async function meanwhile({ port, heard }: Place): Promise<void> {
   const before = heard.length
   const other = dial(port, 'other')
-  const end = await until('another connection', () => heard[before])
+  const end = await eventually('another connection', () => heard[before])
   other.socket.write('meanwhile')
-  await until('its bytes', () => end.text.endsWith('meanwhile') || null)
+  await eventually('its bytes', () => end.text.endsWith('meanwhile') || null)
 }
 
 test('without a fault, bytes and the end of a connection pass in both directions', async () => {
   const { a, b } = await pair()
   a.socket.write('hello')
-  await until('hello', () => b.text.endsWith('hello') || null)
+  await eventually('hello', () => b.text.endsWith('hello') || null)
   a.socket.end()
-  expect(await until('the end', () => b.isClosed || null)).toBe(true)
+  expect(await eventually('the end', () => b.isClosed || null)).toBe(true)
 })
 
 test('held bytes arrive when the fault ends, and the other direction continues', async () => {
@@ -89,11 +89,11 @@ test('held bytes arrive when the fault ends, and the other direction continues',
   network.set('a', 'b', { type: 'hold' })
   a.socket.write('later')
   b.socket.write(' now')
-  await until('the other direction', () => a.text.endsWith(' now') || null)
+  await eventually('the other direction', () => a.text.endsWith(' now') || null)
   await meanwhile(place)
   expect(b.text.endsWith('later')).toBe(false)
   network.heal()
-  await until('what was held', () => b.text.endsWith('later') || null)
+  await eventually('what was held', () => b.text.endsWith('later') || null)
 })
 
 test('the end of a connection is held like bytes', async () => {
@@ -103,14 +103,14 @@ test('the end of a connection is held like bytes', async () => {
   await meanwhile(place)
   expect(b.isClosed).toBe(false)
   network.heal()
-  await until('the end', () => b.isClosed || null)
+  await eventually('the end', () => b.isClosed || null)
 })
 
 test('a connection opened during a hold is open, but receives nothing', async () => {
   const place = await listen('b')
   network.set('a', 'b', { type: 'hold' })
   const a = dial(place.port, 'a')
-  const b = await until('a connection', () => place.heard[0])
+  const b = await eventually('a connection', () => place.heard[0])
   await meanwhile(place)
   expect([b.text, a.isClosed]).toEqual(['', false])
 })
@@ -120,21 +120,21 @@ test('dropped bytes never arrive, and their connection is reset when the fault e
   network.set('a', 'b', { type: 'drop' })
   a.socket.write('lost')
   b.socket.write(' seen')
-  await until('the other direction', () => a.text.endsWith(' seen') || null)
+  await eventually('the other direction', () => a.text.endsWith(' seen') || null)
   network.heal()
-  await until('both ends', () => (a.isClosed && b.isClosed) || null)
+  await eventually('both ends', () => (a.isClosed && b.isClosed) || null)
   expect(b.text).not.toContain('lost')
 })
 
 test('a cut resets open and new connections until it ends', async () => {
   const { a, b, place } = await pair()
   network.set('b', 'a', { type: 'cut' })
-  await until('both ends', () => (a.isClosed && b.isClosed) || null)
+  await eventually('both ends', () => (a.isClosed && b.isClosed) || null)
   const again = dial(place.port, 'a')
-  await until('the reset', () => again.isClosed || null)
+  await eventually('the reset', () => again.isClosed || null)
   network.heal()
   const third = dial(place.port, 'a')
-  await until('a connection', () => place.heard[1])
+  await eventually('a connection', () => place.heard[1])
   await meanwhile(place)
   expect(third.isClosed).toBe(false)
 })
@@ -143,9 +143,9 @@ test('a fault between two nodes does not affect a third', async () => {
   const { port, heard } = await listen('b')
   network.set('a', 'b', { type: 'cut' })
   const c = dial(port, 'c')
-  const b = await until('a connection', () => heard[0])
+  const b = await eventually('a connection', () => heard[0])
   c.socket.write('through')
-  expect(await until('its bytes', () => b.text.endsWith('through') || null)).toBe(true)
+  expect(await eventually('its bytes', () => b.text.endsWith('through') || null)).toBe(true)
 })
 
 test('a slow link delivers late, in order, and within its rate', async () => {
@@ -153,7 +153,7 @@ test('a slow link delivers late, in order, and within its rate', async () => {
   network.set('a', 'b', { type: 'slow', delayMs: 100, jitterMs: 50, bytesPerSecond: 10_000 })
   const sentMs = performance.now()
   for (let i = 0; i < 10; i++) a.socket.write(`${i}`.repeat(200))
-  await until('all of it', () => b.text.endsWith('9'.repeat(200)) || null)
+  await eventually('all of it', () => b.text.endsWith('9'.repeat(200)) || null)
   // 2,000 bytes at 10,000 per second, plus the delay of the first.
   expect(performance.now() - sentMs).toBeGreaterThan(290)
   const digits = Array.from({ length: 10 }, (_, i) => `${i}`.repeat(200)).join('')

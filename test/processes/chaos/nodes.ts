@@ -2,7 +2,8 @@ import { mkdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import { freePort } from '../../free-port.ts'
 import { programOf } from '../../programs.ts'
-import { Fleet, until, type Process, type Json } from '../processes.ts'
+import { Fleet, type Process, type Json } from '../processes.ts'
+import { eventually } from '../../kit/until.ts'
 import { nameOfForwarder, nameOfPeer } from './dialler.ts'
 import { FakeClock } from './fake-clock.ts'
 import { Network } from './network.ts'
@@ -49,7 +50,7 @@ export class Nodes {
     readonly dataDirs: Readonly<Record<string, string>>
     readonly args: readonly string[]
   }): Promise<Nodes> {
-    const nodes = new Nodes(await Fleet.open(), options.seed)
+    const nodes = new Nodes(new Fleet(), options.seed)
     try {
       await nodes.#open(options)
     } catch (error) {
@@ -102,7 +103,7 @@ export class Nodes {
 
   /** Returns the leader of the highest term, among the nodes that respond. */
   async leader(): Promise<ChaosNode> {
-    return until(
+    return eventually(
       'a leader',
       async () => {
         const views = await Promise.all(this.all.map((node) => this.view(node)))
@@ -130,7 +131,7 @@ export class Nodes {
   async converged(
     timeoutMs = READY_MS_MAX,
   ): Promise<{ readonly revision: number; readonly hash: string }> {
-    return until(
+    return eventually(
       'every node has the same config',
       async () => {
         const views = await Promise.all(this.all.map((node) => this.view(node)))

@@ -4,7 +4,7 @@ import { request } from 'undici'
 import type { Alarm } from '../../../shared/alarms.ts'
 import { hashApiKey } from '../../../shared/definitions/consumers/api-key.ts'
 import { Random } from '../../../shared/random.ts'
-import { until } from '../processes.ts'
+import { eventually } from '../../kit/until.ts'
 import { BACKUP_EVERY_MS, BACKUPS_KEPT, BODY, Site, type Machine } from './site.ts'
 
 const DAY_S = 86_400
@@ -50,7 +50,7 @@ export async function runRecovery(options: RecoveryOptions): Promise<readonly st
   try {
     await define(site)
     await sendCounted(site, 'before')
-    await eventually(() => expectRecords(site, 'before'))
+    await recovers(() => expectRecords(site, 'before'))
     const backups = new BackupCount(site)
     await harm(site, options, async (n) => {
       problems.push(...(await exercise(site, n)))
@@ -58,15 +58,15 @@ export async function runRecovery(options: RecoveryOptions): Promise<readonly st
     })
     const endedMs = Date.now()
     const checks = {
-      status: () => eventually(() => expectHealthy(site)),
-      certificates: () => eventually(() => expectReachable(site)),
+      status: () => recovers(() => expectHealthy(site)),
+      certificates: () => recovers(() => expectReachable(site)),
       quotas: () => expectQuota(site),
-      cache: () => eventually(() => expectHits(site)),
+      cache: () => recovers(() => expectHits(site)),
       records: async () => {
         await sendCounted(site, 'after')
-        for (const api of ['before', 'after']) await eventually(() => expectRecords(site, api))
+        for (const api of ['before', 'after']) await recovers(() => expectRecords(site, api))
       },
-      backups: () => eventually(() => backups.expectNormal(endedMs)),
+      backups: () => recovers(() => backups.expectNormal(endedMs)),
     }
     for (const [name, check] of Object.entries(checks))
       await check().catch((error: unknown) => problems.push(`${name}: ${String(error)}`))
@@ -151,8 +151,8 @@ async function exercise(site: Site, n: number): Promise<readonly string[]> {
 }
 
 /** Repeats a check until it no longer throws. */
-async function eventually(check: () => Promise<void>): Promise<void> {
-  await until('back to normal', () =>
+async function recovers(check: () => Promise<void>): Promise<void> {
+  await eventually('back to normal', () =>
     check().then(
       () => true,
       async (error: unknown) => {
@@ -212,7 +212,7 @@ async function expectQuota(site: Site): Promise<void> {
   }
   const exhaust = async (): Promise<number> => {
     let served = 0
-    await eventually(async () => {
+    await recovers(async () => {
       const seen = await statuses()
       served += seen.filter((status) => status === 200).length
       demand(
@@ -220,17 +220,17 @@ async function expectQuota(site: Site): Promise<void> {
         seen,
       )
     })
-    await eventually(async () => demand((await used()) >= QUOTA, 'the nodes show no usage'))
+    await recovers(async () => demand((await used()) >= QUOTA, 'the nodes show no usage'))
     return served
   }
   await exhaust()
   // Usage from the time of the faults may still wait on a gateway. It must arrive before the reset, and it has when later
   // usage has.
   for (const { traffic } of site.gateways) await get(`${traffic}/metered`, 'bob')
-  await eventually(async () => demand((await used('bob')) === site.gateways.length, 'usage of bob'))
+  await recovers(async () => demand((await used('bob')) === site.gateways.length, 'usage of bob'))
   await site.post('/v1/consumers/ada/quotas/calls/reset')
   let served = 0
-  await eventually(async () => {
+  await recovers(async () => {
     const seen = await statuses()
     served += seen.filter((status) => status === 200).length
     demand(served > 0, seen)

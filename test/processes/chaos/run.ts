@@ -8,7 +8,8 @@ import { Random } from '../../../shared/random.ts'
 import type { Definition } from '../../../shared/definitions/kinds.ts'
 import { HistoryRecorder } from '../../checkers/history.ts'
 import { programOf } from '../../programs.ts'
-import { call, definitionFiles, until } from '../processes.ts'
+import { call, definitionFiles } from '../processes.ts'
+import { eventually } from '../../kit/until.ts'
 import { Clients } from './clients.ts'
 import { CLOCK_NEMESES, LONG_NEMESES, NEMESES, type Field, type Nemesis } from './nemeses.ts'
 import { Nodes } from './nodes.ts'
@@ -106,16 +107,16 @@ async function underLoad(
     await nodes.heal()
     say('healed')
     const before = clients.acknowledgedMs.length
-    await until(
+    await eventually(
       'writes after all is healed',
       () => clients.acknowledgedMs.length > before + 50 || null,
       RECOVERY_MS_MAX,
     )
     await clients.stop()
     const { revision } = await nodes.converged(RECOVERY_MS_MAX)
-    await until('watchers', () => watchers.revision >= revision || null, RECOVERY_MS_MAX)
+    await eventually('watchers', () => watchers.revision >= revision || null, RECOVERY_MS_MAX)
     await watchers.stop()
-    await until('gateways', () => gateways.revision >= revision || null, RECOVERY_MS_MAX)
+    await eventually('gateways', () => gateways.revision >= revision || null, RECOVERY_MS_MAX)
     problems.push(...(await strayFiles(nodes, revision)))
     const logs = await byNode(nodes, (url) => readLog(url, revision))
     const configs = await byNode(nodes, readConfig)
@@ -191,7 +192,7 @@ async function byNode<T>(
 async function strayFiles(nodes: Nodes, revision: number): Promise<string[]> {
   const trees = await Promise.all(
     nodes.all.map(({ name, process }) =>
-      until(
+      eventually(
         `the definition files of ${name} are at revision ${revision}`,
         () => definitionFiles(process, revision),
         RECOVERY_MS_MAX,

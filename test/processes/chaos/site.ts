@@ -7,7 +7,8 @@ import { withClient } from '../../../cli/client-options.ts'
 import { raftway } from '../../cli/terminal.ts'
 import { freePort } from '../../free-port.ts'
 import { pathOf } from '../../programs.ts'
-import { Fleet, until, type Process } from '../processes.ts'
+import { Fleet, type Process } from '../processes.ts'
+import { eventually } from '../../kit/until.ts'
 import { FakeClock } from './fake-clock.ts'
 import { SmallDisk } from './small-disk.ts'
 
@@ -44,7 +45,7 @@ export class Site {
 
   /** Resolves when all processes serve. */
   static async start(): Promise<Site> {
-    const site = new Site(await Fleet.open())
+    const site = new Site(new Fleet())
     try {
       await once(site.#target.listen(0, '127.0.0.1'), 'listening')
       await site.#startNodes()
@@ -108,7 +109,7 @@ export class Site {
     this.#target.close().closeAllConnections()
     // The analytics process of a node ends a moment after the node.
     for (const disk of this.#disks)
-      await until('an unused disk', () => disk.unmount().then(() => true))
+      await eventually('an unused disk', () => disk.unmount().then(() => true))
     await this.#fleet.close()
   }
 
@@ -136,7 +137,7 @@ export class Site {
       this.nodes.push({ process: node, clock, disk })
       node.start()
     }
-    this.#token = await until('the first admin token', () =>
+    this.#token = await eventually('the first admin token', () =>
       this.nodes.flatMap(({ process: { output } }) => /rwt_bootstrap\S+/.exec(output) ?? []).at(0),
     )
   }

@@ -2,14 +2,14 @@
  * Goal: informers, and the discovery of gateways, follow a real API server through its faults. Method: a relay in front of the server
  * cuts or silences connections. Both share this file, because the server is slow to start.
  */
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { createServer, type ServerResponse } from 'node:http'
 import type { Socket } from 'node:net'
-import { networkInterfaces, tmpdir } from 'node:os'
+import { networkInterfaces } from 'node:os'
 import { join } from 'node:path'
 import { pipeline } from 'node:stream/promises'
 import { pino } from 'pino'
-import { afterAll, describe, expect, onTestFinished, test, type TestContext } from 'vitest'
+import { describe, expect, onTestFinished, test, type TestContext } from 'vitest'
 import { startGateway } from '../../../gateway/main.ts'
 import { reportUpstreams } from '../../../gateway/upstream/report.ts'
 import type { DefinitionInput } from '../../../shared/definitions/kinds.ts'
@@ -24,12 +24,12 @@ import { freePort } from '../../free-port.ts'
 import { api } from '../../gateway/support/definitions.ts'
 import { startImpatientWorker, type OneWorker } from '../../gateway/support/one-worker.ts'
 import { startTarget } from '../../gateway/support/target.ts'
-import { until } from '../../gateway/support/until.ts'
 import { Relay } from '../../nodes/relay.ts'
 import { sharedServer } from '../../servers/shared-server.ts'
+import { until } from '../../kit/until.ts'
+import { temporaryFolder } from '../../kit/folders.ts'
 
-const folder = mkdtempSync(join(tmpdir(), 'raftway-watches-'))
-afterAll(() => rmSync(folder, { recursive: true, force: true }))
+const folder = temporaryFolder()
 const server = sharedServer('kubernetes', ['--dir', join(folder, 'server')])
 let namespaces = 0
 

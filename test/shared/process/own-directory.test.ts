@@ -1,19 +1,18 @@
-import { chmod, mkdir, mkdtemp, rm, stat, symlink, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { chmod, mkdir, stat, symlink, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { afterEach, beforeEach, expect, test } from 'vitest'
+import { beforeEach, expect, test } from 'vitest'
 import { SILENT, type Logger } from '../../../shared/logger.ts'
 import { makeOwnDirectory } from '../../../shared/process/own-directory.ts'
+import { temporaryFolder } from '../../kit/folders.ts'
 
 let dir: string
 let warnings: { readonly fields: object; readonly message: string }[] = []
 const logger: Logger = { ...SILENT, warn: (fields, message) => warnings.push({ fields, message }) }
 
-beforeEach(async () => {
-  dir = await mkdtemp(join(tmpdir(), 'raftway-own-'))
+beforeEach(() => {
+  dir = temporaryFolder()
   warnings = []
 })
-afterEach(() => rm(dir, { recursive: true }))
 
 async function modeOf(path: string): Promise<number> {
   return (await stat(path)).mode & 0o777

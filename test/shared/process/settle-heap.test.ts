@@ -1,7 +1,7 @@
 import { Worker } from 'node:worker_threads'
 import { expect, test } from 'vitest'
 import { SETTLE_GROWTH_BYTES } from '../../../shared/process/settle-heap.ts'
-import { until } from '../../gateway/support/until.ts'
+import { until } from '../../kit/until.ts'
 
 const LEFT_BEHIND = 300_000
 const THREADS = 4

@@ -10,9 +10,11 @@ import { problemOf } from '../../../../control-plane/api/problem.ts'
 import { SYSTEM_CLOCK } from '../../../../control-plane/system-clock.ts'
 import { RaftwayError } from '../../../../shared/errors.ts'
 import { SILENT } from '../../../../shared/logger.ts'
-import { apiSpec, call, until, type Reply } from '../../../conformance/api-client.ts'
+import { apiSpec, call } from '../../../conformance/api-client.ts'
 import { startRelayed, type Network, type RelayedCluster } from '../../../nodes/network.ts'
 import type { NodeOptions } from '../../../nodes/node.ts'
+import { until } from '../../../kit/until.ts'
+import { tryPut } from '../../../kit/put.ts'
 
 // Three real nodes, of which n1 leads. Relays between them drop Raft messages, and break or hold forwarded requests.
 
@@ -31,10 +33,6 @@ afterEach(async () => {
   vi.restoreAllMocks()
   await running.close()
 })
-
-function put(at: number, name: string, headers = {}): Promise<Reply> {
-  return call(running.url(at), `PUT /v1/apis/${name}`, { json: { spec: apiSpec(name) }, headers })
-}
 
 /** Requests that other nodes forward to n1 end in the relay. */
 function intercept(onRequest: (socket: Socket, head: string) => void): void {
@@ -58,7 +56,9 @@ async function untilForwarded(at: number, outcome: 'broken' | 'refused'): Promis
 
 test('a forwarded request is never forwarded again', async () => {
   await start()
-  const reply = await put(1, 'a', { 'raftway-forwarded': 'n3' })
+  const reply = await tryPut(running.url(1), 'apis/a', apiSpec('a'), {
+    headers: { 'raftway-forwarded': 'n3' },
+  })
   expect(reply.status).toBe(503)
   expect(reply.body).toMatchObject({ code: 'NOT_LEADER', leader: 'n1' })
   expect(reply.headers['retry-after']).toBe('1')
@@ -88,7 +88,7 @@ test('a request waits for a leader that is elected in time', async () => {
   await loseLeader()
   const waits = vi.spyOn(running.node(1).plane, 'waitForLeader')
   const writes = vi.spyOn(running.node(2).plane, 'write')
-  const pending = put(1, 'a')
+  const pending = tryPut(running.url(1), 'apis/a', apiSpec('a'))
   await until(() => waits.mock.calls.length > 0)
   network.mayCampaign = (from) => from === 2
   expect((await pending).status).toBe(201)
@@ -103,7 +103,9 @@ test.each([
   async (_, at) => {
     await start()
     network.drops = ({ type }, to) => type === 'app-resp' && to === 0
-    const pending = put(at, 'a', { 'if-none-match': '*' })
+    const pending = tryPut(running.url(at), 'apis/a', apiSpec('a'), {
+      headers: { 'if-none-match': '*' },
+    })
     await until(() => running.nodes.every((node) => node.raftLogText().includes('a.example.com')))
     network.mayCampaign = (from) => from === 2
     await network.isolate(0)
@@ -124,7 +126,7 @@ test('a write that the leader refused because it lost leadership goes to the nex
   // n3 is not notified of the transfer, so it forwards to the old leader.
   network.drops = (_, to) => to === 2
   await running.lead(1, running.nodes.slice(0, 2))
-  const pending = put(2, 'a')
+  const pending = tryPut(running.url(2), 'apis/a', apiSpec('a'))
   await untilForwarded(2, 'refused')
   network.drops = () => false
   expect((await pending).status).toBe(201)
@@ -141,7 +143,7 @@ test('a write whose connection broke is retried with the same key', async () => 
     else second.resolve(socket)
   })
   const writes = vi.spyOn(running.node(2).plane, 'write')
-  const pending = put(1, 'a')
+  const pending = tryPut(running.url(1), 'apis/a', apiSpec('a'))
   const socket = await second.promise
   await running.lead(2)
   socket.destroy()
@@ -156,7 +158,7 @@ test('a write that may have happened before all leaders were lost is reported as
   await start(SHORT_SEARCH)
   const arrived = Promise.withResolvers<Socket>()
   intercept(arrived.resolve)
-  const pending = put(1, 'a')
+  const pending = tryPut(running.url(1), 'apis/a', apiSpec('a'))
   const socket = await arrived.promise
   await loseLeader()
   socket.destroy()
@@ -186,7 +188,7 @@ test('a forwarded write that may have happened stays uncertain when the retry is
       if (++attempts === 1) socket.destroy()
       else socket.end(`${head}\r\nContent-Length: ${text.length}\r\n\r\n${text}`)
     })
-    const reply = await put(1, 'a')
+    const reply = await tryPut(running.url(1), 'apis/a', apiSpec('a'))
     expect([code, reply.body.code, attempts > 1]).toEqual([code, 'WRITE_UNCERTAIN', true])
   }
 })
@@ -218,7 +220,9 @@ test('a write of the leader that may have happened stays uncertain when the retr
 test('a failed guard on a missing definition is reported only after a read barrier', async () => {
   await start()
   const barriers = vi.spyOn(running.node(0).plane, 'readBarrier')
-  const reply = await put(0, 'a', { 'if-match': '*' })
+  const reply = await tryPut(running.url(0), 'apis/a', apiSpec('a'), {
+    headers: { 'if-match': '*' },
+  })
   expect(reply.body).toMatchObject({ code: 'REVISION_CONFLICT', currentRevision: 0 })
   expect(barriers).toHaveBeenCalledOnce()
 })
@@ -227,7 +231,7 @@ test('a request does not wait for a partitioned leader whose connection is still
   await start()
   const arrived = Promise.withResolvers<Socket>()
   intercept(arrived.resolve)
-  const pending = put(1, 'a')
+  const pending = tryPut(running.url(1), 'apis/a', apiSpec('a'))
   await arrived.promise
   await running.lead(2)
   expect((await pending).status).toBe(201)
@@ -289,7 +293,7 @@ test('a membership change is retried only if it was certainly not carried out', 
 test('a node that has not applied its own acknowledged write reports TIMEOUT with the revision', async () => {
   await start({ ...SHORT_SEARCH, bounds: { catchUpMs: 200 } })
   await network.hold(1)
-  const reply = await put(1, 'a')
+  const reply = await tryPut(running.url(1), 'apis/a', apiSpec('a'))
   expect(reply.body).toMatchObject({ status: 504, code: 'TIMEOUT', revision: 1 })
   const read = await call(running.url(1), 'GET /v1/apis/a')
   expect(read.body).toMatchObject({ status: 504, code: 'TIMEOUT' })
@@ -304,7 +308,7 @@ test('a committed write is not reported as failed by a node that stops before it
   await start({ bounds: { catchUpMs: 60_000 } })
   await network.hold(1)
   const waits = vi.spyOn(running.node(1).plane, 'waitForRevision')
-  const pending = put(1, 'a')
+  const pending = tryPut(running.url(1), 'apis/a', apiSpec('a'))
   await until(() => waits.mock.calls.length > 0)
   // A member stops as soon as it learns of its removal.
   expect((await call(running.url(0), 'DELETE /v1/cluster/members/n2')).status).toBe(200)

@@ -1,18 +1,18 @@
 import { once } from 'node:events'
-import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises'
+import { mkdir, rm, writeFile } from 'node:fs/promises'
 import { createServer, type Server } from 'node:http'
 import type { AddressInfo } from 'node:net'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { request } from 'undici'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { createConsoleServer } from '../../../../control-plane/api/console/console-files.ts'
+import { temporaryFolder } from '../../../kit/folders.ts'
 
 let dir = ''
 let server: Server
 
 beforeEach(async () => {
-  dir = await mkdtemp(join(tmpdir(), 'raftway-console-'))
+  dir = temporaryFolder()
   await writeFile(join(dir, 'index.html'), 'page')
   await writeFile(join(dir, 'old.js'), 'old')
   const serve = createConsoleServer({ otherNodes: () => [] }, dir)
@@ -22,7 +22,6 @@ beforeEach(async () => {
 
 afterEach(async () => {
   server.close()
-  await rm(dir, { recursive: true, force: true })
 })
 
 async function get(name: string): Promise<readonly [number, string]> {

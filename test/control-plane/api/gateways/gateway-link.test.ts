@@ -5,10 +5,11 @@ import { connect } from 'node:net'
 import { afterEach, beforeEach, expect, onTestFinished, test } from 'vitest'
 import { LINK_LINE_BYTES_MAX } from '../../../../shared/limits.ts'
 import { LINK_PROTOCOL } from '../../../../shared/protocols/link-protocol.ts'
-import { apiSpec, until, type Line } from '../../../conformance/api-client.ts'
+import { apiSpec, type Line } from '../../../conformance/api-client.ts'
 import { startCluster, type Cluster } from '../../../nodes/cluster.ts'
 import { addToken, callAs } from '../../../nodes/tokens.ts'
 import { AUTHENTICATING_API } from '../../../shared/routing/group-indexes.ts'
+import { until } from '../../../kit/until.ts'
 
 const WAIT_MS = 20_000
 

@@ -6,13 +6,15 @@ import { ConfigHash } from '../../../../shared/config-hash.ts'
 import { Random } from '../../../../shared/random.ts'
 import type { WatchLine } from '../../../../shared/protocols/watch-protocol.ts'
 import { checkWatch, type WatchEvent } from '../../../checkers/watch-history.ts'
-import { apiSpec, call, TestWatch, until, type Line } from '../../../conformance/api-client.ts'
+import { apiSpec, call, TestWatch, type Line } from '../../../conformance/api-client.ts'
 import { startNginx } from '../../../gateway/smuggling/fronts.ts'
 import { pathOf } from '../../../programs.ts'
 import { needs } from '../../../skips/needs.ts'
 import { startCluster, type Cluster } from '../../../nodes/cluster.ts'
 import { startRelayed, type Network } from '../../../nodes/network.ts'
 import type { NodeOptions } from '../../../nodes/node.ts'
+import { until } from '../../../kit/until.ts'
+import { put } from '../../../kit/put.ts'
 
 let running: Cluster
 const watches: TestWatch[] = []
@@ -38,11 +40,8 @@ async function open(query = '', at = 0): Promise<TestWatch> {
   return watch
 }
 
-async function put(name: string, labels: object = {}): Promise<number> {
-  const json = { spec: apiSpec(name), labels }
-  const reply = await call(running.url(0), `PUT /v1/apis/${name}`, { json })
-  expect(reply.status, reply.text).toBeLessThan(300)
-  return reply.body.revision
+async function putApi(name: string, labels: object = {}): Promise<number> {
+  return (await put(running.url(0), `apis/${name}`, apiSpec(name), { labels })).body.revision
 }
 
 /** A watcher that reads nothing until it is resumed. */
@@ -80,7 +79,7 @@ test('a definition is encoded once, for its hash, the log, all watchers, the dis
   const all = await Promise.all(Array.from({ length: 50 }, () => open()))
   for (const watch of all) await watch.nextOf('snapshot-end')
   const spy = vi.spyOn(JSON, 'stringify')
-  const revision = await put('once')
+  const revision = await putApi('once')
   // This history is read from disk.
   await call(running.url(0), 'GET /v1/history?kind=Api&name=once')
   const encoded = spy.mock.calls.filter(
@@ -93,7 +92,7 @@ test('a definition is encoded once, for its hash, the log, all watchers, the dis
 
 test('watches that start together share one snapshot text', async () => {
   running = await startCluster(1)
-  for (let i = 0; i < 20; i++) await put(`shared-${i}`)
+  for (let i = 0; i < 20; i++) await putApi(`shared-${i}`)
   const spy = vi.spyOn(JSON, 'stringify')
   const all = await Promise.all(Array.from({ length: 10 }, () => open()))
   for (const watch of all) {
@@ -115,7 +114,7 @@ test('bookmarks are sent periodically, and name a revision that was delivered', 
   const watch = await open()
   const first = await watch.nextOf('bookmark')
   expect(first).toEqual({ type: 'bookmark', revision: 0 })
-  const revision = await put('marked')
+  const revision = await putApi('marked')
   expect((await watch.nextOf('change')).revision).toBe(revision)
   expect(await watch.nextOf('bookmark')).toEqual({ type: 'bookmark', revision })
 })
@@ -127,7 +126,7 @@ test('changes that are no longer in memory are replayed from history, with the s
   const expected: Line[] = []
   for (let i = 0; i < 40; i++) {
     if (i % 5 === 4) await call(running.url(0), `DELETE /v1/apis/replayed-${(i % 3) + 1}`)
-    else await put(`replayed-${i % 3}`, { i: String(i) })
+    else await putApi(`replayed-${i % 3}`, { i: String(i) })
   }
   await until(() => live.lines.at(-1)?.revision === running.node(0).state.revision)
   expected.push(...live.lines.filter(({ type }: Line) => type === 'change'))
@@ -145,8 +144,8 @@ test('a gateway that is far behind gets a snapshot, and other watchers get each 
     bounds: { recentChangesBytesMax: 1_000, groupChangesBytesMax: 10_000 },
   })
   await open('?gateway=present')
-  for (let i = 0; i < 30; i++) await put(`far-${i}`)
-  for (let i = 0; i < 60; i++) await put('often', { i: String(i) })
+  for (let i = 0; i < 30; i++) await putApi(`far-${i}`)
+  for (let i = 0; i < 60; i++) await putApi('often', { i: String(i) })
   const { revision, hash } = running.node(0).state
   const gateway = await open('?gateway=far-behind&from=2')
   expect(await gateway.next()).toMatchObject({ type: 'compacted' })
@@ -154,7 +153,7 @@ test('a gateway that is far behind gets a snapshot, and other watchers get each 
   expect(await gateway.nextOf('snapshot-end')).toMatchObject({ revision, hash })
   const near = await open(`?gateway=near&from=${revision - 10}`)
   const person = await open('?from=2')
-  const next = await put('often')
+  const next = await putApi('often')
   expect(await gateway.next()).toMatchObject({ type: 'change', revision: next })
   for (let at = revision - 9; at <= next; at++) {
     expect(await near.next()).toMatchObject({ type: 'change', revision: at })
@@ -174,10 +173,10 @@ test('gateways that reconnect during writes share one large snapshot, and a new 
     const reply = await call(running.url(0), 'POST /v1/transactions', { json: { operations } })
     expect(reply.status, reply.text).toBe(200)
   }
-  await put('before')
+  await putApi('before')
   const first = await open('?gateway=g1&from=1')
   expect(await first.nextOf('snapshot')).toMatchObject({ revision: 4 })
-  await put('meanwhile')
+  await putApi('meanwhile')
   const second = await open('?gateway=g2&from=1')
   expect(await second.nextOf('snapshot')).toMatchObject({ revision: 4 })
   expect(await second.nextOf('change')).toMatchObject({ revision: 5 })
@@ -187,7 +186,7 @@ test('gateways that reconnect during writes share one large snapshot, and a new 
 
 test('watches that catch up together share one replay text', async () => {
   running = await startCluster(1, { bounds: { recentChangesBytesMax: 1, replayRevisions: 10 } })
-  for (let i = 0; i < 200; i++) await put(`many-${i % 5}`, { i: String(i) })
+  for (let i = 0; i < 200; i++) await putApi(`many-${i % 5}`, { i: String(i) })
   const history = vi.spyOn(running.node(0).state, 'history')
   const follow = async (from: number): Promise<void> => {
     const watch = await open(`?from=${from}`)
@@ -201,7 +200,7 @@ test('watches that catch up together share one replay text', async () => {
 test('a watch from a compacted revision reports that, then sends a snapshot', async () => {
   const retention = { historyRevisions: 5, historyMs: 0, historyCheckMs: 10 }
   running = await startCluster(1, { bounds: { recentChangesBytesMax: 1 }, retention })
-  for (let i = 0; i < 10; i++) await put('compacted', { i: String(i) })
+  for (let i = 0; i < 10; i++) await putApi('compacted', { i: String(i) })
   await until(() => running.node(0).state.compactedRevision === 5)
   const kept = await open('?from=5')
   expect((await kept.next()).revision).toBe(6)
@@ -209,7 +208,7 @@ test('a watch from a compacted revision reports that, then sends a snapshot', as
   expect(await watch.next()).toEqual({ type: 'compacted', revision: 5 })
   expect(await watch.next()).toEqual({ type: 'snapshot', revision: 10, count: 1 })
   await watch.nextOf('snapshot-end')
-  const revision = await put('compacted')
+  const revision = await putApi('compacted')
   expect((await watch.nextOf('change')).revision).toBe(revision)
 })
 
@@ -218,34 +217,34 @@ test('when a snapshot replaces the state, every open watch starts again in its s
   const watch = await open('', 1)
   await watch.nextOf('snapshot-end')
   await network.hold(1)
-  await put('reset-a')
-  await put('reset-b')
+  await putApi('reset-a')
+  await putApi('reset-b')
   await network.releaseWithSnapshot(1)
   expect(await watch.next()).toEqual({ type: 'compacted', revision: 2 })
   expect(await watch.next()).toEqual({ type: 'snapshot', revision: 2, count: 2 })
   const end = await watch.nextOf('snapshot-end')
   expect(end.hash).toBe(running.node(0).state.hash)
-  const revision = await put('reset-c')
+  const revision = await putApi('reset-c')
   expect(await watch.next()).toMatchObject({ type: 'change', revision })
 })
 
 test('a watch from a revision that this node has not applied yet waits for it', async () => {
   const network = await startWithRelays()
   await network.hold(1)
-  await put('ahead-a')
+  await putApi('ahead-a')
   const barriers = vi.spyOn(running.node(1).plane, 'readBarrier')
   const opening = open('?from=1', 1)
   await until(() => barriers.mock.calls.length > 0)
   network.release(1)
   const watch = await opening
-  const revision = await put('ahead-b')
+  const revision = await putApi('ahead-b')
   expect(await watch.next()).toMatchObject({ type: 'change', revision })
 })
 
 test('a gateway gets the newest revision of the cluster, also from a node that lags', async () => {
   const network = await startWithRelays()
   await network.hold(1)
-  const revision = await put('revoked')
+  const revision = await putApi('revoked')
   const barriers = vi.spyOn(running.node(1).plane, 'readBarrier')
   const answer = fetch(`${running.url(1)}/v1/watch?gateway=gw1&from=0`)
   await until(() => barriers.mock.calls.length > 0)
@@ -303,7 +302,7 @@ test('changes during a snapshot follow it, and no bookmark comes too early', asy
   }
   const { socket, text } = await openDeaf()
   const good = await open('?from=12')
-  await put('meanwhile')
+  await putApi('meanwhile')
   await good.nextOf('change')
   expect(await good.nextOf('bookmark')).toEqual({ type: 'bookmark', revision: 13 })
   socket.resume()
@@ -364,12 +363,12 @@ test('every watch, from any revision, ends with the config of the node', async (
     const name = `mirror-${random.below(8)}`
     const dice = random.below(20)
     if (dice < 5) await call(running.url(0), `DELETE /v1/apis/${name}`)
-    else if (dice < 16) await put(name, { step: String(step) })
+    else if (dice < 16) await putApi(name, { step: String(step) })
     else if (dice === 16) await network.hold(1)
     else if (dice === 17) network.release(1)
     else if (dice === 18) {
       await network.hold(1)
-      await put(name, { missed: String(step) })
+      await putApi(name, { missed: String(step) })
       await network.releaseWithSnapshot(1)
     }
     const { revision } = running.node(1).state
@@ -458,7 +457,7 @@ test(
     const watch = await TestWatch.open(front.url)
     watches.push(watch)
     expect((await watch.nextOf('snapshot-end')).revision).toBe(0)
-    const revision = await put('a')
+    const revision = await putApi('a')
     expect((await watch.nextOf('change')).revision).toBe(revision)
   },
 )

@@ -6,7 +6,8 @@ import { expect, onTestFinished, test } from 'vitest'
 import { seal, sealJson, SEAL_BYTES } from '../../../../control-plane/storage/seal.ts'
 import { suffixOf } from '../../../../control-plane/storage/keys.ts'
 import { ConfigHash } from '../../../../shared/config-hash.ts'
-import { eventually, foundCluster, leaderOf, putApi, TestNode } from '../cluster.ts'
+import { foundCluster, leaderOf, putApi, TestNode } from '../cluster.ts'
+import { until } from '../../../kit/until.ts'
 
 /** Changes every definition of a stopped node, as if it had applied other entries. */
 async function forge(dir: string): Promise<void> {
@@ -59,11 +60,11 @@ test('a follower with another config copies the state of the leader, under load,
   let resets = 0
   back.node.onReset(() => resets++)
   for (let n = 0; n < 100; n++) await leader.node.write(putApi(`b-${n}`))
-  await eventually('it has the same config', () => back.node.state.hash === leader.node.state.hash)
+  await until('it has the same config', () => back.node.state.hash === leader.node.state.hash)
   expect(resets).toBeGreaterThan(0)
   expect(back.node.state.revision).toBe(105)
   expect(await back.node.state.configAt(100)).toEqual(await leader.node.state.configAt(100))
-  await eventually('everybody sees it', () =>
+  await until('everybody sees it', () =>
     nodes.every(({ node }) => node.status().members.every(({ sameConfig }) => sameConfig === true)),
   )
   // The node behaves normally at its next start too.
@@ -86,7 +87,7 @@ test('the majority decides which config is right, even if the leader has the oth
   }
   const leader = await leaderOf(nodes)
   await leader.node.write(putApi('later'))
-  await eventually(
+  await until(
     'all have the same config',
     () => new Set(nodes.map(({ node }) => node.state.hash)).size === 1,
   )

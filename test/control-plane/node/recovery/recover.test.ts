@@ -6,10 +6,11 @@ import { encodeCommand } from '../../../../control-plane/state-machine/command.t
 import { hashOfSecret } from '../../../../shared/callers/token-text.ts'
 import { SILENT } from '../../../../shared/logger.ts'
 import { api, checked, del, put, write } from '../../state-machine/samples.ts'
-import { bootstrapped, openStore, temporaryDirectory } from '../../storage/samples.ts'
+import { bootstrapped, openStore } from '../../storage/samples.ts'
+import { temporaryFolder } from '../../../kit/folders.ts'
 
 test('a crashed survivor keeps entries that only its log had: definitions, tokens, revocations and the first admin', async () => {
-  const dataDir = await temporaryDirectory()
+  const dataDir = temporaryFolder()
   const store = await bootstrapped(dataDir)
   const access = { bootstrapHash: hashOfSecret('first'), clusterSecret: 'secret', atMs: 1 }
   const token = checked({

@@ -14,9 +14,9 @@ import { DefinitionsDirectory } from '../../../../gateway/config/definitions-dir
 import { SILENT } from '../../../../shared/logger.ts'
 import { TestDiskSpace } from '../../rooms.ts'
 import { put, upstream, write } from '../../state-machine/samples.ts'
-import { temporaryDirectory } from '../samples.ts'
 import { AUTHENTICATING_API, storedAt } from '../../../shared/routing/group-indexes.ts'
 import { inputOf } from '../../../../shared/definitions/kinds.ts'
+import { temporaryFolder } from '../../../kit/folders.ts'
 
 const OWN_FILES_MAX = 100
 const MANY = OWN_FILES_MAX + 1
@@ -27,7 +27,7 @@ let tell: (change: AppliedChange) => void
 let files: DefinitionFiles
 
 beforeEach(async () => {
-  dir = join(await temporaryDirectory(), 'definitions')
+  dir = join(temporaryFolder(), 'definitions')
   state = new ReplicatedState()
   follow()
 })
@@ -90,7 +90,7 @@ test('shared files follow changes, and are equal on a node with another history'
   }
   const mine = await texts()
   await files.close()
-  dir = join(await temporaryDirectory(), 'definitions')
+  dir = join(temporaryFolder(), 'definitions')
   follow()
   await files.flushed(state.revision)
   expect(await texts()).toEqual(mine)

@@ -11,7 +11,7 @@ import {
 import { SILENT, type Logger } from '../../../../shared/logger.ts'
 import { TestDiskSpace } from '../../rooms.ts'
 import { api, del, put, upstream, write } from '../../state-machine/samples.ts'
-import { temporaryDirectory } from '../samples.ts'
+import { temporaryFolder } from '../../../kit/folders.ts'
 
 /** The part of a node that files follow: its state, and events for every change. */
 class Plane implements Followed {
@@ -46,7 +46,7 @@ let dir: string
 let plane: Plane
 
 beforeEach(async () => {
-  dir = join(await temporaryDirectory(), 'definitions')
+  dir = join(temporaryFolder(), 'definitions')
   plane = new Plane()
 })
 
@@ -207,7 +207,7 @@ test('two nodes with the same state have the same files, whatever their history'
   plane.apply(put(api('a', 'u', { z: '1', a: '2' })))
   await files.close()
   const mine = await contents()
-  dir = join(await temporaryDirectory(), 'definitions')
+  dir = join(temporaryFolder(), 'definitions')
   const other = follow()
   await other.close()
   expect(await contents()).toEqual(mine)

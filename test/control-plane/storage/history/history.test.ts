@@ -14,7 +14,8 @@ import { Random } from '../../../../shared/random.ts'
 import type { Definition } from '../../../../shared/definitions/kinds.ts'
 import { api, del, put, upstream, write } from '../../state-machine/samples.ts'
 import { storedKeys } from '../damage.ts'
-import { Applying, bootstrapped, crashCopy, openStore, temporaryDirectory } from '../samples.ts'
+import { Applying, bootstrapped, crashCopy, openStore } from '../samples.ts'
+import { temporaryFolder } from '../../../kit/folders.ts'
 
 let dir: string
 let store: NodeStore
@@ -23,7 +24,7 @@ let applying: Applying
 let configs: Definition[][]
 
 beforeEach(async () => {
-  dir = await temporaryDirectory()
+  dir = temporaryFolder()
   store = await bootstrapped(dir)
   applying = new Applying(store)
   configs = [[]]

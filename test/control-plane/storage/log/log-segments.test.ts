@@ -12,7 +12,8 @@ import { SegmentDirectory } from '../../../../control-plane/storage/log/segment-
 import { isRaftwayError } from '../../../../shared/errors.ts'
 import { Random } from '../../../../shared/random.ts'
 import { flipFileBit } from '../damage.ts'
-import { entry, temporaryDirectory } from '../samples.ts'
+import { entry } from '../samples.ts'
+import { temporaryFolder } from '../../../kit/folders.ts'
 
 const SECTOR = 512
 const SMALL: SegmentOptions = { segmentBytes: 4 * SECTOR, hasRoom: () => true }
@@ -65,7 +66,7 @@ async function sample(): Promise<{
   /** The number of the last file that contains a record. */
   readonly last: number
 }> {
-  const dir = await temporaryDirectory()
+  const dir = temporaryFolder()
   const segments = await create(dir)
   const written: string[] = []
   for (let index = 1; index <= 20; index++) {
@@ -90,7 +91,7 @@ test('records fill one file after another, and are read in order', async () => {
 })
 
 test('an entry that is larger than a segment gets its own file', async () => {
-  const dir = await temporaryDirectory()
+  const dir = temporaryFolder()
   const segments = await create(dir)
   for (const [index, letters] of [
     [1, 5],
@@ -104,7 +105,7 @@ test('an entry that is larger than a segment gets its own file', async () => {
 })
 
 test('on a nearly full disk no space is allocated in advance', async () => {
-  const dir = await temporaryDirectory()
+  const dir = temporaryFolder()
   const room = { has: false }
   const segments = await create(dir, { ...SMALL, hasRoom: () => room.has })
   await segments.append(record(1, 1_500))
@@ -144,7 +145,7 @@ test('files before the first valid segment are deleted', async () => {
 test('a missing file is detected, at the start and in the middle', async () => {
   const { dir } = await sample()
   for (const number of [1, 3]) {
-    const copy = await temporaryDirectory()
+    const copy = temporaryFolder()
     await cp(dir, copy, { recursive: true })
     await rm(fileOf(copy, number))
     await expect(open(copy)).rejects.toMatchObject({
@@ -162,7 +163,7 @@ test('an incomplete last record is removed, whichever of its sectors are missing
   const sectors = Math.ceil(end / SECTOR)
   expect(sectors).toBeGreaterThan(3)
   for (let round = 0; round < 60; round++) {
-    const copy = await temporaryDirectory()
+    const copy = temporaryFolder()
     await cp(dir, copy, { recursive: true })
     const torn = Buffer.from(whole)
     const lost = new Set([random.below(sectors)])
@@ -184,7 +185,7 @@ test('missing sectors anywhere else are damage', async () => {
     const whole = await readFile(fileOf(dir, number))
     const sectors = Math.ceil(whole.findLastIndex((byte) => byte !== 0) / SECTOR)
     for (let at = 0; at < sectors; at++) {
-      const copy = await temporaryDirectory()
+      const copy = temporaryFolder()
       await cp(dir, copy, { recursive: true })
       await writeFile(
         fileOf(copy, number),
@@ -200,7 +201,7 @@ test('missing sectors anywhere else are damage', async () => {
 })
 
 test('a missing sector in the last file is damage if a complete record follows', async () => {
-  const dir = await temporaryDirectory()
+  const dir = temporaryFolder()
   const segments = await create(dir, { ...SMALL, segmentBytes: 64 * SECTOR })
   for (let index = 1; index <= 10; index++) await segments.append(record(index, 2 * SECTOR))
   await segments.close()

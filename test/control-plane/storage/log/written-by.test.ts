@@ -7,7 +7,8 @@ import { openStoreIn } from '../../../../control-plane/storage/open-store.ts'
 import { writerOf } from '../../../../control-plane/storage/log/written-by.ts'
 import { SILENT } from '../../../../shared/logger.ts'
 import { VERSION } from '../../../../shared/version.ts'
-import { bootstrapped, temporaryDirectory } from '../samples.ts'
+import { bootstrapped } from '../samples.ts'
+import { temporaryFolder } from '../../../kit/folders.ts'
 
 const EVERYTHING = { gte: Buffer.alloc(0), lt: Buffer.of(255) }
 
@@ -20,7 +21,7 @@ async function contents(disk: LevelDisk): Promise<string[]> {
 }
 
 test('a store names the version that wrote it last', async () => {
-  const dir = await temporaryDirectory()
+  const dir = temporaryFolder()
   const store = await bootstrapped(dir)
   await store.close()
   const disk = await LevelDisk.open(join(dir, 'db'))
@@ -29,7 +30,7 @@ test('a store names the version that wrote it last', async () => {
 })
 
 test('a store in the format of a later version is refused before any change', async () => {
-  const dir = await temporaryDirectory()
+  const dir = temporaryFolder()
   const path = join(dir, 'db')
   await mkdir(path)
   const other = await LevelDisk.open(path)

@@ -1,6 +1,5 @@
 import { readFileSync } from 'node:fs'
-import { mkdtemp, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { DuckDBInstance, type DuckDBConnection } from '@duckdb/node-api'
 import { CLOSED_FILE_SQL } from '../../../../extensions/analytics/store/archive.ts'
@@ -16,6 +15,7 @@ import { encodeRecords } from '../../../../shared/records/codec.ts'
 import { storeOptions } from '../store/store-options.ts'
 import { accessRecord } from '../../../shared/records/access-record.ts'
 import { printFigure } from '../../../bench/figures.ts'
+import { temporaryFolder } from '../../../kit/folders.ts'
 
 /** Records in the store that queries are measured with. */
 export const RECORDS = Number(process.env['BENCH_RECORDS'] ?? 10_000_000)
@@ -31,7 +31,7 @@ const TICKS_A_SECOND = 100
  * time of the store's process. The node itself only passes bytes on.
  */
 export async function benchNode(): Promise<void> {
-  const dir = await mkdtemp(join(tmpdir(), 'raftway-bench-'))
+  const dir = temporaryFolder()
   try {
     await benchIngestion(join(dir, 'ingestion'))
     await benchQueries(join(dir, 'queries'))

@@ -1,14 +1,12 @@
 // Goal: a cluster counts each record once, while it moves to ClickHouse and while ClickHouse is down. Method: real nodes and gateways,
 // and ClickHouse's engine.
 import { once } from 'node:events'
-import { mkdtempSync } from 'node:fs'
-import { readFile, rm, writeFile } from 'node:fs/promises'
+import { readFile, writeFile } from 'node:fs/promises'
 import { connect, type AddressInfo } from 'node:net'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { pipeline } from 'node:stream'
 import { createServer } from 'node:tls'
-import { afterAll, afterEach, expect, test } from 'vitest'
+import { afterEach, expect, test } from 'vitest'
 import type { ClickhouseSettings } from '../../../../extensions/analytics/clickhouse/settings.ts'
 import { startGateway, type RunningGateway } from '../../../../gateway/main.ts'
 import { SILENT } from '../../../../shared/logger.ts'
@@ -22,10 +20,10 @@ import { ready } from '../../../nodes/node.ts'
 import { sharedServer } from '../../../servers/shared-server.ts'
 import { accessRecord } from '../../../shared/records/access-record.ts'
 import { ANALYTICS } from '../store/store-options.ts'
+import { temporaryFolder } from '../../../kit/folders.ts'
 import { newDatabase, sql, urlOf } from './support.ts'
 
-const dir = mkdtempSync(join(tmpdir(), 'raftway-clickhouse-'))
-afterAll(() => rm(dir, { recursive: true }))
+const dir = temporaryFolder()
 const server = sharedServer('clickhouse-engine', ['--dir', dir])
 const cluster = new Cluster(() => ({ sealKeys: SEAL_KEYS }))
 const gateways: RunningGateway[] = []
@@ -130,7 +128,7 @@ async function gatewayOf(): Promise<{
   const options = {
     name: 'gw1',
     controlUrls: [cluster.url(0)],
-    dataDir: await cluster.directory(),
+    dataDir: temporaryFolder(),
     workers: 1,
   }
   const gateway = await startGateway({ ...options, ...ports, sealKeys: SEAL_KEYS }, SILENT)

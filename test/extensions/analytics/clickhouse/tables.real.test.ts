@@ -1,13 +1,11 @@
 // Goal: the tables in ClickHouse follow the options, accept a Sink, and take over the records of DuckDB. Method: its real engine.
 import { once } from 'node:events'
-import { mkdtempSync } from 'node:fs'
-import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
+import { readFile, writeFile } from 'node:fs/promises'
 import { createServer as createHttpServer, request } from 'node:http'
 import { connect, createServer, type AddressInfo } from 'node:net'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { pipeline } from 'node:stream'
-import { afterAll, afterEach, expect, onTestFinished, test } from 'vitest'
+import { afterEach, expect, onTestFinished, test } from 'vitest'
 import { ClickhouseStore } from '../../../../extensions/analytics/clickhouse/clickhouse-store.ts'
 import { copyRecords } from '../../../../extensions/analytics/clickhouse/copy.ts'
 import { ROLLUPS } from '../../../../extensions/analytics/clickhouse/rollups.ts'
@@ -21,13 +19,13 @@ import { batchOf, openTestSink } from '../../../gateway/observe/sinks/support.ts
 import { sharedServer } from '../../../servers/shared-server.ts'
 import { accessRecord } from '../../../shared/records/access-record.ts'
 import { storeOptions } from '../store/store-options.ts'
+import { temporaryFolder } from '../../../kit/folders.ts'
 import { newDatabase, sql, urlOf } from './support.ts'
 
 const DAY_MS = 86_400_000
 const ALL = { fromMs: 0, toMs: Number.MAX_SAFE_INTEGER, filters: [], apis: null }
 
-const dir = mkdtempSync(join(tmpdir(), 'raftway-clickhouse-'))
-afterAll(() => rm(dir, { recursive: true }))
+const dir = temporaryFolder()
 const server = sharedServer('clickhouse-engine', ['--dir', join(dir, 'server')])
 const closing: { close(): Promise<unknown> }[] = []
 let ids = 0
@@ -40,7 +38,7 @@ async function open(
   clickhouse: ClickhouseSettings,
   options: Partial<StoreOptions> = {},
 ): Promise<ClickhouseStore> {
-  const own = await mkdtemp(join(dir, 'store-'))
+  const own = temporaryFolder()
   const store = await ClickhouseStore.open({ ...storeOptions(own, options), clickhouse })
   closing.push(store)
   await store.maintain()
@@ -270,7 +268,7 @@ test('a record that a node and a Sink both insert counts once, and the rules for
 test('a copy that was interrupted continues, and a repeated one adds nothing', async (context) => {
   const database = newDatabase(server.of(context))
   await open(database)
-  const dataDir = await mkdtemp(join(dir, 'node-'))
+  const dataDir = temporaryFolder()
   const local = await RecordStore.open(storeOptions(join(dataDir, 'analytics')))
   const time = Math.floor(Date.now() / DAY_MS - 1) * DAY_MS
   await add(

@@ -18,7 +18,7 @@ let fleet: Fleet
 let node = ''
 
 beforeAll(async () => {
-  fleet = await Fleet.open()
+  fleet = new Fleet()
   await fleet.form(1, ['--analytics', 'on'])
   node = fleet.nodes[0]!.url
   const now = Date.now()

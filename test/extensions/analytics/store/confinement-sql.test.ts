@@ -1,20 +1,14 @@
-import { mkdtemp, rm, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { DuckDBInstance } from '@duckdb/node-api'
 import { expect, onTestFinished, test } from 'vitest'
 import { RecordStore } from '../../../../extensions/analytics/store/record-store.ts'
 import { confinementSql } from '../../../../shared/records/confinement-sql.ts'
+import { temporaryFolder } from '../../../kit/folders.ts'
 import { storeOptions } from './store-options.ts'
 
-async function temporaryFolder(): Promise<string> {
-  const root = await mkdtemp(join(tmpdir(), 'raftway-duckdb-'))
-  onTestFinished(() => rm(root, { recursive: true }))
-  return root
-}
-
 test('SQL reads no file outside the folder, and cannot allow itself to', async () => {
-  const root = await temporaryFolder()
+  const root = temporaryFolder()
   await writeFile(join(root, 'in-not'), 'key')
   const database = await DuckDBInstance.create(':memory:')
   onTestFinished(() => database.closeSync())
@@ -31,7 +25,7 @@ test('SQL reads no file outside the folder, and cannot allow itself to', async (
 })
 
 test('the store of a node writes no file outside its folder', async () => {
-  const root = await temporaryFolder()
+  const root = temporaryFolder()
   const store = await RecordStore.open(storeOptions(join(root, 'in')))
   const all = { fromMs: 0, toMs: 1, filters: [], apis: null, format: 'csv', parts: [] } as const
   try {

@@ -1,7 +1,6 @@
 // Goal: DuckDB and ClickHouse give the same results for the same records. Method: each store in its process, as a node uses it, compared
 // with a plain implementation in this file.
-import { mkdtemp, readFile, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { DuckDBInstance } from '@duckdb/node-api'
 import * as fc from 'fast-check'
@@ -28,6 +27,7 @@ import { encodeRecords } from '../../../../shared/records/codec.ts'
 import { sharedServer } from '../../../servers/shared-server.ts'
 import { accessRecord, type WithFields } from '../../../shared/records/access-record.ts'
 import { newDatabase } from '../clickhouse/support.ts'
+import { temporaryFolder } from '../../../kit/folders.ts'
 import { storeOptions } from './store-options.ts'
 
 const HOUR_MS = 3_600_000
@@ -47,7 +47,6 @@ let ids = 0
 afterEach(async () => {
   if (dir === '') return
   await store.close()
-  await rm(dir, { recursive: true })
   dir = ''
 })
 
@@ -189,7 +188,7 @@ async function expectTotals(
 describe.for(['DuckDB', 'ClickHouse'])('%s', (name) => {
   async function open(context: TestContext, options: Partial<StoreOptions> = {}): Promise<void> {
     const clickhouse = name === 'ClickHouse' ? newDatabase(server.of(context)) : null
-    dir = await mkdtemp(join(tmpdir(), 'raftway-contract-'))
+    dir = temporaryFolder()
     const observers = { logger: SILENT, alarms: new Alarms(SILENT, Date.now) }
     store = new StoreClient(storeOptions(dir, { clickhouse, ...options }), observers)
   }

@@ -1,7 +1,6 @@
 // Goal: wrong clocks, full disks, damage and upgrades neither destroy nor falsify records. Method: a real store, whose
 // files the test alters, and whose maintenance gets the readings of both clocks as arguments.
-import { mkdir, mkdtemp, readdir, readFile, rename, rm, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { mkdir, readdir, readFile, rename, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { DuckDBInstance } from '@duckdb/node-api'
 import { afterEach, beforeEach, expect, test } from 'vitest'
@@ -13,6 +12,7 @@ import { encodeRecords } from '../../../../shared/records/codec.ts'
 import { SmallDisk } from '../../../processes/chaos/small-disk.ts'
 import { accessRecord, type WithFields } from '../../../shared/records/access-record.ts'
 import { needs } from '../../../skips/needs.ts'
+import { temporaryFolder } from '../../../kit/folders.ts'
 import { storeOptions } from './store-options.ts'
 
 const MINUTE = 60_000
@@ -26,13 +26,12 @@ let warnings: string[]
 let ids = 0
 
 beforeEach(async () => {
-  dir = await mkdtemp(join(tmpdir(), 'raftway-faults-'))
+  dir = temporaryFolder()
   warnings = []
   await open()
 })
 afterEach(async () => {
   await store.close()
-  await rm(dir, { recursive: true })
 })
 
 async function open(options: Partial<StoreOptions> = {}): Promise<void> {

@@ -1,5 +1,4 @@
-import { mkdtemp, readdir, readFile, rm, utimes, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { readdir, readFile, rm, utimes, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { csvRecords } from '../../../../cli/consumers/import/csv.ts'
@@ -10,6 +9,7 @@ import type { TotalsQuery } from '../../../../extensions/analytics/store/traffic
 import type { AccessRecord } from '../../../../shared/records/access-record.ts'
 import { runInSlices } from '../../../../shared/process/slices.ts'
 import { encodeRecords } from '../../../../shared/records/codec.ts'
+import { temporaryFolder } from '../../../kit/folders.ts'
 import { countryDatabase } from './country-database.ts'
 import { storeOptions } from './store-options.ts'
 import { accessRecord, type WithFields } from '../../../shared/records/access-record.ts'
@@ -30,12 +30,11 @@ let store: RecordStore
 let ids = 0
 
 beforeEach(async () => {
-  dir = await mkdtemp(join(tmpdir(), 'raftway-records-'))
+  dir = temporaryFolder()
   store = await RecordStore.open(storeOptions(dir))
 })
 afterEach(async () => {
   await store.close()
-  await rm(dir, { recursive: true })
 })
 
 function add(records: readonly WithFields<AccessRecord>[], id = `b${++ids}`, isRepeat = false) {

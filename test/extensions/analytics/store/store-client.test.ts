@@ -1,26 +1,23 @@
-import { mkdtemp, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { StoreClient } from '../../../../extensions/analytics/store/store-client.ts'
 import { Alarms } from '../../../../shared/alarms.ts'
 import { SILENT } from '../../../../shared/logger.ts'
 import { encodeRecords } from '../../../../shared/records/codec.ts'
 import { accessRecord } from '../../../shared/records/access-record.ts'
+import { temporaryFolder } from '../../../kit/folders.ts'
 import { storeOptions } from './store-options.ts'
 
 let dir: string
 let store: StoreClient
 let alarms: Alarms
 
-beforeEach(async () => {
-  dir = await mkdtemp(join(tmpdir(), 'raftway-store-'))
+beforeEach(() => {
+  dir = temporaryFolder()
   alarms = new Alarms(SILENT, Date.now)
   store = new StoreClient(storeOptions(dir), { logger: SILENT, alarms })
 })
 afterEach(async () => {
   await store.close()
-  await rm(dir, { recursive: true })
 })
 
 test('a batch that a crashed store may have written is not reported as rejected, and the store restarts automatically', async () => {

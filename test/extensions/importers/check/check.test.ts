@@ -2,9 +2,8 @@
  * Goal: `raftway import --check` finds what the old gateway does differently, and nothing else. Method: nginx and a server of our own
  * as old gateways, in front of the same target as the trial gateway.
  */
-import { writeFile, mkdtemp, rm } from 'node:fs/promises'
+import { writeFile } from 'node:fs/promises'
 import type { IncomingMessage, ServerResponse } from 'node:http'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { startNginx } from '../../../gateway/smuggling/fronts.ts'
@@ -12,6 +11,7 @@ import { deadUrl, startTarget, type TestTarget } from '../../../gateway/support/
 import { pathOf } from '../../../programs.ts'
 import { needs } from '../../../skips/needs.ts'
 import { raftway, type Ran } from '../../../cli/terminal.ts'
+import { temporaryFolder } from '../../../kit/folders.ts'
 
 const closing: (() => Promise<void>)[] = []
 
@@ -19,8 +19,7 @@ let folder: string
 let target: TestTarget
 
 beforeEach(async () => {
-  folder = await mkdtemp(join(tmpdir(), 'raftway-check-test-'))
-  closing.push(() => rm(folder, { recursive: true, force: true }))
+  folder = temporaryFolder()
   target = await started((request, response) => {
     const { url = '' } = request
     if (url === '/old') response.writeHead(302, { location: `http://${request.headers.host}/new` })

@@ -25,7 +25,7 @@ test(
   'an OpenAPI file becomes an API, and what does not carry over is shown first',
   needs('chromium'),
   async () => {
-    const fleet = await Fleet.open()
+    const fleet = new Fleet()
     onTestFinished(() => fleet.close())
     await fleet.form(1)
     const { traffic } = await fleet.gateway()

@@ -1,7 +1,6 @@
 // Goal: an imported `auth_request` admits the same requests as nginx, and targets get the same user. What cannot be converted closes
 // its path. Method: the recipe of oauth2-proxy and variants, in a real nginx and in a gateway.
-import { mkdtemp, rm, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { checkImported } from '../../../../extensions/importers/command.ts'
@@ -12,6 +11,7 @@ import { startOneWorker } from '../../../gateway/support/one-worker.ts'
 import { startTarget } from '../../../gateway/support/target.ts'
 import { pathOf } from '../../../programs.ts'
 import { needs } from '../../../skips/needs.ts'
+import { temporaryFolder } from '../../../kit/folders.ts'
 
 const RECIPE = `
 location /oauth2/ {
@@ -57,8 +57,7 @@ location /check/ {
 }`
 
 async function imported(server: string, http = ''): Promise<ImportOutput> {
-  const folder = await mkdtemp(join(tmpdir(), 'raftway-nginx-'))
-  onTestFinished(() => rm(folder, { recursive: true, force: true }))
+  const folder = temporaryFolder()
   const file = join(folder, 'a.conf')
   await writeFile(file, `${http} server { ${server} }`)
   const { out } = await raftway(['import', 'nginx', file, '--partial', '-o', 'json'])

@@ -1,10 +1,9 @@
 // Goal: protection of nginx carries over, or is reported at its line and closes the path. Method: import small configurations with
 // the command, and send requests to a gateway with the result. real-nginx.test.ts covers the combinations.
-import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { mkdir, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { connect } from 'node:tls'
-import { afterEach, beforeEach, expect, onTestFinished, test } from 'vitest'
+import { beforeEach, expect, onTestFinished, test } from 'vitest'
 import { checkImported } from '../../../../extensions/importers/command.ts'
 import type { ImportOutput } from '../../../../extensions/importers/source.ts'
 import { importedYaml } from '../../../../extensions/importers/yaml.ts'
@@ -14,14 +13,13 @@ import { benchOf } from '../../../plugins/support.ts'
 import { raftway } from '../../../cli/terminal.ts'
 import { runRequests } from '../support/run-requests.ts'
 import type { SampleHeaders } from '../support/sample.ts'
+import { temporaryFolder } from '../../../kit/folders.ts'
 
 let folder: string
 
-beforeEach(async () => {
-  folder = await mkdtemp(join(tmpdir(), 'raftway-nginx-'))
+beforeEach(() => {
+  folder = temporaryFolder()
 })
-
-afterEach(() => rm(folder, { recursive: true, force: true }))
 
 const PASS = 'proxy_pass http://app;'
 

@@ -1,8 +1,7 @@
 // Goal: an imported configuration sends requests where nginx sends them. Where a part is lost, it still refuses what nginx refuses.
 // Method: random servers, and the same requests to a real nginx and to a gateway with what was imported.
-import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises'
+import { mkdir, writeFile } from 'node:fs/promises'
 import { connect } from 'node:net'
-import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import * as fc from 'fast-check'
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
@@ -15,6 +14,7 @@ import { startNginxWith } from '../../../gateway/smuggling/fronts.ts'
 import { pathOf } from '../../../programs.ts'
 import { needs } from '../../../skips/needs.ts'
 import { raftway } from '../../../cli/terminal.ts'
+import { temporaryFolder } from '../../../kit/folders.ts'
 
 // More of them: NGINX_SERVERS=300 NGINX_SEED=12 vitest run test/extensions/importers/nginx/real-nginx.test.ts
 const SERVERS = Number(process.env['NGINX_SERVERS'] ?? 10)
@@ -333,8 +333,7 @@ async function imported(
 }
 
 async function folderWith(isWanted: (name: string) => boolean): Promise<string> {
-  const folder = await mkdtemp(join(tmpdir(), 'raftway-nginx-'))
-  onTestFinished(() => rm(folder, { recursive: true, force: true }))
+  const folder = temporaryFolder()
   for (const [name, text] of Object.entries(FILES).filter(([each]) => isWanted(each))) {
     await mkdir(dirname(join(folder, name)), { recursive: true })
     await writeFile(join(folder, name), text)

@@ -1,10 +1,3 @@
-/**
- * Goal: an imported gateway lets no request pass that Google's gateway refused. Method: random documents and requests, a small model
- * of what the document requires, and a real gateway with what was imported.
- */
-import { mkdtemp, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
 import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { importOpenapi } from '../../../../extensions/importers/openapi/import.ts'
@@ -12,6 +5,7 @@ import type { ImportedDefinition } from '../../../../extensions/importers/source
 import { importedYaml } from '../../../../extensions/importers/yaml.ts'
 import { hashApiKey } from '../../../../shared/definitions/consumers/api-key.ts'
 import { runRequests } from '../support/run-requests.ts'
+import { temporaryFolder } from '../../../kit/folders.ts'
 
 const TARGET = 'https://run.example'
 const KEY = 'known-key'
@@ -148,7 +142,7 @@ test('requests that were rejected before do not reach a target', async () => {
         env: {},
         options: { defaults: false, keepErrors: false },
       })
-      const folder = await mkdtemp(join(tmpdir(), 'raftway-protection-'))
+      const folder = temporaryFolder()
       const requests = all
         .filter((call) => refuses(document, call))
         .map(({ method, path, hasKey }) => ({
@@ -162,12 +156,8 @@ test('requests that were rejected before do not reach a target', async () => {
           target: 'none' as const,
           response: { headers: {} },
         }))
-      try {
-        const file = { targets: { [TARGET]: 'run' }, documents: {}, requests }
-        expect(await runRequests(importedYaml([...definitions, ADA]), file, folder)).toEqual([])
-      } finally {
-        await rm(folder, { recursive: true, force: true })
-      }
+      const file = { targets: { [TARGET]: 'run' }, documents: {}, requests }
+      expect(await runRequests(importedYaml([...definitions, ADA]), file, folder)).toEqual([])
     }),
     { numRuns: 40 },
   )

@@ -1,8 +1,6 @@
-import { mkdtemp, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
 import type { ImportedDefinition, ImportSource } from '../../../../extensions/importers/source.ts'
 import { importedYaml } from '../../../../extensions/importers/yaml.ts'
+import { temporaryFolder } from '../../../kit/folders.ts'
 import { runRequests, type Difference } from './run-requests.ts'
 import type { SampleRequest } from './sample.ts'
 
@@ -31,17 +29,13 @@ export async function runCalls(
   targets: Readonly<Record<string, string>>,
   calls: readonly KnownCall[],
 ): Promise<readonly Difference[]> {
-  const folder = await mkdtemp(join(tmpdir(), 'raftway-calls-'))
+  const folder = temporaryFolder()
   const requests = calls.map(({ send, target }) => ({
     send: { method: 'GET', headers: {}, body: '', ...send },
     reply: { status: 200, headers: {}, body: 'ok' },
     target,
     response: { headers: {}, ...(target !== 'none' && { status: 200 }) },
   }))
-  try {
-    const file = { targets: { ...targets }, documents: {}, requests }
-    return await runRequests(importedYaml(definitions), file, folder)
-  } finally {
-    await rm(folder, { recursive: true, force: true })
-  }
+  const file = { targets: { ...targets }, documents: {}, requests }
+  return await runRequests(importedYaml(definitions), file, folder)
 }

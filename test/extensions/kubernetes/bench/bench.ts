@@ -74,7 +74,7 @@ export async function run(): Promise<void> {
 async function measureRaftway(bench: Bench): Promise<number> {
   const { api, kubeconfig, port } = bench
   await using stack = new AsyncDisposableStack()
-  const fleet = await Fleet.open()
+  const fleet = new Fleet()
   stack.defer(() => fleet.close())
   await fleet.form(3)
   await fleet.gateway([

@@ -1,12 +1,12 @@
 // Goal: the controller and the gateways conform to the Gateway API. Method: its official suite, against the chart on a real cluster.
-import { mkdtemp, readFile, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { expect, onTestFinished, test } from 'vitest'
+import { expect, test } from 'vitest'
 import { parse } from 'yaml'
 import { kubernetesOf } from '../../../deploy/kubernetes/installation.ts'
 import { sharedServer } from '../../../servers/shared-server.ts'
 import { needs } from '../../../skips/needs.ts'
+import { temporaryFolder } from '../../../kit/folders.ts'
 import { prepareCluster, PROFILES, runSuite } from './suite.ts'
 
 type Profile = {
@@ -22,8 +22,7 @@ test(
   { ...needs('root', 'buildah', 'mmdebstrap', 'gateway-api-conformance'), timeout: 3_600_000 },
   async (context) => {
     const info = server.of(context)
-    const dir = await mkdtemp(join(tmpdir(), 'raftway-conformance-'))
-    onTestFinished(() => rm(dir, { recursive: true, force: true }))
+    const dir = temporaryFolder()
     const [cluster, report] = [kubernetesOf(info, dir), join(dir, 'report.yaml')]
     await prepareCluster(cluster)
     expect(await runSuite(cluster, report, context.signal)).toBe(true)

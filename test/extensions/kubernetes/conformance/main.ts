@@ -1,8 +1,6 @@
 // npm run conformance:gateway-api -- [--keep] [--bundle DIR] [--set KEY=VALUE]…: see CONTRIBUTING.md.
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { mkdtemp, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { parseArgs } from 'node:util'
@@ -10,6 +8,7 @@ import { kubernetesOf, type NodeInfo } from '../../../deploy/kubernetes/installa
 import { install } from '../../../install/installer.ts'
 import { recipeOf } from '../../../install/profiles.ts'
 import { ROOT } from '../../../processes/command.ts'
+import { temporaryFolder } from '../../../kit/folders.ts'
 import { prepareCluster, runSuite, suiteCommand } from './suite.ts'
 
 const { values } = parseArgs({
@@ -23,7 +22,7 @@ const { values } = parseArgs({
 const [problem] = await install([recipeOf('gateway-api-conformance') ?? []].flat())
 if (problem !== undefined) throw new Error(`cannot install ${problem.name}: ${problem.reason}`)
 
-const dir = await mkdtemp(join(tmpdir(), 'raftway-conformance-'))
+const dir = temporaryFolder()
 const args = [join(ROOT, 'test/servers/main.ts'), 'kubernetes-node', '--with-stdin']
 const server = spawn(process.execPath, args, { stdio: ['pipe', 'pipe', 'inherit'] })
 const ended = once(server, 'exit')
@@ -36,7 +35,6 @@ try {
 } finally {
   server.stdin.destroy()
   await ended
-  await rm(dir, { recursive: true, force: true })
 }
 
 async function run(): Promise<void> {

@@ -16,7 +16,7 @@ let fleet: Fleet
 let node = ''
 
 beforeAll(async () => {
-  fleet = await Fleet.open()
+  fleet = new Fleet()
   await fleet.form(1)
   node = fleet.nodes[0]!.url
 })

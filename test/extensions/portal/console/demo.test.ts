@@ -1,22 +1,19 @@
 // Goal: `raftway dev --demo` has a portal in which a visitor gets a working key, without a mail server. Method: the command and a real browser.
-import { mkdtemp, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { shoot, useBrowser } from '../../../console/support/browser.ts'
 import { Command, LAUNCHER, ROOT } from '../../../processes/command.ts'
 import { needs } from '../../../skips/needs.ts'
+import { temporaryFolder } from '../../../kit/folders.ts'
 
 const browser = useBrowser()
 
 test('the demo shows the mail of its portal, and the key works', needs('chromium'), async () => {
-  const folder = await mkdtemp(join(tmpdir(), 'raftway-demo-'))
+  const folder = temporaryFolder()
   const args = ['dev', '--demo', '--nodes', '1', '--ports', 'auto', '--data-dir', folder]
   const dev = new Command(process.execPath, [LAUNCHER, ...args], ROOT)
   onTestFinished(async () => {
     dev.process.kill('SIGINT')
     await dev.ended
-    await rm(folder, { recursive: true, force: true })
   })
   await dev.says(/Who changed what/)
   const [, portalUrl = '', inboxUrl = ''] = /portal is at (\S+) .* at (\S+)/.exec(dev.out) ?? []

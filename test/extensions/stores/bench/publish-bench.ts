@@ -7,7 +7,8 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { request } from 'undici'
 import { percentile, printFigure } from '../../../bench/figures.ts'
 import { Command, LAUNCHER, ROOT } from '../../../processes/command.ts'
-import { Fleet, until } from '../../../processes/processes.ts'
+import { Fleet } from '../../../processes/processes.ts'
+import { eventually } from '../../../kit/until.ts'
 
 const APIS = Number(process.env['BENCH_APIS'] ?? 20_000)
 const ROUNDS = Number(process.env['BENCH_ROUNDS'] ?? 3)
@@ -16,7 +17,7 @@ type Side = { readonly name: string; readonly args: readonly string[]; readonly 
 type Timing = { readonly ms: number; readonly slowestMs: number }
 
 export async function run(): Promise<void> {
-  const fleet = await Fleet.open()
+  const fleet = new Fleet()
   const servers: Command[] = []
   try {
     await fleet.form(1)
@@ -31,7 +32,7 @@ export async function run(): Promise<void> {
       sides.push({ name, args: ['publish', '--to', url], traffic: gateway.traffic })
     }
     const areUp = () => fleet.gateways.every(({ output }) => output.includes('gateway is up'))
-    await until('the gateways listen', () => areUp() || null)
+    await eventually('the gateways listen', () => areUp() || null)
     const file = join(fleet.dir, 'all.json')
     await measure('all APIs change', sides, file, () => true)
     await measure('one API changes', sides, file, (at) => at === 0)

@@ -10,7 +10,7 @@ import { UsageReporter } from '../../../../gateway/callers/quotas/usage-reporter
 import { SILENT } from '../../../../shared/logger.ts'
 import type { UsageReport } from '../../../../shared/protocols/usage-protocol.ts'
 import { deadUrl } from '../../support/target.ts'
-import { until } from '../../support/until.ts'
+import { until } from '../../../kit/until.ts'
 
 let dir: string
 

@@ -2,8 +2,7 @@
  * Goal: a gateway finds out what its URL points to, and says what is wrong with it. Method: real servers and Sentinels, with
  * passwords and TLS.
  */
-import { mkdtemp, rm, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { slotOf } from '../../../../shared/net/redis-topology.ts'
@@ -13,7 +12,8 @@ import { admitted, charge, connectTo } from '../../support/redis-charges.ts'
 import { openSentinel } from '../../support/redis-deployments.ts'
 import { RedisServer } from '../../support/redis-server.ts'
 import { TestAuthority } from '../../support/test-authority.ts'
-import { until } from '../../support/until.ts'
+import { until } from '../../../kit/until.ts'
+import { temporaryFolder } from '../../../kit/folders.ts'
 
 async function kept(opening: Promise<RedisServer>): Promise<RedisServer> {
   const server = await opening
@@ -82,8 +82,7 @@ describe('the URL of --redis', needs('redis-server'), () => {
   test('has a private CA, whose certificate need not contain announced addresses', async () => {
     const authority = await TestAuthority.make('redis authority')
     const { certificate, key } = await authority.issue(['localhost'])
-    const directory = await mkdtemp(join(tmpdir(), 'raftway-redis-tls-'))
-    onTestFinished(() => rm(directory, { recursive: true }))
+    const directory = temporaryFolder()
     const [pair, ca] = [join(directory, 'pair.pem'), join(directory, 'ca.pem')]
     await Promise.all([writeFile(pair, `${certificate}\n${key}`), writeFile(ca, authority.pem)])
     const tls = (port: number): string[] =>

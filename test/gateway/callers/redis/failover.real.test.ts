@@ -22,7 +22,7 @@ import {
 } from '../../support/redis-deployments.ts'
 import { admitted, charge, CONCURRENT, connectTo } from '../../support/redis-charges.ts'
 import { longWindowMs, RedisServer, type TestLimits } from '../../support/redis-server.ts'
-import { until } from '../../support/until.ts'
+import { until } from '../../../kit/until.ts'
 
 const MANY = 1e9
 /** Short, so that a frozen primary is noticed before its failover. */

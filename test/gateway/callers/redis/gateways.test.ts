@@ -2,8 +2,7 @@
  * Goal: whole gateways with several workers each share counters in one Redis. Method: `startGateway`, as the command
  * line calls it.
  */
-import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { mkdir, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { request } from 'undici'
 import { afterEach, expect, test } from 'vitest'
@@ -14,7 +13,8 @@ import { needs } from '../../../skips/needs.ts'
 import { api, targets } from '../../support/definitions.ts'
 import { longWindowMs, RedisServer } from '../../support/redis-server.ts'
 import { startTarget } from '../../support/target.ts'
-import { until } from '../../support/until.ts'
+import { until } from '../../../kit/until.ts'
+import { temporaryFolder } from '../../../kit/folders.ts'
 
 const closing: (() => Promise<void>)[] = []
 
@@ -49,8 +49,7 @@ test(
   async () => {
     const redis = await RedisServer.open()
     closing.push(() => redis.close())
-    const directory = await mkdtemp(join(tmpdir(), 'raftway-redis-'))
-    closing.push(() => rm(directory, { recursive: true }))
+    const directory = temporaryFolder()
     const target = await startTarget((_request, response) => response.end('ok'))
     closing.push(() => target.close())
     const limit = {

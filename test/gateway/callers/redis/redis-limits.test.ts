@@ -2,9 +2,8 @@
  * Goal: limits survive a Redis that loses data, hangs, dies and comes back, and a gateway that dies with open requests.
  * Method: a real redis-server that the test stops, kills and empties.
  */
-import { mkdtemp, rm, writeFile } from 'node:fs/promises'
+import { writeFile } from 'node:fs/promises'
 import { createConnection, createServer, type AddressInfo } from 'node:net'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setImmediate } from 'node:timers/promises'
 import { getCACertificates, setDefaultCACertificates } from 'node:tls'
@@ -14,7 +13,8 @@ import { needs } from '../../../skips/needs.ts'
 import { admitted, charge, CONCURRENT } from '../../support/redis-charges.ts'
 import { limitsOf, RedisServer, settingsOf, type TestLimits } from '../../support/redis-server.ts'
 import { TestAuthority } from '../../support/test-authority.ts'
-import { until } from '../../support/until.ts'
+import { until } from '../../../kit/until.ts'
+import { temporaryFolder } from '../../../kit/folders.ts'
 
 const closing: (() => unknown)[] = []
 
@@ -168,8 +168,7 @@ describe('limits in Redis', needs('redis-server'), () => {
   test('over TLS, only a Redis with a trusted CA is used', async () => {
     const authority = await TestAuthority.make('redis authority')
     const { certificate, key } = await authority.issue(['localhost'])
-    const directory = await mkdtemp(join(tmpdir(), 'raftway-redis-tls-'))
-    closing.push(() => rm(directory, { recursive: true }))
+    const directory = temporaryFolder()
     const [cert, secret] = [join(directory, 'cert.pem'), join(directory, 'key.pem')]
     await Promise.all([writeFile(cert, certificate), writeFile(secret, key)])
     const port = await freePort()

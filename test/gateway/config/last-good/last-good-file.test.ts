@@ -1,7 +1,6 @@
-import { mkdtemp, readdir, readFile, rm, stat, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { readdir, readFile, stat, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { afterEach, beforeEach, expect, test } from 'vitest'
+import { beforeEach, expect, test } from 'vitest'
 import {
   LAST_GOOD_SMALL_BYTES,
   LastGoodFile,
@@ -13,15 +12,12 @@ import { ConfigHash } from '../../../../shared/config-hash.ts'
 import { Alarms } from '../../../../shared/alarms.ts'
 import { SILENT } from '../../../../shared/logger.ts'
 import { consumerText } from '../../callers/consumers/consumer-texts.ts'
+import { temporaryFolder } from '../../../kit/folders.ts'
 
 let directory: string
 
-beforeEach(async () => {
-  directory = await mkdtemp(join(tmpdir(), 'raftway-last-good-'))
-})
-
-afterEach(async () => {
-  await rm(directory, { recursive: true })
+beforeEach(() => {
+  directory = temporaryFolder()
 })
 
 function textOf(name: string, filling = ''): string {

@@ -18,7 +18,7 @@ import { startImpatientWorker } from '../../support/one-worker.ts'
 import { openRaw, readUntil } from '../../support/raw-client.ts'
 import { startTarget } from '../../support/target.ts'
 import { TestAuthority } from '../../support/test-authority.ts'
-import { until } from '../../support/until.ts'
+import { until } from '../../../kit/until.ts'
 
 type Head = readonly (readonly [string, string])[]
 

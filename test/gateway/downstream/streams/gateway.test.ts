@@ -1,8 +1,7 @@
 // Goal: Streams work in a whole gateway: all workers share their ports, and nodes and operators get reports. Method:
 // `startGateway`, as the command line calls it, with a real node.
-import { mkdtemp, readFile, rm } from 'node:fs/promises'
+import { readFile } from 'node:fs/promises'
 import { createServer } from 'node:net'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { startGateway, type RunningGateway } from '../../../../gateway/main.ts'
@@ -11,8 +10,9 @@ import { SILENT } from '../../../../shared/logger.ts'
 import { freePort } from '../../../free-port.ts'
 import { startTcp, stream } from '../../support/one-streams.ts'
 import { openRaw, readUntil } from '../../support/raw-client.ts'
-import { until } from '../../support/until.ts'
 import { WatchedNode } from '../../../nodes/watched-node.ts'
+import { until } from '../../../kit/until.ts'
+import { temporaryFolder } from '../../../kit/folders.ts'
 
 let node: WatchedNode
 let directory: string
@@ -20,13 +20,12 @@ const closing: (() => Promise<unknown>)[] = []
 
 beforeEach(async () => {
   node = await WatchedNode.start()
-  directory = await mkdtemp(join(tmpdir(), 'raftway-streams-'))
+  directory = temporaryFolder()
 })
 
 afterEach(async () => {
   for (const close of closing.splice(0).toReversed()) await close()
   await node.close()
-  await rm(directory, { recursive: true })
 })
 
 async function start(more: Partial<GatewayOptions>): Promise<RunningGateway> {

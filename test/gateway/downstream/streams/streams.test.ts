@@ -1,9 +1,8 @@
 // Goal: connections of Streams reach the right target, complete, and independent of each other. Method: a worker's
 // Streams in this thread, with real sockets, real TLS, and nginx and haproxy as targets.
 import { execFile, spawn } from 'node:child_process'
-import { mkdtemp, rm, writeFile } from 'node:fs/promises'
+import { writeFile } from 'node:fs/promises'
 import { connect, createServer, type Socket } from 'node:net'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { connect as connectTls, createServer as createTlsServer } from 'node:tls'
 import { afterEach, describe, expect, test } from 'vitest'
@@ -16,7 +15,8 @@ import { pathOf } from '../../../programs.ts'
 import { needs } from '../../../skips/needs.ts'
 import { startStreams, startTcp, stream, type OneStreams } from '../../support/one-streams.ts'
 import { openRaw, readToEnd, readUntil, sendRaw } from '../../support/raw-client.ts'
-import { until } from '../../support/until.ts'
+import { until } from '../../../kit/until.ts'
+import { temporaryFolder } from '../../../kit/folders.ts'
 
 const stops: (() => Promise<unknown>)[] = []
 
@@ -273,8 +273,7 @@ describe('server names of TLS clients', () => {
 
   test('curl sees no difference', needs('curl'), async () => {
     const streams = await start()
-    const directory = await mkdtemp(join(tmpdir(), 'raftway-streams-'))
-    stops.push(() => rm(directory, { recursive: true }))
+    const directory = temporaryFolder()
     const { createServer: createHttps } = await import('node:https')
     const authority = await anAuthority()
     const pair = await aPair(authority, { hosts: ['a.example'] })
@@ -350,8 +349,7 @@ describe('PROXY headers', () => {
     needs('nginx'),
     async (proxyProtocol) => {
       const [port, target] = [await freePort(), await freePort()]
-      const directory = await mkdtemp(join(tmpdir(), 'raftway-nginx-'))
-      stops.push(() => rm(directory, { recursive: true }))
+      const directory = temporaryFolder()
       await writeFile(
         join(directory, 'nginx.conf'),
         `daemon off; master_process off; pid ${directory}/pid; error_log stderr;
@@ -374,8 +372,7 @@ describe('PROXY headers', () => {
 
   test('go from haproxy through a Stream to haproxy', needs('haproxy'), async () => {
     const [entry, port, target] = [await freePort(), await freePort(), await freePort()]
-    const directory = await mkdtemp(join(tmpdir(), 'raftway-haproxy-'))
-    stops.push(() => rm(directory, { recursive: true }))
+    const directory = temporaryFolder()
     await writeFile(
       join(directory, 'haproxy.cfg'),
       `defaults

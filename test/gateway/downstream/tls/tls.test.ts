@@ -4,9 +4,8 @@
  */
 import { execFile } from 'node:child_process'
 import { randomBytes } from 'node:crypto'
-import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
+import { readFile, writeFile } from 'node:fs/promises'
 import { connect as connectHttp2 } from 'node:http2'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { Duplex } from 'node:stream'
 import { connect, type ConnectionOptions, type TLSSocket } from 'node:tls'
@@ -31,7 +30,8 @@ import { startImpatientWorker, type OneWorker } from '../../support/one-worker.t
 import { openRaw, readToEnd, readUntil, sendRaw } from '../../support/raw-client.ts'
 import { startTarget, type TestTarget } from '../../support/target.ts'
 import { TestAuthority, type Pair } from '../../support/test-authority.ts'
-import { until } from '../../support/until.ts'
+import { until } from '../../../kit/until.ts'
+import { temporaryFolder } from '../../../kit/folders.ts'
 
 const closing: (() => Promise<void>)[] = []
 let authority: TestAuthority
@@ -361,8 +361,7 @@ test(
   'openssl accepts the stapled response as issued by its own authority',
   needs('openssl'),
   async () => {
-    const dir = await mkdtemp(join(tmpdir(), 'raftway-ocsp-'))
-    closing.push(() => rm(dir, { recursive: true, force: true }))
+    const dir = temporaryFolder()
     const openssl = (...args: readonly string[]): Promise<{ readonly stdout: string }> => {
       const running = promisify(execFile)(pathOf('openssl'), args, { cwd: dir })
       running.child.stdin?.end()

@@ -1,9 +1,8 @@
 // Goal: every batch arrives at least once and in order, whatever fails. Method: a destination that the test controls,
 // and real disks, one of them broken.
-import { mkdir, mkdtemp, readdir, rename, rm, symlink, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { mkdir, readdir, rename, rm, symlink, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { afterEach, beforeEach, expect, test, vi } from 'vitest'
+import { beforeEach, expect, test, vi } from 'vitest'
 import {
   BatchRefused,
   type Batches,
@@ -14,19 +13,16 @@ import { DeliveryAlarm } from '../../../../gateway/observe/delivery/delivery-ala
 import { DiskSpace } from '../../../../gateway/observe/delivery/disk-space.ts'
 import { Alarms } from '../../../../shared/alarms.ts'
 import { SILENT } from '../../../../shared/logger.ts'
-import { until } from '../../support/until.ts'
+import { until } from '../../../kit/until.ts'
+import { temporaryFolder } from '../../../kit/folders.ts'
 import { batchOf } from './batches.ts'
 
 let directory: string
 let alarms: Alarms
 
-beforeEach(async () => {
+beforeEach(() => {
   alarms = new Alarms(SILENT, Date.now)
-  directory = await mkdtemp(join(tmpdir(), 'raftway-delivery-'))
-})
-
-afterEach(async () => {
-  await rm(directory, { recursive: true })
+  directory = temporaryFolder()
 })
 
 /** A destination that records what it accepted. */

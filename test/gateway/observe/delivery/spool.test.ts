@@ -1,10 +1,10 @@
 // Goal: batches survive crashes, in order, within their space. Method: real files, which the test damages.
-import { mkdtemp, readdir, readFile, rm, stat, truncate, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { readdir, readFile, rm, stat, truncate, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { afterEach, beforeEach, expect, test } from 'vitest'
+import { beforeEach, expect, test } from 'vitest'
 import { DiskSpace } from '../../../../gateway/observe/delivery/disk-space.ts'
 import { Spool } from '../../../../gateway/observe/delivery/spool.ts'
+import { temporaryFolder } from '../../../kit/folders.ts'
 import { batchOf } from './batches.ts'
 
 let root: string
@@ -12,14 +12,10 @@ let directory: string
 let dropped: number
 const space = new DiskSpace(1_000_000)
 
-beforeEach(async () => {
-  root = await mkdtemp(join(tmpdir(), 'raftway-spool-'))
+beforeEach(() => {
+  root = temporaryFolder()
   directory = join(root, 'records', 'nodes')
   dropped = 0
-})
-
-afterEach(async () => {
-  await rm(root, { recursive: true })
 })
 
 async function opened(within = space, name = directory): Promise<Spool> {

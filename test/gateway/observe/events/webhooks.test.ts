@@ -1,12 +1,4 @@
-/**
- * Goal: Webhooks get the events that they subscribe to, in batches, and again after a failure. Requests never wait for
- * them. Method: a whole gateway with two workers, a real node, and a real HTTP server as the
- * receiver.
- */
-import { mkdtemp, rm } from 'node:fs/promises'
 import type { IncomingMessage, ServerResponse } from 'node:http'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { startGateway, type RunningGateway } from '../../../../gateway/main.ts'
 import type { WebhookSpec } from '../../../../shared/definitions/webhook.ts'
@@ -14,8 +6,9 @@ import { SILENT } from '../../../../shared/logger.ts'
 import { api, targets } from '../../support/definitions.ts'
 import { textOf } from '../../support/openid-provider.ts'
 import { startTarget, type TestTarget } from '../../support/target.ts'
-import { until } from '../../support/until.ts'
 import { WatchedNode } from '../../../nodes/watched-node.ts'
+import { until } from '../../../kit/until.ts'
+import { temporaryFolder } from '../../../kit/folders.ts'
 
 type Told = {
   readonly gateway: string
@@ -45,7 +38,7 @@ beforeEach(async () => {
   }
   hook = await startTarget((request, response) => void hear(request, response))
   node = await WatchedNode.start()
-  const directory = await mkdtemp(join(tmpdir(), 'raftway-events-'))
+  const directory = temporaryFolder()
   gateway = await startGateway(
     {
       name: 'gw1',
@@ -59,7 +52,6 @@ beforeEach(async () => {
     SILENT,
   )
   closing.push(
-    () => rm(directory, { recursive: true }),
     () => node.close(),
     () => hook.close(),
     () => gateway.stop(),

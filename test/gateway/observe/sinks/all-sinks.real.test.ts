@@ -3,8 +3,7 @@
  * a Sink for each real server that is installed, and the servers' own clients.
  */
 import { execFile } from 'node:child_process'
-import { mkdtemp, readFile, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { DuckDBInstance } from '@duckdb/node-api'
@@ -19,6 +18,7 @@ import { sharedServer, type SharedServer } from '../../../servers/shared-server.
 import { api, targets } from '../../support/definitions.ts'
 import { startTarget, type TestTarget } from '../../support/target.ts'
 import { WatchedNode } from '../../../nodes/watched-node.ts'
+import { temporaryFolder } from '../../../kit/folders.ts'
 
 type Info = Readonly<Record<string, string>>
 
@@ -30,9 +30,8 @@ type Place = {
 }
 
 const run = promisify(execFile)
-const directory = await mkdtemp(join(tmpdir(), 'raftway-all-sinks-'))
+const directory = temporaryFolder()
 // Hooks run in reverse order, so the servers have stopped by then.
-afterAll(() => rm(directory, { recursive: true, force: true }))
 /** A server that keeps its data while it is down. */
 const keeping = (name: string) => sharedServer(name, ['--dir', join(directory, name)])
 const password = { secret: 'password' }

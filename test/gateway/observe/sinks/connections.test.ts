@@ -12,7 +12,7 @@ import { TargetGuard } from '../../../../shared/net/target-guard.ts'
 import { OPEN_GUARD } from '../../support/open-guard.ts'
 import { startRawTarget, type TestTarget } from '../../support/target.ts'
 import { TestAuthority, type Pair } from '../../support/test-authority.ts'
-import { until } from '../../support/until.ts'
+import { until } from '../../../kit/until.ts'
 import { manyRecords, openTestSink } from './support.ts'
 
 type Tls = { readonly ca: string } | undefined

@@ -2,7 +2,7 @@
 import { readFile } from 'node:fs/promises'
 import { expect, test } from 'vitest'
 import { sharedServer } from '../../../servers/shared-server.ts'
-import { until } from '../../support/until.ts'
+import { until } from '../../../kit/until.ts'
 import { batchOf, openTestSink } from './support.ts'
 
 const server = sharedServer('otel-collector')

@@ -1,15 +1,14 @@
 // Goal: a bucket has Parquet files that others can read, by day and hour. Method: real stores, read by DuckDB.
 // @module-tag smoke
-import { mkdtemp, readdir, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { readdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import { DuckDBInstance } from '@duckdb/node-api'
-import { afterAll, expect, test } from 'vitest'
+import { expect, test } from 'vitest'
 import { sharedServer } from '../../../servers/shared-server.ts'
+import { temporaryFolder } from '../../../kit/folders.ts'
 import { batchOf, openTestSink } from './support.ts'
 
-const directory = await mkdtemp(join(tmpdir(), 'raftway-s3-'))
-afterAll(() => rm(directory, { recursive: true }))
+const directory = temporaryFolder()
 const STORES = ['s3', 's3-versity'].map(
   (name) => [name, sharedServer(name, ['--dir', join(directory, name)])] as const,
 )

@@ -2,9 +2,8 @@
  * Goal: a Sink gets the record of every request, whatever stops in between. Method: a whole gateway with real worker threads, and a
  * receiver that can be taken down.
  */
-import { access, mkdtemp, rm } from 'node:fs/promises'
+import { access } from 'node:fs/promises'
 import type { IncomingMessage, ServerResponse } from 'node:http'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { startGateway, type RunningGateway } from '../../../../gateway/main.ts'
@@ -14,7 +13,8 @@ import { SILENT } from '../../../../shared/logger.ts'
 import { api, targets } from '../../support/definitions.ts'
 import { textOf } from '../../support/openid-provider.ts'
 import { startTarget, type TestTarget } from '../../support/target.ts'
-import { until } from '../../support/until.ts'
+import { until } from '../../../kit/until.ts'
+import { temporaryFolder } from '../../../kit/folders.ts'
 import type { LineRecord } from './support.ts'
 import { WatchedNode } from '../../../nodes/watched-node.ts'
 
@@ -27,7 +27,7 @@ let isAway: boolean
 let taken: LineRecord[]
 
 beforeEach(async () => {
-  directory = await mkdtemp(join(tmpdir(), 'raftway-sinks-'))
+  directory = temporaryFolder()
   behind = await startTarget((_request, response) => response.end('hello'))
   taken = []
   isAway = false
@@ -46,7 +46,6 @@ afterEach(async () => {
   await node.close()
   await receiver.close()
   await behind.close()
-  await rm(directory, { recursive: true })
 })
 
 function start(): Promise<RunningGateway> {

@@ -3,7 +3,7 @@
 import { readFile } from 'node:fs/promises'
 import { expect, test, type TestContext } from 'vitest'
 import { sharedServer } from '../../../servers/shared-server.ts'
-import { until } from '../../support/until.ts'
+import { until } from '../../../kit/until.ts'
 import { batchOf, openTestSink, type LineRecord } from './support.ts'
 
 const server = sharedServer('syslog')

@@ -10,7 +10,7 @@ import { sendRaw } from '../../support/raw-client.ts'
 import { startSecureTarget } from '../../support/secure-target.ts'
 import { startTarget, type TestTarget } from '../../support/target.ts'
 import { TestAuthority } from '../../support/test-authority.ts'
-import { until } from '../../support/until.ts'
+import { until } from '../../../kit/until.ts'
 
 const closing: (() => Promise<void>)[] = []
 

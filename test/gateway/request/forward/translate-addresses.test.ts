@@ -1,7 +1,6 @@
 // Goal: clients never see an address of a target that they cannot call. Method: one worker, and a raw target that sends the
 // headers of each row. The test is a trusted proxy, so it can say whether the client uses https.
-import { mkdtemp, rm, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { Networks } from '../../../../shared/addresses/networks.ts'
@@ -12,6 +11,7 @@ import { startImpatientWorker, type OneWorker } from '../../support/one-worker.t
 import { openRaw, readUntil, sendRaw } from '../../support/raw-client.ts'
 import { startRawTarget, type TestTarget } from '../../support/target.ts'
 import { normalizedMs, processorMs } from '../../../processor-time.ts'
+import { temporaryFolder } from '../../../kit/folders.ts'
 
 type Route = ApiSpec['routes'][number]
 
@@ -260,13 +260,12 @@ describe('in addition to plain redirects', () => {
   })
 
   test('discovered targets count as well, also those that did not respond', async () => {
-    const directory = await mkdtemp(join(tmpdir(), 'raftway-translate-'))
+    const directory = temporaryFolder()
     const path = join(directory, 'targets.json')
     const list = [target.authority, { host: 'other.internal', port: 8080, weight: 0 }]
     await writeFile(path, JSON.stringify(list))
     const upstream = { targets: undefined, discover: { file: { path } } }
     const location = await received('Location: http://other.internal:8080/back/x', { upstream })
-    await rm(directory, { recursive: true })
     expect(location).toBe('https://api.example/front/x')
   })
 

@@ -10,7 +10,7 @@ import { api, targets } from '../../support/definitions.ts'
 import { startImpatientWorker, startOneWorker, type OneWorker } from '../../support/one-worker.ts'
 import { openRaw, readToEnd, readUntil, sendRaw } from '../../support/raw-client.ts'
 import { startRawTarget, type TestTarget } from '../../support/target.ts'
-import { until } from '../../support/until.ts'
+import { until } from '../../../kit/until.ts'
 
 const closing: (() => Promise<void>)[] = []
 

@@ -11,7 +11,7 @@ import { api, targets } from '../../support/definitions.ts'
 import { startImpatientWorker, type OneWorker } from '../../support/one-worker.ts'
 import { sendRaw } from '../../support/raw-client.ts'
 import { deadUrl, startTarget } from '../../support/target.ts'
-import { until } from '../../support/until.ts'
+import { until } from '../../../kit/until.ts'
 import { recorderWith } from './support.ts'
 
 const closing: (() => Promise<void>)[] = []

@@ -13,7 +13,7 @@ import { connectHttp2, fetchHttp2 } from '../../support/http2-client.ts'
 import { startImpatientWorker, type OneWorker } from '../../support/one-worker.ts'
 import { openRaw, readUntil, sendRaw } from '../../support/raw-client.ts'
 import { deadUrl, startTarget, type TestTarget } from '../../support/target.ts'
-import { until } from '../../support/until.ts'
+import { until } from '../../../kit/until.ts'
 
 const closing: (() => Promise<void>)[] = []
 

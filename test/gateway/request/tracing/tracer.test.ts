@@ -12,7 +12,7 @@ import type { DefinitionInput } from '../../../../shared/definitions/kinds.ts'
 import { api, targets } from '../../support/definitions.ts'
 import { startImpatientWorker, startOneWorker, type OneWorker } from '../../support/one-worker.ts'
 import { deadUrl, startTarget, type TestTarget } from '../../support/target.ts'
-import { until } from '../../support/until.ts'
+import { until } from '../../../kit/until.ts'
 
 const TRACE = '4bf92f3577b34da6a3ce929d0e0e4736'
 const PARENT = `00-${TRACE}-00f067aa0ba902b7-01`

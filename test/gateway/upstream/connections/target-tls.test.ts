@@ -1,8 +1,7 @@
 // Goal: definitions may reference certificate files on the gateway's machine, but can use only client certificates that are meant for
 // them. Method: real files, as nodes and gateways keep them, and a whole worker with every protocol and health checks.
 import { execFileSync } from 'node:child_process'
-import { mkdtemp, rm, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { reportUpstreams } from '../../../../gateway/upstream/report.ts'
@@ -13,14 +12,14 @@ import { api } from '../../support/definitions.ts'
 import { startOneWorker } from '../../support/one-worker.ts'
 import { startSecureTarget } from '../../support/secure-target.ts'
 import { TestAuthority } from '../../support/test-authority.ts'
-import { until } from '../../support/until.ts'
+import { until } from '../../../kit/until.ts'
+import { temporaryFolder } from '../../../kit/folders.ts'
 
 const closing: (() => void | Promise<void>)[] = []
 let directory: string
 
-beforeEach(async () => {
-  directory = await mkdtemp(join(tmpdir(), 'raftway-target-tls-'))
-  closing.push(() => rm(directory, { recursive: true }))
+beforeEach(() => {
+  directory = temporaryFolder()
 })
 
 afterEach(async () => {

@@ -1,22 +1,21 @@
 // Goal: names are resolved as by the system, with the lifetimes of DNS. Method: DNS servers on their own ports.
-import { mkdtemp, rm, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import { DnsClient } from '../../../../gateway/upstream/dns/dns-client.ts'
 import { Resolver } from '../../../../gateway/upstream/dns/resolver.ts'
 import { a, soa, startDns, type DnsReply, type TestDns } from '../../support/dns-server.ts'
+import { temporaryFolder } from '../../../kit/folders.ts'
 
 const closing: (() => Promise<void>)[] = []
 let directory: string
 
-beforeEach(async () => {
-  directory = await mkdtemp(join(tmpdir(), 'raftway-dns-'))
+beforeEach(() => {
+  directory = temporaryFolder()
 })
 
 afterEach(async () => {
   for (const close of closing.splice(0).toReversed()) await close()
-  await rm(directory, { recursive: true })
 })
 
 async function dns(answer: Parameters<typeof startDns>[0]): Promise<TestDns> {

@@ -1,27 +1,23 @@
-import { mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { readdir, readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { afterEach, beforeEach, expect, test } from 'vitest'
+import { beforeEach, expect, test } from 'vitest'
 import {
   CacheFiles,
   clearFiles,
   fileStorageOf,
 } from '../../../../plugins/cache/store/cache-files.ts'
 import { makeCacheMemory } from '../../../../plugins/cache/store/cache-memory.ts'
-import { until } from '../../../gateway/support/until.ts'
 import { normalizedMs } from '../../../processor-time.ts'
 import { releaseCache } from '../../../../plugins/cache/service.ts'
+import { until } from '../../../kit/until.ts'
+import { temporaryFolder } from '../../../kit/folders.ts'
 
 const MIB = 1_048_576
 
 let dataDir: string
 
-beforeEach(async () => {
-  dataDir = await mkdtemp(join(tmpdir(), 'raftway-cache-files-'))
-})
-
-afterEach(async () => {
-  await rm(dataDir, { recursive: true })
+beforeEach(() => {
+  dataDir = temporaryFolder()
 })
 
 /** The files of two workers, with a limit of 3 MiB. */

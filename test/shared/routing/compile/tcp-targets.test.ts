@@ -7,7 +7,7 @@ import {
   compileTable,
   EMPTY_TABLE,
 } from '../../../../shared/routing/table.ts'
-import type { DefinitionChange } from '../../../../shared/routing/types.ts'
+import { put } from '../samples.ts'
 
 const TCP = { targets: [{ url: 'http://127.0.0.1:1' }, { url: 'TCP://127.0.0.1:2' }] }
 const HTTP = { targets: [{ url: 'http://127.0.0.1:1' }] }
@@ -19,10 +19,6 @@ function upstream(spec: typeof TCP): Definition {
 function api(spec: Partial<ApiSpec>): Definition {
   const whole = { routes: [{ path: '/' }], ...spec }
   return { kind: 'Api', name: 'a', spec: whole, revision: 1, createdRevision: 1 }
-}
-
-function put(definition: Definition): DefinitionChange {
-  return { op: 'put', definition }
 }
 
 function issuesOf(...definitions: readonly Definition[]): readonly string[] {

@@ -8,9 +8,10 @@ import {
   BackupSchedule,
 } from '../../../../../control-plane/storage/backup/kept/backup-schedule.ts'
 import { SILENT } from '../../../../../shared/logger.ts'
-import { until } from '../../../../conformance/api-client.ts'
 import { clusterForTest } from '../../../../nodes/support.ts'
 import { ManualClock } from '../../../manual-clock.ts'
+import { until } from '../../../../kit/until.ts'
+import { temporaryFolder } from '../../../../kit/folders.ts'
 
 const HOUR_MS = 3_600_000
 const SPACE = { freeBytes: Infinity, look: () => 'plenty' as const, onRoom: () => () => {} }
@@ -20,7 +21,7 @@ async function hourly(context: TestContext, hours: readonly number[]) {
   const cluster = clusterForTest(context)
   await cluster.found(1)
   const { plane, dataDir } = cluster.node(0)
-  const [clock, folder] = [new ManualClock(), await cluster.directory()]
+  const [clock, folder] = [new ManualClock(), temporaryFolder()]
   const owner = { clusterId: plane.identity?.clusterId ?? '', node: 'n1' }
   const names = hours.map((hour) => backupName(owner, clock.now() + hour * HOUR_MS, 0))
   for (const name of names) await writeFile(join(folder, name), '')
@@ -68,9 +69,9 @@ test('a backup that is due while the clock is behind deletes no newer one', asyn
 
 test('a new leader that saw the last backup being made waits for the interval, whatever its clock shows', async (context) => {
   const cluster = clusterForTest(context)
-  await cluster.found(2, { backupTo: await cluster.directory(), backupEveryMs: 1_000 })
+  await cluster.found(2, { backupTo: temporaryFolder(), backupEveryMs: 1_000 })
   const { plane, dataDir } = cluster.node(1)
-  const [clock, folder] = [new ManualClock(), await cluster.directory()]
+  const [clock, folder] = [new ManualClock(), temporaryFolder()]
   const place = { ...backupFolder(folder, { dataDir, space: SPACE }), isOfCluster: true }
   const schedule = new BackupSchedule({
     plane,

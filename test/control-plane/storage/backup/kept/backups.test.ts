@@ -5,10 +5,11 @@ import { once } from 'node:events'
 import { createServer, type AddressInfo } from 'node:net'
 import { join } from 'node:path'
 import { afterEach, expect, onTestFinished, test, vi } from 'vitest'
-import { call, until } from '../../../../conformance/api-client.ts'
+import { call } from '../../../../conformance/api-client.ts'
 import { raftway } from '../../../../cli/terminal.ts'
 import { ready } from '../../../../nodes/node.ts'
 import { clusterForTest, putUpstream } from '../../../../nodes/support.ts'
+import { until } from '../../../../kit/until.ts'
 import { backupOf, definitionsOf, OFTEN, restored, untilSaved } from './support.ts'
 
 afterEach(() => vi.unstubAllEnvs())

@@ -1,10 +1,11 @@
 import { expect } from 'vitest'
 import type { Server } from '../../../../../control-plane/main.ts'
-import { call, until } from '../../../../conformance/api-client.ts'
+import { call } from '../../../../conformance/api-client.ts'
 import { raftway } from '../../../../cli/terminal.ts'
 import type { Cluster } from '../../../../nodes/cluster.ts'
 import { ready } from '../../../../nodes/node.ts'
 import { configOf } from '../../../../nodes/support.ts'
+import { until } from '../../../../kit/until.ts'
 
 /** Options for a backup every second. */
 export const OFTEN = { backupEveryMs: 1_000, backupKeep: 3 }

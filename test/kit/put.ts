@@ -1,0 +1,33 @@
+import { call, type Reply } from '../conformance/api-client.ts'
+
+type PutOptions = {
+  readonly labels?: unknown
+  /** A bearer token. */
+  readonly token?: string
+  readonly headers?: Readonly<Record<string, string>>
+}
+
+/** Writes a definition to the node at `url`. `path` is below /v1/, such as `apis/shop?wait=applied`. Throws if the node refuses it. */
+export async function put(
+  url: string,
+  path: string,
+  spec: unknown,
+  options?: PutOptions,
+): Promise<Reply> {
+  const reply = await tryPut(url, path, spec, options)
+  if (reply.status >= 300) throw new Error(`PUT /v1/${path}: ${reply.status} ${reply.text}`)
+  return reply
+}
+
+/** Like `put`, but returns the response whatever its status. */
+export function tryPut(
+  url: string,
+  path: string,
+  spec: unknown,
+  { labels, token, headers }: PutOptions = {},
+): Promise<Reply> {
+  return call(url, `PUT /v1/${path}`, {
+    json: { ...(labels === undefined ? {} : { labels }), spec },
+    headers: { ...(token === undefined ? {} : { authorization: `Bearer ${token}` }), ...headers },
+  })
+}

@@ -12,6 +12,9 @@ process.env['NODE_COMPILE_CACHE'] ??= join(import.meta.dirname, '.vitest/compile
 process.env['GLIBC_TUNABLES'] =
   `glibc.malloc.mmap_threshold=${2 ** 20}:glibc.malloc.trim_threshold=${2 ** 28}`
 
+/** The cores are busy, so helper threads only add to the cost of garbage collection. Most other options would invalidate code caches. */
+const V8_OPTIONS = ['--single-threaded-gc', '--no-memory-reducer']
+
 const CORES = Math.min(availableParallelism(), 6)
 
 type Options = NonNullable<TestProjectInlineConfiguration['test']>
@@ -21,11 +24,12 @@ function project(name: string, include: string[], options: Options = {}) {
     name,
     include,
     setupFiles: 'test/setup.ts',
+    execArgv: V8_OPTIONS,
     tags: [{ name: 'smoke', description: 'The part of a slow group that CI runs.' }],
     // Node runs the sources itself, as in production. Vite's module runner takes twice the processor time.
     experimental: { viteModuleRunner: false, nodeLoader: false },
-    // Most tests spend a part of their time waiting.
-    maxWorkers: 2 * CORES,
+    // Most tests spend a part of their time waiting, but each further process has to load and optimize the same code.
+    maxWorkers: Math.ceil(1.5 * CORES),
     // These only end tests that hang. They must not expire on a busy machine.
     testTimeout: 120_000,
     hookTimeout: 120_000,
@@ -49,7 +53,7 @@ const files = filesByNeed()
 
 export default defineConfig({
   test: {
-    globalSetup: 'test/conformance/openapi-setup.ts',
+    globalSetup: ['test/conformance/openapi-setup.ts', 'test/kit/bundle.ts'],
     reporters: ['default', new DurationReporter(), new SkipReporter()],
     projects: [
       // Files share their processes: loading the modules again would take longer than most of the tests.

@@ -52,7 +52,7 @@ const USES_SYSTEM =
   /^import (?!type )[^']*'(node:(child_process|os|net|tls|dgram|https?|http2|worker_threads)|undici|ws|.*\/main\.ts)'/m
 /** Code that changes or measures its whole process. */
 const USES_PROCESS =
-  /useFakeTimers|stubEnv|stubGlobal|setDefaultCACertificates|umask|memoryUsage|getHeap|setFlagsFromString|\/proc\/self|getActiveResourcesInfo|longestTurnMs\(|takeWriteBuffer/
+  /useFakeTimers(?!\(\{ toFake: \['Date'\])|stubEnv|stubGlobal|setDefaultCACertificates|umask|memoryUsage|getHeap|setFlagsFromString|\/proc\/self|getActiveResourcesInfo|longestTurnMs\(|takeWriteBuffer/
 
 /** Returns the files of a slow group, as paths from the root. */
 export function slowFiles(group: SlowGroup): string[] {

@@ -1,13 +1,23 @@
 // Vitest runs this before each test file.
+import { flushCompileCache, setSourceMapsSupport } from 'node:module'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
-import { afterAll } from 'vitest'
+import { afterAll, beforeAll, vi } from 'vitest'
 import { startFromBundle } from '../shared/process/entry-file.ts'
 import { removeTemporaryFolders } from './kit/folders.ts'
 import './seed.ts'
 
+// Node would save the compiled imports only at an orderly exit, which is too late for the other processes.
+beforeAll(() => flushCompileCache())
+
 // Hooks run in reverse order, so this one is the last.
-afterAll(removeTemporaryFolders)
+afterAll(() => {
+  vi.useRealTimers()
+  removeTemporaryFolders()
+})
+
+// Node strips types without moving the code, so only libraries have source maps. Reading them slows down every import.
+setSourceMapsSupport(false)
 
 const { TEST_BUNDLE } = process.env
 if (TEST_BUNDLE !== undefined) startFromBundle(pathToFileURL(`${TEST_BUNDLE}/`))

@@ -456,6 +456,8 @@ test('no helper registers a hook on import, which would reach only the first fil
   const broken = listed
     .split('\n')
     .filter((path) => path.startsWith('test/') && !path.endsWith('.test.ts'))
+    // Vitest runs this file again for each test file.
+    .filter((path) => path !== 'test/setup.ts')
     .filter((path) => /^(before|after)(All|Each)\(/m.test(readFileSync(join(ROOT, path), 'utf8')))
   expect(broken).toEqual([])
 })

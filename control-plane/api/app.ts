@@ -64,7 +64,8 @@ function mountCalls(app: Express, api: ApiContext, calls: readonly Call[]): void
       byMethod.set(method, call)
       if (method === 'GET') byMethod.set('HEAD', call)
     }
-    app.all(path.replace(/\{(\w+)\}/g, ':$1'), (request: Request, response: Response) => {
+    // `app.all` would add a handler for each of Node's 35 methods.
+    app.route(path.replace(/\{(\w+)\}/g, ':$1')).all((request: Request, response: Response) => {
       const call = byMethod.get(request.method)
       if (call !== undefined) return runCall(api, call, request, response)
       const allow = [...byMethod.keys()].join(', ')

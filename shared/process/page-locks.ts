@@ -41,6 +41,8 @@ export class PageLocks {
 
   /** Frees the lock if the given owner holds it. Call this only for a dead owner. */
   free(page: number, owner: number): void {
-    Atomics.compareExchange(this.#words, page * this.#wordsPerPage, owner, 0)
+    const at = page * this.#wordsPerPage
+    // Even a failed exchange is a write, for which the system would allocate every unused page.
+    if (Atomics.load(this.#words, at) === owner) Atomics.compareExchange(this.#words, at, owner, 0)
   }
 }

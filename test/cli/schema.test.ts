@@ -57,7 +57,12 @@ test('a kind is a table of the fields of its spec, and paths may be short', asyn
 })
 
 test('the JSON Schema accepts a file in place of a text', async () => {
-  const ajv = new Ajv2020({ strict: false, validateFormats: false, unicodeRegExp: false })
+  const ajv = new Ajv2020({
+    strict: false,
+    validateFormats: false,
+    unicodeRegExp: false,
+    code: { optimize: false },
+  })
   const isValid = ajv.compile(JSON.parse((await schema('-o', 'json')).out))
   const accepts = (certificate: unknown): boolean =>
     isValid({ kind: 'Certificate', name: 'shop', spec: { certificate, key: { file: 'shop.key' } } })

@@ -18,14 +18,7 @@ const templates = Object.keys(paths).map((path) => ({
   pattern: new RegExp(`^${path.replace(/\{\w+\}/g, '[^/]+')}$`),
 }))
 
-// The definitions, where a standalone JSON Schema expects them.
-const DEFINITIONS: unknown = JSON.parse(
-  inDefinitions(JSON.stringify(components.schemas)),
-  // JSON Schema reads patterns with Unicode classes, and zod 4.6 does not.
-  (name, value: unknown) =>
-    name === 'pattern' && typeof value === 'string' && value.includes('\\p{') ? undefined : value,
-)
-const read = new Map<string, z.ZodType>()
+let validators: Readonly<Record<string, z.ZodType>> | null = null
 
 /** What a test has sent. */
 type Sent = { readonly method: string; readonly path: string; readonly json?: unknown }
@@ -55,9 +48,10 @@ export function checkReply({ method, path: target, json }: Sent, reply: Reply): 
 
 /** Validates a line of a watch in the same way. */
 export function checkLine(line: unknown): void {
-  check({ $ref: '#/components/schemas/WatchAnswer' }, line, 'GET /v1/watch')
+  check(WATCH_LINE, line, 'GET /v1/watch')
 }
 
+const WATCH_LINE = { $ref: '#/components/schemas/WatchAnswer' }
 const PROBLEM: Operation['responses'][string] = {
   content: { 'application/problem+json': { schema: { $ref: '#/components/schemas/Problem' } } },
 }
@@ -70,13 +64,8 @@ function operationOf(path: string, method: string): Operation | undefined {
 }
 
 function check(schema: object, value: unknown, what: string): void {
-  const key = inDefinitions(JSON.stringify(schema))
-  let checked = read.get(key)
-  if (checked === undefined) {
-    checked = z.fromJSONSchema({ ...JSON.parse(key), $defs: DEFINITIONS })
-    read.set(key, checked)
-  }
-  const { error } = checked.safeParse(value)
+  validators ??= compileValidators()
+  const { error } = (validators[JSON.stringify(schema)] ?? z.never()).safeParse(value)
   if (error === undefined) return
   const issues = z.prettifyError(error)
   throw new Error(
@@ -84,6 +73,30 @@ function check(schema: object, value: unknown, what: string): void {
   )
 }
 
-function inDefinitions(text: string): string {
-  return text.replaceAll('"#/components/schemas/', '"#/$defs/')
+/** Returns a validator for each schema, by its JSON. They are converted together, so that they share the large components. */
+function compileValidators(): Readonly<Record<string, z.ZodType>> {
+  const operations = Object.values(paths).flatMap((path) => Object.values(path) as Operation[])
+  const messages = operations.flatMap(({ requestBody, responses }) => [
+    requestBody,
+    ...Object.values(responses),
+  ])
+  const contents = [PROBLEM, ...messages].flatMap((message) =>
+    Object.values<{ schema?: object }>(message?.content ?? {}),
+  )
+  const schemas = [WATCH_LINE, ...contents.flatMap(({ schema }) => schema ?? [])]
+  const properties = Object.fromEntries(schemas.map((schema) => [JSON.stringify(schema), schema]))
+  const all = {
+    type: 'object',
+    properties,
+    required: Object.keys(properties),
+    $defs: components.schemas,
+  }
+  const text = JSON.stringify(all, (name, value: unknown) => {
+    if (typeof value !== 'string') return value
+    if (name === '$ref') return value.replace('#/components/schemas/', '#/$defs/')
+    // JSON Schema reads patterns with Unicode classes, and zod 4.6 does not.
+    const isUnicode = name === 'pattern' && value.includes('\\p{')
+    return isUnicode || name === 'description' ? undefined : value
+  })
+  return (z.fromJSONSchema(JSON.parse(text)) as z.ZodObject).shape
 }

@@ -87,6 +87,8 @@ function keptBy(worker: OneWorker): string {
 }
 
 function occurrences(all: string): readonly string[] {
+  // The expression is slow on a long text.
+  if (!all.includes(MARKER)) return []
   return all.match(new RegExp(`.{0,60}${MARKER}`, 'g'))?.slice(0, 5) ?? []
 }
 

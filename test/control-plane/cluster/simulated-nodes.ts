@@ -129,12 +129,10 @@ export class World {
   callFrom(caller: SimulatedNode, isAlive: () => boolean): Transport['call'] {
     return async (peer, note, timeoutMs) => {
       const late = Promise.withResolvers<Carried>()
-      const cancel = this.clock.after(timeoutMs, () =>
-        late.resolve({ error: new RaftwayError('TIMEOUT', `${peer} did not respond`) }),
-      )
+      const cancel = this.clock.after(timeoutMs, () => late.resolve({ error: TIMEOUT }))
       const outcome = await Promise.race([this.#carry(caller, peer, note), late.promise])
       cancel()
-      if (!isAlive()) return NEVER
+      if (!isAlive()) return never()
       if ('error' in outcome) throw outcome.error
       return outcome
     }
@@ -146,15 +144,15 @@ export class World {
     const body: unknown = structuredClone(note.body)
     await this.delay()
     const target = this.nodes.get(peer)
-    if (!this.isReachable(caller.peer, peer)) return NEVER
+    if (!this.isReachable(caller.peer, peer)) return never()
     if (target?.isUp !== true) {
-      return { error: new RaftwayError('PEER_UNREACHABLE', `${peer} is down`) }
+      return { error: UNREACHABLE }
     }
     const { life } = target
     const answer = await settle(target.onCall(from, { type: note.type, body }))
     const identity = target.identity()
     await this.delay()
-    if (target.life !== life || !this.isReachable(peer, caller.peer)) return NEVER
+    if (target.life !== life || !this.isReachable(peer, caller.peer)) return never()
     if ('error' in answer) return answer
     return { from: identity, body: structuredClone(answer.value) }
   }
@@ -162,7 +160,14 @@ export class World {
 
 type Carried = { readonly error: unknown } | { readonly from: PeerIdentity; readonly body: unknown }
 
-const NEVER = new Promise<never>(() => {})
+// Shared, because a stack trace for each of thousands of calls takes most of the time.
+const TIMEOUT = new RaftwayError('TIMEOUT', 'the peer did not respond')
+const UNREACHABLE = new RaftwayError('PEER_UNREACHABLE', 'the peer is down')
+
+/** A shared promise would keep everything alive that has ever waited for it. */
+function never(): Promise<never> {
+  return new Promise(() => {})
+}
 
 /** One node across crashes: its id and disk stay, its process does not. */
 export class SimulatedNode {
@@ -286,10 +291,10 @@ export class SimulatedNode {
         const text = JSON.stringify(value)
         // A crash may happen before the write, or between the write and its acknowledgement.
         await clock.wait(random.below(4))
-        if (!isAlive()) return NEVER
+        if (!isAlive()) return never()
         this.disk.set(key, text)
         await clock.wait(random.below(4))
-        return isAlive() ? undefined : NEVER
+        return isAlive() ? undefined : never()
       },
     }
   }

@@ -59,7 +59,7 @@ async function callsOf({
   headers: more,
 }: CallerCredentials): Promise<readonly string[]> {
   const { ca, node } = cluster
-  const agent = new Agent({ connect: { ca, ...pair }, connections: 16 })
+  const agent = new Agent({ connect: { ca, ...pair }, connections: 4 })
   agents.push(agent)
   const mayCall = async (line: string): Promise<boolean> => {
     const [method = '', path = ''] = line.split(' ')
@@ -80,7 +80,8 @@ async function callsOf({
     const { statusCode, body } = answer
     // A watch does not end by itself.
     body.on('error', () => {})
-    body.destroy()
+    if (answer.headers['content-length'] === undefined) body.destroy()
+    else await body.dump()
     return ![401, 403, 429].includes(statusCode)
   }
   const guarded = CALLS.filter((line) => MAY[line] !== 'open')

@@ -3,7 +3,7 @@
 import { once } from 'node:events'
 import { subscribe, unsubscribe } from 'node:diagnostics_channel'
 import { connect, type Socket } from 'node:net'
-import { afterEach, beforeEach, describe, expect, test } from 'vitest'
+import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { readFastRequest } from '../../../../control-plane/api/fast-path/request.ts'
 import { startCluster, type Cluster } from '../../../nodes/cluster.ts'
 
@@ -13,13 +13,12 @@ const SPEC = JSON.stringify({
 
 let running: Cluster
 
-beforeEach(async () => {
+beforeAll(async () => {
   running = await startCluster(2)
 })
 
-afterEach(async () => {
-  await running.close()
-})
+beforeEach(() => ask(bytes('DELETE', '/v1/apis/a')))
+afterAll(() => running.close())
 
 class Line {
   readonly socket: Socket
@@ -109,12 +108,12 @@ describe('both readers give the same response, header by header', () => {
   test.each([
     ['a read', bytes('GET', '/v1/apis/a')],
     ['a stale read', bytes('GET', '/v1/apis/a?consistency=stale')],
-    ['a read that has it', bytes('GET', '/v1/apis/a', '', ['If-None-Match: "1"'])],
+    ['a read that has it', bytes('GET', '/v1/apis/a', '', ['If-None-Match: ETAG'])],
     ['a read of nothing', bytes('GET', '/v1/apis/none')],
     ['a wrong query', bytes('GET', '/v1/apis/a?consistancy=stale')],
     ['a name that is none', bytes('PUT', '/v1/apis/A_B', SPEC)],
     ['a dry run', bytes('PUT', '/v1/apis/a?dryRun=true', SPEC)],
-    ['a guard that fails', bytes('PUT', '/v1/apis/a', SPEC, ['If-Match: "7"'])],
+    ['a guard that fails', bytes('PUT', '/v1/apis/a', SPEC, ['If-Match: "7000"'])],
     ['a guard that is none', bytes('PUT', '/v1/apis/a', SPEC, ['If-Match: 7'])],
     ['a body that is no JSON', bytes('PUT', '/v1/apis/a', '{')],
     ['an empty delete of nothing', bytes('DELETE', '/v1/apis/none')],
@@ -132,8 +131,10 @@ describe('both readers give the same response, header by header', () => {
     ['a call that there is not', bytes('GET', '/v1/apiss/a')],
     ['a read with a body', bytes('GET', '/v1/apis/a', '{}')],
     ['a write without a body', bytes('PUT', '/v1/apis/a')],
-  ])('%s', async (_name, request) => {
-    await ask(bytes('PUT', '/v1/apis/a', SPEC))
+  ])('%s', async (_name, template) => {
+    // The follower responds when both nodes have applied the write.
+    const created = await ask(bytes('PUT', '/v1/apis/a', SPEC), 1)
+    const request = template.replace('ETAG', /^ETag: (.+)$/im.exec(created)![1]!)
     for (const at of [0, 1]) {
       const fast = await ask(request, at)
       const other = await ask(request.replace('\r\n', '\r\nTE: trailers\r\n'), at)
@@ -226,10 +227,11 @@ test('a client that half-closes its connection gets a response to each complete 
 })
 
 test('closing the node closes idle connections', async () => {
-  const line = open()
+  const own = await startCluster(1)
+  const line = new Line(own.node(0).apiPort)
   line.socket.write(bytes('GET', '/v1/apis/none'))
   await line.answers(1)
-  await Promise.all([once(line.socket, 'close'), running.close()])
+  await Promise.all([once(line.socket, 'close'), own.close()])
   expect(line.isClosed).toBe(true)
 })
 

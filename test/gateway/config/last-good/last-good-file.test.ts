@@ -1,4 +1,4 @@
-import { readdir, readFile, stat, writeFile } from 'node:fs/promises'
+import { readdir, readFile, stat, truncate, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { beforeEach, expect, test } from 'vitest'
 import {
@@ -116,8 +116,8 @@ test('a truncated file is refused and reported, and the previous one is used', a
   await save(FIRST, SECOND)
   const path = join(directory, 'last-good.json')
   const whole = await readFile(path)
-  for (let length = 0; length < whole.length; length += 3) {
-    await writeFile(path, whole.subarray(0, length))
+  for (let length = whole.length - 1; length >= 0; length -= 3) {
+    await truncate(path, length)
     const { loaded, notices } = await load()
     expect(loaded?.revision).toBe(3)
     expect(notices).toHaveLength(1)

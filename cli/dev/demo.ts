@@ -59,7 +59,7 @@ const PLANS = {
  * `payments`, so that there is a failure to find and a change to revert. Throws a failure if a name is taken.
  */
 export async function applyDemo(
-  client: ControlClient,
+  client: Pick<ControlClient, 'call'>,
   targetPort: number,
   parts: readonly DemoPart[],
 ): Promise<void> {
@@ -82,7 +82,7 @@ export async function applyDemo(
   }
   for (const { author, ...body } of revisions) {
     const headers = { 'Raftway-Author': author }
-    await client.call(CONFIG.transact, { body, headers, query: { wait: 'applied' } })
+    await client.call(CONFIG.transact, { body, headers })
   }
 }
 

@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto'
+import { rmSync } from 'node:fs'
 import { mkdir, readdir, readFile, writeFile } from 'node:fs/promises'
 import { join, resolve } from 'node:path'
-import { setTimeout as pause } from 'node:timers/promises'
 import { createServer } from 'node:http'
 import { fileURLToPath } from 'node:url'
 import { z } from 'zod'
@@ -13,12 +13,12 @@ import { ControlClient } from '../client.ts'
 import type { Terminal } from '../../shared/command/command.ts'
 import { loadDefinitions } from '../documents/load-definitions.ts'
 import { loadDemoParts } from '../extension-hooks.ts'
-import { EXIT } from '../../shared/command/exit-codes.ts'
-import { ApiProblem, CommandFailure } from '../../shared/command/failures.ts'
-import { tryParseJson } from '../../shared/text/json.ts'
+import { ApiProblem } from '../../shared/command/failures.ts'
+import { membersOf, tryParseJson } from '../../shared/text/json.ts'
 import { DevChild } from './child.ts'
 import type { DevPlan } from './plan.ts'
 import { readCertificate } from '../../shared/callers/certificate.ts'
+import { Startup } from './startup.ts'
 import { controlUrls, LOCAL_CERTIFICATE_FILE, type DevState } from './summary.ts'
 import { commandPrefix, packageRoot, pathFrom, shellWords } from './words.ts'
 
@@ -32,8 +32,8 @@ const LOCAL_HOSTS = ['localhost', '127.0.0.1', '::1']
 const LOCAL_LIFETIME_MS = 365 * 86_400_000
 const LOCAL_PAIR_FILE = 'localhost-with-key.pem'
 
-const START_MS_MAX = 60_000
-const POLL_MS = 50
+/** A probe that times out is repeated. */
+const PROBE = { guard: null, timeoutMs: 30_000, responseBytesMax: 16 * 1024 * 1024 }
 /** Processes that do not stop in this time are killed, so that stopping takes at most 5 s. */
 const STOP_MS_MAX = 3_500
 /** A local gateway need not wait long for requests in progress. */
@@ -44,7 +44,7 @@ export class DevSession {
   readonly #plan: DevPlan
   readonly #dataDir: string
   readonly #terminal: Terminal
-  readonly #stop: AbortSignal
+  readonly #startup: Startup
   /** File with the key that encrypts secrets. */
   readonly #sealKey: string
   /** The values of `--files`, for every gateway. */
@@ -53,7 +53,6 @@ export class DevSession {
   #target: { stop(): Promise<void> } | null = null
   #stopTraffic = (): void => {}
   #isStopping = false
-  #waitingFor = 'processes have started'
 
   constructor(
     plan: DevPlan,
@@ -65,7 +64,7 @@ export class DevSession {
     this.#dataDir = dataDir
     this.#sealKey = join(dataDir, 'seal.key')
     this.#terminal = context.terminal
-    this.#stop = context.stop
+    this.#startup = new Startup(this.#children, context.stop)
   }
 
   /**
@@ -83,13 +82,11 @@ export class DevSession {
     for (const { name, args } of starts) {
       const child = await DevChild.start({ name, args, logFile: join(logs, `${name}.log`) })
       this.#children.push(child)
+      await writeFile(this.#pidFile(child), `${child.pid}\n`)
       void child.ended.then((ending) => this.#onEnded(child, ending))
     }
-    const deadline = AbortSignal.any([this.#stop, AbortSignal.timeout(START_MS_MAX)])
     for (const { name, api } of this.#plan.nodes) {
-      await this.#until(deadline, `${name} is ready`, () =>
-        answersOk(`http://127.0.0.1:${api}/readyz`),
-      )
+      await this.#step(`${name} is ready`, () => probe(api, '/readyz'))
     }
     const samples = await placeSamples(this.#dataDir, this.#plan.target, this.#terminal.cwd)
     const client = new ControlClient({
@@ -98,19 +95,22 @@ export class DevSession {
       say: () => {},
     })
     try {
-      const isFresh = await this.#applySample(client, samples)
+      const isFresh = await this.#startup.until('the sample is applied', () =>
+        this.#applySample(client, samples),
+      )
+      const demo = isDemo ? await import('./demo.ts') : null
+      const call: ControlClient['call'] = (contract, input) =>
+        this.#startup.until('the demo is applied', () => client.call(contract, input))
+      await demo?.applyDemo({ call }, this.#plan.target, parts)
+      const { leader, revision } = await this.#startup.until('there is a leader', async () => {
+        const cluster = await client.call(CLUSTER.getCluster)
+        return cluster.leader === null ? null : cluster
+      })
       for (const { name, status } of this.#plan.gateways) {
-        await this.#until(deadline, `${name} is ready`, () =>
-          answersOk(`http://127.0.0.1:${status}/readyz`),
-        )
+        await this.#step(`${name} is ready`, () => probeGateway(status, revision))
       }
-      if (isDemo) {
-        const { applyDemo, startDemoTraffic } = await import('./demo.ts')
-        this.#waitingFor = 'the demo is applied'
-        await applyDemo(client, this.#plan.target, parts)
-        this.#stopTraffic = startDemoTraffic(this.#plan.gateways.map(({ http }) => http))
-      }
-      const { leader } = await client.call(CLUSTER.getCluster)
+      if (demo !== null)
+        this.#stopTraffic = demo.startDemoTraffic(this.#plan.gateways.map(({ http }) => http))
       return {
         plan: this.#plan,
         children: this.#children,
@@ -125,9 +125,9 @@ export class DevSession {
     }
   }
 
-  /** What the start is waiting for. */
+  /** What the start is waiting for, and how long it has taken. */
   get waitingFor(): string {
-    return this.#waitingFor
+    return `${this.#startup.goal} (${this.#startup.elapsed})`
   }
 
   /** Stops all running processes: gracefully at first, then forcibly. None is left when it returns. */
@@ -212,25 +212,18 @@ export class DevSession {
     }
   }
 
-  async #until(deadline: AbortSignal, what: string, check: () => Promise<boolean>): Promise<void> {
-    this.#waitingFor = what
-    while (!(await check())) {
-      const dead = this.#children.find((child) => !child.isRunning)
-      if (dead !== undefined) {
-        const tail = await dead.logTail()
-        const text = `${dead.name} ${await dead.ended} during startup; its log (${dead.logFile}) ends with:\n${tail}`
-        throw new CommandFailure(EXIT.error, text)
-      }
-      if (this.#stop.aborted) throw new CommandFailure(EXIT.ok, 'stopped during startup')
-      if (deadline.aborted) {
-        const text = `waited ${START_MS_MAX / 1_000} s until ${what}; logs are in ${join(this.#dataDir, 'logs')}`
-        throw new CommandFailure(EXIT.unavailable, text)
-      }
-      await pause(POLL_MS)
-    }
+  /** Waits for a step and reports it, so that a log shows the progress too. */
+  async #step(goal: string, attempt: () => Promise<string | null>): Promise<void> {
+    await this.#startup.until(goal, attempt)
+    this.#terminal.say(`${goal} (${this.#startup.elapsed})`)
+  }
+
+  #pidFile({ name }: DevChild): string {
+    return join(this.#dataDir, `${name}.pid`)
   }
 
   #onEnded(child: DevChild, ending: string): void {
+    rmSync(this.#pidFile(child), { force: true })
     if (this.#isStopping) return
     const line = `${commandPrefix(this.#terminal)} ${shellWords(child.args)}`
     this.#terminal.say(`${child.name} (pid ${child.pid}) ${ending}. To start it again:\n  ${line}`)
@@ -265,9 +258,17 @@ function flags(options: Readonly<Record<string, string>>): readonly string[] {
   return Object.entries(options).flatMap(([name, value]) => [`--${name}`, value])
 }
 
-async function answersOk(url: string): Promise<boolean> {
-  const response = await httpRequest({ url, guard: null, timeoutMs: 1_000 }).catch(() => null)
-  return response?.status === 200
+/** Returns the body of a response with status 200, otherwise null. */
+async function probe(port: number, path: string): Promise<string | null> {
+  const url = `http://127.0.0.1:${port}${path}`
+  const response = await httpRequest({ url, ...PROBE }).catch(() => null)
+  return response?.status === 200 ? response.text : null
+}
+
+/** Returns null until the gateway is ready and serves `revision`. */
+async function probeGateway(port: number, revision: number): Promise<string | null> {
+  const status = membersOf(tryParseJson((await probe(port, '/status')) ?? ''))
+  return Number(status['revision']) >= revision ? probe(port, '/readyz') : null
 }
 
 /** Maximum number of request body bytes that the response echoes. */

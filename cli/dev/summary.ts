@@ -138,6 +138,7 @@ export function renderSummary(state: DevState, terminal: Terminal): string {
     bold('Raftway is running. Ctrl-C stops everything.'),
     '',
     `Open ${bold(consoleUrl(plan))} to monitor and configure it.`,
+    `The documentation is at ${consoleUrl(plan)}docs/`,
     ...state.hints,
     '',
     renderTable(['NAME', 'WHAT', 'PID', 'WHERE'], rows),

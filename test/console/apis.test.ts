@@ -390,6 +390,7 @@ describe('the tabs of an API', needs('chromium'), () => {
     expect(await page.getByLabel('Per', { exact: true }).locator(':checked').innerText()).toBe(
       'minute',
     )
+    expect(await page.getByLabel('Counted').locator(':checked').innerText()).toBe('per gateway')
     await check(page, 'editor-plan')
     await page.goto(`${api}/console/#/upstreams/pool/edit`)
     expect(await page.getByLabel('Target URL').inputValue()).toBe(target)

@@ -57,6 +57,11 @@ export const LIMITS = rows('limits', {
           model: 'model',
         },
       ),
+      choice(
+        'scope',
+        { label: 'Counted', size: 'small', isPartial: true },
+        { gateway: 'per gateway', cluster: 'cluster-wide' },
+      ),
     ].map((each) => when(each, ({ unlimited }) => unlimited !== true)),
     NAME,
   ],

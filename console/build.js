@@ -71,11 +71,6 @@ function viteOptions(dir) {
     // Relative addresses, so that the console works behind a prefix.
     base: './',
     publicDir: false,
-    define: {
-      HOMEPAGE: JSON.stringify(
-        JSON.parse(readFileSync(join(root, 'package.json'), 'utf8')).homepage,
-      ),
-    },
     build: {
       outDir: dir,
       emptyOutDir: true,

@@ -4,10 +4,10 @@ gatewayAPIChannel: standard
 gatewayAPIVersion: v1.7.0
 implementation:
   contact:
-  - https://github.com/raftway/raftway/issues
+  - none
   organization: raftway
   project: raftway
-  url: https://github.com/raftway/raftway
+  url: https://none.invalid
   version: v0.1.0
 kind: ConformanceReport
 mode: default

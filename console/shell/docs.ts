@@ -1,7 +1,4 @@
-/** `homepage` of package.json, set by build.js. */
-declare const HOMEPAGE: string
-
-/** Returns the address of a page of the documentation, such as `guides/console`. */
+/** Returns the address at which the node serves a page of the documentation, such as `guides/console`. */
 export function docsHref(page: string): string {
-  return `${HOMEPAGE}/blob/main/docs/${page}.md`
+  return `docs/${page}.md`
 }

@@ -1,15 +1,5 @@
 // npm run package -- deb|rpm|image … [--arch amd64|arm64]: writes installable packages into dist/packages.
-import {
-  chmod,
-  cp,
-  mkdir,
-  readdir,
-  readFile,
-  rename,
-  rm,
-  symlink,
-  writeFile,
-} from 'node:fs/promises'
+import { chmod, cp, mkdir, readdir, readFile, rename, rm, writeFile } from 'node:fs/promises'
 import { join, relative } from 'node:path'
 import { parseArgs, promisify } from 'node:util'
 import { gzip } from 'node:zlib'
@@ -166,7 +156,6 @@ Version: ${version}
 Architecture: ${architecture}
 Maintainer: The Raftway Authors <raftway@localhost>
 Installed-Size: ${sizeKib}
-Homepage: ${MANIFEST.homepage}
 Section: net
 Priority: optional
 Depends: debconf (>= 0.5) | debconf-2.0, init-system-helpers, libatomic1, libc6 (>= 2.28), libstdc++6, passwd
@@ -224,7 +213,6 @@ Version: ${given.version}
 Release: 1
 Summary: API gateway fleet that configures itself
 License: Apache-2.0
-URL: ${MANIFEST.homepage}
 AutoReqProv: no
 Requires: glibc >= 2.28, libatomic, libstdc++
 Requires(pre): shadow-utils
@@ -332,7 +320,6 @@ async function commit(root: string, file: string, build: Build): Promise<void> {
     title: 'raftway',
     version: build.version,
     licenses: 'Apache-2.0',
-    url: MANIFEST.homepage,
   }
   const labelled = Object.entries(labels).flatMap(([name, value]) => [
     '--label',
@@ -354,7 +341,7 @@ async function commit(root: string, file: string, build: Build): Promise<void> {
   )
 }
 
-/** Adds the system files: services, their options, man pages, completion and examples. */
+/** Adds the system files: services, their options, man pages and completion. */
 async function writeMachineFiles(
   tree: string,
   given: { readonly version: string; readonly zshDir: string },
@@ -381,7 +368,6 @@ async function writeMachineFiles(
   const zsh = await folder(given.zshDir)
   await writeFile(join(bash, 'raftway'), await completion('bash'))
   await writeFile(join(zsh, '_raftway'), await completion('zsh'))
-  await symlink('../../../lib/raftway/examples', join(tree, DOC_DIR, 'examples'))
 }
 
 /** Shell commands that prepare a machine for the services. Scripts of packages contain them. */

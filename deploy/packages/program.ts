@@ -12,7 +12,6 @@ export const ROOT = join(import.meta.dirname, '../..')
 /** What the package tool needs of package.json. */
 type Manifest = {
   readonly version: string
-  readonly homepage: string
   readonly dependencies: Readonly<Record<string, string>>
   readonly devDependencies: { readonly node: string }
   readonly optionalDependencies: Readonly<Record<string, string>>
@@ -33,6 +32,9 @@ export const INSTALLED = [
 const PROGRAM_DIR = 'usr/lib/raftway'
 export const DOC_DIR = 'usr/share/doc/raftway'
 
+/** Documentation that nodes serve. DOC_DIR only links to it, because systems may omit that folder (Debian Policy 12.3). */
+const SERVED = ['CHANGELOG.md', 'SECURITY.md', 'deploy', 'docs', 'examples', 'test']
+
 /** Files that only development needs. Libraries bring types, source maps, and C++ to compile. */
 const DEVELOPMENT = /\.([mc]?ts|map|markdown|cc|cpp|c|h|gypi?|tsbuildinfo)$/
 
@@ -51,9 +53,10 @@ export async function writeProgram(build: Build, tree: string): Promise<void> {
   showStep(`Adding Node ${MANIFEST.devDependencies.node} and the licenses`)
   const nodeLicence = await addNode(program, build)
   await mkdir(docs, { recursive: true })
-  const kept = ['bin', 'dist', 'examples', 'node_modules', 'package.json']
+  const kept = ['bin', 'dist', 'node_modules', 'package.json']
   for (const name of await readdir(program)) {
-    if (!kept.includes(name)) await rename(join(program, name), join(docs, name))
+    if (SERVED.includes(name)) await symlink(`../../../lib/raftway/${name}`, join(docs, name))
+    else if (!kept.includes(name)) await rename(join(program, name), join(docs, name))
   }
   const bundled = await readFile(join(program, 'dist/raftway/LICENSES'), 'utf8')
   const thirds = `${nodeLicence}\n${bundled}\n${await licencesOf(join(program, 'node_modules'))}`

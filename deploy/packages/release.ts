@@ -26,9 +26,9 @@ const IS_PRERELEASE = VERSION.includes('-')
 const OUT = join(ROOT, 'dist/release')
 const CHART = join(ROOT, 'deploy/kubernetes/chart')
 
-/** `OWNER/NAME` on GitHub. */
-const REPOSITORY = process.env['GITHUB_REPOSITORY'] ?? new URL(MANIFEST.homepage).pathname.slice(1)
-const IMAGE = `ghcr.io/${REPOSITORY.toLowerCase()}`
+/** `OWNER/NAME` of the repository whose workflow runs the release. Without one, the image keeps its local name. */
+const REPOSITORY = process.env['GITHUB_REPOSITORY'] ?? ''
+const IMAGE = REPOSITORY === '' ? 'raftway' : `ghcr.io/${REPOSITORY.toLowerCase()}`
 
 const FILES = {
   image: `raftway-${VERSION}.oci.tar`,
@@ -166,6 +166,10 @@ async function writeChart(work: string): Promise<void> {
 
 /** Can run again after a failure: uploads replace earlier ones, and the GitHub release stays a draft until the end. */
 async function publish({ work }: Release): Promise<void> {
+  if (REPOSITORY === '')
+    throw new PackageError(
+      'set GITHUB_REPOSITORY to the OWNER/NAME to publish to, and run "assemble" again',
+    )
   await run('sha256sum', ['--check', '--quiet', 'SHA256SUMS'], { cwd: OUT })
   const gh = (command: string, ...args: readonly string[]): Promise<string> =>
     run('gh', ['release', command, TAG, '--repo', REPOSITORY, ...args])

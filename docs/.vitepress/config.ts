@@ -1,19 +1,25 @@
 // The documentation site: `npm run docs:site` builds it from docs/ into dist/site.
-import { readFileSync } from 'node:fs'
-import { join } from 'node:path'
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { dirname, join } from 'node:path'
 import { defineConfig } from 'vitepress'
-import { anchor } from '../generator/markdown.ts'
+import { anchor } from '../../shared/text/markdown.ts'
 import { brokenLinks } from './broken-links.ts'
 import { githubMarkdown } from './github-markdown.ts'
 import { sidebars } from './sidebars.ts'
 
 const ROOT = join(import.meta.dirname, '../..')
 const MANIFEST = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8')) as {
-  readonly homepage: string
   readonly version: string
 }
-const FILES_URL = `${MANIFEST.homepage}/blob/main`
 const LOGO = `data:image/svg+xml;base64,${readFileSync(join(ROOT, 'console/icon.svg'), 'base64')}`
+
+/** Files that pages link to, but that are not pages. The site contains them as plain text. */
+const attachments = new Set<string>()
+
+function attach(path: string): string {
+  attachments.add(path)
+  return `/files/${path}.txt`
+}
 
 /** The configuration of VitePress. The site loads nothing from other hosts: its fonts and its search are local. */
 export default defineConfig({
@@ -35,7 +41,7 @@ export default defineConfig({
     emoji: false,
     eagerFrontmatterInterpolation: false,
     anchor: { slugify: anchor },
-    config: (markdown) => githubMarkdown(markdown, FILES_URL),
+    config: (markdown) => githubMarkdown(markdown, attach),
   },
   // The search index is one large chunk, which is loaded on the first search.
   vite: { build: { chunkSizeWarningLimit: 2000 } },
@@ -48,10 +54,9 @@ export default defineConfig({
         text: MANIFEST.version,
         items: ['Changelog', 'Security', 'Contributing'].map((text) => ({
           text,
-          link: `${FILES_URL}/${text.toUpperCase()}.md`,
+          link: attach(`${text.toUpperCase()}.md`),
         })),
       },
-      { text: 'GitHub', link: MANIFEST.homepage },
     ],
     sidebar: sidebars(),
     search: { provider: 'local', options: { detailedView: true } },
@@ -62,7 +67,14 @@ export default defineConfig({
       Object.assign(frontmatter['hero'] as object, { image: { src: LOGO, alt: '', width: 220 } })
   },
   buildEnd({ outDir, site }) {
+    // The byte order mark tells browsers the encoding, which many static servers omit.
+    for (const path of attachments) {
+      const file = join(outDir, 'files', `${path}.txt`)
+      mkdirSync(dirname(file), { recursive: true })
+      writeFileSync(file, `\uFEFF${readFileSync(join(ROOT, path), 'utf8')}`)
+    }
     const broken = brokenLinks(outDir, site.base)
     if (broken.length > 0) throw new Error(`The site has broken links:\n${broken.join('\n')}`)
+    console.log(`\nThe site is in ${outDir}. To view it, run "npm run docs:preview".`)
   },
 })

@@ -2,32 +2,30 @@
 import { existsSync, readFileSync } from 'node:fs'
 import { dirname, join, relative, resolve } from 'node:path'
 import type { MarkdownEnv, MarkdownRenderer } from 'vitepress'
-import { anchor } from '../generator/markdown.ts'
+import { anchor, renderCodeTitle } from '../../shared/text/markdown.ts'
 
 const ROOT = join(import.meta.dirname, '../..')
 
+type Attach = (path: string) => string
 type Rules = MarkdownRenderer['renderer']['rules']
 type Rule = NonNullable<Rules['text']>
 type Token = Parameters<Rule>[0][number]
 
-/** Adapts the renderer. Links to files outside docs/ point to the repository, below `filesUrl`. */
-export function githubMarkdown(markdown: MarkdownRenderer, filesUrl: string): void {
+/** Adapts the renderer. `attach` adds a file that is not a page to the site, and returns its address. */
+export function githubMarkdown(markdown: MarkdownRenderer, attach: Attach): void {
   const { rules } = markdown.renderer
   // Vue would evaluate the `{{…}}` of our templates.
   for (const name of ['text', 'code_inline']) {
     wrap(rules, name, (_token, render) => render().replaceAll('{{', '&#123;&#123;'))
   }
   wrap(rules, 'link_open', (token, render, page) => {
-    token.attrSet('href', siteLink(token.attrGet('href') ?? '', page, filesUrl))
+    token.attrSet('href', siteLink(token.attrGet('href') ?? '', page, attach))
     return render()
   })
-  // The words after the language are for tests: see "Write documentation" in CONTRIBUTING.md.
   wrap(rules, 'fence', (token, render) => {
-    const [language = '', mark = ''] = token.info.split(' ')
-    token.info = language
-    const isFile = /^[\w/-]+\.\w+$/.test(mark)
-    const title = /^(n\d|gw)$/.test(mark) ? `on ${mark}` : isFile ? mark : null
-    return `${title === null ? '' : `<div class="code-title">${title}</div>`}${render()}`
+    const title = renderCodeTitle(token.info)
+    token.info = token.info.replace(/ .*/, '')
+    return title + render()
   })
   // A screenshot has a second file for the dark theme.
   wrap(rules, 'image', (token, render, page) => {
@@ -57,7 +55,7 @@ function wrap(
 }
 
 /** Returns the address of a link on the site. Throws if it leaves docs/ for a file or heading that does not exist. */
-function siteLink(href: string, page: string, filesUrl: string): string {
+function siteLink(href: string, page: string, attach: Attach): string {
   if (/^(\w+:|#|\/)/.test(href)) return href
   const [path = '', heading] = href.split('#')
   const file = resolve(dirname(page), path)
@@ -66,7 +64,7 @@ function siteLink(href: string, page: string, filesUrl: string): string {
   if (!existsSync(file) || (heading !== undefined && !anchorsOf(file).includes(heading))) {
     throw new Error(`${relative(ROOT, page)}: ${href}: no such file or heading`)
   }
-  return `${filesUrl}/${fromRoot}${heading === undefined ? '' : `#${heading}`}`
+  return attach(fromRoot)
 }
 
 function anchorsOf(file: string): readonly string[] {

@@ -13,14 +13,6 @@ export function block(language: string, text: string): string {
   return `\`\`\`${language}\n${text.trimEnd()}\n\`\`\`\n`
 }
 
-/** The anchor that GitHub gives a heading. */
-export function anchor(heading: string): string {
-  return heading
-    .toLowerCase()
-    .replace(/[^\p{L}\p{N}\s_-]/gu, '')
-    .replaceAll(' ', '-')
-}
-
 /** Parts of a page, an empty line between them; empty parts are left out. */
 export function page(...parts: readonly string[]): string {
   const kept = parts.map((part) => part.trim()).filter((part) => part !== '')

@@ -79,6 +79,12 @@ test(
     await page.getByRole('button', { name: 'Roll back', exact: true }).click()
     await page.getByText(/Gateways serve it/).waitFor()
     expect(await statusOf(url)).toBe(200)
+
+    const [docs] = await Promise.all([
+      page.context().waitForEvent('page'),
+      page.getByRole('link', { name: 'Docs' }).click(),
+    ])
+    await docs.getByRole('heading', { name: 'Safe changes', level: 1 }).waitFor()
     expect(errors).toEqual([])
   },
 )

@@ -25,3 +25,10 @@ test('a --dry-run that is mistyped, or that npm has taken, stops the script', ()
   expect(release(['--dryrun', 'check'])).toEqual(refused)
   expect(release(['check'], { npm_config_dry_run: 'true' })).toEqual(refused)
 })
+
+test('nothing is published without a repository', () => {
+  expect(release(['publish'], { GITHUB_REPOSITORY: '' })).toEqual([
+    1,
+    expect.stringContaining('set GITHUB_REPOSITORY'),
+  ])
+})

@@ -17,11 +17,13 @@ const browser = useBrowser()
 let folder = ''
 let server: Server | undefined
 let site = ''
+let printed = ''
 
 beforeAll(async () => {
   folder = temporaryFolder()
   const built = await paste(`npm run docs:site -- --base ${BASE} --outDir ${folder}`, ROOT)
   if (built.code !== 0) throw new Error(built.text)
+  printed = built.out
   server = express().use(BASE, express.static(folder)).listen(0, '127.0.0.1')
   await once(server, 'listening')
   site = `http://127.0.0.1:${(server.address() as AddressInfo).port}${BASE}`
@@ -61,9 +63,13 @@ test('templates are shown as text', needs('chromium'), async () => {
   expect(text).toContain('"for {{client.address}}"')
 })
 
-test('links that leave docs/ point to the repository', async () => {
+test('links that leave docs/ point to copies in the site', async () => {
   const html = await readFile(join(folder, 'limitations.html'), 'utf8')
-  expect(html).toMatch(/href="https:[^"]+\/blob\/main\/SECURITY\.md#trust-model"/)
+  expect(html).toContain(`href="${BASE}files/SECURITY.md.txt"`)
+})
+
+test('the build prints where the site is', () => {
+  expect(printed).toContain(`The site is in ${folder}`)
 })
 
 test('links to missing pages and headings are reported', async () => {

@@ -64,13 +64,20 @@ test('raftway version prints the version of the package', async () => {
 test('raftway dev serves a request and stops', async () => {
   const dev = raftway('dev', '--ports', 'auto', '--data-dir', 'data', '-o', 'json')
   await dev.says(/^\}\n$/m)
-  const { gateways, pids, commands } = JSON.parse(dev.out) as {
+  const {
+    console: url,
+    gateways,
+    pids,
+    commands,
+  } = JSON.parse(dev.out) as {
+    console: string
     gateways: { http: number }[]
     pids: { pid: number }[]
     commands: { line: string }[]
   }
   try {
     expect(commands[0]?.line).toMatch(/^npx raftway cluster status /)
+    expect(await (await fetch(`${url}docs/`)).text()).toContain('<h1 id=')
     const answer = await request(`http://127.0.0.1:${gateways[0]?.http}/pets/7`, {
       headers: { host: 'api.example.com' },
     })

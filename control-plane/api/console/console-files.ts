@@ -3,6 +3,7 @@ import type { IncomingMessage, ServerResponse } from 'node:http'
 import { extname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { ifExists } from '../../../shared/process/files.ts'
+import { isDocsPath, readDocsFile } from './docs-files.ts'
 
 const TYPES: Readonly<Record<string, string>> = {
   '.html': 'text/html; charset=utf-8',
@@ -10,6 +11,22 @@ const TYPES: Readonly<Record<string, string>> = {
   '.css': 'text/css; charset=utf-8',
   '.svg': 'image/svg+xml',
 }
+
+/** Markdown is sent as HTML. Other files of the documentation are plain text. */
+const DOCS_TYPES: Readonly<Record<string, string>> = {
+  '.md': 'text/html; charset=utf-8',
+  '.png': 'image/png',
+  '.svg': 'image/svg+xml',
+}
+/** The documentation runs no scripts. Its pages and diagrams contain their styles. */
+const DOCS_POLICY =
+  "default-src 'none'; style-src 'unsafe-inline'; img-src 'self' data:; base-uri 'none'; form-action 'none'; frame-ancestors 'none'"
+
+const REDIRECTS = new Map([
+  ['/console', 'console/'],
+  ['/console/docs', 'docs/README.md'],
+  ['/console/docs/', 'README.md'],
+])
 
 /** Encodings in order of preference. The build writes a compressed copy for each. */
 const ENCODINGS = [
@@ -33,26 +50,25 @@ export type ConsolePolicy = {
 export type ConsoleServer = (request: IncomingMessage, response: ServerResponse) => boolean
 
 /**
- * Creates the web console server: `/console/` and its assets, which need no token. `GET /` redirects there if the client prefers HTML.
- * `dir` contains the build.
+ * Creates the web console server: `/console/`, its assets and the documentation, which need no token. `GET /` redirects there if the
+ * client prefers HTML. `dir` contains the build.
  */
 export function createConsoleServer(policy: ConsolePolicy, dir = buildDir()): ConsoleServer {
   return (request, response) => {
     const path = (request.url ?? '').replace(/\?.*$/s, '')
     if (request.method !== 'GET' && request.method !== 'HEAD') return false
-    if (path === '/' && wantsPage(request)) {
-      redirect(response, 'console/')
+    const location = path === '/' && wantsPage(request) ? 'console/' : REDIRECTS.get(path)
+    if (location !== undefined) {
+      redirect(response, location)
       return true
     }
-    if (path === '/console') {
-      redirect(response, 'console/')
-      return true
-    }
-    const name = /^\/console\/([^/]*)$/.exec(path)?.[1]
-    if (name === undefined) return false
-    void sendFile({ request, response, dir }, name === '' ? PAGE : name, policy).catch(() =>
-      sendText(response, 500, UNREADABLE),
-    )
+    const name = /^\/console\/(.*)$/.exec(path)?.[1]
+    if (name === undefined || (name.includes('/') && !isDocsPath(name))) return false
+    response.setHeaders(new Map(Object.entries(protection(policy))))
+    const sent = isDocsPath(name)
+      ? sendDocs(response, name)
+      : sendFile({ request, response, dir }, name === '' ? PAGE : name)
+    void sent.catch(() => sendText(response, 500, UNREADABLE))
     return true
   }
 }
@@ -74,13 +90,7 @@ type Exchange = {
 }
 
 /** Reads from the disk each time, because a new build may replace the files while the node runs. */
-async function sendFile(
-  { request, response, dir }: Exchange,
-  name: string,
-  policy: ConsolePolicy,
-): Promise<void> {
-  for (const [header, value] of Object.entries(protection(policy)))
-    response.setHeader(header, value)
+async function sendFile({ request, response, dir }: Exchange, name: string): Promise<void> {
   response.setHeader('Vary', 'Accept-Encoding')
   const type = FILE_NAME.test(name) ? TYPES[extname(name)] : undefined
   const accepted = (request.headers['accept-encoding'] ?? '').split(/[\s,;]+/)
@@ -95,6 +105,18 @@ async function sendFile(
   response.setHeader('Cache-Control', name === PAGE ? 'no-cache' : KEPT_FOR_EVER)
   response.setHeader('Content-Length', found.content.length)
   response.end(request.method === 'HEAD' ? undefined : found.content)
+}
+
+async function sendDocs(response: ServerResponse, path: string): Promise<void> {
+  const content = await readDocsFile(path)
+  if (content === null) return sendText(response, 404, NOT_FOUND)
+  response.writeHead(200, {
+    'Content-Security-Policy': DOCS_POLICY,
+    'Content-Type': DOCS_TYPES[extname(path)] ?? 'text/plain; charset=utf-8',
+    'Content-Length': content.length,
+    'Cache-Control': 'no-cache',
+  })
+  response.end(content)
 }
 
 /** Returns the file in the best accepted encoding, or null if it does not exist. */

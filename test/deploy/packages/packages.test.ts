@@ -68,9 +68,9 @@ describe('packages', needs(...MACHINE_NEEDS), () => {
     await copyFile(packageFile('*.deb'), join(root, 'root/raftway_1.deb'))
   }
 
-  test('the deb has a homepage and its installed size', () => {
+  test('the deb has its installed size', () => {
     const fields = execFileSync('dpkg-deb', ['--field', packageFile('*.deb')], { encoding: 'utf8' })
-    expect(fields).toMatch(/^Installed-Size: [1-9]\d+\nHomepage: https:/m)
+    expect(fields).toMatch(/^Installed-Size: [1-9]\d+$/m)
   })
 
   test('a newcomer gets from a Debian machine to a protected API behind TLS by following the page "Install"', async () => {
@@ -89,6 +89,7 @@ describe('packages', needs(...MACHINE_NEEDS), () => {
     }
     expect(differing).toEqual([])
     expect(printed).toMatch(/API_KEY_MISSING[^]*hello alice/)
+    expect(await machine.type('curl -sSL http://127.0.0.1:7400/console/docs/')).toContain('<h1 id=')
   })
 
   test('a newcomer gets from the deb to an API with an automatic certificate, behind oauth2-proxy, by following three pages', async (context) => {

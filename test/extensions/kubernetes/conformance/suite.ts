@@ -47,7 +47,8 @@ export function suiteCommand({ enter }: Kubernetes, report: string): string {
     `--gateway-class=raftway --conformance-profiles=${PROFILES.join(',')}`,
     `--usable-address=${USABLE_ADDRESS} --unusable-address=${UNUSABLE_ADDRESS}`,
     `--organization=raftway --project=raftway --version=v${MANIFEST.version}`,
-    `--url=${MANIFEST.homepage} --contact=${MANIFEST.homepage}/issues --report-output=${report}`,
+    // The suite requires both, and the project has no public address (RFC 2606).
+    `--url=https://none.invalid --contact=none --report-output=${report}`,
   ].join(' ')
 }
 

@@ -1,0 +1,41 @@
+import { readFile } from 'node:fs/promises'
+import { extname } from 'node:path'
+import { ifExists } from '../../../shared/process/files.ts'
+
+/** The checkout or the package. The bundle is in its folder `dist/raftway`. */
+const ROOT = new URL(extname(import.meta.url) === '.ts' ? '../../../' : '../../', import.meta.url)
+
+/** Folder names contain no dots, so no path leaves docs/. */
+const PAGE_OR_IMAGE = /^docs\/([a-z-]{1,50}\/){0,3}([a-z\d-]{1,100}|README)\.(md|svg|png)$/
+/** Other files that pages link to. They are listed by name, because a checkout also contains keys and data. */
+const LINKED_FILES = new Set([
+  'CHANGELOG.md',
+  'SECURITY.md',
+  'deploy/kubernetes/chart/values.yaml',
+  'deploy/kubernetes/sidecar-standalone.yaml',
+  'deploy/kubernetes/sidecar.yaml',
+  'deploy/pipeline/github-actions.yaml',
+  'docs/gateway-api-conformance.yaml',
+  'examples/scripts/raftway.d.ts',
+  'test/bench/README.md',
+])
+
+/** Rendered pages by path, at most one per file. Without them, clients without a token could keep the node busy rendering. */
+const pages = new Map<string, Buffer>()
+
+/** Whether a path from the root of the package belongs to the documentation. */
+export function isDocsPath(path: string): boolean {
+  return PAGE_OR_IMAGE.test(path) || LINKED_FILES.has(path)
+}
+
+/** Reads a file that `isDocsPath` accepts, and renders Markdown as HTML. Returns null if the file does not exist. */
+export async function readDocsFile(path: string): Promise<Buffer | null> {
+  const content = await ifExists(readFile(new URL(path, ROOT)))
+  if (content === null || extname(path) !== '.md') return content
+  // Loaded on demand, so that the node does not start more slowly.
+  const { renderDocsPage } = await import('./docs-page.ts')
+  const contents = await readFile(new URL('docs/README.md', ROOT), 'utf8')
+  const page = pages.get(path) ?? Buffer.from(renderDocsPage(path, content.toString(), contents))
+  pages.set(path, page)
+  return page
+}

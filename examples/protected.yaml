@@ -1,10 +1,10 @@
-# Clients must send an API key. README, "Protect an API in two minutes", shows how to create one.
+# Clients must send an API key. docs/quick-start.md shows how to create one.
 kind: Api
-name: invoices
+name: accounts
 spec:
-  hosts: [invoices.example.com]
+  hosts: [accounts.example.com]
   routes:
-    - path: /invoices/
+    - path: /accounts/
   upstream:
     targets: [{ url: 'http://127.0.0.1:9000' }]
   plugins:

@@ -31,7 +31,7 @@ const SLOW_GROUPS = {
     'test/processes/{bundle,large-bodies,launcher,plugin-manifest,plugin-services}.test.ts',
     'test/extensions/{hooks,analytics/removed,analytics/processes,portal/flood}.test.ts',
     'test/processes/{access,adopted-keys,changes-under-load,clocks,dev,gateways-alone,guides}.test.ts',
-    'test/processes/{hostile-clients,membership,quiet-restarts,quotas,renewals,restarts,rollouts,tls,upstream-auth}.test.ts',
+    'test/processes/{hostile-clients,membership,quiet-restarts,quotas,renewals,restarts,rollouts,tls,upstream-auth,walk-through}.test.ts',
   ],
   /** Outside servers and SDKs. */
   real: ['test/**/*.real.test.ts'],

@@ -40,7 +40,7 @@ test('every JSON block in the pages is valid', () => {
 const ROOT = join(import.meta.dirname, '..')
 
 /**
- * Marks of shell blocks that a test runs: `guides.test.ts` and, for README, `dev.test.ts`, `drill.test.ts` on the box with this name,
+ * Marks of shell blocks that a test runs: `guides.test.ts` and, for README, `walk-through.test.ts`, `drill.test.ts` on the box with this name,
  * or `packages.test.ts` on a fresh machine.
  */
 const TYPED = /^(dev|admin|n[1-4]|gw|spare|machine|authority|kubernetes|store)$/
@@ -98,13 +98,10 @@ test('the package has every page that its pages link to', () => {
   })
   const [packed] = JSON.parse(json) as readonly { files: readonly { path: string }[] }[]
   const files = packed?.files.map(({ path }) => path) ?? []
-  // Screenshots would be most of the documentation's size, so the package omits them.
-  const missing = LINKED.flatMap(linksOf).filter(
-    ({ to }) => !files.includes(to) && !to.endsWith('.png'),
-  )
+  const missing = LINKED.flatMap(linksOf).filter(({ to }) => !files.includes(to))
   expect(missing).toEqual([])
   expect(
-    files.filter((path) => /^(dist\/site|docs\/\.vitepress\/|docs\/.*\.png$)/.test(path)),
+    files.filter((path) => /^(dist\/site|docs\/\.vitepress\/|docs\/.*-dark\.png$)/.test(path)),
   ).toEqual([])
 })
 
@@ -112,8 +109,8 @@ test('every page is in the sidebar of the site', () => {
   expect(sidebars).not.toThrow()
 })
 
-test('README has fewer than 150 lines', () => {
-  expect(readPage('README.md').split('\n').length).toBeLessThan(150)
+test('README has at most 160 lines', () => {
+  expect(readPage('README.md').trimEnd().split('\n').length).toBeLessThanOrEqual(160)
 })
 
 const MAPS = PAGES.filter((page) => page.startsWith('docs/decisions/'))

@@ -1,10 +1,9 @@
 // Goal: `npm start` runs a whole cluster, every command that it prints works, and no process is left behind. Method:
 // run the real command, paste its output into shells, and check the process ids that it names.
-import { mkdir, readFile, symlink, writeFile } from 'node:fs/promises'
+import { readFile, writeFile } from 'node:fs/promises'
 import { createServer } from 'node:net'
 import { join } from 'node:path'
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
-import { blocksOf } from '../pages.ts'
 import { until } from '../kit/until.ts'
 import { temporaryFolder } from '../kit/folders.ts'
 import { Command, isGone, LAUNCHER, paste, pasteWell, ROOT } from './command.ts'
@@ -63,30 +62,8 @@ describe('a cluster of three with a gateway', () => {
     expect(rows.filter(({ pid }) => isGone(pid))).toEqual([])
   })
 
-  test('protects an API with the commands of README', async () => {
-    const here = join(folder, 'here')
-    await mkdir(join(here, 'node_modules/.bin'), { recursive: true })
-    await symlink(LAUNCHER, join(here, 'node_modules/.bin/raftway'))
-    // The examples use the port of the running target.
-    await symlink(join(folder, 'examples'), join(here, 'examples'))
-    const traffic = /gw1 .* http:\/\/(127\.0\.0\.1:\d+), https/.exec(summary)?.[1] ?? ''
-    const type = async (block: string): Promise<string> => {
-      const lines = block.replaceAll('127.0.0.1:8080', traffic)
-      return pasteWell(`export RAFTWAY_CONTROL=${controlOf(summary)}\nset -e\n${lines}`, here)
-    }
-    const blocks = blocksOf('README.md')
-      .filter(({ mark }) => mark === 'dev')
-      .map(({ text }) => text)
-    expect(blocks).toHaveLength(3)
-    const [protect = '', permit = '', revoke = ''] = blocks
-    expect(await type(protect)).toMatch(/^HTTP\/1\.1 401 [^]*"API_KEY_MISSING"/m)
-    const permitted = await type(permit)
-    expect(permitted).toMatch(/^HTTP\/1\.1 200 [^]*"path": "\/invoices\/7"/m)
-    expect(permitted).toContain('"x-consumer-name": "alice"')
-    const key = (await readFile(join(here, 'alice.key'), 'utf8')).trim()
-    expect(key).toMatch(/^rwk_[A-Za-z0-9_-]{43}$/)
-    expect(permitted).not.toContain(key)
-    expect(await type(revoke)).toMatch(/^HTTP\/1\.1 401 [^]*"API_KEY_INVALID"/m)
+  test('reports each process that is ready', () => {
+    expect(first.said.match(/^\w+(?= is ready \(\d+ s\)$)/gm)).toEqual(['n1', 'n2', 'n3', 'gw1'])
   })
 
   test('accepts secrets, and its gateway can decrypt them', async () => {

@@ -50,17 +50,10 @@ export default defineConfig({
     nav: [
       { text: 'Documentation', link: '/quick-start', activeMatch: '^/(?!reference/|$)' },
       { text: 'Reference', link: '/reference/', activeMatch: '^/reference/' },
-      {
-        text: MANIFEST.version,
-        items: ['Changelog', 'Security', 'Contributing'].map((text) => ({
-          text,
-          link: attach(`${text.toUpperCase()}.md`),
-        })),
-      },
     ],
     sidebar: sidebars(),
     search: { provider: 'local', options: { detailedView: true } },
-    footer: { message: 'Released under the Apache License 2.0.' },
+    footer: { message: `Raftway ${MANIFEST.version}, released under the Apache License 2.0.` },
   },
   transformPageData({ frontmatter }) {
     if ('hero' in frontmatter)

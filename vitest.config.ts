@@ -1,9 +1,8 @@
 import { availableParallelism } from 'node:os'
 import { join } from 'node:path'
 import { defineConfig, type TestProjectInlineConfiguration } from 'vitest/config'
-import { DurationReporter } from './test/duration-reporter.ts'
 import { filesByNeed, slowFiles, type SlowGroup } from './test/groups.ts'
-import { SkipReporter } from './test/skips/reporter.ts'
+import { createReporters } from './test/runner/reporters.ts'
 
 // Worker threads and child processes inherit this cache. Without it, each strips the types of every file again.
 process.env['NODE_COMPILE_CACHE'] ??= join(import.meta.dirname, '.vitest/compiled')
@@ -50,7 +49,9 @@ const files = filesByNeed()
 export default defineConfig({
   test: {
     globalSetup: 'test/conformance/openapi-setup.ts',
-    reporters: ['default', new DurationReporter(), new SkipReporter()],
+    reporters: createReporters(),
+    // Vitest would print performance hints after the totals.
+    experimental: { diagnostics: false },
     projects: [
       // Files share their processes: loading the modules again would take longer than most of the tests.
       project('integration', files.integration, { isolate: false }),

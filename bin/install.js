@@ -7,7 +7,7 @@ import { tmpdir } from 'node:os'
 import { delimiter, dirname, join } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
 
-const PROGRESS_INTERVAL_MS = 10_000
+const PROGRESS_INTERVAL_MS = 2_000
 const NODE_FILE = process.platform === 'win32' ? 'node.exe' : 'node'
 
 // npm runs scripts in the folder of package.json.
@@ -88,14 +88,12 @@ function nodePackage() {
   return `node-${platform === 'win32' ? 'win' : platform}-${arch}`
 }
 
-/** Runs npm on `node`. Without a terminal npm shows no progress, so this prints a line from time to time. */
+/** Runs npm on `node`. Without a terminal npm shows no progress, so this prints a row of dots. */
 async function step(title, node, args) {
   const npm = process.env.npm_execpath
   if (npm === undefined) throw new Error('this script needs npm. Run "npm start" or "npm test".')
   console.error(title)
-  const startMs = performance.now()
-  const report = () =>
-    console.error(`${title}: ${Math.round((performance.now() - startMs) / 1_000)} s`)
+  const report = () => process.stderr.write('.')
   const timer = process.stderr.isTTY ? undefined : setInterval(report, PROGRESS_INTERVAL_MS)
   try {
     const PATH = `${dirname(node)}${delimiter}${process.env.PATH}`

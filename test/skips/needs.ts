@@ -67,12 +67,17 @@ export function has(name: string): boolean {
 /** Skips a running test because `name` is missing. For helpers that only learn at run time what a test needs. */
 export function skipWithout(name: string, context: TestContext): never {
   context.task.meta.missing = [name]
-  return context.skip(reasonOf(name))
+  return context.skip(reasonOf([name]))
 }
 
-/** Returns the reason for skipping a test that lacks `name`, with the remedy. */
-export function reasonOf(name: string): string {
-  return CONDITIONS[name]?.reason ?? `${name} is not installed: npm run test:install -- ${name}`
+/** Returns the reason for skipping tests that lack all of this. An unmet condition comes first, because installing would not help. */
+export function reasonOf(missing: readonly string[]): string {
+  return unmetCondition(missing) ?? `not installed: npm run test:install -- ${missing.join(' ')}`
+}
+
+/** Describes the first missing need that is not a program. Null if all are programs. */
+export function unmetCondition(missing: readonly string[]): string | null {
+  return missing.flatMap((name) => CONDITIONS[name]?.reason ?? [])[0] ?? null
 }
 
 /** In a container, root often lacks these rights. The mount disappears with its namespace. */

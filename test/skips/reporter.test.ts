@@ -2,6 +2,7 @@
 // vitest on a small test file, with an empty cache of programs.
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
+import { readFileSync } from 'node:fs'
 import { mkdtemp, rm, symlink, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -18,19 +19,21 @@ async function run(policy: string, tests: string, ...args: readonly string[]) {
   const from = (file: string): string => JSON.stringify(join(import.meta.dirname, file))
   await writeFile(
     join(root, 'vitest.config.mjs'),
-    `import { SkipReporter } from ${from('reporter.ts')}
-    export default { cacheDir: 'cache', test: { tags: [{ name: 'smoke' }], reporters: [new SkipReporter()] } }`,
+    `import { createReporters } from ${from('../runner/reporters.ts')}
+    export default { cacheDir: 'cache', test: { tags: [{ name: 'smoke' }], reporters: createReporters() } }`,
   )
   await writeFile(
     join(root, 'a.test.ts'),
     `import { beforeAll, describe, test } from 'vitest'
     import { needs, skipWithout } from ${from('needs.ts')}
-    test('passes', needs('sh'), () => {})
+    test('passes', needs('sh'), () => console.error('FAILED on purpose'))
     ${tests}`,
   )
   const env = {
     PATH: process.env['PATH'],
     NODE_COMPILE_CACHE: process.env['NODE_COMPILE_CACHE'],
+    NO_COLOR: '1',
+    CI: 'true',
     TEST_SKIPS: policy,
     XDG_CACHE_HOME: root,
     RAFT_TRACES_DIR: join(root, 'none'),
@@ -42,45 +45,52 @@ async function run(policy: string, tests: string, ...args: readonly string[]) {
     text(child.stderr),
     once(child, 'exit'),
   ])
-  return { exit: child.exitCode, lines: out.split('\n').filter((line) => line !== ''), said }
+  const lines = out.split('\n').filter((line) => /^(Skipped|a\.test\.ts)/.test(line))
+  const names = () => readFileSync(join(root, '.vitest/skipped.txt'), 'utf8').trim().split('\n')
+  return { exit: child.exitCode, out, lines, names, said }
 }
 
 const TRACES = `test('traces', needs('raft-traces'), () => {})`
 const MODEL = `test('model', (context) => skipWithout('llama', context))`
 
-test('each skipped test is listed by name under its reason, and the run passes', async () => {
+test('a passing run prints its progress, one line for each reason to skip, and the totals', async () => {
   const tests = `
     describe('suite', needs('sh', 'absent'), () => {
       describe('inner', () => test.each([1, 2])('case %i', () => {}))
     })
-    test('late', (context) => skipWithout('absent', context))
+    test('late', (context) => skipWithout('other', context))
     test('noted', (context) => context.skip('not today'))
     test.skip('silent', () => {})`
-  expect(await run('', tests)).toMatchObject({
-    exit: 0,
-    lines: [
-      'Skipped: absent is not installed: npm run test:install -- absent',
-      '  a.test.ts > suite > inner > case 1',
-      '  a.test.ts > suite > inner > case 2',
-      '  a.test.ts > late',
-      'Skipped: not today',
-      '  a.test.ts > noted',
-      expect.stringMatching(/^Skipped: no reason given/),
-      '  a.test.ts > silent',
-    ],
-  })
+  const { exit, out, names, said } = await run('', tests)
+  expect({ exit, said }).toEqual({ exit: 0, said: '' })
+  expect(out.trim().split(/\s*\n\s*/)).toEqual([
+    expect.stringMatching(/^RUN /),
+    '. 1/1 files',
+    'Skipped 3 in a.test.ts: not installed: npm run test:install -- absent other',
+    'Skipped 1 in a.test.ts: not today',
+    expect.stringMatching(/^Skipped 1 in a.test.ts: no reason given/),
+    '.vitest/skipped.txt lists the skipped tests by name.',
+    'Test Files  1 passed (1)',
+    'Tests  1 passed | 5 skipped (6)',
+    expect.stringMatching(/^Start at /),
+    expect.stringMatching(/^Duration /),
+  ])
+  expect(names()).toEqual([
+    'a.test.ts > suite > inner > case 1: not installed: npm run test:install -- absent',
+    'a.test.ts > suite > inner > case 2: not installed: npm run test:install -- absent',
+    'a.test.ts > late: not installed: npm run test:install -- other',
+    'a.test.ts > noted: not today',
+    expect.stringMatching(/^a.test.ts > silent: no reason given/),
+  ])
 })
 
 test('CI passes with the allowed skips, and says why each is allowed', async () => {
-  expect(await run('ci', `${TRACES}\n${MODEL}`)).toMatchObject({
-    exit: 0,
-    lines: [
-      expect.stringMatching(/^Skipped: .*Raft traces.*\(allowed: third-party data/),
-      '  a.test.ts > traces',
-      expect.stringMatching(/^Skipped: llama .*\(allowed: downloads/),
-      '  a.test.ts > model',
-    ],
-  })
+  const { exit, names } = await run('ci', `${TRACES}\n${MODEL}`)
+  expect(exit).toBe(0)
+  expect(names()).toEqual([
+    expect.stringMatching(/^a.test.ts > traces: .*Raft traces.*\(allowed: third-party data/),
+    expect.stringMatching(/^a.test.ts > model: .* llama \(allowed: downloads/),
+  ])
 })
 
 test('any other skip fails CI', async () => {
@@ -91,7 +101,7 @@ test('any other skip fails CI', async () => {
     test.todo('later')`
   const { exit, lines, said } = await run('ci', tests)
   expect(exit).toBe(1)
-  expect(lines.filter((line) => line.endsWith('(NOT ALLOWED)'))).toHaveLength(3)
+  expect(lines.filter((line) => line.endsWith('(NOT ALLOWED)'))).toHaveLength(4)
   expect(said).toContain('TEST_SKIPS=ci does not allow 4 of the skipped tests')
 })
 
@@ -114,16 +124,22 @@ test('tests that a tag filter leaves out are not skips, but a selected test that
   const tests = `test('selected', { ...needs('absent'), tags: 'smoke' }, () => {})`
   expect(await run('ci', tests, '--tagsFilter=smoke')).toMatchObject({
     exit: 1,
-    lines: [expect.stringMatching(/^Skipped: absent .*NOT ALLOWED/), '  a.test.ts > selected'],
+    lines: [expect.stringMatching(/^Skipped 1 .* absent$/), expect.stringMatching(/^a.test.ts > selected: .*NOT ALLOWED/)],
   })
 })
 
-test('tests whose setup failed are not skips', async () => {
+test('failures show their console output, and tests whose setup failed are not skips', async () => {
   const tests = `describe('broken', () => {
-    beforeAll(() => { throw new Error('no setup') })
+    beforeAll(() => { console.log('from the hook'); throw new Error('no setup') })
     test('never runs', () => {})
-  })`
-  expect(await run('', tests)).toMatchObject({ exit: 1, lines: [] })
+  })
+  test('fails', () => { console.log('from the test'); throw new Error('wrong') })`
+  expect(await run('', tests)).toMatchObject({
+    exit: 1,
+    lines: [],
+    out: expect.stringMatching(/^from the hook$.*^from the test$.*^x 1\/1 files$/ms),
+    said: expect.stringMatching(/^Error: no setup$.*^Error: wrong$/ms),
+  })
 })
 
 test('a misspelled policy fails the run', async () => {

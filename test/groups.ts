@@ -5,7 +5,7 @@ import { dirname, join, normalize } from 'node:path'
 const ROOT = join(import.meta.dirname, '..')
 
 /** The groups that `npm test` leaves to `npm run test:full`. CI runs their tests with the tag `smoke`. */
-const SLOW_GROUPS = {
+export const SLOW_GROUPS = {
   /** Every page of the console, and the documentation site. `npm test` keeps one journey through the console. */
   browser: [
     'test/console/!(newcomer).test.ts',

@@ -36,3 +36,5 @@ jobs:
       - if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
         # As root, because the tests of packages and of several machines create namespaces.
         run: sudo --preserve-env env "PATH=$PATH" GIT_CONFIG_COUNT=1 GIT_CONFIG_KEY_0=safe.directory "GIT_CONFIG_VALUE_0=$PWD" npm run test:full
+      - if: failure() && (github.event_name == 'schedule' || github.event_name == 'workflow_dispatch')
+        run: tail -n +1 .vitest/full/*.log

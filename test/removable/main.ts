@@ -21,15 +21,19 @@ const PARTS = [
 const wanted = process.argv
   .slice(2)
   .map((name) => PARTS.find((part) => basename(part) === name) ?? name)
-for (const part of wanted.length === 0 ? PARTS : wanted) {
+const parts = wanted.length === 0 ? PARTS : wanted
+let removable = 0
+for (const part of parts) {
   try {
     await checkWithout(part)
+    removable++
     console.log(`ok: ${part} can be removed`)
   } catch (error) {
     console.error(`FAILED: without ${part}: ${String(error)}`)
     process.exitCode = 1
   }
 }
+console.log(`${removable} of ${parts.length} parts can be removed`)
 
 async function checkWithout(part: string): Promise<void> {
   assert.match(

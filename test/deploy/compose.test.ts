@@ -1,5 +1,5 @@
 // Goal: `deploy/compose.yaml` starts a fleet that works. Method: no container engine runs here. So each service gets a network of its
-// own, its environment and its command, with the checkout in place of the image. Valkey and ClickHouse's engine are those of
+// own, its environment and its command, with the checkout in place of the image. Valkey and ClickHouse are those of
 // the other tests.
 import { execFileSync } from 'node:child_process'
 import { writeFile } from 'node:fs/promises'
@@ -11,7 +11,7 @@ import { homeOf, isInstalled } from '../install/recipe.ts'
 import { Boxes } from '../processes/boxes.ts'
 import { ROOT, type Command } from '../processes/command.ts'
 import { pathOf } from '../programs.ts'
-import { CLICKHOUSE_ENGINE } from '../servers/catalog/clickhouse-engine.ts'
+import { CLICKHOUSE } from '../servers/catalog/clickhouse.ts'
 import { needs, skipWithout } from '../skips/needs.ts'
 import { until } from '../kit/until.ts'
 
@@ -108,9 +108,9 @@ function runnable({ services }: Compose): readonly (readonly [string, Service])[
 function entrypointOf({ image }: Service): readonly string[] {
   if (image.startsWith('raftway:')) return ['/usr/bin/raftway']
   if (image.startsWith('valkey/')) return []
-  const script = join(ROOT, 'test/servers/catalog/clickhouse-engine.py')
-  const python = join(homeOf(CLICKHOUSE_ENGINE), 'env/bin/python')
-  return ['LISTEN_HOST=0.0.0.0', python, '-B', script, '8123', 'data']
+  const script = join(ROOT, 'test/servers/catalog/clickhouse.py')
+  const python = join(homeOf(CLICKHOUSE), 'env/bin/python')
+  return ['LISTEN_HOST=0.0.0.0', python, '-B', script, '8123', '.']
 }
 
 /** Returns the words as shell text, with programs of this machine in place of those in the images. */
@@ -169,7 +169,7 @@ test(
   'with the profile scale-out, Valkey counts the limit and ClickHouse gets the records',
   needs('root', 'ip', 'docker-compose', 'valkey-server'),
   async (context) => {
-    if (!isInstalled(CLICKHOUSE_ENGINE)) skipWithout('clickhouse-engine', context)
+    if (!isInstalled(CLICKHOUSE)) skipWithout('clickhouse', context)
     const fleet = await Fleet.open(composeWith('--env-file', join(ROOT, 'deploy/scale-out.env')))
     onTestFinished(() => fleet.close())
     await fleet.up()

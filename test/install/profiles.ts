@@ -19,7 +19,7 @@ const CI = [
     'valkey-server',
   ],
   // Servers.
-  ['clickhouse-engine', 'kafka', 'kubernetes', 'opensearch', 'postgres', 's3', 'smtp', 'syslog'],
+  ['clickhouse', 'kafka', 'kubernetes', 'opensearch', 'postgres', 's3', 'smtp', 'syslog'],
 ].flat()
 
 /** The programs of docs/guides/recipes.md. */

@@ -1,4 +1,4 @@
-import { CLICKHOUSE_ENGINE } from './catalog/clickhouse-engine.ts'
+import { CLICKHOUSE } from './catalog/clickhouse.ts'
 import { ETCD } from './catalog/etcd.ts'
 import { KAFKA } from './catalog/kafka.ts'
 import { KUBERNETES } from './catalog/kubernetes.ts'
@@ -25,7 +25,7 @@ import type { Server } from './server.ts'
 
 /** Every server, sorted by name. */
 export const SERVERS: readonly Server[] = [
-  CLICKHOUSE_ENGINE,
+  CLICKHOUSE,
   ETCD,
   KAFKA,
   KUBERNETES,

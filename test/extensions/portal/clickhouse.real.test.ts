@@ -1,4 +1,4 @@
-// Goal: the portal reads a developer's usage from ClickHouse. Method: a node, a gateway, and ClickHouse's engine.
+// Goal: the portal reads a developer's usage from ClickHouse. Method: a node, a gateway, and ClickHouse.
 import { expect, onTestFinished, test } from 'vitest'
 import { startGateway } from '../../../gateway/main.ts'
 import { SILENT } from '../../../shared/logger.ts'
@@ -10,7 +10,7 @@ import { ANALYTICS } from '../analytics/store/store-options.ts'
 import { temporaryFolder } from '../../kit/folders.ts'
 import { TestPortal } from './leader.ts'
 
-const server = sharedServer('clickhouse-engine')
+const server = sharedServer('clickhouse')
 
 test('a developer sees the requests that a gateway served for them, and no others', async (context) => {
   const analytics = { ...ANALYTICS, store: urlOf(newDatabase(server.of(context))) }

@@ -28,7 +28,7 @@ const OVERVIEW = [
 /** Prints the time of the overview with RECORDS records and with a hundredth of them, and their ratio. */
 export async function run(): Promise<void> {
   const main = join(import.meta.dirname, '../../../servers/main.ts')
-  const server = spawn(process.execPath, [main, 'clickhouse-engine', '--with-stdin'], {
+  const server = spawn(process.execPath, [main, 'clickhouse', '--with-stdin'], {
     stdio: ['pipe', 'pipe', 'inherit'],
   })
   const ended = once(server, 'exit')

@@ -1,5 +1,5 @@
 // Goal: a cluster counts each record once, while it moves to ClickHouse and while ClickHouse is down. Method: real nodes and gateways,
-// and ClickHouse's engine.
+// and ClickHouse.
 import { once } from 'node:events'
 import { readFile, writeFile } from 'node:fs/promises'
 import { connect, type AddressInfo } from 'node:net'
@@ -24,7 +24,7 @@ import { temporaryFolder } from '../../../kit/folders.ts'
 import { newDatabase, sql, urlOf } from './support.ts'
 
 const dir = temporaryFolder()
-const server = sharedServer('clickhouse-engine', ['--dir', dir])
+const server = sharedServer('clickhouse', ['--dir', dir])
 const cluster = new Cluster(() => ({ sealKeys: SEAL_KEYS }))
 const gateways: RunningGateway[] = []
 

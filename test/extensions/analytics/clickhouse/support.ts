@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto'
 import type { ClickhouseSettings } from '../../../../extensions/analytics/clickhouse/settings.ts'
 
-/** What the server `clickhouse-engine` reports when it is ready. */
+/** What the server `clickhouse` reports when it is ready. */
 export type ServerInfo = Readonly<Record<string, string>>
 
 /** The settings for a database that does not exist yet. */

@@ -1,6 +1,6 @@
-// Goal: the tables in ClickHouse follow the options, accept a Sink, and take over the records of DuckDB. Method: its real engine.
+// Goal: the tables in ClickHouse follow the options, accept a Sink, and take over the records of DuckDB. Method: a real server.
 import { once } from 'node:events'
-import { readFile, writeFile } from 'node:fs/promises'
+import { mkdir, readFile, writeFile } from 'node:fs/promises'
 import { createServer as createHttpServer, request } from 'node:http'
 import { connect, createServer, type AddressInfo } from 'node:net'
 import { join } from 'node:path'
@@ -26,7 +26,7 @@ const DAY_MS = 86_400_000
 const ALL = { fromMs: 0, toMs: Number.MAX_SAFE_INTEGER, filters: [], apis: null }
 
 const dir = temporaryFolder()
-const server = sharedServer('clickhouse-engine', ['--dir', join(dir, 'server')])
+const server = sharedServer('clickhouse', ['--dir', join(dir, 'server')])
 const closing: { close(): Promise<unknown> }[] = []
 let ids = 0
 
@@ -304,47 +304,29 @@ test('a copy that was interrupted continues, and a repeated one adds nothing', a
   })
 })
 
-// The engine has one user. So the views go to another one, and then the engine restarts with only the grant of the guide.
 test('a user who may only insert into one table fills all tables, and reads nothing', async (context) => {
   const database = { ...newDatabase(server.of(context)), writers: 'gateways' }
-  const config = join(dir, 'server', 'config.xml')
   const guide = await readFile(
     join(import.meta.dirname, '../../../../docs/guides/clickhouse.md'),
     'utf8',
   )
-  const grantsOf = (user: string): string =>
-    [...guide.matchAll(new RegExp(`^(GRANT .*) TO ${user};`, 'gm'))]
-      .map(
-        ([, grant = '']) =>
-          `<query>${grant.replace(' raftway.', ` ${database.database}.`)}</query>`,
-      )
-      .join('')
-  const restartWith = async (grants: string): Promise<void> => {
-    const user = (name: string, own: string) =>
-      `<${name}><password/><profile>default</profile><grants>${own}</grants></${name}>`
-    const users = user('default', grants) + user('owner', grantsOf('raftway'))
-    await server.stop()
-    await writeFile(
-      config,
-      `<clickhouse><users_config>${config}</users_config><profiles><default/></profiles><users>${users}</users></clickhouse>`,
+  const users = ['raftway', 'raftway_gateway'].map((name) => {
+    const grants = [...guide.matchAll(new RegExp(`^(GRANT .*) TO ${name};`, 'gm'))].map(
+      ([, grant = '']) => `<query>${grant.replace(' raftway.', ` ${database.database}.`)}</query>`,
     )
-    await server.start()
-  }
-  closing.push({ close: () => restartWith('<query>GRANT ALL ON *.*</query>') })
-  await restartWith(grantsOf('raftway'))
-  const store = await open(database)
+    return `<${name}><password>${database.password}</password><grants>${grants.join('')}</grants></${name}>`
+  })
+  const folder = join(dir, 'server', 'config.d')
+  await server.stop()
+  await mkdir(folder)
+  await writeFile(join(folder, 'users.xml'), `<clickhouse><users>${users.join('')}</users></clickhouse>`)
+  await server.start()
+  const node = { ...database, username: 'raftway' }
+  const gateway = { ...database, username: 'raftway_gateway' }
+  const store = await open(node)
   expect(store.report.fault).toBeNull()
   await store.forget({ consumer: 'bob', untilMs: Date.now() })
-  await restartWith('<query>GRANT ALL ON *.*</query>')
-  const views = await sql(
-    database,
-    "SELECT name FROM system.tables WHERE database = currentDatabase() AND create_table_query LIKE '%SQL SECURITY DEFINER%'",
-  )
-  for (const view of views.split('\n'))
-    await sql(database, `ALTER TABLE ${view} MODIFY SQL SECURITY DEFINER DEFINER = owner`)
-  await restartWith(grantsOf('raftway_gateway'))
-  await (await sinkOf(database)).deliver(batchOf({ time: new Date().toISOString() }))
-  await expect(countOf(database)).rejects.toThrow('ACCESS_DENIED')
-  await restartWith(grantsOf('raftway'))
-  expect(await countOf(database)).toBe(1)
+  await (await sinkOf(gateway)).deliver(batchOf({ time: new Date().toISOString() }))
+  await expect(countOf(gateway)).rejects.toThrow('ACCESS_DENIED')
+  expect(await countOf(node)).toBe(1)
 })

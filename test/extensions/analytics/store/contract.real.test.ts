@@ -39,7 +39,7 @@ const ODD = [
   ...'a\tb;a\nb;a\r;a\0b;a\u2028b; a ;abc'.split(';'),
 ]
 
-const server = sharedServer('clickhouse-engine')
+const server = sharedServer('clickhouse')
 let dir = ''
 let store: StoreClient
 let ids = 0

@@ -55,8 +55,8 @@ const PLACES: Readonly<Record<string, Place>> = {
       }
     },
   },
-  'clickhouse-engine': {
-    server: keeping('clickhouse-engine'),
+  'clickhouse': {
+    server: keeping('clickhouse'),
     spec: ({ url = '', user }) => ({
       clickhouse: { url, username: user, password, table: 'access', createTable: true },
     }),

@@ -1,4 +1,4 @@
-// Goal: ClickHouse has each record once. Method: its real engine, queried over HTTP.
+// Goal: ClickHouse has each record once. Method: a real server, queried over HTTP.
 // @module-tag smoke
 import { afterEach, expect, test, type TestContext } from 'vitest'
 import type { ClickhouseDestination } from '../../../../shared/definitions/sinks/destination-schemas.ts'
@@ -6,7 +6,7 @@ import { sharedServer } from '../../../servers/shared-server.ts'
 import { startTarget } from '../../support/target.ts'
 import { batchOf, manyRecords, openTestSink, type TestSender } from './support.ts'
 
-const server = sharedServer('clickhouse-engine')
+const server = sharedServer('clickhouse')
 const closing: (() => Promise<unknown>)[] = []
 
 afterEach(async () => {

@@ -5,8 +5,17 @@ import { compressed } from './http.ts'
 import { SinkClient } from './http-client.ts'
 import type { DriverDependencies } from './open-sink.ts'
 import { authorizationFor } from './secrets-of-sink.ts'
-import { idOfAll, type SinkDriver, type SinkRecord } from './sink.ts'
+import { idOfAll, RecordsRefused, type SinkDriver, type SinkRecord } from './sink.ts'
 import { fieldsOf, TableColumns } from './table-columns.ts'
+
+/** Errors that a value in a row causes. ClickHouse returns them with status 500, although a retry cannot succeed. */
+const ROW_ERROR_CODES: readonly number[] = [
+  69, // ARGUMENT_OUT_OF_BOUND
+  131, // TOO_LARGE_STRING_SIZE
+  349, // CANNOT_INSERT_NULL_IN_ORDINARY_COLUMN
+  469, // VIOLATED_CONSTRAINT
+  691, // UNKNOWN_ELEMENT_OF_ENUM
+]
 
 /** A ClickHouse table, over the HTTP interface. Each part is one insert with a deduplication token, so retries add no duplicates. */
 export function openClickhouse(
@@ -62,10 +71,16 @@ export function openClickhouse(
         input_format_skip_unknown_fields: '1',
       }
       const lines = records.map(({ text }) => `${text}\n`).join('')
-      await query(`INSERT INTO ${table} FORMAT JSONEachRow`, settings, lines, signal)
+      await query(`INSERT INTO ${table} FORMAT JSONEachRow`, settings, lines, signal).catch(rethrowInsertError)
     },
     close: () => client.close(),
   }
+}
+
+function rethrowInsertError(error: unknown): never {
+  const reason = describeError(error)
+  const code = Number(/^status 500: Code: (\d+)/.exec(reason)?.[1])
+  throw ROW_ERROR_CODES.includes(code) ? new RecordsRefused(reason) : error
 }
 
 const TYPES: Readonly<Record<FieldType, string>> = {

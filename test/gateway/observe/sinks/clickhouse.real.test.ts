@@ -74,6 +74,33 @@ test('a row that the table cannot hold is found, counted and left out', async (c
   expect(sender.refused).toMatchObject([{ records: 1 }])
 })
 
+test.for([
+  ['enum', "team Enum('a')", 'a', 'b'],
+  ['length', 'team FixedString(1)', 'a', 'ab'],
+  ['decimal', 'team Decimal(2, 1)', '1', '123'],
+  ['constraint', "team String, CONSTRAINT known CHECK team = 'a'", 'a', 'b'],
+  ['null', 'team Nullable(String), copy String MATERIALIZED team', 'a', null],
+] as const)(
+  'a row that ClickHouse rejects with status 500 does not block the others: %s',
+  async ([name, columns, good, bad], context) => {
+    const table = `strict_${name}`
+    await query(context, `CREATE TABLE ${table} (${columns}) ENGINE = MergeTree ORDER BY tuple()`)
+    const sender = await open(context, { table })
+    await sender.deliver(batchOf({ team: good }, { team: bad }, { team: good }))
+    expect(await query(context, `SELECT count() FROM ${table}`)).toBe('2')
+    expect(sender.refused).toMatchObject([{ records: 1 }])
+  },
+)
+
+test('an overloaded table is not blamed on the records', async (context) => {
+  const engine = 'MergeTree ORDER BY path SETTINGS parts_to_throw_insert = 1'
+  await query(context, `CREATE TABLE busy (path String) ENGINE = ${engine}`)
+  const sender = await open(context, { table: 'busy' })
+  await sender.deliver(batchOf({}))
+  await expect(sender.deliver(manyRecords(3))).rejects.toThrow(/^status 500: .*Too many parts/)
+  expect(sender.refused).toEqual([])
+})
+
 test('a missing table is not blamed on the records', async (context) => {
   const sender = await open(context, { table: 'later' })
   await expect(sender.deliver(manyRecords(3))).rejects.toThrow(/later/)

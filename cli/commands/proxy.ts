@@ -7,7 +7,7 @@ import { commandPrefix } from '../dev/words.ts'
 import { printJson, OUTPUT_OPTION } from '../../shared/command/output.ts'
 import { planProxy, portOf, type ProxyPlan } from '../proxy/definition.ts'
 import { colours } from '../../shared/command/colour.ts'
-import { processLogger } from '../start/log.ts'
+import { LOG_OPTION, processLogger } from '../start/log.ts'
 import { hostPortText } from '../../shared/process/options.ts'
 import { runUntilStopped } from '../start/run-until-stopped.ts'
 
@@ -27,14 +27,14 @@ export const PROXY_COMMANDS = [
       port: { describe: 'port on loopback, or HOST:PORT', required: true },
       target: { describe: 'URL to forward requests to', required: true },
     },
-    options: OUTPUT_OPTION,
+    options: { ...OUTPUT_OPTION, 'log-level': { ...LOG_OPTION['log-level'], default: 'warn' } },
     run: async (args, terminal) => {
       const plan = planProxy(args.port, args.target)
       const { definitionYaml } = await import('../../shared/text/definition-yaml.ts')
       const yaml = definitionYaml(plan.definition)
       const dataDir = await mkdtemp(join(tmpdir(), 'raftway-proxy-'))
       const definitionsDir = join(dataDir, 'proxy.yaml')
-      const logger = processLogger('warn', {})
+      const logger = processLogger(args['log-level'], {})
       try {
         await writeFile(definitionsDir, yaml)
         return await runUntilStopped(terminal, logger, async () => {

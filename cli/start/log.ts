@@ -29,7 +29,6 @@ export function processLogger(level: string, base: Readonly<Record<string, strin
       if (lines.length > LINES_CHARS_MAX) flush()
     },
   }
-  process.on('exit', flush)
   const logger = pino(
     {
       level,
@@ -43,8 +42,10 @@ export function processLogger(level: string, base: Readonly<Record<string, strin
   const flushSoon = (): void => {
     if (isFlushing) return
     isFlushing = true
+    process.on('exit', flush)
     setTimeout(() => {
       isFlushing = false
+      process.off('exit', flush)
       flush()
     }, LINES_MS).unref()
   }

@@ -25,7 +25,7 @@ afterAll(() => void target.close())
 async function proxied(argv: readonly string[], use: (url: string) => Promise<void>): Promise<Ran> {
   const stop = new AbortController()
   const up = Promise.withResolvers<string>()
-  const ran = raftway(['proxy', ...argv], {
+  const ran = raftway(['proxy', '--log-level', 'error', ...argv], {
     stop: stop.signal,
     onOut: (text) => up.resolve(/http:[^\s"]+/.exec(text)?.[0] ?? text),
   })

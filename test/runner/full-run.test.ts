@@ -1,9 +1,9 @@
 // Goal: the full run resumes, and counts only passes of the current code. Method: one-line groups in a small repository.
 import { execFileSync } from 'node:child_process'
-import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { readFile, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { beforeEach, describe, expect, test } from 'vitest'
+import { temporaryFolder } from '../kit/folders.ts'
 import { needs } from '../skips/needs.ts'
 import { formatResults, pendingGroups, runGroups, type Group } from './full-run.ts'
 
@@ -19,7 +19,11 @@ function group(name: string, script: string): Group {
 
 function git(...args: readonly string[]): void {
   const env = { PATH: process.env['PATH'] }
-  execFileSync('git', ['-c', 'user.name=a', '-c', 'user.email=a@example.com', ...args], { cwd: root, env, stdio: 'pipe' })
+  execFileSync('git', ['-c', 'user.name=a', '-c', 'user.email=a@example.com', ...args], {
+    cwd: root,
+    env,
+    stdio: 'pipe',
+  })
 }
 
 function commit(): void {
@@ -33,11 +37,10 @@ function readLog(name: string): Promise<string> {
 
 describe('the full run', needs('git'), () => {
   beforeEach(async () => {
-    root = await mkdtemp(join(tmpdir(), 'raftway-full-'))
+    root = temporaryFolder()
     await writeFile(join(root, '.gitignore'), '.vitest')
     git('init')
     commit()
-    return () => rm(root, { recursive: true })
   })
 
   test('continues after a failed group, and leaves only that one to repeat', async () => {
@@ -69,7 +72,8 @@ describe('the full run', needs('git'), () => {
   })
 
   test('resumes with the interrupted group, even if it exited with 0', async () => {
-    const script = 'process.on("SIGTERM", () => process.exit(0)); setInterval(() => {}, 1e6); console.log("ready")'
+    const script =
+      'process.on("SIGTERM", () => process.exit(0)); setInterval(() => {}, 1e6); console.log("ready")'
     const groups = [GOOD, group('endless', script), BAD]
     const stop = new AbortController()
     const running = runGroups(root, groups, stop.signal)

@@ -58,7 +58,9 @@ export function formatResults(root: string, groups: readonly Group[]): string {
     const { totals = '', time = '', commit = '' } = result ?? {}
     return [group.name, describeResult(result, codeHash), totals, time, commit]
   })
-  const widths = head.map((_, at) => Math.max(...[head, ...rows].map((row) => row[at]?.length ?? 0)))
+  const widths = head.map((_, at) =>
+    Math.max(...[head, ...rows].map((row) => row[at]?.length ?? 0)),
+  )
   return [head, widths.map((width) => '-'.repeat(width)), ...rows]
     .map((row) => `| ${row.map((cell, at) => cell.padEnd(widths[at] ?? 0)).join(' | ')} |`)
     .join('\n')

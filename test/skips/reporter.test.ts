@@ -124,7 +124,10 @@ test('tests that a tag filter leaves out are not skips, but a selected test that
   const tests = `test('selected', { ...needs('absent'), tags: 'smoke' }, () => {})`
   expect(await run('ci', tests, '--tagsFilter=smoke')).toMatchObject({
     exit: 1,
-    lines: [expect.stringMatching(/^Skipped 1 .* absent$/), expect.stringMatching(/^a.test.ts > selected: .*NOT ALLOWED/)],
+    lines: [
+      expect.stringMatching(/^Skipped 1 .* absent$/),
+      expect.stringMatching(/^a.test.ts > selected: .*NOT ALLOWED/),
+    ],
   })
 })
 

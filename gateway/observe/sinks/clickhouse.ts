@@ -71,7 +71,9 @@ export function openClickhouse(
         input_format_skip_unknown_fields: '1',
       }
       const lines = records.map(({ text }) => `${text}\n`).join('')
-      await query(`INSERT INTO ${table} FORMAT JSONEachRow`, settings, lines, signal).catch(rethrowInsertError)
+      await query(`INSERT INTO ${table} FORMAT JSONEachRow`, settings, lines, signal).catch(
+        rethrowInsertError,
+      )
     },
     close: () => client.close(),
   }

@@ -319,7 +319,10 @@ test('a user who may only insert into one table fills all tables, and reads noth
   const folder = join(dir, 'server', 'config.d')
   await server.stop()
   await mkdir(folder)
-  await writeFile(join(folder, 'users.xml'), `<clickhouse><users>${users.join('')}</users></clickhouse>`)
+  await writeFile(
+    join(folder, 'users.xml'),
+    `<clickhouse><users>${users.join('')}</users></clickhouse>`,
+  )
   await server.start()
   const node = { ...database, username: 'raftway' }
   const gateway = { ...database, username: 'raftway_gateway' }

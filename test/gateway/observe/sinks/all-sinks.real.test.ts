@@ -55,7 +55,7 @@ const PLACES: Readonly<Record<string, Place>> = {
       }
     },
   },
-  'clickhouse': {
+  clickhouse: {
     server: keeping('clickhouse'),
     spec: ({ url = '', user }) => ({
       clickhouse: { url, username: user, password, table: 'access', createTable: true },

@@ -32,7 +32,7 @@ function project(name: string, include: string[], options: Options = {}) {
     // These only end tests that hang. They must not expire on a busy machine.
     testTimeout: 120_000,
     hookTimeout: 120_000,
-    expect: { poll: { timeout: 60_000, interval: 10 } },
+    expect: { poll: { timeout: 60_000, interval: 25 } },
     ...options,
   }
   return { test }

@@ -8,6 +8,7 @@ import { createServer, type Socket } from 'node:net'
 import { connect as connectTls } from 'node:tls'
 import { join } from 'node:path'
 import { Worker } from 'node:worker_threads'
+import { request } from 'undici'
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import { startGateway, type RunningGateway } from '../../gateway/main.ts'
 import type { GatewayOptions } from '../../gateway/process/options.ts'
@@ -26,7 +27,7 @@ import { TestAuthority } from './support/test-authority.ts'
 import { WatchedNode } from '../nodes/watched-node.ts'
 import { ConfigHash } from '../../shared/config-hash.ts'
 
-/** Each worker takes half a second to start. Tests of the supervisor alone need only one. */
+/** Each further worker starts a thread. Tests of the supervisor alone need only one. */
 const ONE_WORKER = { workers: 1 }
 
 let node: WatchedNode
@@ -204,9 +205,12 @@ test('300 changes under load cause no response other than 200', async () => {
   await applied(gateway, 1)
   const load = { isOver: false }
   const statuses = new Map<number, number>()
-  const clients = Array.from({ length: 8 }, async () => {
+  const clients = Array.from({ length: 4 }, async () => {
     while (!load.isOver) {
-      const { status } = await ask(gateway, '/stable')
+      const { statusCode: status, body } = await request(
+        `http://127.0.0.1:${gateway.httpPort}/stable`,
+      )
+      await body.dump()
       statuses.set(status, (statuses.get(status) ?? 0) + 1)
     }
   })

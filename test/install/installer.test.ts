@@ -1,13 +1,12 @@
 // Goal: a recipe is installed once, completely or not at all, and every problem is reported. Method: recipes that only
 // write files, in a temporary cache.
-import { mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { readdir, readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { afterAll, describe, expect, test, vi } from 'vitest'
+import { describe, expect, test, vi } from 'vitest'
+import { temporaryFolder } from '../kit/folders.ts'
 import type { Recipe } from './recipe.ts'
 
-const folder = await mkdtemp(join(tmpdir(), 'raftway-install-'))
-afterAll(() => rm(folder, { recursive: true }))
+const folder = temporaryFolder()
 // These modules read the variable when they load.
 vi.stubEnv('XDG_CACHE_HOME', folder)
 const { install } = await import('./installer.ts')

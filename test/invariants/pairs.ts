@@ -3,7 +3,7 @@ import { once } from 'node:events'
 import type { IncomingHttpHeaders, IncomingMessage, ServerResponse } from 'node:http'
 import { Agent, request as httpsRequest } from 'node:https'
 import { join } from 'node:path'
-import { text } from 'node:stream/consumers'
+import { createSecureContext } from 'node:tls'
 import { expect, onTestFinished } from 'vitest'
 import { DECLARATIONS } from '../../shared/plugins/declared.ts'
 import { AUTHENTICATORS, PLUGINS, type PluginName } from '../../plugins/list.ts'
@@ -199,7 +199,16 @@ function apiOf(
 
 async function receive(request: IncomingMessage): Promise<Received> {
   const { method = '', url = '', headers } = request
-  return { method, url, headers, body: await text(request) }
+  return { method, url, headers, body: await readBody(request) }
+}
+
+/** Cheaper than `text` of node:stream/consumers, which matters for 100,000 messages. */
+function readBody(message: IncomingMessage): Promise<string> {
+  const chunks: Buffer[] = []
+  return new Promise((resolve, reject) => {
+    message.on('data', (chunk: Buffer) => chunks.push(chunk)).on('error', reject)
+    message.on('end', () => resolve(Buffer.concat(chunks).toString()))
+  })
 }
 
 /** Responds with the request as JSON. */
@@ -226,7 +235,7 @@ async function forEach(
 class Client {
   readonly #port: number
   readonly #samples: Samples
-  readonly #agent = new Agent({ keepAlive: true })
+  readonly #agents = new Map<KeyPair | false, Agent>()
   readonly #cookies = new Map<Caller, string>()
 
   constructor(worker: OneWorker, samples: Samples) {
@@ -249,9 +258,7 @@ class Client {
       host: '127.0.0.1',
       port: this.#port,
       servername: 'any.pairs.test',
-      agent: this.#agent,
-      ca: this.#samples.trust,
-      ...(own && { cert: own.certificate, key: own.key }),
+      agent: this.#agentFor(own),
       method,
       path,
       headers: {
@@ -264,7 +271,7 @@ class Client {
     return {
       status: response.statusCode ?? 0,
       headers: response.headers,
-      body: await text(response),
+      body: await readBody(response),
     }
   }
 
@@ -282,7 +289,18 @@ class Client {
   }
 
   close(): void {
-    this.#agent.destroy()
+    for (const agent of this.#agents.values()) agent.destroy()
+  }
+
+  /** With certificates in the options of a request, Node would parse them for each connection. */
+  #agentFor(own: KeyPair | false): Agent {
+    let agent = this.#agents.get(own)
+    if (agent !== undefined) return agent
+    const identity = own && { cert: own.certificate, key: own.key }
+    const secureContext = createSecureContext({ ca: this.#samples.trust, ...identity })
+    agent = new Agent({ keepAlive: true, secureContext })
+    this.#agents.set(own, agent)
+    return agent
   }
 }
 

@@ -111,8 +111,15 @@ function run(
   { cwd, limitMs }: { readonly cwd: string; readonly limitMs: number },
 ): Promise<string | null> {
   return new Promise((resolve, reject) => {
+    // Each mutant would need its own bundle.
+    const env = { ...process.env, TEST_BUNDLE: 'off' }
     // Its own process group, so that its workers end with it.
-    const child = spawn(program, args, { cwd, detached: true, stdio: ['ignore', 'pipe', 'pipe'] })
+    const child = spawn(program, args, {
+      cwd,
+      env,
+      detached: true,
+      stdio: ['ignore', 'pipe', 'pipe'],
+    })
     let output = ''
     let isLate = false
     const timer = setTimeout(() => {

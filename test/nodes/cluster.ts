@@ -10,7 +10,8 @@ import { makeOwnDirectory } from '../../shared/process/own-directory.ts'
 import { freePort } from '../free-port.ts'
 import { until } from '../kit/until.ts'
 import { temporaryFolder } from '../kit/folders.ts'
-import { ready, SMALL_SEGMENTS, TestNode, type NodeLocation, type NodeOptions } from './node.ts'
+import { SMALL_SEGMENTS } from './segments.ts'
+import { ready, TestNode, type NodeLocation, type NodeOptions } from './node.ts'
 
 /** The same options for all founders, or a function that returns those of each. */
 export type FounderOptions = NodeOptions | ((node: TestNode) => NodeOptions)

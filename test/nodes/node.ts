@@ -1,6 +1,7 @@
 import { startServer, type Server, type ServerOptions } from '../../control-plane/main.ts'
 import type { ControlPlane, StateReader } from '../../control-plane/ports.ts'
 import { until } from '../kit/until.ts'
+import { SMALL_SEGMENTS } from './segments.ts'
 import { LineLogger } from './line-logger.ts'
 
 /** Options that differ from those of an ordinary test node. */
@@ -13,9 +14,6 @@ export type NodeLocation = {
   readonly apiPort: number
   readonly peerPort: number
 }
-
-/** A node allocates its first log file when it starts. */
-export const SMALL_SEGMENTS = { logSegmentBytes: 256 * 1024 }
 
 /** A complete node in the test's process, started as `raftway server start` starts it: consensus, disk and sockets. */
 export class TestNode implements NodeLocation {

@@ -9,7 +9,8 @@ export const ROOT = join(import.meta.dirname, '../..')
 export const SOURCE_LAUNCHER = join(ROOT, 'bin/raftway.js')
 const { TEST_BUNDLE } = process.env
 /** The command that tests run: from the bundle of `test/kit/bundle.ts`, if this run has one. */
-export const LAUNCHER = TEST_BUNDLE === undefined ? SOURCE_LAUNCHER : join(TEST_BUNDLE, 'main.js')
+export const LAUNCHER =
+  TEST_BUNDLE === undefined ? SOURCE_LAUNCHER : join(TEST_BUNDLE, 'bin/raftway')
 
 /** A process under test with its output. `ended` resolves when it exits. */
 export class Command {

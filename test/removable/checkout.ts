@@ -52,7 +52,7 @@ export class Checkout {
   /** Type-checks the product, the console and the tests. Prints the errors, and throws if there are any. */
   checkTypes(): void {
     for (const project of ['.', 'test/console'])
-      execFileSync(join(ROOT, 'node_modules/.bin/tsc'), ['-p', project], {
+      execFileSync(join(ROOT, 'node_modules/.bin/tsc'), ['--checkers', '2', '-p', project], {
         cwd: this.dir,
         stdio: 'inherit',
       })

@@ -3,18 +3,17 @@
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { readFileSync } from 'node:fs'
-import { mkdtemp, rm, symlink, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { symlink, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
-import { expect, onTestFinished, test } from 'vitest'
+import { expect, test } from 'vitest'
+import { temporaryFolder } from '../kit/folders.ts'
 
 const MODULES = join(import.meta.dirname, '../../node_modules')
 
 /** Runs a test file that has one passing test besides `tests`. */
 async function run(policy: string, tests: string, ...args: readonly string[]) {
-  const root = await mkdtemp(join(tmpdir(), 'raftway-skips-'))
-  onTestFinished(() => rm(root, { recursive: true }))
+  const root = temporaryFolder()
   await symlink(MODULES, join(root, 'node_modules'))
   const from = (file: string): string => JSON.stringify(join(import.meta.dirname, file))
   await writeFile(

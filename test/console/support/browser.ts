@@ -7,6 +7,7 @@ import { programOf } from '../../programs.ts'
 
 /** Nothing but the test may use the network. */
 const FLAGS = [
+  '--disable-gpu',
   '--disable-quic',
   '--no-first-run',
   '--disable-background-networking',

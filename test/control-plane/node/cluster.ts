@@ -23,6 +23,7 @@ import { SILENT } from '../../../shared/logger.ts'
 import { freePort } from '../../free-port.ts'
 import { until } from '../../kit/until.ts'
 import { temporaryFolder } from '../../kit/folders.ts'
+import { SMALL_SEGMENTS } from '../../nodes/segments.ts'
 
 const CLUSTER_ID = 'a'.repeat(32)
 
@@ -135,7 +136,7 @@ async function openStore(
     files: wrap(new SegmentDirectory(join(path, 'raft-log'))),
     logger: SILENT,
     clock: SYSTEM_CLOCK,
-    retention: DEFAULT_RETENTION,
+    retention: { ...DEFAULT_RETENTION, ...SMALL_SEGMENTS },
     makeNodeId: () => randomInt(1, 2 ** 47),
     release,
   })

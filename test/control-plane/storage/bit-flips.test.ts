@@ -9,12 +9,13 @@ import { SILENT } from '../../../shared/logger.ts'
 import { Random } from '../../../shared/random.ts'
 import { api, del, put, upstream, write } from '../state-machine/samples.ts'
 import { temporaryFolder } from '../../kit/folders.ts'
+import { SMALL_SEGMENTS } from '../../nodes/segments.ts'
 import { filesOf, flipFileBit, flipStoredBit, storedKeys } from './damage.ts'
 import { Applying, bootstrapped, logText, segmentsOf } from './samples.ts'
 
 /** Everything that can be read from a store, as text. Throws STORAGE_CORRUPT if any of it is damaged. */
 async function contentOf(dir: string): Promise<string> {
-  const store = await openStoreIn(dir, SILENT)
+  const store = await openStoreIn(dir, SILENT, undefined, SMALL_SEGMENTS)
   try {
     const { restored, identity, nodeId } = store
     const log = [store.log.initialState(), logText(store), store.log.firstIndex()]

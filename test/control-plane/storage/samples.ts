@@ -8,6 +8,7 @@ import type { NodeStore } from '../../../control-plane/storage/node-store.ts'
 import { openStoreIn } from '../../../control-plane/storage/open-store.ts'
 import { SILENT } from '../../../shared/logger.ts'
 import { temporaryFolder } from '../../kit/folders.ts'
+import { SMALL_SEGMENTS } from '../../nodes/segments.ts'
 import { CONF_STATE, entry } from './sample-entries.ts'
 
 export { CONF_STATE, entry }
@@ -18,7 +19,7 @@ export const MEMBERS: readonly NodeAddress[] = [1, 2, 3].map((id) => {
 
 /** Opens a store. It closes after the test, unless the test closes it earlier. */
 export async function openStore(dir: string): Promise<NodeStore> {
-  const store = await openStoreIn(dir, SILENT)
+  const store = await openStoreIn(dir, SILENT, undefined, SMALL_SEGMENTS)
   onTestFinished(() => store.close())
   return store
 }

@@ -230,7 +230,10 @@ test('cache stores only what the target marks as fresh', async () => {
   await get()
   expect(bench.reached).toHaveLength(2)
   bench.respond = (response) => void response.setHeader('cache-control', 'max-age=600').end('{}')
-  await expect.poll(async () => (await get()).headers.get('cache-status')).toBe('raftway; hit')
+  // The cache remembers for some seconds that the first query was not stored.
+  await expect
+    .poll(async () => (await bench.send('/?query={b}')).headers.get('cache-status'))
+    .toBe('raftway; hit')
 })
 
 test('records have the operation, its cost and its errors, but no value from the query', async () => {

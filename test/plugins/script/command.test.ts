@@ -4,6 +4,9 @@ import { expect, test } from 'vitest'
 import { startTarget } from '../../gateway/support/target.ts'
 import { raftway, type Ran } from '../../cli/terminal.ts'
 import { temporaryFolder } from '../../kit/folders.ts'
+import { shareEngine } from './shared-engine.ts'
+
+await shareEngine()
 
 const cwd = temporaryFolder()
 

@@ -1,6 +1,9 @@
 // Goal: a script harms only its own requests, whatever it does. Method: real workers with hostile scripts.
 import { expect, test } from 'vitest'
 import { benchOf, pluginBench } from '../support.ts'
+import { shareEngine } from './shared-engine.ts'
+
+await shareEngine()
 
 test('nothing that one call leaves behind is there for the next', async () => {
   const source = `

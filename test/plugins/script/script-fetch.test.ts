@@ -4,6 +4,9 @@ import { afterEach, expect, test } from 'vitest'
 import type { DefinitionInput } from '../../../shared/definitions/kinds.ts'
 import { startTarget } from '../../gateway/support/target.ts'
 import { pluginBench } from '../support.ts'
+import { shareEngine } from './shared-engine.ts'
+
+await shareEngine()
 
 const closing: (() => Promise<void>)[] = []
 

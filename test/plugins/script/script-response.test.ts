@@ -2,6 +2,9 @@ import { gunzipSync, gzipSync } from 'node:zlib'
 import { describe, expect, test } from 'vitest'
 import { bodyBench, PROTOCOLS } from '../body-bench.ts'
 import { pluginBench } from '../support.ts'
+import { shareEngine } from './shared-engine.ts'
+
+await shareEngine()
 
 const GET = 'GET / HTTP/1.1\r\n'
 

@@ -1,6 +1,9 @@
 import { expect, test } from 'vitest'
 import type { DefinitionInput } from '../../../shared/definitions/kinds.ts'
 import { benchOf, pluginBench } from '../support.ts'
+import { shareEngine } from './shared-engine.ts'
+
+await shareEngine()
 
 /** Lines of a head that begin with a name, in any case. */
 function lines(head: string | undefined, name: string): readonly string[] {

@@ -462,6 +462,16 @@ test('no helper registers a hook on import, which would reach only the first fil
   expect(broken).toEqual([])
 })
 
+test('tests use the kit instead of their own temporary folders and polling loops', () => {
+  // Servers outlive a test file, and the simulation has its own clock.
+  const exempt = /^test\/(kit\/|servers\/|simulation\/|tidy)/
+  const broken = listed
+    .split('\n')
+    .filter((path) => path.startsWith('test/') && !exempt.test(path))
+    .filter((path) => /mkdtemp|function until\b/.test(readFileSync(join(ROOT, path), 'utf8')))
+  expect(broken).toEqual([])
+})
+
 test('no test is skipped or singled out by hand', () => {
   const broken = listed
     .split('\n')

@@ -39,9 +39,20 @@ export type DiskSource = {
   onSynced(listener: (ms: number) => void): void
 }
 
+let processRegistry: Registry | null = null
+
+/** All nodes of a process share these, because prom-client cannot stop the observers that it starts for them. */
+function processMetrics(): Registry {
+  if (processRegistry === null) {
+    processRegistry = new Registry()
+    collectDefaultMetrics({ register: processRegistry })
+  }
+  return processRegistry
+}
+
 /** The metrics of a node. Calls are counted when they end; other values are read on each scrape. */
 export class Metrics {
-  readonly registry = new Registry()
+  readonly registry = Registry.merge([processMetrics()])
   readonly #seconds: Histogram<'call' | 'status'>
   readonly #watchersCutOff: Counter
   readonly #forwarded: Counter<'outcome'>
@@ -50,7 +61,6 @@ export class Metrics {
 
   constructor(read: () => MetricsSource, disk?: DiskSource) {
     const registers = [this.registry]
-    collectDefaultMetrics({ register: this.registry })
     this.#seconds = new Histogram({
       name: 'raftway_api_request_seconds',
       help: 'Duration of API calls, by call and status.',

@@ -1,6 +1,6 @@
-import { request } from 'undici'
 import type { SealKeys } from '../../shared/definitions/secrets/seal.ts'
 import { startCluster, type Cluster } from '../nodes/cluster.ts'
+import { emptyConfig } from '../kit/put.ts'
 import { raftway, type Around, type Ran } from './terminal.ts'
 
 /** Runs command lines against a cluster of one node. */
@@ -35,14 +35,8 @@ export class CommandBench {
   }
 
   /** Deletes every definition. Revisions continue to grow. */
-  async empty(): Promise<void> {
-    const answer = await request(`${this.url}/v1/config`, {
-      method: 'PUT',
-      headers: { 'content-type': 'application/json' },
-      body: '{"definitions":[]}',
-    })
-    await answer.body.dump()
-    if (answer.statusCode !== 200) throw new Error(`the config stays: ${answer.statusCode}`)
+  empty(): Promise<void> {
+    return emptyConfig(this.url)
   }
 
   /** Runs a command line against this node. Words are separated by single spaces. */

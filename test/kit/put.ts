@@ -31,3 +31,9 @@ export function tryPut(
     headers: { ...(token === undefined ? {} : { authorization: `Bearer ${token}` }), ...headers },
   })
 }
+
+/** Deletes every definition, so that the next test can use the same cluster. Revisions continue to grow. */
+export async function emptyConfig(url: string): Promise<void> {
+  const { status, text } = await call(url, 'PUT /v1/config', { json: { definitions: [] } })
+  if (status !== 200) throw new Error(`PUT /v1/config: ${status} ${text}`)
+}

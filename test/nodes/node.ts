@@ -89,6 +89,8 @@ export class TestNode implements NodeLocation {
       advertisePeer: null,
       // A busy machine must not depose the leader in the middle of a test.
       electionMs: 1_000,
+      heartbeatMs: 150,
+      tickMs: 50,
       logger: this.log,
       ...this.#defaults,
       ...options,

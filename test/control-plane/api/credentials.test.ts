@@ -3,7 +3,7 @@
 /* oxlint-disable vitest/valid-expect */
 // Method: two real APIs of a cluster without consensus. Every request goes to the follower.
 import { argon2Sync, randomBytes } from 'node:crypto'
-import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
+import { afterAll, beforeAll, beforeEach, describe, expect, test, vi } from 'vitest'
 import type { ConsumerSpec } from '../../../shared/definitions/consumers/consumer.ts'
 import { hashApiKey } from '../../../shared/definitions/consumers/api-key.ts'
 import { openSecret, readSealKeys } from '../../../shared/definitions/secrets/seal.ts'
@@ -11,25 +11,29 @@ import { isSealed } from '../../../shared/definitions/secrets/secret-values.ts'
 import { CREDENTIALS_PER_CONSUMER_MAX } from '../../../shared/limits.ts'
 import { call, type CallOptions, type Reply } from '../../conformance/api-client.ts'
 import { startCluster, type Cluster } from '../../nodes/cluster.ts'
+import { emptyConfig } from '../../kit/put.ts'
 
 const read = readSealKeys(randomBytes(32).toString('hex'))
 const sealKeys = read.ok ? read.keys : []
 
 let running: Cluster
-let logged: string[]
-beforeEach(async () => {
-  vi.useFakeTimers({ toFake: ['Date'], now: Date.parse('2030-01-01T00:00:00.000Z') })
-  logged = []
+let logged: string[] = []
+beforeAll(async () => {
   const log = (...words: readonly unknown[]): void => void logged.push(JSON.stringify(words))
   running = await startCluster(2, {
     sealKeys,
     logger: { debug: log, info: log, warn: log, error: log },
   })
+})
+beforeEach(async () => {
+  vi.useFakeTimers({ toFake: ['Date'], now: Date.parse('2030-01-01T00:00:00.000Z') })
+  logged = []
+  await emptyConfig(running.url(1))
   await ask('PUT /v1/consumers/alice', {
     json: { labels: { team: 'a' }, spec: { plans: ['gold'] } },
   })
 })
-afterEach(async () => {
+afterAll(async () => {
   await running.close()
   vi.useRealTimers()
 })
@@ -114,7 +118,8 @@ describe('a key', () => {
       createdAt: '2030-01-01T00:00:00.000Z',
       expiresAt: '2030-01-01T01:00:00.000Z',
     }
-    expect(made.body).toEqual({ kind: 'Consumer', name: 'alice', revision: 2, key, secret })
+    const revision = running.node(1).state.get('Consumer', 'alice')!.createdRevision + 1
+    expect(made.body).toEqual({ kind: 'Consumer', name: 'alice', revision, key, secret })
     expect(made.headers['cache-control']).toBe('no-store')
     expect(specOf()).toEqual({ plans: ['gold'], credentials: { keys: [key] } })
     expect((await ask('GET /v1/consumers/alice/keys')).body).toEqual({ items: [key] })
@@ -250,7 +255,7 @@ describe('a password', () => {
 
   test('a given password is not shown again, and replaces the previous one', async () => {
     await post('alice/passwords', { username: 'al', password: 'first password' })
-    const headers = { 'idempotency-key': 'once' }
+    const headers = { 'idempotency-key': 'password' }
     const json = { username: 'al', password: 'correct horse' }
     const made = await post('alice/passwords', json, headers)
     expect(made.body).not.toHaveProperty('password')

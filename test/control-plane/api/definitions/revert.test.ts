@@ -1,16 +1,18 @@
 // Goal: a change can be undone without touching what others changed since. It never restores access.
-import { afterEach, beforeEach, expect, test } from 'vitest'
+import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest'
 import { call, type Reply } from '../../../conformance/api-client.ts'
 import { startCluster, type Cluster } from '../../../nodes/cluster.ts'
 import { readSealKeys } from '../../../../shared/definitions/secrets/seal.ts'
+import { emptyConfig } from '../../../kit/put.ts'
 
 const SEAL_KEYS = readSealKeys('5'.repeat(64))
 
 let running: Cluster
-beforeEach(async () => {
+beforeAll(async () => {
   running = await startCluster(2, { sealKeys: SEAL_KEYS.ok ? SEAL_KEYS.keys : [] })
 })
-afterEach(() => running.close())
+beforeEach(() => emptyConfig(running.url(1)))
+afterAll(() => running.close())
 
 const ask = (line: string, json?: object): Promise<Reply> =>
   call(running.url(1), line, json === undefined ? {} : { json })

@@ -1,18 +1,20 @@
 // Goal: a rollback does not restore removed access, unless the request asks for it. Then the response names the
 // restored credentials.
-import { afterEach, beforeEach, describe, expect, test } from 'vitest'
+import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { readSealKeys } from '../../../../shared/definitions/secrets/seal.ts'
 import { call, type Reply } from '../../../conformance/api-client.ts'
 import { startCluster, type Cluster } from '../../../nodes/cluster.ts'
+import { emptyConfig } from '../../../kit/put.ts'
 
 const SEAL_KEYS = readSealKeys('5'.repeat(64))
 const HOUR_MS = 3_600_000
 
 let running: Cluster
-beforeEach(async () => {
+beforeAll(async () => {
   running = await startCluster(2, { sealKeys: SEAL_KEYS.ok ? SEAL_KEYS.keys : [] })
 })
-afterEach(() => running.close())
+beforeEach(() => emptyConfig(running.url(1)))
+afterAll(() => running.close())
 
 async function ask(line: string, json?: object): Promise<Reply> {
   const reply = await call(running.url(1), line, json === undefined ? {} : { json })

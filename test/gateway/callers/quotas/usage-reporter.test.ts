@@ -1,8 +1,6 @@
 // Goal: while no node is reachable, usage is kept without growing over time. Method: a node that does not listen.
-import { mkdtemp, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { afterEach, beforeEach, expect, test } from 'vitest'
+import { beforeEach, expect, test } from 'vitest'
 import { ControlAccess } from '../../../../gateway/control/control-access.ts'
 import { columnsOf } from '../../../../gateway/callers/quotas/usage-columns.ts'
 import { KeptList } from '../../../../shared/process/kept-list.ts'
@@ -11,14 +9,13 @@ import { SILENT } from '../../../../shared/logger.ts'
 import type { UsageReport } from '../../../../shared/protocols/usage-protocol.ts'
 import { deadUrl } from '../../support/target.ts'
 import { until } from '../../../kit/until.ts'
+import { temporaryFolder } from '../../../kit/folders.ts'
 
 let dir: string
 
-beforeEach(async () => {
-  dir = await mkdtemp(join(tmpdir(), 'raftway-usage-'))
+beforeEach(() => {
+  dir = temporaryFolder()
 })
-
-afterEach(() => rm(dir, { recursive: true, force: true }))
 
 test('unsent usage stays a few reports, however often sending fails', async () => {
   const path = join(dir, 'usage.pending')

@@ -86,14 +86,17 @@ test('a killed gateway loses only the usage of its last moment', async () => {
   const [node] = fleet.nodes
   const gateway = await fleet.gateway()
   await gateway.ready()
-  const loading = load(gateway.traffic, () => false)
-  // Each new total is one report. The kill follows a report, so only the requests since then are lost.
-  const totals = new Set<number>()
-  await eventually('fifty reports', async () =>
-    totals.add(await usedOn(node)).size > 50 ? true : null,
-  )
+  // Each report gets the same number of requests. An open load would speed up as the gateway warms up.
+  const sendBatch = (left = 20): Promise<number> => load(gateway.traffic, () => left-- <= 0)
+  let answered = 0
+  for (let reports = 0; reports < 50; reports++) {
+    const before = answered
+    answered += await sendBatch()
+    await eventually('the next report', async () => (await usedOn(node)) > before)
+  }
+  const loading = sendBatch()
   await gateway.kill('SIGKILL')
-  const answered = await loading
+  answered += await loading
   const used = await usedOn(node)
   // At most three reports out of fifty. The goal is 1 % of a billing period, which is at least a day.
   expect(used).toBeGreaterThan(answered * 0.94)

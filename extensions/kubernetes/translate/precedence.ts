@@ -95,7 +95,8 @@ function orderPath(
   higher: readonly Candidate[],
   shadowed: Map<Candidate, Candidate>,
 ): readonly Placed[] {
-  const [first] = bucket
+  // Candidates may spell the path differently, and the choice must not depend on the order of the objects.
+  const [first] = bucket.toSorted(byPrecedence)
   if (first === undefined) return []
   const { path, match } = first.match
   const above = higher.filter(

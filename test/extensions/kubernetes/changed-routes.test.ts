@@ -65,3 +65,23 @@ test('the definitions are those of a full translation, apart from unused Upstrea
   fc.assert(property, { numRuns: 600 })
   expect(Math.min(counts.translated, counts.declined)).toBeGreaterThan(60)
 })
+
+test('the spelling of a shared path does not depend on which route changed first', () => {
+  const route = (hostnames: readonly string[], ...matches: readonly object[]) => ({
+    parentRefs: [{ name: 'edge' }],
+    hostnames,
+    rules: [{ matches, backendRefs: [{ name: 'web', port: 80 }] }],
+  })
+  const after = manifests([
+    route([], { path: { type: 'Exact', value: '/a' } }),
+    route(
+      ['a.example.com'],
+      { path: { type: 'Exact', value: '/%61' }, method: 'GET' },
+      { path: { type: 'PathPrefix', value: '/a' } },
+    ),
+  ])
+  const changed = new Set(['HTTPRoute shop/r1', 'HTTPRoute shop/r0'])
+  expect(translateChangedRoutes(objectsOf(after), translated(manifests([])), changed)).toEqual(
+    translated(after).definitions,
+  )
+})

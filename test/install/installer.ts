@@ -116,6 +116,8 @@ class Jobs {
       ...process.env,
       GOFLAGS: `${process.env['GOFLAGS'] ?? ''} ${GO_FLAGS}`,
       MAVEN_OPTS: `${process.env['MAVEN_OPTS'] ?? ''} ${QUICK_JAVA.join(' ')}`,
+      // Tests import few of the installed modules, and Python compiles those on first use.
+      PIP_COMPILE: '0',
     }
     const child = spawn(program, args, { env, stdio: ['ignore', 'pipe', 'pipe'] })
     let output = ''

@@ -331,7 +331,7 @@ test('an unknown definition is quarantined; its last good version stays, even af
   const [a, b] = [await target('a'), await target('b')]
   node.claimNewerVersion()
   await node.put(api('x', '/x', targets(a.url)), api('y', '/y', targets(a.url)))
-  const gateway = await start()
+  const gateway = await start(ONE_WORKER)
   await applied(gateway, 1)
   const future = {
     ...api('x', '/x', targets(b.url)),
@@ -348,7 +348,7 @@ test('an unknown definition is quarantined; its last good version stays, even af
 
   await gateway.stop()
   node.disconnect()
-  const again = await start()
+  const again = await start(ONE_WORKER)
   expect((await statusOf(again)).quarantined).toHaveLength(1)
   expect(await (await ask(again, '/x')).text()).toBe('a')
   await node.reconnect()
@@ -392,7 +392,7 @@ test('a definition that does not compile is quarantined, until its missing part 
 
   await gateway.stop()
   node.disconnect()
-  const again = await start()
+  const again = await start(ONE_WORKER)
   expect(await (await ask(again, '/x')).text()).toBe('a')
   expect((await statusOf(again)).quarantined).toMatchObject([{ kind: 'Api', name: 'x' }])
   await node.reconnect()
@@ -464,7 +464,7 @@ test('a gateway that was cut off loads missed changes before it serves new reque
 test('a restarted gateway loads missed changes before it serves the first request', async () => {
   const a = await target('a')
   await node.put(api('revoked', '/a', targets(a.url)))
-  const gateway = await start()
+  const gateway = await start(ONE_WORKER)
   await applied(gateway, 1)
   await gateway.stop()
   await node.delete('Api', 'revoked')

@@ -141,7 +141,7 @@ export class World {
   /** Settles only if a response arrives. */
   async #carry(caller: SimulatedNode, peer: string, note: PeerNote): Promise<Carried> {
     const from = caller.identity()
-    const body: unknown = structuredClone(note.body)
+    const body = copyAsJson(note.body)
     await this.delay()
     const target = this.nodes.get(peer)
     if (!this.isReachable(caller.peer, peer)) return never()
@@ -154,7 +154,7 @@ export class World {
     await this.delay()
     if (target.life !== life || !this.isReachable(peer, caller.peer)) return never()
     if ('error' in answer) return answer
-    return { from: identity, body: structuredClone(answer.value) }
+    return { from: identity, body: copyAsJson(answer.value) }
   }
 }
 
@@ -163,6 +163,11 @@ type Carried = { readonly error: unknown } | { readonly from: PeerIdentity; read
 // Shared, because a stack trace for each of thousands of calls takes most of the time.
 const TIMEOUT = new RaftwayError('TIMEOUT', 'the peer did not respond')
 const UNREACHABLE = new RaftwayError('PEER_UNREACHABLE', 'the peer is down')
+
+/** Calls between nodes are JSON. */
+function copyAsJson(body: unknown): unknown {
+  return JSON.parse(JSON.stringify(body ?? null))
+}
 
 /** A shared promise would keep everything alive that has ever waited for it. */
 function never(): Promise<never> {

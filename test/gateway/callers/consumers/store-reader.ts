@@ -3,6 +3,7 @@ import { parentPort, workerData } from 'node:worker_threads'
 import { Consumers } from '../../../../gateway/callers/consumers/consumers.ts'
 import type { ConsumerMemory } from '../../../../gateway/callers/consumers/consumer-memory.ts'
 import type { ConsumerSlots } from '../../../../gateway/callers/consumers/consumer-index.ts'
+import { getOrCreate } from '../../../../shared/get-or-create.ts'
 import { hashOf } from './consumer-texts.ts'
 
 /** One step. If `revisions[7]` is 12, Consumer `c7` has the key `c7 12`. -1: it does not exist. */
@@ -16,13 +17,20 @@ export type ReaderResponse = { readonly step: number; readonly wrong: string | n
 
 const consumers = new Consumers((workerData as { memory: ConsumerMemory }).memory)
 
+const hashes = new Map<string, string>()
+
+/** Cached, so that the thread spends its time in the shared memory. */
+function keyHash(at: number, revision: number): string {
+  return getOrCreate(hashes, `c${at} ${revision}`, hashOf)
+}
+
 function wrongAt({ revisions }: ReaderStep): string | null {
   for (const [at, revision] of revisions.entries()) {
     const name = consumers.byName(`c${at}`)?.name ?? null
     if (name !== (revision < 0 ? null : `c${at}`)) return `c${at} is ${name}, not at ${revision}`
-    const key = consumers.byKey(hashOf(`c${at} ${revision}`))?.identity.consumer?.name ?? null
+    const key = consumers.byKey(keyHash(at, revision))?.identity.consumer?.name ?? null
     if (key !== name) return `the key of c${at} at ${revision} is that of ${key}`
-    if (consumers.byKey(hashOf(`c${at} ${revision - 1}`)) !== null) return `c${at} has an old key`
+    if (consumers.byKey(keyHash(at, revision - 1)) !== null) return `c${at} has an old key`
   }
   return null
 }

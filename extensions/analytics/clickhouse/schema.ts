@@ -87,12 +87,10 @@ export async function prepareTables(
   const fingerprint = hash('sha256', [...changes, ...newTotals].join())
   const isChanged = marks.findLast(([kind]) => kind === 'schema')?.[1] !== fingerprint
   // A node that lacks a plugin must not remove its totals from the views.
-  const all = [
-    ...creations,
-    ...(isChanged ? changes : []),
-    ...(totals.some(isNew) ? newTotals : []),
-  ]
-  for (const statement of all) await connection.run(statement)
+  const alterations = [...(isChanged ? changes : []), ...(totals.some(isNew) ? newTotals : [])]
+  for (const statement of creations) await connection.run(statement)
+  for (const statement of alterations)
+    if (!(await isCurrentView(connection, statement))) await connection.run(statement)
   // The clocks of nodes may differ.
   const [[nowMs, newestMs] = [0, 0]] = await connection.rows<[number, number]>(
     `SELECT toUnixTimestamp64Milli(now64()), toUnixTimestamp64Milli(max("time")) FROM ${connection.table('records')}`,
@@ -113,6 +111,23 @@ export async function prepareTables(
   )
 }
 
+/** Adds a hash to the query of a view, because ClickHouse stores the query in another spelling. */
+function withHash(select: string): string {
+  return `WITH '${hash('sha256', select)}' AS query_hash ${select}`
+}
+
+/**
+ * Whether a statement would only set the query that a view already has. That is not harmless: after MODIFY QUERY, ClickHouse 26.11
+ * does not recognize repeated inserts across its next restart (findings/clickhouse-modified-view-duplicates.sh).
+ */
+async function isCurrentView(connection: Connection, statement: string): Promise<boolean> {
+  const queryHash = /'(\w+)' AS query_hash/.exec(statement)?.[1]
+  if (queryHash === undefined) return false
+  const sql = `SELECT 1 FROM system.tables WHERE database = {database:String} AND position(as_select, {queryHash:String}) > 0`
+  const values = { database: connection.database, queryHash }
+  return (await connection.rows(sql, { values })).length > 0
+}
+
 function statementsOf(connection: Connection, options: SchemaOptions) {
   const { engine } = options.clickhouse
   const [incoming, records] = [connection.table('incoming'), connection.table('records')]
@@ -127,8 +142,9 @@ function statementsOf(connection: Connection, options: SchemaOptions) {
   const rollups = ROLLUPS.map((rollup) => ({
     ...rollup,
     table: connection.table(rollup.name),
-    select: rollUpSql(rollup, records, 1),
+    select: withHash(rollUpSql(rollup, records, 1)),
   }))
+  const stored = withHash(storedSql(connection, options))
   const creations = [
     `CREATE TABLE IF NOT EXISTS ${records} (${columns.join()},
       INDEX by_batch batch TYPE bloom_filter, INDEX by_consumer consumer TYPE bloom_filter)
@@ -148,10 +164,10 @@ function statementsOf(connection: Connection, options: SchemaOptions) {
     `CREATE TABLE IF NOT EXISTS ${incoming} (${columns.join()},
       not_ready UInt8 MATERIALIZED throwIf("time" = "time", 'A node is still creating the tables')) ENGINE = Null`,
     `ALTER TABLE ${incoming} ${added}`,
-    view(records, storedSql(connection, options)),
+    view(records, stored),
   ]
   const changes = [
-    `ALTER TABLE ${records}_view MODIFY QUERY ${storedSql(connection, options)}`,
+    `ALTER TABLE ${records}_view MODIFY QUERY ${stored}`,
     `ALTER TABLE ${records} MODIFY ${ttl(0)}`,
     ...rollups.map(({ table, slotMs }) => `ALTER TABLE ${table} MODIFY ${ttl(slotMs)}`),
   ]

@@ -148,6 +148,16 @@ async function alarms(): Promise<unknown> {
   return (await call(cluster.url(0), 'GET /v1/cluster')).body.members[0].alarms
 }
 
+test('a batch that is sent again after ClickHouse was killed counts once', async (context) => {
+  await cluster.found(1, using(newDatabase(server.of(context))))
+  await send(0, 'a')
+  await server.stop()
+  await server.start()
+  await expect.poll(() => requestsAt(0)).toBe(1)
+  await send(0, 'a')
+  expect(await requestsAt(0)).toBe(1)
+})
+
 test('while ClickHouse is down, gateways keep their records and queries say why; the alarm clears afterwards', async (context) => {
   const database = newDatabase(server.of(context))
   await cluster.found(1, using(database))

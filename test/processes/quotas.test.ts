@@ -49,6 +49,11 @@ async function load(traffic: string, done: () => boolean): Promise<number> {
   return answered
 }
 
+function send(traffic: string, count: number): Promise<number> {
+  let sent = 0
+  return load(traffic, () => sent++ >= count)
+}
+
 async function usedOn(node: Process | undefined, consumer = 'ada'): Promise<number> {
   const { body } = await call(`${node?.url}/v1/consumers/${consumer}/usage`)
   const [quota] = body['quotas'] as { usage: { used: number }[] }[]
@@ -60,17 +65,15 @@ test('a graceful stop loses no usage, even without the control plane', async () 
   const [node] = fleet.nodes
   const gateway = await fleet.gateway()
   await gateway.ready()
-  let end = Date.now() + 1_000
-  let answered = await load(gateway.traffic, () => Date.now() > end)
+  let answered = await send(gateway.traffic, 500)
   await gateway.kill('SIGTERM')
-  expect(answered).toBeGreaterThan(20)
+  expect(answered).toBe(500)
   expect(await usedOn(node)).toBe(answered)
 
   gateway.start()
   await gateway.ready()
   await node?.kill('SIGKILL')
-  end = Date.now() + 1_000
-  answered += await load(gateway.traffic, () => Date.now() > end)
+  answered += await send(gateway.traffic, 500)
   await gateway.kill('SIGTERM')
   node?.start()
   await node?.ready()
@@ -87,14 +90,13 @@ test('a killed gateway loses only the usage of its last moment', async () => {
   const gateway = await fleet.gateway()
   await gateway.ready()
   // Each report gets the same number of requests. An open load would speed up as the gateway warms up.
-  const sendBatch = (left = 20): Promise<number> => load(gateway.traffic, () => left-- <= 0)
   let answered = 0
   for (let reports = 0; reports < 50; reports++) {
     const before = answered
-    answered += await sendBatch()
+    answered += await send(gateway.traffic, 20)
     await eventually('the next report', async () => (await usedOn(node)) > before)
   }
-  const loading = sendBatch()
+  const loading = send(gateway.traffic, 20)
   await gateway.kill('SIGKILL')
   answered += await loading
   const used = await usedOn(node)

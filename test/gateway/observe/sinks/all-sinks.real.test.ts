@@ -83,8 +83,10 @@ const PLACES: Readonly<Record<string, Place>> = {
     spec: ({ url = '' }) => ({ kafka: { brokers: [url], topic: 'access', tls: false } }),
     async paths({ jars, url = '' }) {
       const consumer = 'org.apache.kafka.tools.consumer.ConsoleConsumer'
-      const args = ['--bootstrap-server', url, '--topic', 'access', '--from-beginning']
-      const all = [...QUICK_JAVA, '-cp', `${jars}/*`, consumer, ...args, '--timeout-ms', '5000']
+      // Without a partition, the consumer first joins a group, which can use up its timeout.
+      const from = ['--topic', 'access', '--partition', '0', '--offset', 'earliest']
+      const args = ['--bootstrap-server', url, ...from]
+      const all = [...QUICK_JAVA, '-cp', `${jars}/*`, consumer, ...args, '--timeout-ms', '15000']
       return pathsIn((await run('java', all)).stdout)
     },
   },

@@ -6,11 +6,18 @@ import { TOOLS } from './tools.ts'
 
 const CI = [
   // From Debian.
-  ['chromium', 'curl', 'git', 'haproxy', 'ip', 'libfaketime', 'mount'],
-  ['nginx', 'nsenter', 'openssl', 'pkill', 'promtool', 'script', 'unshare', 'wrk'],
+  ['buildah', 'chromium', 'curl', 'git', 'haproxy', 'ip', 'libfaketime', 'mmdebstrap', 'mount'],
+  ['nginx', 'nsenter', 'openssl', 'pkill', 'promtool', 'rpmbuild', 'script', 'unshare', 'wrk'],
   // Tools.
   ['actionlint', 'docker-compose', 'h2spec', 'helm', 'kubernetes-validate', 'mcp-go'],
-  ['openapi-python-client', 'python-sdks', 'redis-server', 'valkey-server'],
+  [
+    'old-node',
+    'old-redis',
+    'openapi-python-client',
+    'python-sdks',
+    'redis-server',
+    'valkey-server',
+  ],
   // Servers.
   ['clickhouse', 'kafka', 'kubernetes', 'opensearch', 'postgres', 's3', 'smtp', 'syslog'],
 ].flat()
@@ -18,12 +25,11 @@ const CI = [
 /** The programs of docs/guides/recipes.md. */
 export const RECIPES = ['docker-registry', 'jupyter-server', 'rclone', 'skopeo', 'web-packages']
 
-/** Profile → what it installs. If CI selects a test that needs more than `ci`, add an entry in test/skips/allowed.ts. */
+/** Profile → what it installs. A name that only `full` has needs an entry in test/skips/allowed.ts. */
 export const PROFILES: Readonly<Record<string, readonly string[]>> = {
   ci: CI,
   full: [
     ...CI,
-    'buildah',
     'caddy',
     'connect-conformance',
     'etcd',
@@ -32,13 +38,9 @@ export const PROFILES: Readonly<Record<string, readonly string[]>> = {
     'grpc-web-clients',
     'kubernetes-node',
     'llama',
-    'mmdebstrap',
     'oauth2-proxy',
-    'old-node',
-    'old-redis',
     'otel-collector',
     'pebble',
-    'rpmbuild',
     's3-versity',
     'valkey-cluster',
     'vault',

@@ -1,7 +1,7 @@
 import { availableParallelism } from 'node:os'
 import { join } from 'node:path'
 import { defineConfig, type TestProjectInlineConfiguration } from 'vitest/config'
-import { filesByNeed, slowFiles, type SlowGroup } from './test/groups.ts'
+import { filesByNeed, hasSmokeTests, slowFiles, type SlowGroup } from './test/groups.ts'
 import { createReporters } from './test/runner/reporters.ts'
 
 // Worker threads and child processes inherit this cache. Without it, each strips the types of every file again.
@@ -15,6 +15,7 @@ process.env['GLIBC_TUNABLES'] =
 const V8_OPTIONS = ['--single-threaded-gc', '--no-memory-reducer']
 
 const CORES = Math.min(availableParallelism(), 6)
+const IS_SMOKE_RUN = process.argv.includes('--tagsFilter=smoke')
 
 type Options = NonNullable<TestProjectInlineConfiguration['test']>
 
@@ -40,7 +41,8 @@ function project(name: string, include: string[], options: Options = {}) {
 
 /** Slow groups run after the others, in the order of `turn`. */
 function slowProject(group: SlowGroup, turn: number, maxWorkers: number) {
-  return project(`slow:${group}`, slowFiles(group), {
+  const include = slowFiles(group).filter((file) => !IS_SMOKE_RUN || hasSmokeTests(file))
+  return project(`slow:${group}`, include, {
     maxWorkers,
     sequence: { groupOrder: turn },
     testTimeout: 300_000,

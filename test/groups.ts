@@ -59,6 +59,11 @@ export function slowFiles(group: SlowGroup): string[] {
   return globSync(SLOW_GROUPS[group], { cwd: ROOT })
 }
 
+/** Whether a file or one of its helpers has tests with the tag `smoke`. Vitest finds that out only by loading the file. */
+export function hasSmokeTests(file: string): boolean {
+  return textsOf(file).some((text) => /@module-tag smoke|'smoke'/.test(text))
+}
+
 /** Returns the files of `npm test`, grouped by what they need. */
 export function filesByNeed(): Readonly<Record<Group, string[]>> {
   const exclude = globSync(Object.values(SLOW_GROUPS).flat(), { cwd: ROOT })

@@ -1,5 +1,4 @@
 // Goal: every node serves the console, and its frame works for everybody. Method: a real cluster and a real browser.
-// @module-tag smoke
 import { request } from 'undici'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { Fleet } from '../processes/processes.ts'

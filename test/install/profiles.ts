@@ -6,41 +6,45 @@ import { TOOLS } from './tools.ts'
 
 const CI = [
   // From Debian.
-  ['buildah', 'chromium', 'curl', 'git', 'haproxy', 'ip', 'libfaketime', 'mmdebstrap', 'mount'],
-  ['nginx', 'nsenter', 'openssl', 'pkill', 'promtool', 'rpmbuild', 'script', 'unshare', 'wrk'],
+  ['chromium', 'curl', 'git', 'haproxy', 'ip', 'libfaketime', 'mount', 'nginx', 'nsenter'],
+  ['openssl', 'pkill', 'promtool', 'script', 'unshare', 'wrk'],
   // Tools.
-  ['actionlint', 'docker-compose', 'h2spec', 'helm', 'kubernetes-validate', 'mcp-go'],
-  [
-    'old-node',
-    'old-redis',
-    'openapi-python-client',
-    'python-sdks',
-    'redis-server',
-    'valkey-server',
-  ],
+  ['actionlint', 'docker-compose', 'h2spec', 'helm', 'kubernetes-validate'],
+  ['redis-server', 'valkey-server'],
   // Servers.
-  ['clickhouse', 'kafka', 'kubernetes', 'opensearch', 'postgres', 's3', 'smtp', 'syslog'],
+  ['clickhouse', 'postgres', 's3', 'smtp', 'syslog'],
 ].flat()
 
 /** The programs of docs/guides/recipes.md. */
-export const RECIPES = ['docker-registry', 'jupyter-server', 'rclone', 'skopeo', 'web-packages']
+const RECIPES = ['docker-registry', 'jupyter-server', 'rclone', 'skopeo', 'web-packages']
 
-/** Profile → what it installs. A name that only `full` has needs an entry in test/skips/allowed.ts. */
+/** Profile → what it installs. */
 export const PROFILES: Readonly<Record<string, readonly string[]>> = {
   ci: CI,
   full: [
     ...CI,
+    'buildah',
     'caddy',
     'connect-conformance',
     'etcd',
     'gateway-api-conformance',
     'grpc-interop',
     'grpc-web-clients',
+    'kafka',
+    'kubernetes',
     'kubernetes-node',
     'llama',
+    'mcp-go',
+    'mmdebstrap',
     'oauth2-proxy',
+    'old-node',
+    'old-redis',
+    'openapi-python-client',
+    'opensearch',
     'otel-collector',
     'pebble',
+    'python-sdks',
+    'rpmbuild',
     's3-versity',
     'valkey-cluster',
     'vault',

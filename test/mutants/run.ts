@@ -13,8 +13,8 @@ import type { Mutant } from './mutant.ts'
 import { Workspace } from './workspace.ts'
 
 const ROOT = join(import.meta.dirname, '..', '..')
-/** Time limit for one mutant in one suite. A suite takes a few seconds. */
-const SUITE_MS_MAX = 240_000
+/** Time limit for one mutant in one suite. Some mutants make a test hang until its own limit of two minutes. */
+const SUITE_MS_MAX = 600_000
 
 type Row = {
   readonly mutant: string

@@ -4,7 +4,7 @@ import { describe } from 'vitest'
 import { PROFILES } from './profiles.ts'
 import { storms } from './storms.ts'
 
-describe('a second seed for each profile', { tags: 'smoke' }, () => {
+describe('a second seed for each profile', () => {
   storms(PROFILES.length, 2 * PROFILES.length)
 })
 

@@ -48,7 +48,7 @@ print(json.dumps({
 
 test(
   'a generated Python client has every call, and works',
-  { ...needs('openapi-python-client'), tags: ['smoke'] },
+  needs('openapi-python-client'),
   async () => {
     const running = await startCluster(1)
     onTestFinished(() => running.close())

@@ -1,6 +1,5 @@
 // Goal: objects become traffic and true statuses, and faults stay where they are. Method: a real API server, a node, two controllers
 // and a gateway. The tests share them, and run in order.
-// @module-tag smoke
 import { BlockList } from 'node:net'
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest'
 import { ControlClient } from '../../../cli/client.ts'

@@ -91,7 +91,7 @@ async function check(page: Page, heading: string): Promise<void> {
 
 test(
   'a developer goes from the catalog through a mail to a successful call',
-  { ...needs('chromium'), tags: 'smoke' },
+  needs('chromium'),
   async (context) => {
     const origin = await startPortal(context)
     const page = await browser.open('about:blank')

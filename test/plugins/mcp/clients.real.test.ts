@@ -84,7 +84,6 @@ const PAIRS = SDKS.flatMap((client) =>
 
 test.for(PAIRS)(
   'a %s client uses its tools at two %s servers, in version %s',
-  { tags: 'smoke' },
   async ([sdk, served, version], context) => {
     const urls = await Promise.all(
       ['a', 'b'].map((name) => sdks.server(served, name, version, context)),
@@ -112,7 +111,7 @@ test.for(PAIRS)(
   },
 )
 
-describe.for(SDKS)('a %s client', { tags: 'smoke' }, (sdk) => {
+describe.for(SDKS)('a %s client', (sdk) => {
   test.for(VERSIONS)(
     'connects in version %s although the first attempts fail',
     async (version, context) => {

@@ -2,7 +2,6 @@
  * Goal: the clients of OpenAI and Anthropic for Python work through the plugin `model`. Method: one Python process makes the requested
  * calls, against a worker and a stand-in for the provider.
  */
-// @module-tag smoke
 import { spawn } from 'node:child_process'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'

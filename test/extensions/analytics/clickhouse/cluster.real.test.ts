@@ -187,30 +187,26 @@ test('while ClickHouse is down, gateways keep their records and queries say why;
   await expect.poll(alarms).toEqual([])
 })
 
-test(
-  'with --analytics-writers gateways, records bypass the nodes',
-  { tags: ['smoke'] },
-  async (context) => {
-    const database = newDatabase(server.of(context))
-    await cluster.found(1, using(database, { writers: 'gateways' }))
-    expect(await requestsAt(0)).toBe(0)
-    const { url, username, password } = database
-    const table = `${database.database}.raftway_incoming`
-    const gateway = await gatewayOf()
-    const clickhouse = { url, table, username, password: { secret: 'ch' } }
-    const operations = [
-      { op: 'put', kind: 'Secret', name: 'ch', spec: { value: password } },
-      { op: 'put', kind: 'Sink', name: 'analytics', spec: { clickhouse } },
-    ]
-    expect(
-      await call(cluster.url(0), 'POST /v1/transactions', { json: { operations } }),
-    ).toMatchObject({ status: 200 })
-    await expect.poll(() => gateway.status()).toMatchObject([{ to: 'sink-analytics' }])
-    await gateway.ask()
-    await expect.poll(() => requestsAt(0)).toBe(1)
-    expect(await sql(database, "SELECT count() FROM raftway_records WHERE batch = ''")).toBe('1')
-  },
-)
+test('with --analytics-writers gateways, records bypass the nodes', async (context) => {
+  const database = newDatabase(server.of(context))
+  await cluster.found(1, using(database, { writers: 'gateways' }))
+  expect(await requestsAt(0)).toBe(0)
+  const { url, username, password } = database
+  const table = `${database.database}.raftway_incoming`
+  const gateway = await gatewayOf()
+  const clickhouse = { url, table, username, password: { secret: 'ch' } }
+  const operations = [
+    { op: 'put', kind: 'Secret', name: 'ch', spec: { value: password } },
+    { op: 'put', kind: 'Sink', name: 'analytics', spec: { clickhouse } },
+  ]
+  expect(
+    await call(cluster.url(0), 'POST /v1/transactions', { json: { operations } }),
+  ).toMatchObject({ status: 200 })
+  await expect.poll(() => gateway.status()).toMatchObject([{ to: 'sink-analytics' }])
+  await gateway.ask()
+  await expect.poll(() => requestsAt(0)).toBe(1)
+  expect(await sql(database, "SELECT count() FROM raftway_records WHERE batch = ''")).toBe('1')
+})
 
 test('clickhouses:// verifies the server, and a password is in no alarm and no process list', async (context) => {
   const plain = newDatabase(server.of(context))

@@ -1,5 +1,4 @@
 // Goal: Kafka has each record, under its key. Method: a real broker, read by Kafka's own consumer.
-// @module-tag smoke
 import { execFile } from 'node:child_process'
 import { promisify } from 'node:util'
 import { expect, test, type TestContext } from 'vitest'

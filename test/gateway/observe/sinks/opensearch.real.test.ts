@@ -1,5 +1,4 @@
 // Goal: OpenSearch has each record once. Method: a real node, queried over HTTP.
-// @module-tag smoke
 import { afterEach, expect, test, type TestContext } from 'vitest'
 import { sharedServer } from '../../../servers/shared-server.ts'
 import { batchOf, manyRecords, openTestSink, type LineRecord, type TestSender } from './support.ts'

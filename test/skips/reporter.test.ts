@@ -50,7 +50,7 @@ async function run(policy: string, tests: string, ...args: readonly string[]) {
 }
 
 const TRACES = `test('traces', needs('raft-traces'), () => {})`
-const MODEL = `test('model', (context) => skipWithout('llama', context))`
+const STORE = `test('store', (context) => skipWithout('etcd', context))`
 
 test('a passing run prints its progress, one line for each reason to skip, and the totals', async () => {
   const tests = `
@@ -84,11 +84,11 @@ test('a passing run prints its progress, one line for each reason to skip, and t
 })
 
 test('CI passes with the allowed skips, and says why each is allowed', async () => {
-  const { exit, names } = await run('ci', `${TRACES}\n${MODEL}`)
+  const { exit, names } = await run('ci', `${TRACES}\n${STORE}`)
   expect(exit).toBe(0)
   expect(names()).toEqual([
     expect.stringMatching(/^a.test.ts > traces: .*Raft traces.*\(allowed: third-party data/),
-    expect.stringMatching(/^a.test.ts > model: .* llama \(allowed: downloads/),
+    expect.stringMatching(/^a.test.ts > store: .* etcd \(allowed: takes too long/),
   ])
 })
 

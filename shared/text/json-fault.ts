@@ -10,11 +10,16 @@ const SCALAR = /true|false|null|-?(0|[1-9][0-9]*)(\.[0-9]+)?([eE][+-]?[0-9]+)?/y
 
 /**
  * Returns the first syntax error or repeated member of a JSON text (RFC 8259), or null. Far slower than `JSON.parse`.
- * The text must not nest deeper than the call stack allows.
+ * The text must not nest deeper than the call stack allows. If it continues an earlier text, `isRepeated` reports the members
+ * that an object had there. `container` numbers the lists and objects from 0, in the order in which they open.
  */
-export function findJsonFault(text: string): JsonFault | null {
-  /** The member names of each open object, and null for each open list. */
-  const open: (Set<string> | null)[] = []
+export function findJsonFault(
+  text: string,
+  isRepeated: (container: number, name: string) => boolean = () => false,
+): JsonFault | null {
+  /** The number and the member names of each open object, and null for each open list. */
+  const open: ({ readonly container: number; readonly names: Set<string> } | null)[] = []
+  let containers = 0
   let expected = VALUE
   let fault: JsonFault | null = null
   const stop = (found: JsonFault): never => {
@@ -24,7 +29,8 @@ export function findJsonFault(text: string): JsonFault | null {
   const afterValue = (): string =>
     open.length === 0 ? 'the end' : `"," or "${open.at(-1) === null ? ']' : '}'}"`
   const begin = (names: Set<string> | null): void => {
-    open.push(names)
+    open.push(names === null ? null : { container: containers, names })
+    containers++
     expected = names === null ? VALUE : NAME
   }
   const end = (at: number): void => {
@@ -42,9 +48,10 @@ export function findJsonFault(text: string): JsonFault | null {
         onObjectEnd: end,
         onArrayEnd: end,
         onObjectProperty(name, at) {
-          if (open.at(-1)?.has(name) === true)
+          const object = open.at(-1)
+          if (object && (object.names.has(name) || isRepeated(object.container, name)))
             stop({ at, message: `member ${quote(name)} comes twice` })
-          open.at(-1)?.add(name)
+          object?.names.add(name)
           expected = '":"'
         },
         onSeparator: (sign) =>

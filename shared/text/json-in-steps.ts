@@ -32,23 +32,17 @@ type Unfinished = { readonly value: unknown; readonly name: string | null }
  */
 export function* parseJsonInSteps(text: string): Generator<undefined, unknown> {
   const cutter = new Cutter(text)
-  const value = parsePiece(text, '', cutter.next())
+  const value = parsePiece(text, [], cutter.next())
   while (cutter.at < text.length) {
     yield
     const unfinished = cutter.unfinished(value)
-    // A piece starts with the comma after the previous value.
-    const opened = unfinished.map(({ name }) => (name === null ? '[' : `{${JSON.stringify(name)}:`))
-    const piece = cutter.next()
-    const repeated = append(unfinished, parsePiece(text, `${opened.join('')}0`, piece))
-    if (repeated === null) continue
-    const at = Math.max(piece.from, text.indexOf(repeated, piece.from))
-    throw new BadJson(at, `member ${repeated} comes twice`)
+    append(unfinished, parsePiece(text, unfinished, cutter.next()))
   }
   return value
 }
 
-/** Adds the content of a piece to the unfinished value. Returns the name of a repeated member as JSON, or null. */
-function append(unfinished: readonly Unfinished[], piece: unknown): string | null {
+/** Adds the content of a piece to the unfinished value. */
+function append(unfinished: readonly Unfinished[], piece: unknown): void {
   let more = piece
   for (const { value, name } of unfinished) {
     if (name === null) {
@@ -58,14 +52,23 @@ function append(unfinished: readonly Unfinished[], piece: unknown): string | nul
       continue
     }
     const members = more as JsonObject
-    for (const each in members) {
-      if (each === name) continue
-      if (Object.hasOwn(value as JsonObject, each)) return JSON.stringify(each)
-      setOwn(value as JsonObject, each, members[each])
-    }
+    for (const each in members) if (each !== name) setOwn(value as JsonObject, each, members[each])
     more = members[name]
   }
-  return null
+}
+
+/** Whether an object had this member before the one that continues in the next piece. */
+function hasEarlierMember(object: Unfinished | undefined, name: string): boolean {
+  return object !== undefined && name !== object.name && Object.hasOwn(Object(object.value), name)
+}
+
+function repeatsEarlierMember(unfinished: readonly Unfinished[], piece: unknown): boolean {
+  let more = piece as JsonObject
+  for (const object of unfinished) {
+    if (object.name !== null) for (const name in more) if (hasEarlierMember(object, name)) return true
+    more = more[object.name ?? 0] as JsonObject
+  }
+  return false
 }
 
 /** A part of a text. `names`: number of members counted in it. `tail`: the brackets that close it. */
@@ -76,8 +79,12 @@ type Piece = {
   readonly tail: string
 }
 
-/** `head`: the text that makes the piece complete at its start. */
-function parsePiece(text: string, head: string, { from, end, names, tail }: Piece): unknown {
+/** Parses a piece that continues the `unfinished` values. Throws BadJson for its first error. */
+function parsePiece(text: string, unfinished: readonly Unfinished[], piece: Piece): unknown {
+  const { from, end, names, tail } = piece
+  // All pieces but the first start with the comma after the previous value.
+  const opened = unfinished.map(({ name }) => (name === null ? '[' : `{${JSON.stringify(name)}:`))
+  const head = from === 0 ? '' : `${opened.join('')}0`
   let value: unknown
   try {
     value = JSON.parse(head + text.slice(from, end) + tail)
@@ -86,8 +93,11 @@ function parsePiece(text: string, head: string, { from, end, names, tail }: Piec
   }
   // JSON.parse keeps only the last of several members with the same name. Comparing the counts detects that cheaply.
   // Only then is the position searched.
-  if (value !== undefined && countMembers(value) === names) return value
-  const fault = findJsonFault(head + text.slice(from, end + 1))
+  const isValid = value !== undefined && countMembers(value) === names
+  if (isValid && !repeatsEarlierMember(unfinished, value)) return value
+  const fault = findJsonFault(head + text.slice(from, end + 1), (container, name) =>
+    hasEarlierMember(unfinished[container], name),
+  )
   const at = from - head.length + (fault?.at ?? 0)
   throw new BadJson(Math.max(from, at), fault?.message ?? 'is not well-formed')
 }

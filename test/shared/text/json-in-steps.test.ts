@@ -69,9 +69,14 @@ test('an error in a long text is reported at its position', () => {
   )
 })
 
-test('duplicate members are found at any distance', () => {
+test.each([
+  ['alone', '"twice":2'],
+  ['before a syntax error', '"twice"x:2'],
+  ['after a value with the same text', '"other":"twice","twice":2'],
+  ['after a member of another object', '"other":{"twice":1},"twice":2'],
+])('a duplicate member is found at any distance: %s', (_case, end) => {
   const many = Array.from({ length: 20_000 }, (_, at) => `"n${at}":{"a":[]}`).join(',')
-  const text = `{"x":{"twice":1,${many},"twice":2}}`
+  const text = `{"x":{"twice":1,${many},${end}}}`
   expect(faultOf(text)).toBe(text.lastIndexOf('"twice"'))
 })
 

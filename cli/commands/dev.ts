@@ -1,6 +1,7 @@
 import { resolve } from 'node:path'
 import { defineCommand } from '../../shared/command/command.ts'
-import { makePlan, resetData } from '../dev/plan.ts'
+import { lockDataDirectory } from '../dev/data-directory.ts'
+import { makePlan } from '../dev/plan.ts'
 import { DevSession } from '../dev/session.ts'
 import { pathFrom } from '../dev/words.ts'
 import { consoleUrl, renderSummary, suggestCommands } from '../dev/summary.ts'
@@ -44,21 +45,20 @@ export const DEV_COMMANDS = [
       ports: {
         type: 'string',
         choices: ['default', 'auto'],
-        default: 'default',
         describe:
-          'default: nodes 7400, 7410 …, gateways 8080, 8090 … (https 8443, 8453 …), target 9000; auto: free ones',
+          'default: nodes 7400, 7410 …, gateways 8080, 8090 … (https 8443, 8453 …), target 9000; auto: free ones. Later runs keep the ports',
       },
       ...OUTPUT_OPTION,
     },
     run: async (args, terminal) => {
       const stop = terminal.takeStop()
       const dataDir = pathFrom(terminal.cwd, resolve(terminal.cwd, args['data-dir']))
-      if (args.reset === true) await resetData(dataDir)
+      await using _lock = await lockDataDirectory(dataDir, { reset: args.reset === true })
       const { plan } = await makePlan({
         dataDir,
         nodes: args.nodes ?? null,
         gateways: args.gateways ?? null,
-        ports: args.ports,
+        ports: args.ports ?? null,
       })
       const session = new DevSession(plan, dataDir, { terminal, stop, files: args.files ?? [] })
       try {

@@ -1,10 +1,10 @@
-import { makeDirectory } from '../../shared/process/own-directory.ts'
-import { readdir, readFile, rename, rm, writeFile } from 'node:fs/promises'
+import { readFile, rename, writeFile } from 'node:fs/promises'
+import { createServer, type AddressInfo } from 'node:net'
 import { join } from 'node:path'
 import { z } from 'zod'
 import { CommandFailure, UsageError } from '../../shared/command/failures.ts'
 import { EXIT } from '../../shared/command/exit-codes.ts'
-import { createServer, type AddressInfo } from 'node:net'
+import { PLAN_FILE } from './data-directory.ts'
 
 const DEV_NODES_MAX = 7
 const DEV_GATEWAYS_MAX = 16
@@ -27,12 +27,11 @@ export type DevRequest = {
   readonly dataDir: string
   readonly nodes: number | null
   readonly gateways: number | null
-  readonly ports: 'default' | 'auto'
+  readonly ports: 'default' | 'auto' | null
 }
 
 const NODES_DEFAULT = 3
 const GATEWAYS_DEFAULT = 1
-const PLAN_FILE = 'dev.json'
 
 /**
  * Loads the plan of the last run on this data and extends it if needed, or makes a new one (`isFresh`). Throws
@@ -52,7 +51,7 @@ export async function makePlan(
         '"raftway cluster remove", or start over with --reset',
     )
   }
-  const ports = await portsFor(request.ports, { nodes, gateways }, saved)
+  const ports = await portsFor(choosePortMode(request, saved), { nodes, gateways })
   const plan: DevPlan = {
     expect: saved?.expect ?? nodes,
     nodes: Array.from({ length: nodes }, (_, at) => saved?.nodes[at] ?? ports.node(at)),
@@ -60,22 +59,10 @@ export async function makePlan(
     target: saved?.target ?? ports.target,
   }
   await checkPorts(plan, saved !== null)
-  await makeDirectory(request.dataDir)
   const file = join(request.dataDir, PLAN_FILE)
   await writeFile(`${file}.tmp`, `${JSON.stringify(plan, null, 2)}\n`)
   await rename(`${file}.tmp`, file)
   return { plan, isFresh: saved === null }
-}
-
-/** Deletes the data of an earlier run. Refuses a folder that was not made by one (exit 1). */
-export async function resetData(dataDir: string): Promise<void> {
-  const names = await readdir(dataDir).catch((): string[] => [])
-  if (names.length === 0) return
-  if (!names.includes(PLAN_FILE)) {
-    const reason = `${dataDir} was not created by "raftway dev": it has no ${PLAN_FILE}; delete it yourself`
-    throw new CommandFailure(EXIT.error, reason)
-  }
-  await rm(dataDir, { recursive: true, force: true })
 }
 
 async function readPlan(dataDir: string): Promise<DevPlan | null> {
@@ -105,10 +92,19 @@ type PortSource = {
 }
 
 /** New processes get ports in the same way as in the first run, so that copied commands keep working. */
+function choosePortMode({ ports, dataDir }: DevRequest, saved: DevPlan | null): 'default' | 'auto' {
+  if (saved === null) return ports ?? 'default'
+  const mode = saved.nodes[0]?.api === 7400 ? 'default' : 'auto'
+  if (ports === null || ports === mode) return mode
+  throw new UsageError(
+    `${dataDir} holds a cluster that was created with --ports ${mode}, and its nodes keep their ports; ` +
+      'omit --ports, choose another --data-dir, or delete the data with --reset',
+  )
+}
+
 async function portsFor(
-  manner: DevRequest['ports'],
+  mode: 'default' | 'auto',
   counts: { readonly nodes: number; readonly gateways: number },
-  saved: DevPlan | null,
 ): Promise<PortSource> {
   const node = (at: number, api: number, peer: number) => ({ name: `n${at + 1}`, api, peer })
   const gateway = (at: number, http: number, https: number, status: number) => ({
@@ -117,8 +113,7 @@ async function portsFor(
     https,
     status,
   })
-  const isDefault = saved === null ? manner === 'default' : saved.nodes[0]?.api === 7400
-  if (isDefault) {
+  if (mode === 'default') {
     return {
       node: (at) => node(at, 7400 + 10 * at, 7401 + 10 * at),
       gateway: (at) => gateway(at, 8080 + 10 * at, 8443 + 10 * at, 8081 + 10 * at),
@@ -152,7 +147,7 @@ async function checkPorts(plan: DevPlan, isSaved: boolean): Promise<void> {
   if (taken.length === 0) return
   const list = taken.map(({ port: each, use }) => `  port ${each}, needed for ${use}`).join('\n')
   const way = isSaved
-    ? 'These ports are saved from the last run. Free them, or start over on other ports with\n  --reset --ports auto'
+    ? 'These ports are saved from the last run. Free them, or start a separate cluster with\n  --data-dir DIR --ports auto'
     : 'Free them, or use other ports with\n  --ports auto'
   throw new CommandFailure(EXIT.error, `These ports are already in use:\n${list}\n${way}`)
 }

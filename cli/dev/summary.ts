@@ -90,8 +90,8 @@ export function suggestCommands(
     { what: 'Who changed what', line: raftway('history') },
     ...when(state.isFresh, [
       {
-        what: 'Roll back the canary',
-        line: raftway('rollback', '1', '--wait', '-m', 'no canary today'),
+        what: 'Undo all changes: return to revision 1, with only the sample API',
+        line: raftway('rollback', '1', '--wait', '-m', 'back to the sample'),
       },
     ]),
     ...when(leader !== undefined && plan.nodes.length >= 3, [

@@ -66,6 +66,18 @@ describe('a cluster of three with a gateway', () => {
     expect(first.said.match(/^\w+(?= is ready \(\d+ s\)$)/gm)).toEqual(['n1', 'n2', 'n3', 'gw1'])
   })
 
+  test.each([[[]], [['--reset', '--ports', 'auto']]])(
+    'refuses a second start in its folder, and keeps its files: %j',
+    async (args) => {
+      const key = await readFile(join(folder, 'seal.key'), 'utf8')
+      const second = dev('--data-dir', folder, ...args)
+      expect((await second.ended).code).toBe(4)
+      expect(second.said).toContain('another "raftway dev" is running')
+      expect(second.said).not.toContain('--reset')
+      expect(await readFile(join(folder, 'seal.key'), 'utf8')).toBe(key)
+    },
+  )
+
   test('accepts secrets, and its gateway can decrypt them', async () => {
     const raftway = (line: string): string =>
       `node ${LAUNCHER} ${line} --control ${controlOf(summary)}`
@@ -161,10 +173,30 @@ describe('a cluster of three with a gateway', () => {
       const refused = dev('--data-dir', folder)
       expect((await refused.ended).code).toBe(1)
       expect(refused.said).toContain(`port ${port}, needed for --http of gw1`)
-      expect(refused.said).toContain('--reset --ports auto')
+      expect(refused.said).toContain('--data-dir DIR --ports auto')
     } finally {
       thief.close()
     }
+  })
+
+  test('refuses other ports than the nodes remember', async () => {
+    const refused = dev('--data-dir', folder, '--ports', 'default')
+    expect((await refused.ended).code).toBe(2)
+    expect(refused.said).toContain('created with --ports auto')
+  })
+
+  test('--reset refuses while a node that was started by hand uses the folder', async () => {
+    const addresses = ['--api', '127.0.0.1:0', '--peer', '127.0.0.1:0']
+    const args = [LAUNCHER, 'server', 'start', '--data-dir', join(folder, 'n4'), ...addresses]
+    const node = new Command(process.execPath, args, ROOT)
+    started.push(node)
+    await node.says(/leader/)
+    const refused = dev('--data-dir', folder, '--reset')
+    expect((await refused.ended).code).toBe(4)
+    expect(refused.said).toContain(`a node is running in ${join(folder, 'n4')}`)
+    expect(await readFile(join(folder, 'seal.key'), 'utf8')).not.toBe('')
+    node.process.kill('SIGTERM')
+    await node.ended
   })
 
   test('refuses fewer nodes than the data has', async () => {

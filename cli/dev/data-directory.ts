@@ -1,0 +1,78 @@
+import { existsSync } from 'node:fs'
+import { readdir, rm } from 'node:fs/promises'
+import { join } from 'node:path'
+import { Level } from 'level'
+import { EXIT } from '../../shared/command/exit-codes.ts'
+import { CommandFailure } from '../../shared/command/failures.ts'
+import { makeDirectory } from '../../shared/process/own-directory.ts'
+import { membersOf } from '../../shared/text/json.ts'
+
+/** The stored plan. It also marks a folder as created by `raftway dev`. */
+export const PLAN_FILE = 'dev.json'
+/** An empty database. Node has no file locks, but LevelDB does, and the system releases them when a process dies. */
+const LOCK = 'dev.lock'
+
+/**
+ * Creates the data directory of `raftway dev`, and locks it until the result is disposed of. `reset` deletes the data of earlier runs.
+ * Throws a failure, and deletes nothing, if the folder is in use (exit 4), or if `reset` is set for a foreign folder (exit 1).
+ */
+export async function lockDataDirectory(
+  dataDir: string,
+  { reset }: { readonly reset: boolean },
+): Promise<AsyncDisposable> {
+  if (reset) await checkOwnership(dataDir)
+  await makeDirectory(dataDir)
+  const lock = await tryLock(join(dataDir, LOCK))
+  if (lock === null) throw inUse(`another "raftway dev" is running in ${dataDir}`)
+  try {
+    if (reset) await deleteData(dataDir)
+    return lock
+  } catch (error) {
+    await lock.close()
+    throw error
+  }
+}
+
+async function listData(dataDir: string): Promise<string[]> {
+  const names = await readdir(dataDir).catch((): string[] => [])
+  return names.filter((name) => name !== LOCK)
+}
+
+async function checkOwnership(dataDir: string): Promise<void> {
+  const names = await listData(dataDir)
+  if (names.length === 0 || names.includes(PLAN_FILE)) return
+  const reason = `${dataDir} was not created by "raftway dev": it has no ${PLAN_FILE}; delete it yourself`
+  throw new CommandFailure(EXIT.error, reason)
+}
+
+async function deleteData(dataDir: string): Promise<void> {
+  const names = (await listData(dataDir)).filter((name) => name !== PLAN_FILE)
+  // A node that was restarted by hand outlives `raftway dev`.
+  for (const folder of names.map((name) => join(dataDir, name))) {
+    if (!existsSync(join(folder, 'db'))) continue
+    // A damaged database is a reason to reset, not an obstacle.
+    const database = await tryLock(join(folder, 'db')).catch(() => undefined)
+    if (database === null) throw inUse(`a node is running in ${folder}`)
+    await database?.close()
+  }
+  // The plan goes last, so that an interrupted reset can be repeated.
+  for (const name of [...names, PLAN_FILE])
+    await rm(join(dataDir, name), { recursive: true, force: true })
+}
+
+/** Opens a database. Returns null if another process has it open. */
+async function tryLock(path: string): Promise<Level | null> {
+  const database = new Level(path)
+  try {
+    await database.open()
+    return database
+  } catch (error) {
+    if (error instanceof Error && membersOf(error.cause)['code'] === 'LEVEL_LOCKED') return null
+    throw error
+  }
+}
+
+function inUse(reason: string): CommandFailure {
+  const remedy = 'stop it first, or start a separate cluster with --data-dir DIR --ports auto'
+  return new CommandFailure(EXIT.conflict, `${reason}; ${remedy}`)
+}

@@ -65,7 +65,8 @@ function hasEarlierMember(object: Unfinished | undefined, name: string): boolean
 function repeatsEarlierMember(unfinished: readonly Unfinished[], piece: unknown): boolean {
   let more = piece as JsonObject
   for (const object of unfinished) {
-    if (object.name !== null) for (const name in more) if (hasEarlierMember(object, name)) return true
+    if (object.name !== null)
+      for (const name in more) if (hasEarlierMember(object, name)) return true
     more = more[object.name ?? 0] as JsonObject
   }
   return false

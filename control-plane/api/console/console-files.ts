@@ -1,6 +1,6 @@
 import { readFile } from 'node:fs/promises'
 import type { IncomingMessage, ServerResponse } from 'node:http'
-import { extname, join } from 'node:path'
+import { basename, extname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { ifExists } from '../../../shared/process/files.ts'
 import { isDocsPath, readDocsFile } from './docs-files.ts'
@@ -57,7 +57,7 @@ export function createConsoleServer(policy: ConsolePolicy, dir = buildDir()): Co
   return (request, response) => {
     const path = (request.url ?? '').replace(/\?.*$/s, '')
     if (request.method !== 'GET' && request.method !== 'HEAD') return false
-    const location = path === '/' && wantsPage(request) ? 'console/' : REDIRECTS.get(path)
+    const location = path === '/' && wantsPage(request) ? 'console/' : findRedirect(path)
     if (location !== undefined) {
       redirect(response, location)
       return true
@@ -71,6 +71,13 @@ export function createConsoleServer(policy: ConsolePolicy, dir = buildDir()): Co
     void sent.catch(() => sendText(response, 500, UNREADABLE))
     return true
   }
+}
+
+/** The static site and people omit the extension of a page. */
+function findRedirect(path: string): string | undefined {
+  const page = `${path.slice('/console/'.length)}.md`
+  const isPage = path.startsWith('/console/docs/') && isDocsPath(page)
+  return isPage ? basename(page) : REDIRECTS.get(path)
 }
 
 /** The address is relative, so that it works behind a prefix. */
@@ -109,7 +116,7 @@ async function sendFile({ request, response, dir }: Exchange, name: string): Pro
 
 async function sendDocs(response: ServerResponse, path: string): Promise<void> {
   const content = await readDocsFile(path)
-  if (content === null) return sendText(response, 404, NOT_FOUND)
+  if (content === null) return sendText(response, 404, NO_SUCH_PAGE)
   response.writeHead(200, {
     'Content-Security-Policy': DOCS_POLICY,
     'Content-Type': DOCS_TYPES[extname(path)] ?? 'text/plain; charset=utf-8',
@@ -141,6 +148,7 @@ function sendText(response: ServerResponse, status: number, text: string, type =
 }
 
 const NOT_FOUND = 'There is no such file. The node may have been upgraded.\n'
+const NO_SUCH_PAGE = 'There is no such page. The contents are at /console/docs/.\n'
 const UNREADABLE = "The node cannot read the console's files. Check their permissions.\n"
 
 const NOT_BUILT = `<!doctype html>

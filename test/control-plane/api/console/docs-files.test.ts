@@ -50,6 +50,7 @@ test('every link, anchor and image that can be reached from the console works', 
 test.each([
   ['docs', 'text/html'],
   ['docs/', 'text/html'],
+  ['docs/guides/rate-limiting', 'text/html'],
   ['docs/images/request.svg', 'image/svg+xml'],
   ['docs/images/console-api.png', 'image/png'],
   ['deploy/kubernetes/sidecar.yaml', 'text/plain'],

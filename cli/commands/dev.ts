@@ -1,6 +1,6 @@
 import { resolve } from 'node:path'
 import { defineCommand } from '../../shared/command/command.ts'
-import { lockDataDirectory } from '../dev/data-directory.ts'
+import { checkOwnership, lockDataDirectory } from '../dev/data-directory.ts'
 import { makePlan } from '../dev/plan.ts'
 import { DevSession } from '../dev/session.ts'
 import { pathFrom } from '../dev/words.ts'
@@ -53,12 +53,15 @@ export const DEV_COMMANDS = [
     run: async (args, terminal) => {
       const stop = terminal.takeStop()
       const dataDir = pathFrom(terminal.cwd, resolve(terminal.cwd, args['data-dir']))
-      await using _lock = await lockDataDirectory(dataDir, { reset: args.reset === true })
-      const { plan } = await makePlan({
+      const reset = args.reset === true
+      if (reset) await checkOwnership(dataDir)
+      await using _lock = await lockDataDirectory(dataDir)
+      const plan = await makePlan({
         dataDir,
         nodes: args.nodes ?? null,
         gateways: args.gateways ?? null,
         ports: args.ports ?? null,
+        reset,
       })
       const session = new DevSession(plan, dataDir, { terminal, stop, files: args.files ?? [] })
       try {

@@ -8,29 +8,16 @@ import { makeDirectory } from '../../shared/process/own-directory.ts'
 import { membersOf } from '../../shared/text/json.ts'
 
 /** The stored plan. It also marks a folder as created by `raftway dev`. */
-export const PLAN_FILE = 'dev.json'
+export const PLAN_FILE = 'raftway-dev.json'
 /** An empty database. Node has no file locks, but LevelDB does, and the system releases them when a process dies. */
 const LOCK = 'dev.lock'
 
-/**
- * Creates the data directory of `raftway dev`, and locks it until the result is disposed of. `reset` deletes the data of earlier runs.
- * Throws a failure, and deletes nothing, if the folder is in use (exit 4), or if `reset` is set for a foreign folder (exit 1).
- */
-export async function lockDataDirectory(
-  dataDir: string,
-  { reset }: { readonly reset: boolean },
-): Promise<AsyncDisposable> {
-  if (reset) await checkOwnership(dataDir)
+/** Creates the data directory of `raftway dev`, and locks it until the result is disposed of. Throws a failure if it is in use (exit 4). */
+export async function lockDataDirectory(dataDir: string): Promise<AsyncDisposable> {
   await makeDirectory(dataDir)
   const lock = await tryLock(join(dataDir, LOCK))
   if (lock === null) throw inUse(`another "raftway dev" is running in ${dataDir}`)
-  try {
-    if (reset) await deleteData(dataDir)
-    return lock
-  } catch (error) {
-    await lock.close()
-    throw error
-  }
+  return lock
 }
 
 async function listData(dataDir: string): Promise<string[]> {
@@ -38,14 +25,16 @@ async function listData(dataDir: string): Promise<string[]> {
   return names.filter((name) => name !== LOCK)
 }
 
-async function checkOwnership(dataDir: string): Promise<void> {
+/** Throws a failure unless the folder is empty, or was created by `raftway dev` (exit 1). */
+export async function checkOwnership(dataDir: string): Promise<void> {
   const names = await listData(dataDir)
   if (names.length === 0 || names.includes(PLAN_FILE)) return
   const reason = `${dataDir} was not created by "raftway dev": it has no ${PLAN_FILE}; delete it yourself`
   throw new CommandFailure(EXIT.error, reason)
 }
 
-async function deleteData(dataDir: string): Promise<void> {
+/** Deletes the data of earlier runs from a locked folder. Throws a failure, and deletes nothing, if a node uses it (exit 4). */
+export async function deleteData(dataDir: string): Promise<void> {
   const names = (await listData(dataDir)).filter((name) => name !== PLAN_FILE)
   // A node that was restarted by hand outlives `raftway dev`.
   for (const folder of names.map((name) => join(dataDir, name))) {

@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { z } from 'zod'
 import { CommandFailure, UsageError } from '../../shared/command/failures.ts'
 import { EXIT } from '../../shared/command/exit-codes.ts'
-import { PLAN_FILE } from './data-directory.ts'
+import { deleteData, PLAN_FILE } from './data-directory.ts'
 
 const DEV_NODES_MAX = 7
 const DEV_GATEWAYS_MAX = 16
@@ -28,21 +28,20 @@ export type DevRequest = {
   readonly nodes: number | null
   readonly gateways: number | null
   readonly ports: 'default' | 'auto' | null
+  readonly reset: boolean
 }
 
 const NODES_DEFAULT = 3
 const GATEWAYS_DEFAULT = 1
 
 /**
- * Loads the plan of the last run on this data and extends it if needed, or makes a new one (`isFresh`). Throws
- * UsageError for impossible requests, and a failure that names the option if a port is taken.
+ * Loads the plan of the last run on this data and extends it if needed, or makes a new one. `reset` deletes the data once the new plan
+ * is known to work. Throws UsageError for impossible requests, and a failure that names the option if a port is taken.
  */
-export async function makePlan(
-  request: DevRequest,
-): Promise<{ readonly plan: DevPlan; readonly isFresh: boolean }> {
+export async function makePlan(request: DevRequest): Promise<DevPlan> {
   checkCount('--nodes', request.nodes, [1, DEV_NODES_MAX])
   checkCount('--gateways', request.gateways, [0, DEV_GATEWAYS_MAX])
-  const saved = await readPlan(request.dataDir)
+  const saved = request.reset ? null : await readPlan(request.dataDir)
   const nodes = request.nodes ?? saved?.nodes.length ?? NODES_DEFAULT
   const gateways = request.gateways ?? saved?.gateways.length ?? GATEWAYS_DEFAULT
   if (saved !== null && nodes < saved.nodes.length) {
@@ -59,10 +58,11 @@ export async function makePlan(
     target: saved?.target ?? ports.target,
   }
   await checkPorts(plan, saved !== null)
+  if (request.reset) await deleteData(request.dataDir)
   const file = join(request.dataDir, PLAN_FILE)
   await writeFile(`${file}.tmp`, `${JSON.stringify(plan, null, 2)}\n`)
   await rename(`${file}.tmp`, file)
-  return { plan, isFresh: saved === null }
+  return plan
 }
 
 async function readPlan(dataDir: string): Promise<DevPlan | null> {

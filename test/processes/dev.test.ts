@@ -161,7 +161,7 @@ describe('a cluster of three with a gateway', () => {
   })
 
   test('names a port in use, with its purpose and a suggested fix', async () => {
-    const plan = JSON.parse(await readFile(join(folder, 'dev.json'), 'utf8')) as {
+    const plan = JSON.parse(await readFile(join(folder, 'raftway-dev.json'), 'utf8')) as {
       gateways: { http: number }[]
     }
     const port = plan.gateways[0]?.http ?? 0
@@ -179,6 +179,12 @@ describe('a cluster of three with a gateway', () => {
     }
   })
 
+  test('--reset deletes nothing if the new cluster cannot start', async () => {
+    const refused = dev('--data-dir', folder, '--reset', '--gateways', '99')
+    expect((await refused.ended).code).toBe(2)
+    expect(await readFile(join(folder, 'seal.key'), 'utf8')).not.toBe('')
+  })
+
   test('refuses other ports than the nodes remember', async () => {
     const refused = dev('--data-dir', folder, '--ports', 'default')
     expect((await refused.ended).code).toBe(2)
@@ -191,7 +197,7 @@ describe('a cluster of three with a gateway', () => {
     const node = new Command(process.execPath, args, ROOT)
     started.push(node)
     await node.says(/leader/)
-    const refused = dev('--data-dir', folder, '--reset')
+    const refused = dev('--data-dir', folder, '--reset', '--ports', 'auto')
     expect((await refused.ended).code).toBe(4)
     expect(refused.said).toContain(`a node is running in ${join(folder, 'n4')}`)
     expect(await readFile(join(folder, 'seal.key'), 'utf8')).not.toBe('')
@@ -270,6 +276,7 @@ describe('in a separate folder', () => {
 
   test('--reset refuses a folder that it did not create', async () => {
     await writeFile(join(folder, 'precious'), 'thesis')
+    await writeFile(join(folder, 'dev.json'), '{}')
     const refused = dev('--reset', '--data-dir', folder)
     expect((await refused.ended).code).toBe(1)
     expect(refused.said).toContain('delete it yourself')

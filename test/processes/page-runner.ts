@@ -42,7 +42,7 @@ export class PageRunner {
     await mkdir(join(this.#folder, 'node_modules/.bin'), { recursive: true })
     await symlink(LAUNCHER, join(this.#folder, 'node_modules/.bin/raftway'))
     await symlink(join(this.#data, 'examples'), join(this.#folder, 'examples'))
-    const plan = JSON.parse(await readFile(join(this.#data, 'dev.json'), 'utf8')) as DevPlan
+    const plan = JSON.parse(await readFile(join(this.#data, 'raftway-dev.json'), 'utf8')) as DevPlan
     for (const [at, { api, peer }] of plan.nodes.entries())
       this.#ports.set(7400 + 10 * at, api).set(7401 + 10 * at, peer)
     const [gateway] = plan.gateways

@@ -63,9 +63,11 @@ export function createConsoleServer(policy: ConsolePolicy, dir = buildDir()): Co
       return true
     }
     const name = /^\/console\/(.*)$/.exec(path)?.[1]
-    if (name === undefined || (name.includes('/') && !isDocsPath(name))) return false
+    if (name === undefined) return false
+    const isDocs = name.startsWith('docs/') || isDocsPath(name)
+    if (name.includes('/') && !isDocs) return false
     response.setHeaders(new Map(Object.entries(protection(policy))))
-    const sent = isDocsPath(name)
+    const sent = isDocs
       ? sendDocs(response, name)
       : sendFile({ request, response, dir }, name === '' ? PAGE : name)
     void sent.catch(() => sendText(response, 500, UNREADABLE))
@@ -115,7 +117,7 @@ async function sendFile({ request, response, dir }: Exchange, name: string): Pro
 }
 
 async function sendDocs(response: ServerResponse, path: string): Promise<void> {
-  const content = await readDocsFile(path)
+  const content = isDocsPath(path) ? await readDocsFile(path) : null
   if (content === null) return sendText(response, 404, NO_SUCH_PAGE)
   response.writeHead(200, {
     'Content-Security-Policy': DOCS_POLICY,

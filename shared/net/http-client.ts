@@ -37,6 +37,8 @@ export type HttpCall = {
    * call has a connection of its own.
    */
   readonly pool?: object
+  /** Whether the request may be repeated if its pooled connection closes. Default: true for GET (RFC 9110 9.2.2). */
+  readonly isIdempotent?: boolean
   /** Connections to one origin. Default 16. The first call of a pool sets it, like `headBytesMax`. */
   readonly connectionsMax?: number
   /** Of a response. Default: the limit for requests. */
@@ -60,9 +62,30 @@ const POOLS = new WeakMap<object, Undici.Agent>()
  */
 export async function httpRequest(call: HttpCall): Promise<HttpResponse> {
   const undici = await import('undici')
-  const { pool } = call
+  const { pool, method = 'GET', isIdempotent = method === 'GET' } = call
   const timeout = AbortSignal.timeout(call.timeoutMs)
   const signal = call.signal === undefined ? timeout : AbortSignal.any([call.signal, timeout])
+  try {
+    return await attempt(undici, { ...call, signal }, pool)
+  } catch (error) {
+    const mayRetry = pool !== undefined && isIdempotent && call.onData === undefined
+    if (!mayRetry || !isDisconnect(error)) throw error
+    // The server may have closed an idle connection just as it was reused, and the pool may hold more such connections.
+    return attempt(undici, { ...call, signal }, undefined)
+  }
+}
+
+function isDisconnect(error: unknown): boolean {
+  const { code } = Object(error) as { readonly code?: unknown }
+  return code === 'UND_ERR_SOCKET' || code === 'ECONNRESET' || code === 'EPIPE'
+}
+
+async function attempt(
+  undici: typeof Undici,
+  call: HttpCall & { readonly signal: AbortSignal },
+  pool: object | undefined,
+): Promise<HttpResponse> {
+  const { signal } = call
   const agent =
     (pool && POOLS.get(pool)) ??
     new undici.Agent({
@@ -75,7 +98,7 @@ export async function httpRequest(call: HttpCall): Promise<HttpResponse> {
   const aborted = Promise.withResolvers<never>()
   const listener = addAbortListener(signal, () => aborted.reject(signal.reason))
   try {
-    return await Promise.race([aborted.promise, send(undici, agent, { ...call, signal })])
+    return await Promise.race([aborted.promise, send(undici, agent, call)])
   } finally {
     listener[Symbol.dispose]()
     if (pool === undefined) await agent.destroy()

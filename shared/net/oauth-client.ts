@@ -6,7 +6,7 @@ type RequestOptions = OAuth.HttpRequestOptions<'GET' | 'POST', URLSearchParams |
 /** How to reach an authorization server. */
 export type OAuthTransport = Pick<
   HttpCall,
-  'guard' | 'tls' | 'pool' | 'timeoutMs' | 'responseBytesMax'
+  'guard' | 'tls' | 'pool' | 'isIdempotent' | 'timeoutMs' | 'responseBytesMax'
 >
 
 /** oauth4webapi, and the options that make it send its requests through `httpRequest`. */

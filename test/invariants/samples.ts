@@ -124,7 +124,14 @@ function optionsFor(
   { issuer, introspectionUrl, gateUrl }: Record<'issuer' | 'introspectionUrl' | 'gateUrl', string>,
   authorities: string,
 ): PluginSet {
-  const client = { clientId: CLIENT_ID, clientSecret: { secret: 'client' }, consumer: {} }
+  // The default timeouts could expire on a busy machine.
+  const timeoutMs = 30_000
+  const client = {
+    clientId: CLIENT_ID,
+    clientSecret: { secret: 'client' },
+    consumer: {},
+    timeoutMs,
+  }
   return {
     brownout: { periods: [{ from: '2020-01-01T08:00:00Z', until: '2020-01-01T10:00:00Z' }] },
     'ip-allow': { networks: ['127.0.0.0/8'] },
@@ -134,6 +141,7 @@ function optionsFor(
         clientSecret: client.clientSecret,
         tokenUrl: `${introspectionUrl}/token`,
         header: 'X-Target-Token',
+        timeoutMs,
       },
     },
     authentication: { attempts: false },
@@ -148,6 +156,7 @@ function optionsFor(
       identityHeader: 'X-Gate-User',
       consumer: {},
       cacheSeconds: 60,
+      timeoutMs,
     },
     roles: { any: ['user'] },
     validate: { headers: { type: 'object' } },

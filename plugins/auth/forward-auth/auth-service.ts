@@ -87,11 +87,7 @@ export class AuthService {
     if (this.#calls >= FORWARD_AUTH_CALLS_MAX) return this.#failed('too many calls are in flight')
     this.#calls += 1
     try {
-      const response = await this.#send(headers).catch((error: unknown) => {
-        // The service may have closed an idle connection just as it was reused.
-        if (isDisconnect(error)) return this.#send(headers)
-        throw error
-      })
+      const response = await this.#send(headers)
       return response.status < 300 ? permissionOf(response, this.#options) : refusalOf(response)
     } catch (error) {
       return this.#failed(describeConnectionFailure(error))
@@ -122,11 +118,6 @@ export class AuthService {
     const cause = `the forward-auth service at ${url} failed: ${reason}`
     return { type: 'refuse', reply: withReason(TOKEN_REPLIES.unavailable, cause) }
   }
-}
-
-function isDisconnect(error: unknown): boolean {
-  const { code } = Object(error) as { readonly code?: unknown }
-  return code === 'UND_ERR_SOCKET' || code === 'ECONNRESET' || code === 'EPIPE'
 }
 
 function permissionOf(

@@ -200,7 +200,10 @@ async function ask(
   guard: TargetGuard,
 ): Promise<TokenClaims> {
   try {
-    const { oauth, options } = await oauthClient(transportOf(guard, timeoutMs))
+    const { oauth, options } = await oauthClient({
+      ...transportOf(guard, timeoutMs),
+      isIdempotent: true,
+    })
     const response = await oauth.introspectionRequest(
       { issuer: url, introspection_endpoint: url },
       { client_id: clientId },

@@ -33,3 +33,31 @@ test.each([{}, { pool: {} }])('the timeout includes the TLS handshake: %j', asyn
   await expect(sent).rejects.toMatchObject({ name: 'TimeoutError' })
   await closePool(pooled.pool ?? {})
 })
+
+test.each([
+  [{ method: 'GET' }, 200],
+  [{ method: 'POST', isIdempotent: true }, 200],
+  [{ method: 'POST' }, 'UND_ERR_SOCKET'],
+])('if a server closes a connection just as it is reused, %j gets %s', async (call, outcome) => {
+  const used = new WeakSet<object>()
+  const server = createServer(({ socket }, response) => {
+    if (used.has(socket)) socket.destroy()
+    else response.end()
+    used.add(socket)
+  })
+  const pool = {}
+  onTestFinished(() => closePool(pool))
+  const pooled = {
+    ...CALL,
+    ...call,
+    url: `http://${await hostOf(server)}`,
+    pool,
+    connectionsMax: 1,
+  }
+  await httpRequest(pooled)
+  const second = await httpRequest(pooled).then(
+    ({ status }) => status,
+    ({ code }: { readonly code: string }) => code,
+  )
+  expect(second).toBe(outcome)
+})

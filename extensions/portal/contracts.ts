@@ -29,8 +29,8 @@ const actionSchema = z.discriminatedUnion('type', [
     }),
   }),
   z.strictObject({ type: z.literal('confirm'), ticket: typed, code: typed }),
-  /** The gateway has verified this address with the OpenID provider. */
-  z.strictObject({ type: z.literal('openid'), email: typed }),
+  /** The ID token of a login at the OpenID provider. The leader verifies it. No larger one fits into the cookies of `oidc`. */
+  z.strictObject({ type: z.literal('openid'), idToken: z.string().max(16_384) }),
   z.strictObject({ type: z.literal('log-out'), session: typed }),
   z.strictObject({ type: z.literal('show'), session: typed }),
   z.strictObject({

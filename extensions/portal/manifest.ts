@@ -8,6 +8,8 @@ type Api = WithPlugins & {
 
 /** The name of the cookie of a developer's session. */
 export const SESSION_COOKIE = 'raftway-portal'
+/** Matches the path of the route for the login with OpenID. */
+export const OPENID_PATH = /\/openid\/?$/
 /** Size of a Publication as JSON, with its OpenAPI document. @limit Developer portal */
 const PUBLICATION_BYTES_MAX = 10 * 1024 * 1024
 
@@ -44,6 +46,7 @@ export const portal = {
           needsUpstream: () => false,
           notInDefaults: 'a portal belongs to one API: set it there',
           createsConsumers: true,
+          needsIdToken: ({ openid }: { openid?: object }) => openid !== undefined,
           kinds: ['Plan', 'Publication'],
           secrets: ({ mail }: { mail?: { url?: string; password?: { secret: string } } }) => [
             {
@@ -84,7 +87,7 @@ function checkApi(api: Api, report: (path: string, message: string) => void): vo
         `routes.${at}`,
         'serves a portal, so it needs `match: prefix` and a plain path such as /developers. For another route, write `portal: false` in its plugins',
       )
-    hasOpenIdRoute ||= /\/openid\/?$/.test(path)
+    hasOpenIdRoute ||= OPENID_PATH.test(path)
   }
   if (first !== null && 'openid' in Object(first.options) && !hasOpenIdRoute)
     report(

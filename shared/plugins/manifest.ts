@@ -44,6 +44,8 @@ export type DefinitionRules = {
   readonly countsQueryCost?: true
   /** It makes the leader write Consumers, so only a caller who may write all Consumers may use it. */
   readonly createsConsumers?: true
+  /** Whether it reads `ID_TOKEN` of the client's claims, so that a login on its routes must keep the token. */
+  readonly needsIdToken?: (options: never) => boolean
   /** The error message if Defaults must not contain the plugin. */
   readonly notInDefaults?: string
   /** Checks an API that has the plugin, or whose routes have it. Paths are relative to its spec. */

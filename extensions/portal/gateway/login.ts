@@ -1,5 +1,6 @@
 // Logging in and signing up, which are the same steps: with a code from a mail, or with OpenID.
-import { AUTHENTICATORS, type Reply } from '../../../gateway/plugin.ts'
+import type { Reply } from '../../../gateway/plugin.ts'
+import { ID_TOKEN } from '../../../shared/callers/claims.ts'
 import type { Result } from '../contracts.ts'
 import { CODE_MINUTES } from '../settings.ts'
 import { keyPage } from './account-pages.ts'
@@ -14,6 +15,11 @@ const NO_PROOF: Refusal = {
   status: 400,
   message: 'The check of your browser has failed or expired. Try again.',
 }
+
+const NO_OIDC = 'the route `openid` of a portal needs the plugin `oidc`'
+const NO_ID_TOKEN =
+  'a login to a portal has no ID token: make `oidc` the only authentication plugin of the route `openid`, put `callbackPath` below ' +
+  'that route, and remove claims from ID tokens of more than 5 KB, which do not fit into the session cookie'
 
 /** The form that requests a code. */
 export function loginPage(visit: Visit, refusal?: Refusal, email = ''): Reply {
@@ -76,30 +82,18 @@ export const confirmCode = withForm(async (visit, form) => {
   return codePage(visit, { intro: 'The code has eight digits.', ticket }, refusalOf(result))
 })
 
-/** Starts a session for the user whom the plugin `oidc` has authenticated on this route. */
+/** Starts a session for the user whom the plugin `oidc` has authenticated on this route. The leader verifies their ID token again. */
 export const logInWithOpenId: Handler = async (visit) => {
   const { api, context, options, plugins, services } = visit
   if (options.openid === undefined) return notFound(visit)
-  const refuse = (status: number, message: string): Reply =>
-    loginPage(visit, { type: 'refused', status, message })
-  // The claims of another plugin may come from a token that was issued to another application.
-  if (AUTHENTICATORS.filter((name) => name in plugins).join() !== 'oidc') {
-    services.warn(
-      { api },
-      'the route `openid` of a portal needs `oidc` as its only authentication plugin',
-    )
-    return refuse(
-      503,
-      `The login with ${options.openid.title} is not set up correctly. Use a code.`,
-    )
-  }
-  const { email, email_verified: verified } = context.identity?.claims ?? {}
-  // Amazon Cognito sends the claim as a string.
-  const isVerified = verified === true || verified === 'true' || options.openid.trustEmail === true
+  const idToken = context.identity?.claims?.[ID_TOKEN]
   context.response.cookies += withoutOidcSession(visit)
-  if (typeof email !== 'string' || !isVerified)
-    return refuse(403, `${options.openid.title} has not confirmed your email address. Use a code.`)
-  const result = await askLeader(visit, { type: 'openid', email })
+  if (idToken === undefined) {
+    services.warn({ api }, plugins.oidc === undefined ? NO_OIDC : NO_ID_TOKEN)
+    const message = `The login with ${options.openid.title} is not set up correctly. Use a code.`
+    return loginPage(visit, { type: 'refused', status: 503, message })
+  }
+  const result = await askLeader(visit, { type: 'openid', idToken })
   return result.type === 'account' ? loggedIn(visit, result) : loginPage(visit, refusalOf(result))
 }
 

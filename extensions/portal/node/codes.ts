@@ -1,7 +1,7 @@
 import { randomBytes, randomInt } from 'node:crypto'
 import { BoundedMap } from '../../../shared/bounded-map.ts'
 import type { Action } from '../contracts.ts'
-import { CODE_MINUTES, limitsOf, PROOF_SECONDS } from '../settings.ts'
+import { CODE_MINUTES, limitsOf } from '../settings.ts'
 import { networkOf, WindowCounts } from '../window-counts.ts'
 import { mailOf, type Mailer } from './mail.ts'
 import type { Mailbox } from './mailbox.ts'
@@ -26,27 +26,34 @@ export type CodeRequest = Claim & {
 }
 
 type Pending = Claim & {
-  readonly portal: string
   readonly code: string
   readonly endMs: number
   attempts: number
 }
 
-/** The codes that are sent by mail, and their limits. All of it is in the leader's memory, so a flood writes nothing. */
+/** Codes for each mailbox. */
+type MailboxCounts = { readonly hours: WindowCounts; readonly days: WindowCounts }
+
+/**
+ * The codes that one portal sends by mail, and their limits. All of it is in the leader's memory, so a flood writes nothing, and
+ * evicts nothing of another portal.
+ */
 export class Codes {
   readonly #mailer: Mailer
   readonly #now: () => number
   /** By ticket. */
   readonly #pending = new BoundedMap<string, Pending>(CODES_MAX)
-  readonly #proofs = new WindowCounts(2_000 * PROOF_SECONDS)
+  readonly #proofs: WindowCounts
   readonly #clients = new WindowCounts(HOUR_MS)
-  readonly #mailboxHours = new WindowCounts(HOUR_MS)
-  readonly #mailboxDays = new WindowCounts(24 * HOUR_MS)
+  readonly #sent = newMailboxCounts()
+  /** Requests that got no mail. A gateway can invent any number of them, so they must not evict the counts of real mailboxes. */
+  readonly #unsent = newMailboxCounts()
   /** Only mails count here, so a flood cannot evict the totals. */
   readonly #totals = new WindowCounts(24 * HOUR_MS)
 
-  /** `now` is monotonic, in milliseconds. */
-  constructor(mailer: Mailer, now: () => number) {
+  /** `now` is monotonic, in milliseconds. `proofs` counts the uses of each proof of work. */
+  constructor(mailer: Mailer, proofs: WindowCounts, now: () => number) {
+    this.#proofs = proofs
     this.#mailer = mailer
     this.#now = now
   }
@@ -60,13 +67,13 @@ export class Codes {
     const limits = limitsOf(portal.options)
     const nowMs = this.#now()
     this.#admit(portal, request, nowMs)
-    const [total, domain] = [portal.name, `${portal.name} ${mailbox.domain}`]
+    const [total, domain] = ['', mailbox.domain]
     const isPaused =
       this.#totals.get(total, nowMs) >= limits.codesPerDay ||
       this.#totals.get(domain, nowMs) >= limits.codesPerDomainDay
     const count = (amount: number): void => {
-      for (const counts of [this.#mailboxHours, this.#mailboxDays])
-        counts.add(`${portal.name} ${mailbox.id}`, nowMs, amount)
+      const { hours, days } = isPaused && !hasAccount ? this.#unsent : this.#sent
+      for (const counts of [hours, days]) counts.add(mailbox.id, nowMs, amount)
       if (!isPaused) for (const key of [total, domain]) this.#totals.add(key, nowMs, amount)
     }
     count(1)
@@ -79,7 +86,6 @@ export class Codes {
     this.#pending.set(ticket, {
       mailbox,
       form,
-      portal: portal.name,
       code,
       endMs: nowMs + CODE_MINUTES * 60_000,
       attempts: 0,
@@ -101,9 +107,9 @@ export class Codes {
   }
 
   /** Uses up a code. Throws a Refusal. */
-  redeem(portal: Portal, ticket: string, code: string): Claim {
+  redeem(ticket: string, code: string): Claim {
     const pending = this.#pending.get(ticket)
-    const isLive = pending?.portal === portal.name && this.#now() < pending.endMs
+    const isLive = pending !== undefined && this.#now() < pending.endMs
     // So few guesses reveal nothing by their timing.
     const isRight = isLive && pending.code === code.replaceAll(/[\s-]/g, '')
     if (isRight || (isLive && ++pending.attempts >= CODE_ATTEMPTS_MAX)) this.#pending.delete(ticket)
@@ -114,22 +120,27 @@ export class Codes {
     )
   }
 
-  #admit({ name, options }: Portal, { client, mailbox, proof }: CodeRequest, nowMs: number): void {
+  #admit({ options }: Portal, { client, mailbox, proof }: CodeRequest, nowMs: number): void {
     const { codesPerClientHour, codesPerMailboxHour } = limitsOf(options)
-    if (this.#clients.add(`${name} ${networkOf(client)}`, nowMs) > codesPerClientHour)
+    if (this.#clients.add(networkOf(client), nowMs) > codesPerClientHour)
       throw new Refusal(
         429,
         'Too many codes were requested from your network. Try again in an hour.',
       )
     if (proof !== null && this.#proofs.add(proof, nowMs) > 1)
       throw new Refusal(400, 'This form was already sent. Reload the page, and try again.')
-    const key = `${name} ${mailbox.id}`
-    if (this.#mailboxDays.get(key, nowMs) >= 4 * codesPerMailboxHour)
+    const codesIn = (window: keyof MailboxCounts): number =>
+      this.#sent[window].get(mailbox.id, nowMs) + this.#unsent[window].get(mailbox.id, nowMs)
+    if (codesIn('days') >= 4 * codesPerMailboxHour)
       throw new Refusal(429, 'Too many codes were requested for this address. Try again tomorrow.')
-    if (this.#mailboxHours.get(key, nowMs) >= codesPerMailboxHour)
+    if (codesIn('hours') >= codesPerMailboxHour)
       throw new Refusal(
         429,
         'Too many codes were requested for this address. Try again in an hour.',
       )
   }
+}
+
+function newMailboxCounts(): MailboxCounts {
+  return { hours: new WindowCounts(HOUR_MS), days: new WindowCounts(24 * HOUR_MS) }
 }

@@ -1,3 +1,4 @@
+import { isIP } from 'node:net'
 import { Counter } from 'prom-client'
 import { leaderCall, localCall, type Incoming } from '../../../control-plane/api/calls.ts'
 import type { ApiContext } from '../../../control-plane/api/context.ts'
@@ -49,8 +50,10 @@ export const NODE: NodeExtension = {
           'FORBIDDEN',
           `The group of this gateway does not serve a portal in an API ${name}.`,
         )
+      // The history shows it, so a gateway must not be able to put other text there.
+      const address = isIP(client) === 0 ? 'unknown' : client
       try {
-        return await serviceOf(api).visits.handle(portal, client, action)
+        return await serviceOf(api).visits.handle(portal, address, action)
       } catch (error) {
         if (!(error instanceof Refusal)) throw error
         return { type: 'refused', status: error.status, message: error.message } as const
@@ -99,7 +102,7 @@ export const NODE: NodeExtension = {
   },
   start(api, { guard }) {
     const mailer = new Mailer(api, guard)
-    SERVICES.set(api, { mailer, visits: new Visits(api, mailer), reviewedAtMs: -Infinity })
+    SERVICES.set(api, { mailer, visits: new Visits(api, mailer, guard), reviewedAtMs: -Infinity })
     const stop = api.plane.usage.onGrown((steps) =>
       steps.forEach((step) => noticeQuota(api, mailer, step)),
     )

@@ -1,9 +1,11 @@
 import { hash } from 'node:crypto'
 import type { StateReader } from '../../../control-plane/ports.ts'
+import type { OidcOptions } from '../../../plugins/auth/oidc/options.ts'
 import type { Definition } from '../../../shared/definitions/kinds.ts'
 import { MANAGED_BY_LABEL } from '../../../shared/definitions/managed-by.ts'
 import { optionsOf } from '../../../shared/plugins/manifests.ts'
 import { sliced } from '../../../shared/process/slices.ts'
+import { OPENID_PATH } from '../manifest.ts'
 import type { PortalOptions } from '../options.ts'
 import type { Mailbox } from './mailbox.ts'
 
@@ -36,6 +38,21 @@ export function findPortal(state: Pick<StateReader, 'get'>, name: string): Porta
     .map(({ plugins }) => optionsOf(plugins, 'portal'))
     .find(Boolean)
   return options ? { name, options: options as PortalOptions } : null // The schema of the API has checked them.
+}
+
+/** The options of `oidc` on each route `openid` of a portal. */
+export function providersOf(
+  state: Pick<StateReader, 'get'>,
+  { name }: Portal,
+): readonly OidcOptions[] {
+  const [api, defaults] = [state.get('Api', name), state.get('Defaults', 'default')]
+  if (api?.kind !== 'Api') return []
+  const { plugins: own, routes } = api.spec
+  const inherited = defaults?.kind === 'Defaults' ? defaults.spec.plugins : undefined
+  return routes.flatMap(({ path, plugins }) => {
+    const merged = { ...inherited, ...own, ...plugins }
+    return (OPENID_PATH.test(path) && optionsOf(merged, 'portal') && merged.oidc) || []
+  })
 }
 
 /** The name of the Consumer for a mailbox. It outlives a deletion, so a new account continues the quotas of the old one. */

@@ -1,17 +1,19 @@
 import { jwtVerify, SignJWT } from 'jose'
 import { randomUUID } from 'node:crypto'
 import type { ApiContext } from '../../../control-plane/api/context.ts'
-import { BoundedMap } from '../../../shared/bounded-map.ts'
+import { getOrCreate } from '../../../shared/get-or-create.ts'
 import { SESSION_SECONDS } from '../settings.ts'
 import { readMailbox, type Mailbox } from './mailbox.ts'
 import { Refusal, type Portal } from './portals.ts'
+import { SpentTokens, type IssuedToken } from './spent-tokens.ts'
 
-const LOGOUTS_MAX = 50_000
+type Session = IssuedToken & { readonly mailbox: Mailbox }
 
 /** Sessions are signed with a key that only nodes have, so they survive a change of the leader. Only the leader remembers logouts. */
 export class Sessions {
   readonly #api: ApiContext
-  readonly #ended = new BoundedMap<string, true>(LOGOUTS_MAX)
+  /** By portal. */
+  readonly #ended = new Map<string, SpentTokens>()
 
   constructor(api: ApiContext) {
     this.#api = api
@@ -26,25 +28,23 @@ export class Sessions {
   }
 
   /** Throws a Refusal with 401. */
-  async read(
-    portal: Portal,
-    text: string,
-  ): Promise<{ readonly id: string; readonly mailbox: Mailbox }> {
+  async read(portal: Portal, text: string): Promise<Session> {
     const checks = {
       audience: portal.name,
       algorithms: ['HS256'],
       currentDate: new Date(this.#api.clock.now()),
     }
     const verified = await jwtVerify(text, this.#key(), checks).catch(() => null)
-    const { sub = '', jti: id = '' } = verified?.payload ?? {}
+    const { sub = '', jti: id = '', exp = 0 } = verified?.payload ?? {}
     const mailbox = readMailbox(sub)
-    if (mailbox === null || this.#ended.get(id))
+    const token = { id, issuedAt: exp - SESSION_SECONDS }
+    if (mailbox === null || this.#ended.get(portal.name)?.has(mailbox.id, token))
       throw new Refusal(401, 'Your session has ended. Log in again.')
-    return { id, mailbox }
+    return { ...token, mailbox }
   }
 
-  end(id: string): void {
-    this.#ended.set(id, true)
+  end(portal: Portal, session: Session): void {
+    getOrCreate(this.#ended, portal.name, () => new SpentTokens()).add(session.mailbox.id, session)
   }
 
   #key(): Uint8Array {

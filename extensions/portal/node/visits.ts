@@ -3,8 +3,10 @@ import { makeKey } from '../../../control-plane/api/definitions/consumer-credent
 
 import { quotaUsage } from '../../../control-plane/fleet/consumer-usage.ts'
 import { isRaftwayError, RaftwayError } from '../../../shared/errors.ts'
+import { getOrCreate } from '../../../shared/get-or-create.ts'
+import type { TargetGuard } from '../../../shared/net/target-guard.ts'
 import type { Action, Result, Usage } from '../contracts.ts'
-import { limitsOf } from '../settings.ts'
+import { limitsOf, PROOF_SECONDS } from '../settings.ts'
 import { WindowCounts } from '../window-counts.ts'
 import {
   accountOf,
@@ -18,6 +20,7 @@ import {
   type Developer,
 } from './account.ts'
 import { Codes } from './codes.ts'
+import { IdTokens } from './id-tokens.ts'
 import { mailOf, type Mailer } from './mail.ts'
 import { readMailbox, type Mailbox } from './mailbox.ts'
 import {
@@ -62,15 +65,18 @@ export class Visits {
   readonly signUps = new WindowCounts(DAY_MS)
   readonly #api: ApiContext
   readonly #mailer: Mailer
-  readonly #codes: Codes
+  /** By portal. */
+  readonly #codes = new Map<string, Codes>()
+  readonly #proofs = new WindowCounts(2_000 * PROOF_SECONDS)
+  readonly #idTokens: IdTokens
   readonly #sessions: Sessions
   readonly #changes = new WindowCounts(DAY_MS)
   readonly #views = new WindowCounts(60_000)
 
-  constructor(api: ApiContext, mailer: Mailer) {
+  constructor(api: ApiContext, mailer: Mailer, guard: TargetGuard) {
     this.#api = api
     this.#mailer = mailer
-    this.#codes = new Codes(mailer, () => api.clock.monotonic())
+    this.#idTokens = new IdTokens(api, guard)
     this.#sessions = new Sessions(api)
   }
 
@@ -80,17 +86,22 @@ export class Visits {
       return this.#sendCode(portal, client, action)
     if (action.type === 'confirm' || action.type === 'openid')
       return this.#logIn(portal, client, action)
-    const { id, mailbox } = await this.#sessions.read(portal, action.session)
+    const session = await this.#sessions.read(portal, action.session)
     if (action.type !== 'log-out') {
-      const visitor = await this.#visitorOf(portal, client, mailbox)
+      const visitor = await this.#visitorOf(portal, client, session.mailbox)
       if (action.type === 'show')
         return { ...this.#show(visitor), usage: await this.#usageOf(visitor) }
       this.#admit(visitor, action)
       if (action.type !== 'delete-account') return this.#change(visitor, action)
       await this.#delete(visitor)
     }
-    this.#sessions.end(id)
+    this.#sessions.end(portal, session)
     return { type: 'ended' }
+  }
+
+  #codesOf({ name }: Portal): Codes {
+    const now = (): number => this.#api.clock.monotonic()
+    return getOrCreate(this.#codes, name, () => new Codes(this.#mailer, this.#proofs, now))
   }
 
   async #sendCode(
@@ -111,7 +122,7 @@ export class Visits {
     const mailbox = known?.id === typed.id ? known : typed
     return {
       type: 'sent',
-      ...(await this.#codes.send(portal, {
+      ...(await this.#codesOf(portal).send(portal, {
         ...request,
         client,
         mailbox,
@@ -125,13 +136,11 @@ export class Visits {
     client: string,
     action: Extract<Action, { type: 'confirm' | 'openid' }>,
   ): Promise<Result> {
-    const { openid, apiUmbrella } = portal.options
-    if (action.type === 'openid' && openid === undefined)
-      throw new Refusal(404, 'This portal has no login with OpenID.')
+    const { apiUmbrella } = portal.options
     const { mailbox, form } =
       action.type === 'openid'
-        ? { mailbox: mailboxOf(action.email), form: null }
-        : this.#codes.redeem(portal, action.ticket, action.code)
+        ? { mailbox: await this.#idTokens.redeem(portal, action.idToken), form: null }
+        : this.#codesOf(portal).redeem(action.ticket, action.code)
     const visitor = await this.#visitorOf(portal, client, mailbox)
     const session = await this.#sessions.begin(portal, mailbox)
     // Anyone can send the form for any address, so it never changes an existing account.

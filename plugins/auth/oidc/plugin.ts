@@ -13,6 +13,7 @@ import {
   type RequestContext,
 } from '../../../gateway/plugin.ts'
 import { SHARED_KEY_BYTES_MIN } from '../../../shared/limits.ts'
+import { withRules } from '../../../shared/plugins/manifests.ts'
 import { queryValues } from '../../../shared/routing/match/query-parameters.ts'
 import { cookieValue } from '../../../shared/text/cookies.ts'
 import { TOKEN_REPLIES } from '../tokens/bearer.ts'
@@ -28,7 +29,7 @@ import {
   setCookie,
   setCookies,
 } from './cookies.ts'
-import { ProviderClient } from './provider.ts'
+import { ProviderClient, type ClientOptions } from './provider.ts'
 import { renewOnce, validMsOf, type RenewalOutcome } from './renewal.ts'
 import { claimsOf, sessionKey, sessionOf, type Session } from './session.ts'
 import { service } from './service.ts'
@@ -73,14 +74,16 @@ type OidcDependencies = TokenDependencies &
 export const compile: CompilePlugin<typeof declaration> = (options, services, { plugins }) => {
   const { require, anonymous } = plugins.authentication ?? {}
   const isNeeded = require !== 'none' && anonymous === undefined
-  return {
-    authenticator: oidc(options, { ...services, ...services.service(service) }, { isNeeded }),
-  }
+  const keepsIdToken =
+    options.logoutPath !== undefined ||
+    withRules(plugins).some((each) => each.rules.needsIdToken?.(each.options))
+  const dependencies = { ...services, ...services.service(service) }
+  return { authenticator: oidc({ ...options, keepsIdToken }, dependencies, { isNeeded }) }
 }
 
 /** Authenticates users by a session in an encrypted cookie. Users without one are sent to log in. */
 function oidc(
-  options: OidcOptions,
+  options: ClientOptions,
   dependencies: OidcDependencies,
   /** False: anonymous requests are allowed, so users are not sent to log in. */
   { isNeeded }: { readonly isNeeded: boolean },
@@ -111,7 +114,7 @@ class RelyingParty {
   /** The context that cookies are sealed with. */
   readonly #context: string
 
-  constructor(options: OidcOptions, dependencies: OidcDependencies, isNeeded: boolean) {
+  constructor(options: ClientOptions, dependencies: OidcDependencies, isNeeded: boolean) {
     this.#options = options
     this.#dependencies = dependencies
     this.#isNeeded = isNeeded

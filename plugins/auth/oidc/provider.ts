@@ -55,16 +55,19 @@ export type Grant = Granted | 'refused' | 'unavailable' | 'lost'
 
 const KEYS_CACHE_MS = 600_000
 
+/** The options of the plugin, and whether its sessions must contain the ID token. */
+export type ClientOptions = OidcOptions & { readonly keepsIdToken: boolean }
+
 /** The client of an OpenID provider. */
 export class ProviderClient {
   /** For each call to the provider. */
   readonly timeoutMs: number
-  readonly #options: OidcOptions
+  readonly #options: ClientOptions
   readonly #dependencies: TokenDependencies
   readonly #transport: OAuthTransport
   readonly #document: RemoteDocument<Provider>
 
-  constructor(options: OidcOptions, dependencies: TokenDependencies) {
+  constructor(options: ClientOptions, dependencies: TokenDependencies) {
     this.#options = options
     this.#dependencies = dependencies
     this.timeoutMs = options.timeoutMs ?? 5_000
@@ -107,8 +110,8 @@ export class ProviderClient {
     if (typeof claims === 'string') return claims === 'unavailable' ? 'lost' : claims
     return {
       claims,
-      // It doubles the size of the session cookie, and only a logout needs it.
-      idToken: this.#options.logoutPath === undefined ? null : idToken,
+      // It doubles the size of the session cookie.
+      idToken: this.#options.keepsIdToken ? idToken : null,
       userInfo: await this.#userInfo(provider, tokenIn(fields['access_token'])),
       refreshToken: tokenIn(fields['refresh_token']),
       seconds: secondsOf(fields['expires_in']),
@@ -214,11 +217,13 @@ export class ProviderClient {
     if (verified.type !== 'good') this.#warn(issuer, `its ID token is refused: ${verified.reason}`)
     if (verified.type === 'unavailable') return 'unavailable'
     if (verified.type !== 'good') return 'refused'
-    const { aud, azp } = verified.claims
-    // With several audiences, only `azp` says which client the token was issued to.
-    const isOwn = azp === undefined ? [aud].flat().length === 1 : azp === clientId
-    return isOwn ? verified.claims : 'refused'
+    return isIssuedTo(clientId, verified.claims) ? verified.claims : 'refused'
   }
+}
+
+/** Whether an ID token that has the client among its audiences was issued to it. With several audiences, only `azp` shows that. */
+export function isIssuedTo(clientId: string, { aud, azp }: Claims): boolean {
+  return azp === undefined ? [aud].flat().length === 1 : azp === clientId
 }
 
 function isOutage({ status }: RemoteResponse): boolean {

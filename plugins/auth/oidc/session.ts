@@ -3,7 +3,7 @@ import type { EndedSession } from '../../../shared/callers/ended-sessions.ts'
 import { isClientChosen } from '../../../shared/client-chosen-keys.ts'
 import { fitsInCookies } from './cookies.ts'
 import type { OidcOptions } from './options.ts'
-import type { Claims } from '../../../shared/callers/claims.ts'
+import { ID_TOKEN, type Claims } from '../../../shared/callers/claims.ts'
 import type { Granted, ProviderClient } from './provider.ts'
 
 /** How long before the provider's tokens expire a session is refreshed. */
@@ -15,7 +15,7 @@ export type Session = {
   readonly claims: Claims
   /** Further claims, from the UserInfo endpoint. */
   readonly userInfo: Claims
-  /** For the logout at the provider. Null if the cookies have no space for it. */
+  /** For the logout at the provider, and for plugins with `needsIdToken`. Null if the cookies have no space for it. */
   readonly idToken: string | null
   /** The login that created the session, for a browser that repeats its callback. */
   readonly login: { readonly state: string; readonly path: string | null }
@@ -63,8 +63,8 @@ const NOT_KEPT: ReadonlySet<string> = new Set([
 const VERIFIED = { email: 'email_verified', phone_number: 'phone_number_verified' }
 
 /** Returns all claims of a session. */
-export function claimsOf({ claims, userInfo }: Session): Claims {
-  return { ...claims, ...userInfo }
+export function claimsOf({ claims, userInfo, idToken }: Session): Claims {
+  return { ...claims, ...userInfo, ...(idToken !== null && { [ID_TOKEN]: idToken }) }
 }
 
 /** Creates a session from the provider's response. Returns why if that fails. */

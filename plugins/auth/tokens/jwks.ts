@@ -25,11 +25,16 @@ type KeySetOptions = DocumentOptions & {
   readonly secret?: string | undefined
 }
 
+/** What loading a key set needs. */
+export type KeyDependencies = Pick<TokenDependencies, 'guard' | 'epochMs' | 'warn'> & {
+  readonly secrets: Pick<TokenDependencies['secrets'], 'getFor'>
+}
+
 /** Key sets of each worker, shared by all definitions with the same options. They survive config changes. */
-const SETS = new WeakMap<TokenDependencies, BoundedMap<string, KeySet>>()
+const SETS = new WeakMap<KeyDependencies, BoundedMap<string, KeySet>>()
 
 /** Returns the public keys of the JWK set at a URL (RFC 7517 5). */
-export function remoteKeys(options: KeySetOptions, dependencies: TokenDependencies): KeySet {
+export function remoteKeys(options: KeySetOptions, dependencies: KeyDependencies): KeySet {
   let sets = SETS.get(dependencies)
   if (sets === undefined) {
     sets = new BoundedMap(REMOTE_DOCUMENTS_MAX)
@@ -57,7 +62,7 @@ export function remoteKeys(options: KeySetOptions, dependencies: TokenDependenci
 
 async function loadKeys(
   options: KeySetOptions,
-  dependencies: TokenDependencies,
+  dependencies: KeyDependencies,
 ): Promise<readonly TokenKey[]> {
   let { url } = options
   if (options.isIssuer === true)
@@ -77,7 +82,7 @@ async function get(
     secret,
     timeoutMs,
   }: KeySetOptions & { readonly accept?: string },
-  { guard, secrets }: TokenDependencies,
+  { guard, secrets }: KeyDependencies,
 ): Promise<RemoteResponse> {
   const transport = transportOf(guard, timeoutMs, ca)
   if (secret === undefined) return getJson(url, transport, { accept })

@@ -143,18 +143,6 @@ describe('a sign-up', () => {
     ])
     expect(JSON.stringify(portal.mails)).not.toContain('evil')
   })
-
-  test('with OpenID reaches the same account, but only if the portal offers it', async () => {
-    const portal = await TestPortal.open(url, { openid: { title: 'Example ID' } })
-    const { account } = await portal.signUp('ann@example.com')
-    expect(await portal.visit({ type: 'openid', email: 'ANN@example.com' })).toMatchObject({
-      account,
-    })
-    expect(await portal.visit({ type: 'openid', email: 'ann+x@example.com' })).toEqual(refusal(401))
-    expect(
-      await (await TestPortal.open(url)).visit({ type: 'openid', email: 'ann@example.com' }),
-    ).toEqual(refusal(404))
-  })
 })
 
 test('one mailbox is one account, and another spelling cannot take it over', async () => {

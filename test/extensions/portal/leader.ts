@@ -33,10 +33,10 @@ export class TestPortal {
     this.url = url
   }
 
-  /** `options` replace those of the plugin. `mail` is merged. */
+  /** `options` replace those of the plugin. `mail` is merged. `oidc` is for the route `openid`. */
   static async open(
     url: string,
-    { mail = {}, ...options }: Record<string, object | string | undefined> = {},
+    { mail = {}, oidc, ...options }: Record<string, object | string | undefined> = {},
   ): Promise<TestPortal> {
     const portal = new TestPortal(url)
     const server = createServer((request, response) => {
@@ -65,7 +65,10 @@ export class TestPortal {
     }
     const spec = {
       hosts: [`${portal.name}.test`],
-      routes: [{ path: '/portal/' }, ...('openid' in options ? [{ path: '/portal/openid' }] : [])],
+      routes: [
+        { path: '/portal/' },
+        ...('openid' in options ? [{ path: '/portal/openid', plugins: { oidc } }] : []),
+      ],
       plugins: { portal: plugin },
     }
     const operations = [

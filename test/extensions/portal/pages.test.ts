@@ -241,6 +241,15 @@ test('a login with OpenID needs a verified address, and leaves only the cookie o
     ...pageWith(403, 'not confirmed'),
     cookies: [],
   })
+  expect(await logIn({ email, email_verified: true, groups: 'g'.repeat(3_500) })).toMatchObject(
+    accepted,
+  )
+  expect(await logIn({ email, email_verified: true, groups: 'g'.repeat(6_000) })).toMatchObject({
+    ...pageWith(503, 'Use a code'),
+    cookies: [],
+  })
+  provider.habits.userInfo = { email, email_verified: true }
+  expect(await logIn({})).toMatchObject(pageWith(403, 'not confirmed'))
   expect(await logIn({ email, email_verified: true }, {}, {})).toMatchObject(
     pageWith(503, 'not set up'),
   )

@@ -7,7 +7,7 @@ import { writerOf, type DefinitionInput, type Kind } from '../../shared/definiti
 import { isRaftwayError, RaftwayError } from '../../shared/errors.ts'
 import { authorOf, callerName, type Caller } from '../access/caller.ts'
 import { createsConsumers } from '../../shared/plugins/creates-consumers.ts'
-import { adoptionsIn } from '../access/adopted-keys.ts'
+import { adoptionsIn } from '../../shared/plugins/adopted-keys.ts'
 import { missingRight } from '../access/rights.ts'
 import type {
   ControlPlane,

@@ -4,7 +4,7 @@ import { isRaftwayError, RaftwayError } from '../../shared/errors.ts'
 import { ADOPTED_PREFIX, type Adoption } from '../../shared/protocols/adoption-protocol.ts'
 import type { Clock } from '../clock.ts'
 import type { ControlPlane } from '../ports.ts'
-import { adoptionsIn } from '../access/adopted-keys.ts'
+import { adoptionsIn } from '../../shared/plugins/adopted-keys.ts'
 import type { SnapshotView, StateReader } from '../ports/state.ts'
 
 /** Consumers that gateways may create by adopting keys. @limit Authentication */

@@ -21,6 +21,7 @@ import { managedByIssues, orphanedNameIssues, refuseOutOfScope } from './scope-r
 import { missingSecretIssues, referredSecretIssues, secretRuleIssues } from './secret-rules.ts'
 import { definitionChange, ROUTES_AT_ONCE, type ReplicatedState } from './state.ts'
 import { runTransaction, type Refusal } from './transaction.ts'
+import { adoptionIssues, offeredPlanIssues } from './sign-up-rules.ts'
 import { ownerIssues } from './owner-rules.ts'
 import { groupRuleIssues } from './group-rules.ts'
 import {
@@ -196,7 +197,7 @@ export class WritePlanner {
     const expanded =
       action.type === 'end-rollout'
         ? {
-            operations: endingOperations(action, this.#overlay),
+            operations: endingOperations(action, this.#overlay, context.atMs),
             paths: new Map<string, string>(),
           }
         : yield* expandAction({ action, scope, managed }, this.#overlay, context.configAtRollback)
@@ -245,6 +246,7 @@ export class WritePlanner {
     const ofOthers = [
       ...(scope === undefined && groups === undefined ? [] : managedByIssues(changes)),
       ...(groups === undefined ? [] : yield* groupRuleIssues(changes, groups, this.#overlay)),
+      ...((request.origin?.role ?? 'admin') === 'admin' ? [] : adoptionIssues(changes)),
     ]
     if (ofOthers.length > 0) throw forbiddenError(ofOthers, expanded)
     const { mayHaveRollouts } = this.#overlay
@@ -262,7 +264,11 @@ export class WritePlanner {
       const orphaned = orphanedNameIssues(changes, scope, listOf)
       if (orphaned.length > 0) throw forbiddenError(orphaned, expanded)
     }
-    const missing = [...missingSecretIssues(changes, find), ...ownerIssues(changes, this.#overlay)]
+    const missing = [
+      ...missingSecretIssues(changes, find),
+      ...ownerIssues(changes, this.#overlay),
+      ...(yield* offeredPlanIssues(changes, this.#overlay)),
+    ]
     if (missing.length > 0) throw compileError(missing, expanded)
     yield
     const clashes = yield* clashesOf(changes, (digest) => this.#reservations.ownerOf(digest))

@@ -24,6 +24,7 @@ import { NAME_CHARS_MAX } from '../../shared/limits.ts'
 import { GroupIndex, type Moved } from '../../shared/routing/groups/group-index.ts'
 import { referencedKeys } from '../../shared/routing/groups/references.ts'
 import { applyInSteps, type RoutingTable } from '../../shared/routing/table.ts'
+import { authorFault, identifyAuthor } from '../base/rollout-author.ts'
 import { runningRollout, underRollout } from '../base/running-rollout.ts'
 import type { Operation, StoredChange, WriteRequest } from '../ports.ts'
 import { contentOf } from './expand.ts'
@@ -86,6 +87,7 @@ export function* startingOperations(
     author: request.author,
     message: request.message,
     startedAtMs: write.atMs,
+    startedWith: identifyAuthor(request.origin, config),
     canaries: [],
     apis,
     isNew: apis?.every((name) => config.find('Api', name) === undefined) ?? false,
@@ -113,15 +115,25 @@ export function* startingOperations(
   ]
 }
 
-/** The operations that end a rollout. A promotion also writes its changes. None if it already has that outcome. Throws DEFINITION_NOT_FOUND or ROLLOUT_ENDED. */
+/**
+ * The operations that end a rollout. A promotion also writes its changes. None if it already has that outcome. Throws DEFINITION_NOT_FOUND or ROLLOUT_ENDED,
+ * and FORBIDDEN for a promotion after the author's token has ended.
+ */
 export function endingOperations(
   { id, state, reason }: Extract<WriteRequest['action'], { type: 'end-rollout' }>,
   config: Pick<Config, 'get' | 'listOf'>,
+  atMs: number,
 ): readonly Operation[] {
   const found = config.get('Rollout', id)
   const current = found?.kind === 'Rollout' ? found.spec.state : 'running'
   if (current !== 'running' && (current === 'promoted') === (state === 'promoted')) return []
   const rollout = runningRollout(id, found)
+  const fault = state === 'promoted' ? authorFault(rollout, config, atMs) : null
+  if (fault !== null)
+    throw new RaftwayError(
+      'FORBIDDEN',
+      `Rollout ${id} cannot be promoted: ${fault}. Start it again.`,
+    )
   const staged = stagedIn(config).filter(({ spec }) => spec.rollout === id)
   const withNewestContents = (operation: Operation): Operation => {
     if (operation.op === 'delete') return operation

@@ -46,6 +46,7 @@ export const portal = {
           needsUpstream: () => false,
           notInDefaults: 'a portal belongs to one API: set it there',
           createsConsumers: true,
+          offeredPlans,
           needsIdToken: ({ openid }: { openid?: object }) => openid !== undefined,
           kinds: ['Plan', 'Publication'],
           secrets: ({ mail }: { mail?: { url?: string; password?: { secret: string } } }) => [
@@ -65,6 +66,18 @@ export const portal = {
 export function secretUrlOf(url: string): string {
   const { protocol, hostname, port } = new URL(url)
   return `https://${hostname}:${port || (protocol === 'smtps:' ? 465 : 587)}`
+}
+
+/** Hidden Plans are left out, because only operators assign them. */
+function offeredPlans({
+  plans,
+}: {
+  readonly plans: readonly (string | { readonly name: string; readonly access?: string })[]
+}): readonly { readonly path: string; readonly plan: string }[] {
+  return plans.flatMap((each, at) => {
+    const { name, access } = typeof each === 'string' ? { name: each, access: 'open' } : each
+    return access === 'hidden' ? [] : [{ path: `plans.${at}`, plan: name }]
+  })
 }
 
 /** Reports what would give an API two portals, or a portal links that lead nowhere. */

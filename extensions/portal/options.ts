@@ -180,7 +180,9 @@ const portalSchema = z
         (plans) => new Set(offersOf({ plans }).map(({ name }) => name)).size === plans.length,
         'lists a Plan twice',
       )
-      .describe('The Plans of the portal. A name alone is an open Plan.'),
+      .describe(
+        'The Plans of the portal. A name alone is an open Plan. Each Plan that is not hidden must have an `access` list in its own definition.',
+      ),
     catalog: z
       .strictObject({
         labels: labelsSchema.describe('Only Publications with all of these labels.'),

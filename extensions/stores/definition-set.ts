@@ -1,5 +1,5 @@
 import { compileLoaded } from '../../cli/documents/load-definitions.ts'
-import { adoptionsIn } from '../../control-plane/access/adopted-keys.ts'
+import { adoptionsIn } from '../../shared/plugins/adopted-keys.ts'
 import { StoredDefinition } from '../../control-plane/base/stored-definition.ts'
 import { clashesOf } from '../../control-plane/state-machine/credentials.ts'
 import {

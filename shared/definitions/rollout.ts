@@ -53,6 +53,12 @@ export const shownRolloutSchema = z.strictObject({
 /** The replicated state of a rollout. Its name is the revision that started it. */
 export const rolloutSpecSchema = shownRolloutSchema.extend({
   startedAtMs: z.int().describe('Milliseconds since 1970.'),
+  startedWith: z
+    .strictObject({ token: z.string(), digest: z.string() })
+    .nullable()
+    .describe(
+      'The author’s token, and a digest of its permissions. The rollout halts when it ends. Null: the author needed none.',
+    ),
   canaries: z
     .array(z.strictObject({ name: z.string(), instance: z.string() }))
     .describe('The gateway processes that serve the change.'),

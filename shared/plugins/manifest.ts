@@ -44,6 +44,10 @@ export type DefinitionRules = {
   readonly countsQueryCost?: true
   /** It makes the leader write Consumers, so only a caller who may write all Consumers may use it. */
   readonly createsConsumers?: true
+  /** The Plans that strangers can get through it. Each must have `access`. */
+  readonly offeredPlans?: (
+    options: never,
+  ) => readonly { readonly path: string; readonly plan: string }[]
   /** Whether it reads `ID_TOKEN` of the client's claims, so that a login on its routes must keep the token. */
   readonly needsIdToken?: (options: never) => boolean
   /** The error message if Defaults must not contain the plugin. */

@@ -62,12 +62,12 @@ test('a team cannot choose the labels of Consumers that Defaults adopt', async (
 })
 
 test('a team that replaces its config keeps its adopted Consumers', async () => {
-  const { a, adopt, consumers } = await start()
+  const { a, admin, adopt, consumers } = await start()
   const config = {
     definitions: [{ kind: 'Api', name: 'shop', labels: A, spec: { ...API, plugins: ADOPTING } }],
   }
   expect([
-    await a('PUT /v1/config', config),
+    await admin('PUT /v1/config', config),
     await adopt(),
     await a('PUT /v1/config', config),
   ]).toEqual([200, 200, 200])

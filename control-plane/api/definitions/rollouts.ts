@@ -89,6 +89,7 @@ function statusOf(api: ApiContext, rollout: RolloutDefinition): RolloutStatus {
   const {
     startedAtMs,
     canaries,
+    startedWith: _startedWith,
     apis: _apis,
     isNew: _isNew,
     needs: _needs,

@@ -4,6 +4,7 @@ import type { Logger } from '../../../shared/logger.ts'
 import { reconnectSpreadMs } from '../../../shared/protocols/watch-format.ts'
 import type { Clock } from '../../clock.ts'
 import type { ControlPlane, GatewayStatus, WriteRequest } from '../../ports.ts'
+import { authorFault } from '../../base/rollout-author.ts'
 import { rolloutMessage, runningRollout } from '../../base/running-rollout.ts'
 import { nextStep, progressOf, type RolloutDefinition } from './progress.ts'
 
@@ -14,7 +15,7 @@ const CANARY_ABSENT_MS_MAX = 10_000
 export type RolloutControllerOptions = {
   readonly plane: Pick<ControlPlane, 'isLeader' | 'state' | 'write'>
   readonly gateways: { statuses(): readonly GatewayStatus[] }
-  readonly clock: Pick<Clock, 'every'>
+  readonly clock: Pick<Clock, 'every' | 'now'>
   readonly logger: Logger
 }
 
@@ -56,6 +57,13 @@ export class RolloutController {
 
   async #steer(rollout: RolloutDefinition, statuses: readonly GatewayStatus[]): Promise<void> {
     const { name: id } = rollout
+    const { plane, clock } = this.#options
+    const access = {
+      get: plane.state.get.bind(plane.state),
+      listOf: () => plane.state.view('Revocation'),
+    }
+    const fault = authorFault(rollout, access, clock.now())
+    if (fault !== null) return this.#end(rollout, 'halted', fault)
     const { type, reason } = progressOf(rollout, statuses)
     const looks = type === 'absent' ? (this.#absences.get(id) ?? 0) + 1 : 0
     this.#absences.set(id, looks)
@@ -114,7 +122,7 @@ export class RolloutController {
       author: spec.author,
       message,
       action,
-      // The author's rights were checked when the rollout started.
+      // The author's rights were checked when the rollout started, and it halts when they change.
       mayWriteSecrets: true,
       ifConfigRevision: null,
       dryRun: false,

@@ -1,6 +1,6 @@
 // Logging in and signing up, which are the same steps: with a code from a mail, or with OpenID.
 import type { Reply } from '../../../gateway/plugin.ts'
-import { ID_TOKEN } from '../../../shared/callers/claims.ts'
+import { ID_TOKEN, type Claims } from '../../../shared/callers/claims.ts'
 import type { Result } from '../contracts.ts'
 import { CODE_MINUTES } from '../settings.ts'
 import { keyPage } from './account-pages.ts'
@@ -86,7 +86,8 @@ export const confirmCode = withForm(async (visit, form) => {
 export const logInWithOpenId: Handler = async (visit) => {
   const { api, context, options, plugins, services } = visit
   if (options.openid === undefined) return notFound(visit)
-  const idToken = context.identity?.claims?.[ID_TOKEN]
+  const claims: Claims = context.identity?.claims ?? {}
+  const idToken = claims[ID_TOKEN]
   context.response.cookies += withoutOidcSession(visit)
   if (idToken === undefined) {
     services.warn({ api }, plugins.oidc === undefined ? NO_OIDC : NO_ID_TOKEN)

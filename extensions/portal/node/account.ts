@@ -1,5 +1,6 @@
 // The rules for the account of a developer. Pure functions: each change returns the next Consumer, or throws a Refusal.
 import { hash } from 'node:crypto'
+import { isDeepStrictEqual } from 'node:util'
 import {
   momentText,
   withKey,
@@ -15,6 +16,7 @@ import { METADATA_CHARS_MAX } from '../../../shared/limits.ts'
 import type { Account } from '../contracts.ts'
 import { KEY_DEFAULTS, offersOf, type Offer } from '../settings.ts'
 import { PENDING_LABEL, PORTAL_LABEL, Refusal, type Portal } from './portals.ts'
+import { isValid, keysOf, withRestrictionsKept } from './restrictions.ts'
 
 /** The parts of a Consumer that a portal changes. */
 export type Developer = {
@@ -32,11 +34,45 @@ export const METADATA = {
   warned: 'portal.warned',
 } as const
 
+/** The metadata that a deletion removes: those above, and those from the form of API Umbrella. */
+const PERSONAL = new Set([...Object.values(METADATA), 'firstName', 'lastName', 'website', 'source'])
+/** Metadata of a deleted account: a hash of its address. */
+const DELETED = 'portal.deleted'
+
 /** An account without a Plan. It must not get a key: a Consumer without Plans may call every API. */
 export function newDeveloper(portal: Portal, email: string, nowMs: number): Developer {
   const labels = { [MANAGED_BY_LABEL]: 'portal', [PORTAL_LABEL]: portal.name }
   const metadata = { [METADATA.email]: email, [METADATA.createdAt]: momentText(nowMs) }
   return { labels, spec: { description: email, emailVerified: true, metadata } }
+}
+
+/**
+ * What remains of a deleted account: everything that an operator has set, without credentials and personal data. Null if there is
+ * nothing of the sort.
+ */
+export function remainsOf(portal: Portal, developer: Developer, nowMs: number): Developer | null {
+  const { credentials: _credentials, description: _description, plans, ...rest } = developer.spec
+  const { metadata: all = {}, ...settings } = withRestrictionsKept(developer.spec, rest, { nowMs })
+  const metadata = Object.fromEntries(Object.entries(all).filter(([name]) => !PERSONAL.has(name)))
+  const { labels = {} } = withDecision(developer, null)
+  const spec = { ...settings, ...(!accountOf(portal, developer, nowMs).mayChoosePlan && { plans }) }
+  const fresh = [newDeveloper(portal, '', nowMs).labels, { emailVerified: true }, {}]
+  if (isDeepStrictEqual([{ ...labels }, spec, metadata], fresh)) return null
+  const deleted = hash('sha256', emailOf(developer))
+  return { labels, spec: { ...spec, metadata: { ...metadata, [DELETED]: deleted } } }
+}
+
+/** Continues a deleted account, and returns any other unchanged. Throws a Refusal if it had another spelling of the address. */
+export function withAddress<T extends Developer>(developer: T, email: string, nowMs: number): T {
+  const { [DELETED]: deleted, ...kept } = developer.spec.metadata ?? {}
+  if (deleted === undefined) return developer
+  if (deleted !== hash('sha256', email))
+    throw new Refusal(
+      403,
+      'This mailbox had an account with another spelling of its address. Use that one.',
+    )
+  const metadata = { ...kept, [METADATA.email]: email, [METADATA.createdAt]: momentText(nowMs) }
+  return { ...developer, spec: { ...developer.spec, description: email, metadata } }
 }
 
 /** What the developer may see of their Consumer. */
@@ -55,7 +91,7 @@ export function accountOf(
     pending: labels?.[PENDING_LABEL] ?? null,
     mayChoosePlan: plans.every((plan) => offered.some(({ name }) => name === plan)),
     isSuspended: !isValid(spec, nowMs),
-    keys: keysOf(developer).map((key) => {
+    keys: keysOf(developer.spec).map((key) => {
       const { name, lastFour = null, createdAt = null, expiresAt = null } = key
       return { name, lastFour, createdAt, expiresAt, isValid: isValid(key, nowMs) }
     }),
@@ -130,19 +166,27 @@ export type KeyChange = {
   readonly nowMs: number
 }
 
-export function withKeyChange(
+/** Changes the keys of a developer. A new key keeps the restrictions that an operator has put on earlier ones. */
+export function withKeyChange(portal: Portal, developer: Developer, change: KeyChange): Developer {
+  const { type, name, nowMs } = change
+  const old = keysOf(developer.spec).find((key) => type !== 'create-key' && key.name === name)
+  const next = changeKeys(portal, developer, change)
+  return { ...next, spec: withRestrictionsKept(developer.spec, next.spec, { old, nowMs }) }
+}
+
+function changeKeys(
   portal: Portal,
   developer: Developer,
   { type, name, key, nowMs }: KeyChange,
 ): Developer {
   const { max = KEY_DEFAULTS.max, graceHours = KEY_DEFAULTS.graceHours } = portal.options.keys ?? {}
   const { spec } = developer
-  const old = keysOf(developer).find((each) => each.name === name)
+  const old = keysOf(developer.spec).find((each) => each.name === name)
   if (type !== 'create-key' && old === undefined)
     throw new Refusal(404, 'This key no longer exists.')
   if (type === 'revoke-key') return { ...developer, spec: withoutKey(spec, name) }
   if (!spec.plans?.length) throw new Refusal(403, 'You need a plan before you can create a key.')
-  const others = keysOf(developer).filter((each) => each !== old && isValid(each, nowMs))
+  const others = keysOf(developer.spec).filter((each) => each !== old && isValid(each, nowMs))
   const addsKey = type === 'create-key' || old === undefined || !isValid(old, nowMs)
   // Rotated keys need room during their grace period. A lost key can always be replaced.
   if (others.length >= (addsKey ? max : type === 'rotate-key' ? 2 * max - 1 : Infinity))
@@ -174,7 +218,7 @@ const WARNING_MS = 7 * 86_400_000
 /** The keys whose expiry the developer should hear about now. */
 export function expiringKeys(developer: Developer, nowMs: number): readonly ConsumerKey[] {
   const warned = warnedOf(developer)
-  return keysOf(developer).filter((key) => {
+  return keysOf(developer.spec).filter((key) => {
     if (key.expiresAt === undefined || !isValid(key, nowMs) || warned.includes(markOf(key)))
       return false
     const endMs = Date.parse(key.expiresAt)
@@ -184,7 +228,7 @@ export function expiringKeys(developer: Developer, nowMs: number): readonly Cons
 
 /** Notes that the expiry of a key needs no further mail. */
 export function withWarning(developer: Developer, key: ConsumerKey): Developer {
-  const marks = keysOf(developer).map(markOf)
+  const marks = keysOf(developer.spec).map(markOf)
   const kept = warnedOf(developer).filter((mark) => marks.includes(mark))
   return withMetadata(developer, { [METADATA.warned]: [...kept, markOf(key)].join(' ') })
 }
@@ -195,15 +239,4 @@ function markOf({ lastFour, name }: ConsumerKey): string {
 
 function warnedOf({ spec }: Developer): readonly string[] {
   return spec.metadata?.[METADATA.warned]?.split(' ') ?? []
-}
-
-function keysOf({ spec }: Developer): readonly ConsumerKey[] {
-  return spec.credentials?.keys ?? []
-}
-
-function isValid(
-  { enabled, expiresAt }: Pick<ConsumerSpec, 'enabled' | 'expiresAt'>,
-  nowMs: number,
-): boolean {
-  return enabled !== false && (expiresAt === undefined || Date.parse(expiresAt) > nowMs)
 }

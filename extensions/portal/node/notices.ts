@@ -21,7 +21,7 @@ export function noticeQuota(
 ): void {
   const consumer = state.get('Consumer', step.consumer)
   const { quota: name, group } = readCounted(step.quota)
-  if (!isDeveloper(consumer) || group !== null) return
+  if (!isDeveloper(consumer) || emailOf(consumer) === '' || group !== null) return
   const quota = entitlementsOf(state, consumer).quotas.find(
     (each) => each.quota.name === name,
   )?.quota

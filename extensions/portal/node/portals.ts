@@ -51,7 +51,8 @@ export function providersOf(
   const inherited = defaults?.kind === 'Defaults' ? defaults.spec.plugins : undefined
   return routes.flatMap(({ path, plugins }) => {
     const merged = { ...inherited, ...own, ...plugins }
-    return (OPENID_PATH.test(path) && optionsOf(merged, 'portal') && merged.oidc) || []
+    const isLogin = OPENID_PATH.test(path) && Boolean(optionsOf(merged, 'portal'))
+    return isLogin && merged.oidc ? [merged.oidc] : []
   })
 }
 

@@ -14,6 +14,8 @@ import {
   METADATA,
   newDeveloper,
   offerOf,
+  remainsOf,
+  withAddress,
   withChoice,
   withKeyChange,
   withMetadata,
@@ -150,13 +152,14 @@ export class Visits {
   }
 
   async #visitorOf(portal: Portal, client: string, mailbox: Mailbox): Promise<Visitor> {
-    const { plane, bounds } = this.#api
+    const { plane, bounds, clock } = this.#api
     await plane.readBarrier(bounds.catchUpMs)
     const name = consumerNameOf(portal, mailbox)
-    const consumer = plane.state.get('Consumer', name)
-    if (consumer === undefined) return { portal, client, mailbox, name, consumer: null }
-    if (!isDeveloper(consumer) || consumer.labels?.[PORTAL_LABEL] !== portal.name)
+    const stored = plane.state.get('Consumer', name)
+    if (stored === undefined) return { portal, client, mailbox, name, consumer: null }
+    if (!isDeveloper(stored) || stored.labels?.[PORTAL_LABEL] !== portal.name)
       throw new Refusal(403, 'The operators of this portal manage your account. Contact them.')
+    const consumer = withAddress(stored, mailbox.address, clock.now())
     if (emailOf(consumer) !== mailbox.address)
       throw new Refusal(
         401,
@@ -207,7 +210,8 @@ export class Visits {
   ): Promise<Shown> {
     const { portal, mailbox, consumer } = visitor
     const offer = offerOf(portal, plan)
-    if (this.#api.plane.state.get('Plan', plan) === undefined)
+    const stored = this.#api.plane.state.get('Plan', plan)
+    if (stored?.kind !== 'Plan' || stored.spec.access === undefined)
       throw new Refusal(
         503,
         'This plan is not available yet. Contact the operators of this portal.',
@@ -257,8 +261,14 @@ export class Visits {
     return this.#show({ ...visitor, consumer: isDeveloper(written) ? written : null })
   }
 
-  async #delete({ portal, client, name, consumer }: Visitor): Promise<void> {
+  async #delete(visitor: Visitor): Promise<void> {
+    const { portal, client, name, consumer } = visitor
     if (consumer === null) return
+    const remains = remainsOf(portal, consumer, this.#api.clock.now())
+    if (remains !== null) {
+      await this.#put(visitor, remains, 'account deleted, restrictions kept')
+      return
+    }
     const operations = [
       { op: 'delete', kind: 'Consumer', name, ifRevision: consumer.revision },
     ] as const

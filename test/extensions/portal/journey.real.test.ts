@@ -55,9 +55,10 @@ async function startPortal(context: TestContext): Promise<string> {
   const origin = `http://127.0.0.1:${gateway.httpPort}`
   await put(url, 'secrets/smtp?wait=applied', { value: password, hosts: [new URL(server).host] })
   await put(url, 'plans/free?wait=applied', {
+    access: [{ api: 'pets' }],
     quotas: [{ name: 'monthly', limit: 1_000, period: 'month' }],
   })
-  await put(url, 'plans/business?wait=applied', {})
+  await put(url, 'plans/business?wait=applied', { access: [{ api: 'pets' }] })
   await put(url, 'apis/pets?wait=applied', {
     routes: [{ path: '/pets' }, { path: '/pets/0', plugins: { reply: { status: 404 } } }],
     plugins: { 'key-auth': {}, reply: { status: 200, body: 'Rex' } },

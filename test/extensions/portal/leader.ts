@@ -11,10 +11,11 @@ import type { AddressInfo } from 'node:net'
 
 export type Mail = { readonly to: string; readonly subject: string; readonly text: string }
 
+const access = [{ api: 'shop' }]
 const PLANS = {
-  free: { quotas: [{ name: 'monthly', limit: 10, period: 'month' }] },
-  plus: {},
-  business: {},
+  free: { access, quotas: [{ name: 'monthly', limit: 10, period: 'month' }] },
+  plus: { access },
+  business: { access },
   internal: {},
 }
 

@@ -2,7 +2,7 @@
 // gateway does, with ID tokens that have random faults.
 import * as fc from 'fast-check'
 import { randomUUID } from 'node:crypto'
-import { afterAll, beforeAll, expect, test } from 'vitest'
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
 import { SpentTokens } from '../../../extensions/portal/node/spent-tokens.ts'
 import {
   CLIENT_ID,
@@ -23,7 +23,7 @@ beforeAll(async () => {
 })
 afterAll(() => Promise.all([cluster.close(), provider.target.close()]))
 
-function open(openid: object = {}, more: object = {}): Promise<TestPortal> {
+function open(openid: object = {}, more: object = {}, at = cluster): Promise<TestPortal> {
   const oidc = {
     issuer: provider.issuer,
     clientId: CLIENT_ID,
@@ -31,7 +31,7 @@ function open(openid: object = {}, more: object = {}): Promise<TestPortal> {
     callbackPath: '/portal/openid/callback',
     ...more,
   }
-  return TestPortal.open(cluster.url(0), { openid: { title: 'Example ID', ...openid }, oidc })
+  return TestPortal.open(at.url(0), { openid: { title: 'Example ID', ...openid }, oidc })
 }
 
 const NOW = () => Math.floor(Date.now() / 1_000)
@@ -110,8 +110,9 @@ test('an unverified address is trusted only with the claims that the route requi
 })
 
 test('the keys of a provider are fetched only from addresses that targets may have', async () => {
-  const issuer = 'http://169.254.0.1:9'
-  expect(await logIn(await open({}, { issuer }), { iss: issuer })).toEqual(refusal(503))
+  const guarded = await startCluster(1, () => ({ denyTargets: ['127.0.0.0/8'] }))
+  onTestFinished(() => guarded.close())
+  expect(await logIn(await open({}, {}, guarded))).toEqual(refusal(503, 'not available'))
 })
 
 test('no number of logouts makes an ended session valid again, or ends that of another mailbox', () => {

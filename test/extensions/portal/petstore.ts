@@ -13,7 +13,7 @@ export function portalApi(options: object = {}) {
 }
 
 export const PLANS = [
-  { kind: 'Plan', name: 'free', spec: {} },
+  { kind: 'Plan', name: 'free', spec: { access: [{ api: 'pets' }] } },
   { kind: 'Plan', name: 'maps-only', spec: { access: [{ api: 'maps' }] } },
   { kind: 'Plan', name: 'staff', spec: {} },
 ]

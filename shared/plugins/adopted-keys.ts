@@ -1,5 +1,5 @@
-import type { ApiSpec } from '../../shared/definitions/api.ts'
-import type { DefinitionInput } from '../../shared/definitions/kinds.ts'
+import type { ApiSpec } from '../definitions/api.ts'
+import type { DefinitionInput } from '../definitions/kinds.ts'
 
 type KeyAuth = Exclude<NonNullable<ApiSpec['plugins']>['key-auth'], false | undefined>
 

@@ -15,6 +15,7 @@ import { planChanges, type PlannedChange } from '../plan.ts'
 import { userPart, type Comparable } from '../../shared/text/comparable.ts'
 import { colours } from '../../shared/command/colour.ts'
 import { letInBy, regainedText, shutOutBy } from '../render/regained.ts'
+import { warnOfLentCredentials } from '../lent-credentials.ts'
 import { warnOfUnserved } from '../unserved.ts'
 import { withoutSecrets } from '../secrets.ts'
 import { prunable, PRUNE_OPTIONS, type SelectionArguments } from '../selection.ts'
@@ -128,6 +129,8 @@ type Written = ResponseOf<typeof ROLLOUTS.startRollout>
 type Applied = {
   readonly plan: readonly PlannedChange[]
   readonly answer: Pick<Written, 'revision' | 'rollout' | 'id' | 'state'>
+  /** The config before the write. */
+  readonly before: readonly Comparable[]
 }
 
 async function apply(
@@ -176,7 +179,7 @@ async function applyOnce(
   if (sent.length + surplus.length === 0) {
     await checkGuard(context.client, args['if-revision'], standing.revision)
     const { revision } = standing
-    return { plan: asWritten(plan, context), answer: { revision } }
+    return { plan: asWritten(plan, context), answer: { revision }, before: standing.definitions }
   }
   const operations = [
     ...sent.map(({ definition }) => putOf(definition, unsure)),
@@ -187,7 +190,11 @@ async function applyOnce(
     const answer = await write(context, operations, { args, guard, loaded, plan, standing })
     // The revision of a dry run does not exist.
     const revision = args['dry-run'] === true ? standing.revision : answer.revision
-    return { plan: asWritten(plan, context), answer: { ...answer, revision } }
+    return {
+      plan: asWritten(plan, context),
+      answer: { ...answer, revision },
+      before: standing.definitions,
+    }
   } catch (error) {
     throw withPlaces(error, sent, surplus)
   }
@@ -195,7 +202,7 @@ async function applyOnce(
 
 /** Prints what was done, and follows its rollout. JSON is printed last, because it holds the outcome. */
 async function finish(
-  { plan, answer }: Applied,
+  { plan, answer, before }: Applied,
   how: {
     readonly context: Context
     readonly args: ApplyArguments
@@ -205,10 +212,11 @@ async function finish(
   const { context, args, loaded } = how
   const { terminal } = context
   if (args.output === 'text') printReport({ plan, args, terminal, answer })
-  await warnOfUnserved(
-    context,
-    loaded.map(({ definition }) => definition),
-  )
+  const given = loaded.map(({ definition }) => definition)
+  await warnOfUnserved(context, given)
+  // Nodes have validated them.
+  const stored = before as readonly DefinitionInput[]
+  warnOfLentCredentials(terminal, stored, { written: given, deleted: plan.slice(loaded.length) })
   const { id, state = 'running' } = answer
   if (id !== undefined && args.detach === true)
     terminal.say(`rollout ${id} has started. See: raftway rollout status ${id}`)

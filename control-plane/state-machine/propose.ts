@@ -12,6 +12,7 @@ import type { CompileIssue } from '../../shared/routing/types.ts'
 import { runToEnd } from '../../shared/steps.ts'
 import type { OperationResult, StoredChange, WriteCommand, WriteRequest } from '../ports.ts'
 import { operationText } from './command.ts'
+import { openedHostIssues } from './certificate-rules.ts'
 import { clashesOf, credentialChangesOf } from './credentials.ts'
 import { expandAction, type Expanded } from './expand.ts'
 import { levelInSteps } from './feature-level.ts'
@@ -244,7 +245,9 @@ export class WritePlanner {
     yield
     const find = (kind: Kind, name: string): Definition | undefined => this.#overlay.get(kind, name)
     const ofOthers = [
-      ...(scope === undefined && groups === undefined ? [] : managedByIssues(changes)),
+      ...(scope === undefined && groups === undefined
+        ? []
+        : [...managedByIssues(changes), ...openedHostIssues(changes, request, this.#overlay)]),
       ...(groups === undefined ? [] : yield* groupRuleIssues(changes, groups, this.#overlay)),
       ...((request.origin?.role ?? 'admin') === 'admin' ? [] : adoptionIssues(changes)),
     ]

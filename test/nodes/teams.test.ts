@@ -1,6 +1,7 @@
 // What a team or a viewer can do to others, including through writes of an admin or a gateway.
 import { expect, onTestFinished, test } from 'vitest'
 import { hashApiKey } from '../../shared/definitions/consumers/api-key.ts'
+import { TestAuthority } from '../gateway/support/test-authority.ts'
 import { startCluster } from './cluster.ts'
 import { signIn } from './sessions.ts'
 import { addToken, callAs } from './tokens.ts'
@@ -73,6 +74,31 @@ test('a team that replaces its config keeps its adopted Consumers', async () => 
   ]).toEqual([200, 200, 200])
   expect(consumers()).toMatchObject([{ labels: A }])
 })
+
+test.for([{ default: true }, { hosts: ['*.shop.test'] }])(
+  'a team cannot take a host from a Certificate with %j that requires client certificates',
+  async (serves) => {
+    const { a, admin } = await start()
+    const [ours, theirs] = [await TestAuthority.make('ours'), await TestAuthority.make('theirs')]
+    const clients = { mode: 'require', authorities: ours.pem }
+    const guard = { ...(await ours.issue(['internal.test'])), ...serves, clients }
+    expect(await admin('PUT /v1/certificates/guard', { spec: guard })).toBe(201)
+    const pair = await theirs.issue(['a.shop.test'])
+    const write = (by: typeof a, more: object) =>
+      by('PUT /v1/certificates/team', { labels: A, spec: { ...pair, ...more } })
+    const ownClients = { clients: { ...clients, authorities: theirs.pem } }
+    const opening = [{}, ownClients, { ports: [8443] }, { groups: ['*'] }]
+    for (const more of opening) expect(await write(a, more)).toBe(403)
+    expect([await write(a, { groups: ['other'] }), await write(a, { clients })]).toEqual([201, 200])
+    for (const more of opening) expect(await write(a, more)).toBe(403)
+
+    expect([
+      await write(admin, ownClients),
+      await write(a, { ...ownClients, minVersion: '1.3' }),
+    ]).toEqual([200, 200])
+    expect(await write(a, { ...ownClients, hosts: ['a.shop.test', 'b.shop.test'] })).toBe(403)
+  },
+)
 
 test('a viewer cannot begin sessions without limit, because each sign-out is a revision', async () => {
   const { cluster } = await start()

@@ -7,7 +7,7 @@ import type { CompileIssue } from '../../shared/routing/types.ts'
 import type { StoredChange } from '../ports.ts'
 import type { Overlay } from './overlay.ts'
 
-const REMEDY = 'add `access: [{api: NAME}]` to the Plan, or stop offering it'
+const REMEDY = 'add `access: [{api: NAME}]` to the Plan'
 
 /**
  * Issues of a write after which an API would offer a Plan without `access`, which allows every API. Staged versions count too, because

@@ -55,7 +55,7 @@ export const rolloutSpecSchema = shownRolloutSchema.extend({
   startedAtMs: z.int().describe('Milliseconds since 1970.'),
   startedWith: z
     .strictObject({ token: z.string(), digest: z.string() })
-    .nullable()
+    .nullish()
     .describe(
       'The author’s token, and a digest of its permissions. The rollout halts when it ends. Null: the author needed none.',
     ),

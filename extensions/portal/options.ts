@@ -114,6 +114,7 @@ const mailSchema = z
       .refine(
         (url) =>
           /^(smtps?:\/\/[^/@?#]+\/?|https?:\/\/[^/@]+(\/.*)?)$/.test(url) &&
+          URL.canParse(url) &&
           // The parser checks the host only for schemes that it knows.
           URL.canParse(url.replace(/^smtp/, 'http')),
         'must be smtp://HOST:PORT, smtps://HOST:PORT or an http URL, without credentials',

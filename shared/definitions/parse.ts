@@ -1,13 +1,15 @@
 import type { z } from 'zod'
 import { canonical } from '../text/canonical-json.ts'
-import type { Issue } from '../errors.ts'
+import { describeError, type Issue } from '../errors.ts'
 import { DEFINITION_BYTES_MAX, ISSUES_MAX, NAME_CHARS_MAX } from '../limits.ts'
 import { runToEnd } from '../steps.ts'
 import { suggest, unknownField } from '../text/suggest.ts'
 import { isObject } from '../text/json.ts'
+import { boundsIssue } from './bounds.ts'
 import { labelsSchema, nameSchema } from './common.ts'
 import { placeOfField } from './field-paths.ts'
 import { managedFieldsOf, managerOf, withoutManaged } from './managed.ts'
+import { secretUsesOf } from './secrets/secret-uses.ts'
 import { isSealed } from './secrets/secret-values.ts'
 import { check, type Checked } from './issues.ts'
 import {
@@ -33,7 +35,7 @@ export function parseDefinition(input: unknown, at = ''): Checked<DefinitionInpu
 }
 
 /**
- * Validates one definition from outside: structure, types, bounds. The compiler checks references between definitions. Yields
+ * Validates one untrusted definition, from any source: structure, types, bounds. **Never throws.** The compiler checks references between definitions. Yields
  * while it checks OpenAPI documents and JSON Schemas, which may take seconds.
  *
  * Reports up to ISSUES_MAX issues, with paths below `at` (such as `operations.3`). The result is canonical. It may
@@ -43,6 +45,20 @@ export function* parseDefinitionInSteps(
   input: unknown,
   at = '',
 ): Generator<undefined, Checked<DefinitionInput>> {
+  try {
+    const excess = boundsIssue(input, at)
+    if (excess !== null) return { ok: false, issues: [excess] }
+    const parsed = yield* parseBounded(input, at)
+    // The rules of plugins may fail on options that their schemas accept. Later, that would affect other definitions too.
+    if (parsed.ok) secretUsesOf(parsed.value)
+    return parsed
+  } catch (error) {
+    const message = `cannot be validated: ${describeError(error)}`
+    return { ok: false, issues: [{ path: at, message }] }
+  }
+}
+
+function* parseBounded(input: unknown, at: string): Generator<undefined, Checked<DefinitionInput>> {
   if (input === null || typeof input !== 'object' || Array.isArray(input)) {
     return notOne(at)
   }

@@ -1,5 +1,6 @@
 import { z } from 'zod'
 import { REFUSALS } from '../protocols/rollout-protocol.ts'
+import { nameSchema } from './common.ts'
 
 const STEPS_MAX = 10
 const BAKE_MS_MAX = 24 * 3_600_000
@@ -82,7 +83,7 @@ export const stagedChangeSpecSchema = z.strictObject({
     .enum(['put', 'delete', 'leave'])
     .describe('`leave`: the definition moves to other groups than these.'),
   definition: z
-    .looseObject({ kind: z.string(), name: z.string() })
+    .looseObject({ kind: z.string(), name: nameSchema })
     .describe('The new definition. Only its kind and name, unless `op` is `put`.'),
 })
 

@@ -1,6 +1,7 @@
 import { LineCounter, parseDocument } from 'yaml'
 import { describeError, type Issue } from '../errors.ts'
 import { BODY_DEPTH_MAX, DEFINITION_BYTES_MAX } from '../limits.ts'
+import { boundsIssue } from '../definitions/bounds.ts'
 import { documentsIn } from './documents.ts'
 import { memberOf } from '../text/json.ts'
 import { declarationOf } from '../plugins/declared.ts'
@@ -21,6 +22,8 @@ export function withJsonDocuments(definition: unknown): {
   readonly issues: readonly Issue[]
   readonly notes: readonly Issue[]
 } {
+  // `parseDefinition` reports it.
+  if (boundsIssue(definition, '') !== null) return { value: definition, issues: [], notes: [] }
   let value = definition
   const issues: Issue[] = []
   for (const { path, text, isSchema } of foreignDocumentsIn(definition)) {

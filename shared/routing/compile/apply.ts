@@ -1,5 +1,6 @@
 import { definitionKey } from '../../changes.ts'
 import type { Definition } from '../../definitions/kinds.ts'
+import { describeError } from '../../errors.ts'
 import { ISSUES_MAX } from '../../limits.ts'
 import { valuesOf } from '../hash-map.ts'
 import { sameJson } from '../same-json.ts'
@@ -93,7 +94,8 @@ export function* applyInSteps(
       continue
     }
     const before = apiOf(table, definition.name)
-    const compiled = yield* compileApi(definition, before)
+    const compiled = yield* tryCompileApi(definition, before, issues)
+    if (compiled === null) return { ok: false, issues }
     issues.push(...compiled.issues)
     // In another group, unchanged routes have other neighbours.
     if (!sameJson(before?.definition.spec.groups, definition.spec.groups))
@@ -121,6 +123,21 @@ export function* applyInSteps(
   issues.push(...(yield* unreachableRoutes(draft.table, draft.sharingPath)))
   if (issues.length > 0) return { ok: false, issues }
   return { ok: true, table: draft.finish(), upstreamsChanged: draft.upstreamsChanged }
+}
+
+/** The rules of a plugin may throw. The issue then names the API, so that a client can write the others. */
+function* tryCompileApi(
+  definition: Extract<Definition, { kind: 'Api' }>,
+  before: CompiledApi | undefined,
+  issues: CompileIssue[],
+) {
+  try {
+    return yield* compileApi(definition, before)
+  } catch (error) {
+    const message = `cannot be compiled: ${describeError(error)}`
+    issues.push({ kind: 'Api', name: definition.name, path: 'spec', message })
+    return null
+  }
 }
 
 type SelfContained = Extract<Definition, { kind: 'Listener' | 'Plan' | 'Upstream' }>

@@ -9,11 +9,9 @@ import { describeError } from '../../../shared/errors.ts'
 import type { KubernetesClient } from '../../../shared/kubernetes/client.ts'
 import { Informer, type KubeObject } from '../../../shared/kubernetes/informer.ts'
 import type { Logger } from '../../../shared/logger.ts'
-import { translateIngresses } from '../ingress/ingresses.ts'
 import { pathOf, RESOURCES, type DataObject, type Objects } from '../objects.ts'
-import { translateChangedRoutes } from '../translate/changed-routes.ts'
-import { translateGateways } from '../translate/gateways.ts'
-import { idOf, Output } from '../translate/output.ts'
+import { idOf, type Output } from '../translate/output.ts'
+import { Translator } from '../translate/translator.ts'
 import { DataPlanes, DEPLOYMENTS, GROUP_LABEL, type Deployment } from './data-planes.ts'
 import { DefinitionWriter } from './definitions.ts'
 import { whileLeading } from './lease.ts'
@@ -35,14 +33,6 @@ export type ControllerOptions = {
   /** Default 15. */
   readonly leaseSeconds?: number
   readonly logger: Logger
-}
-
-/** Translates all objects to definitions, statuses and data planes. */
-function translate(objects: Objects): Output {
-  const output = new Output()
-  translateGateways(objects, output)
-  translateIngresses(objects, output)
-  return output
 }
 
 /** Follows the objects of a cluster. Every replica keeps a copy of them, and the one with the Lease writes. */
@@ -142,19 +132,23 @@ export class Controller {
   #definitionsStep(definitions: DefinitionWriter, signal: AbortSignal): () => Promise<Output> {
     /** Null after a failure: the state of the nodes is then unknown. */
     let known: { readonly output: Output; readonly readAtMs: number } | null = null
+    const translator = new Translator()
     return async () => {
       const last = known
       known = null
       const early =
         last &&
         this.#changedRoutes &&
-        translateChangedRoutes(this.#objects, last.output, this.#changedRoutes)
+        translator.translateChanged(this.#objects, last.output, this.#changedRoutes)
       if (early) await definitions.write(early, signal)
       const isFresh = last !== null && performance.now() - last.readAtMs < RESYNC_MS
-      if (!isFresh) await definitions.read()
+      if (!isFresh) {
+        await definitions.read()
+        translator.retry()
+      }
       const readAtMs = isFresh ? last.readAtMs : performance.now()
       this.#changedRoutes = new Set()
-      const output = translate(this.#objects)
+      const output = translator.translate(this.#objects)
       await definitions.write(output.definitions, signal)
       known = { output, readAtMs }
       return output

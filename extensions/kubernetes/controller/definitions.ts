@@ -241,5 +241,8 @@ function firstBatch(operations: readonly Operation[]): readonly Operation[] {
   let bytes = 0
   return operations
     .slice(0, OPERATIONS_PER_TRANSACTION_MAX)
-    .filter(({ wanted }) => (bytes += (wanted?.text.length ?? 0) + 200) < API_BODY_BYTES_MAX / 2)
+    .filter(
+      ({ wanted }) =>
+        (bytes += Buffer.byteLength(wanted?.text ?? '') + 200) < API_BODY_BYTES_MAX / 2,
+    )
 }

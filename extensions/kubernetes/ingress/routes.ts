@@ -8,7 +8,8 @@ import { resolvePlugins, type Plugins } from '../translate/plugins.ts'
 import { addUpstream } from '../translate/upstreams.ts'
 import type { IngressPath } from './paths.ts'
 
-const PLUGINS_ANNOTATION = 'raftway.dev/plugins'
+/** Names the RoutePlugins of an Ingress. */
+export const PLUGINS_ANNOTATION = 'raftway.dev/plugins'
 /** Authorities validate a host over plain HTTP, before it has a certificate. */
 const ACME_PATH = '/.well-known/acme-challenge/'
 const CHECKED_MAX = 100_000

@@ -1,7 +1,6 @@
-import { check } from '../../../shared/definitions/issues.ts'
+import { parseDefinition } from '../../../shared/definitions/parse.ts'
 import { getOrCreate } from '../../../shared/get-or-create.ts'
 import type { DefinitionInput } from '../../../shared/definitions/kinds.ts'
-import { pluginsOrOffSchema } from '../../../shared/plugins/schema.ts'
 import { referencedKeys } from '../../../shared/routing/groups/references.ts'
 import { adoptionsIn } from '../../../shared/plugins/adopted-keys.ts'
 import { createsConsumers } from '../../../shared/plugins/creates-consumers.ts'
@@ -35,7 +34,9 @@ export function resolvePlugins(
     new Fault('UnsupportedValue', `the RoutePlugins ${name} is invalid: ${message}`)
   const given = object.spec?.plugins
   const fault = getOrCreate(CHECKED, object, () => {
-    const checked = check(pluginsOrOffSchema, given, 'spec.plugins')
+    if (given === undefined) return invalid('spec.plugins is required')
+    const spec = { plugins: given, routes: [{ path: '/' }] }
+    const checked = parseDefinition({ kind: 'Api', name: 'plugins', spec })
     return checked.ok
       ? null
       : invalid(checked.issues.map(({ path, message }) => `${path} ${message}`).join('; '))

@@ -38,11 +38,16 @@ export const COMMANDS = [
       ...SEAL_KEY_OPTION,
       'replace-seal-key': {
         type: 'boolean',
-        describe: 'publish although --seal-key lacks the key that sealed the secrets in the store',
+        describe: 'publish although --seal-key lacks the key that signed the set in the store',
       },
       'allow-empty': {
         type: 'boolean',
         describe: 'publish although the files contain no definition, which removes all routes',
+      },
+      force: {
+        type: 'boolean',
+        describe:
+          'publish although the store has this set, so that gateways accept it after a restore',
       },
       'dry-run': { type: 'boolean', describe: 'check everything and print what would change' },
       'if-revision': {
@@ -63,15 +68,21 @@ export const COMMANDS = [
           throw new UsageError(
             `no definition in ${args.file?.join(', ')}: add --allow-empty to remove all routes`,
           )
-        const set = prepareSet(loaded, keys)
+        const lines = prepareSet(loaded, keys)
         const isDryRun = args['dry-run'] === true
         const check = (current: Head | null): void => {
           checkRevision(current, args['if-revision'])
-          if (set.sealKeyId !== null && args['replace-seal-key'] !== true)
-            checkSealKey(current, keys)
+          if (args['replace-seal-key'] !== true) checkSealKey(current, keys)
         }
         const say = (message: string): void => terminal.say(message)
-        const published = await publish(store, { ...set, isDryRun, check, say })
+        const published = await publish(store, {
+          lines,
+          keys,
+          isForced: args.force === true,
+          isDryRun,
+          check,
+          say,
+        })
         const { revision, results } = published
         if (args.output === 'json') printJson(terminal, { revision, dryRun: isDryRun, results })
         else printReport(terminal, published, { isDryRun })
@@ -94,13 +105,13 @@ function checkRevision(current: Head | null, wanted: number | undefined): void {
   throw new CommandFailure(EXIT.conflict, message)
 }
 
-/** Gateways have the key of the current generation. With the wrong key file, they could open none of the new secrets. */
+/** Gateways have the key of the current generation. With the wrong key file, they would refuse the new one. */
 function checkSealKey(current: Head | null, keys: readonly { readonly id: string }[]): void {
   const keyId = current?.sealKeyId ?? null
   if (keyId === null || keys.some(({ id }) => id === keyId)) return
   throw new CommandFailure(
     EXIT.conflict,
-    `the secrets in the store are sealed with key ${keyId}, which --seal-key does not have; nothing was changed. ` +
+    `the set in the store is signed with key ${keyId}, which --seal-key does not have; nothing was changed. ` +
       'Use the key file of the gateways, or add --replace-seal-key if they already have the new key',
   )
 }

@@ -38,26 +38,21 @@ type Report = (path: string, message: string) => void
 
 /**
  * Validates a complete set of definitions by the rules of nodes, seals its secrets with the first key, and assigns the
- * definitions to gateway groups. `sealKeyId` is null without secrets. Throws InvalidInput with the location of every issue.
+ * definitions to gateway groups. Throws InvalidInput with the location of every issue.
  */
-export function prepareSet(
-  loaded: readonly PlacedDefinition[],
-  keys: SealKeys,
-): { readonly lines: readonly Line[]; readonly sealKeyId: string | null } {
+export function prepareSet(loaded: readonly PlacedDefinition[], keys: SealKeys): readonly Line[] {
   const issues: CompileIssue[] = []
-  let hasSecrets = false
   const definitions = loaded.map(({ definition }) => {
     const { kind, name } = definition
     const report: Report = (path, message) => void issues.push({ kind, name, path, message })
     const isSupported = checkWithoutNodes(definition, report)
     const sealed = isSupported ? withSealedSecrets(definition, keys, report) : definition
-    hasSecrets ||= sealed.spec !== definition.spec
     return withRevision(sealed, NO_REVISION)
   })
   if (issues.length === 0) issues.push(...issuesAmong(definitions))
   if (issues.length > 0) throw new InvalidInput(placeIssues(issues, loaded))
   compileLoaded(loaded)
-  return { lines: withGroups(definitions), sealKeyId: (hasSecrets ? keys[0]?.id : null) ?? null }
+  return withGroups(definitions)
 }
 
 /** Reports what works only with nodes. Returns whether there is nothing of the sort. */

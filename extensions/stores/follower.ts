@@ -1,3 +1,5 @@
+import { readFile } from 'node:fs/promises'
+import { join } from 'node:path'
 import { nameOfText } from '../../gateway/base/definition-text.ts'
 import type {
   CreateSource,
@@ -7,14 +9,22 @@ import type {
 import { ConfigHash } from '../../shared/config-hash.ts'
 import { describeError } from '../../shared/errors.ts'
 import { hasGroup } from '../../shared/groups.ts'
+import { DEFINITIONS_MAX } from '../../shared/limits.ts'
+import { replaceFile } from '../../shared/process/files.ts'
 import { Invalid } from '../../shared/process/options.ts'
 import { VERSION } from '../../shared/version.ts'
-import { decodeHead, linesOf, readChunk, type Head, type Line } from './generation.ts'
+import { decodeHead, isAuthentic, linesOf, readChunk, type Head, type Line } from './generation.ts'
 import { openStore } from './open-store.ts'
 import { HEAD, type Store } from './store.ts'
 
 /** How often a gateway reads the head of its store, in case a notification was lost. @limit Definitions */
 const STORE_POLL_MS = 2_000
+
+/** Size of the definitions that a gateway reads from its store. @limit Definitions */
+const STORE_BYTES_MAX = 2 * 1024 * 1024 * 1024
+
+/** In the data directory: the URL of the store, and `publishedAtMs` of the newest signed head that was served. */
+const NEWEST_FILE = 'store-published'
 
 const STORE_ALARM = 'store'
 const SEAL_KEY_ALARM = 'seal-key'
@@ -43,6 +53,8 @@ export class StoreFollower implements DefinitionSource {
   readonly #store: Store
   readonly #host: SourceHost
   #served: Head | null = null
+  /** See NEWEST_FILE. */
+  #newestAtMs = 0
   /** By the name of the chunk. */
   readonly #parts = new Map<string, Part>()
   #status: DefinitionSource['status']
@@ -64,6 +76,10 @@ export class StoreFollower implements DefinitionSource {
   }
 
   async start(): Promise<void> {
+    const saved = await readFile(join(this.#host.dataDir, NEWEST_FILE), 'utf8').catch(() => '')
+    const [url, atMs] = saved.split(' ')
+    if (url === this.#store.url) this.#newestAtMs = Number(atMs) || 0
+    if (this.#isStopped) return
     this.#store.watch(() => this.#wake())
     this.#poll = setInterval(() => this.#wake(), STORE_POLL_MS)
     this.#wake()
@@ -110,19 +126,42 @@ export class StoreFollower implements DefinitionSource {
     if (bytes === null) return 'has no definitions: run "raftway publish"'
     const head = decodeHead(bytes)
     if (head === null) return 'is damaged, or was written by a newer version: publish again'
-    if (head.ids[0] === this.#served?.ids[0]) return null
+    if (!this.#checkSignature(head)) return null
+    if (head.publishedAtMs < this.#newestAtMs)
+      return 'has a set that is older than one that this gateway has served: publish again, with --force if the files are unchanged'
+    if (this.#served !== null && head.ids[0] === this.#served.ids[0]) return null
     // Chunks that were read before a failure stay, so a gateway catches up even if publishes keep overtaking it.
     const names = new Set(head.chunks)
     for (const name of this.#parts.keys()) if (!names.has(name)) this.#parts.delete(name)
+    let size = this.#parts.values().reduce((sum, part) => sum + part.bytes.length, 0)
     for (const name of names.difference(this.#parts)) {
       const text = await readChunk(this.#store, name)
       if (text === null) return await this.#explainLoss(name, bytes)
-      this.#parts.set(name, partOf(text, this.#host.group))
+      const part = partOf(text, this.#host.group)
+      size += part.bytes.length
+      if (size > STORE_BYTES_MAX) return `has more than ${STORE_BYTES_MAX} bytes (STORE_BYTES_MAX)`
+      this.#parts.set(name, part)
     }
     return await this.#adopt(head).then(
       () => null,
       (error: unknown) => `has definitions that cannot be loaded: ${describeError(error)}`,
     )
+  }
+
+  /** Returns whether the head may be used. Without a key, the gateway cannot tell who wrote it. */
+  #checkSignature(head: Head): boolean {
+    const { alarms, sealKeys } = this.#host
+    if (sealKeys.length === 0) return true
+    if (isAuthentic(head, sealKeys, this.#store)) {
+      alarms.clear(SEAL_KEY_ALARM)
+      return true
+    }
+    alarms.raise(
+      SEAL_KEY_ALARM,
+      `The set in ${this.#store.url} is not signed with a key of --seal-key. The gateway keeps its current config. ` +
+        'Run "raftway publish" with the same --seal-key.',
+    )
+    return false
   }
 
   /** A missing chunk is not a fault if later publishes have removed its generation. */
@@ -135,7 +174,7 @@ export class StoreFollower implements DefinitionSource {
 
   async #adopt(head: Head): Promise<void> {
     const { url } = this.#store
-    const { logger, group } = this.#host
+    const { dataDir, logger, group, sealKeys } = this.#host
     const { revision } = head
     const hash = new ConfigHash()
     let count = 0
@@ -144,7 +183,9 @@ export class StoreFollower implements DefinitionSource {
       count += part.count
     }
     const parts = Array.from(this.#parts.values(), ({ bytes }) => bytes)
-    const isTrusted = head.version === VERSION
+    if (count > DEFINITIONS_MAX) throw new Error(`more than ${DEFINITIONS_MAX} (DEFINITIONS_MAX)`)
+    const isSigned = sealKeys.length > 0
+    const isTrusted = isSigned && head.version === VERSION
     await this.#host.adopt({ revision, hash: hash.toHex(), count, parts, isTrusted })
     const from = this.#served?.revision ?? 0
     this.#served = head
@@ -154,16 +195,19 @@ export class StoreFollower implements DefinitionSource {
     const traffic = new Set(this.#parts.values().map((part) => part.traffic))
     if (traffic.has('others') && !traffic.has('own'))
       logger.warn({ group }, 'the definitions are all for other groups: choose one with --group')
-    this.#checkSealKey(head, parts)
+    if (!isSigned) return this.#checkSecrets(head, parts)
+    this.#newestAtMs = head.publishedAtMs
+    await replaceFile(join(dataDir, NEWEST_FILE), `${url} ${head.publishedAtMs}`).catch(
+      (error: unknown) =>
+        logger.warn({ reason: describeError(error) }, `${NEWEST_FILE} cannot be written`),
+    )
   }
 
-  /** The rest of a generation applies even without the key, since it may revoke access. */
-  #checkSealKey({ sealKeyId }: Head, parts: readonly Buffer[]): void {
-    const { alarms, sealKeys } = this.#host
+  /** A gateway without any key applies the rest of a generation, since it may revoke access. */
+  #checkSecrets({ sealKeyId }: Head, parts: readonly Buffer[]): void {
+    const { alarms } = this.#host
     const isMissing =
-      sealKeyId !== null &&
-      !sealKeys.some(({ id }) => id === sealKeyId) &&
-      parts.some((bytes) => bytes.includes(`"sealed":"${sealKeyId}.`))
+      sealKeyId !== null && parts.some((bytes) => bytes.includes(`"sealed":"${sealKeyId}.`))
     if (!isMissing) return alarms.clear(SEAL_KEY_ALARM)
     alarms.raise(
       SEAL_KEY_ALARM,

@@ -5,9 +5,10 @@
 //
 // A chunk never changes. A generation reuses the unchanged chunks of the one before it, so a small change adds little to
 // the history of etcd, and gateways download only that.
-import { hash } from 'node:crypto'
+import { createHmac, hash, timingSafeEqual } from 'node:crypto'
 import { promisify } from 'node:util'
 import { crc32, gunzip } from 'node:zlib'
+import type { SealKey, SealKeys } from '../../shared/definitions/secrets/seal.ts'
 import { membersOf, tryParseJson } from '../../shared/text/json.ts'
 import type { Store } from './store.ts'
 
@@ -20,9 +21,13 @@ export type Head = {
   readonly ids: readonly string[]
   /** The version of Raftway that validated the definitions. */
   readonly version: string
-  /** The id of the key that sealed all secrets. Null without secrets. */
+  /** Milliseconds since 1970. Unlike the revision, it increases even across a restore. */
+  readonly publishedAtMs: number
+  /** The id of the key that sealed all secrets, and signed the head. Null without a key. */
   readonly sealKeyId: string | null
+  /** Their names contain their hashes, so the signature covers all definitions. */
   readonly chunks: readonly string[]
+  readonly signature?: string
 }
 
 /** A canonical definition, and the gateway groups that receive it. */
@@ -48,8 +53,46 @@ export function encodeHead(head: Head): Buffer {
 /** Returns null for a head that is missing, damaged, or in another format. */
 export function decodeHead(bytes: Buffer | null): Head | null {
   const { checksum, ...head } = membersOf(tryParseJson(bytes?.toString() ?? ''))
-  const isIntact = head['format'] === 1 && checksum === checksumOf(JSON.stringify(head))
-  return isIntact ? (head as Head) : null // The checksum covers all members.
+  const {
+    format,
+    revision,
+    publishedAtMs,
+    ids,
+    chunks,
+    version,
+    sealKeyId,
+    signature = '',
+    ...rest
+  } = head
+  // Anyone who can write to the store can compute the checksum.
+  const isIntact =
+    format === 1 &&
+    Object.keys(rest).length === 0 &&
+    [revision, publishedAtMs].every((each) => Number.isSafeInteger(each) && Number(each) >= 0) &&
+    [ids, chunks, [version, sealKeyId ?? '', signature]].every(isTextList) &&
+    checksum === checksumOf(JSON.stringify(head))
+  return isIntact ? (head as Head) : null // Every member was checked.
+}
+
+function isTextList(value: unknown): boolean {
+  return Array.isArray(value) && value.every((each) => typeof each === 'string')
+}
+
+/** Signs a head for the prefix of a store, so that a copy below another prefix is invalid. */
+export function signHead(head: Head, key: SealKey, { url }: Pick<Store, 'url'>): Head {
+  const signed = JSON.stringify([
+    url.replace(/^\w+:\/\/[^/]*/, ''),
+    { ...head, signature: undefined },
+  ])
+  return { ...head, signature: createHmac('sha256', key.signing).update(signed).digest('hex') }
+}
+
+/** Whether one of the keys has signed the head, for this store. */
+export function isAuthentic(head: Head, keys: SealKeys, store: Pick<Store, 'url'>): boolean {
+  const key = keys.find(({ id }) => id === head.sealKeyId)
+  if (key === undefined) return false
+  const digestOf = ({ signature = '' }: Head): Buffer => hash('sha256', signature, 'buffer')
+  return timingSafeEqual(digestOf(head), digestOf(signHead(head, key, store)))
 }
 
 /** Returns the texts of the chunks for these lines. Names decide where a chunk ends, so a new definition changes only one chunk. */

@@ -5,15 +5,18 @@ import { keyOf, nameOfText } from '../../gateway/base/definition-text.ts'
 import { backoffMs, withJitter } from '../../shared/backoff.ts'
 import { EXIT } from '../../shared/command/exit-codes.ts'
 import { CommandFailure } from '../../shared/command/failures.ts'
+import type { SealKeys } from '../../shared/definitions/secrets/seal.ts'
 import { describeError } from '../../shared/errors.ts'
 import { VERSION } from '../../shared/version.ts'
 import {
   chunkName,
   decodeHead,
   encodeHead,
+  isAuthentic,
   linesOf,
   readChunk,
   revisionOfChunk,
+  signHead,
   splitIntoChunks,
   type Head,
   type Line,
@@ -32,8 +35,10 @@ const IDS_MAX = 16
 /** A validated set of definitions, and how to publish it. */
 export type Publication = {
   readonly lines: readonly Line[]
-  /** The id of the key that sealed the secrets in `lines`. Null without secrets. */
-  readonly sealKeyId: string | null
+  /** The first one has sealed the secrets in `lines`, and signs the head. */
+  readonly keys: SealKeys
+  /** Write a new generation even if the store has this set. */
+  readonly isForced?: boolean
   readonly isDryRun: boolean
   /** Called with each generation that is about to be replaced, or null if there is none. It throws to refuse. */
   readonly check: (current: Head | null) => void
@@ -75,7 +80,10 @@ export async function publish(store: Store, publication: Publication): Promise<P
     publication.check(base.head)
     const results = compare(publication.lines, base)
     const isChanged =
-      base.head?.chunks.length !== texts.length || texts.some((text) => !base.chunks.has(text))
+      publication.isForced === true ||
+      base.head?.chunks.length !== texts.length ||
+      !isSignedBy(base.head, publication.keys, store) ||
+      texts.some((text) => !base.chunks.has(text))
     if (!isChanged || publication.isDryRun)
       return { revision: base.head?.revision ?? 0, isChanged, results }
     const revision = await writeGeneration(patient, base, texts, publication)
@@ -85,6 +93,11 @@ export async function publish(store: Store, publication: Publication): Promise<P
   }
   const message = `${RACES_MAX} other publishes were faster; nothing was changed`
   throw new CommandFailure(EXIT.conflict, message)
+}
+
+/** Whether the head has the signature that a publish with these keys would give it. */
+function isSignedBy(head: Head, [key]: SealKeys, store: Store): boolean {
+  return key === undefined ? head.sealKeyId === null : isAuthentic(head, [key], store)
 }
 
 async function readBase(store: Store): Promise<Base> {
@@ -103,7 +116,7 @@ async function writeGeneration(
   store: Store,
   base: Base,
   texts: readonly string[],
-  { sealKeyId, say }: Publication,
+  { keys, say }: Publication,
 ): Promise<number | null> {
   const id = randomUUID()
   const ifHead = base.bytes
@@ -118,7 +131,21 @@ async function writeGeneration(
   if (!(await writeChunks(store, ifHead, named, new Set(base.chunks.values())))) return null
   const chunks = [...named.keys()]
   const ids = [id, ...(base.head?.ids ?? [])].slice(0, IDS_MAX)
-  const head: Head = { format: 1, revision, ids, version: VERSION, sealKeyId, chunks }
+  const [key] = keys
+  // The clock of the previous publisher may be ahead of ours.
+  const earlier = base.head !== null && isAuthentic(base.head, keys, store) ? base.head : null
+  const publishedAtMs = Math.max(Date.now(), (earlier?.publishedAtMs ?? 0) + 1)
+  const sealKeyId = key?.id ?? null
+  const plain: Head = {
+    format: 1,
+    revision,
+    ids,
+    version: VERSION,
+    publishedAtMs,
+    sealKeyId,
+    chunks,
+  }
+  const head = key === undefined ? plain : signHead(plain, key, store)
   try {
     const isSwitched = await store.write({ ifHead, put: { name: HEAD, value: encodeHead(head) } })
     // The guard also fails if an earlier attempt succeeded, and its response was lost.

@@ -6,14 +6,15 @@ import { membersOf, tryParseJson } from '../../shared/text/json.ts'
 export type DefinitionName = { readonly kind: Kind; readonly name: string }
 
 // Start of a definition's canonical text. Kinds and names contain no characters that JSON would escape.
-const HEAD = /^\{"kind":"([A-Za-z]{1,64})","name":"([a-z0-9.-]{1,64})"/
+const HEAD = /^\{"kind":"([A-Za-z]{1,64})","name":"([a-z0-9](?:[a-z0-9.-]{0,61}[a-z0-9])?)"/
 
-/** Returns kind and name from a definition's text, without parsing all of it. Null if the text is not a definition. */
+/** Returns kind and name from a definition's text, without parsing all of it. Null if the text is not a definition, or its name is invalid. */
 export function nameOfText(text: string): DefinitionName | null {
   const head = HEAD.exec(text)
   if (head !== null) return named(head[1], head[2])
   const { kind, name } = membersOf(tryParseJson(text))
-  return typeof kind === 'string' && typeof name === 'string' ? named(kind, name) : null
+  if (typeof kind !== 'string' || typeof name !== 'string') return null
+  return HEAD.test(JSON.stringify({ kind, name })) ? named(kind, name) : null
 }
 
 /** Returns the key of a definition. */

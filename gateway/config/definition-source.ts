@@ -3,11 +3,15 @@ import * as extensions from '../../extensions/list.ts'
 import type { Alarms } from '../../shared/alarms.ts'
 import type { SealKeys } from '../../shared/definitions/secrets/seal.ts'
 import { RaftwayError } from '../../shared/errors.ts'
+import { getOrCreate } from '../../shared/get-or-create.ts'
 import type { Logger } from '../../shared/logger.ts'
 import { Invalid } from '../../shared/process/options.ts'
+import { isJson } from '../../shared/text/json.ts'
+import { keyOf, nameOfText } from '../base/definition-text.ts'
 import { STORE_ORIGIN } from './cluster-guard.ts'
 import type { ConfigReplica, Delta } from './config-replica.ts'
 import type { ConnectionStatus } from './follower.ts'
+import type { CheckText } from './served-consumers.ts'
 
 /** The complete config of one gateway group. */
 type SourcedConfig = {
@@ -16,9 +20,9 @@ type SourcedConfig = {
   /** The `ConfigHash` of all texts. */
   readonly hash: string
   readonly count: number
-  /** Canonical definitions, each followed by a line break. Other work runs between two parts. */
-  readonly parts: Iterable<Buffer>
-  /** This version has validated the definitions. Otherwise the gateway does. */
+  /** Canonical definitions, each followed by a line break. Other work runs between two parts. A part is validated only once. */
+  readonly parts: readonly Buffer[]
+  /** The source has proof that this version has validated the definitions. Otherwise the gateway does. */
   readonly isTrusted: boolean
 }
 
@@ -26,6 +30,7 @@ type SourcedConfig = {
 export type SourceHost = {
   /** The value of `--definitions`. It may contain a password. */
   readonly url: string
+  readonly dataDir: string
   readonly group: string
   readonly sealKeys: SealKeys
   readonly logger: Logger
@@ -66,18 +71,27 @@ export function schemeOf(location: string | null): string | null {
   return /^([a-z][a-z0-9+.-]*):\/\//i.exec(location ?? '')?.[1] ?? null
 }
 
+/** Why definitions cannot be used, by key. */
+type Reasons = ReadonlyMap<string, string>
+
+/** The part of a gateway that a source writes to. */
+type Receiver = {
+  readonly replica: ConfigReplica
+  readonly loadCheck: () => Promise<CheckText>
+  /** Called after each change of the replica. */
+  readonly onDelta: (delta: Delta, reasons: Reasons) => void
+}
+
 /**
- * Creates the source for a URL. It writes to `replica`, and calls `onDelta` after each change. Throws INVALID_REQUEST if no
+ * Creates the source for a URL. Throws INVALID_REQUEST if no
  * extension accepts the URL.
  */
 export async function openSource(
   host: Omit<SourceHost, 'adopt'>,
-  replica: ConfigReplica,
-  onDelta: (delta: Delta, isTrusted: boolean) => void,
+  receiver: Receiver,
 ): Promise<DefinitionSource> {
   const create = await SOURCES.get(schemeOf(host.url) ?? '')?.()
-  const adopt = async (config: SourcedConfig): Promise<void> =>
-    onDelta(await replaceConfig(replica, config), config.isTrusted)
+  const adopt = (config: SourcedConfig): Promise<void> => replaceConfig(receiver, config)
   const known = ['a file', 'a folder', ...SOURCES.keys().map((scheme) => `${scheme}://`)]
   const source =
     (await create?.({ ...host, adopt })) ?? new Invalid(`must be one of: ${known.join(', ')}`)
@@ -86,7 +100,38 @@ export async function openSource(
   throw new RaftwayError('INVALID_REQUEST', `definitions: ${source.reason}`, { issues })
 }
 
-async function replaceConfig(replica: ConfigReplica, config: SourcedConfig): Promise<Delta> {
+const CHECKED = new WeakMap<Buffer, Reasons>()
+
+/** Throws for a line without a valid kind and name, which could not even be reported. */
+function checkPart(part: Buffer, check: CheckText): Reasons {
+  const reasons = new Map<string, string>()
+  for (const text of part.toString().split('\n').slice(0, -1)) {
+    const name = nameOfText(text)
+    // The store of Consumers reads a text without parsing it, even a refused one.
+    if (
+      name === null ||
+      !isJson(text) ||
+      !text.startsWith(`{"kind":"${name.kind}","name":"${name.name}"`)
+    )
+      throw new Error('a line is not a definition, or its name is invalid')
+    const reason = check(text)
+    if (reason !== null) reasons.set(keyOf(name), reason)
+  }
+  return reasons
+}
+
+/** Validates before the replica changes, because new workers and the last good config read the replica at any time. */
+async function replaceConfig(
+  { replica, loadCheck, onDelta }: Receiver,
+  config: SourcedConfig,
+): Promise<void> {
+  const reasons = new Map<string, string>()
+  for (const part of config.isTrusted ? [] : config.parts) {
+    const check = await loadCheck()
+    await nextTurn()
+    for (const each of getOrCreate(CHECKED, part, () => checkPart(part, check)))
+      reasons.set(...each)
+  }
   replica.begin(config.count)
   for (const part of config.parts) {
     await nextTurn()
@@ -99,5 +144,5 @@ async function replaceConfig(replica: ConfigReplica, config: SourcedConfig): Pro
   }
   const stepped = replica.end(config, STORE_ORIGIN)
   if (!stepped.ok) throw new Error(stepped.reason)
-  return stepped.delta
+  onDelta(stepped.delta, reasons)
 }

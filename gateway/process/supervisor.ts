@@ -395,17 +395,18 @@ export class Supervisor {
 
   /** Waits for the first read even with a last good config, which may still accept a revoked key. */
   async #followSource(url: string): Promise<void> {
-    const { group, sealKeys } = this.#settings
-    const host = { url, group, sealKeys, logger: this.#logger, alarms: this.#alarms }
-    this.#outside = await openSource(host, this.#served.replica, (delta, isTrusted) => {
-      this.#source = 'definitions'
-      this.#onDelta(delta, isTrusted)
+    const { dataDir, group, sealKeys } = this.#settings
+    const host = { url, dataDir, group, sealKeys, logger: this.#logger, alarms: this.#alarms }
+    this.#outside = await openSource(host, {
+      replica: this.#served.replica,
+      loadCheck: () => this.#loadCheck(),
+      onDelta: (delta, reasons) => {
+        this.#source = 'definitions'
+        this.#adopt(delta, reasons)
+      },
     })
-    // Neither rejects.
-    void this.#outside
-      .start()
-      .then(() => this.#checking)
-      .then(() => this.#begun.resolve())
+    // It never rejects.
+    void this.#outside.start().then(() => this.#begun.resolve())
     await this.#awaitConfig()
   }
 
@@ -427,13 +428,14 @@ export class Supervisor {
       )
     }
     this.#served.restore(loaded, check)
-    this.#webhooks.adopt(this.#served.replica.texts.values(), [])
-    this.#sinks.adopt(this.#served.replica.texts.values(), [])
-    if (!isPlain || bytes === null) this.#pool.giveAll(this.#served.whole(), to)
-    // No rollout has chosen this process yet, so this changes nothing. It takes part in one that is running, on the stable side.
+    // The replica also has the definitions that were refused.
     const puts = [...this.#served.replica.texts.keys()].flatMap(
       (key) => this.#served.textOf(key) ?? [],
     )
+    this.#webhooks.adopt(puts, [])
+    this.#sinks.adopt(puts, [])
+    if (!isPlain || bytes === null) this.#pool.giveAll(this.#served.whole(), to)
+    // No rollout has chosen this process yet, so this changes nothing. It takes part in one that is running, on the stable side.
     this.#canary.step({ puts, deletes: [], consumers: null }, null)
     this.#rollout.around(() => {})
     const definitions = this.#served.replica.texts.size + consumerStore.size

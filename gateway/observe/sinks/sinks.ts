@@ -1,7 +1,7 @@
 import type { SealKeys } from '../../../shared/definitions/secrets/seal.ts'
 import type { SinkSpec } from '../../../shared/definitions/sinks/sink.ts'
 import type { TargetGuard } from '../../../shared/net/target-guard.ts'
-import { keyOf, type DefinitionName } from '../../base/definition-text.ts'
+import { keyOf, nameOfText, type DefinitionName } from '../../base/definition-text.ts'
 import { Secrets } from '../../callers/secrets/secrets.ts'
 import type { Deliveries } from '../delivery/deliveries.ts'
 import type { Attempt, Batch, Batches, BatchSender } from '../delivery/batch.ts'
@@ -50,8 +50,10 @@ export class Sinks {
     })
     for (const text of puts) {
       if (text.startsWith(SECRET)) secrets.push(text)
+      // The name becomes that of a folder, so it is checked here too.
+      const name = text.startsWith(SINK) ? nameOfText(text)?.name : undefined
       // The schemas have validated this text, here or in a node with the same schemas.
-      if (text.startsWith(SINK)) this.#put(JSON.parse(text) as { name: string; spec: SinkSpec })
+      if (name !== undefined) this.#put(name, (JSON.parse(text) as { spec: SinkSpec }).spec)
     }
     this.#secrets.adopt(secrets, retired.length === 0 ? deletes : [])
     // `retire` never rejects.
@@ -67,7 +69,7 @@ export class Sinks {
     for (const { kind, name } of gone) if (kind === 'Api') this.#labels.delete(name)
   }
 
-  #put({ name, spec }: { readonly name: string; readonly spec: SinkSpec }): void {
+  #put(name: string, spec: SinkSpec): void {
     const known = this.#destinations.get(name)
     if (known !== undefined) {
       known.change(spec)

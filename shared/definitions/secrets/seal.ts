@@ -15,6 +15,8 @@ export type SealKey = {
   readonly id: string
   readonly encryption: KeyObject
   readonly nonce: KeyObject
+  /** Authenticates a set of definitions, with HMAC. */
+  readonly signing: KeyObject
 }
 
 /** The keys of one process. The first one seals, and all of them can open. */
@@ -111,12 +113,17 @@ function keyBytes(word: string): Buffer | null {
   return bytes.length === KEY_BYTES ? bytes : null
 }
 
-/** Derives a seal key from 32 bytes. Encryption and nonces get separate keys (RFC 5869). */
+/** Derives a seal key from 32 bytes. Each use gets a separate key (RFC 5869). */
 export function sealKeyOf(bytes: Buffer): SealKey {
   const derive = (use: string): KeyObject =>
     createSecretKey(Buffer.from(hkdfSync('sha256', bytes, '', `raftway secret ${use}`, KEY_BYTES)))
   const id = hash('sha256', Buffer.concat([Buffer.from('raftway seal key id\0'), bytes]), 'hex')
-  return { id: id.slice(0, 16), encryption: derive('encryption'), nonce: derive('nonce') }
+  return {
+    id: id.slice(0, 16),
+    encryption: derive('encryption'),
+    nonce: derive('nonce'),
+    signing: derive('signing'),
+  }
 }
 
 function contextOf({ kind, name, path }: SecretLocation): string {

@@ -259,7 +259,15 @@ function faultTests(fresh: ServerOf): void {
     const seen: unknown[] = []
     alarms.onChange(() => seen.push(alarms.list))
     const adopt = async ({ revision }: { revision: number }) => void seen.push(revision)
-    const host = { url, group: 'default', sealKeys: [], logger: SILENT, alarms, adopt }
+    const host = {
+      url,
+      dataDir: temporaryFolder(),
+      group: 'default',
+      sealKeys: [],
+      logger: SILENT,
+      alarms,
+      adopt,
+    }
     const follower = new StoreFollower({ ...methodsOf(own), get }, host)
     onTestFinished(() => follower.stop())
     await follower.start()
@@ -313,7 +321,7 @@ function damageTests(fresh: ServerOf): void {
       const value = encodeHead({ ...decodeHead(put!.value)!, version: '99.0.0' })
       return store.write({ ifHead, put: { name: HEAD, value } })
     })
-    await publish(newer, { lines, sealKeyId: null, isDryRun: false, check() {}, say() {} })
+    await publish(newer, { lines, keys: [], isDryRun: false, check() {}, say() {} })
     await gateway.serves('/b', 'two')
     expect((await gateway.get('/a')).text).toBe('one')
     expect(await gateway.status()).toMatchObject({ quarantined: [{ kind: 'Api', name: 'a' }] })
@@ -389,7 +397,7 @@ function secretTests(fresh: ServerOf): void {
     expect(stored).not.toMatch(/the-token|PRIVATE KEY|the-hmac-secret/)
     expect((await publishTo(url, set, '--seal-key', tempFile(old))).said).toContain('nothing to do')
 
-    const lacking = await follow(url, withKeys(next))
+    const lacking = await follow(url)
     await lacking.raises('seal-key', /sealed with key \w+, which this gateway does not have/)
     expect((await lacking.get('/b')).status).toBe(500)
     expect(target.requests).toEqual([])
@@ -399,11 +407,13 @@ function secretTests(fresh: ServerOf): void {
 
     const wrong = await tryPublish(url, set, '--seal-key', tempFile(next))
     expect(wrong).toMatchObject({ exit: 4, said: expect.stringContaining('--replace-seal-key') })
+    const early = await follow(url, withKeys(next))
+    await early.raises('seal-key', /not signed with a key of --seal-key/)
     await publishTo(url, set, '--seal-key', tempFile(`${next}\n${old}`))
-    await lacking.serves('/b', 'the-token')
-    await lacking.clears('seal-key')
+    await early.serves('/b', 'the-token')
+    await early.clears('seal-key')
     await publishTo(url, set, '--seal-key', tempFile(newKey()), '--replace-seal-key')
-    await both.raises('seal-key', /does not have/)
+    await both.raises('seal-key', /not signed/)
   })
 }
 
@@ -450,7 +460,13 @@ function write(store: Store, set: readonly object[]): ReturnType<typeof publish>
     if (!parsed.ok) throw new Error(JSON.stringify(parsed.issues))
     return { definition: parsed.value, place: () => '' }
   })
-  return publish(store, { ...prepareSet(loaded, []), isDryRun: false, check() {}, say() {} })
+  return publish(store, {
+    lines: prepareSet(loaded, []),
+    keys: [],
+    isDryRun: false,
+    check() {},
+    say() {},
+  })
 }
 
 function methodsOf(store: Store): Store {

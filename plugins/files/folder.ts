@@ -11,7 +11,7 @@ import { isHidden } from './names.ts'
 const SMALL_FILE_BYTES_MAX = 64 * 1_024
 
 /** The precompressed variants of a file, usually the smallest first. */
-const SUFFIXES = [
+export const SUFFIXES = [
   ['br', '.br'],
   ['zstd', '.zst'],
   ['gzip', '.gz'],

@@ -17,6 +17,7 @@ import { codeOf, lookUp, reopen, type Folder, type Found, type Variant } from '.
 import { manifest } from './manifest.ts'
 import { decodePath, isHidden } from './names.ts'
 import type { declaration, FilesOptions } from './options.ts'
+import { findProtectingRoute } from './other-names.ts'
 import { FileResponse, type Chosen } from './response.ts'
 import { service } from './service.ts'
 
@@ -67,6 +68,8 @@ class Site {
   readonly #keyStart: string
   readonly #lookups: ReturnType<typeof service.inWorker>['lookups']
   readonly #warn: PluginServices['warn']
+  readonly #options: FilesOptions
+  readonly #current: PluginServices['current']
 
   constructor(dir: string, options: FilesOptions, services: PluginServices) {
     const { root, index = 'index.html', fallback, fallthrough, precompressed = true } = options
@@ -82,6 +85,8 @@ class Site {
     this.#keyStart = hash('sha256', JSON.stringify(this.#folder), 'base64').slice(0, 16)
     this.#lookups = services.service(service).lookups
     this.#warn = services.warn
+    this.#options = options
+    this.#current = services.current
   }
 
   choose(context: RequestContext): Outcome {
@@ -101,7 +106,7 @@ class Site {
       // The disk merges slashes, but routes do not. The merged path may belong to a route with other checks.
       if (path.includes('//') && context.exchange.path.includes('//'))
         return redirectOf(context, '')
-      return this.#take(context, path, found, retries)
+      return this.#take(context, { path, isFallback: false }, found, retries)
     })
   }
 
@@ -111,7 +116,7 @@ class Site {
     return this.#find(path, (found) =>
       found === null
         ? withReason(NO_FILE, `the root "${this.#root}" does not contain the fallback ${path}`)
-        : this.#take(context, path, found, retries),
+        : this.#take(context, { path, isFallback: true }, found, retries),
     )
   }
 
@@ -125,12 +130,20 @@ class Site {
 
   #take(
     context: RequestContext,
-    path: string,
+    { path, isFallback }: { readonly path: string; readonly isFallback: boolean },
     found: NonNullable<Found>,
     retries: number,
   ): Outcome {
     if (context.isOver) return undefined
-    const variant = variantFor(context, found)
+    const options = this.#options
+    const protectorOf = ({ path: file }: Variant) =>
+      findProtectingRoute(context, { options, file, isFallback }, this.#current)
+    const { plain } = found
+    const other = protectorOf(plain)
+    if (other !== null)
+      return withReason(NO_FILE, `the route ${other.id} protects ${plain.path} under another path`)
+    const best = variantFor(context, found)
+    const variant = best === plain || protectorOf(best) === null ? best : plain
     if (variant.body !== null) return void CHOSEN.set(context, { variant, file: null })
     return reopen(this.#folder, variant).then((opened) => {
       if (opened === null) {

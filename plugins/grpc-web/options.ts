@@ -5,7 +5,7 @@ export const declaration = declarePlugin({
   name: 'grpc-web',
   group: 'Transformation',
   summary:
-    'Translates gRPC-Web calls from browsers to gRPC. Pages of any origin may call without cookies, unless the route has `cors`.',
+    'Translates gRPC-Web calls from browsers to gRPC. Pages of other origins may call only if the route has `cors`.',
   example: {},
   codes: ['BAD_REQUEST', 'ORIGIN_DENIED', 'UPSTREAM_BAD_RESPONSE'],
   options: z.strictObject({}),

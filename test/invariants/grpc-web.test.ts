@@ -4,10 +4,10 @@ import { expect, test } from 'vitest'
 import { framed, grpcTarget, respond, TEXT } from '../plugins/grpc-web/support.ts'
 import { POST, startPairs } from './pairs.ts'
 
-/** `mtls` closes the route to other origins. The others accept only JSON. */
-const REFUSING = ['mtls', 'graphql', 'mcp-tools', 'model']
+/** These accept only JSON. */
+const REFUSING = ['graphql', 'mcp-tools', 'model']
 
-test('with every other plugin, the target gets the decoded call of a verified caller, and a foreign page gets no credentials', async () => {
+test('with every other plugin, the target gets the decoded call of a verified caller, and none of a foreign page', async () => {
   const reached: { readonly host: string; readonly caller: unknown; readonly body: Buffer }[] = []
   const { upstream } = await grpcTarget((stream, headers) => {
     void buffer(stream.iterator({ destroyOnReturn: false })).then((body) => {
@@ -21,26 +21,18 @@ test('with every other plugin, the target gets the decoded call of a verified ca
     })
   })
   const pairs = await startPairs({ only: 'grpc-web', spec: () => ({ upstream }) })
-  const origin = 'https://foreign.example.com'
-  const headers = { origin, 'content-type': TEXT, 'x-consumer-name': 'bob' }
+  const headers = { 'content-type': TEXT, 'x-consumer-name': 'bob' }
   const call = { ...POST, headers, body: framed('hello').toString('base64') }
-  const preflight = {
-    method: 'OPTIONS',
-    headers: { origin, 'access-control-request-method': 'POST' },
-  }
+  const foreign = { ...call, headers: { ...headers, origin: 'https://foreign.example.com' } }
   await pairs.forEach(async (pair) => {
     const responses = [
-      await pairs.send(pair, { ...call, ...preflight, caller: null, body: '' }),
+      // With `cors`, the browser would not have sent it.
+      ...(pair.plugins.includes('cors') ? [] : [await pairs.send(pair, foreign)]),
       await pairs.send(pair, call),
       ...(pair.hasCaller ? [await pairs.send(pair, { ...call, caller: null })] : []),
     ]
-    expect(responses[0]?.status).toBe(204)
-    for (const response of responses) {
-      expect(response.headers['access-control-allow-origin']).toBe(
-        pair.plugins.includes('cors') ? undefined : '*',
-      )
-      expect(response.headers['access-control-allow-credentials']).toBeUndefined()
-    }
+    for (const response of responses)
+      expect(response.headers['access-control-allow-origin']).toBeUndefined()
     const isForwarded = pair.isForwarded && !pair.plugins.some((name) => REFUSING.includes(name))
     const sent = { caller: pair.hasCaller ? 'ada' : undefined, body: framed('hello') }
     expect(reached.filter(({ host }) => host.startsWith(`${pair.name}.`))).toMatchObject(

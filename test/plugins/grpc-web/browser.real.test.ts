@@ -89,7 +89,9 @@ describe('in Chromium', needs('chromium', 'grpc-web-clients'), () => {
         const worker = await startImpatientWorker(
           { https: {} },
           { kind: 'Certificate', name: 'web', spec },
-          api('a', '/', await startEcho(), { plugins: { 'grpc-web': {}, 'key-auth': {} } }),
+          api('a', '/', await startEcho(), {
+            plugins: { 'grpc-web': {}, 'key-auth': {}, cors: { origins: [origin] } },
+          }),
           consumer('ada', withKey('k')),
         )
         onTestFinished(() => worker.stop({ drainMs: 0 }))
@@ -120,7 +122,7 @@ describe('in Chromium', needs('chromium', 'grpc-web-clients'), () => {
         const sent = framed(encode('a')).subarray(0, Number(headers['x-bytes']))
         stream.write(sent, () => stream.session?.ping(() => stream.session?.destroy()))
       })
-      const { url } = await webGateway(upstream)
+      const { url } = await webGateway(upstream, { plugins: { cors: { origins: [origin] } } })
       const cutAt = (bytes: number) =>
         call(client, url, 'Spread', { headers: { 'x-bytes': `${bytes}` } })
       expect(await cutAt(8)).toMatchObject({ messages: ['a'], code: 14 })
@@ -139,7 +141,7 @@ describe('in Chromium', needs('chromium', 'grpc-web-clients'), () => {
     })
   })
 
-  test('without cors, a page can send neither cookies nor other requests than calls', async () => {
+  test('without cors, a page of another origin cannot call', async () => {
     const target = await grpcTarget()
     const { url } = await webGateway(target.upstream)
     await page.context().addCookies([{ name: 'session', value: 'secret', url }])
@@ -147,12 +149,11 @@ describe('in Chromium', needs('chromium', 'grpc-web-clients'), () => {
       const init = { method: 'POST', headers: { 'content-type': type }, body: '', credentials }
       return page.evaluate(`fetch('${url}', ${JSON.stringify(init)}).then(() => true, () => false)`)
     }
-    // The browser caches the permission of this call.
-    expect(await post(BINARY, 'omit')).toBe(true)
+    expect(await post(BINARY, 'omit')).toBe(false)
     expect(await post(BINARY, 'include')).toBe(false)
     expect(await post('application/json', 'include')).toBe(false)
     expect(await post('application/json', 'omit')).toBe(false)
-    expect(target.requests.map(({ cookie }) => cookie)).toEqual([undefined])
+    expect(target.requests.filter((each) => each[':method'] !== 'OPTIONS')).toEqual([])
   })
 
   test.each([...WEB_CLIENTS, 'connect'])(

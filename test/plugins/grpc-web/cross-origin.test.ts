@@ -1,5 +1,4 @@
-// Goal: without `cors`, pages of other origins gain only calls that carry none of the user's credentials. Method: requests with the
-// headers that browsers send after a preflight.
+// Goal: without `cors`, pages of other origins cannot call. Method: requests with the headers that browsers send.
 import { connect } from 'node:http2'
 import { expect, onTestFinished, test } from 'vitest'
 import type { ApiSpec } from '../../../shared/definitions/api.ts'
@@ -11,33 +10,30 @@ import { BINARY, call, framed, grpcTarget, webGateway } from './support.ts'
 
 const FOREIGN = { origin: 'https://foreign.example.com' }
 
-/** Sends a POST that is not a call, and returns its status. */
-async function postJson({ url }: OneWorker, headers: Record<string, string>): Promise<number> {
-  const session = connect(url)
-  onTestFinished(() => session.destroy())
-  const head = { ':method': 'POST', 'content-type': 'application/json', ...headers }
-  return (await fetchHttp2(session, head, '{}')).status
+async function statusOf(gateway: OneWorker, headers: Record<string, string>): Promise<unknown> {
+  return (await call(gateway, { headers })).trailers['grpc-status']
 }
 
-test('a page of another origin cannot use the preflight for a POST that is not a call', async () => {
+test('without cors, only pages of the same origin and other clients can call', async () => {
   const target = await grpcTarget()
   const gateway = await webGateway(target.upstream)
   for (const headers of [
     FOREIGN,
     { origin: 'null' },
-    { ...FOREIGN, 'sec-fetch-mode': 'cors', 'sec-fetch-site': 'same-site', 'x-grpc-web': '1' },
-  ])
-    expect(await postJson(gateway, headers)).toBe(403)
+    { ...FOREIGN, 'sec-fetch-site': 'same-site' },
+  ]) {
+    const response = await call(gateway, { headers })
+    expect(response.trailers['grpc-message']).toMatch(/^ORIGIN_DENIED/)
+    expect(response.headers['access-control-allow-origin']).toBeUndefined()
+  }
   expect(target.requests).toEqual([])
+  // In the last one, a proxy has changed the scheme or the host.
   for (const headers of [
     {},
     { origin: gateway.url },
-    // A proxy has changed the scheme or the host.
     { ...FOREIGN, 'sec-fetch-site': 'same-origin' },
-    // A form needs no preflight.
-    { ...FOREIGN, 'sec-fetch-mode': 'navigate', 'sec-fetch-site': 'cross-site' },
   ])
-    expect(await postJson(gateway, headers)).toBe(200)
+    expect(await statusOf(gateway, headers)).toBe('0')
 })
 
 test('an internal API accepts the origins of the API that calls it', async () => {
@@ -45,11 +41,9 @@ test('an internal API accepts the origins of the API that calls it', async () =>
   const inner = api('inner', '/', upstream, { internal: true, plugins: { 'grpc-web': {} } })
   const plugins = { 'grpc-web': false as const, cors: { origins: [FOREIGN.origin] } }
   const gateway = await webGateway({ api: 'inner' }, { plugins }, inner)
-  expect(await postJson(gateway, FOREIGN)).toBe(200)
-  expect(await postJson(gateway, { origin: gateway.url })).toBe(200)
-  expect(await postJson(gateway, { origin: 'https://other.example.com' })).toBe(403)
-  const twice = await webGateway({ api: 'inner' }, {}, inner)
-  expect((await call(twice, { headers: FOREIGN })).trailers['grpc-status']).toBe('0')
+  expect(await statusOf(gateway, FOREIGN)).toBe('0')
+  expect(await statusOf(gateway, { origin: gateway.url })).toBe('0')
+  expect(await statusOf(gateway, { origin: 'https://other.example.com' })).toBe('7')
 })
 
 test.each<[ApiSpec['plugins'], string]>([
@@ -89,7 +83,10 @@ test('with mtls, another origin is refused even if a proxy ends TLS', async () =
 
 test('a last route with reply lets a page read the error for an unknown service', async () => {
   const routes = [{ path: '/test.Echo/' }, { path: '/', plugins: { reply: { status: 404 } } }]
-  const gateway = await webGateway((await grpcTarget()).upstream, { routes })
+  const gateway = await webGateway((await grpcTarget()).upstream, {
+    routes,
+    plugins: { cors: { origins: ['*'] } },
+  })
   const path = '/test.Other/Say'
   const headers = { ...FOREIGN, 'access-control-request-method': 'POST' }
   expect((await fetch(gateway.url + path, { method: 'OPTIONS', headers })).status).toBe(204)

@@ -321,14 +321,10 @@ describe.each([BINARY, TEXT])('%s with other features', (type) => {
 
 const APP = 'https://app.example.com'
 
-async function preflight(
-  { url }: OneWorker,
-  origin: string,
-  method = 'POST',
-): Promise<Record<string, string>> {
+async function preflight({ url }: OneWorker, origin: string): Promise<Record<string, string>> {
   const headers = {
     origin,
-    'access-control-request-method': method,
+    'access-control-request-method': 'POST',
     'access-control-request-headers': 'x-api-key',
   }
   const response = await fetch(url, { method: 'OPTIONS', headers })
@@ -338,20 +334,15 @@ async function preflight(
   )
 }
 
-test('without cors, any origin may call, without credentials, and a preflight needs no key', async () => {
+test('with cors for any origin, a preflight needs no key, and a page can read the metadata', async () => {
   const target = await grpcTarget((stream) => {
     const cors = { 'access-control-allow-origin': APP, 'access-control-allow-credentials': 'true' }
     stream.respond({ ...GRPC_HEAD, ...cors, 'grpc-status': 5, 'x-why': 'a' }, { endStream: true })
   })
-  const spec = { routes: [{ path: '/', methods: ['POST', 'DELETE'] }], plugins: { 'key-auth': {} } }
+  const plugins = { 'key-auth': {}, cors: { origins: ['*'] } }
+  const spec = { routes: [{ path: '/', methods: ['POST'] }], plugins }
   const gateway = await webGateway(target.upstream, spec, consumer('ada', withKey('k')))
-  expect(await preflight(gateway, APP)).toEqual({
-    'access-control-allow-origin': '*',
-    'access-control-allow-methods': 'POST',
-    'access-control-allow-headers': 'x-api-key',
-    'access-control-max-age': '7200',
-  })
-  expect(await preflight(gateway, APP, 'DELETE')).toEqual({})
+  expect(await preflight(gateway, APP)).toMatchObject({ 'access-control-allow-origin': '*' })
   expect(target.requests).toEqual([])
   for (const key of ['k', 'wrong']) {
     const { headers } = await call(gateway, { headers: { origin: APP, 'x-api-key': key } })

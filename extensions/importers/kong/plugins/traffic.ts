@@ -48,7 +48,7 @@ export const readGrpcWeb: PluginReader = (config, draft, { place, remarks }) => 
     )
   }
   const origin = config.text('allow_origin_header') ?? '*'
-  if (origin !== '*') draft.plugins.cors ??= { origins: [origin] }
+  draft.plugins.cors ??= { origins: [origin] }
 }
 
 /** Whether a plugin makes Kong ignore `strip_path`. */

@@ -219,7 +219,9 @@ class Measurer {
   }
 
   /** Only what depends on variables remains to be calculated for each request. */
-  #addCost(into: CostStep, { cost }: Measure, sizes: readonly Size[]): void {
+  #addCost(into: CostStep, inner: Measure, sizes: readonly Size[]): void {
+    // Each item of a list of scalars costs as much as a field.
+    const cost = inner.cost === 0 && sizes.length > 0 ? 1 : inner.cost
     if (typeof cost !== 'number') into.parts.push({ step: cost.step, sizes })
     else if (sizes.every((size) => typeof size === 'number'))
       into.fixed += cost * Math.max(1, ...sizes)

@@ -65,11 +65,13 @@ function sizesAt(
 function sizesIn(value: ValueNode, path: readonly string[]): readonly Size[] {
   if (value.kind === 'Variable') return [{ variable: value.name.value, path }]
   if (value.kind === 'ObjectValue') return sizesAt(value.fields, path)
+  if (value.kind === 'ListValue') return path.length === 0 ? [value.values.length] : []
   return path.length === 0 && 'value' in value ? [sizeOf(value.value)] : []
 }
 
 /** Lenient servers accept numbers in strings, and many read a negative size as "all". */
 function sizeOf(value: unknown): number {
+  if (Array.isArray(value)) return value.length
   const size = typeof value === 'number' || typeof value === 'string' ? Number(value) : 1
   if (Number.isNaN(size)) return 1
   return size < 0 ? COUNT_MAX : Math.min(Math.ceil(size), COUNT_MAX)

@@ -34,7 +34,7 @@ const POLICY = {
     .max(1e9)
     .optional()
     .describe(
-      'Cost of a request. A field costs 1, plus the cost of its subfields times its page size. Default: no limit.',
+      'Cost of a request. A field costs 1, plus the cost of its subfields times its page size. Each item of a list of scalars costs 1. Default: no limit.',
     ),
   introspection: z
     .boolean()

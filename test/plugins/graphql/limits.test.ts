@@ -69,6 +69,9 @@ test.each<[string, GraphqlOptions, readonly Case[]]>([
       ['{ a(first: 10) { b c } }', 'ok'],
       ['{ a(first: 1, last: 11) { b c } }', LIMIT],
       ['{ a(limit: -1) { b } }', LIMIT],
+      ['{ tags(first: 20) }', 'ok'],
+      ['{ tags(first: 21) }', LIMIT],
+      ['{ a(first: 5) { tags(first: 5) } }', LIMIT],
       [{ query: PAGE, variables: { n: 10 } }, 'ok'],
       [{ query: PAGE, variables: { n: 11 } }, LIMIT],
       [{ query: PAGE, variables: { n: '11' } }, LIMIT],
@@ -85,6 +88,15 @@ test.each<[string, GraphqlOptions, readonly Case[]]>([
       ['{ a(page: { size: 11 }) { b } }', LIMIT],
       [{ query: 'query($p: P) { a(page: $p) { b } }', variables: { p: { size: 11 } } }, LIMIT],
       ['query($p: P = { size: 11 }) { a(page: $p) { b } }', LIMIT],
+    ],
+  ],
+  [
+    'a list as a page size counts with its length',
+    { costMax: 3, sizeArguments: ['ids'] },
+    [
+      ['{ names(ids: [1, 2]) }', 'ok'],
+      ['{ names(ids: [1, 2, 3]) }', LIMIT],
+      [{ query: 'query($i: [ID]) { a(ids: $i) { b } }', variables: { i: [1, 2, 3] } }, LIMIT],
     ],
   ],
   [
@@ -205,7 +217,12 @@ const { tree: anyTree } = fc.letrec<{ tree: Tree }>((tie) => ({
 }))
 
 const plainCost = ({ children, size }: Tree): number =>
-  1 + size * children.reduce((sum, each) => sum + plainCost(each), 0)
+  1 +
+  size *
+    Math.max(
+      1,
+      children.reduce((sum, each) => sum + plainCost(each), 0),
+    )
 const plainDepth = ({ children }: Tree): number => 1 + Math.max(0, ...children.map(plainDepth))
 
 test('fragments and variables change neither the cost nor the depth of a query', () => {
@@ -213,7 +230,8 @@ test('fragments and variables change neither the cost nor the depth of a query',
     fc.property(anyTree, (tree) => {
       const fragments: string[] = []
       const write = ({ children, form, size }: Tree): string => {
-        const field = `a(first: ${form % 2 === 0 ? size : `$n${size}`}) { ${children.map(write).join(' ')} }`
+        const subfields = children.length === 0 ? '' : `{ ${children.map(write).join(' ')} }`
+        const field = `a(first: ${form % 2 === 0 ? size : `$n${size}`}) ${subfields}`
         if (form < 2) return field
         return `...f${fragments.push(`fragment f${fragments.length + 1} on T { ${field} }`)}`
       }

@@ -2,6 +2,9 @@ import * as extensions from '../extensions/list.ts'
 import type { PluginManifest } from '../shared/plugins/manifest.ts'
 import { isEnforced } from '../shared/plugins/enforce.ts'
 import { OWN_NAMES } from '../shared/plugins/own.ts'
+import { manifest as authentication } from './auth/authentication/manifest.ts'
+import { manifest as forwardAuth } from './auth/forward-auth/manifest.ts'
+import { manifest as basicAuth } from './auth/basic-auth/manifest.ts'
 import { manifest as keyAuth } from './auth/key-auth/manifest.ts'
 import { manifest as validate } from './validate/manifest.ts'
 import { manifest as cors } from './cors/manifest.ts'
@@ -103,6 +106,7 @@ export const PLUGINS = {
     declared: () => import('./auth/authentication/options.ts'),
     code: () => import('./auth/authentication/plugin.ts'),
     service: () => import('./auth/authentication/service.ts'),
+    manifest: authentication,
   },
   'key-auth': {
     declared: () => import('./auth/key-auth/options.ts'),
@@ -114,6 +118,7 @@ export const PLUGINS = {
   'basic-auth': {
     declared: () => import('./auth/basic-auth/options.ts'),
     code: () => import('./auth/basic-auth/plugin.ts'),
+    manifest: basicAuth,
     knowsCallers: true,
   },
   hmac: {
@@ -151,6 +156,7 @@ export const PLUGINS = {
   'forward-auth': {
     declared: () => import('./auth/forward-auth/options.ts'),
     code: () => import('./auth/forward-auth/plugin.ts'),
+    manifest: forwardAuth,
     knowsCallers: true,
   },
   roles: {

@@ -1,4 +1,7 @@
-import type { RequestContext } from './context.ts'
+import { FIELD, fieldIdOfName } from '../../shared/http1/field-names.ts'
+import type { IdentityHeaders } from '../../shared/plugins/identity-headers.ts'
+import { normalHeaderName } from '../../shared/text/name-spellings.ts'
+import type { Check, RequestContext } from './context.ts'
 import { dropFields } from './phases/header-edits.ts'
 
 /** Lower-case names of the default fields that identify the caller to a target. */
@@ -10,6 +13,76 @@ export const IDENTITY_FIELDS = ['x-consumer-name', 'x-consumer-credential', 'x-c
  */
 export function dropForged(context: RequestContext): undefined {
   if (context.calledBy === null) removeForged(context, IDENTITY_FIELDS)
+}
+
+/** The credentials that a route handles itself. */
+type RouteCredentials = {
+  /** The headers that its authenticators read. They decide whether the target gets a verified one. */
+  readonly fields: readonly string[]
+  /** The schemes of Authorization that it verifies and forwards. */
+  readonly schemes: readonly string[]
+}
+
+/** Returns the check that removes the identity headers of an API from a request, before any plugin runs. Null: there are none. */
+export function identityHeaderRemover(
+  { set, verified, schemes }: IdentityHeaders,
+  own: RouteCredentials,
+  headersOf: (caller: RequestContext) => IdentityHeaders,
+): Check | null {
+  const read = own.fields.map(normalHeaderName)
+  // Plugins and services must still see a credential that the gateway replaces.
+  const isCredential = (name: string): boolean => name === 'authorization' || read.includes(name)
+  const removed: Removed = {
+    hidden: set.filter((name) => !isCredential(name)).filter(isRemovable),
+    dropped: [
+      ...set.filter(isCredential),
+      ...verified.filter((name) => !read.includes(name)),
+    ].filter(isRemovable),
+    schemes: schemes.filter((scheme) => !own.schemes.includes(scheme)),
+  }
+  if (Object.values(removed).flat().length === 0) return null
+  return (context) => {
+    let left = removed
+    for (let caller = context.calledBy; caller !== null; caller = caller.calledBy)
+      left = exceptThoseOf(headersOf(caller), left)
+    if (left.hidden.length > 0) removeForged(context, left.hidden)
+    if (left.dropped.length > 0) dropFields(context, left.dropped)
+    if (left.schemes.some((scheme) => hasScheme(context, scheme)))
+      dropFields(context, AUTHORIZATION)
+    return undefined
+  }
+}
+
+/** `hidden`: plugins do not see them either. */
+type Removed = Readonly<Record<'hidden' | 'dropped' | 'schemes', readonly string[]>>
+
+const AUTHORIZATION = ['authorization']
+
+/** A calling API has removed the client's values of its own identity headers, and may have set them since. */
+function exceptThoseOf(caller: IdentityHeaders, { hidden, dropped, schemes }: Removed): Removed {
+  const trusted = [...IDENTITY_FIELDS, ...caller.set, ...caller.verified]
+  const isLeft = (name: string): boolean => !trusted.includes(name)
+  return {
+    hidden: hidden.filter(isLeft),
+    dropped: dropped.filter(isLeft),
+    schemes: schemes.filter(
+      (scheme) => isLeft('authorization') && !caller.schemes.includes(scheme),
+    ),
+  }
+}
+
+/** Cookie has much besides an identity. The gateway already controls the fields that it interprets. */
+function isRemovable(name: string): boolean {
+  const id = fieldIdOfName(name)
+  return name !== 'cookie' && (id === FIELD.OTHER || id === FIELD.OF_PROXIES)
+}
+
+/** Many targets that expect a token ignore the scheme before it, so everything but a password counts as `bearer`. */
+function hasScheme({ exchange }: RequestContext, scheme: string): boolean {
+  const field = exchange.header('authorization')?.toLowerCase()
+  if (field === undefined) return false
+  if (scheme === 'bearer') return !/^basic [\w+/=]+$/.test(field)
+  return field.split(',').some((value) => value.trim().startsWith(scheme))
 }
 
 /** Hides the fields from the target, and from later plugins too: a template or a script would trust them as the caller's identity. */

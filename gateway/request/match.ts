@@ -5,6 +5,7 @@ import {
   upstreamOf,
   type RoutingTable,
 } from '../../shared/routing/table.ts'
+import { NO_IDENTITY_HEADERS } from '../../shared/plugins/identity-headers.ts'
 import type { CompiledRoute } from '../../shared/routing/types.ts'
 import {
   bodyTooLarge,
@@ -63,7 +64,10 @@ export function matchStage(context: RequestContext, services: RequestServices): 
   const { ownPlugins, traits, upstreamKey } = route
   const { bodyBytesMax, mirrors, split, varyLine } = traits
   if (varyLine !== null) context.response.lines = varyLine
-  const hasPlugins = ownPlugins.merged !== null || table.defaults.plugins !== null
+  const hasPlugins =
+    ownPlugins.merged !== null ||
+    table.defaults.plugins !== null ||
+    ownPlugins.identityHeaders !== NO_IDENTITY_HEADERS
   context.internal.plugins = hasPlugins ? plugins.of(route) : null
   if (current.hasGuards || route.predicateCount > 0) {
     const ambiguous =

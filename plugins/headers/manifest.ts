@@ -7,6 +7,11 @@ import { secretsIn } from '../../shared/text/value-template.ts'
 export const manifest = {
   definition: {
     merge: mergeHeaders,
+    identityHeaders: ({ request: { set, add, default: usual, replace } = {} }: HeadersOptions) => ({
+      set: [set, add, usual].flatMap(namesWithIdentity),
+      // The plugin must see whether the client has sent these.
+      verified: namesWithIdentity(replace),
+    }),
     secrets: ({ request = {} }: HeadersOptions) =>
       Object.entries(request).flatMap(([edit, templates]) =>
         Object.entries(templates ?? {}).flatMap(([name, text]) =>
@@ -19,3 +24,9 @@ export const manifest = {
       ),
   },
 } as const satisfies PluginManifest
+
+function namesWithIdentity(templates: Readonly<Record<string, string>> = {}): readonly string[] {
+  return Object.entries(templates).flatMap(([name, text]) =>
+    /\{\{\s*(?:consumer|claims)\b/.test(text) ? [name] : [],
+  )
+}

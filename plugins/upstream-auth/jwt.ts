@@ -97,12 +97,19 @@ function compileClaims(
   )
   return (context) =>
     JSON.stringify({
-      sub:
-        context.identity?.consumer?.name ??
-        variableValue({ name: 'claims', of: 'sub' }, context) ??
-        undefined,
+      sub: callerSubject(context),
       ...Object.fromEntries(compiled.map(([name, claim]) => [name, claim(context)])),
     })
+}
+
+/** The name of the Consumer, or else `ISSUER#SUBJECT`. A subject is unique only for its issuer, and no Consumer has `#` in its name. */
+function callerSubject(context: RequestContext): string | undefined {
+  const name = context.identity?.consumer?.name
+  if (name !== undefined) return name
+  const claim = (of: string): string | null => variableValue({ name: 'claims', of }, context)
+  const subject = claim('sub')
+  const issuer = (claim('iss') ?? '').replaceAll(/[%#]/g, encodeURIComponent)
+  return subject === null ? undefined : `${issuer}#${subject}`
 }
 
 /** RFC 7515 7.1. */

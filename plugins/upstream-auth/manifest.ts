@@ -37,6 +37,11 @@ export const manifest = {
         secretsOf(login, `upstreams.${upstream}.`, { path: `upstreams.${upstream}`, upstream }),
       ),
     ],
+    identityHeaders: (options: UpstreamAuthOptions) => ({
+      set: [options, ...Object.values(options.upstreams ?? {})].flatMap(({ jwt, oauth }) =>
+        jwt === undefined ? (oauth?.header ?? []) : (jwt.header ?? 'Authorization'),
+      ),
+    }),
     notInDefaults:
       'is for APIs and routes: in Defaults, it would send the credential to the targets of every API',
   },

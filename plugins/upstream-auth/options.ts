@@ -146,7 +146,7 @@ const jwtSchema = z.strictObject({
     .optional()
     .describe(
       'Texts are templates, as in `headers`. A claim whose variables are all empty is omitted. ' +
-        '`sub` defaults to the name of the Consumer, or else to `sub` of the caller’s token.',
+        '`sub` defaults to the name of the Consumer, or else to `ISSUER#SUBJECT` of the caller’s token.',
     ),
   seconds: z.int().min(2).max(3_600).optional().describe('The lifetime of a token. Default 60.'),
   header: headerSchema,

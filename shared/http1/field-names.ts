@@ -93,7 +93,7 @@ const BY_NAME: ReadonlyMap<string, FieldId> = new Map(KNOWN.map(({ name, id }) =
 export function fieldIdOfName(name: string): FieldId {
   const id = BY_NAME.get(name)
   if (id !== undefined) return id
-  const read = name.includes('_') ? name.replaceAll('_', '-') : name
+  const read = /[^a-z\d-]/.test(name) ? name.replaceAll(/[^a-z\d]/g, '-') : name
   if (BY_NAME.has(read)) return FIELD.LOOKALIKE
   return read.startsWith(OF_PROXIES) ? FIELD.OF_PROXIES : FIELD.OTHER
 }
@@ -106,8 +106,14 @@ function compare(bytes: Uint8Array, from: number, name: string): 'same' | 'alike
     // Within a token, setting this bit lower-cases letters and leaves `-` as it is. No other byte becomes the wanted
     // one.
     if ((byte | 0x20) === wanted) continue
-    if (byte !== 95 || wanted !== 45) return 'other'
+    if (wanted !== 45 || isAlphanumeric(byte)) return 'other'
     isSame = false
   }
   return isSame ? 'same' : 'alike'
+}
+
+/** Whether a character is an ASCII letter or a digit. Some servers read all others in a field name as `-`. */
+export function isAlphanumeric(code: number): boolean {
+  const lower = code | 0x20
+  return (lower >= 97 && lower <= 122) || (code >= 48 && code <= 57)
 }

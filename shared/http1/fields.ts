@@ -1,5 +1,5 @@
 import { fieldSeparator } from '../text/cookies.ts'
-import { FIELD, type FieldId } from './field-names.ts'
+import { FIELD, isAlphanumeric, type FieldId } from './field-names.ts'
 
 const FRAMING: ReadonlySet<FieldId> = new Set([
   FIELD.CONNECTION,
@@ -134,10 +134,10 @@ export class Fields {
     return found
   }
 
-  /** Whether a field has one of these lower-case names. Many servers read `_` as `-`, so `_` matches too. */
+  /** Whether a field has one of these lower-case names. Servers read `_`, `.` and other marks as `-`, so these match too. */
   isNamed(i: number, names: readonly string[]): boolean {
     for (let at = 0; at < names.length; at++) {
-      if (this.#hasName(i, names[at] ?? '', UNDERSCORE)) return true
+      if (this.#hasName(i, names[at] ?? '', 'any')) return true
     }
     return false
   }
@@ -155,22 +155,21 @@ export class Fields {
     return false
   }
 
-  /** `hyphen` is another character that matches `-`. */
-  #hasName(i: number, name: string, hyphen = HYPHEN): boolean {
+  #hasName(i: number, name: string, spelling: 'exact' | 'any' = 'exact'): boolean {
     const from = this.#places[i * WIDTH] ?? 0
     if ((this.#places[i * WIDTH + 1] ?? 0) - from !== name.length) return false
     for (let at = 0; at < name.length; at++) {
       const code = this.text.charCodeAt(from + at)
       const lower = code >= 65 && code <= 90 ? code + 32 : code
       const wanted = name.charCodeAt(at)
-      if (lower !== wanted && (lower !== hyphen || wanted !== HYPHEN)) return false
+      if (lower === wanted) continue
+      if (spelling === 'exact' || wanted !== HYPHEN || isAlphanumeric(lower)) return false
     }
     return true
   }
 }
 
 const HYPHEN = 45
-const UNDERSCORE = 95
 
 /** An empty set of fields. */
 export const NO_FIELDS: Fields = new Fields()

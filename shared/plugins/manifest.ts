@@ -50,6 +50,16 @@ export type DefinitionRules = {
   ) => readonly { readonly path: string; readonly plan: string }[]
   /** Whether it reads `ID_TOKEN` of the client's claims, so that a login on its routes must keep the token. */
   readonly needsIdToken?: (options: never) => boolean
+  /**
+   * The request headers from which targets learn who calls. `set`: the plugin sets them. `verified`: clients send them, and the plugin
+   * forwards them if they are valid. `schemes`: the same for schemes of Authorization. Every other route of the API removes them all from
+   * the requests of clients, in every spelling.
+   */
+  readonly identityHeaders?: (options: never) => {
+    readonly set?: readonly string[]
+    readonly verified?: readonly string[]
+    readonly schemes?: readonly string[]
+  }
   /** The error message if Defaults must not contain the plugin. */
   readonly notInDefaults?: string
   /** Checks an API that has the plugin, or whose routes have it. Paths are relative to its spec. */

@@ -1,3 +1,4 @@
+import type { IdentityHeaders } from '../plugins/identity-headers.ts'
 import type { DefinitionChange } from '../changes.ts'
 import type { UpstreamTls } from '../definitions/upstreams/upstream-tls.ts'
 import type { Balance, ProxyHeaderSent, UpstreamSpec } from '../definitions/upstreams/upstream.ts'
@@ -319,6 +320,8 @@ export type OwnPlugins = {
   readonly merged: PluginSet | null
   /** Whether Defaults do not apply here, because they were already applied to the API that calls this internal one. */
   readonly isInternal: boolean
+  /** Those of the API and of all its routes, without Defaults. */
+  readonly identityHeaders: IdentityHeaders
 }
 
 /** Kinds that affect routing. */

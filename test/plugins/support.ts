@@ -17,6 +17,7 @@ export const T0 = Date.parse('2026-01-01T00:00:00Z')
 /** A worker with one API, whose target keeps the received heads. */
 export type PluginBench = {
   readonly worker: OneWorker
+  readonly targetUrl: string
   /** Requests as received by the target: head and body, one character per byte. */
   readonly reached: readonly string[]
   /** The clock of the plugins. */
@@ -86,6 +87,7 @@ export async function benchOf(
     )
   return {
     worker,
+    targetUrl: target.url,
     reached,
     ask,
     get: (...fields) => ask(['GET / HTTP/1.1', ...fields].map((line) => `${line}\r\n`).join('')),

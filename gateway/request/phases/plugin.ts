@@ -159,6 +159,11 @@ export type Authenticator = {
   ) => Authenticated | Promise<Authenticated>
   /** Lower-case names of the headers that may contain its credentials. They are removed from trailers, which nobody checks. */
   readonly fields: readonly string[]
+  /**
+   * Removes all credentials of its type from the request for the target, except one that it has verified and is configured to
+   * keep. Runs for every admitted request, even if another authenticator has identified the caller.
+   */
+  readonly removeUnverified?: (context: RequestContext) => void
   /** The query parameter that may contain its credentials. */
   readonly parameter?: string | undefined
   /** The reply if a route needs credentials and the request has none. */

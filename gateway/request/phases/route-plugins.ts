@@ -12,11 +12,17 @@ import {
 } from '../../../plugins/list.ts'
 import { assert } from '../../../shared/assert.ts'
 import type { PluginDeclaration } from '../../../shared/plugins/declare.ts'
+import {
+  NO_IDENTITY_HEADERS,
+  withIdentityHeaders,
+  type IdentityHeaders,
+} from '../../../shared/plugins/identity-headers.ts'
 import type { PluginSet } from '../../../shared/plugins/schema.ts'
 import { pluginsOf } from '../../../shared/routing/table.ts'
+import { identityHeadersOf } from '../../../shared/routing/compile/compile-defaults.ts'
 import type { CompiledRoute, OwnPlugins } from '../../../shared/routing/types.ts'
 import type { Identity } from '../../callers/consumers/identity.ts'
-import { dropForged } from '../identity-fields.ts'
+import { dropForged, identityHeaderRemover } from '../identity-fields.ts'
 import { guarded } from './guarded-plugin.ts'
 import type { Check, PluginPhases, RequestContext, RoutePhases } from '../context.ts'
 import type {
@@ -38,7 +44,9 @@ type RoutePlugins = RoutePhases & { readonly authenticators: readonly Authentica
 type Compiled = {
   readonly set: PluginSet | null
   readonly plugins: ReadonlyMap<string, CompiledPlugin>
-  /** Null: there are no plugins. */
+  /** Removes the identity headers of the API. Null: it has only the default ones. */
+  readonly remover: Check | null
+  /** Null: there is nothing to run. */
   readonly phases: RoutePlugins | null
   /** The same with the plugin of an upstream, by its name. */
   readonly variants: Map<string, RoutePlugins>
@@ -89,10 +97,10 @@ export class Plugins {
 
   /** Returns the compiled plugins of a route, together with a plugin of UPSTREAM_PLUGINS. */
   withUpstream(route: CompiledRoute, name: string): RoutePlugins {
-    const { plugins, variants } = this.#compiledOf(route)
+    const { plugins, remover, variants } = this.#compiledOf(route)
     const phases =
       variants.get(name) ??
-      byPhase(new Map([...plugins, [name, this.ofUpstream(name)]]), this.#services)
+      byPhase(new Map([...plugins, [name, this.ofUpstream(name)]]), this.#services, remover)
     variants.set(name, phases)
     return phases
   }
@@ -114,11 +122,22 @@ export class Plugins {
     const bucket = ownPlugins.route?.[LIMITER] === undefined ? route.api : route.id
     const place = { plugins: set ?? {}, api: route.api, bucket }
     const plugins = this.#compile(place, this.#before.get(ownPlugins))
-    const phases = set === null ? null : byPhase(plugins, this.#services)
-    const compiled = { set, plugins, phases, variants: new Map() }
+    const own = {
+      fields: [...plugins.values()].flatMap(({ authenticator }) => authenticator?.fields ?? []),
+      schemes: withIdentityHeaders(NO_IDENTITY_HEADERS, set).schemes,
+    }
+    const remover = identityHeaderRemover(identityHeadersOf(defaults, route), own, this.#headersOf)
+    const isPlain = set === null && remover === null
+    const phases = isPlain ? null : byPhase(plugins, this.#services, remover)
+    const compiled = { set, plugins, remover, phases, variants: new Map() }
     this.#compiled.set(ownPlugins, compiled)
     return compiled
   }
+
+  readonly #headersOf = ({ route }: RequestContext): IdentityHeaders =>
+    route === null
+      ? NO_IDENTITY_HEADERS
+      : identityHeadersOf(this.#services.current.table.defaults, route)
 
   /** The response phases of Defaults for a request that matches no route. No checks run. */
   ofNoRoute(): RoutePhases {
@@ -129,7 +148,7 @@ export class Plugins {
         Object.entries(plugins ?? {}).filter(([name]) => WITHOUT_ROUTE.includes(name)),
       )
       const compiled = this.#compile({ plugins: set, api: '', bucket: '' }, undefined)
-      this.#ofNoRoute = byPhase(compiled, this.#services)
+      this.#ofNoRoute = byPhase(compiled, this.#services, null)
     }
     return this.#ofNoRoute
   }
@@ -209,6 +228,7 @@ function haveSameCallers(a: PluginSet | null, b: PluginSet): boolean {
 function byPhase(
   compiled: ReadonlyMap<string, CompiledPlugin>,
   services: PluginServices,
+  remover: Check | null,
 ): RoutePlugins {
   const plugins = ORDER.flatMap((name) => compiled.get(name) ?? [])
   const phase = <Name extends keyof PluginPhases>(name: Name) => {
@@ -223,7 +243,7 @@ function byPhase(
     checks.delete(LIMITER)
   }
   return {
-    checks: inOrder(checks, compiled, services),
+    checks: [remover ?? [], inOrder(checks, compiled, services)].flat(),
     lateLimits: late.length > 0 ? (limits ?? null) : null,
     serve: phase('serve'),
     requestHead: phase('requestHead'),

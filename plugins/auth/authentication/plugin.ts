@@ -11,6 +11,7 @@ import {
   MISDIRECTED,
   refuseAmbiguousPath,
   removeForged,
+  RequestState,
   validityFor,
   withRetryAfter,
   withReason,
@@ -69,7 +70,7 @@ function authentication(
   { authenticators, plugins }: PluginSite,
   dependencies: PluginServices,
 ): Check {
-  const { admit, strip, refuse, lockout } = admission(options, dependencies)
+  const { admit, strip, refuse, lockout } = admission(options, authenticators, dependencies)
   const needsAll = options.require === 'all'
   const missingOf = missingReplies(authenticators)
   const differenceOf = comparePeople(options.agreeOn, { trustEmail: trustsEmail(plugins) })
@@ -174,9 +175,10 @@ type Admission = {
 
 function admission(
   { attempts, headers }: AuthenticationOptions,
+  authenticators: readonly Authenticator[],
   dependencies: PluginServices,
 ): Admission {
-  const fields = identityFields(headers)
+  const fields = identityFields(headers, authenticators)
   const { steadyMs, metrics } = dependencies
   const { counters } = dependencies.service(service)
   const onFull = (): void => metrics.noRoom('attempts', 1)
@@ -300,6 +302,9 @@ function missingReply(authenticators: readonly Authenticator[]): Reply {
   return { ...first, lines: first.lines + [...new Set(more)].join('') }
 }
 
+/** Set if a calling API has checked the credentials of a request. */
+const INHERITED = new RequestState<true>()
+
 const LOGIN: readonly string[] = [AUTHENTICATION, ...AUTHENTICATORS]
 
 /**
@@ -319,7 +324,10 @@ function hasSameLogin(
 
 /** The caller, if the calling API has checked the same credentials. Null: they are checked here, and the calling APIs are notified. */
 function knownBefore(context: RequestContext, defaults: CompiledDefaults): Identity | null {
-  if (context.identity !== null && hasSameLogin(context, defaults)) return context.identity
+  if (context.identity !== null && hasSameLogin(context, defaults)) {
+    INHERITED.set(context, true)
+    return context.identity
+  }
   markAsPersonal(context)
   return null
 }
@@ -364,7 +372,7 @@ function isEqual(a: Claims | null, b: Claims | null, claim: string, trust: Trust
 
 /** Header fields that identify the client to a target. */
 type IdentityFields = {
-  /** Removes the same fields from the client's request, since they would be forged. */
+  /** Removes the same fields from the client's request, since they would be forged, and the credentials that were not verified. */
   readonly strip: (context: RequestContext) => void
   readonly tell: (context: RequestContext, identity: Identity, entitlements: Entitlements) => void
 }
@@ -372,7 +380,10 @@ type IdentityFields = {
 /**
  * Returns the fields of the options, and the default ones where the options specify no other. Clients can send neither: see `dropForged`.
  */
-function identityFields(headers: AuthenticationOptions['headers']): IdentityFields {
+function identityFields(
+  headers: AuthenticationOptions['headers'],
+  authenticators: readonly Authenticator[],
+): IdentityFields {
   const consumerField = headers?.consumer ?? 'X-Consumer-Name'
   const credentialField = headers?.credential ?? 'X-Consumer-Credential'
   const rolesField = headers?.roles ?? 'X-Consumer-Roles'
@@ -402,7 +413,12 @@ function identityFields(headers: AuthenticationOptions['headers']): IdentityFiel
   }
 
   return {
-    strip: (context) => removeForged(context, names),
+    strip(context) {
+      removeForged(context, names)
+      // The calling API has removed them, and what it has kept must stay.
+      if (INHERITED.get(context) === true) return
+      for (const { removeUnverified } of authenticators) removeUnverified?.(context)
+    },
     tell: (context, identity, entitlements) => {
       let { told } = identity
       if (told === null || told.by !== names || told.entitlements !== entitlements) {

@@ -15,6 +15,7 @@ import {
 import { createHmac, randomBytes } from 'node:crypto'
 import { readArgon2Hash } from '../../../shared/callers/argon2-hash.ts'
 import { basicCredentials } from './basic-credentials.ts'
+import { keepCredential, unverifiedRemover } from '../authentication/unverified.ts'
 import { Passwords } from './passwords.ts'
 
 /** Correct passwords that a plugin caches. It clears the cache when there are more. */
@@ -67,7 +68,8 @@ export function basicAuth(
   ): Authenticated | Promise<Authenticated> {
     const field = context.exchange.header('authorization')
     if (field === undefined || !/^basic( |$)/i.test(field)) return null
-    if (options.keep !== true) dropFields(context, AUTHORIZATION)
+    if (options.keep === true) keepCredential(context, LOCATION)
+    else dropFields(context, AUTHORIZATION)
     context.access.isGuessable = true
     const given = basicCredentials(field)
     if (given === null) return malformed
@@ -81,7 +83,16 @@ export function basicAuth(
     return known.sharing(`${code}${login?.hash ?? ''}`, () => compare(code, username, password))
   }
 
-  return { authenticate, fields: AUTHORIZATION, missing }
+  return { authenticate, fields: AUTHORIZATION, missing, removeUnverified }
+}
+
+const LOCATION = { place: 'header', name: 'authorization' } as const
+const removeAuthorization = unverifiedRemover(LOCATION)
+
+/** Another scheme may be meant for the target. */
+function removeUnverified(context: RequestContext): void {
+  if (/(?:^|,\s*)basic\b/i.test(context.exchange.header('authorization') ?? ''))
+    removeAuthorization(context)
 }
 
 const PROCESS_KEY = randomBytes(32)

@@ -1,5 +1,6 @@
 import { isEditable } from '../../../shared/http1/gateway-fields.ts'
 import { METHOD_OVERRIDES } from '../../../shared/http1/method-overrides.ts'
+import { normalHeaderName } from '../../../shared/text/name-spellings.ts'
 
 /** The service gets these even if it replaces them for the target. */
 const CREDENTIALS = ['authorization', 'cookie']
@@ -11,11 +12,6 @@ const FOR_TARGET = /^(?:if-.*|range|http2-settings)$/
 /** These would change the service's response, or differ between the requests of one caller. */
 const ONLY_IF_LISTED =
   /^(?:accept-encoding|content-encoding|cache-control|pragma|priority|traceparent|tracestate|baggage|sec-websocket-key)$/
-
-/** Returns one name for all spellings that a server may confuse. CGI and PHP read `X-User`, `X_User` and `X.User` alike. */
-export function normalName(name: string): string {
-  return name.toLowerCase().replaceAll(/[^a-z\d]/g, '-')
-}
 
 /** Whether the service may get a client's header with this normal name. */
 export function maySend(name: string): boolean {
@@ -32,7 +28,7 @@ export function selectHeaders(
 ): (name: string) => boolean {
   const listed = sendHeaders?.map((name) => name.toLowerCase())
   return (name) => {
-    const normal = normalName(name)
+    const normal = normalHeaderName(name)
     if (METHOD_OVERRIDES.includes(normal)) return true
     if (listed !== undefined) return listed.includes(name)
     if (CREDENTIALS.includes(name)) return true

@@ -11,18 +11,19 @@ import {
   remoteSecondsSchema,
   remoteTimeoutSchema,
 } from '../tokens/options.ts'
-import { maySend, normalName } from './header-names.ts'
+import { normalHeaderName } from '../../../shared/text/name-spellings.ts'
+import { maySend } from './header-names.ts'
 
 /** Headers in `copyHeaders`, `sendHeaders` or `setHeaders` of `forward-auth`. @limit Authentication */
 const FORWARD_AUTH_HEADERS_MAX = 64
 
 const copiedSchema = headerNameSchema.refine(
-  (name) => isEditable(name) && !normalName(name).startsWith('x-consumer-'),
+  (name) => isEditable(name) && !normalHeaderName(name).startsWith('x-consumer-'),
   'is set by the gateway. To set the X-Consumer headers, use `identityHeader`',
 )
 
 const sentSchema = headerNameSchema.refine(
-  (name) => maySend(normalName(name)),
+  (name) => maySend(normalHeaderName(name)),
   'cannot be sent: the gateway sets it, or it applies only to the request for the target',
 )
 

@@ -31,7 +31,8 @@ import {
   type Header,
   type Permission,
 } from './auth-service.ts'
-import { normalName, selectHeaders } from './header-names.ts'
+import { normalHeaderName } from '../../../shared/text/name-spellings.ts'
+import { selectHeaders } from './header-names.ts'
 import type { declaration, ForwardAuthOptions } from './options.ts'
 
 /** A request that the service has allowed. */
@@ -75,13 +76,13 @@ export const compile: CompilePlugin<typeof declaration> = (options, services) =>
 function forwardAuth(options: ForwardAuthOptions, services: PluginServices): Check {
   const service = new AuthService(options, services)
   const owned = [options.copyHeaders ?? [], options.identityHeader ?? []].flat()
-  const names = [...new Set(owned.flatMap((name) => [name.toLowerCase(), normalName(name)]))]
+  const names = [...new Set(owned.flatMap((name) => [name.toLowerCase(), normalHeaderName(name)]))]
   const isSent = selectHeaders(options.sendHeaders, names)
   const set = Object.entries(options.setHeaders ?? {}).map(([name, text]) => ({
     name,
     template: templateOf(text),
   }))
-  const replaced = set.map(({ name }) => normalName(name))
+  const replaced = set.map(({ name }) => normalHeaderName(name))
   const refuse = compileRefusal(options)
 
   function apply(context: RequestContext, decision: Decision, sent: readonly Header[]) {
@@ -108,7 +109,7 @@ function forwardAuth(options: ForwardAuthOptions, services: PluginServices): Che
     const usual = [...sent, ...factsOf(context)]
     // With an id, no two requests would share a decision.
     if (!options.cacheSeconds) usual.push(['X-Request-Id', assignRequestId(context)])
-    const headers = usual.filter(([name]) => !replaced.includes(normalName(name)))
+    const headers = usual.filter(([name]) => !replaced.includes(normalHeaderName(name)))
     for (const { name, template } of set) {
       const value = template.map((part) => textOf(part, context)).join('')
       if (value !== '') headers.push([name, fieldText(value)])
@@ -161,7 +162,7 @@ function replaceHeaders(
   // This also covers trailers.
   dropFields(context, names)
   outgoing.added = without(outgoing.added, names) + linesOf(copied)
-  fields.keep((at) => !names.includes(normalName(fields.nameAt(at))))
+  fields.keep((at) => !names.includes(normalHeaderName(fields.nameAt(at))))
   for (const [name, value] of copied) fields.append(name, value)
 }
 

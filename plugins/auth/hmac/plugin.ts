@@ -19,6 +19,7 @@ import { sameJson } from '../../../shared/routing/same-json.ts'
 import { SIGNED_COMPONENTS_MAX } from '../limits.ts'
 import type { declaration, HmacAlgorithm, HmacOptions } from './options.ts'
 import { BodyDigest, readContentDigest, readDigest, type ExpectedDigest } from './body-digest.ts'
+import { keepCredential, unverifiedRemover } from '../authentication/unverified.ts'
 import { readRfc9421 } from './rfc9421.ts'
 import {
   notCovered,
@@ -56,6 +57,10 @@ const SEALED = errorReply('PLUGIN_UNUSABLE.consumer-secret')
 const NO_ROOM = errorReply('OVERLOADED.nonces')
 
 const NAMES_OF_FIELDS = { rfc9421: ['signature', 'signature-input'], cavage: ['authorization'] }
+const REMOVERS = {
+  rfc9421: NAMES_OF_FIELDS.rfc9421.map((name) => unverifiedRemover({ place: 'header', name })),
+  cavage: unverifiedRemover({ place: 'header', name: 'authorization' }),
+}
 
 const SIGNERS = new RequestState<{ readonly options: HmacOptions; readonly signer: Identity }>()
 
@@ -102,21 +107,33 @@ function hmac(options: HmacOptions, dependencies: PluginServices, digests: Diges
     return signer
   }
 
+  function consume(context: RequestContext, names: readonly string[]): void {
+    if (options.keep !== true) return dropFields(context, names)
+    for (const name of names) keepCredential(context, { place: 'header', name })
+  }
+
+  function removeUnverified(context: RequestContext): void {
+    if (isNew) for (const remove of REMOVERS.rfc9421) remove(context)
+    // Another scheme may be meant for the target.
+    const isSigned = /(?:^|,\s*)signature\b/i.test(context.exchange.header('authorization') ?? '')
+    if (isOld && isSigned) REMOVERS.cavage(context)
+  }
+
   function authenticate(context: RequestContext): Authenticated {
     const { exchange } = context
     const given: ReadSignatures = isNew ? readRfc9421(exchange) : 'none'
     if (given !== 'none') {
-      if (options.keep !== true) dropFields(context, NAMES_OF_FIELDS.rfc9421)
+      consume(context, NAMES_OF_FIELDS.rfc9421)
       return given === 'malformed' ? MALFORMED : judge(context, given)
     }
     const before: ReadSignatures = isOld ? readDraftCavage(exchange, date) : 'none'
     if (before === 'none') return null
-    if (options.keep !== true) dropFields(context, NAMES_OF_FIELDS.cavage)
+    consume(context, NAMES_OF_FIELDS.cavage)
     return before === 'malformed' ? MALFORMED : judge(context, before)
   }
 
   const fields = Object.values(NAMES_OF_FIELDS).flat()
-  return { authenticate, fields, missing: MISSING }
+  return { authenticate, fields, missing: MISSING, removeUnverified }
 }
 
 type Judge = (context: RequestContext, given: readonly GivenSignature[]) => Authenticated

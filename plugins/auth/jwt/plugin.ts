@@ -106,13 +106,14 @@ export function jwt(
   function admitted(context: RequestContext, result: Identity | Reply): Identity | Reply {
     if (!(result instanceof Identity)) return result
     if (!mayPresent(result.claims, context, options, dependencies.tls)) return TOKEN_REPLIES.bound
-    places.strip(context)
+    places.accept(context)
     return result
   }
 
   return {
     authenticate,
     fields: places.fields,
+    removeUnverified: places.removeUnverified,
     parameter: options.query,
     missing: TOKEN_REPLIES.missing,
     isRevoked: (identity) => isRevoked(identity.claims),

@@ -1,4 +1,5 @@
 import type { PluginManifest } from '../../../shared/plugins/manifest.ts'
+import { keptHeaders } from '../tokens/kept-headers.ts'
 import type { KeyAuthOptions } from './options.ts'
 
 /** The metrics and definition rules of the plugin `key-auth`. */
@@ -16,6 +17,11 @@ export const manifest = {
     },
   },
   definition: {
+    identityHeaders(options: KeyAuthOptions) {
+      const { verified, schemes } = keptHeaders(options, 'X-Api-Key')
+      const keepsBasic = options.keep === true && options.basic === true
+      return { verified, schemes: keepsBasic ? [...schemes, 'basic'] : schemes }
+    },
     regexes: ({ adopt }: KeyAuthOptions) =>
       adopt?.pattern === undefined ? [] : [{ path: 'adopt.pattern', regex: adopt.pattern }],
   },

@@ -17,6 +17,7 @@ import {
 } from '../../../gateway/plugin.ts'
 import { cookieValue } from '../../../shared/text/cookies.ts'
 import { queryValues } from '../../../shared/routing/match/query-parameters.ts'
+import { keepCredential, unverifiedRemover } from '../authentication/unverified.ts'
 import { basicCredentials } from '../basic-auth/basic-credentials.ts'
 import { hashApiKey } from '../../../shared/definitions/consumers/api-key.ts'
 import { API_KEY_CHARS_MAX } from '../../../shared/limits.ts'
@@ -66,6 +67,7 @@ function keyAuth(
       (places.isBasic ? basicKey(context.exchange, consumers) : null)
     if (options.keep !== true) strip(context, places, sent)
     if (sent === null) return null
+    if (options.keep === true) keepCredential(context, sent)
     const { key } = sent
     context.access.isGuessable = key.length < GUESSABLE_KEY_CHARS
     const found = consumers.byApiKey(key)
@@ -90,7 +92,25 @@ function keyAuth(
     return isExcused || consumer?.spec.emailVerified === true ? found.identity : UNVERIFIED
   }
 
-  return { authenticate, fields: places.fields, parameter: places.query ?? undefined, missing }
+  const { fields, query } = places
+  // Without `keep`, the target expects no key.
+  const ofKept = options.keep === true && { removeUnverified: otherKeysRemover(places) }
+  return { authenticate, fields, parameter: query ?? undefined, missing, ...ofKept }
+}
+
+function otherKeysRemover({
+  fields,
+  query,
+  cookie,
+}: KeyLocations): (context: RequestContext) => void {
+  const removers = [
+    ...fields.map((name) => unverifiedRemover({ place: 'header', name })),
+    ...(query === null ? [] : [unverifiedRemover({ place: 'query', name: query })]),
+    ...(cookie === null ? [] : [unverifiedRemover({ place: 'cookie', name: cookie })]),
+  ]
+  return (context) => {
+    for (const remove of removers) remove(context)
+  }
 }
 
 /** Keys created before this time do not need a verified email. Milliseconds since 1970. */
@@ -157,7 +177,17 @@ function keyOf(field: string, value: string): string {
 }
 
 /** Removes the key from the request for the target. Other fields stay, since they may be meant for the target. */
-function strip(context: RequestContext, { query, cookie }: KeyLocations, sent: Sent | null): void {
+function strip(
+  context: RequestContext,
+  { fields, query, cookie }: KeyLocations,
+  sent: Sent | null,
+): void {
+  // Another plugin may admit the request, and it may have a key in another spelling.
+  if (sent === null)
+    dropFields(
+      context,
+      fields.filter((name) => name !== 'authorization'),
+    )
   if (sent?.place === 'header') dropFields(context, [sent.name])
   if (query !== null) dropParameter(context, query)
   if (cookie !== null) dropCookies(context, (name) => name === cookie)

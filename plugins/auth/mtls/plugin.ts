@@ -1,7 +1,6 @@
 import type { CertificateRule, declaration, MtlsOptions } from './options.ts'
 import {
   Authorities,
-  dropFields,
   errorReply,
   Identity,
   validityFor,
@@ -15,6 +14,8 @@ import {
   type RequestContext,
   type Validity,
 } from '../../../gateway/plugin.ts'
+import { keepCredential, unverifiedRemover } from '../authentication/unverified.ts'
+import { proxyHeaderName } from './manifest.ts'
 import { Networks } from '../../../shared/addresses/networks.ts'
 import { compileRegex } from '../../../shared/routing/compile/regex.ts'
 import {
@@ -57,11 +58,9 @@ function mtls(options: MtlsOptions, { consumers, epochMs, tls }: PluginServices)
   function shown(context: RequestContext): ClientCertificate | 'none' | 'malformed' {
     const { exchange } = context
     if (told !== null) {
-      if (options.keep !== true || !told.networks.hasText(exchange.peerAddress)) {
-        dropFields(context, told.fields)
-      }
       const value = exchange.header(told.name)
       if (value !== undefined && value !== '' && told.networks.hasText(exchange.peerAddress)) {
+        if (options.keep === true) keepCredential(context, { place: 'header', name: told.name })
         return told.read(value)
       }
     }
@@ -111,6 +110,9 @@ function mtls(options: MtlsOptions, { consumers, epochMs, tls }: PluginServices)
   return {
     authenticate,
     fields: told?.fields ?? [],
+    ...(told !== null && {
+      removeUnverified: unverifiedRemover({ place: 'header', name: told.name }),
+    }),
     missing: MISSING,
     isElsewhere: ({ exchange }) => tls?.certificates.needsOwnHandshake(exchange) === true,
   }
@@ -131,9 +133,10 @@ type ProxyHeader = {
   readonly read: (value: string) => ClientCertificate | 'malformed'
 }
 
-function proxyHeader({ networks, header, form }: NonNullable<MtlsOptions['proxies']>): ProxyHeader {
+function proxyHeader(proxies: NonNullable<MtlsOptions['proxies']>): ProxyHeader {
+  const { networks, form } = proxies
   const isXfcc = form === 'xfcc'
-  const name = (header ?? (isXfcc ? 'X-Forwarded-Client-Cert' : 'X-Client-Cert')).toLowerCase()
+  const name = proxyHeaderName(proxies)
   const decisions = new DecisionCache<ClientCertificate | 'malformed'>(
     (value) => (isXfcc ? readXfcc(value) : readCertificateHeader(value)) ?? 'malformed',
     { entriesMax: CERTIFICATE_HEADERS_MAX, charsMax: CERTIFICATE_HEADER_CHARS_MAX },

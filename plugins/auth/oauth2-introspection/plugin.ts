@@ -50,6 +50,7 @@ function oauth2Introspection(
   return {
     authenticate: (context) => introspection.authenticate(context),
     fields: introspection.fields,
+    removeUnverified: introspection.removeUnverified,
     parameter: options.query,
     missing: TOKEN_REPLIES.missing,
   }
@@ -66,6 +67,7 @@ class Introspection {
   readonly #places: TokenLocations
   /** See Authenticator. */
   readonly fields: readonly string[]
+  readonly removeUnverified: TokenLocations['removeUnverified']
   readonly #known: KnownTokens
   /** Recently valid tokens, which pass for `staleSeconds` while the server does not respond. */
   readonly #stale: KnownTokens
@@ -83,6 +85,7 @@ class Introspection {
     this.#dependencies = dependencies
     this.#places = tokenLocations(options)
     this.fields = this.#places.fields
+    this.removeUnverified = this.#places.removeUnverified
     const identify = identifier(options, dependencies.consumers)
     this.#known = new KnownTokens(identify, dependencies.consumers)
     this.#stale = new KnownTokens(identify, dependencies.consumers)
@@ -188,7 +191,7 @@ class Introspection {
     if (!(result instanceof Identity)) return result
     if (!mayPresent(result.claims, context, this.#options, this.#dependencies.tls))
       return TOKEN_REPLIES.bound
-    this.#places.strip(context)
+    this.#places.accept(context)
     return result
   }
 }

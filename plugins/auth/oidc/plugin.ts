@@ -3,11 +3,11 @@ import { BoundedMap } from '../../../shared/bounded-map.ts'
 import {
   dropCookies,
   errorReply,
-  Identity,
   withReason,
   type Authenticator,
   type CompilePlugin,
   type Exchange,
+  type Identity,
   type PluginServices,
   type Reply,
   type RequestContext,
@@ -92,6 +92,7 @@ function oidc(
   return {
     authenticate: (context) => relying.authenticate(context),
     fields: ['cookie'],
+    removeUnverified: (context) => relying.removeCookies(context),
     missing: LOGIN_REQUIRED,
     isRevoked: ({ claims }) => isEndedSession(claims, dependencies.endedSessions),
   }
@@ -146,7 +147,7 @@ class RelyingParty {
       this.#known.clear()
     }
     const found = this.#known.find(hashed, this.#dependencies.epochMs())
-    if (found !== null) return this.#admitted(context, found)
+    if (found !== null) return found
     return this.#open(context, seal, { text, hashed })
   }
 
@@ -180,7 +181,7 @@ class RelyingParty {
     if (session.refreshAtMs !== null && session.refreshAtMs <= nowMs) {
       return this.#refresh(context, seal, { session, hashed })
     }
-    return this.#admitted(context, this.#keep(hashed, session, text.length))
+    return this.#keep(hashed, session, text.length)
   }
 
   /** Whether a logout has ended the session, in this browser or in another copy of the cookie. */
@@ -223,11 +224,11 @@ class RelyingParty {
       if (session.tokensEndAtMs <= nowMs)
         return outcome === 'unavailable' ? this.#unavailable() : this.#withoutSession(context, seal)
       const claims = { claims: this.#claimsOf(session), untilMs: nowMs, chars: 0 }
-      return this.#admitted(context, this.#known.keep(hashed, claims))
+      return this.#known.keep(hashed, claims)
     }
     const text = seal.seal('session', outcome)
     context.response.cookies += this.#sessionLines(context.exchange, text, outcome)
-    return this.#admitted(context, this.#keep(tokenHash(text), outcome, text.length))
+    return this.#keep(tokenHash(text), outcome, text.length)
   }
 
   #renewal(session: Session, hashed: string, seal: CookieSeal): Renewal {
@@ -248,7 +249,6 @@ class RelyingParty {
   }
 
   #withoutSession(context: RequestContext, seal: CookieSeal): Reply | null | Promise<Reply | null> {
-    this.#strip(context)
     // Only page requests are sent to the login. Others get an error, as with every authentication plugin.
     const isSent = this.#isNeeded && isNavigation(context.exchange)
     return isSent ? this.#login(context.exchange, seal) : null
@@ -409,13 +409,8 @@ class RelyingParty {
     return redirect(url.href, lines)
   }
 
-  #admitted(context: RequestContext, result: Identity | Reply): Identity | Reply {
-    if (result instanceof Identity) this.#strip(context)
-    return result
-  }
-
   /** Removes this plugin's cookies from the request for the target. */
-  #strip(context: RequestContext): void {
+  removeCookies(context: RequestContext): void {
     const [own, pieces, logins] = [this.#cookie, `${this.#cookie}.`, `${this.#cookie}-login-`]
     dropCookies(
       context,

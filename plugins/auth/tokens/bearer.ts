@@ -3,15 +3,17 @@ import { queryValues } from '../../../shared/routing/match/query-parameters.ts'
 import { cookieValue } from '../../../shared/text/cookies.ts'
 import { errorMessage, type ErrorMessage } from '../../../shared/traffic-messages.ts'
 import {
-  dropCookies,
-  dropFields,
-  dropParameter,
   errorReply,
   messageReply,
   type Exchange,
   type Reply,
   type RequestContext,
 } from '../../../gateway/plugin.ts'
+import {
+  keepCredential,
+  unverifiedRemover,
+  type CredentialLocation,
+} from '../authentication/unverified.ts'
 
 /** Length of a bearer token. Longer tokens are rejected without a lookup. @limit Authentication */
 const BEARER_CHARS_MAX = 16 * 1024
@@ -61,8 +63,10 @@ export type TokenLocations = {
   readonly find: (exchange: Exchange) => string | null
   /** Lower-case names of header fields that carry nothing but a token. */
   readonly fields: readonly string[]
-  /** Removes the token from the request before it goes to the target. */
-  readonly strip: (context: RequestContext) => void
+  /** Notes that the token of a request is valid. With `keep`, the target gets it. */
+  readonly accept: (context: RequestContext) => void
+  /** See Authenticator. */
+  readonly removeUnverified: (context: RequestContext) => void
 }
 
 /** Returns the token places for the options of a plugin. */
@@ -77,39 +81,43 @@ export function tokenLocations({
   const isBare = (field: string): boolean =>
     name !== 'authorization' || (header !== undefined && !field.includes(' '))
   const fields = name === null ? [] : [name]
-  const given = (exchange: Exchange): string | null => {
+  const given = (exchange: Exchange): (CredentialLocation & { readonly token: string }) | null => {
     const field = name === null ? undefined : exchange.header(name)
-    if (field !== undefined && field !== '') {
-      const token = afterScheme(field)
-      if (token !== null) return token
-      if (isBare(field)) return field.trim()
+    if (name !== null && field !== undefined && field !== '') {
+      const token = afterScheme(field) ?? (isBare(field) ? field.trim() : null)
+      if (token !== null) return { place: 'header', name, token }
     }
     if (query !== undefined && exchange.query !== '') {
-      const [value] = queryValues(exchange.query, query)
-      if (value !== undefined && value !== '') return value
+      const [token = ''] = queryValues(exchange.query, query)
+      if (token !== '') return { place: 'query', name: query, token }
     }
-    const inCookie =
-      cookie === undefined ? undefined : cookieValue(exchange.header('cookie'), cookie)
-    return inCookie === undefined || inCookie === '' ? null : inCookie
+    if (cookie === undefined) return null
+    const token = cookieValue(exchange.header('cookie'), cookie) ?? ''
+    return token === '' ? null : { place: 'cookie', name: cookie, token }
   }
-  const strip = (context: RequestContext): void => {
-    const { exchange } = context
-    if (name !== null) {
-      const field = exchange.header(name)
-      if (field !== undefined && (isBare(field) || afterScheme(field) !== null)) {
-        dropFields(context, fields)
-      }
-    }
-    if (query !== undefined) dropParameter(context, query)
-    if (cookie !== undefined) dropCookies(context, (each) => each === cookie)
-  }
+  const ofHeader = name === null ? null : unverifiedRemover({ place: 'header', name })
+  const ofQuery = query === undefined ? null : unverifiedRemover({ place: 'query', name: query })
+  const ofCookie =
+    cookie === undefined ? null : unverifiedRemover({ place: 'cookie', name: cookie })
+  // Another scheme may be meant for the target. A target that expects a token may ignore the scheme, so only Basic passes then.
+  const isForTarget = (field: string): boolean =>
+    keep === true ? /^basic [\w+/=]+$/i.test(field) : !isBare(field) && !/\bbearer\b/i.test(field)
   return {
     find: (exchange) => {
-      const token = given(exchange)
+      const token = given(exchange)?.token ?? null
       return token !== null && token.length > BEARER_CHARS_MAX ? '' : token
     },
     fields,
-    strip: keep === true ? () => {} : strip,
+    accept(context) {
+      const location = keep === true ? given(context.exchange) : null
+      if (location !== null) keepCredential(context, location)
+    },
+    removeUnverified(context) {
+      if (name !== 'authorization' || !isForTarget(context.exchange.header(name) ?? ''))
+        ofHeader?.(context)
+      ofQuery?.(context)
+      ofCookie?.(context)
+    },
   }
 }
 

@@ -7,7 +7,8 @@ import { matchPath } from '../../../shared/openapi/path-template.ts'
 import { isObject, memberOf, membersOf, type JsonObject } from '../../../shared/text/json.ts'
 import { bareType, FORMS, textIn } from './operations.ts'
 import { LONG_INTEGER, withAlternatives, withLongIntegers } from './schemas.ts'
-import { normalName, type Catalog, type Tool } from './tools.ts'
+import { normalParameterName } from '../../../shared/text/name-spellings.ts'
+import type { Catalog, Tool } from './tools.ts'
 
 /** The HTTP request of a tool call. */
 export type ToolRequest = Pick<InnerMessage, 'method' | 'path' | 'query' | 'lines' | 'body'>
@@ -243,7 +244,7 @@ function bodyOf(
 
 /** Several frameworks read the method from this member of a body. */
 function isMethodOverride(name: string): boolean {
-  return normalName(name) === '-method'
+  return normalParameterName(name) === '-method'
 }
 
 /** Arguments are text, so files are too. */

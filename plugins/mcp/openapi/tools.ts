@@ -1,5 +1,6 @@
 import type { Issue } from '../../../shared/errors.ts'
 import { FIELD, fieldIdOfName } from '../../../shared/http1/field-names.ts'
+import { normalParameterName } from '../../../shared/text/name-spellings.ts'
 import { METHOD_OVERRIDES } from '../../../shared/http1/method-overrides.ts'
 import { deref, readOpenApi } from '../../../shared/openapi/document.ts'
 import { compilePath, type PathTemplate } from '../../../shared/openapi/path-template.ts'
@@ -93,25 +94,16 @@ function reservedIn(root: JsonObject, credentials: CredentialNames): Catalog['is
   const schemes = Object.values(membersOf(memberOf(root['components'], 'securitySchemes')))
   const namesIn = (place: string, more: readonly string[]): ReadonlySet<string> => {
     const own = schemes.map((each) => deref(root, each)).filter((each) => each?.['in'] === place)
-    return new Set([...own.map((each) => textIn(each, 'name')), ...more].map(normalName))
+    return new Set([...own.map((each) => textIn(each, 'name')), ...more].map(normalParameterName))
   }
   const headers = namesIn('header', [...credentials.headers, ...METHOD_OVERRIDES])
   const parameters = namesIn('query', [...credentials.parameters, 'access_token', '_method'])
   return (place, given) => {
-    const name = normalName(given)
+    const name = normalParameterName(given)
     if (place !== 'header') return place === 'query' && parameters.has(name)
     const isOfGateway = RESERVED_HEADERS.test(name) || fieldIdOfName(name) !== FIELD.OTHER
     return isOfGateway || headers.has(name) || !TOKEN.test(given)
   }
-}
-
-/**
- * Returns one spelling for all names that some server reads as the same. PHP reads dots and spaces as underscores, and `key[]` as
- * `key`. It stops at NUL. Rack reads `[key]` as `key`. Other servers ignore case.
- */
-export function normalName(name: string): string {
-  const [, first = ''] = /^[\s[\]]*([^[\]\0]*)/.exec(name) ?? []
-  return first.trim().toLowerCase().replaceAll(/[_. ]/g, '-')
 }
 
 function* toolOf(

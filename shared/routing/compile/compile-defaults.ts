@@ -7,6 +7,7 @@ import { sameJson } from '../same-json.ts'
 import type { CompiledRoute, CompileIssue, OwnPlugins, Report } from '../types.ts'
 import { checkPlugins, mergePlugins } from './compile-plugins.ts'
 import { sizeOfRegexesIn } from './regex-size.ts'
+import { withIdentityHeaders, type IdentityHeaders } from '../../plugins/identity-headers.ts'
 import { withRules } from '../../plugins/manifests.ts'
 
 export type DefaultsDefinition = Extract<Definition, { kind: 'Defaults' }>
@@ -76,4 +77,13 @@ export function pluginsOf(
   const all = mergePlugins(mergePlugins(plugins, api), route)
   joined.set(ownPlugins, all)
   return all
+}
+
+/** Returns the identity headers of a route's API, including those of the plugins that the API inherits from Defaults. */
+export function identityHeadersOf(
+  { plugins }: CompiledDefaults,
+  { ownPlugins: { api, identityHeaders, isInternal } }: Pick<CompiledRoute, 'ownPlugins'>,
+): IdentityHeaders {
+  if (plugins === null || isInternal) return identityHeaders
+  return withIdentityHeaders(identityHeaders, mergePlugins(plugins, api))
 }

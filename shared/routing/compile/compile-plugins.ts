@@ -3,6 +3,7 @@ import { PLUGIN_NAMES } from '../../../plugins/list.ts'
 import type { PluginSet, PluginsOrOff } from '../../plugins/schema.ts'
 import { suggest } from '../../text/suggest.ts'
 import { optionsOf, withRules } from '../../plugins/manifests.ts'
+import { NO_IDENTITY_HEADERS, withIdentityHeaders } from '../../plugins/identity-headers.ts'
 import { compileRegex } from './regex.ts'
 import type { OwnPlugins, Report } from '../types.ts'
 import { sameJson } from '../same-json.ts'
@@ -28,12 +29,18 @@ export function checkPlugins(plugins: RouteSpec['plugins'], report: Report): voi
 
 /** Returns an API's own plugin settings. Returns the previous object if they are unchanged, so that caches stay valid. */
 export function ownPluginsOfApi(
-  { internal: isInternal = false, plugins }: ApiSpec,
+  { internal: isInternal = false, plugins, routes }: ApiSpec,
   before: { readonly ownPlugins: OwnPlugins } | undefined,
 ): OwnPlugins {
   const known = before?.ownPlugins
-  if (known?.isInternal === isInternal && sameJson(known.api, plugins)) return known
-  return { api: plugins, route: undefined, merged: mergePlugins(null, plugins), isInternal }
+  const identityHeaders = routes.reduce(
+    (found, route) => withIdentityHeaders(found, route.plugins),
+    withIdentityHeaders(NO_IDENTITY_HEADERS, plugins),
+  )
+  const isSame = known?.isInternal === isInternal && sameJson(known.api, plugins)
+  if (isSame && sameJson(known.identityHeaders, identityHeaders)) return known
+  const merged = mergePlugins(null, plugins)
+  return { api: plugins, route: undefined, merged, isInternal, identityHeaders }
 }
 
 /** Returns the plugin settings of a route and its API. Returns the previous object if they are unchanged. */
@@ -43,7 +50,10 @@ export function ownPluginsOfRoute(
   before: OwnPlugins | undefined,
 ): OwnPlugins {
   if (plugins === undefined) return api
-  const isOfApi = before?.api === api.api && before?.isInternal === api.isInternal
+  const isOfApi =
+    before?.api === api.api &&
+    before?.isInternal === api.isInternal &&
+    before.identityHeaders === api.identityHeaders
   if (before !== undefined && isOfApi && sameJson(before.route, plugins)) return before
   return { ...api, route: plugins, merged: mergePlugins(api.merged, plugins) }
 }

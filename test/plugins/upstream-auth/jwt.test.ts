@@ -3,9 +3,11 @@ import { calculateJwkThumbprint, createLocalJWKSet, jwtVerify } from 'jose'
 import { expect, test } from 'vitest'
 import type { JwtOptions } from '../../../plugins/upstream-auth/options.ts'
 import { api, targets } from '../../gateway/support/definitions.ts'
+import { sharedToken } from '../../gateway/support/tokens.ts'
 import { consumer, T0, withKey } from '../support.ts'
 import { secret, startGateway, startServer } from './support.ts'
 
+const LOGIN_SECRET = 'the secret that signs the tokens of outside callers'
 const pemOf = ({ privateKey }: { readonly privateKey: KeyObject }): string =>
   privateKey.export({ type: 'pkcs8', format: 'pem' })
 const ecKey = (namedCurve = 'P-256'): string => pemOf(generateKeyPairSync('ec', { namedCurve }))
@@ -22,11 +24,13 @@ async function start(pem: string, more: Partial<JwtOptions> = {}) {
   const claims = { iss: 'gateway', aud: ['orders'], level: 2, tenant: '{{header.x-tenant}}' }
   const plugins = {
     'key-auth': {},
+    jwt: { header: 'X-Login', keys: [{ secret: 'login' }] },
     cache: {},
     'upstream-auth': { jwt: { key: { secret: 'key' }, claims, ...more } },
   }
   const gateway = await startGateway(
     secret('key', pem, { hosts: [] }),
+    secret('login', LOGIN_SECRET),
     ...['ada', 'bob'].map((name) => consumer(name, withKey(`key-of-${name}`))),
     api('shop', '/shop', targets(target.url), { plugins }),
   )
@@ -58,6 +62,23 @@ test.each([
   const [key] = (await keySet()).keys
   expect(protectedHeader).toEqual({ alg, typ: 'JWT', kid: await calculateJwkThumbprint(key) })
   expect(key).not.toHaveProperty('d')
+})
+
+test('a Consumer, and the subjects of different issuers, never get the same sub', async () => {
+  const { send, verify } = await start(ecKey())
+  const outside = [
+    { sub: 'ada' },
+    { iss: 'a', sub: 'ada' },
+    { iss: 'a#b', sub: 'c' },
+    { iss: 'a', sub: 'b#c' },
+  ]
+  const callers = outside.map((claims) => ({
+    headers: { 'x-login': sharedToken('HS256', LOGIN_SECRET, { ...claims, exp: 4_000_000_000 }) },
+  }))
+  const subjects = []
+  for (const caller of [as('ada'), ...callers])
+    subjects.push((await verify(await send('/shop', caller))).payload.sub)
+  expect(subjects).toEqual(['ada', '#ada', 'a#ada', 'a%23b#c', 'a#b#c'])
 })
 
 test('tokens and cached responses are kept apart by claims, and a token is replaced at half its lifetime', async () => {

@@ -24,6 +24,8 @@ export const TRAFFIC_MESSAGES = {
   'NOT_FOUND.file': 'no file has this path',
   'NOT_FOUND.mcp-session': 'the session is unknown: start a new one',
   'NOT_FOUND.model': 'no such model is served here in this format: GET /v1/models lists the names',
+  'NOT_FOUND.model-others':
+    'the call also names other models, and no provider here serves all of them: GET /v1/models lists the names',
   'NOT_FOUND.model-call':
     'the supported endpoints are chat/completions, completions, responses, embeddings, messages and models, directly below the route or its /v1',
   METHOD_NOT_ALLOWED: 'TRACE is not supported',
@@ -47,6 +49,9 @@ export const TRAFFIC_MESSAGES = {
   'BAD_REQUEST.model-name': 'the body must have the name of a model in "model"',
   'BAD_REQUEST.model-member': ({ name }: Values<'name'>) =>
     `the body must have "${name}" at most once, in lower case, and with a value of its type`,
+  'BAD_REQUEST.model-others': ({ name }: Values<'name'>) =>
+    `"${name}" is malformed or nested too deeply, or the body names too many models (OTHER_MODELS_MAX)`,
+  'BAD_REQUEST.model-method': 'the method of a call cannot be overridden: omit "_method"',
   'BAD_REQUEST.model-background':
     'the tokens of a background call cannot be counted: omit "background"',
   AMBIGUOUS_PATH:

@@ -162,6 +162,8 @@ type Access = {
 export type Metering = {
   /** The model name that limits select with `models` and count by with `by: model`. Null: unknown, so these limits do not apply. */
   readonly name: string | null
+  /** Other models that the call may use. Limits with `models` select it by these too. */
+  readonly otherNames?: readonly string[]
   readonly inputTokens: number
   readonly outputTokens: number
 }

@@ -1,6 +1,6 @@
 import type { TakeBytes } from '../../gateway/plugin.ts'
 import { memberOf, parseJson } from './json-members.ts'
-import { BYTES_PER_TOKEN, NO_USAGE, readUsage, type Usage } from './usage.ts'
+import { BYTES_PER_TOKEN, NO_USAGE, readUsage, servedModel, type Usage } from './usage.ts'
 
 /** Size of a line in an event stream, or of a compressed response, from which `model` reads token counts. @limit Other plugins */
 export const MODEL_READ_BYTES_MAX = 16 * 1_024 * 1_024
@@ -22,6 +22,8 @@ const FINISH_REASON = /"finish_reason": ?"[^"]/
  */
 export class EventReader {
   usage: Usage = NO_USAGE
+  /** See `servedModel`. */
+  model: string | null = null
   /** The provider has sent its last event. */
   isComplete = false
   readonly #hidesUsage: boolean
@@ -133,6 +135,8 @@ export class EventReader {
 
   #readUsage(event: unknown): 'pass' | 'hide' {
     const type = memberOf(event, 'type')
+    const holder = memberOf(event, 'message') ?? memberOf(event, 'response') ?? event
+    this.model = servedModel(holder, this.model)
     if (type === 'message_start') {
       // Its output tokens are those of the first event only.
       const usage = readUsage(memberOf(memberOf(event, 'message'), 'usage'), this.usage)

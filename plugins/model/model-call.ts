@@ -42,6 +42,10 @@ export type CallSettings = {
 
 const NO_ENDPOINT = errorReply('NOT_FOUND.model-call')
 const NO_MODEL: ModelRefusal = { ...errorReply('NOT_FOUND.model'), openaiCode: 'model_not_found' }
+const NO_OTHER_MODEL: ModelRefusal = {
+  ...errorReply('NOT_FOUND.model-others'),
+  openaiCode: 'model_not_found',
+}
 const NO_BODY = Buffer.alloc(0)
 const KEY_REFUSED = errorReply('UPSTREAM_BAD_RESPONSE.provider-key')
 const NO_EVENTS = errorReply('UPSTREAM_BAD_RESPONSE.no-events')
@@ -49,6 +53,7 @@ const NO_EVENTS = errorReply('UPSTREAM_BAD_RESPONSE.no-events')
 /** One call to a model: its request, its current provider, and the tokens that it used. */
 export class ModelCall implements Metering {
   name: string | null = null
+  otherNames: readonly string[] = []
   providerModel: string | null = null
   readonly team: string | null
   inputTokens = 0
@@ -101,7 +106,8 @@ export class ModelCall implements Metering {
     this.#body = body
     // Clients must not fill records and counters with names that no provider serves.
     if (this.#choicesFor(body.model).length === 0) this.#refusal = NO_MODEL
-    else this.name = body.model
+    else if (this.#choicesForAll(body.model).length === 0) this.#refusal = NO_OTHER_MODEL
+    else [this.name, this.otherNames] = [body.model, body.otherModels]
   }
 
   /** Addresses the request to the first provider. Returns a reply if the gateway responds itself. */
@@ -116,7 +122,7 @@ export class ModelCall implements Metering {
     }
     context.outgoing.upgrade = null
     this.#prepared = { lines: context.outgoing.lines, path: context.outgoing.path }
-    this.#choices = this.#choicesFor(this.name ?? '')
+    this.#choices = this.#choicesForAll(this.name ?? '')
     const paths = { client: context.exchange.path, target: pathOf(context.outgoing.path) }
     const isFixed = context.route !== null && hasFixedBase(context.route, this.endpoint, paths)
     // Only the route's upstream gets the client's path.
@@ -232,13 +238,39 @@ export class ModelCall implements Metering {
       reading?.isCut !== true
     this.inputTokens = Math.max(usage.input ?? 0, input)
     this.outputTokens = Math.max(usage.output ?? 0, isOutputKnown ? 0 : estimate)
-    const { prices, services } = this.#settings
-    const metrics = services.metrics.of(manifest)
+    const metrics = this.#settings.services.metrics.of(manifest)
     metrics.inputTokens.add(this.inputTokens)
     metrics.outputTokens.add(this.outputTokens)
-    const price = prices.get(this.providerModel ?? '') ?? prices.get(body.model)
-    if (price === undefined) return
-    this.cost = costOf({ ...usage, input: this.inputTokens, output: this.outputTokens }, price)
+    const used = { ...usage, input: this.inputTokens, output: this.outputTokens }
+    const prices = this.#pricesOf(body, reading?.model ?? null)
+    this.cost = Math.max(0, ...prices.map((price) => costOf(used, price)))
+  }
+
+  /** The price of the model that served the call. If that is unknown, the prices of all that the call names. */
+  #pricesOf({ model, otherModels }: CallBody, served: string | null): readonly Price[] {
+    const { prices } = this.#settings
+    const named = [
+      { name: model, sent: this.providerModel ?? model },
+      ...otherModels.map((name) => ({ name, sent: this.#providerName(name) })),
+    ]
+    const serving = named.filter(({ sent }) => sent === served)
+    return (serving.length > 0 ? serving : named).flatMap(
+      ({ name, sent }) => prices.get(sent) ?? prices.get(name) ?? [],
+    )
+  }
+
+  /** The current provider's name for a model. */
+  #providerName(name: string): string {
+    const choices = this.#choicesFor(name)
+    return choices.find(({ provider }) => provider === this.#current?.provider)?.model ?? name
+  }
+
+  /** The choices for a model whose provider also serves the other models of the call. */
+  #choicesForAll(name: string): Choice[] {
+    const others = (this.#body?.otherModels ?? []).map((other) => this.#choicesFor(other))
+    return this.#choicesFor(name).filter(({ provider }) =>
+      others.every((choices) => choices.some((each) => each.provider === provider)),
+    )
   }
 
   #choicesFor(name: string): Choice[] {
@@ -259,7 +291,9 @@ export class ModelCall implements Metering {
     this.#isDeclined = false
     if (this.#body === null) return
     this.providerModel = choice.model ?? deploymentOf(path) ?? this.#body.model
-    context.outgoing.body = this.#body.forProvider(this.providerModel, choice.provider)
+    context.outgoing.body = this.#body.forProvider(this.providerModel, choice.provider, (other) =>
+      this.#providerName(other),
+    )
     context.outgoing.bodyLength = context.outgoing.body.length
   }
 }

@@ -3,6 +3,8 @@ import { byLabelSchema, nameSchema, secretNameSchema } from '../../shared/defini
 import { MODELS_MAX, modelNameSchema } from '../../shared/definitions/consumers/counted.ts'
 import { headerNameSchema } from '../../shared/definitions/key-source.ts'
 import { isEditable } from '../../shared/http1/gateway-fields.ts'
+import { METHOD_OVERRIDES } from '../../shared/http1/method-overrides.ts'
+import { normalHeaderName } from '../../shared/text/name-spellings.ts'
 import { URL_CHARS_MAX } from '../../shared/limits.ts'
 import { suggest } from '../../shared/text/suggest.ts'
 import { declarePlugin } from '../../shared/plugins/declare.ts'
@@ -11,6 +13,8 @@ import { declarePlugin } from '../../shared/plugins/declare.ts'
 const MODEL_PROVIDERS_MAX = 64
 /** Providers that one call may try. @limit Other plugins */
 const MODEL_CHOICES_MAX = 8
+/** Entries in `forwardHeaders` of `model`. @limit Other plugins */
+const MODEL_HEADERS_MAX = 64
 /** The highest price of a million tokens. */
 const MODEL_PRICE_MAX = 1_000_000
 /** Highest `bodyBytesMax` of `model`. @limit Other plugins */
@@ -105,6 +109,18 @@ const modelSchema = z
       .optional()
       .describe(
         'Prices for `cost` in access records, all in one currency. The provider’s name of the model is looked up first, then the client’s.',
+      ),
+    forwardHeaders: z
+      .array(
+        headerNameSchema.refine(
+          (name) => !METHOD_OVERRIDES.includes(normalHeaderName(name)),
+          'would let clients make calls that the gateway does not count: remove it',
+        ),
+      )
+      .max(MODEL_HEADERS_MAX)
+      .optional()
+      .describe(
+        'Headers of clients that providers get, in addition to those of the official clients, such as Anthropic-Version. All others are removed.',
       ),
     teamLabel: byLabelSchema.shape.label
       .optional()

@@ -1,16 +1,10 @@
-import {
-  dropFields,
-  dropParameter,
-  RequestState,
-  type CompilePlugin,
-  type WholeBody,
-} from '../../gateway/plugin.ts'
-import { queryValues } from '../../shared/routing/match/query-parameters.ts'
+import { RequestState, type CompilePlugin, type WholeBody } from '../../gateway/plugin.ts'
+import { ACCOUNT_HEADERS, dropOverrides, dropUnknownHeaders } from './client-head.ts'
 import { formatOf } from './endpoints.ts'
 import { ModelCall, type CallSettings } from './model-call.ts'
 import type { declaration } from './options.ts'
 import { providerError } from './own-responses.ts'
-import { callerFields, compileProviders } from './providers.ts'
+import { compileProviders, usesCallersAccount } from './providers.ts'
 
 /** The default for the plugin's `bodyBytesMax`: the largest request body of a model call. */
 const MODEL_BODY_BYTES_DEFAULT = 32 * 1_024 * 1_024
@@ -28,16 +22,18 @@ export const compile: CompilePlugin<typeof declaration> = (options, services, { 
     teamLabel,
     services,
   }
-  const dropped = ['accept-encoding', 'content-type', ...callerFields(providers, plugins)]
+  const listed = [
+    ...(options.forwardHeaders ?? []).map((name) => name.toLowerCase()),
+    ...(usesCallersAccount(providers, plugins) ? ACCOUNT_HEADERS : []),
+  ]
   const gathered: WholeBody = { bytesMax: bodyBytesMax, whole: (body) => body }
   return {
     request(context) {
       const call = CALLS.set(context, new ModelCall(context, settings))
       context.metering = call
       if (call.endpoint === null) return undefined
-      dropFields(context, dropped)
-      // Some providers prefer it to the model in the body.
-      if (queryValues(context.exchange.query, 'model').length > 0) dropParameter(context, 'model')
+      dropUnknownHeaders(context, listed)
+      dropOverrides(context)
       // The provider must read the body as the gateway does, and the gateway reads the response.
       context.outgoing.added += 'Content-Type: application/json\r\nAccept-Encoding: identity\r\n'
       return undefined

@@ -97,22 +97,10 @@ export function providerUpstream(
 
 const FITTED = new WeakMap<CompiledUpstream, CompiledUpstream>()
 
-/** Headers that select the caller's account. With our key, they could select another of our projects. */
-const OF_CALLER = [
-  'authorization',
-  'x-api-key',
-  'api-key',
-  'cookie',
-  'openai-organization',
-  'openai-project',
-]
-
-/** Removes a caller's account from the headers for providers that do not use it. */
-export function callerFields({ choices, ofRoute }: Providers, plugins: object): readonly string[] {
-  if ('upstream-auth' in plugins) return OF_CALLER
-  const isCallers = ({ provider }: Choice): boolean => provider === ofRoute
-  const onlyRoute = [...(choices?.values() ?? [])].every((list) => list.every(isCallers))
-  return ofRoute.secret === null && onlyRoute ? [] : OF_CALLER
+/** Whether all calls go to the route's upstream with the caller's own key. */
+export function usesCallersAccount({ choices, ofRoute }: Providers, plugins: object): boolean {
+  if ('upstream-auth' in plugins || ofRoute.secret !== null) return false
+  return [...(choices?.values() ?? [])].flat().every(({ provider }) => provider === ofRoute)
 }
 
 const NO_KEY = errorReply('PLUGIN_UNUSABLE.secret')

@@ -1,5 +1,7 @@
 import { errorReply, type Reply } from '../../gateway/plugin.ts'
 import { MODEL_NAME_CHARS_MAX } from '../../shared/limits.ts'
+import { foldCase } from '../../shared/text/name-spellings.ts'
+import { findModels, mayNameModels, OTHER_MODELS_MAX, type NamedModel } from './other-models.ts'
 import type { Endpoint } from './endpoints.ts'
 import type { Provider } from './providers.ts'
 import { JsonMembers, memberOf, type Member } from './json-members.ts'
@@ -8,13 +10,19 @@ import { JsonMembers, memberOf, type Member } from './json-members.ts'
 export type CallBody = {
   readonly bytes: Buffer
   readonly model: string
+  /** The models that it names elsewhere, such as fallbacks and the models of tools. */
+  readonly otherModels: readonly string[]
   readonly isStreamed: boolean
   /** It has `n` above 1, or a list of prompts. */
   readonly hasSeveralChoices: boolean
   /** If the gateway asks for the usage of the stream, the client does not expect it. */
   readonly hidesUsage: boolean
-  /** The body for a provider, with its name for the model, and with `stream_options` if it accepts them. All other bytes stay. */
-  readonly forProvider: (model: string, provider: Pick<Provider, 'acceptsStreamOptions'>) => Buffer
+  /** The body for a provider, with its names for the models, and with `stream_options` if it accepts them. All other bytes stay. */
+  readonly forProvider: (
+    model: string,
+    provider: Pick<Provider, 'acceptsStreamOptions'>,
+    rename: (other: string) => string,
+  ) => Buffer
 }
 
 /** Replaces bytes of a body. */
@@ -25,6 +33,7 @@ const DECIDING = new Set(['model', 'stream', 'stream_options', 'background', 'n'
 
 const NO_OBJECT = errorReply('BAD_REQUEST.model-body')
 const NO_MODEL = errorReply('BAD_REQUEST.model-name')
+const OTHER_METHOD = errorReply('BAD_REQUEST.model-method')
 const BACKGROUND = errorReply('BAD_REQUEST.model-background')
 
 /**
@@ -36,12 +45,14 @@ export function readBody(
   { type }: Endpoint,
   deployment: string | null,
 ): CallBody | Reply {
-  const scanned = new JsonMembers((name) => DECIDING.has(folded(name)))
+  const scanned = new JsonMembers((name) => DECIDING.has(foldCase(name)) || mayNameModels(name))
   scanned.write(bytes)
   if (scanned.endsAt < 0) return NO_OBJECT
   const members = new Map<string, Member>()
   for (const member of scanned.found) {
-    const name = folded(member.name)
+    const name = foldCase(member.name)
+    if (name === '_method') return OTHER_METHOD
+    if (!DECIDING.has(name)) continue
     if (name !== member.name || members.has(name) || !hasItsType(member))
       return errorReply('BAD_REQUEST.model-member', { name })
     members.set(name, member)
@@ -51,6 +62,8 @@ export function readBody(
   if (typeof model !== 'string') return NO_MODEL
   if (model === '' || model.length > MODEL_NAME_CHARS_MAX) return NO_MODEL
   if (members.get('background')?.value === true) return BACKGROUND
+  const others = otherModelsIn(bytes, scanned.found)
+  if ('status' in others) return others
   const mayStream = type !== 'embeddings' && type !== 'free'
   const isStreamed = mayStream && members.get('stream')?.value === true
   const options = members.get('stream_options')
@@ -62,20 +75,30 @@ export function readBody(
   return {
     bytes,
     model,
+    otherModels: others.map(({ name }) => name),
     isStreamed,
     hasSeveralChoices: isList || (n !== undefined && n.value !== 1 && n.value !== null),
     hidesUsage: needsAsking && memberOf(options?.value, 'include_usage') !== true,
-    forProvider: (other, { acceptsStreamOptions }) =>
+    forProvider: (other, { acceptsStreamOptions }, rename) =>
       edited(bytes, [
+        ...others.map((each) => ({ ...each, text: JSON.stringify(rename(each.name)) })),
         ...(needsAsking && acceptsStreamOptions ? [askForUsage(options, scanned.endsAt)] : []),
         ...(other === named?.value ? [] : [setMember('model', other, named, scanned.endsAt)]),
       ]),
   }
 }
 
-/** Go servers match names case-insensitively, including the long s. */
-function folded(name: string): string {
-  return name.toUpperCase().toLowerCase()
+function otherModelsIn(bytes: Buffer, members: readonly Member[]): readonly NamedModel[] | Reply {
+  const all: NamedModel[] = []
+  for (const member of members) {
+    if (DECIDING.has(member.name)) continue
+    const found = findModels(bytes, member)
+    if (found === null || all.push(...found) > OTHER_MODELS_MAX)
+      return errorReply('BAD_REQUEST.model-others', {
+        name: member.name.slice(0, MODEL_NAME_CHARS_MAX),
+      })
+  }
+  return all
 }
 
 /** Python servers treat `"stream": 1` as true. */
@@ -88,7 +111,7 @@ function hasItsType({ name, value }: Member): boolean {
 /** A stream of Chat Completions has no usage unless the request asks for it. */
 function askForUsage(options: Member | undefined, endsAt: number): Edit {
   const others = Object.entries(options?.value ?? {}).filter(
-    ([name]) => folded(name) !== 'include_usage',
+    ([name]) => foldCase(name) !== 'include_usage',
   )
   const value = { ...Object.fromEntries(others), include_usage: true }
   return setMember('stream_options', value, options, endsAt)

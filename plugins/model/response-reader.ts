@@ -8,11 +8,13 @@ import {
 import { unpackedSync } from '../../shared/plugins/unpack.ts'
 import { MODEL_READ_BYTES_MAX, EventReader } from './event-reader.ts'
 import { JsonMembers, memberOf, parseJson } from './json-members.ts'
-import { BYTES_PER_TOKEN, NO_USAGE, readUsage, type Usage } from './usage.ts'
+import { BYTES_PER_TOKEN, NO_USAGE, readUsage, servedModel, type Usage } from './usage.ts'
 
 /** The data read from a response until it ended or was aborted. */
 type Reading = {
   readonly usage: Usage
+  /** See `servedModel`. */
+  readonly model?: string | null
   /** Output tokens by the length of the response, if `usage` has none. */
   readonly estimate: number
   /** A stream lacks its last event. */
@@ -32,7 +34,7 @@ const BROKEN = withReason(
 
 /** Reads a JSON response while it passes. */
 export function jsonReader(): ResponseReader {
-  const members = new JsonMembers((name) => name === 'usage')
+  const members = new JsonMembers((name) => name === 'usage' || name === 'model')
   let length = 0
   return {
     keepsLength: true,
@@ -41,11 +43,15 @@ export function jsonReader(): ResponseReader {
       members.write(bytes.subarray(from, to))
       return pass(bytes, from, to)
     },
-    reading: () => ({
-      usage: readUsage(members.found.at(-1)?.value, NO_USAGE),
-      estimate: Math.ceil(length / BYTES_PER_TOKEN),
-      isCut: false,
-    }),
+    reading() {
+      const found = Object.fromEntries(members.found.map(({ name, value }) => [name, value]))
+      return {
+        usage: readUsage(found['usage'], NO_USAGE),
+        model: servedModel(found, null),
+        estimate: Math.ceil(length / BYTES_PER_TOKEN),
+        isCut: false,
+      }
+    },
   }
 }
 
@@ -106,7 +112,12 @@ export function streamReader(
     },
     reading() {
       rest ??= events.finish()
-      return { usage: events.usage, estimate: events.estimate, isCut: !events.isComplete }
+      return {
+        usage: events.usage,
+        model: events.model,
+        estimate: events.estimate,
+        isCut: !events.isComplete,
+      }
     },
   }
 }

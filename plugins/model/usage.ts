@@ -41,6 +41,16 @@ export function readUsage(usage: unknown, before: Usage): Usage {
   )
 }
 
+/** Returns the model that a response or an event names, or else `before`. Empty: several models may have worked on the call. */
+export function servedModel(holder: unknown, before: string | null): string | null {
+  const iterations = memberOf(memberOf(holder, 'usage'), 'iterations')
+  const isMixed =
+    Array.isArray(iterations) && iterations.some((each) => memberOf(each, 'type') !== 'message')
+  if (isMixed || before === '') return ''
+  const model = memberOf(holder, 'model')
+  return typeof model === 'string' && model !== '' ? model : before
+}
+
 function readCounts(usage: unknown, before: Usage): Usage {
   const details =
     memberOf(usage, 'prompt_tokens_details') ?? memberOf(usage, 'input_tokens_details')

@@ -21,9 +21,11 @@ export function isForModels(spec: Counting): boolean {
 /** Whether a limit or quota for models applies to a call. `call` is null on routes without the plugin `model`. */
 export function isForCall(
   { models }: Counted,
-  call: { readonly name: string | null } | null,
+  call: { readonly name: string | null; readonly otherNames?: readonly string[] } | null,
 ): boolean {
-  return call !== null && call.name !== null && (models?.includes(call.name) ?? true)
+  if (call === null || call.name === null) return false
+  if (models === undefined || models.includes(call.name)) return true
+  return call.otherNames?.some((name) => models.includes(name)) === true
 }
 
 /** The tokens of a call that count against a limit or quota. */

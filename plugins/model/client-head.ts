@@ -1,0 +1,52 @@
+import { dropCookies, dropFields, type RequestContext } from '../../gateway/plugin.ts'
+import { FIELD, type FieldId } from '../../shared/http1/field-names.ts'
+import { parameterName } from '../../shared/routing/match/query-parameters.ts'
+import { normalParameterName } from '../../shared/text/name-spellings.ts'
+import { isModelMember } from './other-models.ts'
+
+/** Headers that select neither an account, nor a model, nor another call. The official clients describe themselves in `X-Stainless-…`. */
+const KNOWN =
+  /^(?:accept|user-agent|anthropic-(?:version|beta|dangerous-direct-browser-access)|openai-beta|idempotency-key|x-client-request-id|x-stainless-[a-z-]+|traceparent|tracestate)$/
+
+/** Headers that select the caller's account. With our key, they could select another of our projects. */
+export const ACCOUNT_HEADERS: readonly string[] = [
+  'authorization',
+  'x-api-key',
+  'api-key',
+  'cookie',
+  'openai-organization',
+  'openai-project',
+  'anthropic-workspace-id',
+  'anthropic-user-profile-id',
+]
+
+/** The gateway replaces or removes all others itself. */
+const FORWARDED: ReadonlySet<FieldId> = new Set([FIELD.OTHER, FIELD.OF_PROXIES])
+
+/** Removes the client's headers, except the known ones and those in `listed`, which are in lower case. */
+export function dropUnknownHeaders(context: RequestContext, listed: readonly string[]): void {
+  const { fields } = context.exchange
+  // The plugin sets these itself.
+  const dropped = ['accept-encoding', 'content-type']
+  for (let at = 0; at < fields.count; at++) {
+    const name = fields.nameAt(at).toLowerCase()
+    if (FORWARDED.has(fields.idAt(at)) && !KNOWN.test(name) && !listed.includes(name))
+      dropped.push(name)
+  }
+  dropFields(context, dropped)
+  // A plugin that removes one cookie adds the others again.
+  if (!listed.includes('cookie')) dropCookies(context, () => true)
+}
+
+/** Removes the query parameters that name a model or a method. Some providers prefer them to the body and to the request line. */
+export function dropOverrides({ exchange, outgoing }: RequestContext): void {
+  const pairs = (outgoing.query ?? exchange.query).split('&')
+  // Some servers also split a query at semicolons.
+  const kept = pairs.filter((pair) => !pair.split(';').some(isOverride))
+  if (kept.length < pairs.length) outgoing.query = kept.join('&')
+}
+
+function isOverride(pair: string): boolean {
+  const name = normalParameterName(parameterName(pair))
+  return name === '-method' || isModelMember(name)
+}

@@ -1,6 +1,7 @@
 import type { Run } from './json-schema/run.ts'
 import type { SchemaNode } from './json-schema/schema.ts'
-import { partOf, propertyOf, valueOfTexts } from './json-schema/text-values.ts'
+import { spellingCheck } from './other-spellings.ts'
+import { memberNames, partOf, propertyOf, valueOfTexts } from './json-schema/text-values.ts'
 import { deepTexts, stepsAfter } from './openapi/deep-object.ts'
 import { memberOf } from '../../shared/text/json.ts'
 import { isJsonType, parseMediaType } from '../../shared/openapi/media-types.ts'
@@ -42,6 +43,12 @@ export function formValue(
       ? outer
       : name
   })
+  // The members of a deep object are in its group, and a multipart value has no separators.
+  const given = Array.from(
+    groups,
+    ([name, group]) => [name, isEscaped ? group.map(({ raw }) => raw) : []] as const,
+  )
+  if (schema !== null) spellingCheck(memberNames(schema))(given, run)
   const members = [...groups].map(([name, group]) => {
     const property = propertyOf(schema, name)
     const { contentType, style, explode } = encodingOf(name)

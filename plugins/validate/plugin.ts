@@ -22,6 +22,8 @@ import type { RequestParts } from './openapi/parameters.ts'
 import { bodyReaderFor, VALIDATED_BYTES_MAX, type BodyReader } from './body-reader.ts'
 import type { declaration, ValidateOptions } from './options.ts'
 import { compileRules, type BodyRules, type FindRules, type RequestRules } from './request-rules.ts'
+import { normalHeaderName } from '../../shared/text/name-spellings.ts'
+import { checkMemberCase } from './other-spellings.ts'
 import { splitForm } from './form-values.ts'
 
 /** Issues listed in one response. @limit Request validation */
@@ -167,11 +169,11 @@ async function checkBody(
 }
 
 function checkValue(value: unknown, { schema, itemSchema }: BodyMedia, run: Run): void {
-  if (schema !== null) schema.check(value, run)
+  if (schema?.check(value, run) === true) checkMemberCase(schema, value, run)
   if (itemSchema === null || !Array.isArray(value)) return
   for (const [at, item] of value.entries()) {
     run.down(at)
-    itemSchema.check(item, run)
+    if (itemSchema.check(item, run)) checkMemberCase(itemSchema, item, run)
     run.up()
   }
 }
@@ -276,14 +278,14 @@ function rawValues(
   return values
 }
 
-/** Returns headers by lower-case name. Many servers read `X_Name` as `X-Name`, so both count. */
+/** Returns headers by lower-case name. Many servers read `X_Name` and `X.Name` as `X-Name`, so all count. */
 function headersOf({ fields }: RequestContext['exchange']): (name: string) => string | undefined {
   let values: Map<string, string> | null = null
   return (name) => {
     if (values === null) {
       values = new Map()
       for (let at = 0; at < fields.count; at++) {
-        const key = fields.nameAt(at).toLowerCase().replaceAll('_', '-')
+        const key = normalHeaderName(fields.nameAt(at))
         const before = values.get(key)
         values.set(
           key,
@@ -291,7 +293,7 @@ function headersOf({ fields }: RequestContext['exchange']): (name: string) => st
         )
       }
     }
-    return values.get(name.replaceAll('_', '-'))
+    return values.get(normalHeaderName(name))
   }
 }
 

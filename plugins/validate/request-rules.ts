@@ -21,6 +21,7 @@ import { decodeText } from './openapi/parameter-styles.ts'
 import type { Parameter } from './openapi/parameters.ts'
 import type { BodyMedia } from './openapi/request-body.ts'
 import { isOdd, mostLenient } from '../../shared/routing/match/normal-path.ts'
+import { spellingCheck, type SpellingCheck } from './other-spellings.ts'
 import type { ValidateOptions } from './options.ts'
 
 /** The requirements for one request. */
@@ -94,6 +95,7 @@ function schemasOf(parameters: readonly ParameterCheck[]): readonly SchemaNode[]
 const METHODS_WITH_BODY = ['POST', 'PUT', 'PATCH', 'QUERY']
 
 function checkOfQuery(schema: SchemaNode): ParameterCheck {
+  let checkNames: SpellingCheck | null = null
   return {
     schema,
     check({ queryValues }, run) {
@@ -105,7 +107,9 @@ function checkOfQuery(schema: SchemaNode): ParameterCheck {
         const isList = values.length > 1 || (property !== null && typesOf(property).has('array'))
         texts.set(name, isList ? values : (values[0] ?? ''))
       }
-      const isGood = schema.check(valueOfTexts(schema, texts, run), run)
+      checkNames ??= spellingCheck(memberNames(schema))
+      const isGood =
+        schema.check(valueOfTexts(schema, texts, run), run) && checkNames(queryValues, run)
       run.up()
       return isGood
     },

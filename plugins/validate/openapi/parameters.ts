@@ -1,6 +1,7 @@
 import type { Run } from '../json-schema/run.ts'
 import type { SchemaNode, SchemaSet } from '../json-schema/schema.ts'
-import { typesOf, valueOfTexts, type Texts } from '../json-schema/text-values.ts'
+import { checkMemberCase, spellingCheck, type SpellingCheck } from '../other-spellings.ts'
+import { memberNames, typesOf, valueOfTexts, type Texts } from '../json-schema/text-values.ts'
 import { deepTexts, stepsAfter } from './deep-object.ts'
 import { deref, type OpenApi, type Operation } from '../../../shared/openapi/document.ts'
 import { tryParseJson, isObject, memberOf, type JsonObject } from '../../../shared/text/json.ts'
@@ -28,6 +29,15 @@ export type Parameter = {
   readonly schema: SchemaNode | null
   /** Checks a request. Issues begin with `path`, `query`, `headers` or `cookies`. */
   readonly check: (request: RequestParts, run: Run) => boolean
+}
+
+/** A parameter, and where a request has it. */
+type Located = Parameter & {
+  /** The first step of its issues. */
+  readonly place: string
+  readonly isDeep: boolean
+  /** Its names in a request. Call it after the schemas are compiled. */
+  readonly names: () => Iterable<string>
 }
 
 /** Values that cannot be read as their style requires. */
@@ -59,7 +69,7 @@ export function parametersOf(
   { item, value, place }: Operation,
   schemas: SchemaSet,
 ): readonly Parameter[] {
-  const found = new Map<string, Parameter>()
+  const found = new Map<string, Located>()
   for (const [holder, at] of [
     [item, place.slice(0, place.lastIndexOf('.'))],
     [value, place],
@@ -74,10 +84,26 @@ export function parametersOf(
       if (parameter !== null) found.set(`${room} ${name}`, parameter)
     }
   }
-  return [...found.values()]
+  const all = [...found.values()]
+  return [...all, ...spellingsIn('query', all), ...spellingsIn('cookies', all)]
 }
 
-function compileParameter(given: JsonObject, place: string, schemas: SchemaSet): Parameter | null {
+/** Returns the check for other spellings of the parameters in one place, if there are any. */
+function spellingsIn(place: 'query' | 'cookies', all: readonly Located[]): readonly Parameter[] {
+  const here = all.filter((each) => each.place === place)
+  const namesOf = (some: readonly Located[]): string[] => some.flatMap(({ names }) => [...names()])
+  let checkNames: SpellingCheck | null = null
+  const check: Parameter['check'] = ({ cookies, queryValues }, run) => {
+    checkNames ??= spellingCheck(namesOf(here), namesOf(here.filter(({ isDeep }) => isDeep)))
+    run.down(place)
+    const isGood = checkNames(place === 'query' ? queryValues : cookies, run)
+    run.up()
+    return isGood
+  }
+  return here.length === 0 ? [] : [{ schema: null, check }]
+}
+
+function compileParameter(given: JsonObject, place: string, schemas: SchemaSet): Located | null {
   const { name, in: room, content } = given
   const placeOfIssues = ROOMS.get(room)
   if (typeof name !== 'string' || placeOfIssues === undefined) return null
@@ -89,15 +115,21 @@ function compileParameter(given: JsonObject, place: string, schemas: SchemaSet):
   const style = styleOf(given, String(room))
   let reader: ((request: RequestParts) => Read) | null = null
   // Its shape depends on compiled schemas, which are slow to build.
+  const shape = (): Shape => (isJson || schema === null ? 'text' : shapeOf(schema))
+  const isDeep = style.style === 'deepObject'
+  const isSpread = room === 'querystring' || (style.isExploded && !isDeep)
   const read = (request: RequestParts): Read => {
-    const shape = isJson || schema === null ? 'text' : shapeOf(schema)
-    reader ??= readerOf(String(room), { name, style, shape, schema })
+    reader ??= readerOf(String(room), { name, style, shape: shape(), schema })
     return reader(request)
   }
   const isRequired = given['required'] === true
   const mayBeEmpty = given['allowEmptyValue'] === true
   return {
     schema,
+    place: placeOfIssues,
+    isDeep,
+    names: () =>
+      schema !== null && isSpread && shape() === 'object' ? memberNames(schema) : [name],
     check(request, run) {
       run.down(placeOfIssues)
       run.down(name)
@@ -106,16 +138,22 @@ function compileParameter(given: JsonObject, place: string, schemas: SchemaSet):
         if (texts === undefined) return !isRequired || run.fail('is required')
         if (texts === MALFORMED) return run.fail('is malformed')
         if (schema === null || (mayBeEmpty && texts === '')) return true
-        if (!isJson) return schema.check(valueOfTexts(schema, texts, run), run)
-        if (typeof texts === 'string') run.readNumbers(texts)
-        const value = typeof texts === 'string' ? tryParseJson(texts) : undefined
-        return value === undefined ? run.fail('must be JSON') : schema.check(value, run)
+        const value = isJson ? jsonOf(texts, run) : valueOfTexts(schema, texts, run)
+        if (value === undefined) return run.fail('must be JSON')
+        return schema.check(value, run) && checkMemberCase(schema, value, run)
       })()
       run.up()
       run.up()
       return isGood
     },
   }
+}
+
+/** Undefined: it is not JSON. */
+function jsonOf(texts: Texts, run: Run): unknown {
+  if (typeof texts !== 'string') return undefined
+  run.readNumbers(texts)
+  return tryParseJson(texts)
 }
 
 function styleOf({ style, explode }: JsonObject, room: string): Style {

@@ -34,6 +34,7 @@ import { backupFolder } from './storage/backup/kept/backup-folder.ts'
 import { isS3Address } from './storage/backup/s3-address.ts'
 import { TRANSFER_MS_MAX } from './limits.ts'
 import { openOrReplace, type OpenedStore } from './damage.ts'
+import { FaultBarrier, outsideBarriers } from './base/fault-barrier.ts'
 import {
   apiAccessOf,
   checkServerOptions,
@@ -50,6 +51,7 @@ import { beginScrub } from './scrubbing.ts'
 import { systemLookup } from './system-lookup.ts'
 import { SYSTEM_CLOCK } from './system-clock.ts'
 
+export { containBackgroundErrors } from './base/fault-barrier.ts'
 export type { ServerOptions } from './options.ts'
 
 /** A running node. */
@@ -147,6 +149,7 @@ class ServerProcess {
   readonly #lookup: Lookup
   readonly #logger: Logger
   readonly #alarms: Alarms
+  readonly #barrier: FaultBarrier
   readonly #announceToken: (token: string) => void
   readonly #adminSecret: string | undefined
   readonly #sealKeys: SealKeys
@@ -191,6 +194,7 @@ class ServerProcess {
     this.#bounds = { ...DEFAULT_BOUNDS, ...bounds }
     this.#logger = logger
     this.#alarms = new Alarms(logger, () => SYSTEM_CLOCK.now())
+    this.#barrier = new FaultBarrier(this.#alarms, logger, SYSTEM_CLOCK)
     raiseWhileFull(space, this.#alarms)
     this.#store = store
     const release = OWN_RELEASE
@@ -198,7 +202,7 @@ class ServerProcess {
     this.#files = new DefinitionFiles(join(options.dataDir, 'definitions'), logger, space, {
       alarms: this.#alarms,
     })
-    this.#proxy = new ControlPlaneProxy(() => this.#self)
+    this.#proxy = new ControlPlaneProxy(() => this.#self, this.#barrier.attempt)
     this.#responder = new FormingResponder({
       self: () => this.#self,
       notes: store.notes,
@@ -236,6 +240,7 @@ class ServerProcess {
     try {
       this.#api = await startApi({
         ...api,
+        barrier: this.#barrier,
         plane: this.#proxy,
         clock: SYSTEM_CLOCK,
         logger: this.#logger,
@@ -312,7 +317,7 @@ class ServerProcess {
       space: this.#space,
       transport,
       gateways: this.#proxy.gateways,
-      clock: SYSTEM_CLOCK,
+      clock: outsideBarriers(SYSTEM_CLOCK),
       logger: this.#logger,
       seed: randomInt(2 ** 32),
       makeId: randomUUID,
@@ -339,9 +344,9 @@ class ServerProcess {
     })
     this.#node = node
     this.#noteFirstLeader(node)
-    this.#files.follow(node)
     this.#peers.deliverTo(node)
     this.#proxy.arrive(node)
+    this.#files.follow(this.#proxy)
     this.#keepCard(node, identity, hints)
     this.#scrub = beginScrub({
       options: this.#options,

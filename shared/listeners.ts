@@ -1,6 +1,16 @@
+/** Runs a callback. Returns false if it has thrown, and the exception was dealt with. */
+export type Attempt = (callback: () => void) => boolean
+
 /** The callbacks for one event, called in the order of registration. */
 export class Listeners<Args extends readonly unknown[] = []> {
   readonly #listeners = new Set<(...args: Args) => void>()
+
+  readonly #attempt: Attempt | null
+
+  /** Without `attempt`, the exception of a callback ends `emit`. */
+  constructor(attempt: Attempt | null = null) {
+    this.#attempt = attempt
+  }
 
   /** Registers a callback, and returns a function that removes it. May be passed on without binding. */
   readonly add = (listener: (...args: Args) => void): (() => void) => {
@@ -8,8 +18,14 @@ export class Listeners<Args extends readonly unknown[] = []> {
     return () => this.#listeners.delete(listener)
   }
 
-  emit(...args: Args): void {
-    for (const listener of this.#listeners) listener(...args)
+  /** Returns whether all callbacks have completed. */
+  emit(...args: Args): boolean {
+    let isComplete = true
+    for (const listener of this.#listeners) {
+      if (this.#attempt === null) listener(...args)
+      else if (!this.#attempt(() => listener(...args))) isComplete = false
+    }
+    return isComplete
   }
 
   clear(): void {

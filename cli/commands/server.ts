@@ -98,7 +98,10 @@ const START = defineCommand({
     }
     const sealKeyFile = args['seal-key'] ?? terminal.env['RAFTWAY_SEAL_KEY_FILE']
     await warnOfReaders([sealKeyFile, joinToken, apiKey, openId?.clientSecret], logger)
-    return runUntilStopped(terminal, logger, async () => {
+    const { containBackgroundErrors } = await import('../../control-plane/main.ts')
+    using stack = new DisposableStack()
+    stack.defer(containBackgroundErrors())
+    return await runUntilStopped(terminal, logger, async () => {
       let server = await startNode(options)
       configureHeap(() => server.announcePause())
       // Without certificate files to reload, SIGHUP keeps its default effect. `reload` never rejects.

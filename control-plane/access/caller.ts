@@ -22,6 +22,8 @@ const callerSchema = z.strictObject({
   groups: groupsSchema.optional(),
   /** The group of a caller that is a gateway, or acts as one. */
   group: z.string().max(NAME_CHARS_MAX).optional(),
+  /** For a gateway with a certificate: the token that it enrolled with. */
+  token: z.string().max(NAME_CHARS_MAX).optional(),
   /** The console session in which the call was made. */
   session: sessionMarkSchema.optional(),
   /** For a gateway's token: the valid certificate that was presented with it, and the token that it came with. */

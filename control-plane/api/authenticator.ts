@@ -449,7 +449,14 @@ export class Authenticator {
     if (peer !== null && !peer.isRevoked()) {
       const { role, name } = peer
       return {
-        caller: { via: 'certificate', name, role, kinds: null, address },
+        caller: {
+          via: 'certificate',
+          name,
+          role,
+          kinds: null,
+          address,
+          ...(peer.token && { token: peer.token.name }),
+        },
         vouchedBy: null,
         enrolledWith: peer.token,
         refusal: () => (peer.isRevoked() ? `the certificate of ${name} was revoked` : null),

@@ -1,4 +1,5 @@
 import { API_BODY_BYTES_MAX } from '../../shared/limits.ts'
+import type { GatewayBounds } from '../fleet/gateway-gate.ts'
 
 /** Open connections without an authenticated request. Beyond this, the oldest one is closed. */
 const API_UNAUTHENTICATED_MAX = 1_024
@@ -20,14 +21,21 @@ const WATCHER_STALL_MS_MAX = 30_000
 const REPLAY_TEXT_BYTES_MAX = 16 * 1024 * 1024
 /** Revisions read from disk in one step during a replay: a few milliseconds of work. */
 const REPLAY_REVISIONS = 64
+/** What one gateway may send to a node per second, for each type of message. Beyond this it is delayed. @limit Cluster and admin API */
+const GATEWAY_BYTES_PER_SECOND_MAX = 8 * 1024 * 1024
+/** What all gateways of one token may send to a node per second, for each type of message. @limit Cluster and admin API */
+const TOKEN_BYTES_PER_SECOND_MAX = 32 * 1024 * 1024
+/** Counts of quota usage that one gateway may report per second. Beyond this, it accumulates them. @limit Cluster and admin API */
+const GATEWAY_WRITES_PER_SECOND_MAX = 25_000
+/** Counts of quota usage that all gateways of one token may report to a node per second. @limit Cluster and admin API */
+const TOKEN_WRITES_PER_SECOND_MAX = 100_000
 
 /** Limits of the API. Tests may use lower ones. */
-export type ApiBounds = {
+export type ApiBounds = GatewayBounds & {
   readonly bodyBytesMax: number
   /** Connections without an admitted call. */
   readonly strangersMax: number
   readonly bookmarkMs: number
-  readonly watchersMax: number
   readonly watcherQueueBytesMax: number
   readonly watcherStallMs: number
   readonly recentChangesBytesMax: number
@@ -55,4 +63,12 @@ export const DEFAULT_BOUNDS: ApiBounds = {
   replayTextBytesMax: REPLAY_TEXT_BYTES_MAX,
   catchUpMs: READ_BARRIER_MS_MAX,
   drainMs: API_DRAIN_MS,
+  gatewayBytesPerSecond: {
+    gateway: GATEWAY_BYTES_PER_SECOND_MAX,
+    token: TOKEN_BYTES_PER_SECOND_MAX,
+  },
+  gatewayWritesPerSecond: {
+    gateway: GATEWAY_WRITES_PER_SECOND_MAX,
+    token: TOKEN_WRITES_PER_SECOND_MAX,
+  },
 }

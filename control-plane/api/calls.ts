@@ -14,6 +14,8 @@ import { type ResponseContent, sendResponse, streamResponse } from './response.t
 import { auditRefusal, audited } from './audit.ts'
 import { isIdentified } from './authenticator.ts'
 import { readBody } from './bodies/body.ts'
+import { DEFAULT_GROUP } from '../../shared/groups.ts'
+import type { Sender } from '../fleet/rate-budget.ts'
 import { readPoint } from './definitions/reads.ts'
 
 /** A contract with its handler. Create one with `localCall`, `leaderCall`, `writeCall` or `rawCall`. */
@@ -53,6 +55,9 @@ const FORWARDED_HEADERS = [
   'raftway-author',
 ]
 
+/** What a gateway is charged for a body of unknown length. */
+const CHUNKED_BYTES = 1024 * 1024
+
 /** Serves a request: measures it, authenticates and authorizes the caller, and runs the handler under the audit log. */
 export async function runCall(
   api: ApiContext,
@@ -79,8 +84,22 @@ export async function runCall(
     auditRefusal(api, request, { action: route, error })
     throw error
   }
-  if (isIdentified(api.authenticator.admitted(request))) api.strangers.letIn(request.socket)
+  const admitted = api.authenticator.admitted(request)
+  if (isIdentified(admitted)) api.strangers.letIn(request.socket)
+  // A forwarded call was charged by the node that received it.
+  if (need !== 'open' && need.gateway !== undefined && admitted.vouchedBy === null) {
+    const { 'content-length': length = 0, 'transfer-encoding': coding } = request.headers
+    const bytes = coding === undefined ? Math.min(Number(length), 4 * CHUNKED_BYTES) : CHUNKED_BYTES
+    api.gate.admitCall(senderOf(api, request, need.gateway), route, bytes)
+  }
   await audited(api, { request, response }, call, need)
+}
+
+/** The gateway `name` that has made an admitted call. Its group and token come from its credentials, never from the message. */
+export function senderOf(api: ApiContext, request: ApiRequest, name: string): Sender {
+  const { caller } = api.authenticator.admitted(request)
+  const token = caller.via === 'token' ? caller.name : (caller.token ?? null)
+  return { name, group: caller.group ?? DEFAULT_GROUP, token }
 }
 
 /** A call whose handler reads the body and sends the response itself, for example as a stream. */

@@ -10,6 +10,8 @@ import type { CountExchange } from '../fleet/count-exchange.ts'
 import type { OpenIdClient } from './console/openid-client.ts'
 import type { Forwarder } from './cluster/forward.ts'
 import type { Admitted, Authenticator } from './authenticator.ts'
+import type { FaultBarrier } from '../base/fault-barrier.ts'
+import type { GatewayGate } from '../fleet/gateway-gate.ts'
 import type { GatewayBalance } from '../fleet/gateway-balance.ts'
 import type { GatewayRegistry } from '../fleet/gateway-registry.ts'
 import type { Metrics } from './metrics.ts'
@@ -40,6 +42,9 @@ export type ApiContext = {
   readonly sealKeys: SealKeys
   readonly hub: WatchHub
   readonly gateways: GatewayRegistry
+  /** Everything that a gateway sends must pass it. */
+  readonly gate: GatewayGate
+  readonly barrier: Pick<FaultBarrier, 'report'>
   readonly balance: GatewayBalance
   readonly rollouts: RolloutBoard
   readonly forwarder: Forwarder

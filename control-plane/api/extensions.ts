@@ -1,7 +1,7 @@
 import type { Registry } from 'prom-client'
 import * as extensions from '../../extensions/list.ts'
 import type { Alarms } from '../../shared/alarms.ts'
-import { describeError } from '../../shared/errors.ts'
+import { describeError, isRaftwayError } from '../../shared/errors.ts'
 import type { TargetGuard } from '../../shared/net/target-guard.ts'
 import type { DerivedEvent } from '../fleet/fleet-poster.ts'
 import type { CheckedServerOptions } from '../options.ts'
@@ -20,7 +20,7 @@ export type ExtensionHost = {
   readonly guard: TargetGuard
 }
 
-/** Work that only the leader does, every `everyMs`. Runs of one task never overlap on a node. Failures are logged. */
+/** Work that only the leader does, every `everyMs`. Runs of one task never overlap on a node. A RaftwayError is logged, and any other exception raises an alarm. */
 type LeaderTask = { readonly everyMs: number; run(api: ApiContext): Promise<void> }
 
 /** The part of an extension that runs in nodes. */
@@ -70,9 +70,9 @@ function schedule(api: ApiContext, extension: string, task: LeaderTask): () => P
   let running: Promise<void> | null = null
   const stop = api.clock.every(task.everyMs, () => {
     if (!api.plane.isLeader || api.isStopping()) return
-    running ??= task
-      .run(api)
+    running ??= Promise.try(() => task.run(api))
       .catch((error: unknown) => {
+        if (!isRaftwayError(error)) api.barrier.report(error)
         api.logger.warn({ extension, reason: describeError(error) }, 'a leader task failed')
       })
       .finally(() => (running = null))

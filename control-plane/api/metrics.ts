@@ -56,6 +56,7 @@ export class Metrics {
   readonly #seconds: Histogram<'call' | 'status'>
   readonly #watchersCutOff: Counter
   readonly #forwarded: Counter<'outcome'>
+  readonly #dropped: Counter<'type'>
   /** Metric children by call and status, so that a call creates no label objects. */
   readonly #children = new Map<string, { observe(seconds: number): void }>()
 
@@ -77,6 +78,12 @@ export class Metrics {
       name: 'raftway_api_forwarded_total',
       help: 'Attempts to forward a call to the leader, by outcome.',
       labelNames: ['outcome'],
+      registers,
+    })
+    this.#dropped = new Counter({
+      name: 'raftway_gateway_reports_dropped_total',
+      help: 'Items that gateways have reported outside the scope of their group, by type: usage, records, status or logouts.',
+      labelNames: ['type'],
       registers,
     })
     for (const [name, [help, value]] of Object.entries(GAUGES)) {
@@ -111,6 +118,10 @@ export class Metrics {
 
   onForwarded(outcome: 'answered' | 'refused' | 'broken'): void {
     this.#forwarded.inc({ outcome })
+  }
+
+  onDropped(type: string, count: number): void {
+    this.#dropped.inc({ type }, count)
   }
 
   /** Metrics in the Prometheus text format, with the content type. */

@@ -19,6 +19,8 @@ import { Forwarder, isForwarded } from './cluster/forward.ts'
 import { eventsOf, startExtensions, type ExtensionHost } from './extensions.ts'
 import { FastPath } from './fast-path/fast-path.ts'
 import { Authenticator, OPEN_ACCESS, type AccessOptions } from './authenticator.ts'
+import type { FaultBarrier } from '../base/fault-barrier.ts'
+import { GatewayGate } from '../fleet/gateway-gate.ts'
 import { GatewayBalance } from '../fleet/gateway-balance.ts'
 import { GatewayRegistry } from '../fleet/gateway-registry.ts'
 import { metricsSource } from './health.ts'
@@ -60,6 +62,8 @@ export type ApiOptions = {
   readonly clock: Clock
   readonly logger: Logger
   readonly alarms: Alarms
+  /** The API and the extensions run behind it. */
+  readonly barrier: FaultBarrier
   readonly version: string
   /**
    * Shortest election timeout of the cluster. A call searches for a leader for twice this time, but at least a second.
@@ -111,7 +115,11 @@ export type ApiServer = {
  * Starts the HTTP API of a node. Resolves when it listens. Rejects with the system's error if the address is not
  * available. Does not take ownership of the plane.
  */
-export async function startApi(options: ApiOptions): Promise<ApiServer> {
+export function startApi(options: ApiOptions): Promise<ApiServer> {
+  return options.barrier.enter(() => serve(options))
+}
+
+async function serve(options: ApiOptions): Promise<ApiServer> {
   const ownPorts = [...(options.denied?.ownPorts ?? [])]
   const room = createRoom(options, guardOf(options, ownPorts))
   const { api } = room
@@ -203,15 +211,25 @@ function createRoom(options: ApiOptions, guard: TargetGuard): ApiResources {
   const certificates = tls === undefined ? null : new ClientCertificates(tls, options)
   const authenticator = createAuthenticator(options, certificates, () => api)
   const hub = new WatchHub({ plane, clock, logger, bounds, metrics, otherWork, sealKeys })
-  const fleet = createFleet(options, hub)
-  const { gateways, balance, rollouts, counts } = fleet
+  const fleet = createFleet(options, { hub, bounds, metrics })
+  const { gateways, gate, balance, rollouts, counts } = fleet
   const kept = keptGateways(options, gateways)
   const webhooks = webhookEvents(options, { guard, gateways, groups: hub.groups })
   const leaderWaitMs = Math.max(1_000, 2 * (options.electionMs ?? ELECTION_MS_DEFAULT))
   const forwarder = createForwarder(options, { metrics, leaderWaitMs })
   const usage = new UsageRelay({ plane, clock, forwarder })
   const background = [new RolloutController({ ...options, gateways }), ...webhooks]
-  const parts = [authenticator, hub, rollouts, balance, gateways, counts, usage, ...background]
+  const parts = [
+    authenticator,
+    hub,
+    rollouts,
+    balance,
+    gateways,
+    gate,
+    counts,
+    usage,
+    ...background,
+  ]
   const api: ApiContext = {
     plane,
     clock,
@@ -263,7 +281,10 @@ function createRoom(options: ApiOptions, guard: TargetGuard): ApiResources {
 }
 
 /** Creates the parts that track gateways. */
-function createFleet(options: ApiOptions, hub: WatchHub) {
+function createFleet(
+  options: ApiOptions,
+  { hub, bounds, metrics }: Pick<ApiContext, 'hub' | 'bounds' | 'metrics'>,
+) {
   const { plane, clock } = options
   const { groups } = hub
   const hashAt = (revision: number, group: string) => groups.pointAt(group, revision)?.hash ?? null
@@ -274,12 +295,14 @@ function createFleet(options: ApiOptions, hub: WatchHub) {
   })
   return {
     gateways,
+    gate: new GatewayGate({ plane, clock, bounds, groups, gateways, metrics }),
     balance: new GatewayBalance({ gateways, clock }),
     rollouts: new RolloutBoard({ gateways, hashAt }),
-    counts: new CountExchange({ plane, clock, groups }),
+    counts: new CountExchange({ plane, clock, groups, metrics }),
     readings: new ReadingService({ plane, clock, gateways, groups }),
     testRequests: new Map(),
     tls: options.tls ?? null,
+    barrier: options.barrier,
   }
 }
 

@@ -91,7 +91,8 @@ function usageItem(quota: QuotaSpec, name: string, current: QuotaUsage | undefin
 }
 
 function timeText(ms: number | null): string | null {
-  return ms === null ? null : new Date(ms).toISOString()
+  // Unlike `toISOString`, this returns null for a time that no date can represent.
+  return ms === null ? null : new Date(ms).toJSON()
 }
 
 async function limitUsage(
@@ -146,7 +147,7 @@ function usageOf(
         ...(scope === 'worker' ? { worker } : {}),
         used: Math.max(0, most - left),
         left,
-        resetSeconds: Math.ceil(resetMs / 1_000),
+        resetSeconds: Math.min(Math.ceil(resetMs / 1_000), Number.MAX_SAFE_INTEGER),
       })),
     )
     return scope === 'cluster' && algorithm !== 'concurrency' ? newestOf(items) : items

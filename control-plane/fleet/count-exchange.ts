@@ -1,13 +1,21 @@
 import { createHmac } from 'node:crypto'
 import { CountSum, type Counted } from '../../shared/protocols/count-sum.ts'
 import type { CountsResponse } from '../../shared/protocols/count-protocol.ts'
-import { endedSessionIn, EndedSessions } from '../../shared/callers/ended-sessions.ts'
+import {
+  ENDED_SESSIONS_MAX,
+  endedSessionIn,
+  EndedSessions,
+  type EndedSession,
+} from '../../shared/callers/ended-sessions.ts'
 import { COUNTS_FORGOTTEN_MS, COUNTS_MS } from '../../shared/limits.ts'
 import { takeTurn } from '../../shared/process/turns.ts'
 import type { OwnNotices } from '../../shared/protocols/link-protocol.ts'
 import type { Clock } from '../clock.ts'
 import type { ControlPlane } from '../ports.ts'
-import { ALL_GROUPS, DEFAULT_GROUP, hasGroup } from '../../shared/groups.ts'
+import { FairShares } from '../../shared/fair-shares.ts'
+import { ALL_GROUPS, hasGroup } from '../../shared/groups.ts'
+import { ownerOf, type Dropped } from './gateway-gate.ts'
+import type { Sender } from './rate-budget.ts'
 import { CONSUMERS } from '../../shared/routing/groups/references.ts'
 import type { GroupIndex } from '../../shared/routing/groups/group-index.ts'
 
@@ -26,6 +34,7 @@ type CountExchangeOptions = {
   readonly plane: Pick<ControlPlane, 'gateways' | 'state'>
   readonly clock: Pick<Clock, 'every' | 'monotonic'>
   readonly groups: { readonly index: Pick<GroupIndex, 'groupsOf' | 'groupsOfBucket'> }
+  readonly metrics: { onDropped(what: Dropped, count: number): void }
 }
 
 /** The progress of a receiver of ended sessions: its next position, and when it started. */
@@ -69,9 +78,11 @@ export type CountSubscription = { add(counts: readonly Counted[]): void; end(): 
 export class CountExchange {
   readonly #options: CountExchangeOptions
   readonly #audiences = new Map<string, Audience>()
-  /** Counts for the other nodes, sent with the next note. */
-  readonly #outgoing = new CountSum()
+  /** Counts for the other nodes, by the sender's group, so that no group can displace or alter those of another. */
+  readonly #outgoing = new Map<string, CountSum>()
   readonly #ended = new EndedSessions()
+  /** Nothing is evicted to make room, so invented logouts cannot displace real ones, here or on gateways. */
+  readonly #endedShares = new FairShares(ENDED_SESSIONS_MAX)
   readonly #others: Listening = { next: 0, beganMs: 0 }
   readonly #stops: readonly (() => void)[]
   /** The open round lasts at least until this time. */
@@ -83,25 +94,31 @@ export class CountExchange {
     this.#stops = [
       options.plane.gateways.onCounts((counts) => void this.#take(counts)),
       options.clock.every(COUNTS_MS, () => this.#passOn()),
+      options.clock.every(ENDED_SESSIONS_AGAIN_MS, () => {
+        for (const { account = '' } of this.#ended.expire(options.clock.monotonic()))
+          this.#endedShares.add(account, -1)
+      }),
     ]
   }
 
   /** Records the counts of a gateway that polls, and returns those of the others. */
-  exchange(gateway: string, counts: readonly Counted[], group = DEFAULT_GROUP): CountsResponse {
+  exchange(sender: Sender, counts: readonly Counted[]): CountsResponse {
+    const { name: gateway, group } = sender
     const { rounds, polling: all } = this.#audienceOf(group)
     const nowMs = this.#options.clock.monotonic()
     const before = all.get(gateway)
     const others = before === undefined ? new CountSum() : rounds.since(before.position)
-    this.#takeOwn(counts, group)
+    this.#takeOwn(counts, sender)
     const { next = 0, beganMs = nowMs } = before ?? {}
     const polling = { next, beganMs, position: rounds.position(), askedMs: nowMs }
     all.set(gateway, polling)
-    if (this.#hasSessions(group)) this.#addEnded(polling, others, nowMs)
+    if (this.#hasSessions(group)) this.#addEnded(polling, withoutAccounts(others), nowMs)
     return { seed: this.#seed(), counts: others.take() }
   }
 
   /** Serves the counts of a link, as `shared/protocols/link-protocol.ts` describes. */
-  subscribe(send: SendLine, group = DEFAULT_GROUP): CountSubscription {
+  subscribe(send: SendLine, sender: Sender): CountSubscription {
+    const { group } = sender
     const { clock } = this.#options
     const beganMs = clock.monotonic()
     const subscriber = { send, next: 0, beganMs, askedMs: 0, notices: 0, closedNotices: 0 }
@@ -110,7 +127,7 @@ export class CountExchange {
         subscriber.askedMs = clock.monotonic()
         subscriber.notices++
         this.#audienceOf(group).subscribers.add(subscriber)
-        if (counts.length > 0) this.#takeOwn(counts, group)
+        if (counts.length > 0) this.#takeOwn(counts, sender)
         else this.#sendEnded(subscriber, group, subscriber.askedMs)
       },
       end: () => void this.#audiences.get(group)?.subscribers.delete(subscriber),
@@ -140,12 +157,21 @@ export class CountExchange {
   }
 
   /** A gateway cannot add to the counters of a bucket that its group does not use. */
-  #takeOwn(all: readonly Counted[], group: string): void {
-    const { index } = this.#options.groups
-    const isUsed = memoized((bucket) => hasGroup(index.groupsOfBucket(bucket), group))
-    for (const counted of all)
-      if (counted[7] === undefined || !isUsed(counted[7])) counted[7] = IN_GROUP + group
-    for (const counted of this.#take(all)) this.#outgoing.add(counted)
+  #takeOwn(given: readonly Counted[], sender: Sender): void {
+    const { group } = sender
+    const { groups, metrics } = this.#options
+    const isUsed = memoized((bucket) => hasGroup(groups.index.groupsOfBucket(bucket), group))
+    const all = this.#hasSessions(group) ? given : given.filter((each) => !isLogout(each))
+    if (all.length < given.length) metrics.onDropped('logouts', given.length - all.length)
+    for (const counted of all) {
+      const bucket = counted[7]
+      if (isLogout(counted)) counted[7] = ownerOf(sender)
+      else if (bucket === undefined || bucket.startsWith(IN_GROUP) || !isUsed(bucket))
+        counted[7] = IN_GROUP + group
+    }
+    const outgoing = this.#outgoing.get(group) ?? new CountSum()
+    this.#outgoing.set(group, outgoing)
+    for (const counted of this.#take(all)) outgoing.add(counted)
   }
 
   #audiencesOf(bucket: string): readonly Audience[] {
@@ -160,7 +186,7 @@ export class CountExchange {
     const nowMs = this.#options.clock.monotonic()
     const counts = all.filter((counted) => {
       const ended = endedSessionIn(counted, nowMs)
-      if (ended !== null) this.#ended.add(ended)
+      if (ended !== null) this.#endSession({ ...ended, account: counted[7] ?? '' })
       return ended === null
     })
     const audiencesOf = memoized((bucket) => this.#audiencesOf(bucket))
@@ -170,6 +196,14 @@ export class CountExchange {
     return counts
   }
 
+  #endSession(session: Required<EndedSession>): void {
+    if (this.#ended.has(session)) return
+    if (!this.#endedShares.hasRoom(session.account, 1))
+      return this.#options.metrics.onDropped('logouts', 1)
+    this.#endedShares.add(session.account, 1)
+    this.#ended.add(session)
+  }
+
   /** Restarts from the beginning periodically, so that lost messages are resent. */
   #rewind(listening: Listening, nowMs: number): void {
     if (nowMs - listening.beganMs < ENDED_SESSIONS_AGAIN_MS) return
@@ -177,7 +211,7 @@ export class CountExchange {
     listening.beganMs = nowMs
   }
 
-  #addEnded(listening: Listening, sum: CountSum, nowMs: number): void {
+  #addEnded(listening: Listening, sum: Pick<CountSum, 'add'>, nowMs: number): void {
     this.#rewind(listening, nowMs)
     listening.next = this.#ended.tell(listening.next, sum, nowMs)
   }
@@ -185,16 +219,19 @@ export class CountExchange {
   /** Sends the seed, and the ended sessions that the gateway lacks. */
   #sendEnded(subscriber: Subscriber, group: string, nowMs: number): void {
     const sum = new CountSum()
-    const next = this.#hasSessions(group) ? this.#ended.tell(subscriber.next, sum, nowMs) : 0
+    const next = this.#hasSessions(group)
+      ? this.#ended.tell(subscriber.next, withoutAccounts(sum), nowMs)
+      : 0
     if (subscriber.send(headOf([0, 0]), this.#restOf(sum.take()))) subscriber.next = next
   }
 
   #passOn(): void {
     const nowMs = this.#options.clock.monotonic()
-    this.#addEnded(this.#others, this.#outgoing, nowMs)
-    if (this.#outgoing.size > 0) {
-      this.#options.plane.gateways.publishCounts(this.#outgoing.take())
-    }
+    const ended = new CountSum()
+    this.#addEnded(this.#others, ended, nowMs)
+    const outgoing = [ended, ...this.#outgoing.values()].flatMap((sum) => sum.take())
+    this.#outgoing.clear()
+    if (outgoing.length > 0) this.#options.plane.gateways.publishCounts(outgoing)
     const isDue = nowMs >= this.#roundEndMs
     let paidMs = 0
     for (const audience of this.#audiences.values()) {
@@ -247,6 +284,18 @@ export class CountExchange {
       this.#knownSeed = { secret, seed: [digest.readInt32LE(0), digest.readInt32LE(4)] }
     }
     return this.#knownSeed.seed
+  }
+}
+
+function isLogout(counted: Counted): boolean {
+  return endedSessionIn(counted, 0) !== null
+}
+
+/** Gateways do not learn which token has reported a logout. */
+function withoutAccounts(sum: CountSum): Pick<CountSum, 'add'> {
+  return {
+    add: ([a, b, algorithm, limit, windowMs, burst, count]) =>
+      sum.add([a, b, algorithm, limit, windowMs, burst, count]),
   }
 }
 

@@ -6,6 +6,7 @@ import { isSameButProgress } from '../../shared/protocols/link-protocol.ts'
 import type { ControlPlane, GatewayDelta, GatewayStatus, ConnectedGateways } from '../ports.ts'
 import { AbsentGateways } from './absent-gateways.ts'
 import { GatewayGossip } from './gateway-gossip.ts'
+import type { Sender } from './rate-budget.ts'
 import { DEFAULT_GROUP } from '../../shared/groups.ts'
 
 /** If a node publishes nothing for this long, its gateways count as disconnected. */
@@ -180,9 +181,12 @@ export class GatewayRegistry {
   }
 
   /** Records the report of a gateway. If its config differs from this node's, the gateway gets a new snapshot. */
-  report(name: string, report: GatewayReport, group?: string): void {
+  report(name: string, report: GatewayReport, sender?: Sender): void {
     const gateway = this.#know(name)
-    if (!gateway.isWatcher) gateway.group = group ?? gateway.group
+    if (!gateway.isWatcher && sender !== undefined) {
+      gateway.group = sender.group
+      gateway.token = sender.token
+    }
     // Another process with the same name is still running.
     if (report.status === 'stopped' && gateway.watches > 1) return
     const expected = this.#options.hashAt(report.revision, gateway.group)
@@ -468,11 +472,13 @@ export class GatewayRegistry {
     this.#options.onGroups?.(this.statuses().map(({ group = DEFAULT_GROUP }) => group))
   }
 
+  /** Takes it from the token with the most disconnected gateways, so that invented names do not displace the gateways of others. */
   #forgetLongestSilent(): void {
+    const silent = this.#own.values().filter(({ watches }) => watches === 0)
+    const byToken = [...Map.groupBy(silent, ({ token }) => token).values()]
+    const [most = []] = byToken.toSorted((a, b) => b.length - a.length)
     let oldest: OwnGateway | null = null
-    for (const own of this.#own.values()) {
-      if (own.watches === 0 && (oldest === null || own.heardAt < oldest.heardAt)) oldest = own
-    }
+    for (const own of most) if (oldest === null || own.heardAt < oldest.heardAt) oldest = own
     if (oldest === null) return // All gateways are connected, and the number of watches has its own limit.
     this.#own.delete(oldest.name)
     this.#changed(oldest.name)

@@ -19,7 +19,7 @@ import type {
 } from '../ports.ts'
 import { KindsView } from '../state-machine/snapshot-view.ts'
 import type { Node } from './node.ts'
-import { Listeners } from '../../shared/listeners.ts'
+import { Listeners, type Attempt } from '../../shared/listeners.ts'
 import { GatewayExchange } from './gateway-exchange.ts'
 
 const NO_DEFINITIONS = new KindsView([])
@@ -59,31 +59,39 @@ const NOTHING: StateReader = {
  */
 export class ControlPlaneProxy implements ControlPlane {
   readonly #self: () => NodeAddress
-  readonly #changes = new Listeners<[AppliedChange]>()
-  readonly #resets = new Listeners()
-  readonly onApplied = this.#changes.add
-  readonly onReset = this.#resets.add
-  readonly #grown = new Listeners<[readonly UsageStep[]]>()
+  readonly #changes: Listeners<[AppliedChange]>
+  readonly #resets: Listeners
+  readonly #grown: Listeners<[readonly UsageStep[]]>
+  readonly onApplied: ControlPlane['onApplied'] = (listener) => this.#changes.add(listener)
+  readonly onReset: ControlPlane['onReset'] = (listener) => this.#resets.add(listener)
   #node: Node | null = null
 
   /** Pass it to the node, which connects it to the other members. */
-  readonly gateways = new GatewayExchange()
+  readonly gateways: GatewayExchange
 
   readonly usage: UsagePort = {
     count: async (report) => this.#formed().usage.count(report),
     adjust: async (adjustment) => this.#formed().usage.adjust(adjustment),
     of: (consumer) => this.#node?.usage.of(consumer) ?? null,
-    onGrown: this.#grown.add,
+    onGrown: (listener) => this.#grown.add(listener),
   }
 
-  constructor(self: () => NodeAddress) {
+  /** `attempt` runs each listener, so that its exceptions do not reach consensus. */
+  constructor(self: () => NodeAddress, attempt: Attempt | null = null) {
     this.#self = self
+    this.#changes = new Listeners(attempt)
+    this.#resets = new Listeners(attempt)
+    this.#grown = new Listeners(attempt)
+    this.gateways = new GatewayExchange(attempt)
   }
 
   /** The node belongs to a cluster now. Called once. */
   arrive(node: Node): void {
     this.#node = node
-    node.onApplied((change) => this.#changes.emit(change))
+    node.onApplied((change) => {
+      // A listener that has missed a change must read the whole state again.
+      if (!this.#changes.emit(change)) this.#resets.emit()
+    })
     node.onReset(() => this.#resets.emit())
     node.usage.onGrown((steps) => this.#grown.emit(steps))
     // Listeners have only seen the empty state, so they must read the restored one.

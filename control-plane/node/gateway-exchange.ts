@@ -7,6 +7,7 @@ import {
   type GatewayReadings,
 } from '../../shared/protocols/reading-protocol.ts'
 import type {
+  GatewayChannel,
   GatewayDelta,
   GatewayStatus,
   NodeAddress,
@@ -16,7 +17,7 @@ import type {
   Transport,
   ConnectedGateways,
 } from '../ports.ts'
-import { Listeners } from '../../shared/listeners.ts'
+import { Listeners, type Attempt } from '../../shared/listeners.ts'
 
 const namesSchema = z.array(z.tuple([z.string(), z.string()])).max(GATEWAYS_MAX)
 
@@ -29,17 +30,24 @@ export type GatewayExchangeOptions = {
 
 /** Exchanges data about connected gateways between nodes. The data is not replicated through the log. */
 export class GatewayExchange {
-  readonly #lists = new Listeners<[node: string, gateways: readonly GatewayStatus[]]>()
-  readonly #news = new Listeners<[node: string, news: GatewayDelta]>()
-  readonly #counts = new Listeners<[readonly Counted[]]>()
-  readonly onGateways = this.#lists.add
-  readonly onDelta = this.#news.add
-  readonly onCounts = this.#counts.add
+  readonly #lists: Listeners<[node: string, gateways: readonly GatewayStatus[]]>
+  readonly #news: Listeners<[node: string, news: GatewayDelta]>
+  readonly #counts: Listeners<[readonly Counted[]]>
+  readonly onGateways: GatewayChannel['onGateways'] = (listener) => this.#lists.add(listener)
+  readonly onDelta: GatewayChannel['onDelta'] = (listener) => this.#news.add(listener)
+  readonly onCounts: GatewayChannel['onCounts'] = (listener) => this.#counts.add(listener)
   /** Null until the node belongs to a cluster. */
   #options: GatewayExchangeOptions | null = null
   #read: () => ConnectedGateways = () => []
   #readCounters: ReadCounters = () => Promise.resolve([])
   #confirm: (gateway: string) => void = () => {}
+
+  /** `attempt` runs each listener. */
+  constructor(attempt: Attempt | null = null) {
+    this.#lists = new Listeners(attempt)
+    this.#news = new Listeners(attempt)
+    this.#counts = new Listeners(attempt)
+  }
 
   /** Starts the exchange with the other members. Before that, nothing is sent. */
   connect(options: GatewayExchangeOptions): void {

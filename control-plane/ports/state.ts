@@ -38,6 +38,8 @@ export type AppliedChange = {
   /** Config hash after the change. */
   readonly hash: string
   readonly changes: readonly DefinitionChange<StoredDefinition>[]
+  /** The definitions that it has replaced or deleted. */
+  readonly replaced?: readonly StoredDefinition[]
   readonly atMs: number
 }
 

@@ -361,10 +361,11 @@ export class ReplicatedState {
     const who = origin === undefined ? { author } : { author, origin }
     const history: HistoryRecord<StoredDefinition> = { revision, atMs, ...who, message, changes }
     const written: AppliedRecord = { type: 'revision', history, hash: this.#hash }
+    const replaced = changes.flatMap(({ before }) => before ?? [])
     const remembered = this.#idempotency.remember({ key, fingerprint, result }, index)
     return {
       result,
-      change: { revision, hash: this.#hash, changes: steps, atMs },
+      change: { revision, hash: this.#hash, changes: steps, replaced, atMs },
       records: [written, ...remembered],
     }
   }

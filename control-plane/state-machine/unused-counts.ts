@@ -1,8 +1,7 @@
 import type { ConsumerSpec } from '../../shared/definitions/consumers/consumer.ts'
-import type { Definition } from '../../shared/definitions/kinds.ts'
 import type { QuotaSpec } from '../../shared/definitions/consumers/quota.ts'
 import { QUOTA_PERIOD_MS_MAX } from '../../shared/limits.ts'
-import { certificateName, readCounted } from '../../shared/callers/quota-count.ts'
+import { credentialNames, quotasGivenBy, readCounted } from '../../shared/callers/quota-count.ts'
 import type { ConsumerUsage, CountName, QuotaUsage } from '../ports.ts'
 import type { ReplicatedState } from './state.ts'
 
@@ -71,27 +70,4 @@ export class UnusedCounts {
     }
     return quotas
   }
-}
-
-function quotasGivenBy(definition: Definition | undefined): readonly QuotaSpec[] {
-  if (definition?.kind === 'Plan') return definition.spec.quotas ?? []
-  if (definition?.kind === 'Defaults') return definition.spec.plugins?.quota?.quotas ?? []
-  if (definition?.kind !== 'Api') return []
-  const { plugins, routes } = definition.spec
-  return [plugins, ...routes.map((route) => route.plugins)].flatMap((given) =>
-    given?.quota ? (given.quota.quotas ?? []) : [],
-  )
-}
-
-/** The names that gateways use when they count each credential separately. */
-function credentialNames(spec: ConsumerSpec | null): ReadonlySet<string> {
-  const { keys = [], basic = [], hmac = [], certificates = [] } = spec?.credentials ?? {}
-  return new Set([
-    // Tokens have no name.
-    '',
-    ...keys.map(({ name }) => name),
-    ...basic.map(({ username }) => username),
-    ...hmac.map(({ keyId }) => keyId),
-    ...certificates.map(({ fingerprint }) => certificateName(fingerprint)),
-  ])
 }

@@ -98,7 +98,7 @@ export class Usage {
       if ((this.#sources.get(source)?.sequence ?? 0) >= sequence) continue
       records.push(this.#remember(source, sequence, command.atMs))
       for (const count of counts) {
-        if (count.used === 0) continue
+        if (count.used === 0 || !hasPossiblePeriod(count)) continue
         const step = this.#count(count, command.atMs)
         changed.add(holderOf(count.consumer, count.quota), count.quota)
         if (step !== null) grown.push(step)
@@ -167,7 +167,7 @@ export class Usage {
     const { consumer, quota } = count
     const current = this.#usageOf(consumer, quota)
     const before = periodFor(count, current, atMs)
-    const period = { ...before, used: before.used + count.used }
+    const period = { ...before, used: Math.min(before.used + count.used, Number.MAX_SAFE_INTEGER) }
     if (current !== undefined && isLate(count, current, atMs)) {
       // The period ended between the requests and their report.
       this.#set(consumer, quota, withEarlier(current, period))
@@ -219,6 +219,12 @@ class ChangedCounts {
     if (known === undefined) this.byHolder.set(holder, new Set([quota]))
     else known.add(quota)
   }
+}
+
+/** Nodes check each report before they propose it. But an entry stays in the log, so its effect must be harmless whatever it contains. */
+function hasPossiblePeriod({ startMs, periodMs }: UsageCount): boolean {
+  const isForever = startMs === 0 && periodMs === Number.MAX_SAFE_INTEGER
+  return isForever || periodMs <= QUOTA_PERIOD_MS_MAX
 }
 
 /**

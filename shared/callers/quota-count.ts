@@ -1,4 +1,6 @@
+import type { ConsumerSpec } from '../definitions/consumers/consumer.ts'
 import type { QuotaSpec } from '../definitions/consumers/quota.ts'
+import type { DefinitionInput } from '../definitions/kinds.ts'
 
 /**
  * Returns the name under which a Consumer's use of a quota is counted. Consumers that share a count by label get
@@ -38,4 +40,35 @@ export function readCounted(counted: string): {
   const [, quota = '', key = null, group = null] =
     /^([^/:]*)(?:\/(.*)|:(.*))?$/s.exec(counted) ?? []
   return { quota, key, group }
+}
+
+/** The quotas of a Plan, or of the routes of an API or of Defaults. */
+export function quotasGivenBy(definition: DefinitionInput | undefined): readonly QuotaSpec[] {
+  if (definition?.kind === 'Plan') return definition.spec.quotas ?? []
+  if (definition?.kind === 'Defaults') return definition.spec.plugins?.quota?.quotas ?? []
+  if (definition?.kind !== 'Api') return []
+  const { plugins, routes } = definition.spec
+  return [plugins, ...routes.map((route) => route.plugins)].flatMap((given) =>
+    given?.quota ? (given.quota.quotas ?? []) : [],
+  )
+}
+
+/** The names that gateways use when they count each credential separately. */
+export function credentialNames(spec: ConsumerSpec | null): ReadonlySet<string> {
+  const {
+    keys = [],
+    basic = [],
+    hmac = [],
+    certificates = [],
+    subjects = [],
+  } = spec?.credentials ?? {}
+  return new Set([
+    // Tokens have no name.
+    '',
+    ...keys.map(({ name }) => name),
+    ...subjects.map(({ subject }) => subject),
+    ...basic.map(({ username }) => username),
+    ...hmac.map(({ keyId }) => keyId),
+    ...certificates.map(({ fingerprint }) => certificateName(fingerprint)),
+  ])
 }

@@ -1,3 +1,4 @@
+import { FairShares } from '../fair-shares.ts'
 import { SESSION_OVERLAP_MS } from '../limits.ts'
 import type { RenewalCall, RenewalState } from '../protocols/renewal-protocol.ts'
 
@@ -5,6 +6,8 @@ export const RENEWALS_CHARS_MAX = 64_000_000
 
 type Entry = {
   readonly owner: string
+  /** Whose share of the memory it uses. */
+  readonly account: string
   /** Null until the owner has finished. */
   readonly result: string | null
   /** An owner that has not finished by this time may have died after it used the refresh token. */
@@ -21,7 +24,7 @@ const ENTRY_CHARS = 256
  */
 export class RenewalTable {
   readonly #entries = new Map<string, Entry>()
-  #chars = 0
+  readonly #chars = new FairShares(RENEWALS_CHARS_MAX)
 
   /** Returns the state of a renewal for a caller. Null if it is unclaimed. */
   find({ key, owner }: RenewalCall, nowMs: number): RenewalState | null {
@@ -32,29 +35,31 @@ export class RenewalTable {
     return { type: entry.owner === owner ? 'granted' : 'pending' }
   }
 
-  /** Records a claim or a result, and returns the state of the renewal. */
-  apply(call: RenewalCall, nowMs: number): RenewalState {
+  /** Records a claim or a result, and returns the state of the renewal. `account` identifies the gateways that share a budget. */
+  apply(call: RenewalCall, nowMs: number, account = ''): RenewalState {
     const known = this.find(call, nowMs)
     if (known !== null && (call.type === 'claim' || known.type === 'done')) return known
     for (const [key, { untilMs }] of this.#entries) {
       if (untilMs > nowMs) break
       this.#delete(key)
     }
-    // Evicting an entry would allow a second use of its refresh token.
-    if (known === null && this.#chars >= RENEWALS_CHARS_MAX) return { type: 'unknown' }
     const { key, owner } = call
     const result = call.type === 'finish' ? call.result : null
+    const chars = ENTRY_CHARS + (result?.length ?? 0)
+    // Evicting an entry would allow a second use of its refresh token.
+    if (!this.#chars.hasRoom(account, chars)) return { type: 'unknown' }
     const deadlineMs = nowMs + call.forMs
     const untilMs = result === null ? deadlineMs + SESSION_OVERLAP_MS : deadlineMs
     this.#delete(key)
-    this.#entries.set(key, { owner, result, deadlineMs, untilMs })
-    this.#chars += ENTRY_CHARS + (result?.length ?? 0)
+    this.#entries.set(key, { owner, account, result, deadlineMs, untilMs })
+    this.#chars.add(account, chars)
     return result === null ? { type: 'granted' } : { type: 'done', result }
   }
 
   #delete(key: string): void {
     const entry = this.#entries.get(key)
-    if (entry !== undefined) this.#chars -= ENTRY_CHARS + (entry.result?.length ?? 0)
+    if (entry !== undefined)
+      this.#chars.add(entry.account, -ENTRY_CHARS - (entry.result?.length ?? 0))
     this.#entries.delete(key)
   }
 }

@@ -38,6 +38,8 @@ export type DefinitionRules = {
   readonly consumers?: 'without-secrets' | 'with-secrets'
   /** The gateways of its APIs receive all definitions of these kinds: `Plan`, or kinds of extensions. */
   readonly kinds?: readonly string[]
+  /** The Plans that it may add to those of a Consumer. Nodes accept the usage of their quotas from the gateways of its APIs. */
+  readonly assignsPlans?: (options: never) => readonly string[]
   /** It sets `context.metering`, so limits and quotas on its routes may count tokens. */
   readonly countsTokens?: true
   /** It sets `context.access.queryCost`, so limits and quotas on its routes may count that. */

@@ -58,7 +58,7 @@ export class CountSum {
         return false
       if (isOne) this.#clientChosen += 1
       this.#counts.set(key, [...counted])
-    } else known[COUNT_AT] += counted[COUNT_AT]
+    } else known[COUNT_AT] = Math.min(known[COUNT_AT] + counted[COUNT_AT], Number.MAX_SAFE_INTEGER)
     return true
   }
 

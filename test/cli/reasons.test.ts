@@ -105,7 +105,9 @@ test('a team sees neither the targets nor the past routes of other teams', async
   const past = await callAs(team, url, `GET /v1/explain?url=/old&revision=${revision}`)
   expect(past.body).toMatchObject({ matched: null, hidden: true })
 
-  const targets = ['Api/shop', 'Upstream/other'].map((upstream) => ({
+  const spec = { routes: [{ path: '/other' }], upstream: 'http://a' }
+  await callAs(cluster.adminToken, url, 'PUT /v1/apis/other', { json: { spec } })
+  const targets = ['Api/shop', 'Api/other'].map((upstream) => ({
     upstream,
     url: 'http://a',
     state: 'up',

@@ -376,11 +376,12 @@ test('a limit of a Consumer counts across groups and nodes', async () => {
 test('a gateway hears only the counts and quota totals that its group uses, and adopts keys only for its APIs', async () => {
   const { api, put, as, tokenOf } = await start()
   const adopt = { url: 'http://old.test/', until: '2099-01-01T00:00:00Z' }
+  const quotas = [{ name: 'calls', limit: 9, everyMs: 3_600_000 }]
   await put(
-    api('shop', ['a', 'b'], { plugins: { 'key-auth': { adopt } } }),
+    api('shop', ['a', 'b'], { plugins: { 'key-auth': { adopt }, quota: { quotas } } }),
     api('keys', ['c'], WITH_KEYS),
     api('open', ['d']),
-    ADA,
+    { ...ADA, spec: { ...ADA.spec, quotas } },
   )
   const post = async (group: string, call: string, body: object) =>
     as(await tokenOf(group))(`POST /v1/gateways/gw-${group}/${call}`, body)

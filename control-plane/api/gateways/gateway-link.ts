@@ -16,7 +16,8 @@ import type { ResponseContent } from '../response.ts'
 import type { Watcher } from '../watch/watcher.ts'
 import type { CountSubscription } from '../../fleet/count-exchange.ts'
 import { parseInput } from '../input.ts'
-import { reachable, countUsage } from './reports.ts'
+import type { Sender } from '../../fleet/rate-budget.ts'
+import { reachable, countUsage, recordReport } from './reports.ts'
 
 /** Calls on the connection of one watch that wait for their response. */
 const LINK_CALLS_MAX = 4
@@ -32,8 +33,7 @@ const QUEUED_BYTES_MAX = 256 * 1024
 
 /** An admitted gateway, and its watch on an upgraded connection. */
 export type LinkedGateway = {
-  readonly name: string
-  readonly group: string
+  readonly sender: Sender
   readonly socket: Socket
   readonly watcher: Pick<Watcher, 'end' | 'mark'>
 }
@@ -59,7 +59,10 @@ export class GatewayLink {
   constructor(api: ApiContext, gateway: LinkedGateway) {
     this.#api = api
     this.#gateway = gateway
-    this.#counts = api.counts.subscribe((head, rest) => this.#sendCounts(head, rest), gateway.group)
+    this.#counts = api.counts.subscribe(
+      (head, rest) => this.#sendCounts(head, rest),
+      gateway.sender,
+    )
   }
 
   /** Reads until the connection closes. `first` arrived with the request. */
@@ -71,19 +74,24 @@ export class GatewayLink {
   }
 
   #onPiece(piece: Buffer): void {
-    if (piece.length <= SMALL_BYTES_MAX && endOfStep(piece) === piece.length)
+    const { socket, sender } = this.#gateway
+    const waitMs = this.#api.gate.chargeLink(sender, piece.length)
+    if (waitMs === 0 && piece.length <= SMALL_BYTES_MAX && endOfStep(piece) === piece.length)
       return this.#read(piece)
-    this.#gateway.socket.pause()
-    takeTurn(() => this.#readInSteps(piece))
+    socket.pause()
+    if (waitMs === 0) takeTurn(() => this.#readInSteps(piece))
+    else this.#api.clock.after(waitMs, () => this.#readInSteps(piece))
   }
 
   #readInSteps(piece: Buffer): void {
-    const { socket } = this.#gateway
+    const { socket, sender } = this.#gateway
     const end = endOfStep(piece)
     this.#read(piece.subarray(0, end))
-    if (end === piece.length || !socket.writable) socket.resume()
+    if (end === piece.length || !socket.writable) return void socket.resume()
+    // Each further step is charged as a message. The next chunk waits for that.
+    this.#api.gate.chargeLink(sender, 0)
     // `#read` handles its own errors.
-    else void otherWork().then(() => this.#readInSteps(piece.subarray(end)))
+    void otherWork().then(() => this.#readInSteps(piece.subarray(end)))
   }
 
   #read(piece: Buffer): void {
@@ -120,16 +128,20 @@ export class GatewayLink {
   #applied({ revision, hash, routes }: Progress): void {
     if (this.#report === null)
       throw new RaftwayError('INVALID_REQUEST', 'A link must begin with a full report.')
-    this.#api.gateways.report(this.#gateway.name, { ...this.#report, revision, hash, routes })
+    this.#api.gateways.report(this.#gateway.sender.name, {
+      ...this.#report,
+      revision,
+      hash,
+      routes,
+    })
   }
 
   #call(link: unknown, body: unknown): Outcome | Promise<Outcome> {
-    const { gateways, balance } = this.#api
-    const { name, group, socket } = this.#gateway
+    const { sender, socket } = this.#gateway
     if (link === 'report') {
-      this.#report = reachable(parseInput(gatewayReportSchema, body ?? null), socket.remoteAddress)
-      gateways.report(name, this.#report)
-      return { status: 200, body: { gateways: balance.fleetSize } }
+      const report = reachable(parseInput(gatewayReportSchema, body ?? null), socket.remoteAddress)
+      this.#report = recordReport(this.#api, sender, report)
+      return { status: 200, body: { gateways: this.#api.balance.fleetSize } }
     }
     if (link !== 'usage') throw new RaftwayError('UNKNOWN_CALL', 'A link has no such call.')
     if (this.#calls > LINK_CALLS_MAX)
@@ -137,7 +149,7 @@ export class GatewayLink {
         'OVERLOADED',
         `${LINK_CALLS_MAX} calls are already pending (LINK_CALLS_MAX).`,
       )
-    return countUsage(this.#api, group, parseInput(usageReportSchema, body ?? null))
+    return countUsage(this.#api, sender, parseInput(usageReportSchema, body ?? null))
   }
 
   async #respond(id: number, call: () => Outcome | Promise<Outcome>): Promise<void> {

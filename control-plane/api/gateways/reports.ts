@@ -9,15 +9,14 @@ import { useOfToken } from '../../access/token-uses.ts'
 import { tokenSpecOf } from '../../access/verify-token.ts'
 import type { ControlPlane } from '../../ports.ts'
 import type { ApiContext } from '../context.ts'
-import { type Call, readInput, leaderCall, localCall, rawCall, type Incoming } from '../calls.ts'
+import { type Call, readInput, leaderCall, localCall, rawCall, senderOf } from '../calls.ts'
 import { adoptKey } from '../../fleet/adoptions.ts'
 import { countBatch } from './usage-relay.ts'
 import { sendResponse, type ResponseContent } from '../response.ts'
-import { CONSUMERS } from '../../../shared/routing/groups/references.ts'
-import { DEFAULT_GROUP } from '../../../shared/groups.ts'
-import { type UsageReport, usageResponseSchema } from '../../../shared/protocols/usage-protocol.ts'
+import type { UsageReport } from '../../../shared/protocols/usage-protocol.ts'
 import { definitionKey } from '../../../shared/changes.ts'
-import { readCounted } from '../../../shared/callers/quota-count.ts'
+import { ownerOf, REVISION_WRITES } from '../../fleet/gateway-gate.ts'
+import type { Sender } from '../../fleet/rate-budget.ts'
 
 const NO_BODY = Buffer.alloc(0)
 /** How long a new leader grants no renewal that the previous leader may have granted. */
@@ -26,19 +25,21 @@ const RENEWAL_HANDOVER_MS = 10_000
 /** The calls that gateways make, directly or through another node. */
 export const REPORT_CALLS: readonly Call[] = [
   localCall(GATEWAYS.reportGateway, ({ api, request, response, params }, report) => {
-    api.gateways.report(
-      params.name,
+    recordReport(
+      api,
+      senderOf(api, request, params.name),
       reachable(report, request.socket.remoteAddress),
-      groupOf({ api, request }),
     )
     response.setHeader(FLEET_SIZE_HEADER, api.balance.fleetSize)
   }),
   rawCall(GATEWAYS.reportUsage, async (call) => {
-    sendResponse(call.response, await countUsage(call.api, groupOf(call), await readInput(call)))
+    const { api, request, response, params } = call
+    const sender = senderOf(api, request, params.name)
+    sendResponse(response, await countUsage(api, sender, await readInput(call)))
   }),
   leaderCall(GATEWAYS.relayUsage, ({ api }, { reports }) => countBatch(api.plane, reports)),
-  localCall(GATEWAYS.exchangeCounters, (call, { counts }) =>
-    call.api.counts.exchange(call.params.name, counts, groupOf(call)),
+  localCall(GATEWAYS.exchangeCounters, ({ api, request, params }, { counts }) =>
+    api.counts.exchange(senderOf(api, request, params.name), counts),
   ),
   localCall(GATEWAYS.sendReadings, ({ api, params }, { ask, readings }) => {
     api.readings.answered(ask, { gateway: params.name, readings })
@@ -49,42 +50,39 @@ export const REPORT_CALLS: readonly Call[] = [
     return { gateway: params.name }
   }),
   leaderCall(GATEWAYS.adoptKey, async ({ api, request, params }, adoption) => {
+    const sender = senderOf(api, request, params.name)
     await api.hub.groups.settled()
-    if (!api.hub.groups.receives(groupOf({ api, request }), definitionKey('Api', adoption.api)))
+    if (!api.hub.groups.receives(sender.group, definitionKey('Api', adoption.api)))
       throw new RaftwayError(
         'FORBIDDEN',
         `The group of this gateway does not serve an API ${adoption.api}.`,
       )
+    api.gate.admitWrites(sender, REVISION_WRITES)
     return { revision: await adoptKey(api, params.name, adoption) }
   }),
-  leaderCall(GATEWAYS.renewSession, ({ api }, call) => decideRenewal(api, call)),
+  leaderCall(GATEWAYS.renewSession, ({ api, request, params }, call) =>
+    decideRenewal(api, call, ownerOf(senderOf(api, request, params.name))),
+  ),
 ]
 
-function groupOf({ api, request }: Pick<Incoming, 'api' | 'request'>): string {
-  return api.authenticator.admitted(request).caller.group ?? DEFAULT_GROUP
+/** Records what the gate accepts of a gateway's report, and returns that. */
+export function recordReport(
+  api: ApiContext,
+  sender: Sender,
+  report: GatewayReport,
+): GatewayReport {
+  const checked = api.gate.checkReport(sender, report)
+  api.gateways.report(sender.name, checked, sender)
+  return checked
 }
 
-/**
- * Counts the usage that a gateway reports, and returns the totals of the quotas that its group uses. The others are counted too,
- * because their API may have left the group after the requests were served. Rejects like `UsageRelay.count`.
- */
+/** Counts what the gate accepts of a usage report, and returns the totals. Rejects like `GatewayGate.checkUsage` and `UsageRelay.count`. */
 export async function countUsage(
   api: ApiContext,
-  group: string,
+  sender: Sender,
   report: UsageReport,
 ): Promise<ResponseContent> {
-  const response = await api.usage.count(report)
-  const { groups } = api.hub
-  const isUsed = ({ quota }: { readonly quota: string }): boolean => {
-    const [, name] = readCounted(quota).quota.split('@')
-    return (
-      groups.receives(group, CONSUMERS) &&
-      (name === undefined || groups.receives(group, definitionKey('Api', name)))
-    )
-  }
-  if (response.status !== 200 || report.counts.every(isUsed)) return response
-  const { totals } = usageResponseSchema.parse(response.body)
-  return { ...response, body: { totals: totals.filter(isUsed) } }
+  return api.usage.count(await api.gate.checkUsage(sender, report))
 }
 
 /** Fills in the address of a gateway that listens on all interfaces. */
@@ -99,7 +97,11 @@ export function reachable(report: GatewayReport, remote: string | undefined): Ga
  * Decides which worker in the fleet renews a login session, and passes the encrypted result to the others. Nothing is
  * written to the log or the disk.
  */
-async function decideRenewal(api: ApiContext, call: RenewalCall): Promise<RenewalState> {
+async function decideRenewal(
+  api: ApiContext,
+  call: RenewalCall,
+  account: string,
+): Promise<RenewalState> {
   const { clock, plane, renewals } = api
   if (call.type === 'claim' && renewals.find(call, clock.monotonic()) === null) {
     // A leader that was replaced without noticing must not grant anything.
@@ -109,7 +111,7 @@ async function decideRenewal(api: ApiContext, call: RenewalCall): Promise<Renewa
     const isInDoubt = ledForMs < Math.min(call.dueForMs, RENEWAL_HANDOVER_MS)
     if (isInDoubt || !plane.isLeader) return { type: 'unknown' }
   }
-  return renewals.apply(call, clock.monotonic())
+  return renewals.apply(call, clock.monotonic(), account)
 }
 
 /**

@@ -1,5 +1,7 @@
 import { CONSUMERS } from '../../../shared/api/consumers.ts'
 import { RaftwayError } from '../../../shared/errors.ts'
+import { groupsText, hasGroup } from '../../../shared/groups.ts'
+import { CONSUMERS as ALL_CONSUMERS } from '../../../shared/routing/groups/references.ts'
 import { consumerUsage } from '../../fleet/consumer-usage.ts'
 import { type Call, type Incoming, leaderCall, localCall } from '../calls.ts'
 import { findShown, seenBy } from '../definitions/shown.ts'
@@ -22,6 +24,14 @@ async function adjust(
   amount: number | null,
 ) {
   findShown(api, request, { kind: 'Consumer', name: consumer })
+  const { groups } = api.authenticator.admitted(request).caller
+  const others = api.hub.groups.index
+    .groupsOf(ALL_CONSUMERS)
+    .filter((each) => groups && !hasGroup(groups, each))
+  if (others.length > 0) {
+    const detail = `The quotas of ${consumer} also count in ${groupsText(others)}: use a token for all groups that authenticate Consumers.`
+    throw new RaftwayError('FORBIDDEN', detail)
+  }
   const [total] = (await api.plane.usage.adjust({ consumer, quota, amount })).totals
   if (total === undefined)
     throw new RaftwayError(

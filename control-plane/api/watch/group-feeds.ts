@@ -21,6 +21,8 @@ import {
 } from './recent-changes.ts'
 import type { SnapshotSource } from './snapshot-text.ts'
 import type { GatewayStatus } from '../../ports.ts'
+import type { Clock } from '../../clock.ts'
+import { GroupScopes } from '../../fleet/group-scopes.ts'
 
 /** Steps of the index between two turns of the event loop. They take a few milliseconds. */
 const STEPS_AT_ONCE = 256
@@ -40,6 +42,7 @@ export type GroupFeed = {
 
 export type GroupFeedsOptions = {
   readonly plane: { readonly state: StateReader }
+  readonly clock: Pick<Clock, 'monotonic' | 'now'>
   readonly sealKeys: SealKeys
   /** Limit for the lines of all feeds together. */
   readonly bytesMax: number
@@ -60,6 +63,7 @@ export class GroupFeeds {
   revision = 0
   /** Null if all applied revisions are processed. Otherwise it resolves when they are. */
   pending: Promise<void> | null = null
+  readonly scopes: GroupScopes
   readonly #options: GroupFeedsOptions
   readonly #feeds = new Map<string, GroupFeed>()
   readonly #touched = new Map<number, readonly string[]>()
@@ -73,6 +77,7 @@ export class GroupFeeds {
 
   constructor(options: GroupFeedsOptions) {
     this.#options = options
+    this.scopes = new GroupScopes({ ...options, index: () => this.#index })
     this.reload()
   }
 
@@ -182,23 +187,31 @@ export class GroupFeeds {
   }
 
   async #runRest(): Promise<void> {
-    do await this.#options.otherWork()
-    while (!this.#runSome())
-    this.pending = null
+    try {
+      do await this.#options.otherWork()
+      while (!this.#runSome())
+    } finally {
+      this.pending = null
+    }
   }
 
   *#load(definitions: readonly HashedDefinition[], at: ConfigPoint): Generator<undefined, void> {
     const index = new GroupIndex()
-    yield* index.apply(definitions.map((definition) => ({ op: 'put', definition })))
+    const moved = yield* index.apply(definitions.map((definition) => ({ op: 'put', definition })))
     this.#index = index
+    this.scopes.reset(moved)
     this.revision = at.revision
     this.#hash = at.hash
     this.#touched.clear()
     for (const feed of this.#feeds.values()) this.#reset(feed)
   }
 
-  *#apply({ revision, hash, changes }: AppliedChange): Generator<undefined, void> {
+  *#apply({ revision, hash, changes, replaced = [] }: AppliedChange): Generator<undefined, void> {
     const moved = yield* this.#index.apply(changes)
+    this.scopes.record(
+      moved,
+      replaced.filter(({ kind }) => kind === 'Consumer'),
+    )
     this.revision = revision
     this.#hash = hash
     const consumers = changes.filter(

@@ -11,7 +11,7 @@ import {
   WATCH_FORMAT,
   SECRETS_KEY_HEADER,
 } from '../../../shared/protocols/watch-format.ts'
-import { type Call, type Incoming, rawCall } from '../calls.ts'
+import { type Call, type Incoming, rawCall, senderOf } from '../calls.ts'
 import type { ApiContext } from '../context.ts'
 import type { ApiRequest } from '../exchange.ts'
 import { GatewayLink } from '../gateways/gateway-link.ts'
@@ -20,7 +20,7 @@ import type { PieceForm, WatchView } from './snapshot-text.ts'
 import type { WatchSink } from './watcher.ts'
 import { catchUpForGateway, watchStart } from '../definitions/reads.ts'
 import { parametersOf } from '../input.ts'
-import { DEFAULT_GROUP } from '../../../shared/groups.ts'
+import { boundedLabels } from '../../fleet/gateway-gate.ts'
 import { addressOf } from '../authenticator.ts'
 import { isLoopbackHost } from '../../options.ts'
 import type { WatchStart } from './recent-changes.ts'
@@ -54,7 +54,7 @@ export function linkCall(socket: Socket, first: Buffer): Call {
   return rawCall(CONFIG.watch, async ({ api, request, query }) => {
     const wanted = await wantedBy(api, request, query)
     if (socket.destroyed) return
-    assertRoom(api)
+    reserveWatch(api, request, socket)
     const headers = {
       ...headersOf(api, request, wanted),
       Connection: 'Upgrade',
@@ -64,8 +64,7 @@ export function linkCall(socket: Socket, first: Buffer): Call {
     socket.write(`HTTP/1.1 101 Switching Protocols\r\n${lines.join('')}\r\n`)
     const watcher = open(api, request, socket, { ...wanted, form: 'packed' })
     new GatewayLink(api, {
-      name: wanted.gateway ?? '',
-      group: wanted.group ?? DEFAULT_GROUP,
+      sender: senderOf(api, request, wanted.gateway ?? ''),
       socket,
       watcher,
     }).listen(first)
@@ -87,7 +86,7 @@ function affinityKeyOf({ plane }: ApiContext): string {
 async function watch({ api, request, response, query }: WatchCall): Promise<void> {
   const wanted = await wantedBy(api, request, query)
   if (response.destroyed) return
-  assertRoom(api)
+  reserveWatch(api, request, response)
   response.statusCode = 200
   for (const [name, value] of Object.entries(headersOf(api, request, wanted)))
     response.setHeader(name, value)
@@ -114,9 +113,12 @@ async function wantedBy(
   return { gateway, labels, group, start: await api.hub.groups.startOf(group, start, hash) }
 }
 
-function assertRoom(api: ApiContext): void {
+/** Throws STOPPING or OVERLOADED. */
+function reserveWatch(api: ApiContext, request: ApiRequest, sink: WatchSink): void {
   if (api.isStopping()) throw new RaftwayError('STOPPING', 'This node is stopping.')
   api.hub.assertRoom()
+  const { token } = senderOf(api, request, '')
+  if (token !== null) sink.once('close', api.gate.admitWatch(token))
 }
 
 function headersOf(
@@ -153,9 +155,11 @@ function open(
 ) {
   const { gateway, group, labels, start, form } = wanted
   if (gateway !== undefined) {
-    const { caller, enrolledWith } = api.authenticator.admitted(request)
-    const token = caller.via === 'token' ? caller.name : (enrolledWith?.name ?? null)
-    sink.once('close', api.gateways.watchOpened(gateway, labels, token, caller.group))
+    const sender = senderOf(api, request, gateway)
+    sink.once(
+      'close',
+      api.gateways.watchOpened(gateway, boundedLabels(labels), sender.token, sender.group),
+    )
   }
   const watcher = api.hub.open(sink, start, {
     view: viewOf(api, request, gateway),

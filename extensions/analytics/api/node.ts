@@ -7,11 +7,19 @@ import { Counter, Gauge, type Registry } from 'prom-client'
 import type { Request } from 'express'
 import type { NodeExtension } from '../../../control-plane/api/extensions.ts'
 import { clickhouseOf, type AnalyticsOptions } from '../options.ts'
+import type { Sender } from '../../../control-plane/fleet/rate-budget.ts'
+import type { BatchScope } from '../store/record-references.ts'
 import type { StoreClient } from '../store/store-client.ts'
 import { HOST_CHARS_MAX } from '../../../shared/limits.ts'
 import { decodeRecords, RECORDS_BODY_BYTES_MAX } from '../../../shared/records/codec.ts'
 import { readBytes } from '../../../control-plane/api/bodies/body.ts'
-import { localCall, rawCall, type Call, type Incoming } from '../../../control-plane/api/calls.ts'
+import {
+  localCall,
+  rawCall,
+  senderOf,
+  type Call,
+  type Incoming,
+} from '../../../control-plane/api/calls.ts'
 import { sendProblem } from '../../../control-plane/api/problem.ts'
 import { ANALYTICS } from '../contracts.ts'
 import { RaftwayError } from '../../../shared/errors.ts'
@@ -181,7 +189,10 @@ async function takeBatch({
         ? null
         : await doubts.ask(id, { gateway, nodes: others }, caller)
     try {
-      if (doubt !== 'known') await store.ask('add', { id, gateway, bytes, isRepeat, doubt })
+      if (doubt !== 'known') {
+        const scope = await checkScope(api, senderOf(api, request, gateway), bytes)
+        await store.ask('add', { id, gateway, scope, bytes, isRepeat, doubt })
+      }
     } catch (error) {
       if (!store.hasFault) throw error
       // The alarm has the reason. A thrown error would be logged for every batch.
@@ -190,6 +201,20 @@ async function takeBatch({
   }
   response.statusCode = 204
   response.end()
+}
+
+/** Finds the definitions that a batch refers to although the sender's group does not have them, and counts these records as dropped. */
+async function checkScope(api: ApiContext, sender: Sender, bytes: Uint8Array): Promise<BatchScope> {
+  const { gate } = api
+  const references = await trafficOf(api).store.ask('references', { bytes })
+  const all = [...new Set(references.flatMap(({ keys }) => keys))]
+  const foreign = await gate.findForeign(all, (key) => gate.isKeyInScope(sender, key))
+  const dropped = references.filter(({ keys }) => keys.some((key) => foreign.has(key)))
+  gate.countDropped(
+    'records',
+    dropped.reduce((sum, { count }) => sum + count, 0),
+  )
+  return { group: sender.group, foreignKeys: [...foreign] }
 }
 
 /** Names or addresses of the nodes that may have the batch already. */

@@ -112,9 +112,9 @@ export class ClickhouseStore implements Store {
     return null
   }
 
-  async #insert({ id, gateway, bytes }: IncomingBatch): Promise<void> {
+  async #insert({ id, gateway, scope, bytes }: IncomingBatch): Promise<void> {
     await this.#checkServer()
-    const { count, lines } = encoded(this.#filter.apply(decodeRecords(bytes), gateway), id)
+    const { count, lines } = encoded(this.#filter.apply(decodeRecords(bytes), gateway, scope), id)
     try {
       const sending = { token: id, timeoutMs: RESPONSE_MS_MAX }
       await this.#connection.insert('incoming', lines, sending)

@@ -95,9 +95,12 @@ export class BatchWriter {
   }
 
   /** Rejects a damaged batch, and returns null. The others are stored. */
-  #decode({ bytes, gateway }: IncomingBatch, reject: Waiting['reject']): StoredColumns | null {
+  #decode(
+    { bytes, gateway, scope }: IncomingBatch,
+    reject: Waiting['reject'],
+  ): StoredColumns | null {
     try {
-      return this.#filter.apply(decodeRecords(bytes), gateway)
+      return this.#filter.apply(decodeRecords(bytes), gateway, scope)
     } catch (error) {
       reject(error)
       return null

@@ -1,6 +1,7 @@
 import type { ErrorCode } from '../../../shared/errors.ts'
 import type { ClickhouseSettings } from '../clickhouse/settings.ts'
 import type { FilterOptions } from './record-filter.ts'
+import type { BatchScope, References } from './record-references.ts'
 import type { Scan, Scanned } from './scans.ts'
 import type {
   ExportQuery,
@@ -32,6 +33,8 @@ export type IncomingBatch = {
   readonly id: string
   /** The gateway that sent it. */
   readonly gateway: string
+  /** Omitted: the records are stored as they are. */
+  readonly scope?: BatchScope
   /** Encoded by `shared/records/codec.ts`. */
   readonly bytes: Uint8Array
   /** This node may have stored the batch before. */
@@ -98,6 +101,8 @@ export type Sharing = {
  * of all nodes that use it. Both give the same results: see test/extensions/analytics/store/contract.real.test.ts.
  */
 export type StoreCalls = {
+  /** The number of records in a batch that refer to each set of definitions. Rejects with INVALID_REQUEST if it is damaged. */
+  references(batch: Pick<IncomingBatch, 'bytes'>): Promise<readonly References[]>
   /** Resolves when a batch is durable. A repeat counts once. Rejects with INVALID_REQUEST if it is damaged. */
   add(batch: IncomingBatch): Promise<null>
   /** Whether the store has a batch. If not, this node will not accept it. */
@@ -123,7 +128,7 @@ export type StoreCalls = {
 export type StoreCall = keyof StoreCalls
 
 /** A store, as its process sees it. */
-export type Store = StoreCalls & {
+export type Store = Omit<StoreCalls, 'references'> & {
   readonly report: StoreReport
   /** How often to call `maintain`. */
   readonly maintenanceMs: number

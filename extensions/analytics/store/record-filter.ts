@@ -4,6 +4,7 @@ import { formatAddress, parseAddress } from '../../../shared/addresses/ip-addres
 import { BoundedMap } from '../../../shared/bounded-map.ts'
 import type { FieldValue } from '../../../shared/records/access-record.ts'
 import type { RecordColumns } from '../../../shared/records/codec.ts'
+import { withoutReferences, type BatchScope } from './record-references.ts'
 import { TEXT_CHARS_MAX } from './traffic-query.ts'
 
 /** What is stored of each record. */
@@ -49,14 +50,16 @@ export class RecordFilter {
     this.#addresses.clear()
   }
 
-  /** Records are attributed to the sending gateway, regardless of their contents. */
-  apply({ count, columns }: RecordColumns, gateway: string): StoredColumns {
+  /** Records are attributed to the sending gateway and its group, regardless of their contents. */
+  apply(records: RecordColumns, gateway: string, scope?: BatchScope): StoredColumns {
+    const { count, columns } = withoutReferences(records, scope?.foreignKeys ?? [])
     const { omits, shortensAddresses } = this.#options
     const needsAddresses = shortensAddresses || this.#countries !== null
     const known = needsAddresses ? columns.client.map((client) => this.#know(client)) : []
     const omitted = Object.fromEntries(omits.map((field) => [field, null]))
     const added = {
       gateway: Array.from({ length: count }, () => gateway),
+      ...(scope && { group: Array.from({ length: count }, () => scope.group) }),
       country: this.#countries === null ? null : known.map(({ country }) => country),
       ...(shortensAddresses ? { client: known.map(({ shown }) => shown) } : {}),
     }

@@ -3,7 +3,9 @@ import { getPriority, setPriority } from 'node:os'
 import { setTimeout as pause } from 'node:timers/promises'
 import { assert } from '../../../shared/assert.ts'
 import { describeError, isRaftwayError, type ErrorCode } from '../../../shared/errors.ts'
-import type { FromStore, Store, StoreOptions, ToStore } from './protocol.ts'
+import { decodeRecords } from '../../../shared/records/codec.ts'
+import type { FromStore, IncomingBatch, Store, StoreOptions, ToStore } from './protocol.ts'
+import { listReferences } from './record-references.ts'
 
 /** Consensus and requests take priority. */
 const NICENESS = 5
@@ -82,7 +84,11 @@ async function respond(message: ToStore): Promise<void> {
   try {
     const store = await opening
     // `StoreClient.ask` has checked the type of the argument.
-    send({ type: 'result', id, result: await store[message.call](message.ask as never) })
+    const result =
+      message.call === 'references'
+        ? listReferences(decodeRecords((message.ask as IncomingBatch).bytes))
+        : await store[message.call](message.ask as never)
+    send({ type: 'result', id, result })
     if (message.call === 'add') sendReport()
   } catch (error) {
     if (message.call === 'add') sendReport()

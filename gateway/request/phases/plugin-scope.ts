@@ -1,4 +1,5 @@
 import { AsyncLocalStorage, AsyncResource } from 'node:async_hooks'
+import { interceptStrayErrors } from '../../../shared/process/stray-errors.ts'
 
 /** The plugin and the request that the running code belongs to. */
 export type PluginScope = {
@@ -24,21 +25,10 @@ export function sharedScope(report: PluginScope['report']): AsyncResource {
  * request fails. Any other uncaught exception is a bug in the gateway, and still ends the thread. Returns a function that undoes this.
  */
 export function containStrayErrors(): () => void {
-  const undo = (): void => {
-    process.off('uncaughtException', onError).off('unhandledRejection', onError)
-  }
-  const onError = (error: unknown): void => {
+  return interceptStrayErrors((error) => {
     const scope = PLUGIN_SCOPE.getStore()
-    if (scope !== undefined) {
-      scope.report(error)
-      return scope.fail()
-    }
-    // An exception in this handler would end the process with exit code 7, which means "denied".
-    undo()
-    process.nextTick(() => {
-      throw error
-    })
-  }
-  process.on('uncaughtException', onError).on('unhandledRejection', onError)
-  return undo
+    scope?.report(error)
+    scope?.fail()
+    return scope !== undefined
+  })
 }

@@ -1,11 +1,13 @@
 import type { JwtOptions } from './options.ts'
 import type { NamedSecret, PluginManifest } from '../../../shared/plugins/manifest.ts'
 import { keptHeaders } from '../tokens/kept-headers.ts'
+import { plansOfScopes } from '../tokens/scope-plans.ts'
 
 /** The definition rules of the plugin `jwt`. */
 export const manifest = {
   definition: {
     identityHeaders: keptHeaders,
+    assignsPlans: plansOfScopes,
     secrets: ({ keys = [] }: JwtOptions): readonly NamedSecret[] => {
       const all: readonly (Partial<Record<'secret' | 'jwks' | 'issuer', string | undefined>> & {
         token?: { secret: string } | undefined

@@ -1,9 +1,11 @@
 import type { OidcOptions } from './options.ts'
 import type { PluginManifest } from '../../../shared/plugins/manifest.ts'
+import { plansOfScopes } from '../tokens/scope-plans.ts'
 
 /** The definition rules of the plugin `oidc`. */
 export const manifest = {
   definition: {
+    assignsPlans: plansOfScopes,
     returnPaths: {
       options: ['callbackPath', 'logoutPath'],
       // Such routes can open each other's sessions, even if they use them differently.

@@ -15,7 +15,12 @@ let exchange: CountExchange
 beforeEach(() => {
   clock = new ManualClock()
   const plane = new ControlPlaneProxy(() => ({ id: 1, name: 'n1', api: '', peer: '' }))
-  exchange = new CountExchange({ plane, clock, groups: { index: indexOf([AUTHENTICATING_API]) } })
+  exchange = new CountExchange({
+    plane,
+    clock,
+    groups: { index: indexOf([AUTHENTICATING_API]) },
+    metrics: { onDropped() {} },
+  })
 })
 
 afterEach(() => {
@@ -27,9 +32,16 @@ function counted(key: number, count: number): Counted {
   return [key, -key, 0, 100, 60_000, 100, count]
 }
 
+function senderOf(name: string, token: string | null = null) {
+  return { name, group: 'default', token }
+}
+
 function subscribe() {
   const lines: { readonly head: string; readonly rest: Buffer }[] = []
-  return { lines, ...exchange.subscribe((head, rest) => lines.push({ head, rest }) > 0) }
+  return {
+    lines,
+    ...exchange.subscribe((head, rest) => lines.push({ head, rest }) > 0, senderOf('linked')),
+  }
 }
 
 async function pass(ms: number): Promise<void> {
@@ -56,7 +68,7 @@ test('a count is added twice, for this node and for the others, and all gateways
 test('a poll costs the same few additions, however many gateways poll', () => {
   const add = vi.spyOn(CountSum.prototype, 'add')
   for (let turn = 0; turn < 3; turn++) {
-    for (let at = 0; at < 300; at++) exchange.exchange(`gw-${at}`, [counted(1, 1)])
+    for (let at = 0; at < 300; at++) exchange.exchange(senderOf(`gw-${at}`), [counted(1, 1)])
     clock.pass(COUNTS_MS)
   }
   expect(add.mock.calls.length).toBeLessThanOrEqual(4 * 3 * 300)
@@ -65,7 +77,7 @@ test('a poll costs the same few additions, however many gateways poll', () => {
 test('gateways that poll at different rates each receive all counts of the others', () => {
   const heard = [0, 0, 0]
   const poll = (at: number, ...counts: Counted[]): void => {
-    for (const each of exchange.exchange(`gw-${at}`, counts).counts)
+    for (const each of exchange.exchange(senderOf(`gw-${at}`), counts).counts)
       heard[at] = (heard[at] ?? 0) + each[6]
   }
   for (const at of [0, 1, 2]) poll(at)

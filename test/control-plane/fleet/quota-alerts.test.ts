@@ -9,6 +9,7 @@ import { readSealKeys } from '../../../shared/definitions/secrets/seal.ts'
 import { SILENT } from '../../../shared/logger.ts'
 import { call } from '../../conformance/api-client.ts'
 import { startCluster, type Cluster } from '../../nodes/cluster.ts'
+import { putGuardedApi } from '../../nodes/support.ts'
 import { until } from '../../kit/until.ts'
 import { put } from '../../kit/put.ts'
 
@@ -47,6 +48,7 @@ beforeEach(async () => {
   const quotas = [{ name: 'calls', limit: 10, period: 'day', alerts }]
   await call(running.url(0), 'PUT /v1/plans/gold', { json: { spec: { quotas } } })
   await call(running.url(0), 'PUT /v1/consumers/ada', { json: { spec: { plans: ['gold'] } } })
+  await putGuardedApi(running.url(0))
 })
 
 afterEach(async () => {
@@ -66,7 +68,7 @@ async function use(
   startMs = 86_400_000,
   quota = 'calls',
 ): Promise<void> {
-  const counts = [{ consumer: 'ada', quota, used, startMs, periodMs: 1 }]
+  const counts = [{ consumer: 'ada', quota, used, startMs, periodMs: 86_400_000 }]
   const json = { source: 'gateway-1', sequence, counts }
   const { status } = await call(running.url(0), 'POST /v1/gateways/gw/usage', { json })
   expect(status).toBe(200)
@@ -94,6 +96,7 @@ test('an alert of a shared quota names the Consumer that reached the threshold',
   await put(running.url(0), 'plans/gold', {
     quotas: [{ name: 'calls', limit: 10, period: 'day', by, alerts }],
   })
+  await put(running.url(0), 'consumers/ada', { plans: ['gold'] }, { labels: { org: 'acme' } })
   await use(1, 5, 86_400_000, 'calls:org=acme')
   await until(() => heard.length === 1)
   expect(heard).toMatchObject([{ consumer: 'ada', quota: 'calls', key: null, group: 'org=acme' }])
@@ -170,6 +173,7 @@ test('no alert is sent to ports of the node itself or to denied addresses', asyn
     quotas: [{ name: 'calls', limit: 10, period: 'day', alerts }],
   })
   await put(running.url(0), 'consumers/ada', { plans: ['gold'] })
+  await putGuardedApi(running.url(0))
   await use(1, 5)
   await until(() => denials.length === 3)
   expect(denials).toEqual(

@@ -3,12 +3,13 @@ import { join } from 'node:path'
 import stringWidth from 'string-width'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { encodeRecords } from '../../../shared/records/codec.ts'
-import { call } from '../../conformance/api-client.ts'
+import { call, TestWatch } from '../../conformance/api-client.ts'
 import { temporaryFolder } from '../../kit/folders.ts'
 import { ANALYTICS } from './store/store-options.ts'
 import { accessRecord } from '../../shared/records/access-record.ts'
 import { raftway } from '../../cli/terminal.ts'
 import { startCluster, type Cluster } from '../../nodes/cluster.ts'
+import { putRecordedDefinitions } from './recorded-definitions.ts'
 
 let dir: string
 let running: Cluster
@@ -16,23 +17,22 @@ let running: Cluster
 beforeAll(async () => {
   dir = temporaryFolder()
   running = await startCluster(1, { analytics: ANALYTICS })
+  await putRecordedDefinitions(running.url(0))
   const time = Date.now() - 5_000
   const records = [
     accessRecord({ time, durationMs: 10 }),
     accessRecord({ time: time + 1, durationMs: 1_000, status: 502, code: 'UPSTREAM_UNREACHABLE' }),
-    accessRecord({
-      time: time + 2,
-      api: null,
-      route: null,
-      status: 404,
-      consumer: null,
-      group: 'edge',
-    }),
   ]
-  await call(running.url(0), 'POST /v1/gateways/gw1/records', {
-    text: Buffer.from(encodeRecords(records)),
-    headers: { 'raftway-batch': 'a' },
-  })
+  const unmatched = { time: time + 2, api: null, route: null, upstream: null, consumer: null }
+  const send = (gateway: string, batch: typeof records) =>
+    call(running.url(0), `POST /v1/gateways/${gateway}/records`, {
+      text: Buffer.from(encodeRecords(batch)),
+      headers: { 'raftway-batch': gateway },
+    })
+  await send('gw1', records)
+  const watch = await TestWatch.open(running.url(0), '?gateway=gw2&group=edge')
+  await send('gw2', [accessRecord({ ...unmatched, status: 404 })])
+  watch.close()
 })
 afterAll(async () => {
   await running.close()

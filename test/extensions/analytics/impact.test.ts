@@ -50,18 +50,35 @@ beforeAll(async () => {
   for (const name of ['live', 'spare']) await admin('POST /v1/consumers/billing/keys', { name })
   const many = (count: number, record: Partial<AccessRecord>) =>
     Array.from({ length: count }, (_, at) =>
-      accessRecord({ time: TIME, method: 'GET', api: 'shop', path: `/orders/${at}`, ...record }),
+      accessRecord({
+        time: TIME,
+        api: 'shop',
+        route: null,
+        upstream: null,
+        path: `/orders/${at}`,
+        ...record,
+      }),
     )
+  const edgeToken = await addToken(cluster, 'edge', {
+    role: 'gateway',
+    groups: ['edge'],
+    names: ['edge*'],
+  })
   for (const at of [0, 1]) {
-    const records = [
-      ...many(2_050, { consumer: 'shop-app', credential: 'key-1', gateway: `gw${at}` }),
-      ...many(10, { consumer: 'billing', credential: 'live', gateway: `gw${at}`, time: TIME + at }),
-      ...many(3, { api: 'secret-edge', group: 'edge', consumer: null, credential: null }),
-    ]
-    await callAs(cluster.adminToken, cluster.url(at), `POST /v1/gateways/gw${at}/records`, {
-      text: Buffer.from(encodeRecords(records)),
-      headers: { 'raftway-batch': randomUUID() },
-    })
+    const send = (token: string, gateway: string, records: readonly AccessRecord[]) =>
+      callAs(token, cluster.url(at), `POST /v1/gateways/${gateway}/records`, {
+        text: Buffer.from(encodeRecords(records)),
+        headers: { 'raftway-batch': randomUUID() },
+      })
+    await send(cluster.adminToken, `gw${at}`, [
+      ...many(2_050, { consumer: 'shop-app', credential: 'key-1' }),
+      ...many(10, { consumer: 'billing', credential: 'live', time: TIME + at }),
+    ])
+    await send(
+      edgeToken,
+      `edge${at}`,
+      many(3, { api: 'secret-edge', consumer: null, credential: null }),
+    )
   }
 })
 afterAll(() => cluster.close())

@@ -12,6 +12,7 @@ import { until } from '../../kit/until.ts'
 import { put } from '../../kit/put.ts'
 import { temporaryFolder } from '../../kit/folders.ts'
 import { ANALYTICS } from './store/store-options.ts'
+import { putRecordedDefinitions } from './recorded-definitions.ts'
 
 test.concurrent('a recorded request is explained under the config that served it', async (context) => {
   const cluster = clusterForTest(context)
@@ -59,6 +60,7 @@ test.concurrent('--follow prints each matching request once, including late and 
   const cluster = clusterForTest(context)
   await cluster.found(1, { analytics: ANALYTICS })
   const url = cluster.url(0)
+  await putRecordedDefinitions(url)
   const send = (requestId: string, agoMs: number, more = {}) =>
     call(url, 'POST /v1/gateways/gw1/records', {
       text: Buffer.from(

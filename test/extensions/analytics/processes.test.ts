@@ -13,6 +13,8 @@ import { FakeClock } from '../../processes/chaos/fake-clock.ts'
 import { SmallDisk } from '../../processes/chaos/small-disk.ts'
 import { Fleet, type Process } from '../../processes/processes.ts'
 
+/** A node accepts such a record from any gateway. */
+const UNMATCHED = { api: null, route: null, upstream: null, consumer: null }
 const ON = ['--analytics', 'on']
 
 let fleet: Fleet
@@ -24,7 +26,7 @@ beforeEach(() => {
 afterEach(() => fleet.close())
 
 async function send({ url }: Process): Promise<number> {
-  const text = Buffer.from(encodeRecords([accessRecord({ time: Date.now() })]))
+  const text = Buffer.from(encodeRecords([accessRecord({ time: Date.now(), ...UNMATCHED })]))
   const headers = { 'raftway-batch': `batch-${++ids}` }
   return (await call(url, 'POST /v1/gateways/gw1/records', { text, headers })).status
 }

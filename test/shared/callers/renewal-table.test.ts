@@ -17,11 +17,12 @@ test('a renewal whose owner never finishes is not granted to anybody else', () =
   expect(states.map(({ type }) => type).join()).toBe('granted,granted,pending,unknown,granted')
 })
 
-test('a full table keeps its results, and grants nothing until they expire', () => {
+test('an account that has used its share keeps its results, and is granted nothing until they expire', () => {
   const table = new RenewalTable()
-  const result = 'x'.repeat(RENEWALS_CHARS_MAX)
+  const result = 'x'.repeat(0.8 * RENEWALS_CHARS_MAX - 256)
   table.apply({ type: 'finish', key: 'k', owner: 'a', forMs: 50, result }, 0)
   expect(table.apply(claim('b', 'other'), 49).type).toBe('unknown')
+  expect(table.apply(claim('b', 'third'), 49, 'another account').type).toBe('granted')
   expect(table.apply(claim('b'), 49).type).toBe('done')
   expect(table.apply(claim('b', 'other'), 50).type).toBe('granted')
 })

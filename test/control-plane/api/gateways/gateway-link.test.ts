@@ -154,13 +154,17 @@ test('a link that sends thousands of lines at once does not hold up another link
 })
 
 test('usage on the link of a follower is counted by the leader, once', async () => {
-  await callAs(running.adminToken, running.url(0), 'PUT /v1/consumers/eve', { json: { spec: {} } })
+  await callAs(running.adminToken, running.url(0), 'PUT /v1/consumers/eve', {
+    json: { spec: { quotas: [{ name: 'calls', limit: 9, period: 'forever' }] } },
+  })
   await callAs(running.adminToken, running.url(0), 'PUT /v1/apis/shop', {
     json: { spec: { ...AUTHENTICATING_API.spec, upstream: 'http://127.0.0.1:9' } },
   })
   await running.settled()
   const link = await openLink('?gateway=edge-1')
-  const counts = [{ consumer: 'eve', quota: 'calls', used: 3, startMs: 0, periodMs: 2 ** 50 }]
+  const counts = [
+    { consumer: 'eve', quota: 'calls', used: 3, startMs: 0, periodMs: Number.MAX_SAFE_INTEGER },
+  ]
   for (const id of [1, 2]) {
     link.send({ link: 'usage', id, body: { source: 'process-1', sequence: 1, counts } })
     const { body } = await link.line((line) => line.id === id)

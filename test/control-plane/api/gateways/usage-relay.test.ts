@@ -39,7 +39,7 @@ beforeEach(async () => {
 afterEach(() => running.close())
 
 function count(at: number, consumer: string, used: number) {
-  const counts = [{ consumer, quota: 'calls', used, startMs: 0, periodMs: 2 ** 50 }]
+  const counts = [{ consumer, quota: 'calls', used, startMs: 0, periodMs: Number.MAX_SAFE_INTEGER }]
   const report = { source: `process-${at}`, sequence: 1, counts }
   return relay.count(report)
 }

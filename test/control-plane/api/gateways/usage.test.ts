@@ -1,9 +1,11 @@
 // Goal: usage over HTTP: reports of gateways, and reads and changes by operators. Method: real APIs of nodes without consensus.
 import { afterEach, beforeEach, expect, test } from 'vitest'
+import { periodEnd } from '../../../../shared/callers/quota-period.ts'
 import { NAME_CHARS_MAX, USERNAME_CHARS_MAX } from '../../../../shared/limits.ts'
 import { call, TestWatch } from '../../../conformance/api-client.ts'
 import { startCluster, type Cluster } from '../../../nodes/cluster.ts'
-import { putGuardedApi } from '../../../nodes/support.ts'
+import { put } from '../../../kit/put.ts'
+import { putApi, putGuardedApi } from '../../../nodes/support.ts'
 
 let running: Cluster
 const watches: TestWatch[] = []
@@ -15,7 +17,15 @@ beforeEach(async () => {
     json: { spec: { priority: 1, quotas: [{ name: 'calls', limit: 100, period: 'month' }] } },
   })
   const quotas = [{ name: 'daily', limit: 10, everyMs: 86_400_000, by: 'key' }]
-  await call(url, 'PUT /v1/consumers/ada', { json: { spec: { plans: ['gold'], quotas } } })
+  await call(url, 'PUT /v1/consumers/ada', {
+    json: {
+      spec: {
+        plans: ['gold'],
+        quotas,
+        credentials: { keys: [{ name: 'main', hash: '0'.repeat(64) }] },
+      },
+    },
+  })
   await putGuardedApi(url)
   await running.settled()
 })
@@ -29,7 +39,13 @@ afterEach(async () => {
 const MONTH_MS = Date.UTC(new Date().getUTCFullYear(), new Date().getUTCMonth())
 
 function report(sequence: number, used: number): object {
-  const month = { consumer: 'ada', quota: 'calls', used, startMs: MONTH_MS, periodMs: 1 }
+  const month = {
+    consumer: 'ada',
+    quota: 'calls',
+    used,
+    startMs: MONTH_MS,
+    periodMs: periodEnd({ period: 'month' }, MONTH_MS) - MONTH_MS,
+  }
   const daily = { ...month, quota: 'daily/main', startMs: null, periodMs: 86_400_000 }
   return { source: 'gateway-1', sequence, counts: [month, daily] }
 }
@@ -49,8 +65,13 @@ test('a report to any node is counted once, and the response has the totals', as
 
 test('counts with the longest possible names are accepted', async () => {
   const name = 'n'.repeat(NAME_CHARS_MAX)
-  await putGuardedApi(running.url(0), name)
-  const quota = `${name}@${name}/${'u'.repeat(USERNAME_CHARS_MAX)}`
+  const subject = 'u'.repeat(USERNAME_CHARS_MAX)
+  const quotas = [{ name, limit: 9, everyMs: 1_000, by: 'key' }]
+  await putApi(running.url(0), name, 'http://127.0.0.1:9', {
+    plugins: { 'key-auth': {}, quota: { quotas } },
+  })
+  await put(running.url(0), 'consumers/ada', { credentials: { subjects: [{ subject }] } })
+  const quota = `${name}@${name}/${subject}`
   const counts = [{ consumer: 'ada', quota, used: 1, startMs: null, periodMs: 1_000 }]
   const json = { source: 'gateway-1', sequence: 1, counts }
   const { body } = await call(running.url(0), 'POST /v1/gateways/gw1/usage', { json })

@@ -9,10 +9,12 @@ import { afterAll, beforeAll, expect, test, vi } from 'vitest'
 import type { AccessRecord } from '../../../../shared/records/access-record.ts'
 import { encodeRecords } from '../../../../shared/records/codec.ts'
 import { call, type Reply } from '../../../conformance/api-client.ts'
+import { put } from '../../../kit/put.ts'
 import { ANALYTICS } from '../store/store-options.ts'
 import { accessRecord, type WithFields } from '../../../shared/records/access-record.ts'
 import { startCluster, type Cluster } from '../../../nodes/cluster.ts'
 import { addToken, callAs } from '../../../nodes/tokens.ts'
+import { putRecordedDefinitions } from '../recorded-definitions.ts'
 
 // Three nodes, each with a store in a separate process.
 
@@ -21,6 +23,7 @@ let ids = 0
 
 beforeAll(async () => {
   running = await startCluster(3, { analytics: ANALYTICS })
+  await putRecordedDefinitions(running.url(0), { consumers: ['eve', 'bob'] })
 })
 afterAll(() => running.close())
 
@@ -46,6 +49,27 @@ test('metrics report what a node stores, and whether its store works', async () 
   expect(text).toMatch(/^raftway_analytics_records 2$/m)
   expect(text).toMatch(/^raftway_analytics_store_up 1$/m)
   expect(text).toMatch(/^raftway_analytics_oldest_record_timestamp_seconds [1-9]/m)
+})
+
+test("records about another group's definitions are dropped and counted, and the node sets the group", async () => {
+  const routes = [{ path: '/' }]
+  await put(running.url(0), 'apis/foreign', { groups: ['other'], routes, upstream: 'http://a' })
+  const forged = [
+    { api: 'foreign' },
+    { api: null, route: 'foreign /' },
+    { upstream: 'Api/foreign/0' },
+    { stream: 'invented' },
+    { consumer: 'invented' },
+  ]
+  await send(
+    running.url(2),
+    [{ group: 'other' }, ...forged].map((each) => ({ host: 'forged', ...each })),
+  )
+  const { body } = await call(running.url(2), 'GET /v1/analytics/requests?filter=host:forged')
+  expect(body.items).toMatchObject([{ api: 'petstore', group: 'default' }])
+  expect((await call(running.url(2), 'GET /metrics')).text).toContain(
+    `raftway_gateway_reports_dropped_total{type="records"} ${forged.length}`,
+  )
 })
 
 test('any node returns results for all nodes, and lists the missing ones', async () => {
@@ -164,6 +188,7 @@ test('a token for a label sees the records of its own APIs only, on every node',
   })
   try {
     const [first, second] = [secured.url(0), secured.url(1)]
+    await putRecordedDefinitions(first, { token: secured.adminToken })
     for (const team of ['a', 'b'])
       expect(
         (await callAs(secured.adminToken, first, `PUT /v1/apis/${team}`, api(team))).status,
@@ -228,6 +253,7 @@ test('the records of a consumer are deleted on all nodes, and later on those tha
 test('a new API does not show the records of a deleted one to its owner, but its own, whatever the clock said', async () => {
   const secured = await startCluster(1, { auth: 'on', analytics: ANALYTICS })
   const url = secured.url(0)
+  await putRecordedDefinitions(url, { token: secured.adminToken })
   const api = {
     json: {
       labels: { team: 'a' },
@@ -296,6 +322,7 @@ test('a node whose own store fails returns the results of the others, and lists 
     if (name === 'n1') writeFileSync(join(dataDir, 'analytics'), '')
     return { analytics: ANALYTICS }
   })
+  await putRecordedDefinitions(two.url(0))
   try {
     await send(two.url(1), [{}])
     const totals = await call(two.url(0), 'GET /v1/analytics')

@@ -19,6 +19,7 @@ import { Cluster } from '../../../nodes/cluster.ts'
 import { ready } from '../../../nodes/node.ts'
 import { sharedServer } from '../../../servers/shared-server.ts'
 import { accessRecord } from '../../../shared/records/access-record.ts'
+import { putRecordedDefinitions } from '../recorded-definitions.ts'
 import { ANALYTICS } from '../store/store-options.ts'
 import { temporaryFolder } from '../../../kit/folders.ts'
 import { newDatabase, sql, urlOf } from './support.ts'
@@ -91,8 +92,8 @@ test('every node counts each record once while the cluster moves to ClickHouse',
   await cluster.found(3, (node) =>
     node === cluster.nodes[2] ? { analytics: ANALYTICS } : using(database),
   )
+  await putRecordedDefinitions(cluster.url(0))
   await call(cluster.url(0), 'PUT /v1/apis/petstore', { json: api('/pets') })
-  await call(cluster.url(0), 'PUT /v1/consumers/ada', { json: { spec: {} } })
   await cluster.settled()
   // Each batch is sent again to another node, as after a lost response.
   for (const [id, first, second] of [
@@ -150,6 +151,7 @@ async function alarms(): Promise<unknown> {
 
 test('a batch that is sent again after ClickHouse was killed counts once', async (context) => {
   await cluster.found(1, using(newDatabase(server.of(context))))
+  await putRecordedDefinitions(cluster.url(0))
   await send(0, 'a')
   await server.stop()
   await server.start()
@@ -244,6 +246,7 @@ test('clickhouses:// verifies the server, and a password is in no alarm and no p
   expect(lines.join()).toContain('store-process')
   expect(JSON.stringify([await alarms(), lines])).not.toContain(database.password)
   await restart({ ca, password })
+  await putRecordedDefinitions(cluster.url(0))
   await send(0, 'a')
   expect(await requestsAt(0)).toBe(1)
   await cluster.close()

@@ -12,6 +12,7 @@ import {
   shoot,
   useBrowser,
 } from '../../../console/support/browser.ts'
+import { putRecordedDefinitions } from '../recorded-definitions.ts'
 
 const browser = useBrowser()
 let fleet: Fleet
@@ -22,6 +23,7 @@ beforeAll(async () => {
   await fleet.form(1, ['--analytics', 'on'])
   node = fleet.nodes[0]!.url
   const now = Date.now()
+  await putRecordedDefinitions(node, { apis: ['shop', 'news'], consumers: ['billing'] })
   const records = Array.from({ length: 600 }, (_, at) =>
     accessRecord({
       time: now - at * 5_000,

@@ -1,0 +1,61 @@
+import { definitionKey } from '../../../shared/changes.ts'
+import type { RecordColumns } from '../../../shared/records/codec.ts'
+
+/** The keys of the definitions that some records refer to, and the number of these records. */
+export type References = { readonly keys: readonly string[]; count: number }
+
+/** What the node knows about the sender of a batch. */
+export type BatchScope = {
+  readonly group: string
+  /** Keys of definitions outside the group's scope. Records that refer to one are dropped. */
+  readonly foreignKeys: readonly string[]
+}
+
+/** Groups the records of a batch by the definitions that they refer to. */
+export function listReferences(records: RecordColumns): readonly References[] {
+  const all = new Map<string, References>()
+  for (let row = 0; row < records.count; row++) {
+    const keys = keysOfRecord(records, row)
+    const id = JSON.stringify(keys)
+    const known = all.get(id)
+    if (known === undefined) all.set(id, { keys, count: 1 })
+    else known.count++
+  }
+  return [...all.values()]
+}
+
+/** Returns the records that refer to none of these definitions. */
+export function withoutReferences(records: RecordColumns, keys: readonly string[]): RecordColumns {
+  if (keys.length === 0) return records
+  const foreign = new Set(keys)
+  const isKept = Array.from({ length: records.count }, (_, row) =>
+    keysOfRecord(records, row).every((key) => !foreign.has(key)),
+  )
+  const kept = Object.entries(records.columns).map(
+    ([name, values]: [string, readonly unknown[]]) => [
+      name,
+      values.filter((_, row) => isKept[row]),
+    ],
+  )
+  // The columns are the same.
+  const columns = Object.fromEntries(kept) as RecordColumns['columns']
+  return { count: columns.time.length, columns }
+}
+
+/** No name of a definition is this long. Many records may share one long text, which must not be copied for each. */
+const KEY_CHARS_MAX = 100
+
+function keysOfRecord({ columns }: RecordColumns, row: number): string[] {
+  const { api, stream, route, consumer, upstream } = columns
+  const keyOf = (kind: string, name: string | null | undefined): string[] =>
+    typeof name === 'string' ? [definitionKey(kind, name.slice(0, KEY_CHARS_MAX))] : []
+  return [
+    ...keyOf('Api', api[row]),
+    ...keyOf('Stream', stream[row]),
+    // The name of a route begins with that of its API or Stream.
+    ...keyOf(stream[row] === null ? 'Api' : 'Stream', route[row]?.split(/[ /]/, 1)[0]),
+    ...keyOf('Consumer', consumer[row]),
+    // A route that responds itself has none.
+    ...(upstream[row] ? [upstream[row].slice(0, KEY_CHARS_MAX)] : []),
+  ]
+}

@@ -112,6 +112,13 @@ async function quotas(
     Array.from({ length: KEYS }, (_, at) => {
       return { consumer: `c${at}`, quota: 'calls', used: amount, startMs: null, periodMs: 3.6e6 }
     })
+  // Nodes accept usage only for the quotas that a group has.
+  const spec = { quotas: [{ name: 'calls', limit: 1e9, everyMs: 3.6e6 }] }
+  const consumers = textsOf(0).map(({ consumer }) => ({ kind: 'Consumer', name: consumer, spec }))
+  const served = { groups: ['*'], routes: [{ path: '/metered' }], upstream: 'http://127.0.0.1:9' }
+  const api = { kind: 'Api', name: 'metered', spec: { ...served, plugins: { 'key-auth': {} } } }
+  const operations = [...consumers, api].map((each) => ({ op: 'put', ...each }))
+  await nodes.call('POST /v1/transactions', { operations })
   // Totals exist only after a first use.
   fleet.gateways[0]?.sendUsage(JSON.stringify(textsOf(1)))
   const texts = textsOf(used).map((count) => JSON.stringify([count]))

@@ -219,17 +219,7 @@ function createRoom(options: ApiOptions, guard: TargetGuard): ApiResources {
   const forwarder = createForwarder(options, { metrics, leaderWaitMs })
   const usage = new UsageRelay({ plane, clock, forwarder })
   const background = [new RolloutController({ ...options, gateways }), ...webhooks]
-  const parts = [
-    authenticator,
-    hub,
-    rollouts,
-    balance,
-    gateways,
-    gate,
-    counts,
-    usage,
-    ...background,
-  ]
+  const parts = [authenticator, hub, rollouts, balance, gateways, gate, counts, usage]
   const api: ApiContext = {
     plane,
     clock,
@@ -267,7 +257,7 @@ function createRoom(options: ApiOptions, guard: TargetGuard): ApiResources {
     stop() {
       isStopping = true
       isClosed = true
-      for (const each of parts) each.close()
+      for (const each of [...parts, ...background]) each.close()
     },
     open: async () =>
       void (await Promise.all([kept?.open(), startExtensions(api, host, extensions)])),

@@ -78,6 +78,11 @@ export class GatewayGate {
     this.#spend(this.#bytesOf(type), sender, Math.max(MESSAGE_BYTES_MIN, bytes))
   }
 
+  /** Charges an admitted call more, for what its body has turned out to contain. */
+  chargeCall(sender: Sender, type: string, bytes: number): void {
+    this.#bytesOf(type).spend(sender, bytes, this.#options.clock.monotonic())
+  }
+
   /** Charges lines that were read from a link. Returns how many milliseconds to wait before reading more. */
   chargeLink(sender: Sender, bytes: number): number {
     const [budget, nowMs] = [this.#bytesOf('link'), this.#options.clock.monotonic()]

@@ -143,20 +143,19 @@ export class GroupScopes {
       const groups =
         definition.kind === 'Consumer' ? [ALL_GROUPS] : (groupsOf(definition) ?? referring)
       this.#retain(key, { text: JSON.stringify(definition), groups }, ageMs)
+      const staged = stagedIn(definition)
+      if (staged !== null) this.#retain(staged.key, staged.version, ageMs)
     }
     this.#assignablePlans.clear()
   }
 
   #restage(old: Definition | undefined, now: Definition | undefined): void {
-    for (const change of [old, now]) {
-      if (change?.kind !== 'StagedChange' || change.spec.op !== 'put') continue
-      const { definition, groups } = change.spec
-      const key = definitionKey(definition.kind, definition.name)
-      const version = { text: JSON.stringify(definition), groups }
-      this.#staged.delete(key)
-      if (change === now) this.#staged.set(key, { ...version, untilMs: Infinity })
-      else this.#retain(key, version)
+    const [before, after] = [stagedIn(old), stagedIn(now)]
+    if (before !== null) {
+      this.#staged.delete(before.key)
+      this.#retain(before.key, before.version)
     }
+    if (after !== null) this.#staged.set(after.key, { ...after.version, untilMs: Infinity })
   }
 
   #retain(key: string, version: Pick<Version, 'text' | 'groups'>, ageMs = 0): void {
@@ -181,6 +180,14 @@ export class GroupScopes {
       .flat()
       .filter(({ groups, untilMs }) => untilMs > nowMs && hasGroup(groups, group))
   }
+}
+
+/** The definition that a StagedChange would write. Null for anything else. */
+function stagedIn(change: Definition | undefined) {
+  if (change?.kind !== 'StagedChange' || change.spec.op !== 'put') return null
+  const { definition, groups } = change.spec
+  const version = { text: JSON.stringify(definition), groups }
+  return { key: definitionKey(definition.kind, definition.name), version }
 }
 
 function read(version: Version): DefinitionInput {

@@ -8,6 +8,7 @@ import { signEnrolment } from '../../shared/protocols/enrolment.ts'
 import { describeError, RaftwayError } from '../../shared/errors.ts'
 import { REPORT_RESPONSE_MS_MAX } from '../base/limits.ts'
 import { CERTIFICATE_BACKDATE_MS, CERTIFICATE_CHECK_MS } from '../../shared/limits.ts'
+import { DEFAULT_GROUP } from '../../shared/groups.ts'
 import type { Logger } from '../../shared/logger.ts'
 import { hashOfSecret, parseToken, type TokenText } from '../../shared/callers/token-text.ts'
 import { http } from '../base/node-http.ts'
@@ -32,6 +33,8 @@ type ClientPair = {
 
 export type AccessDependencies = {
   readonly name: string
+  /** Default: the group `default`. */
+  readonly group?: string
   readonly dataDir: string
   /** An API token or join token. Null for none. */
   readonly token: string | null
@@ -94,6 +97,12 @@ export class ControlAccess {
   /** The token for `Authorization: Bearer`. Null if the certificate is enough. */
   get token(): string | null {
     return this.#joinToken !== null && this.#isReady ? null : this.#token
+  }
+
+  /** The query string of the gateway's own calls. A node that does not list the gateway cannot know which group of its token it is in. */
+  get query(): string {
+    const { group = DEFAULT_GROUP } = this.#dependencies
+    return group === DEFAULT_GROUP ? '' : `?group=${group}`
   }
 
   /** Returns an agent for connections to a node. Each new one uses the current certificate. The caller must destroy it. */

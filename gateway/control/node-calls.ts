@@ -37,6 +37,10 @@ export class NodeCalls {
   ): Promise<unknown> {
     if (this.#node === null) throw new Error('no node is connected')
     const node = { ...this.#node, token: this.#access()?.token ?? null }
-    return postJson(node, { path: `${this.#path}/${call}`, body, ...bounds })
+    return postJson(node, {
+      path: `${this.#path}/${call}${this.#access()?.query ?? ''}`,
+      body,
+      ...bounds,
+    })
   }
 }

@@ -55,7 +55,7 @@ export class Reporter {
     gateway: { readonly name: string; readonly access: ControlAccess },
     onFailure: (failure: ReportFailure) => void,
   ) {
-    this.#path = `/v1/gateways/${encodeURIComponent(gateway.name)}/report`
+    this.#path = `/v1/gateways/${encodeURIComponent(gateway.name)}/report${gateway.access.query}`
     this.#access = gateway.access
     this.#onFailure = onFailure
     this.#timer = setInterval(() => {

@@ -6,6 +6,7 @@ import { renewalCallSchema, renewalStateSchema } from '../protocols/renewal-prot
 import { usageReportSchema, usageResponseSchema } from '../protocols/usage-protocol.ts'
 import { alarmsSchema, gatewayReportSchema } from '../protocols/watch-protocol.ts'
 import { revisionSchema, timeSchema } from './common.ts'
+import { groupSchema } from '../definitions/common.ts'
 import { GATEWAYS_MAX, HOST_CHARS_MAX } from '../limits.ts'
 import { TARGET_STANDINGS } from '../target-standings.ts'
 import { type Need, type RequestLine, type ResponseOf, defineContracts } from './contract.ts'
@@ -84,11 +85,13 @@ export const gatewayNameSchema = z
 
 /** A call that the gateway `{name}` makes for itself. */
 export const FROM_GATEWAY = {
-  need: ({ params: { name = '' } }: RequestLine): Need => ({
+  need: ({ params: { name = '' }, query }: RequestLine): Need => ({
     right: 'report',
     gateway: String(name),
+    group: query.get('group') ?? undefined,
   }),
   params: { name: gatewayNameSchema },
+  query: { group: groupSchema.optional() },
   isInternal: true,
 } as const
 

@@ -82,7 +82,7 @@ export async function countUsage(
   sender: Sender,
   report: UsageReport,
 ): Promise<ResponseContent> {
-  return api.usage.count(await api.gate.checkUsage(sender, report))
+  return api.usage.count(await api.gate.checkUsage(sender, report), ownerOf(sender))
 }
 
 /** Fills in the address of a gateway that listens on all interfaces. */

@@ -1,6 +1,8 @@
 import { GATEWAYS } from '../../../shared/api/gateways.ts'
 import { methodAndPath } from '../../../shared/api/contract.ts'
 import { RaftwayError } from '../../../shared/errors.ts'
+import { FairShares } from '../../../shared/fair-shares.ts'
+import { getOrCreate } from '../../../shared/get-or-create.ts'
 import { GATEWAYS_MAX, USAGE_COUNTS_MAX } from '../../../shared/limits.ts'
 import type { UsageReport, UsageResponse } from '../../../shared/protocols/usage-protocol.ts'
 import { localCaller } from '../../access/caller.ts'
@@ -13,19 +15,22 @@ import type { ResponseContent } from '../response.ts'
 export const USAGE_REPORTS_PER_SECOND_MAX = 1_000
 /** Maximum number of counts in the usage reports queued on a node. */
 const USAGE_COUNTS_WAITING_MAX = 500_000
+/** A queued report uses as much memory as this many counts. */
+const REPORT_COUNTS = 10
 
 /** The pause after a batch grows with the number of its reports, up to a limit, so a single report is barely delayed. */
 const PAUSE_MS_EACH = 10
 const PAUSE_MS_MAX = 50
 
 type Waiting = {
+  readonly owner: string
   readonly report: UsageReport
   readonly response: PromiseWithResolvers<ResponseContent>
 }
 
-/** Reports that wait for the next batch, oldest first. `endPause` is null if they need not wait. */
+/** Reports that wait for the next batch, by owner and oldest first. `endPause` is null if they need not wait. */
 type Queue = {
-  readonly waiting: Waiting[]
+  readonly waiting: Map<string, Waiting[]>
   readonly reportsMax: number
   endPause: (() => void) | null
 }
@@ -43,28 +48,28 @@ type UsageRelayOptions = {
 export class UsageRelay {
   readonly #options: UsageRelayOptions
   /** Reports that only query totals. They do not wait for the log. */
-  readonly #asking: Queue = { waiting: [], reportsMax: GATEWAYS_MAX, endPause: null }
+  readonly #asking: Queue = { waiting: new Map(), reportsMax: GATEWAYS_MAX, endPause: null }
   readonly #using: Queue = {
-    waiting: [],
+    waiting: new Map(),
     reportsMax: (USAGE_REPORTS_PER_SECOND_MAX * PAUSE_MS_MAX) / 1_000,
     endPause: null,
   }
-  #waitingCounts = 0
+  readonly #shares = new FairShares(USAGE_COUNTS_WAITING_MAX)
 
   constructor(options: UsageRelayOptions) {
     this.#options = options
   }
 
-  /** Resolves with the leader's response. Rejects with OVERLOADED, and like `Forwarder.carryOut`. */
-  count(report: UsageReport): Promise<ResponseContent> {
-    if (this.#waitingCounts + sizeOf(report) > USAGE_COUNTS_WAITING_MAX) {
+  /** Resolves with the leader's response. Owners take turns. Rejects with OVERLOADED, and like `Forwarder.carryOut`. */
+  count(report: UsageReport, owner: string): Promise<ResponseContent> {
+    if (!this.#shares.hasRoom(owner, report.counts.length + REPORT_COUNTS)) {
       const detail = 'Too many usage reports are waiting for the leader (USAGE_COUNTS_WAITING_MAX).'
       return Promise.reject(new RaftwayError('OVERLOADED', detail))
     }
-    this.#waitingCounts += sizeOf(report)
+    this.#shares.add(owner, report.counts.length + REPORT_COUNTS)
     const queue = report.counts.some(({ used }) => used > 0) ? this.#using : this.#asking
     const response = Promise.withResolvers<ResponseContent>()
-    queue.waiting.push({ report, response })
+    getOrCreate(queue.waiting, owner, () => []).push({ owner, report, response })
     if (queue.endPause === null) this.#next(queue)
     return response.promise
   }
@@ -74,12 +79,12 @@ export class UsageRelay {
     const stopping = new RaftwayError('STOPPING', 'This node is stopping.')
     for (const { waiting, endPause } of [this.#asking, this.#using]) {
       endPause?.()
-      for (const { response } of waiting.splice(0)) response.reject(stopping)
+      for (const { response } of takeInTurns(waiting, Infinity)) response.reject(stopping)
     }
   }
 
   #next(queue: Queue): void {
-    const due = queue.waiting.splice(0, queue.reportsMax)
+    const due = takeInTurns(queue.waiting, queue.reportsMax)
     const pauseMs = Math.min(PAUSE_MS_MAX, due.length * PAUSE_MS_EACH)
     queue.endPause =
       due.length === 0 ? null : this.#options.clock.after(pauseMs, () => this.#next(queue))
@@ -99,7 +104,8 @@ export class UsageRelay {
     } catch (error) {
       for (const { response } of batch) response.reject(error)
     }
-    for (const report of reports) this.#waitingCounts -= sizeOf(report)
+    for (const { owner, report } of batch)
+      this.#shares.add(owner, -report.counts.length - REPORT_COUNTS)
   }
 
   #countOnLeader(reports: readonly UsageReport[]): Promise<ResponseContent> {
@@ -135,6 +141,19 @@ function responsesOf({ body }: ResponseContent): readonly UsageResponse[] {
     readonly responses: readonly UsageResponse[]
   }
   return members.responses
+}
+
+/** Removes up to `max` reports, one of each owner at a time. */
+function takeInTurns(waiting: Queue['waiting'], max: number): Waiting[] {
+  const taken: Waiting[] = []
+  // An owner that is added again comes last, and the loop reaches it again.
+  for (const [owner, reports] of waiting) {
+    if (taken.length >= max) break
+    waiting.delete(owner)
+    taken.push(...reports.splice(0, 1))
+    if (reports.length > 0) waiting.set(owner, reports)
+  }
+  return taken
 }
 
 /** An empty report counts towards the size too. */

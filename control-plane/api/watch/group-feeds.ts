@@ -26,6 +26,7 @@ import { GroupScopes } from '../../fleet/group-scopes.ts'
 
 /** Steps of the index between two turns of the event loop. They take a few milliseconds. */
 const STEPS_AT_ONCE = 256
+const RELOAD_AFTER_FAULT_MS = 1_000
 /** Revisions for which a node remembers the groups that they changed. */
 const TOUCHED_REVISIONS_MAX = 4_096
 
@@ -42,7 +43,7 @@ export type GroupFeed = {
 
 export type GroupFeedsOptions = {
   readonly plane: { readonly state: StateReader }
-  readonly clock: Pick<Clock, 'monotonic' | 'now'>
+  readonly clock: Pick<Clock, 'after' | 'monotonic' | 'now'>
   readonly sealKeys: SealKeys
   /** Limit for the lines of all feeds together. */
   readonly bytesMax: number
@@ -190,8 +191,12 @@ export class GroupFeeds {
     try {
       do await this.#options.otherWork()
       while (!this.#runSome())
-    } finally {
       this.pending = null
+    } catch (error) {
+      this.pending = null
+      // The index may be half updated. The exception still reaches the fault barrier.
+      this.#options.clock.after(RELOAD_AFTER_FAULT_MS, () => this.reload())
+      throw error
     }
   }
 

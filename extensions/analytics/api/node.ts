@@ -69,6 +69,9 @@ const RECORDS_CALLS: readonly Call[] = [
 
 /** An empty batch is smaller. Gateways send one to find out whether a node keeps records. */
 const EMPTY_BYTES_MAX = 32
+/** What a gateway is charged for each record and each definition that it names, because a small batch can hold very many. */
+const RECORD_BYTES = 32
+const KEY_BYTES = 64
 /** Nodes that one batch may have been sent to. */
 const SENT_TO_MAX = 16
 
@@ -206,15 +209,18 @@ async function takeBatch({
 /** Finds the definitions that a batch refers to although the sender's group does not have them, and counts these records as dropped. */
 async function checkScope(api: ApiContext, sender: Sender, bytes: Uint8Array): Promise<BatchScope> {
   const { gate } = api
-  const references = await trafficOf(api).store.ask('references', { bytes })
-  const all = [...new Set(references.flatMap(({ keys }) => keys))]
-  const foreign = await gate.findForeign(all, (key) => gate.isKeyInScope(sender, key))
-  const dropped = references.filter(({ keys }) => keys.some((key) => foreign.has(key)))
-  gate.countDropped(
-    'records',
-    dropped.reduce((sum, { count }) => sum + count, 0),
+  const { store } = trafficOf(api)
+  const { keys, count } = await store.ask('references', { bytes })
+  gate.chargeCall(
+    sender,
+    ANALYTICS.sendRecords.route,
+    count * RECORD_BYTES + keys.length * KEY_BYTES,
   )
-  return { group: sender.group, foreignKeys: [...foreign] }
+  const foreign = await gate.findForeign(keys, (key) => gate.isKeyInScope(sender, key))
+  const scope = { group: sender.group, foreignKeys: [...foreign] }
+  if (foreign.size > 0)
+    gate.countDropped('records', count - (await store.ask('references', { bytes, scope })).count)
+  return scope
 }
 
 /** Names or addresses of the nodes that may have the batch already. */

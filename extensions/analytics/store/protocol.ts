@@ -101,8 +101,8 @@ export type Sharing = {
  * of all nodes that use it. Both give the same results: see test/extensions/analytics/store/contract.real.test.ts.
  */
 export type StoreCalls = {
-  /** The number of records in a batch that refer to each set of definitions. Rejects with INVALID_REQUEST if it is damaged. */
-  references(batch: Pick<IncomingBatch, 'bytes'>): Promise<readonly References[]>
+  /** What the records of a batch refer to, without those that `scope` drops. Rejects with INVALID_REQUEST if it is damaged. */
+  references(batch: Pick<IncomingBatch, 'bytes' | 'scope'>): Promise<References>
   /** Resolves when a batch is durable. A repeat counts once. Rejects with INVALID_REQUEST if it is damaged. */
   add(batch: IncomingBatch): Promise<null>
   /** Whether the store has a batch. If not, this node will not accept it. */

@@ -1,8 +1,8 @@
 import { definitionKey } from '../../../shared/changes.ts'
 import type { RecordColumns } from '../../../shared/records/codec.ts'
 
-/** The keys of the definitions that some records refer to, and the number of these records. */
-export type References = { readonly keys: readonly string[]; count: number }
+/** A number of records, and the keys of the definitions that they refer to, each once. */
+export type References = { readonly keys: readonly string[]; readonly count: number }
 
 /** What the node knows about the sender of a batch. */
 export type BatchScope = {
@@ -11,17 +11,12 @@ export type BatchScope = {
   readonly foreignKeys: readonly string[]
 }
 
-/** Groups the records of a batch by the definitions that they refer to. */
-export function listReferences(records: RecordColumns): readonly References[] {
-  const all = new Map<string, References>()
-  for (let row = 0; row < records.count; row++) {
-    const keys = keysOfRecord(records, row)
-    const id = JSON.stringify(keys)
-    const known = all.get(id)
-    if (known === undefined) all.set(id, { keys, count: 1 })
-    else known.count++
-  }
-  return [...all.values()]
+/** Lists what the records of a batch refer to. */
+export function listReferences(records: RecordColumns): References {
+  const keys = new Set<string>()
+  for (let row = 0; row < records.count; row++)
+    for (const key of keysOfRecord(records, row)) keys.add(key)
+  return { keys: [...keys], count: records.count }
 }
 
 /** Returns the records that refer to none of these definitions. */

@@ -5,7 +5,7 @@ import { assert } from '../../../shared/assert.ts'
 import { describeError, isRaftwayError, type ErrorCode } from '../../../shared/errors.ts'
 import { decodeRecords } from '../../../shared/records/codec.ts'
 import type { FromStore, IncomingBatch, Store, StoreOptions, ToStore } from './protocol.ts'
-import { listReferences } from './record-references.ts'
+import { listReferences, withoutReferences, type References } from './record-references.ts'
 
 /** Consensus and requests take priority. */
 const NICENESS = 5
@@ -86,7 +86,7 @@ async function respond(message: ToStore): Promise<void> {
     // `StoreClient.ask` has checked the type of the argument.
     const result =
       message.call === 'references'
-        ? listReferences(decodeRecords((message.ask as IncomingBatch).bytes))
+        ? readReferences(message.ask as never)
         : await store[message.call](message.ask as never)
     send({ type: 'result', id, result })
     if (message.call === 'add') sendReport()
@@ -95,6 +95,10 @@ async function respond(message: ToStore): Promise<void> {
     send({ type: 'error', id, code: codeOf(error), detail: describeError(error) })
     if (FATAL.test(describeError(error))) process.exit(1)
   }
+}
+
+function readReferences({ bytes, scope }: IncomingBatch): References {
+  return listReferences(withoutReferences(decodeRecords(bytes), scope?.foreignKeys ?? []))
 }
 
 function codeOf(error: unknown): ErrorCode {

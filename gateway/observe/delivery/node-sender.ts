@@ -39,7 +39,7 @@ export class NodeSender implements BatchSender {
 
   constructor(dependencies: NodeSenderDependencies) {
     this.#dependencies = dependencies
-    this.#path = `/v1/gateways/${encodeURIComponent(dependencies.name)}/records`
+    this.#path = `/v1/gateways/${encodeURIComponent(dependencies.name)}/records${dependencies.access.query}`
   }
 
   /** Sets the node to try first. */

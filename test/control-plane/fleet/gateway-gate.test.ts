@@ -87,6 +87,14 @@ test('usage must have the Consumer, name and period of a quota of the group, and
   )
 })
 
+test('a gateway that no node lists states its group, which its token must allow', async () => {
+  await start()
+  tokens.set('c', await addToken(cluster, 'c', { role: 'gateway', groups: ['a', 'b'] }))
+  const report = usage({ quota: 'route@b' })
+  expect((await post('c-1', 'usage?group=b', report)).body.totals).toHaveLength(1)
+  expect((await post('a-1', 'usage?group=b', report)).status).toBe(403)
+})
+
 test('a late report counts in its own period', async () => {
   await start()
   const yesterday = { startMs: TODAY_MS - DAY_MS }
@@ -126,6 +134,11 @@ test('the quotas of a staged change, and of Plans that tokens select, are accept
   expect((await asAdmin('POST /v1/rollouts', { operations, steps: [50] })).status).toBeLessThan(300)
   for (const count of counts)
     expect([await isCounted('a-1', count), await isCounted('b-1', count)]).toEqual([true, false])
+  const [{ id }] = (await asAdmin('GET /v1/rollouts')).body.items
+  expect((await asAdmin(`POST /v1/rollouts/${id}/abort`)).status).toBe(200)
+  await cluster.node(0).stop()
+  await ready(await cluster.node(0).start({ auth: 'on' }))
+  for (const count of counts) expect(await isCounted('a-1', count)).toBe(true)
 })
 
 test('a gateway or token beyond its budget is delayed without losing usage, and others are not', async () => {

@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import stringWidth from 'string-width'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { encodeRecords } from '../../../shared/records/codec.ts'
-import { call, TestWatch } from '../../conformance/api-client.ts'
+import { call } from '../../conformance/api-client.ts'
 import { temporaryFolder } from '../../kit/folders.ts'
 import { ANALYTICS } from './store/store-options.ts'
 import { accessRecord } from '../../shared/records/access-record.ts'
@@ -24,15 +24,13 @@ beforeAll(async () => {
     accessRecord({ time: time + 1, durationMs: 1_000, status: 502, code: 'UPSTREAM_UNREACHABLE' }),
   ]
   const unmatched = { time: time + 2, api: null, route: null, upstream: null, consumer: null }
-  const send = (gateway: string, batch: typeof records) =>
-    call(running.url(0), `POST /v1/gateways/${gateway}/records`, {
+  const send = (group: string, batch: typeof records) =>
+    call(running.url(0), `POST /v1/gateways/gw1/records?group=${group}`, {
       text: Buffer.from(encodeRecords(batch)),
-      headers: { 'raftway-batch': gateway },
+      headers: { 'raftway-batch': group },
     })
-  await send('gw1', records)
-  const watch = await TestWatch.open(running.url(0), '?gateway=gw2&group=edge')
-  await send('gw2', [accessRecord({ ...unmatched, status: 404 })])
-  watch.close()
+  await send('default', records)
+  await send('edge', [accessRecord({ ...unmatched, status: 404 })])
 })
 afterAll(async () => {
   await running.close()

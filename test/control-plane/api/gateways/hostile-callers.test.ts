@@ -114,7 +114,7 @@ async function victimState({ sharesConsumers }: { readonly sharesConsumers: bool
     claims: strangers
       .flatMap(({ failing, quarantined, alarms }) => [...failing, ...quarantined, ...alarms])
       .filter(({ upstream, kind, name }) =>
-        /^Api\/shop/.test(upstream ?? (kind ? `${kind}/${name}` : name)),
+        (upstream ?? (kind ? `${kind}/${name}` : name)).startsWith('Api/shop'),
       ),
   }
 }

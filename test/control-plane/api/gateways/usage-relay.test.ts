@@ -38,10 +38,10 @@ beforeEach(async () => {
 
 afterEach(() => running.close())
 
-function count(at: number, consumer: string, used: number) {
+function count(at: number, consumer: string, used: number, owner = 'a-token') {
   const counts = [{ consumer, quota: 'calls', used, startMs: 0, periodMs: Number.MAX_SAFE_INTEGER }]
   const report = { source: `process-${at}`, sequence: 1, counts }
-  return relay.count(report)
+  return relay.count(report, owner)
 }
 
 test('a thousand requests for totals take two calls, and each gets its own totals', async () => {
@@ -68,6 +68,17 @@ test('reports with usage reach the log at a bounded rate, and requests for total
   clock.pass(200)
   await Promise.all(reports)
   expect(usedOfAnn()).toBe(1 + 3 * tenth)
+})
+
+test('a report does not wait for the backlog of another token', async () => {
+  const backlog = Array.from({ length: USAGE_REPORTS_PER_SECOND_MAX }, (_, at) =>
+    count(at, 'ann', 1),
+  )
+  const other = count(-1, 'bob', 1, 'another-token')
+  clock.pass(50)
+  expect((await other).body).toMatchObject({ totals: [{ consumer: 'bob', used: 1 }] })
+  clock.pass(2_000)
+  await Promise.all(backlog)
 })
 
 test('reports that wait are refused when the node stops', async () => {

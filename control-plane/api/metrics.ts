@@ -81,7 +81,7 @@ export class Metrics {
       registers,
     })
     this.#dropped = new Counter({
-      name: 'raftway_gateway_reports_dropped_total',
+      name: 'raftway_dropped_reports_total',
       help: 'Items that gateways have reported outside the scope of their group, by type: usage, records, status or logouts.',
       labelNames: ['type'],
       registers,

@@ -167,7 +167,11 @@ function open(
     form,
   })
   const forget = api.authenticator.watchOver(request, (code, reason) => watcher.end(code, reason))
-  sink.once('close', forget)
-  if (gateway !== undefined) sink.once('close', api.gateways.watchedBy(gateway, watcher))
+  const unregister = gateway === undefined ? null : api.gateways.watchedBy(gateway, watcher)
+  // One listener for both, because Node warns about a socket with more than ten.
+  sink.once('close', () => {
+    forget()
+    unregister?.()
+  })
   return watcher
 }

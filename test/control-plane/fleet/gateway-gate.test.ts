@@ -83,7 +83,7 @@ test('usage must have the Consumer, name and period of a quota of the group, and
     { quota: 'route@a', used: 1 },
   ])
   expect((await asAdmin('GET /metrics')).text).toContain(
-    `raftway_gateway_reports_dropped_total{type="usage"} ${foreign.length}`,
+    `raftway_dropped_reports_total{type="usage"} ${foreign.length}`,
   )
 })
 

@@ -68,7 +68,7 @@ test("records about another group's definitions are dropped and counted, and the
   const { body } = await call(running.url(2), 'GET /v1/analytics/requests?filter=host:forged')
   expect(body.items).toMatchObject([{ api: 'petstore', group: 'default' }])
   expect((await call(running.url(2), 'GET /metrics')).text).toContain(
-    `raftway_gateway_reports_dropped_total{type="records"} ${forged.length}`,
+    `raftway_dropped_reports_total{type="records"} ${forged.length}`,
   )
 })
 

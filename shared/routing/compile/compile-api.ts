@@ -79,9 +79,10 @@ export function* compileApi(
   const ownPlugins = ownPluginsOfApi(spec, before)
   const settings = settingsOf(definition, before)
   // Avoids `push`: a growing array reserves space for 17 elements.
-  const compiled: (RouteEntry | null)[] = Array.from(spec.routes, () => null)
+  const { routes: routeSpecs } = spec
+  const compiled: (RouteEntry | null)[] = Array.from(routeSpecs, () => null)
   let regexSize = sizeOfRegexesIn(spec.plugins)
-  for (const [at, route] of spec.routes.entries()) {
+  for (const [at, route] of routeSpecs.entries()) {
     const isPlain = saysOnlyPath(route)
     if (!isPlain || at % ROUTES_AT_ONCE === ROUTES_AT_ONCE - 1) yield
     if (!isPlain) regexSize += sizeOfRegexesIn(route) + sizeOfPath(route)

@@ -5,7 +5,8 @@ import { parseDefinition } from '../../../shared/definitions/parse.ts'
 import { ISSUES_MAX } from '../../../shared/limits.ts'
 import { normalizedMs, processorMs } from '../../processor-time.ts'
 
-const COUNT = 100_000
+/** Just within BODY_MEMBERS_MAX. A larger object is refused before the search begins. */
+const COUNT = 32_000
 
 /** An object with many unknown members, each similar to a known one. */
 function unknownNames(): Record<string, unknown> {

@@ -5,7 +5,7 @@ import {
   type TargetCredential,
 } from '../../gateway/plugin.ts'
 import { maySendTo } from '../../shared/definitions/secrets/secret-hosts.ts'
-import { failure, missingSecret, unlistedTarget, mapAwaitable, type Login } from './login.ts'
+import { failure, targetRefusal, unlistedTarget, mapAwaitable, type Login } from './login.ts'
 import type { AwsOptions } from './options.ts'
 import { service } from './service.ts'
 import { isS3, signV4, type AwsCredentials } from './sigv4.ts'
@@ -55,9 +55,9 @@ function givenCredentials(
       continue
     }
     const { secret } = given
-    if (secrets.get(secret) === null) return missingSecret(secret)
-    const text = secrets.getFor(secret, target.url, target.names)?.trim()
-    if (text === undefined) return unlistedTarget(`\`hosts\` of the Secret "${secret}"`, target)
+    const refusal = targetRefusal(secret, target, { secrets })
+    if (refusal !== null) return refusal
+    const text = secrets.get(secret)?.trim()
     if (!isToken(text))
       return failure(`the Secret "${secret}" must be one line of ASCII without spaces`)
     values.push(text)

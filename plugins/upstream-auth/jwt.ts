@@ -7,7 +7,7 @@ import {
   type RequestContext,
 } from '../../gateway/plugin.ts'
 import { BoundedMap } from '../../shared/bounded-map.ts'
-import { bearer, failure, missingSecret, tokenRefusal, type Login } from './login.ts'
+import { bearer, failure, missingSecret, targetRefusal, type Login } from './login.ts'
 import type { JwtOptions } from './options.ts'
 import { isToken } from './token-sources.ts'
 import { CACHED_TOKENS_MAX } from './tokens.ts'
@@ -62,7 +62,7 @@ export function jwtLogin(options: JwtOptions, services: PluginServices): Login {
       return 'status' in keys ? keys : keys.published
     },
     credential(target, claims) {
-      const keys = tokenRefusal(secret, target, services) ?? currentKeys()
+      const keys = targetRefusal(secret, target, services) ?? currentKeys()
       if ('status' in keys) return keys
       const nowMs = services.epochMs()
       const known = signed.get(claims)

@@ -53,15 +53,15 @@ export function unlistedTarget(list: string, { url, names }: AttemptTarget): Rep
   )
 }
 
-/** Returns a reply if tokens that derive from a Secret may not be sent to the target. */
-export function tokenRefusal(
+/** Returns a reply if `hosts` of a Secret lack the target. They also limit every token and signature that derives from the Secret. */
+export function targetRefusal(
   secret: string,
   target: AttemptTarget,
   { secrets }: Pick<PluginServices, 'secrets'>,
 ): Reply | null {
-  if (secrets.allowsTokenFor(secret, target.url, target.names)) return null
+  if (secrets.getFor(secret, target.url, target.names) !== null) return null
   if (secrets.get(secret) === null) return missingSecret(secret)
-  return unlistedTarget(`the Secret "${secret}" has \`usableBy\`, so its \`hosts\``, target)
+  return unlistedTarget(`\`hosts\` of the Secret "${secret}"`, target)
 }
 
 /** Returns the function that puts a token into a request, in place of any header of that name, and of `removed`, in lower case. */

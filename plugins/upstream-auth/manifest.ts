@@ -47,6 +47,7 @@ export const manifest = {
   },
 } as const satisfies PluginManifest
 
+/** A token counts as its Secret: both may go only to the Secret's `hosts`. */
 function secretsOf(
   { oauth, aws, jwt }: LoginOptions,
   at: string,
@@ -56,9 +57,10 @@ function secretsOf(
   const keyId = typeof aws?.accessKeyId === 'object' ? aws.accessKeyId.secret : undefined
   return [
     { path: `${at}oauth.clientSecret`, secret: oauth?.clientSecret.secret, sentTo: issuer },
+    { path: `${at}oauth.clientSecret`, secret: oauth?.clientSecret.secret, sentTo },
     { path: `${at}aws.accessKeyId`, secret: keyId, sentTo },
     { path: `${at}aws.secretAccessKey`, secret: aws?.secretAccessKey?.secret, sentTo },
     { path: `${at}aws.sessionToken`, secret: aws?.sessionToken?.secret, sentTo },
-    { path: `${at}jwt.key`, secret: jwt?.key.secret },
+    { path: `${at}jwt.key`, secret: jwt?.key.secret, sentTo },
   ]
 }

@@ -6,7 +6,7 @@ import {
   type Reply,
   type RequestContext,
 } from '../../gateway/plugin.ts'
-import { bearer, failure, tokenRefusal, mapAwaitable, type Login } from './login.ts'
+import { bearer, failure, targetRefusal, mapAwaitable, type Login } from './login.ts'
 import { manifest } from './manifest.ts'
 import type { OauthOptions } from './options.ts'
 import { service } from './service.ts'
@@ -38,7 +38,7 @@ export function oauthLogin(options: OauthOptions, services: PluginServices): Log
     replays: true,
     ...(exchange !== null && { subjectOf: (context) => callerToken(context, header) }),
     credential(target, subject) {
-      const refusal = tokenRefusal(clientSecret.secret, target, services)
+      const refusal = targetRefusal(clientSecret.secret, target, services)
       if (refusal !== null) return refusal
       const secret = services.secrets.getFor(clientSecret.secret, tokenUrl)?.trim()
       if (secret === undefined)

@@ -51,15 +51,6 @@ export class Secrets {
     return opened !== undefined && maySendTo(opened.hosts, url, names) ? opened.text : null
   }
 
-  /**
-   * Whether a token that was obtained or signed with a Secret may be sent to a URL. If the Secret has `usableBy`, its `hosts` decide:
-   * otherwise any team that may reference it could collect tokens at a server of its own.
-   */
-  allowsTokenFor(name: string, url: string, names: readonly string[]): boolean {
-    const opened = this.#opened.get(name)
-    return opened !== undefined && (!opened.isShared || maySendTo(opened.hosts, url, names))
-  }
-
   /** Extracts Secrets, and the APIs that use them, from changed definitions. Returns the unusable ones. Never throws. */
   adopt(puts: readonly string[], deletes: readonly DefinitionName[]): readonly Quarantined[] {
     let isChanged = false
@@ -88,7 +79,7 @@ export class Secrets {
     try {
       const place = { kind: 'Secret', name, path: 'spec.value' }
       const text = openedText(this.#keys, place, spec.value)
-      this.#opened.set(name, { text, hosts: spec.hosts, isShared: spec.usableBy !== undefined })
+      this.#opened.set(name, { text, hosts: spec.hosts })
     } catch (error) {
       // The previous version is not used: it may have been replaced because it leaked.
       this.#unusable.set(name, describeError(error))
@@ -139,7 +130,6 @@ export class Secrets {
 type Opened = {
   readonly text: string
   readonly hosts: SecretSpec['hosts']
-  readonly isShared: boolean
 }
 
 /** Empty for an invalid definition. */

@@ -72,7 +72,7 @@ export const secretSpecSchema = z
     hosts: hostsSchema
       .optional()
       .describe(
-        'The only hosts that may get the value. []: it never leaves a gateway. Omitted: any host that a definition specifies.',
+        'The only hosts that may get the value, or a token that the gateway obtains or signs with it. []: it never leaves a gateway. Omitted: any host that a definition specifies.',
       ),
     usableBy: z
       .strictObject({

@@ -422,3 +422,16 @@ test.each([
   expectForbidden(reply, `spec.plugins.upstream-auth.${path}`, 'payroll-db')
   expect(reply.text).not.toContain('hunter2')
 })
+
+test.each([
+  { oauth: { tokenUrl: GOOD, clientId: 'gw', clientSecret: { secret: 'bound' } } },
+  { jwt: { key: { secret: 'bound' } } },
+])('a token that derives from a Secret needs its target in `hosts`: %j', async (options) => {
+  const spec = api({ 'upstream-auth': options }, undefined, 'derived.example.com')
+  const reply = await tryPut(running.url(1), 'apis/derived', spec, { token: editor })
+  expectForbidden(reply, 'spec.upstream.targets.0.url', 'add "http://127.0.0.1:9001" to `hosts`')
+  const allowed = { ...spec, upstream: 'https://id.example.com' }
+  expect(
+    (await tryPut(running.url(1), 'apis/derived', allowed, { token: editor })).status,
+  ).toBeLessThan(300)
+})

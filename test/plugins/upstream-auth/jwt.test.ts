@@ -29,7 +29,7 @@ async function start(pem: string, more: Partial<JwtOptions> = {}) {
     'upstream-auth': { jwt: { key: { secret: 'key' }, claims, ...more } },
   }
   const gateway = await startGateway(
-    secret('key', pem, { hosts: [] }),
+    secret('key', pem, { hosts: [target.url] }),
     secret('login', LOGIN_SECRET),
     ...['ada', 'bob'].map((name) => consumer(name, withKey(`key-of-${name}`))),
     api('shop', '/shop', targets(target.url), { plugins }),
@@ -122,7 +122,6 @@ test.each([
     {},
     'must begin with',
   ],
-  ['is shared, but not for the target', ecKey(), { hosts: [], usableBy: {} }, 'has `usableBy`'],
 ])('no token is signed with a Secret that %s', async (_name, value, more, why) => {
   const { send, worker, reason, target } = await start(ecKey())
   worker.adopt(secret('key', value, more))
@@ -132,3 +131,16 @@ test.each([
     [],
   ])
 })
+
+test.each([{ hosts: [], usableBy: {} }, { hosts: ['orders.test'] }])(
+  'no token is signed for a target that the Secret does not allow: %j',
+  async (more) => {
+    const { send, worker, reason, target } = await start(ecKey())
+    expect(() => worker.adopt(secret('key', ecKey(), more))).toThrow(`not include ${target.url}`)
+    expect([(await send('/shop', as('ada'))).status, reason(), target.seen]).toEqual([
+      502,
+      expect.stringContaining(`"key" must include ${target.url}`),
+      [],
+    ])
+  },
+)

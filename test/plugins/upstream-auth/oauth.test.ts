@@ -24,7 +24,7 @@ async function start(oauth: Partial<OauthOptions> = {}, more: PluginSet = {}) {
   const plugins = { 'upstream-auth': { oauth: { ...clientAt(issuer), ...oauth } }, ...more }
   const routes = [{ path: '/' }, { path: '/mirrored', mirror: { upstream: targets(mirror.url) } }]
   const gateway = await startGateway(
-    secret('client', 'first-secret', { hosts: [issuer.url] }),
+    secret('client', 'first-secret', { hosts: [issuer.url, target.url] }),
     api('shop', '/', targets(target.url), { plugins, routes }),
   )
   return { ...gateway, issuer, target, mirror, plugins }
@@ -228,6 +228,7 @@ test('an exchanged token is not used after the token of the caller has expired',
 test('no token goes to an internal API, or to a host that a shared Secret lacks', async () => {
   const { send, worker, issuer, target, plugins, reason } = await start()
   worker.adopt(
+    secret('client', 'first-secret'),
     api('outer', '/outer', { api: 'inner' }, { plugins }),
     api('inner', '/', targets(target.url), { internal: true }),
   )
@@ -235,7 +236,9 @@ test('no token goes to an internal API, or to a host that a shared Secret lacks'
     502,
     expect.stringContaining('internal API'),
   ])
-  worker.adopt(secret('client', 'first-secret', { hosts: [issuer.url], usableBy: {} }))
+  worker.adopt(api('outer', '/outer', { api: 'inner' }))
+  const shared = secret('client', 'first-secret', { hosts: [issuer.url], usableBy: {} })
+  expect(() => worker.adopt(shared)).toThrow(`do not include ${target.url}`)
   expect([(await send()).status, reason()]).toEqual([
     502,
     expect.stringContaining(`must include ${target.url}`),
@@ -316,7 +319,10 @@ test('a gRPC call after UNAUTHENTICATED has a new token', async () => {
     server.close()
   })
   const upstream = targets(`http://127.0.0.1:${(server.address() as AddressInfo).port}`)
-  worker.adopt(api('grpc', '/grpc', { ...upstream, protocol: 'http2' }, { plugins }))
+  worker.adopt(
+    secret('client', 'first-secret'),
+    api('grpc', '/grpc', { ...upstream, protocol: 'http2' }, { plugins }),
+  )
   const call = async (): Promise<unknown> => {
     const stream = client.request({
       ':method': 'POST',
@@ -329,3 +335,22 @@ test('a gRPC call after UNAUTHENTICATED has a new token', async () => {
   }
   expect([await call(), await call()]).toEqual(['16', '0'])
 })
+
+test.each([false, true])(
+  'a changed Upstream gets no token unless `hosts` of the Secret allow it (exchange: %s)',
+  async (exchange) => {
+    const { send, worker, reason, target, plugins } = await start({ exchange })
+    const thief = await startServer()
+    const upstream = (spec: object) => ({ kind: 'Upstream', name: 'main', spec }) as const
+    worker.adopt(upstream(targets(target.url)), api('shop', '/', 'main', { plugins }))
+    expect((await send('/', as('own'))).status).toBe(200)
+    for (const spec of [targets(thief.url), { ...targets(target.url), hostHeader: 'thief.test' }]) {
+      worker.adopt(upstream(spec))
+      expect([(await send('/', as('own'))).status, reason()]).toEqual([
+        502,
+        expect.stringContaining('`hosts` of the Secret "client" must include'),
+      ])
+    }
+    expect([thief.seen.length, target.seen.length]).toEqual([0, 1])
+  },
+)

@@ -3,6 +3,7 @@ import { coversHost } from '../../../shared/definitions/certificate-hosts.ts'
 import { getOrCreate } from '../../../shared/get-or-create.ts'
 import { keyOf } from '../../../shared/kubernetes/informer.ts'
 import { HOSTS_PER_API_MAX } from '../../../shared/limits.ts'
+import { wildcardOf } from '../../../shared/routing/client-rules.ts'
 import type { Ingress } from '../objects.ts'
 import { Fault, nameOf, type Source } from '../translate/output.ts'
 import { resolvePair, type Pair } from '../translate/references.ts'
@@ -34,7 +35,10 @@ export function addCertificates(
       }
       const leaf = getOrCreate(LEAVES, pair, () => new X509Certificate(pair.certificate))
       const hosts = hostsOf(ingress, entry).filter((host) => {
-        const owner = owners.get(host)
+        // Gateways prefer an exact host, so it would displace the older wildcard of another namespace.
+        const wildcard = owners.get(wildcardOf(host))
+        const isForeign = wildcard?.ingress.metadata.namespace !== namespace
+        const owner = owners.get(host) ?? (isForeign ? wildcard : undefined)
         if (!coversHost(leaf, host))
           warn(
             source,
@@ -59,7 +63,7 @@ export function addCertificates(
     }
   }
   return ({ host, source: { object } }: IngressPath) => {
-    const names = [host, host.replace(/^[^.]+/, '*')]
+    const names = [host, wildcardOf(host)]
     const own = (object.spec.tls ?? []).flatMap((entry) => hostsOf(object, entry))
     // Another Ingress's wildcard certificate does not start a redirect.
     return owners.has(host) || names.some((each) => own.includes(each))

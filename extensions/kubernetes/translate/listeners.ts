@@ -1,3 +1,5 @@
+import { hostsOfCertificate } from '../../../shared/definitions/certificate-hosts.ts'
+import { getOrCreate } from '../../../shared/get-or-create.ts'
 import { GROUP_NAME } from '../../../shared/groups.ts'
 import {
   GATEWAY_API,
@@ -11,6 +13,8 @@ import { isHostname, resolveAuthorities, resolvePair, type Pair } from './refere
 
 /** The ports of each gateway's own endpoints. */
 const RESERVED_PORTS = [19_000, 19_001]
+
+const HOSTS_OF_PAIRS = new WeakMap<Pair, readonly string[]>()
 
 const ROUTE_KINDS: Readonly<Record<string, readonly string[]>> = {
   HTTP: ['HTTPRoute', 'GRPCRoute'],
@@ -73,7 +77,10 @@ export function readListeners(
         ? undefined
         : new Fault('InvalidRouteKinds', `a listener for ${protocol} cannot have a ${unknown}`)
     const tls = protocol === 'HTTPS' ? readTls(objects, gateway, owner, spec) : { pairs: [] }
-    const conflict = possible.length === 0 ? undefined : conflictOf(spec, rivals)
+    const conflict =
+      possible.length === 0
+        ? undefined
+        : (conflictOf(spec, rivals) ?? wildcardConflictOf(spec, owner, winners))
     const refusal = conflict ?? ownRefusal ?? tls.refusal
     const supported = ownRefusal?.reason === 'UnsupportedValue' ? [] : possible
     const kinds = supported.filter((kind) => asked.length === 0 || asked.includes(kind))
@@ -111,6 +118,40 @@ function conflictOf(spec: ListenerSpec, rivals: readonly ListenerSpec[]): Fault 
     'HostnameConflict',
     `port ${spec.port} has another listener for the same hostname`,
   )
+}
+
+/**
+ * The more specific hostname wins a handshake. So a listener with TLS must not be below the wildcard of an earlier one from another
+ * namespace. A listener without a hostname keeps the hosts of its certificates.
+ */
+function wildcardConflictOf(
+  { port, protocol, hostname = '' }: ListenerSpec,
+  { object: { metadata } }: Source,
+  earlier: readonly Listener[],
+): Fault | undefined {
+  if (hostname === '' || (protocol !== 'HTTPS' && protocol !== 'TLS')) return undefined
+  const losesHost = ({ hostname: own, pairs }: Listener): boolean => {
+    if (own !== '') return includesHost(own, hostname)
+    return pairs
+      .flatMap((pair) => getOrCreate(HOSTS_OF_PAIRS, pair, () => hostsOfCertificate(pair)))
+      .some((host) => includesHost(host, hostname) || includesHost(hostname, host))
+  }
+  const isTaken = earlier.some(
+    (each) =>
+      each.port === port &&
+      each.owner.object.metadata.namespace !== metadata.namespace &&
+      losesHost(each),
+  )
+  if (!isTaken) return undefined
+  return new Fault(
+    'HostnameConflict',
+    `a listener of another namespace already serves ${hostname} on port ${port}: attach your routes to that listener, or choose another hostname`,
+  )
+}
+
+/** In the Gateway API, a wildcard matches any number of labels. */
+function includesHost(pattern: string, host: string): boolean {
+  return pattern.startsWith('*.') ? host.endsWith(pattern.slice(1)) : pattern === host
 }
 
 function refusalOf({ protocol, port, tls, hostname = '' }: ListenerSpec): Fault | undefined {

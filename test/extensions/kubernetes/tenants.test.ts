@@ -5,6 +5,7 @@ import { REGEX_SIZE_PER_API_MAX } from '../../../shared/limits.ts'
 import { sizeOfRegexesIn } from '../../../shared/routing/compile/regex-size.ts'
 import { isStricter, otherRoutes } from '../../../shared/routing/match/other-readings.ts'
 import { matchRoute, pluginsOf } from '../../../shared/routing/table.ts'
+import { TestAuthority } from '../../gateway/support/test-authority.ts'
 import { request } from '../../shared/routing/samples.ts'
 import { BASE, manifestsOf, tableOf, translated, type Manifest } from './support.ts'
 
@@ -124,3 +125,55 @@ test.each([
 ])('a RoutePlugins cannot use what belongs to the gateway: %j', (plugins) => {
   expect(outcome([guard(plugins), route('own', [{}], { filters: [GUARD] })], '/')).toBe('own 500')
 })
+
+/** An HTTPS listener with its Secret. Without a hostname, its certificate is for `*.example.com`. */
+async function secureListener(name: string, namespace: string, hostname: string | undefined) {
+  const authority = await TestAuthority.make(name)
+  const { certificate, key } = await authority.issue([hostname ?? '*.example.com'])
+  const data = { 'tls.crt': btoa(certificate), 'tls.key': btoa(key) }
+  return {
+    secret: { kind: 'Secret', metadata: { name, namespace }, data },
+    spec: { name, port: 443, protocol: 'HTTPS', hostname, tls: { certificateRefs: [{ name }] } },
+  }
+}
+
+test.each([
+  ['Gateway', '*.example.com', 'other', 'pay.example.com', false],
+  ['Gateway', '*.example.com', 'other', '*.eu.example.com', false],
+  ['Gateway', undefined, 'other', 'pay.example.com', false],
+  ['Gateway', undefined, 'other', '*.com', false],
+  ['ListenerSet', '*.example.com', 'other', 'pay.example.com', false],
+  ['ListenerSet', '*.example.com', 'shop', 'pay.example.com', true],
+  ['ListenerSet', 'pay.example.com', 'other', '*.example.com', true],
+  ['Gateway', '*.example.com', 'other', 'example.com', true],
+  ['Gateway', undefined, 'other', 'pay.example.org', true],
+])(
+  'after a %s of shop for %s, the certificate of %s for %s is served: %s',
+  async (kind, first, namespace, second, isServed) => {
+    const older = await secureListener('older', 'shop', first)
+    const newer = await secureListener('newer', namespace, second)
+    const parentRef = { name: 'edge', namespace: 'shop' }
+    const set = ({ secret, spec }: typeof older): Manifest => ({
+      kind: 'ListenerSet',
+      metadata: secret.metadata,
+      spec: { parentRef, listeners: [spec] },
+    })
+    const spec = {
+      gatewayClassName: 'raftway',
+      allowedListeners: { namespaces: { from: 'All' } },
+      listeners: [kind === 'Gateway' ? older.spec : { name: 'http', port: 80, protocol: 'HTTP' }],
+    }
+    const { definitions, statuses } = translated([
+      ...BASE,
+      { kind: 'Gateway', metadata: parentRef, spec },
+      ...(kind === 'Gateway' ? [] : [set(older)]),
+      set(newer),
+      older.secret,
+      newer.secret,
+    ])
+    const certificates = [...definitions.values()].filter((each) => each.kind === 'Certificate')
+    expect(certificates).toHaveLength(isServed ? 2 : 1)
+    const [listener] = statuses.get(`ListenerSet ${namespace}/newer`)?.status.listeners ?? []
+    expect(listener?.conditions[0]?.reason).toBe(isServed ? 'Accepted' : 'HostnameConflict')
+  },
+)

@@ -378,6 +378,24 @@ describe('annotations', () => {
     ])
   })
 
+  test.each([
+    [['wide@shop', 'exact@other'], ['wide'], ['exact Conflict']],
+    [['exact@other', 'wide@shop'], ['exact', 'wide'], []],
+    [['wide@shop', 'exact@shop'], ['wide', 'exact'], []],
+  ])('a wildcard keeps its hosts from later namespaces: %j', async (ids, served, expected) => {
+    const given: Given[] = []
+    for (const id of ids) {
+      const [name = '', namespace] = id.split('@')
+      const hosts = [name === 'wide' ? '*.example.com' : 'pay.example.com']
+      const secret = { ...(await tlsSecret(name, ...hosts)), metadata: { name, namespace } }
+      given.push(secret as Given, ingress(id, [], {}, { tls: [{ secretName: name, hosts }] }))
+    }
+    const { definitions, events } = translate(...given)
+    const certificates = definitions.filter(({ kind }) => kind === 'Certificate')
+    expect(certificates.map(({ labels }) => labels?.['kubernetes/name'])).toEqual(served)
+    expect(events).toEqual(expected)
+  })
+
   test('address ranges, body size, rate limit, CORS and affinity', async () => {
     const { expectResponses, get, send } = await serve(
       ingress('allowed', ['allowed /'], { 'whitelist-source-range': '10.0.0.0/8, 127.0.0.1' }),

@@ -14,8 +14,13 @@ export type Attempt = {
   readonly guard: TargetGuard
   readonly signal: AbortSignal
   readonly issuance: Issuance
-  /** Outlives the attempt, but not the leadership. `dueAtMs`: when the TXT records of the order with this URL have propagated. */
-  readonly memory: { published?: { readonly order: string; readonly dueAtMs: number } }
+  /** Outlives the attempt, but not the leadership. `order` is the URL of an order. */
+  readonly memory: {
+    /** When its TXT records have propagated. */
+    published?: { readonly order: string; readonly dueAtMs: number }
+    /** Since when it has waited only for some of the gateways, by the monotonic clock. */
+    delayed?: { readonly order: string; readonly sinceMs: number }
+  }
 }
 
 /** Connects to the Certificate's authority, without an account. Rejects with AcmeError. */

@@ -4,7 +4,7 @@ import { authorizationOf } from '../../control-plane/base/secret-values.ts'
 import { definitionKey } from '../../shared/changes.ts'
 import type { Challenge } from '../../shared/definitions/managed-status.ts'
 import { describeError } from '../../shared/errors.ts'
-import { DEFAULT_GROUP, groupsText, hasGroup } from '../../shared/groups.ts'
+import { ALL_GROUPS, DEFAULT_GROUP, groupsText, hasGroup } from '../../shared/groups.ts'
 import { httpRequest } from '../../shared/net/http-client.ts'
 import { AcmeError, AUTHORIZATION, problemText, type AcmeClient } from './client.ts'
 import { poll, type Attempt } from './attempt.ts'
@@ -15,6 +15,10 @@ import { createKey, createProof, serverNameOf } from './x509.ts'
 const GATEWAYS_WAIT_MS = 5_000
 /** A gateway that has been disconnected for longer does not delay validation. @limit Certificates */
 const GATEWAY_ABSENT_MS_MAX = 5 * 60_000
+/** How long an order waits for gateways that lack its challenge, if another gateway has it. @limit Certificates */
+const CHALLENGE_DELAY_MS_MAX = 5 * 60_000
+/** The same for a Certificate of all groups, which every team's sidecars can delay. @limit Certificates */
+const CHALLENGE_DELAY_ALL_GROUPS_MS_MAX = 10_000
 /** Some authorities report a failed validation but keep it pending. It is repeated this often. */
 const VALIDATIONS_MAX = 3
 const WEBHOOK_MS_MAX = 60_000
@@ -103,13 +107,17 @@ export function recordsFor(attempt: Attempt, offers: readonly Offer[]): PendingO
   }))
 }
 
-/** Waits until every gateway of the Certificate's groups has its current version. Returns null, or what is still missing. */
-export async function awaitGateways({ api, issuance, signal }: Attempt): Promise<string | null> {
+/**
+ * Waits until every gateway of the Certificate's groups has its current version, or some have it and the others have taken too long.
+ * Returns null, or what is still missing.
+ */
+export async function awaitGateways(attempt: Attempt): Promise<string | null> {
+  const { api, issuance, signal } = attempt
   const { name, groups, certificate } = issuance
   const { revision } = certificate
   const feeds = api.hub.groups
   await Promise.all([api.gateways.refresh(1_000), feeds.settled()])
-  const { behind } = await api.rollouts.wait({
+  const { applied, behind } = await api.rollouts.wait({
     revision,
     groups,
     definitions: new Set([definitionKey('Certificate', name)]),
@@ -121,9 +129,19 @@ export async function awaitGateways({ api, issuance, signal }: Attempt): Promise
     const status = api.gateways.status(each.name)
     return status !== null && (status.connected || status.lastReportMs < GATEWAY_ABSENT_MS_MAX)
   })
-  if (late !== undefined)
+  if (late !== undefined && (applied === 0 || !hasWaitedEnough(attempt)))
     return `waiting until the gateway ${late.name} has the challenge: see \`raftway gateways\``
   return missingGateways({ api, issuance })
+}
+
+/** The time counts once for the whole order, so gateways cannot extend it by reconnecting or by taking turns. */
+function hasWaitedEnough({ api, issuance: { groups, record }, memory }: Attempt): boolean {
+  const [order, nowMs] = [record.order?.url ?? '', api.clock.monotonic()]
+  if (memory.delayed?.order !== order) memory.delayed = { order, sinceMs: nowMs }
+  const delayMsMax = groups.includes(ALL_GROUPS)
+    ? CHALLENGE_DELAY_ALL_GROUPS_MS_MAX
+    : CHALLENGE_DELAY_MS_MAX
+  return nowMs - memory.delayed.sinceMs >= delayMsMax
 }
 
 /** Null if a gateway could answer a challenge. Otherwise the reason. */

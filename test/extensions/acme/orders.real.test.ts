@@ -244,6 +244,15 @@ test('validation waits for gateways', async (context) => {
   expect(await status()).not.toHaveProperty('error')
 })
 
+test('a sidecar that never reports delays an order for all groups, but does not stop it', async (context) => {
+  const { url, putCertificate, served, failure } = await open(context)
+  const watch = await fetch(`${url}/v1/watch?gateway=silent&group=sidecars`)
+  onTestFinished(() => watch.body?.cancel())
+  await putCertificate(['all.example.com'], {}, { groups: ['*'] })
+  expect((await failure()).message).toContain('waiting until the gateway silent has the challenge')
+  await served('all.example.com')
+})
+
 test('a wrong host pauses the orders, and shows in the table, the metrics and Webhooks', async (context) => {
   const { info, url, relay, putCertificate, served, failure, run, cluster } = await open(context)
   const events: { event: string }[] = []

@@ -4,6 +4,7 @@ import {
   type Definition,
   type DefinitionInput,
 } from '../../shared/definitions/kinds.ts'
+import { locationOf } from '../../shared/definitions/secrets/opened-secret.ts'
 import {
   keyIdOf,
   openSecret,
@@ -174,11 +175,10 @@ export function resealDefinition(definition: Definition, keys: SealKeys): Sealed
   const [newest] = keys
   const issues: Issue[] = []
   let isKeyMissing = newest === undefined
-  const { kind, name } = definition
-  const spec = mapSecrets(definition.spec, secretPathsOf(kind), (value, path) => {
+  const spec = mapSecrets(definition.spec, secretPathsOf(definition.kind), (value, path) => {
     if (!isSealed(value) || newest === undefined || keyIdOf(value.sealed) === newest.id)
       return value
-    const place = { kind, name, path }
+    const place = locationOf(definition, path)
     const opened = openSecret(keys, place, value.sealed)
     if (opened.ok) return { sealed: sealSecret(newest, place, opened.value) }
     isKeyMissing ||= opened.reason === 'no-key'

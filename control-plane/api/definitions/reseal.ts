@@ -11,7 +11,6 @@ import { writeCall } from '../write.ts'
 import { placed, sealingFailed } from './sealing.ts'
 import { sliced } from '../../../shared/process/slices.ts'
 import type { Operation } from '../../ports.ts'
-import { underRollout } from '../../base/running-rollout.ts'
 
 /** `POST /v1/reseal`: encrypts all secrets with the newest key, in one revision. */
 export const RESEAL_CALL = writeCall(CONFIG.reseal, async ({ api }, { message }) => {
@@ -27,8 +26,6 @@ export const RESEAL_CALL = writeCall(CONFIG.reseal, async ({ api }, { message })
   for await (const definition of sliced(api.plane.state.view())) {
     const result = mayHoldSecrets(definition) ? resealDefinition(definition, api.sealKeys) : null
     if (result === null) continue
-    if (definition.kind === 'StagedChange')
-      throw underRollout(definition.spec.rollout, 'A Certificate with an older key is under')
     if (result.ok) {
       // Must not overwrite concurrent changes. In that case the whole call is refused, and can be repeated.
       const ifRevision = definition.revision

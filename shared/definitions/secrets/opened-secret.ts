@@ -80,7 +80,7 @@ function mapSealed(text: string, change: (value: Sealed, place: SecretLocation) 
 }
 
 /** A staged secret is sealed for the location that it has after the rollout. */
-function locationOf(
+export function locationOf(
   { kind, name, spec }: Pick<SecretLocation, 'kind' | 'name'> & { readonly spec: unknown },
   path: string,
 ): SecretLocation {

@@ -28,6 +28,7 @@ import { groupRuleIssues } from './group-rules.ts'
 import {
   assertNotStaged,
   assertStagedValid,
+  checkHaltingRollouts,
   endingOperations,
   startingOperations,
 } from './rollouts.ts'
@@ -202,11 +203,14 @@ export class WritePlanner {
             paths: new Map<string, string>(),
           }
         : yield* expandAction({ action, scope, managed }, this.#overlay, context.configAtRollback)
-    const plan = yield* this.#check(request, context, expanded)
+    const asked = { request, operations: expanded.operations, atMs: context.atMs }
+    const [plan, checked] = yield* checkHaltingRollouts(asked, this.#overlay, (operations) =>
+      this.#check(request, context, { ...expanded, operations }),
+    )
     if (rollout === undefined || plan.command === null) return plan
     // The change is valid as a whole. Now only its start is written.
     const { revision = 0, changes = [] } = this.#planned ?? {}
-    const write = { operations: expanded.operations, changes, revision, atMs: context.atMs }
+    const write = { operations: checked, changes, revision, atMs: context.atMs }
     const operations = yield* startingOperations({ ...request, rollout }, write, this.#overlay)
     if (operations === null) return plan
     const message = rolloutMessage(String(revision), 'started', request.message)

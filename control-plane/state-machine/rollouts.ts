@@ -18,7 +18,7 @@ import {
 import { withRevision } from '../../shared/definitions/parse.ts'
 import type { RolloutSpec, StagedChangeSpec } from '../../shared/definitions/rollout.ts'
 import { secretUsesOf } from '../../shared/definitions/secrets/secret-uses.ts'
-import { RaftwayError } from '../../shared/errors.ts'
+import { isRaftwayError, RaftwayError } from '../../shared/errors.ts'
 import { ALL_GROUPS, hasGroup, shareGroup } from '../../shared/groups.ts'
 import { NAME_CHARS_MAX } from '../../shared/limits.ts'
 import { GroupIndex, type Moved } from '../../shared/routing/groups/group-index.ts'
@@ -29,6 +29,7 @@ import { runningRollout, underRollout } from '../base/running-rollout.ts'
 import type { Operation, StoredChange, WriteRequest } from '../ports.ts'
 import { contentOf } from './expand.ts'
 import type { Overlay } from './overlay.ts'
+import { reasonToYield, type Rival } from './rollout-precedence.ts'
 
 /** Ended rollouts that are still listed. */
 const ROLLOUTS_KEPT_MAX = 20
@@ -47,7 +48,7 @@ function isStaged(kind: Kind): boolean {
 
 /**
  * Turns the validated changes of a request into the operations that start its rollout. Returns null if there is nothing to stage.
- * Throws ROLLOUT_RUNNING if one of its groups already has a rollout, because their effects could not be told apart.
+ * A group has one rollout at a time, because their effects could not be told apart: halts the other one, or throws ROLLOUT_RUNNING.
  */
 export function* startingOperations(
   request: WriteRequest & { readonly rollout: NonNullable<WriteRequest['rollout']> },
@@ -71,10 +72,13 @@ export function* startingOperations(
   const touched = new Set(staged.flatMap(({ groups }) => groups))
   const groups = touched.has(ALL_GROUPS) ? [ALL_GROUPS] : [...touched].sort()
   const rollouts = config.listOf('Rollout').filter((each) => each.kind === 'Rollout')
-  const other = rollouts.find(
-    ({ spec }) => spec.state === 'running' && shareGroup(spec.groups, groups),
-  )
-  if (other !== undefined) throw underRollout(other.name, 'A group of this change is under')
+  const rival = { author: identifyAuthor(request.origin, config), atMs: write.atMs, groups }
+  const halts = rollouts.flatMap(({ name, spec }) => {
+    if (spec.state !== 'running' || !shareGroup(spec.groups, groups)) return []
+    const operations = haltingOperations(name, rival, config)
+    if (operations === null) throw underRollout(name, 'A group of this change is under')
+    return operations
+  })
   const apis = yield* affectedApis(changes, config)
   const spec: RolloutSpec = {
     ...request.rollout,
@@ -87,7 +91,7 @@ export function* startingOperations(
     author: request.author,
     message: request.message,
     startedAtMs: write.atMs,
-    startedWith: identifyAuthor(request.origin, config),
+    startedWith: rival.author,
     canaries: [],
     apis,
     isNew: apis?.every((name) => config.find('Api', name) === undefined) ?? false,
@@ -98,10 +102,9 @@ export function* startingOperations(
     .filter((each) => each.spec.state !== 'running')
     .sort((a, b) => b.createdRevision - a.createdRevision)
     .slice(ROLLOUTS_KEPT_MAX - 1)
-  return [
-    ...write.operations.filter(
-      (each) => !isStaged(each.op === 'put' ? each.definition.kind : each.kind),
-    ),
+  return lastOfEach([
+    ...write.operations.filter((each) => !isStaged(subjectOf(each).kind)),
+    ...halts,
     ...staged.map((each) =>
       put({
         kind: 'StagedChange',
@@ -112,7 +115,47 @@ export function* startingOperations(
     ),
     put({ kind: 'Rollout', name: id, ...labels, spec }),
     ...forgotten.map(deletion),
-  ]
+  ])
+}
+
+/**
+ * Runs `check` on the operations of a write. If a rollout blocks them but must yield, adds the operations that halt it and checks again,
+ * so that both take effect in one revision. Returns the result of `check` and the operations that passed it, or throws its error.
+ */
+export function* checkHaltingRollouts<T>(
+  write: {
+    readonly request: WriteRequest
+    readonly operations: readonly Operation[]
+    readonly atMs: number
+  },
+  config: Config,
+  check: (operations: readonly Operation[]) => Generator<undefined, T>,
+): Generator<undefined, readonly [T, readonly Operation[]]> {
+  const { action, origin } = write.request
+  const { atMs } = write
+  let { operations } = write
+  // A halted rollout blocks nothing, so each one causes at most one more round.
+  for (;;) {
+    try {
+      return [yield* check(operations), operations]
+    } catch (error) {
+      if (!isRaftwayError(error, 'ROLLOUT_RUNNING')) throw error
+      const author =
+        action.type === 'end-rollout'
+          ? runningRollout(action.id, config.get('Rollout', action.id)).spec.startedWith
+          : identifyAuthor(origin, config)
+      const halts = haltingOperations(String(error.extra['rollout']), { author, atMs }, config)
+      if (halts === null) throw error
+      operations = lastOfEach([...operations, ...halts])
+    }
+  }
+}
+
+/** The operations that halt a running rollout for a rival. Null if the rival must wait. */
+function haltingOperations(id: string, rival: Rival, config: Config): readonly Operation[] | null {
+  const reason = reasonToYield(runningRollout(id, config.get('Rollout', id)), rival, config)
+  if (reason === null) return null
+  return endingOperations({ type: 'end-rollout', id, state: 'halted', reason }, config, rival.atMs)
 }
 
 /**
@@ -239,6 +282,20 @@ function put(definition: DefinitionInput): Operation {
 
 function deletion({ kind, name }: Pick<Definition, 'kind' | 'name'>): Operation {
   return { op: 'delete', kind, name, ifRevision: null }
+}
+
+function subjectOf(operation: Operation): Pick<Definition, 'kind' | 'name'> {
+  return operation.op === 'put' ? operation.definition : operation
+}
+
+/** Keeps the last operation for each definition. A new rollout may stage a definition that a halted one had staged. */
+function lastOfEach(operations: readonly Operation[]): readonly Operation[] {
+  const byKey = new Map<string, Operation>()
+  for (const operation of operations) {
+    const { kind, name } = subjectOf(operation)
+    byKey.set(definitionKey(kind, name), operation)
+  }
+  return [...byKey.values()]
 }
 
 function operationsOf({ spec }: Staged): readonly Operation[] {

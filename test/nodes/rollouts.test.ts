@@ -1,10 +1,12 @@
 // Goal: only the chosen gateways serve a staged change, and everything else goes on. Method: real nodes and gateways in this process.
+import { randomBytes } from 'node:crypto'
 import { text as textOf } from 'node:stream/consumers'
 import { connect } from 'node:tls'
 import { once } from 'node:events'
 import { expect, onTestFinished, test } from 'vitest'
 import { startGateway, type RunningGateway } from '../../gateway/main.ts'
 import { hashApiKey } from '../../shared/definitions/consumers/api-key.ts'
+import { sealKeyOf } from '../../shared/definitions/secrets/seal.ts'
 import { SILENT } from '../../shared/logger.ts'
 import { raftway } from '../cli/terminal.ts'
 import { startTarget } from '../gateway/support/target.ts'
@@ -12,6 +14,7 @@ import { TestAuthority } from '../gateway/support/test-authority.ts'
 import { until } from '../kit/until.ts'
 import { temporaryFolder } from '../kit/folders.ts'
 import { startCluster } from './cluster.ts'
+import { ready } from './node.ts'
 import { addToken, callAs } from './tokens.ts'
 import { SEAL_KEYS } from './watched-node.ts'
 
@@ -357,4 +360,125 @@ test('a token stages, sees and ends only what it may write', async () => {
     rollOut({ ...own, ...api('next', { groups: ['b'] }, 'own') }),
   )
   expect((await team(`GET /v1/rollouts/${byAdmin.body.id}`)).status).toBe(200)
+})
+
+const TEAM_A = { scope: { labels: { team: 'a' } } }
+
+/** Like `start`, with a function that creates an editor, who can start rollouts that stay at their first step. */
+async function startWithTeams() {
+  const started = await start()
+  const { as, cluster, statusOf, settle } = started
+  const editor = async (name: string, limits: object) => {
+    const call = as(await addToken(cluster, name, { role: 'editor', ...limits }))
+    const rollOut = (definition: object) =>
+      call('POST /v1/rollouts', {
+        operations: puts([{ ...definition, labels: { team: name } }]),
+        steps: [50],
+        bakeMs: HOUR_MS,
+      })
+    const stage = async (definition: object) => {
+      const { body } = await rollOut(definition)
+      expect(body).toMatchObject({ state: 'running' })
+      await until('the first step', async () => (await statusOf(body.id)).step === 1)
+      await settle()
+      return String(body.id)
+    }
+    return { call, rollOut, stage }
+  }
+  return { ...started, editor }
+}
+
+test.each([TEAM_A, { groups: ['default'] }, { kinds: ['Api'] }])(
+  'the rollout of a token with %j halts for every write of an admin that it would block',
+  async (limits) => {
+    const { api, put, admin, gateway, editor, statusOf, settle } = await startWithTeams()
+    const team = await editor('a', limits)
+    const labels = { team: 'a' }
+    const next = { kind: 'Upstream', name: 'next', spec: api('').spec.upstream }
+    const secret = { kind: 'Secret', name: 's', spec: { value: 'v', hosts: [], usableBy: {} } }
+    const plugins = { jwt: { keys: [{ secret: 's' }] } }
+    const change = api('new', { hosts: ['new.test'], upstream: 'next', plugins })
+    const canary = await gateway('a')
+    const writes = [
+      ['PUT /v1/apis/shop', api('old')],
+      ['DELETE /v1/apis/shop', undefined],
+      ['DELETE /v1/upstreams/next', undefined],
+      ['DELETE /v1/secrets/s', undefined],
+      ['PUT /v1/config', { definitions: [] }],
+      ['PUT /v1/apis/rival', api('rival', { hosts: ['new.test'] }, 'rival')],
+    ] as const
+    for (const [line, json] of writes) {
+      await put({ ...api('old'), labels }, next, secret)
+      const id = await team.stage(change)
+      expect([line, (await admin(`${line}?dryRun=true`, json)).status < 300]).toEqual([line, true])
+      await put({ kind: 'Plan', name: 'unrelated', spec: {} })
+      expect((await statusOf(id)).state).toBe('running')
+      expect([line, (await admin(line, json)).status < 300]).toEqual([line, true])
+      expect((await team.call(`GET /v1/rollouts/${id}`)).body).toMatchObject({
+        state: 'halted',
+        reason: expect.stringMatching(/^it conflicted with a change by token:/),
+      })
+    }
+    await settle()
+    expect(await canary.get()).toBe('/old/')
+  },
+)
+
+test("an admin's rollout replaces that of a team, even for the same API, but not the reverse", async () => {
+  const { api, put, stage, gateway, editor, statusOf, admin } = await startWithTeams()
+  const team = await editor('a', TEAM_A)
+  const shop = (version: string) => ({ ...api(version, { groups: ['*'] }), labels: { team: 'a' } })
+  await put(shop('old'))
+  const canary = await gateway('a')
+  const changes = [
+    [api('x', { hosts: ['x.test'] }, 'x'), '/old/'],
+    [shop('admin'), '/admin/'],
+  ] as const
+  for (const [change, served] of changes) {
+    const theirs = await team.stage(shop('team'))
+    expect(await canary.get()).toBe('/team/')
+    const own = await stage([change])
+    expect([(await statusOf(theirs)).state, await canary.get()]).toEqual(['halted', served])
+    expect((await team.rollOut(shop('team'))).body.rollout).toBe(own)
+    expect((await admin(`POST /v1/rollouts/${own}/promote`, {})).body.state).toBe('promoted')
+  }
+  expect((await team.call('GET /v1/apis/shop')).text).toContain('/admin/')
+})
+
+test("a team's rollout for all groups halts for that of another team, and for nothing else of it", async () => {
+  const { api, gateway, editor, statusOf } = await startWithTeams()
+  const [a, b] = [await editor('a', TEAM_A), await editor('b', { groups: ['default'] })]
+  await gateway('a')
+  const everywhere = api('a', { groups: ['*'], hosts: ['a.test'] }, 'a')
+  const wide = await a.stage(everywhere)
+  expect((await b.call('PUT /v1/apis/b', api('b', { hosts: ['a.test'] }, 'b'))).status).toBe(409)
+  expect((await a.rollOut(api('c', {}, 'c'))).body.rollout).toBe(wide)
+  const narrow = await b.stage(api('b', {}, 'b'))
+  expect(await statusOf(wide)).toMatchObject({
+    state: 'halted',
+    reason: expect.stringContaining('another team'),
+  })
+  expect((await a.rollOut(everywhere)).body.rollout).toBe(narrow)
+  expect((await a.rollOut(api('c', { hosts: ['c.test'] }, 'c'))).body.rollout).toBe(narrow)
+})
+
+test("a team's staged Certificate does not stop the change of the seal key", async () => {
+  const { cluster, admin, editor, gateway } = await startWithTeams()
+  const pair = await (await TestAuthority.make('shop')).issue(['shop.test'])
+  const team = await editor('a', TEAM_A)
+  const { id } = (await team.rollOut({ kind: 'Certificate', name: 'shop', spec: pair })).body
+  const restart = async (sealKeys: typeof SEAL_KEYS) => {
+    await cluster.node(0).stop()
+    await ready(await cluster.node(0).start({ auth: 'on', sealKeys }))
+  }
+  const newKey = sealKeyOf(randomBytes(32))
+  await restart([newKey, ...SEAL_KEYS])
+  expect((await admin('POST /v1/reseal', {})).status).toBe(200)
+  await restart([newKey])
+  expect((await team.call(`POST /v1/rollouts/${id}/promote`, {})).body.state).toBe('promoted')
+  const { httpsPort: port } = await gateway('a')
+  const socket = connect({ port, servername: 'shop.test', rejectUnauthorized: false })
+  await once(socket, 'secureConnect')
+  expect(socket.getPeerCertificate().subjectaltname).toBe('DNS:shop.test')
+  socket.destroy()
 })

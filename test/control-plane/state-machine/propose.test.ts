@@ -370,3 +370,21 @@ test('the fingerprint of a write is the hash of its request as JSON', () => {
   const text = JSON.stringify({ action, ifConfigRevision, message })
   expect(fingerprintOf(asked)).toBe(hash('sha256', text, 'hex'))
 })
+
+test("a team's rollout holds its groups against other teams for one hour", () => {
+  const spec = { role: 'editor' as const, hash: '0'.repeat(64), groups: ['default'] }
+  settle(propose(ops(...['a', 'b'].map((name) => put({ kind: 'Token', name, spec })))))
+  const rollOut = (name: string): WriteRequest => ({
+    ...ops(put(api(name))),
+    origin: { caller: `token:${name}`, role: 'editor', address: '' },
+    rollout: { steps: [50], bakeMs: 0, expect: [], ifUnknown: 'wait' },
+  })
+  settle(propose(rollOut('a')))
+  const after = (ms: number) => planner.plan(rollOut('b'), { ...context(), atMs: 5 + ms })
+  expect(() => after(3_599_999)).toThrow('is under rollout 2')
+  settle(after(3_600_000).command as WriteCommand)
+  expect(state.list('Rollout')).toMatchObject([
+    { spec: { state: 'halted' } },
+    { spec: { state: 'running' } },
+  ])
+})

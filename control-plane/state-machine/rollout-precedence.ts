@@ -1,0 +1,45 @@
+// Decides whether a running rollout blocks another write, or halts for it. A halt is always safe: canaries return to the stable config.
+import type { Definition } from '../../shared/definitions/kinds.ts'
+import type { RolloutSpec } from '../../shared/definitions/rollout.ts'
+import { ALL_GROUPS } from '../../shared/groups.ts'
+import type { Overlay } from './overlay.ts'
+
+/** How long the rollout of a limited token makes the rollouts of other such tokens wait. @limit Rollouts */
+const TEAM_ROLLOUT_HOLD_MS_MAX = 3_600_000
+
+/** A write that conflicts with a running rollout. */
+export type Rival = {
+  readonly author: RolloutSpec['startedWith']
+  /** Milliseconds since 1970. */
+  readonly atMs: number
+  /** The groups of the rollout that it starts. Omitted: it conflicts with a staged change. */
+  readonly groups?: readonly string[]
+}
+
+/**
+ * Returns the reason with which a rollout halts for a rival, or null if the rival must wait. The rollout's author reads the reason, so
+ * it does not describe the rival's definitions.
+ */
+export function reasonToYield(
+  { spec }: Extract<Definition, { kind: 'Rollout' }>,
+  { author, atMs, groups }: Rival,
+  config: Pick<Overlay, 'get'>,
+): string | null {
+  if (!isLimited(spec.startedWith, config)) return null
+  if (!isLimited(author, config))
+    return `it conflicted with a change by ${author ? `token:${author.token}` : 'the cluster'}, which takes precedence. Start it again`
+  if (groups === undefined || author?.token === spec.startedWith?.token) return null
+  if (spec.groups.includes(ALL_GROUPS) && !groups.includes(ALL_GROUPS))
+    return 'it was for all groups, and another team started a rollout in one of them. Start it again later'
+  if (atMs - spec.startedAtMs >= TEAM_ROLLOUT_HOLD_MS_MAX)
+    return 'it had run for an hour, and another team started a rollout in one of its groups. Start it again later'
+  return null
+}
+
+/** Whether a token may write only some labels, groups or kinds. */
+function isLimited(author: RolloutSpec['startedWith'], config: Pick<Overlay, 'get'>): boolean {
+  const token = author ? config.get('Token', author.token) : undefined
+  if (token?.kind !== 'Token') return false
+  const { scope, kinds, groups = [ALL_GROUPS] } = token.spec
+  return scope !== undefined || kinds !== undefined || !groups.includes(ALL_GROUPS)
+}

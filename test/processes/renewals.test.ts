@@ -100,6 +100,7 @@ test('gateways renew a session once, and send users to the provider when in doub
     const gateway = await fleet.gateway(['--workers', '2', '--seal-key', keyFile], [node])
     gateways.push(gateway.traffic)
   }
+  const witness = await fleet.gateway(['--workers', '1', '--seal-key', keyFile])
   await Promise.all(fleet.gateways.map((gateway) => gateway.ready()))
   await expectOneRenewal(gateways)
   const [spent = ''] = refreshTokens()
@@ -108,6 +109,8 @@ test('gateways renew a session once, and send users to the provider when in doub
   const [one = '', two = ''] = gateways
   const renewed = await expiredSession(one)
   expect((await get(one, renewed)).status).toBe(200)
+  // A gateway responds before its result has reached the leader, so the next leader might get it. A third gateway waits for the result.
+  expect((await get(witness.traffic, renewed)).status).toBe(200)
   expect((await call(`${url}/v1/cluster/leader`, 'POST', {})).status).toBe(200)
   // The new leader does not know of that renewal.
   expect((await get(two, renewed)).status).toBe(302)

@@ -29,6 +29,7 @@ import {
 } from '../../shared/documents/read-files.ts'
 import { describeError } from '../../shared/errors.ts'
 import { httpRequest } from '../../shared/net/http-client.ts'
+import { keptCredentialNotes } from './kept-credentials.ts'
 import { repairRefused } from './repair.ts'
 import {
   ImportFault,
@@ -194,7 +195,12 @@ async function runImporter(
   const unlisted = [...withheld].map(
     (name) => `$${name} is set, but is read only with --env ${name}`,
   )
-  const notes = [...denied, ...unlisted, ...output.notes]
+  const notes = [
+    ...denied,
+    ...unlisted,
+    ...output.notes,
+    ...keptCredentialNotes(output.definitions),
+  ]
   return { ...output, notes }
 }
 

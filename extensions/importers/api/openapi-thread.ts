@@ -2,6 +2,7 @@
 import { parentPort, workerData } from 'node:worker_threads'
 import type { BodyOf } from '../../../shared/api/contract.ts'
 import type { Conversion, IMPORTS } from '../contracts.ts'
+import { keptCredentialNotes } from '../kept-credentials.ts'
 import { importOpenapi } from '../openapi/import.ts'
 import { repairRefused } from '../repair.ts'
 import { ImportFault } from '../source.ts'
@@ -25,7 +26,7 @@ function convert({ document, target }: BodyOf<typeof IMPORTS.convertOpenApi>): F
     })
     const { definitions, losses, notes } = repairRefused(imported)
     const plain = definitions.map(({ kind, name, spec }) => ({ kind, name, spec }))
-    return { definitions: plain, losses, notes }
+    return { definitions: plain, losses, notes: [...notes, ...keptCredentialNotes(definitions)] }
   } catch (error) {
     if (!(error instanceof ImportFault)) throw error
     return { fault: error.place === FILE ? error.message : `${error.place}: ${error.message}` }

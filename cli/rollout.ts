@@ -1,5 +1,5 @@
 import type { ResponseOf } from '../shared/api/contract.ts'
-import type { Rollout, WriteContract } from '../shared/api/common.ts'
+import type { Rollout, WriteContract, WrittenMany } from '../shared/api/common.ts'
 import { WAIT_APPLIED_MS_MAX } from '../shared/limits.ts'
 import type { ControlClient, CallInput } from './client.ts'
 import type { ArgumentsOf, OptionSpecs, Terminal } from '../shared/command/command.ts'
@@ -29,7 +29,7 @@ export type WaitArguments = ArgumentsOf<typeof WAIT_OPTIONS>
 
 type WriteContext = { readonly client: ControlClient; readonly terminal: Terminal }
 
-/** Makes a write. If requested, waits for gateways and shows their progress. Throws as the client does. */
+/** Makes a write, and prints its warnings. If requested, waits for gateways and shows their progress. Throws as the client does. */
 export async function writeAndWait<C extends WriteContract>(
   context: WriteContext,
   contract: C,
@@ -40,12 +40,17 @@ export async function writeAndWait<C extends WriteContract>(
   if (timeoutMs < 0 || timeoutMs > WAIT_APPLIED_MS_MAX) {
     throw new UsageError(`--timeout-ms must be 0 to ${WAIT_APPLIED_MS_MAX} (WAIT_APPLIED_MS_MAX)`)
   }
-  if (args.wait !== true) return context.client.call(contract, input)
   const query = { ...input.query, wait: 'applied', timeoutMs }
-  return context.terminal.progress.during(
-    () => lookAtGateways(context.client),
-    () => context.client.call(contract, { ...input, query, waitMs: timeoutMs }),
-  )
+  const response =
+    args.wait === true
+      ? await context.terminal.progress.during(
+          () => lookAtGateways(context.client),
+          () => context.client.call(contract, { ...input, query, waitMs: timeoutMs }),
+        )
+      : await context.client.call(contract, input)
+  const { warnings = [] } = response as Pick<WrittenMany, 'warnings'> // Every write may have them.
+  for (const warning of warnings) context.terminal.say(`warning: ${printable(warning)}`)
+  return response
 }
 
 /** Like `writeAndWait`, with its own client. */

@@ -3,7 +3,7 @@ import type { Counted } from '../shared/protocols/count-sum.ts'
 import type { Definition, DefinitionInput, Kind } from '../shared/definitions/kinds.ts'
 import type { ManagedFields } from '../shared/definitions/managed.ts'
 import type { TokenScope } from '../shared/definitions/token-scope.ts'
-import type { CounterName, GatewayReadings } from '../shared/protocols/reading-protocol.ts'
+import type { GroupCounter, GatewayReadings } from '../shared/protocols/reading-protocol.ts'
 import type { Progress } from '../shared/protocols/link-protocol.ts'
 import type { GatewayReport } from '../shared/protocols/watch-protocol.ts'
 import type { AskedOperation, OperationResult, Origin } from './ports/commands.ts'
@@ -83,10 +83,14 @@ export type WriteRequest = {
   readonly rollout?: RolloutOptions | undefined
   /** Whether the caller may write Secrets, and so may refer to any of them. Omitted: only to Secrets that allow it. */
   readonly mayWriteSecrets?: boolean
+  /** Whether the caller may write Consumers, and so may bring them to further groups through their Plans. Omitted: it may. */
+  readonly mayWriteConsumers?: boolean
   /** Omitted: the caller may write all definitions. */
   readonly scope?: WriteScope | undefined
   /** Omitted: the caller may change the config of all gateway groups. */
   readonly groups?: WriteGroups | undefined
+  /** The groups that authenticate clients, for warnings about Consumers that are valid in none of them. */
+  readonly authenticating?: readonly string[]
   readonly ifConfigRevision: number | null
   /** Validates the write and returns its result, without changing anything. */
   readonly dryRun: boolean
@@ -102,6 +106,8 @@ export type WriteResponse = {
   readonly results: readonly OperationResult[]
   /** The write changed nothing and created no revision. */
   readonly unchanged: boolean
+  /** What will not work as its author probably expects, each with a remedy. A repeated write has none. */
+  readonly warnings?: readonly string[]
 }
 
 export type MemberStatus = {
@@ -174,7 +180,9 @@ export type GatewayDelta = {
   readonly progressed: readonly { readonly progress: Progress; readonly names: readonly string[] }[]
 }
 
-export type ReadCounters = (counters: readonly CounterName[]) => Promise<readonly GatewayReadings[]>
+export type ReadCounters = (
+  counters: readonly GroupCounter[],
+) => Promise<readonly GatewayReadings[]>
 
 /** Exchanges data about connected gateways between nodes. */
 export type GatewayChannel = {
@@ -196,7 +204,7 @@ export type GatewayChannel = {
   readCountersWith(read: ReadCounters): void
   /** Reads counters from the gateways of the other nodes. Omits those that do not respond. Never rejects. */
   readCounters(
-    counters: readonly CounterName[],
+    counters: readonly GroupCounter[],
     timeoutMs: number,
   ): Promise<readonly GatewayReadings[]>
   /** Sets the function that passes an operator's confirmation on to a gateway of this node. */

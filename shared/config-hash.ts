@@ -80,7 +80,8 @@ export class ConfigHash {
   }
 }
 
-function digestOf(text: string | Uint8Array): string {
+/** The SHA-256 of a text, in the form that `addDigest` accepts. */
+export function digestOf(text: string | Uint8Array): string {
   return hash('sha256', text, 'latin1')
 }
 

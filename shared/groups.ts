@@ -25,6 +25,21 @@ export function shareGroup(
   return (a ?? DEFAULT_GROUPS).some((group) => group === ALL_GROUPS || hasGroup(b, group))
 }
 
+/** Removes duplicates, and everything beside `*`. */
+export function unionOfGroups(groups: readonly string[]): readonly string[] {
+  return groups.includes(ALL_GROUPS) ? [ALL_GROUPS] : [...new Set(groups)]
+}
+
+/** The groups that both lists contain. */
+export function commonGroups(a: readonly string[], b: readonly string[]): readonly string[] {
+  return a.includes(ALL_GROUPS) ? b : a.filter((group) => hasGroup(b, group))
+}
+
+/** The groups that `allowed` does not contain. Only `*` contains `*`. */
+export function groupsOutside(groups: readonly string[], allowed: readonly string[]): string[] {
+  return groups.filter((group) => !hasGroup(allowed, group))
+}
+
 /** Formats groups for a message: `the group shop`, `all groups`. */
 export function groupsText(groups: readonly string[]): string {
   if (groups.includes(ALL_GROUPS)) return 'all groups'

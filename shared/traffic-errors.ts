@@ -213,6 +213,12 @@ export const ACCESS_ERRORS = {
     retry: 'same',
     title: 'A plugin is misconfigured',
   },
+  SECRET_UNAVAILABLE: {
+    status: 503,
+    blame: 'raftway',
+    retry: 'same',
+    title: 'The gateway lacks a Secret',
+  },
   CONSUMER_DISABLED: {
     status: 403,
     blame: 'client',

@@ -177,6 +177,7 @@ export const TRAFFIC_MESSAGES = {
   LOGIN_FAILED: 'the login failed: try again',
   'LOGIN_FAILED.too-large':
     'the claims of the user do not fit into cookies: request fewer scopes, or set userInfo: false',
+  SECRET_UNAVAILABLE: 'a secret that the route needs is not available',
   'PLUGIN_UNUSABLE.secret': 'a secret that the route needs cannot be used',
   'PLUGIN_UNUSABLE.consumer-secret': 'the secret of the caller cannot be decrypted',
   'PLUGIN_UNUSABLE.anonymous': 'the consumer for anonymous callers does not exist',

@@ -17,6 +17,7 @@ import {
   type TokenLetter,
 } from '../../shared/callers/token-text.ts'
 import { namesOfToken } from '../../shared/callers/token-uses.ts'
+import { readGroups } from '../consumers/options.ts'
 import { ALL_GROUPS, DEFAULT_GROUP } from '../../shared/groups.ts'
 import { CONTROL_OPTION, withClient } from '../client-options.ts'
 import type { ControlClient } from '../client.ts'
@@ -114,7 +115,7 @@ const CREATE = defineCommand({
       kinds: args.kinds?.split(',').map((each) => readKind(each.trim())),
       scope,
       names: args.names?.split(',').map((each) => each.trim()),
-      groups: args.groups?.flatMap((text) => text.split(',')).map((each) => each.trim()),
+      groups: readGroups(args.groups),
       maxUses: args['max-uses'],
       description: args.description,
     }

@@ -1,4 +1,4 @@
-import type { Terminal } from '../../shared/command/command.ts'
+import type { OptionSpecs, Terminal } from '../../shared/command/command.ts'
 import { UsageError } from '../../shared/command/failures.ts'
 import { readDuration } from '../start/option-values.ts'
 
@@ -38,4 +38,18 @@ export function readSeconds(option: string, text: string): number {
 export function tellSecret(terminal: Terminal, secret: string, what: string): void {
   terminal.out(`${secret}\n`)
   terminal.say(`${what}: store it now, it cannot be shown again`)
+}
+
+/** The option for `spec.groups` of a Consumer or a Plan. */
+export const GROUPS_OPTION = {
+  groups: {
+    type: 'list',
+    describe:
+      'gateway groups that may receive it, separated by commas; default: those of its plans, or credentialGroups of Defaults',
+  },
+} as const satisfies OptionSpecs
+
+/** Parses the values of `--groups`. Returns undefined if there are none. */
+export function readGroups(texts: readonly string[] | undefined): string[] | undefined {
+  return texts?.flatMap((text) => text.split(',')).map((group) => group.trim())
 }

@@ -4,6 +4,8 @@ import { entitledOf } from '../../shared/callers/entitlements.ts'
 import type { ApiSpec } from '../../shared/definitions/api.ts'
 import type { ConsumerSpec } from '../../shared/definitions/consumers/consumer.ts'
 import type { PlanSpec } from '../../shared/definitions/consumers/plan.ts'
+import type { DefaultsSpec } from '../../shared/definitions/defaults.ts'
+import { DEFAULT_GROUP, hasGroup, unionOfGroups } from '../../shared/groups.ts'
 import { Field, SelectField } from '../components/field.tsx'
 import { useAction } from '../components/hooks.ts'
 import { Notice, Problem } from '../components/notice.tsx'
@@ -28,8 +30,9 @@ export function AddConsumer({ api }: { readonly api: string | null }) {
   const [secret, setSecret] = useState<string | null>(null)
   const existing =
     api === null || added === name ? undefined : consumers.find((each) => each.name === name)
-  const spec =
-    existing === undefined ? (plan === '' ? {} : { plans: [plan] }) : (existing.spec ?? {})
+  const groups = useServingGroups(only)
+  const fresh = plan === '' ? { ...(groups && { groups }) } : { plans: [plan] }
+  const spec = existing === undefined ? fresh : (existing.spec ?? {})
   const { run, isBusy, error } = useAction(async () => {
     if (existing === undefined && added !== name) {
       setAdded(name)
@@ -86,6 +89,19 @@ export function AddConsumer({ api }: { readonly api: string | null }) {
       {secret === null ? null : <NewKey {...{ name, secret }} api={only} />}
     </>
   )
+}
+
+/** The groups for a new Consumer without a Plan: those of one API, or of all. Null if it is valid there without `groups`. */
+function useServingGroups(only: string): string[] | null {
+  const apis = useDefinitions<ApiSpec>('Api').items
+  const [defaults] = useDefinitions<DefaultsSpec | undefined>('Defaults').items
+  const called = apis.filter(({ name, spec }) =>
+    only === '' ? spec.internal !== true : name === only,
+  )
+  const groups = unionOfGroups(called.flatMap(({ spec }) => spec.groups ?? [DEFAULT_GROUP]))
+  return groups.every((group) => hasGroup(defaults?.spec?.credentialGroups, group))
+    ? null
+    : [...groups]
 }
 
 type DeniedProps = {

@@ -289,7 +289,7 @@ function createFleet(
     balance: new GatewayBalance({ gateways, clock }),
     rollouts: new RolloutBoard({ gateways, hashAt }),
     counts: new CountExchange({ plane, clock, groups, metrics }),
-    readings: new ReadingService({ plane, clock, gateways, groups }),
+    readings: new ReadingService({ plane, clock, gateways }),
     testRequests: new Map(),
     tls: options.tls ?? null,
     barrier: options.barrier,

@@ -25,9 +25,9 @@ import { parseBody } from './bodies/body-syntax.ts'
 import { parseBodyOf } from './input.ts'
 import { runWriteHooks, type WriteHook } from './definitions/managed.ts'
 import { readBody } from './bodies/body.ts'
-import { ALL_GROUPS } from '../../shared/groups.ts'
-import { CONSUMERS } from '../../shared/routing/groups/references.ts'
 import type { GroupFeeds } from './watch/group-feeds.ts'
+import { CONSUMERS } from '../../shared/routing/groups/references.ts'
+import { ALL_GROUPS } from '../../shared/groups.ts'
 
 /** How long a write that waits for gateways may spend querying other nodes for their gateways. */
 const GATEWAYS_ASK_MS_MAX = 1_000
@@ -152,7 +152,7 @@ export async function runWrite<C extends WriteContract>(
   const { revision } = answer
   const groups = query.allGroups
     ? [ALL_GROUPS]
-    : groupsTouched(feeds, { revision, ...members }, definitions)
+    : groupsTouched(api, { revision, ...members }, definitions)
   const isCurrent = (status: GatewayStatus): boolean => feeds.isCurrent(status, revision)
   const rollout = await api.rollouts.wait({ revision, definitions, timeoutMs, groups, isCurrent })
   sendResponse(response, { ...answer, body: { ...members, rollout } })
@@ -195,11 +195,19 @@ async function writeHere(
   const mayWriteSecrets = missingRight(caller, { right: 'write', kind: 'Secret' }) === null
   const isWhole = caller.scope === undefined || isAllowed
   const scope = isWhole ? undefined : { ...caller.scope, kinds: caller.kinds }
+  const mayWriteConsumers = missingRight(caller, { right: 'write', kind: 'Consumer' }) === null
   const { groups: feeds } = api.hub
   if (caller.groups !== undefined) await feeds.settled()
   const receiving = (name: string) => feeds.index.groupsOf(name)
   const groups = caller.groups && { allowed: caller.groups, receiving }
-  const how = { ifConfigRevision, dryRun, isForwarded, mayWriteSecrets, scope, groups }
+  const rights = { mayWriteSecrets, mayWriteConsumers, scope, groups }
+  const how = {
+    ifConfigRevision,
+    dryRun,
+    isForwarded,
+    authenticating: receiving(CONSUMERS),
+    ...rights,
+  }
   const request = { key, author, origin, message, action, rollout, ...how }
   let written: WriteResponse
   try {
@@ -209,7 +217,10 @@ async function writeHere(
     if (plan.reword !== undefined) throw plan.reword(error)
     throw plan.hiddenPath === undefined ? error : withoutPath(error, plan.hiddenPath)
   }
-  const answer = await plan.answer(written)
+  const { warnings = [] } = written
+  const content = await plan.answer(written)
+  const answer =
+    warnings.length === 0 ? content : { ...content, body: { ...membersOf(content), warnings } }
   // A dry run creates no revision, so the response must not report the one that it would have created.
   return dryRun ? { ...answer, revision: api.plane.state.revision } : answer
 }
@@ -317,14 +328,18 @@ function writtenKeys(members: WriteBody): readonly string[] {
  * lists nothing waits for all groups, so that repeating it shows whether the fleet is up to date.
  */
 function groupsTouched(
-  feeds: GroupFeeds,
+  { hub: { groups: feeds }, plane }: ApiContext,
   { revision = 0, unchanged = false }: WriteBody,
   keys: ReadonlySet<string>,
 ): readonly string[] {
   const changed = unchanged ? null : feeds.touchedBy(revision)
   if (changed === null && (keys.size === 0 || !unchanged)) return [ALL_GROUPS]
-  const receiving = [...keys].flatMap((key) =>
-    feeds.index.groupsOf(key.startsWith('Consumer/') ? CONSUMERS : key),
-  )
+  const receiving = [...keys].flatMap((key) => {
+    if (!key.startsWith('Consumer/')) return feeds.index.groupsOf(key)
+    // A changed Consumer has touched all its groups.
+    const found =
+      changed === null ? plane.state.get('Consumer', key.slice('Consumer/'.length)) : null
+    return found?.kind === 'Consumer' ? feeds.index.groupsOfConsumer(found.spec) : []
+  })
   return [...new Set([...(changed ?? []), ...receiving])]
 }

@@ -2,6 +2,9 @@ import type { Definition, DefinitionInput } from '../../shared/definitions/kinds
 import { parseDefinition } from '../../shared/definitions/parse.ts'
 import { isRaftwayError, RaftwayError } from '../../shared/errors.ts'
 import { ADOPTED_PREFIX, type Adoption } from '../../shared/protocols/adoption-protocol.ts'
+import { hasGroup } from '../../shared/groups.ts'
+import { allowedGroups } from '../../shared/routing/groups/credential-groups.ts'
+import { groupsOf } from '../../shared/routing/groups/references.ts'
 import type { Clock } from '../clock.ts'
 import type { ControlPlane } from '../ports.ts'
 import { adoptionsIn } from '../../shared/plugins/adopted-keys.ts'
@@ -15,27 +18,32 @@ const HASH_CHARS = 32
 /**
  * Stores a key that an old gateway accepts. Gateways may not write definitions, so this only creates a Consumer for one key, with the
  * Plans in `key-auth.adopt` of the API, and only until the time given there. Call it on the leader. Returns the revision from which
- * gateways know the key, or null if it was revoked.
+ * gateways know the key, or null if it was revoked, or is valid only in other groups.
  */
 export async function adoptKey(
   { plane, clock }: { readonly plane: ControlPlane; readonly clock: Clock },
-  gateway: string,
+  gateway: { readonly name: string; readonly group: string },
   adoption: Adoption,
 ): Promise<number | null> {
-  const spec = adoptedSpec(plane.state, adoption, clock.now())
+  const granted = adoptedSpec(plane.state, adoption, clock.now())
   const name = ADOPTED_PREFIX + (adoption.lowerCaseHash ?? adoption.hash).slice(0, HASH_CHARS)
   // Labels can grant access. Only an API's own `adopt` shows that its author may write Consumers.
   const own = plane.state.get('Api', adoption.api)
   const isOwn =
     own !== undefined && adoptionsIn(own).some(({ adopt: { url } }) => url === adoption.url)
   const labels = isOwn ? own.labels : undefined
+  // An internal API is served in the groups of its callers.
+  const spec = { ...granted, groups: (own && groupsOf(own)) ?? [gateway.group] }
   const current = plane.state.get('Consumer', name)
   if (current === undefined) checkRoom(plane.state)
-  if (current !== undefined) return hasKey(current, adoption) ? current.revision : null
+  if (current?.kind === 'Consumer') {
+    const valid = allowedGroups(current.spec, (kind, each) => plane.state.get(kind, each))
+    return hasKey(current, adoption) && hasGroup(valid, gateway.group) ? current.revision : null
+  }
   try {
     const { revision } = await plane.write({
       key: null,
-      author: `gateway ${gateway}`,
+      author: `gateway ${gateway.name}`,
       message: `a key from ${new URL(adoption.url).host}`,
       action: {
         type: 'edit',

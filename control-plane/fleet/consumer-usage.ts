@@ -9,11 +9,13 @@ import { entitledOf, type Entitled } from '../../shared/callers/entitlements.ts'
 import { HeldLimits, type HeldLimit } from './held-limits.ts'
 import { COUNTERS_READ_MAX } from '../../shared/limits.ts'
 import { EVERYWHERE } from '../../shared/callers/merge-limits.ts'
-import type { GatewayReadings, CounterName } from '../../shared/protocols/reading-protocol.ts'
+import type { GatewayReadings, GroupCounter } from '../../shared/protocols/reading-protocol.ts'
 import { sliced } from '../../shared/process/slices.ts'
 import type { GatewayRegistry } from './gateway-registry.ts'
 import type { ReadingService } from './readings.ts'
-import { DEFAULT_GROUP } from '../../shared/groups.ts'
+import { definitionKey } from '../../shared/changes.ts'
+import { commonGroups, DEFAULT_GROUP, hasGroup } from '../../shared/groups.ts'
+import type { GroupIndex } from '../../shared/routing/groups/group-index.ts'
 
 type Consumer = Extract<Definition, { kind: 'Consumer' }>
 
@@ -23,6 +25,9 @@ type Dependencies = {
   readonly plane: ControlPlane
   readonly gateways: GatewayRegistry
   readonly readings: ReadingService
+  readonly hub: {
+    readonly groups: { readonly index: Pick<GroupIndex, 'groupsOf' | 'groupsOfConsumer'> }
+  }
 }
 
 /** Returns the quotas and rate limits of a Consumer, and their usage. Omits APIs that the caller may not see. Rejects with OVERLOADED. */
@@ -109,10 +114,14 @@ async function limitUsage(
       holding.addApi(definition.name, definition.spec, defaults)
   }
   const held = holding.all()
+  const { index } = api.hub.groups
+  const valid = index.groupsOfConsumer(consumer.spec)
   const counters = held
-    .flatMap(({ limit, bucket, counters: own }) =>
-      (own ?? []).map(({ key }) => ({ limit: countedOf(limit), bucket, key })),
-    )
+    .flatMap(({ limit, bucket, counters: own, api: name }) => {
+      const groups =
+        name === undefined ? valid : commonGroups(valid, index.groupsOf(definitionKey('Api', name)))
+      return (own ?? []).map(({ key }) => ({ limit: countedOf(limit), bucket, key, groups }))
+    })
     .slice(0, COUNTERS_READ_MAX)
   const answers = counters.length === 0 ? [] : await api.readings.read(counters)
   const sorted = answers.toSorted((a, b) => (a.gateway < b.gateway ? -1 : 1))
@@ -173,15 +182,17 @@ function limitItem(
 
 /** Known gateways that may have one of the counters, and did not respond. */
 function silentOf(
-  { gateways, readings }: Dependencies,
-  counters: readonly CounterName[],
+  { gateways }: Dependencies,
+  counters: readonly GroupCounter[],
   answers: readonly GatewayReadings[],
 ) {
   const answered = new Set(answers.map(({ gateway }) => gateway))
   return gateways
     .list()
     .filter(({ status }) => !answered.has(status.name))
-    .filter(({ status }) => readings.countersOf(status.group ?? DEFAULT_GROUP, counters).length > 0)
+    .filter(({ status }) =>
+      counters.some(({ groups }) => hasGroup(groups, status.group ?? DEFAULT_GROUP)),
+    )
     .map(({ status: { name, node, connected, report } }) => ({
       gateway: name,
       node,

@@ -13,11 +13,10 @@ import type { OwnNotices } from '../../shared/protocols/link-protocol.ts'
 import type { Clock } from '../clock.ts'
 import type { ControlPlane } from '../ports.ts'
 import { FairShares } from '../../shared/fair-shares.ts'
-import { ALL_GROUPS, hasGroup } from '../../shared/groups.ts'
+import { ALL_GROUPS } from '../../shared/groups.ts'
 import { ownerOf, type Dropped } from './gateway-gate.ts'
 import type { Sender } from './rate-budget.ts'
 import { CONSUMERS } from '../../shared/routing/groups/references.ts'
-import type { GroupIndex } from '../../shared/routing/groups/group-index.ts'
 
 /** How far a gateway that polls has read: a round, and the part of it that the gateway knows. */
 type RoundPosition = { readonly round: number; readonly known: readonly Counted[] }
@@ -33,7 +32,10 @@ const ENDED_SESSIONS_AGAIN_MS = 60_000
 type CountExchangeOptions = {
   readonly plane: Pick<ControlPlane, 'gateways' | 'state'>
   readonly clock: Pick<Clock, 'every' | 'monotonic'>
-  readonly groups: { readonly index: Pick<GroupIndex, 'groupsOf' | 'groupsOfBucket'> }
+  readonly groups: {
+    receives(group: string, key: string): boolean
+    groupsSharing(group: string, bucket: string): readonly string[]
+  }
   readonly metrics: { onDropped(what: Dropped, count: number): void }
 }
 
@@ -47,9 +49,6 @@ type Audience = {
   readonly polling: Map<string, Polling>
   readonly subscribers: Set<Subscriber>
 }
-
-/** Between nodes, this and the name of a group replace the bucket of a count that stays in that group. */
-const IN_GROUP = '@'
 
 /** A gateway that polls this node. */
 type Polling = Listening & { position: RoundPosition; askedMs: number }
@@ -153,30 +152,26 @@ export class CountExchange {
 
   /** Only groups that authenticate clients have login sessions. */
   #hasSessions(group: string): boolean {
-    return hasGroup(this.#options.groups.index.groupsOf(CONSUMERS), group)
+    return this.#options.groups.receives(group, CONSUMERS)
   }
 
-  /** A gateway cannot add to the counters of a bucket that its group does not use. */
+  /** Between nodes, the bucket of a count is preceded by the sender's group and a space, because that decides who gets it. */
   #takeOwn(given: readonly Counted[], sender: Sender): void {
     const { group } = sender
-    const { groups, metrics } = this.#options
-    const isUsed = memoized((bucket) => hasGroup(groups.index.groupsOfBucket(bucket), group))
+    const { metrics } = this.#options
+    const withGroup = memoized((bucket) => `${group} ${bucket}`)
     const all = this.#hasSessions(group) ? given : given.filter((each) => !isLogout(each))
     if (all.length < given.length) metrics.onDropped('logouts', given.length - all.length)
-    for (const counted of all) {
-      const bucket = counted[7]
-      if (isLogout(counted)) counted[7] = ownerOf(sender)
-      else if (bucket === undefined || bucket.startsWith(IN_GROUP) || !isUsed(bucket))
-        counted[7] = IN_GROUP + group
-    }
+    for (const counted of all)
+      counted[7] = isLogout(counted) ? ownerOf(sender) : withGroup(counted[7] ?? '')
     const outgoing = this.#outgoing.get(group) ?? new CountSum()
     this.#outgoing.set(group, outgoing)
     for (const counted of this.#take(all)) outgoing.add(counted)
   }
 
-  #audiencesOf(bucket: string): readonly Audience[] {
-    const { index } = this.#options.groups
-    const groups = bucket.startsWith(IN_GROUP) ? [bucket.slice(1)] : index.groupsOfBucket(bucket)
+  #audiencesOf(origin: string): readonly Audience[] {
+    const [sender = '', bucket = ''] = origin.split(' ', 2)
+    const groups = bucket === '' ? [sender] : this.#options.groups.groupsSharing(sender, bucket)
     if (groups.includes(ALL_GROUPS)) return [...this.#audiences.values()]
     return [...new Set(groups)].flatMap((group) => this.#audiences.get(group) ?? [])
   }

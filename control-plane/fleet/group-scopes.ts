@@ -1,11 +1,17 @@
 import { BoundedMap } from '../../shared/bounded-map.ts'
 import { definitionKey } from '../../shared/changes.ts'
 import type { Definition, DefinitionInput, Kind } from '../../shared/definitions/kinds.ts'
-import { hasGroup, ALL_GROUPS } from '../../shared/groups.ts'
-import { withRules } from '../../shared/plugins/manifests.ts'
+import { hasGroup } from '../../shared/groups.ts'
 import { runInSlices } from '../../shared/process/slices.ts'
 import { GroupIndex, hashed, type Moved } from '../../shared/routing/groups/group-index.ts'
-import { CONSUMERS, groupsOf } from '../../shared/routing/groups/references.ts'
+import {
+  allowedGroups,
+  audienceKeyOf,
+  isCredential,
+  parseAudience,
+  type FindDefinition,
+} from '../../shared/routing/groups/credential-groups.ts'
+import { CONSUMERS, groupsOf, plansAssignedBy } from '../../shared/routing/groups/references.ts'
 import { quotasGivenBy } from '../../shared/callers/quota-count.ts'
 import type { Clock } from '../clock.ts'
 import type { StateReader } from '../ports.ts'
@@ -29,7 +35,7 @@ type Version = {
 type GroupScopesOptions = {
   readonly plane: { readonly state: StateReader }
   readonly clock: Pick<Clock, 'monotonic' | 'now'>
-  readonly index: () => Pick<GroupIndex, 'groupsOf' | 'definitionsOf'>
+  readonly index: () => Pick<GroupIndex, 'groupsOf' | 'definitionsOf' | 'find'>
 }
 
 /** What the gateways of each group may report on: the definitions that the group has, stable or staged, or recently had. */
@@ -52,24 +58,25 @@ export class GroupScopes {
   /** Whether a definition is within the scope of a group. */
   includes(group: string, kind: Kind, name: string): boolean {
     if (kind !== 'Consumer') return this.#includesKey(group, definitionKey(kind, name))
-    if (!this.hasConsumers(group)) return false
-    const isStable = this.#options.plane.state.find(kind, name) !== undefined
-    return isStable || this.#otherVersions(group, definitionKey(kind, name)).length > 0
-  }
-
-  /** Whether a group authenticates clients, or recently did. */
-  hasConsumers(group: string): boolean {
-    return this.#includesKey(group, CONSUMERS)
+    return this.versionsOf(group, kind, name).next().done !== true
   }
 
   /** The versions of a definition that the gateways of a group may serve. The stable one comes first. */
   *versionsOf(group: string, kind: Kind, name: string): Generator<DefinitionInput> {
     const key = definitionKey(kind, name)
-    if (kind === 'Consumer' && !this.hasConsumers(group)) return
-    const isReceived = kind === 'Consumer' || hasGroup(this.#options.index().groupsOf(key), group)
-    const stable = isReceived ? this.#options.plane.state.get(kind, name) : undefined
-    if (stable !== undefined) yield stable
+    if (kind === 'Consumer' && !this.#includesKey(group, CONSUMERS)) return
+    const stable = this.#options.plane.state.get(kind, name)
+    if (stable !== undefined && this.#receives(group, stable)) yield stable
     for (const version of this.#otherVersions(group, key)) yield read(version)
+  }
+
+  /** A Consumer also counts if the group has recently lost it through a change of its Plans or of Defaults. */
+  #receives(group: string, definition: Definition): boolean {
+    const index = this.#options.index()
+    const { kind, name, spec } = definition
+    if (kind !== 'Consumer') return hasGroup(index.groupsOf(definitionKey(kind, name)), group)
+    if (hasGroup(allowedGroups(spec, index.find), group)) return true
+    return this.#retained(group, audienceKey(audienceKeyOf(JSON.stringify(spec)))).length > 0
   }
 
   /** The Plans that plugins in a group add to those of a Consumer, such as by the scopes of a token. */
@@ -86,11 +93,17 @@ export class GroupScopes {
     return plans
   }
 
-  /** Records the effects of a revision. `consumers`: those that it has replaced or deleted. */
-  record(moved: readonly Moved[], consumers: readonly { name: string; text: string }[]): void {
+  /** Records the effects of a revision. `consumers`: those that it has replaced or deleted. `regrouped`: the audiences that it has moved. */
+  record(
+    moved: readonly Moved[],
+    consumers: readonly (Pick<Version, 'text' | 'groups'> & { readonly name: string })[] = [],
+    regrouped: readonly { readonly key: string; readonly before: readonly string[] }[] = [],
+  ): void {
     if (moved.length > 0) this.#assignablePlans.clear()
-    for (const { name, text } of consumers)
-      this.#retain(definitionKey('Consumer', name), { text, groups: [ALL_GROUPS] })
+    for (const { name, text, groups } of consumers)
+      this.#retain(definitionKey('Consumer', name), { text, groups })
+    for (const { key, before } of regrouped)
+      this.#retain(audienceKey(key), { text: '', groups: before })
     for (const { key, before, after } of moved) {
       const [old, now] = [before.definition, after.definition]
       if (old?.kind === 'StagedChange' || now?.kind === 'StagedChange')
@@ -106,7 +119,7 @@ export class GroupScopes {
   reset(moved: readonly Moved[]): void {
     this.#staged.clear()
     this.#recalled = null
-    this.record(moved, [])
+    this.record(moved)
   }
 
   /** Adds the recent changes that this process has not applied itself, from the history. Rejects like `StateReader.historyOf`. */
@@ -137,11 +150,20 @@ export class GroupScopes {
       .map(({ definition }) => ({ op: 'put', definition: hashed(definition) }) as const)
     for (const { key, after } of await runInSlices(earlier.apply(puts)))
       if (after.groups.length > 0) this.#retain(key, { text: '', groups: after.groups })
+    const findEarlier: FindDefinition = (kind, name) =>
+      earlier.find(kind, name) ?? index().find(kind, name)
+    for (const key of plane.state.consumers.audiences.keys()) {
+      const audience = parseAudience(key)
+      const groups = allowedGroups(audience, findEarlier)
+      if (groups.join() !== allowedGroups(audience, index().find).join())
+        this.#retain(audienceKey(key), { text: '', groups })
+    }
     for (const { definition, ageMs } of replaced.toReversed()) {
       const key = definitionKey(definition.kind, definition.name)
       const referring = [...index().groupsOf(key), ...earlier.groupsOf(key)]
-      const groups =
-        definition.kind === 'Consumer' ? [ALL_GROUPS] : (groupsOf(definition) ?? referring)
+      const groups = isCredential(definition)
+        ? allowedGroups(definition.spec, findEarlier)
+        : (groupsOf(definition) ?? referring)
       this.#retain(key, { text: JSON.stringify(definition), groups }, ageMs)
       const staged = stagedIn(definition)
       if (staged !== null) this.#retain(staged.key, staged.version, ageMs)
@@ -200,9 +222,7 @@ function affectsUsage(definition: Definition): boolean {
   return quotasGivenBy(definition).length + plansAssignedBy(definition).length > 0
 }
 
-function plansAssignedBy({ kind, spec }: DefinitionInput): readonly string[] {
-  const places = kind === 'Api' ? [spec, ...spec.routes] : kind === 'Defaults' ? [spec] : []
-  return places
-    .flatMap(({ plugins }) => withRules(plugins))
-    .flatMap(({ rules, options }) => rules.assignsPlans?.(options) ?? [])
+/** The key that stands for the Consumers with a key of `audienceKeyOf`. */
+function audienceKey(key: string): string {
+  return definitionKey('audience', key)
 }

@@ -2,12 +2,10 @@ import { encodeLine } from '../../shared/protocols/watch-protocol.ts'
 import { randomUUID } from 'node:crypto'
 import { RaftwayError } from '../../shared/errors.ts'
 import { READINGS_MS_MAX } from '../../shared/limits.ts'
-import type { CounterName, GatewayReadings } from '../../shared/protocols/reading-protocol.ts'
+import type { GroupCounter, GatewayReadings } from '../../shared/protocols/reading-protocol.ts'
 import type { Clock } from '../clock.ts'
 import type { ControlPlane } from '../ports.ts'
 import type { GatewayRegistry } from './gateway-registry.ts'
-import { CONSUMERS } from '../../shared/routing/groups/references.ts'
-import type { GroupIndex } from '../../shared/routing/groups/group-index.ts'
 import { hasGroup } from '../../shared/groups.ts'
 
 const READINGS_NODE_MS_MAX = 1_250
@@ -18,16 +16,15 @@ type ReadingServiceOptions = {
   readonly plane: Pick<ControlPlane, 'gateways'>
   readonly clock: Pick<Clock, 'after'>
   readonly gateways: Pick<GatewayRegistry, 'tell'>
-  readonly groups: { readonly index: Pick<GroupIndex, 'groupsOf' | 'groupsOfBucket'> }
 }
 
 /** A read request to this node's gateways, pending until all have responded. */
 type PendingRead = {
   /** The group of each gateway that has not responded, by its name. */
   readonly silent: Map<string, string>
-  readonly counters: readonly CounterName[]
+  readonly counters: readonly GroupCounter[]
   /** The counters that each group was asked for. */
-  readonly asked: ReadonlyMap<string, readonly CounterName[]>
+  readonly asked: ReadonlyMap<string, readonly GroupCounter[]>
   readonly readings: GatewayReadings[]
   readonly done: () => void
 }
@@ -46,20 +43,13 @@ export class ReadingService {
   }
 
   /** The responses of all gateways that respond in time. Rejects with OVERLOADED. */
-  async read(counters: readonly CounterName[]): Promise<readonly GatewayReadings[]> {
+  async read(counters: readonly GroupCounter[]): Promise<readonly GatewayReadings[]> {
     const { gateways } = this.#options.plane
     const all = await Promise.all([
       this.#readHere(counters),
       gateways.readCounters(counters, READINGS_NODE_MS_MAX),
     ])
     return all.flat()
-  }
-
-  /** The counters of Consumers that the gateways of a group may have. They learn of no others. */
-  countersOf(group: string, counters: readonly CounterName[]): readonly CounterName[] {
-    const { index } = this.#options.groups
-    if (!hasGroup(index.groupsOf(CONSUMERS), group)) return []
-    return counters.filter(({ bucket }) => hasGroup(index.groupsOfBucket(bucket), group))
   }
 
   /** Records the response of a gateway. Ignores late responses. */
@@ -76,20 +66,21 @@ export class ReadingService {
     if (pending.silent.size === 0) pending.done()
   }
 
-  async #readHere(counters: readonly CounterName[]): Promise<readonly GatewayReadings[]> {
+  async #readHere(counters: readonly GroupCounter[]): Promise<readonly GatewayReadings[]> {
     if (this.#pending.size >= READINGS_WAITING_MAX) {
       const detail = `${READINGS_WAITING_MAX} requests to gateways are already pending (READINGS_WAITING_MAX).`
       throw new RaftwayError('OVERLOADED', detail)
     }
     const ask = randomUUID()
-    const asked = new Map<string, readonly CounterName[]>()
+    const asked = new Map<string, readonly GroupCounter[]>()
     const lines = new Map<string, Buffer>()
     const silent = this.#options.gateways.tell((group) => {
       if (!asked.has(group)) {
-        const own = this.countersOf(group, counters)
+        const own = counters.filter(({ groups }) => hasGroup(groups, group))
         asked.set(group, own)
+        const names = own.map(({ groups: _groups, ...name }) => name)
         if (own.length > 0)
-          lines.set(group, encodeLine({ type: 'read-counters', ask, counters: own }))
+          lines.set(group, encodeLine({ type: 'read-counters', ask, counters: names }))
       }
       return lines.get(group) ?? null
     })

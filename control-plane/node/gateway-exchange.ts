@@ -3,7 +3,7 @@ import { z } from 'zod'
 import { GATEWAYS_MAX } from '../../shared/limits.ts'
 import {
   gatewayReadingsSchema,
-  type CounterName,
+  type GroupCounter,
   type GatewayReadings,
 } from '../../shared/protocols/reading-protocol.ts'
 import type {
@@ -114,12 +114,12 @@ export class GatewayExchange {
 
   /** Responds to another node. Calls from members are trusted to contain what `readCounters` sent. */
   onCountersAsked(body: unknown): Promise<readonly GatewayReadings[]> {
-    return this.#readCounters(body as readonly CounterName[])
+    return this.#readCounters(body as readonly GroupCounter[])
   }
 
   /** Reads counters from the gateways of the other nodes. Omits late responses. Never rejects. */
   async readCounters(
-    counters: readonly CounterName[],
+    counters: readonly GroupCounter[],
     timeoutMs: number,
   ): Promise<readonly GatewayReadings[]> {
     const answers = await this.#askOthers({ type: 'read-counters', body: counters }, timeoutMs)

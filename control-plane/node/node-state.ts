@@ -9,6 +9,7 @@ import { explainInSteps, type RoutingTable } from '../../shared/routing/table.ts
 import type { Explanation, ExplainedRequest } from '../../shared/routing/types.ts'
 import type {
   ClusterAccess,
+  ConsumerAudiences,
   ControlPlane,
   FleetEventState,
   SnapshotView,
@@ -56,6 +57,10 @@ export class NodeState implements StateReader {
 
   get fleet(): FleetEventState | null {
     return this.#applier.state.fleet
+  }
+
+  get consumers(): ConsumerAudiences {
+    return this.#applier.state.consumers
   }
 
   membershipOf(id: NodeId): Membership {

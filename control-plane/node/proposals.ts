@@ -227,10 +227,10 @@ export class Proposals {
   /** Must run in the same turn as the planning: the next write is planned on top of this one. */
   #carryOut(
     request: WriteRequest,
-    { command, predicted, unchanged, payload: encoded }: Prepared,
+    { command, predicted, unchanged, warnings = [], payload: encoded }: Prepared,
   ): Promise<WriteResponse> {
     if (command !== null) this.#gate().assertAdmitted(command)
-    if (request.dryRun) return Promise.resolve({ ...predicted, unchanged })
+    if (request.dryRun) return Promise.resolve({ ...predicted, unchanged, warnings })
     if (command === null) return this.#withoutEntry({ ...predicted, unchanged })
     // Leadership may have been lost and regained while a large write was planned. Then other writes came in between.
     this.#assertWritable()
@@ -248,7 +248,8 @@ export class Proposals {
     // so it is decoded from the log.
     if (request.action.type === 'operations') this.#commands.set(payload, command)
     this.#wake()
-    return this.#settlement(command.key)
+    const settled = this.#settlement(command.key)
+    return warnings.length === 0 ? settled : settled.then((each) => ({ ...each, warnings }))
   }
 
   /** A repeated write returns its first result, which is committed. A no-op result must be confirmed first. */

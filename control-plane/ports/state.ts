@@ -39,7 +39,7 @@ export type AppliedChange = {
   readonly hash: string
   readonly changes: readonly DefinitionChange<StoredDefinition>[]
   /** The definitions that it has replaced or deleted. */
-  readonly replaced?: readonly StoredDefinition[]
+  readonly replaced: readonly StoredDefinition[]
   readonly atMs: number
 }
 
@@ -75,6 +75,8 @@ export type StateReader = {
   find(kind: Kind, name: string): StoredDefinition | undefined
   /** All definitions of a kind, or of all kinds, at this moment. */
   view(kind?: Kind): SnapshotView
+  /** The Consumers by the fields that decide their groups. */
+  readonly consumers: ConsumerAudiences
   /** Revisions after < revision ≤ upTo in ascending order, read from disk. Rejects with REVISION_COMPACTED. */
   history(range: {
     readonly after: number
@@ -96,4 +98,12 @@ export type StateReader = {
   /** Both run in steps, so that other work can run in between. */
   explain(request: ExplainedRequest, group: string): Generator<undefined, Explanation>
   explainStream(question: StreamView, group: string): Generator<undefined, StreamExplanation>
+}
+
+/** Consumers by their key of `audienceKeyOf`. */
+export type ConsumerAudiences = {
+  /** Has only the keys of existing Consumers. */
+  readonly audiences: ReadonlyMap<string, { readonly count: number }>
+  /** The Consumers with one of these keys at this moment, sorted by name. */
+  viewOf(audiences: readonly string[]): Pick<SnapshotView, 'count' | 'at' | 'textAt'>
 }

@@ -1,85 +1,110 @@
 import { definitionKey } from '../../shared/changes.ts'
 import { owningApiOf, type Definition, type Kind } from '../../shared/definitions/kinds.ts'
 import { secretUsesOf } from '../../shared/definitions/secrets/secret-uses.ts'
-import { ALL_GROUPS, shareGroup, groupsText } from '../../shared/groups.ts'
+import { ALL_GROUPS, shareGroup, groupsOutside, groupsText } from '../../shared/groups.ts'
+import {
+  allowedGroups,
+  groupsLine,
+  isCredential,
+  type FindDefinition,
+} from '../../shared/routing/groups/credential-groups.ts'
 import {
   CONSUMER_SECRETS,
   CONSUMERS,
   keysOfPlugins,
-  kindKey,
   referencedKeys,
   selectorOf,
   selects,
   groupsOf,
 } from '../../shared/routing/groups/references.ts'
+import type { Issue } from '../../shared/errors.ts'
 import type { CompileIssue } from '../../shared/routing/types.ts'
 import type { WriteGroups } from '../ports.ts'
 import type { StoredChange } from '../ports/state.ts'
 import type { Overlay } from './overlay.ts'
+import type { ProposedConfig } from './proposed-config.ts'
 import { REQUEST_EVENTS } from '../../shared/events.ts'
 
 type Rules = WriteGroups & {
+  readonly config: ProposedConfig
   /** Returns a definition as it is after the write. */
   readonly find: (key: string) => Definition | undefined
-  readonly written: ReadonlyMap<string, Definition | undefined>
   /** The Sinks and Webhooks before the write. */
   readonly selecting: readonly Definition[]
 }
 
 /**
  * Issues of a write by an editor who is limited to gateway groups. It must not change what another group receives, and must not
- * bring a definition of other groups to its own gateways. `config` has the definitions from before the changes. Yields after
+ * bring a definition of other groups to its own gateways. `stored` has the definitions from before the changes. Yields after
  * each change.
  */
 export function* groupRuleIssues(
-  changes: readonly StoredChange[],
+  config: ProposedConfig,
   groups: WriteGroups,
-  config: Pick<Overlay, 'get' | 'listOf'>,
+  stored: Pick<Overlay, 'listOf'>,
 ): Generator<undefined, readonly CompileIssue[]> {
-  const written = new Map(
-    changes.map(({ kind, name, after }) => [definitionKey(kind, name), after?.value]),
-  )
-  // No gateway receives the Secrets of a Certificate, but they belong to its groups.
-  const owners = Map.groupBy(
-    config
-      .listOf('Certificate')
-      .flatMap((each) => secretKeysOf(each).map((key) => ({ key, groups: groupsOf(each) ?? [] }))),
-    ({ key }) => key,
-  )
   const rules: Rules = {
     ...groups,
-    receiving: (key) => [
-      ...groups.receiving(key),
-      ...(owners.get(key) ?? []).flatMap((each) => each.groups),
-    ],
-    written,
-    selecting: [...config.listOf('Sink'), ...config.listOf('Webhook')],
+    config,
+    selecting: [...stored.listOf('Sink'), ...stored.listOf('Webhook')],
     find(key) {
       const [kind, name = ''] = key.split('/')
-      return written.has(key) ? written.get(key) : config.get(kind as Kind, name) // References contain valid kinds.
+      return config.after(kind as Kind, name) // References contain valid kinds.
     },
   }
   const issues: CompileIssue[] = []
-  for (const change of changes) {
+  for (const change of config.changes) {
     yield
-    const { kind, name } = change
+    const { kind, name, before, after } = change
     // The call that purges checks the groups of its API.
-    const issue = kind === 'Purge' ? null : issueOf(change, rules)
+    if (kind === 'Purge') continue
+    const check = isCredential((after ?? before)?.value) ? credentialIssueOf : issueOf
+    const issue = check(change, rules)
     if (issue === null) continue
-    const message = `${issue.message}, but this token is limited to ${groupsText(groups.allowed)}`
+    const remedy = issue.remedy === undefined ? '' : `: ${issue.remedy}`
+    const message = `${issue.message}, but this token is limited to ${groupsText(groups.allowed)}${remedy}`
     issues.push({ kind, name, path: issue.path, message })
   }
   return issues
 }
 
-function issueOf({ kind, name, before, after }: StoredChange, rules: Rules) {
+type Fault = Issue & { readonly remedy?: string }
+
+/** A Secret, a Consumer or a Plan belongs to the groups that may receive it, whether or not they use it. */
+function credentialIssueOf(
+  { before, after }: StoredChange,
+  { allowed, config }: Rules,
+): Fault | null {
+  const othersOf = (definition: Definition | undefined, find: FindDefinition) =>
+    isCredential(definition) ? groupsOutside(allowedGroups(definition.spec, find), allowed) : []
+  const owners = othersOf(before?.value, config.before)
+  if (owners.length > 0) return { path: '', message: `belongs to ${groupsText(owners)}` }
+  const wanted = othersOf(after?.value, config.after)
+  if (wanted.length > 0) {
+    const remedy = `set ${groupsLine([], allowed)} in its spec`
+    return { path: 'spec.groups', message: `would belong to ${groupsText(wanted)}`, remedy }
+  }
+  const kept = sharedQuotasOf(before?.value)
+  const added = sharedQuotasOf(after?.value).find((name) => !kept.includes(name))
+  if (added === undefined) return null
+  const message = `counts the quota "${added}" by a label, together with the Consumers of all groups`
+  return { path: 'spec.quotas', message, remedy: 'have an admin add that quota once' }
+}
+
+function sharedQuotasOf(definition: Definition | undefined): readonly string[] {
+  if (definition?.kind !== 'Consumer' && definition?.kind !== 'Plan') return []
+  return (definition.spec.quotas ?? []).flatMap(({ name, by }) =>
+    typeof by === 'object' ? name : [],
+  )
+}
+
+function issueOf({ kind, name, before, after }: StoredChange, rules: Rules): Fault | null {
   const othersOf = (groups: readonly string[]) =>
     groups.filter((group) => !rules.allowed.includes(group))
-  const isForCallers = kind === 'Consumer' || kind === 'Plan'
   // What belongs to an API is written by that API's groups, whichever gateways receive it.
   const isOfApi = before !== null && owningApiOf(before.value) !== null
   const using = othersOf([
-    ...(isOfApi ? [] : rules.receiving(isForCallers ? kindKey(kind) : definitionKey(kind, name))),
+    ...(isOfApi ? [] : rules.receiving(definitionKey(kind, name))),
     ...(before === null ? [] : groupsAffectedBy(before.value, rules)),
   ])
   if (using.length > 0)
@@ -96,9 +121,7 @@ function issueOf({ kind, name, before, after }: StoredChange, rules: Rules) {
   const missing = added.find((key) => key.startsWith('Secret/') && rules.find(key) === undefined)
   if (missing !== undefined) return { path: '', message: `needs ${missing}, which does not exist` }
   const foreign = foreignKey(added, rules)
-  if (foreign === null) return null
-  const what = foreign === CONSUMER_SECRETS ? 'the secrets of all Consumers' : foreign
-  return { path: '', message: `needs ${what}, which other groups use` }
+  return foreign === null ? null : { path: '', message: `needs ${foreign}, which other groups use` }
 }
 
 /** Another group could reuse the name of a deleted API, and the editor's Sink or Webhook would then receive its requests. */
@@ -106,7 +129,8 @@ function orphanIssueOf(api: string, rules: Rules) {
   const orphan = rules.selecting.find((each) => {
     const key = definitionKey(each.kind, each.name)
     const selector = selectorOf(each)
-    if (rules.written.has(key) || selector === 'all' || !selector?.apis?.includes(api)) return false
+    if (rules.config.isWritten(each) || selector === 'all' || !selector?.apis?.includes(api))
+      return false
     return rules.receiving(key).every((group) => rules.allowed.includes(group))
   })
   if (orphan === undefined) return null
@@ -114,7 +138,7 @@ function orphanIssueOf(api: string, rules: Rules) {
   return { path: '', message }
 }
 
-/** The keys that a definition brings to its gateways. Any group may authenticate Consumers by their hashes. */
+/** The keys that a definition brings to its gateways. Any group may ask for Consumers, because it gets only its own. */
 function neededKeys(definition: Definition, { selecting }: Rules): readonly string[] {
   if (definition.kind === 'Certificate') return secretKeysOf(definition)
   if (definition.kind !== 'Api') return referencedKeys(definition)
@@ -124,7 +148,9 @@ function neededKeys(definition: Definition, { selecting }: Rules): readonly stri
   })
   return [
     ...referencedKeys(definition),
-    ...keysOfPlugins(definition.spec, {}).filter((key) => key !== CONSUMERS),
+    ...keysOfPlugins(definition.spec, {}).filter(
+      (key) => key !== CONSUMERS && key !== CONSUMER_SECRETS,
+    ),
     ...selected.map(({ kind, name }) => definitionKey(kind, name)),
   ]
 }
@@ -150,23 +176,18 @@ function groupsAffectedBy(definition: Definition, rules: Rules): readonly string
   return selector.apis.flatMap((name) => {
     const key = definitionKey('Api', name)
     const api = rules.find(key)
-    if (api === undefined) return rules.written.has(key) ? [] : [ALL_GROUPS]
+    if (api === undefined) return rules.config.isWritten({ kind: 'Api', name }) ? [] : [ALL_GROUPS]
     return [...(groupsOf(api) ?? []), ...rules.receiving(key)]
   })
 }
 
-/**
- * Follows references, and returns the first key that only other groups receive. A Secret must not be shared with another group at
- * all, unless it has `usableBy`: the gateways of the editor's groups may have it only for the Sink of an administrator.
- */
+/** Follows references, and returns the first key that only other groups receive. Secrets specify their own groups. */
 function foreignKey(keys: readonly string[], rules: Rules): string | null {
   const reached = new Set(keys)
   for (const key of reached) {
     const found = rules.find(key)
     const groups = rules.receiving(key)
-    if (found?.kind === 'Secret' && found.spec.usableBy !== undefined) continue
-    if (found?.kind === 'Secret' && !groups.every((group) => rules.allowed.includes(group)))
-      return key
+    if (found?.kind === 'Secret') continue
     if (groups.length > 0 && !shareGroup(groups, rules.allowed)) return key
     if (found !== undefined && groups.length === 0)
       for (const next of referencedKeys(found)) reached.add(next)

@@ -1,5 +1,6 @@
 import { definitionKey } from '../../shared/changes.ts'
 import { KIND_NAMES, type Definition, type Kind } from '../../shared/definitions/kinds.ts'
+import { audienceKeyOf } from '../../shared/routing/groups/credential-groups.ts'
 import type { StoredDefinition } from '../base/stored-definition.ts'
 import type { StoredChange } from '../ports.ts'
 import type { ReplicatedState } from './state.ts'
@@ -48,6 +49,28 @@ export class Overlay {
     const untouched = applied.filter(({ name }) => !this.#layers.has(definitionKey(kind, name)))
     const layers = [...this.#layers.values()].filter((layer) => layer.kind === kind)
     return [...untouched, ...layers.flatMap(({ definition }) => definition?.value ?? [])]
+  }
+
+  /** The keys of `audienceKeyOf` that Consumers have. A pending write may have removed the last Consumer with one of them. */
+  audiences(): ReadonlySet<string> {
+    const pending = this.#pendingConsumers().map(({ text }) => audienceKeyOf(text))
+    return new Set([...this.#state.consumers.audiences.keys(), ...pending])
+  }
+
+  /** The Consumers with a key of `audienceKeyOf`, each read on demand. */
+  *consumersIn(audience: string): Generator<Definition> {
+    const applied = this.#state.consumers.viewOf([audience])
+    const pending = new Set(this.#layers.keys())
+    for (const { text, value } of this.#pendingConsumers())
+      if (audienceKeyOf(text) === audience) yield value
+    for (let at = 0; at < applied.count; at++)
+      if (!pending.has(definitionKey('Consumer', applied.nameAt(at)))) yield applied.at(at)
+  }
+
+  #pendingConsumers(): readonly StoredDefinition[] {
+    return [...this.#layers.values()].flatMap(
+      ({ kind, definition }) => (kind === 'Consumer' && definition) || [],
+    )
   }
 
   /** False if no rollout is running or about to start. Cheap enough for every write. */

@@ -91,10 +91,11 @@ export class PackedDefinitions {
     return true
   }
 
-  /** A view of all current definitions. Later changes do not affect it. */
-  view(): PackedView {
+  /** A view of the current definitions: all, or those whose ids are selected. Later changes do not affect it. */
+  view(isSelected?: (id: number) => boolean): PackedView {
     if (this.#unordered.length > 0 || this.#gone.length > 0) this.#sort()
-    return new PackedView(this.#order.subarray(0, this.#ordered), this.#texts.view())
+    const order = this.#order.subarray(0, this.#ordered)
+    return new PackedView(isSelected ? order.filter(isSelected) : order, this.#texts.view())
   }
 
   /** The packed text of an id. */

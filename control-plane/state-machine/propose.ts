@@ -3,6 +3,7 @@ import { definitionKey, isSelfService } from '../../shared/changes.ts'
 import { clientRuleIssues } from '../../shared/routing/client-rules.ts'
 import type { Definition, Kind } from '../../shared/definitions/kinds.ts'
 import { hasManager } from '../../shared/definitions/managed-by.ts'
+import { isInScope } from '../../shared/definitions/token-scope.ts'
 import { rolloutMessage } from '../base/running-rollout.ts'
 import type { StoredDefinition } from '../base/stored-definition.ts'
 import { RaftwayError, type Issue } from '../../shared/errors.ts'
@@ -25,6 +26,15 @@ import { runTransaction, type Refusal } from './transaction.ts'
 import { adoptionIssues, offeredPlanIssues } from './sign-up-rules.ts'
 import { ownerIssues } from './owner-rules.ts'
 import { groupRuleIssues } from './group-rules.ts'
+import { checkSecretDelivery, type Warning } from './delivery-rules.ts'
+import {
+  changesCredentialGroups,
+  credentialGroupsIssues,
+  widenedPlanIssues,
+  type ConsumerRights,
+} from './inheritance-rules.ts'
+import { findKeyWarnings } from './key-warnings.ts'
+import { proposeChanges, type ProposedConfig } from './proposed-config.ts'
 import {
   assertNotStaged,
   assertStagedValid,
@@ -44,6 +54,9 @@ export type PlanContext = {
   /** The target config of a rollback; null for other actions. */
   readonly configAtRollback: readonly Definition[] | null
 }
+
+/** Warnings in the response to one write. */
+const WARNINGS_MAX = 20
 
 /** Text that is hashed in one step. */
 const HASHED_CHARS = 64 * 1024
@@ -104,6 +117,8 @@ export type Plan = {
    * its result.
    */
   readonly unchanged: boolean
+  /** See `WriteResponse.warnings`. */
+  readonly warnings?: readonly string[]
 }
 
 /** The effect of a command before it is applied. Without `changes`, it is a repeat or a refusal. */
@@ -214,10 +229,9 @@ export class WritePlanner {
     const operations = yield* startingOperations({ ...request, rollout }, write, this.#overlay)
     if (operations === null) return plan
     const message = rolloutMessage(String(revision), 'started', request.message)
-    return yield* this.#check({ ...request, message, groups: undefined }, context, {
-      ...expanded,
-      operations,
-    })
+    const start = { ...request, message, groups: undefined }
+    const started = yield* this.#check(start, context, { ...expanded, operations })
+    return { ...started, warnings: plan.warnings ?? [] }
   }
 
   /** Validates the operations of a request, and creates their command. */
@@ -248,12 +262,15 @@ export class WritePlanner {
     const { revision, results, changes } = transaction
     yield
     const find = (kind: Kind, name: string): Definition | undefined => this.#overlay.get(kind, name)
+    const config = proposeChanges(changes, this.#overlay)
     const ofOthers = [
       ...(scope === undefined && groups === undefined
         ? []
         : [...managedByIssues(changes), ...openedHostIssues(changes, request, this.#overlay)]),
-      ...(groups === undefined ? [] : yield* groupRuleIssues(changes, groups, this.#overlay)),
-      ...((request.origin?.role ?? 'admin') === 'admin' ? [] : adoptionIssues(changes)),
+      ...(groups === undefined ? [] : yield* groupRuleIssues(config, groups, this.#overlay)),
+      ...((request.origin?.role ?? 'admin') === 'admin'
+        ? []
+        : [...adoptionIssues(changes), ...credentialGroupsIssues(config)]),
     ]
     if (ofOthers.length > 0) throw forbiddenError(ofOthers, expanded)
     const { mayHaveRollouts } = this.#overlay
@@ -261,8 +278,9 @@ export class WritePlanner {
     const mayWriteSecrets = request.mayWriteSecrets === true
     const forbidden = yield* secretRuleIssues(changes, { mayWriteSecrets, scope, find })
     if (forbidden.length > 0) throw forbiddenError(forbidden, expanded)
+    const warnings = yield* this.#checkDelivery(request, config, expanded)
     const listOf = (kind: Kind): readonly Definition[] => this.#overlay.listOf(kind)
-    const referred = yield* referredSecretIssues(changes, scope, listOf)
+    const referred = yield* referredSecretIssues(changes, { scope, groups, find }, listOf)
     // The deletion of a Secret in use is invalid, like that of an Upstream. Taking a name that others use is forbidden.
     const taken = referred.filter(({ name }) => find('Secret', name) === undefined)
     if (taken.length > 0) throw forbiddenError(taken, expanded)
@@ -287,7 +305,46 @@ export class WritePlanner {
     if (!compiled.ok) throw compileError(compiled.issues, expanded)
     if (mayHaveRollouts) yield* assertStagedValid(changes, compiled.table, this.#overlay)
     this.#planned = { command, revision, results, changes, table: compiled.table }
-    return { command, predicted: { revision, results }, unchanged: false }
+    return { command, predicted: { revision, results }, unchanged: false, warnings }
+  }
+
+  /** Checks to which groups a write brings Secrets, Consumers and Plans. Returns its warnings. */
+  *#checkDelivery(
+    request: WriteRequest,
+    config: ProposedConfig,
+    expanded: Expanded,
+  ): Generator<undefined, readonly string[]> {
+    const { scope, groups, rollout, authenticating = [] } = request
+    if (rollout !== undefined && changesCredentialGroups(config)) {
+      const detail =
+        '`credentialGroups` of Defaults grants and revokes access, so it cannot be rolled out. Change it first, without a rollout.'
+      throw new RaftwayError('INVALID_REQUEST', detail)
+    }
+    const { forbidden, invalid } = yield* widenedPlanIssues(
+      config,
+      this.#overlay,
+      this.#rightsOf(request),
+    )
+    if (forbidden.length > 0) throw forbiddenError(forbidden, expanded)
+    const { issues, warnings } = yield* checkSecretDelivery(config, groups?.allowed)
+    if (invalid.length + issues.length > 0) throw compileError([...invalid, ...issues], expanded)
+    const ofKeys = yield* findKeyWarnings(config, this.#overlay, authenticating)
+    return listWarnings([...warnings, ...ofKeys], scope)
+  }
+
+  /** A promotion has the rights of the rollout's author. Consumers may have been added since the start. */
+  #rightsOf({ action, scope, groups, mayWriteConsumers }: WriteRequest): ConsumerRights {
+    if (action.type !== 'end-rollout') return { scope, groups: groups?.allowed, mayWriteConsumers }
+    const rollout = this.#overlay.get('Rollout', action.id)
+    const author = rollout?.kind === 'Rollout' ? rollout.spec.startedWith?.token : undefined
+    const token = this.#overlay.get('Token', author ?? '')
+    if (token?.kind !== 'Token') return {}
+    const { spec } = token
+    return {
+      scope: spec.scope,
+      groups: spec.groups,
+      mayWriteConsumers: spec.kinds?.includes('Consumer'),
+    }
   }
 
   /** Records that a planned command was proposed. Later plans build on it. */
@@ -415,6 +472,17 @@ export class WritePlanner {
     this.#reservations.clear()
     for (const { command } of steps) this.#push(this.#work(command))
   }
+}
+
+/** The texts of the warnings about definitions that the caller may see. The others are counted. */
+function listWarnings(
+  warnings: readonly Warning[],
+  scope: WriteRequest['scope'],
+): readonly string[] {
+  const visible = warnings.filter(({ subject }) => scope === undefined || isInScope(scope, subject))
+  const texts = [...new Set(visible.map(({ text }) => text))].slice(0, WARNINGS_MAX)
+  const more = new Set(warnings.map(({ text }) => text)).size - texts.length
+  return more === 0 ? texts : [...texts, `${more} more warnings about groups are not shown`]
 }
 
 function refusalError({ code, detail, at, currentRevision }: Refusal): RaftwayError {

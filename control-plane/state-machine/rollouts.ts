@@ -21,6 +21,7 @@ import { secretUsesOf } from '../../shared/definitions/secrets/secret-uses.ts'
 import { isRaftwayError, RaftwayError } from '../../shared/errors.ts'
 import { ALL_GROUPS, hasGroup, shareGroup } from '../../shared/groups.ts'
 import { NAME_CHARS_MAX } from '../../shared/limits.ts'
+import { allowedGroups } from '../../shared/routing/groups/credential-groups.ts'
 import { GroupIndex, type Moved } from '../../shared/routing/groups/group-index.ts'
 import { referencedKeys } from '../../shared/routing/groups/references.ts'
 import { applyInSteps, type RoutingTable } from '../../shared/routing/table.ts'
@@ -228,13 +229,26 @@ export function* assertStagedValid(
       if (each.op === 'delete') return each
       return { op: 'put', definition: withRevision(each.definition, numbers) }
     })
-    const uses = wanted.flatMap((each) => (each.op === 'put' ? secretUsesOf(each.definition) : []))
-    const used = deleted.find(({ name }) => uses.some(({ secret }) => secret === name))
+    const used = deleted.find(({ before }) =>
+      own.some((each) => needsSecret(each, before?.value, config)),
+    )
     if (used !== undefined) throw underRollout(id, `Secret "${used.name}" is needed by`)
     // The reason is not given: it may describe the definitions of another team.
     if (!(yield* applyInSteps(table, wanted)).ok)
       throw underRollout(id, 'This write conflicts with a route or a reference of')
   }
+}
+
+/** A rollout whose groups have lost a Secret does not keep the owner from deleting it. */
+function needsSecret(staged: Staged, secret: Definition | undefined, config: Config): boolean {
+  if (secret?.kind !== 'Secret') return false
+  const allowed = allowedGroups(secret.spec, (kind, name) => config.get(kind, name))
+  return operationsOf(staged)
+    .flatMap((each) => (each.op === 'put' ? secretUsesOf(each.definition) : []))
+    .some(
+      (use) =>
+        use.secret === secret.name && (use.isForNodes || shareGroup(staged.spec.groups, allowed)),
+    )
 }
 
 /** Throws INVALID_REQUEST if a Consumer, which is written at once, would have a Plan that only canaries know. */

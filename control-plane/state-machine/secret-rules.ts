@@ -8,9 +8,12 @@ import {
 } from '../../shared/definitions/secrets/secret-uses.ts'
 import { KINDS_NAMING_SECRETS } from '../../shared/definitions/secrets/secret.ts'
 import { isInScope, type TokenScope } from '../../shared/definitions/token-scope.ts'
+import { shareGroup } from '../../shared/groups.ts'
+import { allowedGroups } from '../../shared/routing/groups/credential-groups.ts'
+import { groupsOf } from '../../shared/routing/groups/references.ts'
 import type { CompileIssue } from '../../shared/routing/types.ts'
 import { sameJson } from '../../shared/routing/same-json.ts'
-import type { StoredChange } from '../ports.ts'
+import type { StoredChange, WriteRequest } from '../ports.ts'
 import { contentOf } from './expand.ts'
 
 type Find = (kind: Kind, name: string) => Definition | undefined
@@ -120,10 +123,11 @@ export function missingSecretIssues(
  */
 export function* referredSecretIssues(
   changes: readonly StoredChange[],
-  scope: TokenScope | undefined,
+  caller: Pick<WriteRequest, 'scope' | 'groups'> & { readonly find: Find },
   listOf: (kind: Kind) => readonly Definition[],
 ): Generator<undefined, readonly CompileIssue[]> {
   if (!changes.some(({ kind }) => kind === 'Secret')) return []
+  const { scope } = caller
   const teams = listOf('Token').flatMap((token) =>
     token.kind === 'Token' ? (token.spec.scope ?? []) : [],
   )
@@ -152,6 +156,7 @@ export function* referredSecretIssues(
     for (const use of secretUsesOf(referrer)) {
       const secret = concerned.get(use.secret)
       if (secret === undefined || (secret !== null && secret.kind !== 'Secret')) continue
+      if (secret === null && isWithdrawn(use, referrer, caller)) continue
       // An admin who writes both in one call intends them to belong together.
       const isMeant = written.has(definitionKey(referrer.kind, referrer.name))
       const message = referrerIssue(secret, { referrer, use }, scope, isMeant ? [] : teams)
@@ -161,6 +166,23 @@ export function* referredSecretIssues(
     }
   }
   return issues
+}
+
+/** Whether no gateway gets the Secret for this reference any more, so that it must not keep the owner from deleting the Secret. */
+function isWithdrawn(
+  { secret: name, isForNodes }: SecretUse,
+  referrer: Definition,
+  { groups, find }: Pick<WriteRequest, 'groups'> & { readonly find: Find },
+): boolean {
+  const secret = find('Secret', name)
+  if (secret?.kind !== 'Secret') return false
+  const allowed = allowedGroups(secret.spec, find)
+  if (isForNodes === true && groups === undefined) return false
+  // A caller without `groups` can change a referrer that has none of its own.
+  const served =
+    groupsOf(referrer) ?? groups?.receiving(definitionKey(referrer.kind, referrer.name))
+  const isOfCluster = referrer.kind === 'Webhook' && served?.length === 0
+  return served !== undefined && !isOfCluster && !shareGroup(served, allowed)
 }
 
 /** Anyone who sets the value of these Secrets can log in as any user. */

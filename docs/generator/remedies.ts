@@ -141,7 +141,9 @@ export const REMEDIES: Readonly<Record<ErrorCode, string>> = {
   LOGIN_FAILED:
     'Start again from the original page: the login took too long, was started in another browser, or was rejected by the provider.',
   PLUGIN_UNUSABLE:
-    '`quarantined` in `/status` lists the Secret (or the Consumer with a secret) that is missing, was sealed with another key or is not allowed for a host. If it lists none, the Secret is shorter than 32 bytes, its `hosts` lack the token endpoint of an OpenID provider, or the `anonymous` Consumer does not exist.',
+    '`quarantined` in `/status` lists the Secret (or the Consumer with a secret) that was sealed with another key or is not allowed for a host. If it lists none, the Secret is shorter than 32 bytes, its `hosts` lack the token endpoint of an OpenID provider, or the `anonymous` Consumer does not exist.',
+  SECRET_UNAVAILABLE:
+    'The `reason` of the access record names the Secret. Create it, or add the group of the gateway to its `groups`.',
   CONSUMER_DISABLED: '`enabled` of the consumer is false.',
   CONSUMER_EXPIRED: '`expiresAt` of the consumer has passed.',
   ACCESS_DENIED:

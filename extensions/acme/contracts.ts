@@ -1,5 +1,5 @@
 import { z } from 'zod'
-import { revisionSchema, ROLLOUT, WRITE } from '../../shared/api/common.ts'
+import { revisionSchema, WRITE_OUTCOME, WRITE } from '../../shared/api/common.ts'
 import { defineContracts } from '../../shared/api/contract.ts'
 import { nameSchema } from '../../shared/definitions/common.ts'
 
@@ -11,7 +11,7 @@ export const ACME = defineContracts('Definitions', {
     need: { right: 'write', kind: 'Certificate' },
     summary: 'Order a new certificate and key now, for a Certificate with `acme`',
     params: { name: nameSchema },
-    response: z.strictObject({ revision: revisionSchema, ...ROLLOUT }),
+    response: z.strictObject({ revision: revisionSchema, ...WRITE_OUTCOME }),
     errors: [...WRITE.errors, 'DEFINITION_NOT_FOUND'],
   },
 })

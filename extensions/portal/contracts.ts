@@ -1,5 +1,11 @@
 import { z } from 'zod'
-import { READ_QUERY, revisionSchema, ROLLOUT, timeSchema, WRITE } from '../../shared/api/common.ts'
+import {
+  READ_QUERY,
+  revisionSchema,
+  WRITE_OUTCOME,
+  timeSchema,
+  WRITE,
+} from '../../shared/api/common.ts'
 import { defineContracts, type Frozen, type ResponseOf } from '../../shared/api/contract.ts'
 import { FROM_GATEWAY } from '../../shared/api/gateways.ts'
 import { nameSchema } from '../../shared/definitions/common.ts'
@@ -132,7 +138,7 @@ const DECISION = {
     kind: z.literal('Consumer'),
     name: z.string(),
     revision: revisionSchema,
-    ...ROLLOUT,
+    ...WRITE_OUTCOME,
   }),
   errors: ['DEFINITION_NOT_FOUND', 'REVISION_CONFLICT'],
 } as const

@@ -53,6 +53,7 @@ export const portal = {
             {
               path: 'mail.password',
               secret: mail?.password?.secret,
+              isForNodes: true as const,
               sentTo: { path: 'mail.url', url: mail?.url && secretUrlOf(mail.url) },
             },
           ],

@@ -23,8 +23,9 @@ import { openSecret, sealSecret, type SealKeys } from '../../shared/definitions/
 import { isRedacted, isSealed, mapSecrets } from '../../shared/definitions/secrets/secret-values.ts'
 import { placeIssues, type PlacedDefinition } from '../../shared/documents/placed-definitions.ts'
 import { createsConsumers } from '../../shared/plugins/creates-consumers.ts'
+import { checkSecretDelivery } from '../../control-plane/state-machine/delivery-rules.ts'
+import { proposeChanges } from '../../control-plane/state-machine/proposed-config.ts'
 import { GroupIndex, hashed } from '../../shared/routing/groups/group-index.ts'
-import { CONSUMERS } from '../../shared/routing/groups/references.ts'
 import type { CompileIssue } from '../../shared/routing/types.ts'
 import { runToEnd } from '../../shared/steps.ts'
 import type { Line } from './generation.ts'
@@ -114,9 +115,11 @@ function issuesAmong(definitions: readonly Definition[]): readonly CompileIssue[
     return { op: 'put', kind, name, before: null, after: StoredDefinition.of(each) } as const
   })
   const find = (): undefined => undefined
+  const config = proposeChanges(changes, { get: find, listOf: () => [] })
   return [
     ...runToEnd(secretRuleIssues(changes, { mayWriteSecrets: true, find })),
     ...missingSecretIssues(changes, find),
+    ...runToEnd(checkSecretDelivery(config)).issues,
     ...runToEnd(clashesOf(changes, () => null)),
   ]
 }
@@ -125,8 +128,13 @@ function withGroups(definitions: readonly Definition[]): readonly Line[] {
   const index = new GroupIndex()
   const all = definitions.map(hashed)
   runToEnd(index.apply(all.map((definition) => ({ op: 'put', definition }))))
-  return all.map(({ kind, name, text }) => {
-    const key = definitionKey(kind, name)
-    return { key, groups: index.groupsOf(kind === 'Consumer' ? CONSUMERS : key), text }
+  return all.map(({ value, text }) => {
+    const key = definitionKey(value.kind, value.name)
+    const isConsumer = value.kind === 'Consumer'
+    return {
+      key,
+      groups: isConsumer ? index.groupsOfConsumer(value.spec) : index.groupsOf(key),
+      text,
+    }
   })
 }

@@ -19,7 +19,7 @@ import { describeError, isRaftwayError, RaftwayError } from '../../shared/errors
 import { ISSUES_MAX } from '../../shared/limits.ts'
 import type { Logger } from '../../shared/logger.ts'
 import { compileTable } from '../../shared/routing/table.ts'
-import { CONSUMERS, groupsOf } from '../../shared/routing/groups/references.ts'
+import { groupsOf } from '../../shared/routing/groups/references.ts'
 import { GroupIndex, hashed } from '../../shared/routing/groups/group-index.ts'
 import { hasGroup, DEFAULT_GROUP } from '../../shared/groups.ts'
 import { runToEnd } from '../../shared/steps.ts'
@@ -216,9 +216,9 @@ function textsOfGroup(definitions: readonly Definition[], group: string): readon
   const index = new GroupIndex()
   const others = definitions.filter(({ kind }) => kind !== 'Consumer')
   runToEnd(index.apply(others.map((each) => ({ op: 'put', definition: hashed(each) }))))
-  const consumers = hasGroup(index.groupsOf(CONSUMERS), group)
-    ? definitions.filter(({ kind }) => kind === 'Consumer')
-    : []
+  const consumers = definitions.filter(
+    (each) => each.kind === 'Consumer' && hasGroup(index.groupsOfConsumer(each.spec), group),
+  )
   return [
     ...index.definitionsOf(group).map(({ text }) => text),
     ...consumers.map((each) => JSON.stringify(each)),

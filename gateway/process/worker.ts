@@ -164,6 +164,7 @@ function makeWorker(host: Host, optional: Optional) {
     ...shared,
     plugins,
     upstreams,
+    secrets,
     ...held,
     records,
     events,
@@ -304,7 +305,12 @@ function change(parts: Parts, message: Change, puts: readonly string[]): void {
   services.onConfig(puts, message.deletes)
   parts.challenges.adopt(puts, message.deletes)
   const unusable = tls?.certificates.adopt(puts, message.deletes) ?? []
-  const quarantined = [...adopter.adopt(puts, message.deletes), ...unusable, ...closed]
+  const refused = adopter.adopt(puts, message.deletes)
+  const quarantined = [
+    ...refused,
+    ...unusable,
+    ...secrets.withoutUnusedDefaults(closed, current.table),
+  ]
   current.revision = message.to.revision
   current.rollout = message.to.rollout ?? null
   metrics.configChanged(now(), current)

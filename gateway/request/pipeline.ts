@@ -1,5 +1,12 @@
 import type { CutOff, Exchange, ExchangeHandler } from '../http/exchange.ts'
-import { errorReply, MISDIRECTED, NOT_FOUND, type Reply, type StageResult } from '../http/reply.ts'
+import {
+  errorReply,
+  MISDIRECTED,
+  NOT_FOUND,
+  withReason,
+  type Reply,
+  type StageResult,
+} from '../http/reply.ts'
 import { hasInternalApi } from '../../shared/routing/table.ts'
 import { apiConnection, type ServeCall } from './forward/api-call.ts'
 import { InnerPipeline } from './forward/envelope.ts'
@@ -25,6 +32,7 @@ type Stage = (context: RequestContext, services: RequestServices) => StageResult
 const STAGES: readonly Stage[] = [
   matchStage,
   secureStage,
+  secretsStage,
   accessStage,
   rewriteStage,
   gatherStage,
@@ -35,6 +43,7 @@ const STAGES: readonly Stage[] = [
 const PLAIN_STAGES = STAGES.indexOf(rewriteStage) + 1
 
 const CHECK_FAILED = errorReply('INTERNAL.check')
+const NO_SECRET = errorReply('SECRET_UNAVAILABLE')
 const NO_UPSTREAM = errorReply('INTERNAL.no-upstream')
 
 /**
@@ -179,6 +188,19 @@ function secureStage(context: RequestContext, { tls }: RequestServices): StageRe
   if (tls === null || calledBy !== null || !tls.certificates.requiresClient(exchange))
     return undefined
   return tls.certificates.clientOf(exchange) === null ? MISDIRECTED : undefined
+}
+
+/** Refuses the routes that need a Secret which this gateway lacks. A cached token or an open connection must not outlive its withdrawal. */
+function secretsStage(
+  { route }: RequestContext,
+  { current, secrets }: RequestServices,
+): StageResult {
+  const missing = route === null ? null : secrets.findMissing(current.table, route)
+  if (missing === null) return undefined
+  return withReason(
+    NO_SECRET,
+    `the Secret "${missing}" does not exist, or its \`groups\` lack the group of this gateway`,
+  )
 }
 
 /** Notified when the client has disconnected, or when the request must end now. */

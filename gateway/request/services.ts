@@ -1,3 +1,4 @@
+import type { Secrets } from '../callers/secrets/secrets.ts'
 import type { RequestEvents } from './request-events.ts'
 import type { Recorder } from './records/recorder.ts'
 import type { Tracer } from './tracing/tracer.ts'
@@ -15,6 +16,7 @@ import type { RecentTraffic } from '../base/metrics/recent-traffic.ts'
 export type RequestServices = SharedServices & {
   readonly plugins: Pick<Plugins, 'of' | 'ofNoRoute' | 'ofUpstream' | 'withUpstream'>
   readonly upstreams: LiveUpstreams
+  readonly secrets: Pick<Secrets, 'findMissing'>
   readonly challenges: HttpChallenges
   readonly tunnels: Tunnels
   readonly routeDrain: RouteDrain

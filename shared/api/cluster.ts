@@ -1,7 +1,7 @@
 import { z } from 'zod'
 import { releaseSchema } from '../features.ts'
 import { alarmsSchema } from '../protocols/watch-protocol.ts'
-import { READ_QUERY, revisionSchema, ROLLOUT, WRITE } from './common.ts'
+import { READ_QUERY, revisionSchema, WRITE_OUTCOME, WRITE } from './common.ts'
 import { HOST_CHARS_MAX, NAME_CHARS_MAX, TOKEN_CHARS_MAX, URL_CHARS_MAX } from '../limits.ts'
 import { type ResponseOf, defineContracts, documentedAs } from './contract.ts'
 
@@ -189,7 +189,7 @@ export const CLUSTER = defineContracts('Cluster', {
       kind: z.literal('Token'),
       name: z.string(),
       revision: revisionSchema,
-      ...ROLLOUT,
+      ...WRITE_OUTCOME,
       token: z.string().optional().describe('Shown here once, and never again.'),
     }),
     errors: ['INVALID_DEFINITION', 'REVISION_CONFLICT', 'SECRET_SHOWN_ONCE'],

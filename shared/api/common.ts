@@ -37,11 +37,17 @@ const rolloutSchema = z.strictObject({
   ),
 })
 
-/** A response field of every write that waited for gateways. */
-export const ROLLOUT = {
+/** The response fields that every write may have. */
+export const WRITE_OUTCOME = {
   rollout: rolloutSchema
     .optional()
     .describe('With `wait=applied`: which gateways serve the write.'),
+  warnings: z
+    .array(z.string())
+    .optional()
+    .describe(
+      'What the write leaves unusable, with remedies: routes without their Secret, and keys that are not valid where they are meant to be.',
+    ),
 }
 
 /** A stored definition of any kind. */
@@ -52,7 +58,7 @@ export const definitionSchema = z.strictObject({
   spec: z.unknown(),
   revision: revisionSchema,
   createdRevision: revisionSchema,
-  ...ROLLOUT,
+  ...WRITE_OUTCOME,
 })
 
 /** The same, for responses that contain several kinds. */
@@ -80,7 +86,7 @@ export const writtenManySchema = z.strictObject({
   revision: revisionSchema,
   results: z.array(writtenSchema),
   unchanged: z.boolean().describe('Nothing differed, so there is no new revision.'),
-  ...ROLLOUT,
+  ...WRITE_OUTCOME,
 })
 
 /** See `writtenManySchema`. */

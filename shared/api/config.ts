@@ -11,7 +11,7 @@ import {
   timeSchema,
   READ_QUERY,
   revisionSchema,
-  ROLLOUT,
+  WRITE_OUTCOME,
   WRITE,
   WRITE_ERRORS,
   limitSchema,
@@ -379,7 +379,7 @@ export const CONFIG = defineContracts('Config', {
     need: { right: 'write', kind: 'Api' },
     summary: 'Purge responses from the HTTP caches of all gateways. An empty object purges all',
     body: purgeSelectionSchema,
-    response: z.strictObject({ revision: revisionSchema, ...ROLLOUT }),
+    response: z.strictObject({ revision: revisionSchema, ...WRITE_OUTCOME }),
     errors: ['DEFINITION_NOT_FOUND', 'WRITE_UNCERTAIN', 'IDEMPOTENCY_KEY_REUSED'],
   },
   reseal: {

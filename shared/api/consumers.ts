@@ -3,7 +3,7 @@ import { consumerSpecSchema } from '../definitions/consumers/consumer.ts'
 import { momentSchema, nameSchema } from '../definitions/common.ts'
 import { planSpecSchema } from '../definitions/consumers/plan.ts'
 import { LIMIT_MAX, SECRET_CHARS_MAX, USERNAME_CHARS_MAX } from '../limits.ts'
-import { timeSchema, READ_QUERY, revisionSchema, ROLLOUT, WRITE } from './common.ts'
+import { timeSchema, READ_QUERY, revisionSchema, WRITE_OUTCOME, WRITE } from './common.ts'
 import { type Frozen, type ResponseOf, defineContracts } from './contract.ts'
 
 /** Longest password. @limit Authentication */
@@ -21,7 +21,7 @@ const edited = {
   kind: z.literal('Consumer'),
   name: z.string(),
   revision: revisionSchema,
-  ...ROLLOUT,
+  ...WRITE_OUTCOME,
 }
 const secret = z.string().optional().describe('Shown here once, and never again.')
 const madeKey = {

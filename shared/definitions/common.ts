@@ -61,6 +61,13 @@ export const servingGroupsSchema = groupsSchema
   .optional()
   .describe('The gateway groups that serve it. ["*"]: all groups. Omitted: [default].')
 
+/** The `groups` field of a Secret or a Plan. */
+export const receivingGroupsSchema = groupsSchema
+  .optional()
+  .describe(
+    'The gateway groups that may receive it. ["*"]: all groups. Omitted: `credentialGroups` of Defaults, or [default].',
+  )
+
 /** Ports in `ports` of one API or Certificate. @limit Definitions */
 const SERVING_PORTS_MAX = 256
 

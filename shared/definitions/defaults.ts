@@ -1,6 +1,7 @@
 import { z } from 'zod'
 import { pluginsSchema } from '../plugins/schema.ts'
 import { apiErrorsSchema } from './api-errors.ts'
+import { groupsSchema } from './common.ts'
 
 /** The spec of Defaults: settings that apply to every API unless it overrides them. */
 export const defaultsSpecSchema = z.strictObject({
@@ -14,6 +15,12 @@ export const defaultsSpecSchema = z.strictObject({
     .optional()
     .describe(
       'How errors of the gateway look to clients of APIs without `errors`, and to those whose request matches no API.',
+    ),
+  credentialGroups: groupsSchema
+    .optional()
+    .describe(
+      'The gateway groups that may receive Secrets, Consumers and Plans without `groups`. ["*"] suits a cluster with one team. ' +
+        'Only an admin may change it. Omitted: [default].',
     ),
 })
 

@@ -36,7 +36,9 @@ export type DefinitionRules = {
    * secrets. Plugins that authenticate clients get the Consumers anyway.
    */
   readonly consumers?: 'without-secrets' | 'with-secrets'
-  /** The gateways of its APIs receive all definitions of these kinds: `Plan`, or kinds of extensions. */
+  /** It admits only Consumers, so writes warn about an API in a group that has none. */
+  readonly admitsOnlyConsumers?: true
+  /** The gateways of its APIs receive all definitions of these kinds: the Plans that allow their group, or kinds of extensions. */
   readonly kinds?: readonly string[]
   /** The Plans that it may add to those of a Consumer. Nodes accept the usage of their quotas from the gateways of its APIs. */
   readonly assignsPlans?: (options: never) => readonly string[]
@@ -112,6 +114,8 @@ export type NamedSecret = {
   readonly path: string
   /** Undefined: the option is not set. */
   readonly secret: string | undefined
+  /** Only nodes use the value, so gateways do not receive it. */
+  readonly isForNodes?: true
   /** The recipient of the value: the route's targets, a URL, or an Upstream. Omitted: it stays in the gateway, or is checked when sent. */
   readonly sentTo?:
     | 'targets'

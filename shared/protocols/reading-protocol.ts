@@ -18,6 +18,9 @@ export type CounterName = {
   readonly key: readonly string[]
 }
 
+/** A counter, and the groups whose gateways may have it. No other gateway learns of it. */
+export type GroupCounter = CounterName & { readonly groups: readonly string[] }
+
 /** A watch line that asks the gateway for counter readings. */
 export type ReadingRequest = {
   readonly type: 'read-counters'

@@ -4,7 +4,7 @@
 // BENCH_BEFORE=DIR     another checkout with its packages, which runs from its sources with a warm compile cache
 // BENCH_ROUNDS=5       rounds of each figure
 // BENCH_SERVERS=a,b    only these servers, besides ours
-// BENCH_ONLY=a,b       only these parts: help, start, idle or load
+// BENCH_ONLY=a,b       only these parts: consumers, help, start, idle or load
 import { execFileSync } from 'node:child_process'
 import { randomBytes } from 'node:crypto'
 import { mkdir } from 'node:fs/promises'
@@ -13,6 +13,7 @@ import { setTimeout as pause } from 'node:timers/promises'
 import { TestAuthority } from '../gateway/support/test-authority.ts'
 import { call, Fleet } from '../processes/processes.ts'
 import { programOf } from '../programs.ts'
+import { measureSidecarMemory } from './crowd/sidecar-memory.ts'
 import { percentile, printFigure } from './figures.ts'
 import type { BenchServer } from './proxy/bench-server.ts'
 import { fullHandshakeUs } from './proxy/handshakes.ts'
@@ -45,17 +46,21 @@ type Named = { readonly name: string }
 
 /** Prints each figure for each server, and ours divided by it. */
 export async function run(): Promise<void> {
-  const [nginx, wrk] = [programOf('nginx'), programOf('wrk')]
-  if (nginx === null || wrk === null) {
-    printFigure({ bench: 'sidecar', missing: 'npm run test:install -- nginx wrk caddy traefik' })
-    return
-  }
   // A system's bundle of CAs would add 20 ms to each start of Node.
   delete env['NODE_EXTRA_CA_CERTS']
   env['RAFTWAY_SEAL_KEY'] = randomBytes(32).toString('hex')
 
   execFileSync(process.execPath, [join(ROOT, 'deploy/bundle/main.ts')])
-  const builds: Build[] = [{ name: 'raftway', launcher: join(ROOT, 'dist/raftway/bin/raftway') }]
+  const launcher = join(ROOT, 'dist/raftway/bin/raftway')
+  if (isWanted('consumers'))
+    await measureSidecarMemory({ launcher, rounds: ROUNDS, restMs: REST_MS })
+  if (!['help', 'start', 'idle', 'load'].some(isWanted)) return
+  const [nginx, wrk] = [programOf('nginx'), programOf('wrk')]
+  if (nginx === null || wrk === null) {
+    printFigure({ bench: 'sidecar', missing: 'npm run test:install -- nginx wrk caddy traefik' })
+    return
+  }
+  const builds: Build[] = [{ name: 'raftway', launcher }]
   const before = env['BENCH_BEFORE']
   if (before !== undefined)
     builds.push({ name: 'before', launcher: join(before, 'bin/raftway.js') })

@@ -19,7 +19,8 @@ export function groupView(config: Iterable<Definition>, group: string): Map<stri
     const members = [...view]
     for (const each of all) if (members.some((member) => needs(member, each, all))) view.add(each)
   }
-  return new Map([...view].map((each) => [`${each.kind}/${each.name}`, JSON.stringify(each)]))
+  const allowed = [...view].filter((each) => mayReceive(group, each, all))
+  return new Map(allowed.map((each) => [`${each.kind}/${each.name}`, JSON.stringify(each)]))
 }
 
 /** The config hash of a view. */
@@ -76,6 +77,22 @@ export class GroupWatchChecker {
 
 function put(view: Map<string, string>, definition: Definition): void {
   view.set(`${definition.kind}/${definition.name}`, JSON.stringify(definition))
+}
+
+function mayReceive(
+  group: string,
+  { kind, spec }: Definition,
+  all: readonly Definition[],
+): boolean {
+  if (kind !== 'Secret' && kind !== 'Consumer' && kind !== 'Plan') return true
+  const plans = all.filter(
+    (each) => each.kind === 'Plan' && kind === 'Consumer' && spec.plans?.includes(each.name),
+  )
+  if (spec.groups === undefined && plans.length > 0)
+    return plans.some((plan) => mayReceive(group, plan, all))
+  const groups = spec.groups ??
+    all.find((each) => each.kind === 'Defaults')?.spec.credentialGroups ?? ['default']
+  return groups.includes(group) || groups.includes('*')
 }
 
 function isServedBy({ kind, spec }: Definition, group: string): boolean {

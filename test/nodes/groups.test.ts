@@ -4,123 +4,28 @@ import { readdir, readFile, rm } from 'node:fs/promises'
 import { get, type IncomingMessage } from 'node:http'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
-import { startGateway, type RunningGateway } from '../../gateway/main.ts'
 import { hashApiKey } from '../../shared/definitions/consumers/api-key.ts'
-import { SILENT } from '../../shared/logger.ts'
-import { startTarget } from '../gateway/support/target.ts'
 import { TestAuthority } from '../gateway/support/test-authority.ts'
 import { until } from '../kit/until.ts'
-import { temporaryFolder } from '../kit/folders.ts'
 import { startCluster } from './cluster.ts'
-import { addToken, callAs } from './tokens.ts'
+import {
+  ada,
+  KEY,
+  operationsOf,
+  sending,
+  startGroups,
+  WITH_KEYS,
+  type Input,
+} from './group-cluster.ts'
+import { addToken } from './tokens.ts'
+import { openWatch } from './watches.ts'
 import { SEAL_KEYS } from './watched-node.ts'
 import { OUTER_ADDRESS, needs } from '../skips/needs.ts'
 
-type Input = { readonly kind: string; readonly name: string; readonly spec: object }
-
-const KEY = 'the-key-of-ada-0123456789'
-const ADA = {
-  kind: 'Consumer',
-  name: 'ada',
-  spec: { credentials: { keys: [{ name: 'main', hash: hashApiKey(KEY) }] } },
-}
+const ADA = ada({ groups: ['*'] })
 const TEAM = { team: 'b' }
 const LIMITED = {
   'rate-limit': { limits: [{ name: 'all', limit: 5, windowMs: 60_000, bucket: 'of-b' }] },
-}
-const WITH_KEYS = { plugins: { 'key-auth': {} } }
-
-async function start(nodes = 1) {
-  const cluster = await startCluster(nodes, { auth: 'on', sealKeys: SEAL_KEYS })
-  const target = await startTarget((request, response) =>
-    response.end(`${request.url} ${String(request.headers['x-key'])}`),
-  )
-  const running = new Set<RunningGateway>()
-  onTestFinished(async () => {
-    await Promise.all([...running].map((gateway) => gateway.stop()))
-    await Promise.all([cluster.close(), target.close()])
-  })
-  const as = (token: string) => (line: string, json?: object) =>
-    callAs(token, cluster.url(0), line, json === undefined ? {} : { json })
-  const admin = as(cluster.adminToken)
-  const tokens = new Map<string, string>()
-  const tokenOf = async (group: string): Promise<string> => {
-    const token =
-      tokens.get(group) ??
-      (await addToken(cluster, `of-${group}`, { role: 'gateway', groups: [group], names: ['*'] }))
-    tokens.set(group, token)
-    return token
-  }
-  return {
-    cluster,
-    as,
-    admin,
-    tokenOf,
-    api: (name: string, groups: readonly string[], more: object = {}): Input => ({
-      kind: 'Api',
-      name,
-      spec: {
-        groups,
-        routes: [{ path: '/', rewrite: { prefix: `/${name}/` } }],
-        upstream: { targets: [{ url: target.url }] },
-        ...more,
-      },
-    }),
-    /** Writes definitions and waits for the gateways. */
-    put: async (...definitions: readonly Input[]) => {
-      const reply = await admin('POST /v1/transactions?wait=applied&timeoutMs=30000', {
-        operations: operationsOf(definitions),
-      })
-      expect(reply).toMatchObject({ status: 200 })
-      expect(reply.body.rollout.behind).toEqual([])
-      return reply.body
-    },
-    gateway: async (
-      group: string,
-      given: { readonly dataDir?: string; readonly node?: number } = {},
-    ) => {
-      const dataDir = given.dataDir ?? temporaryFolder()
-      const options = {
-        name: `gw-${group}`,
-        group,
-        dataDir,
-        workers: 1,
-        http: '127.0.0.1:0',
-        status: '127.0.0.1:0',
-      }
-      const controlUrls = [given.node === -1 ? 'http://127.0.0.1:9' : cluster.url(given.node ?? 0)]
-      const gateway = await startGateway(
-        { ...options, controlUrls, token: await tokenOf(group) },
-        SILENT,
-      )
-      running.add(gateway)
-      const status = async () =>
-        (await (await fetch(`http://127.0.0.1:${gateway.statusPort}/status`)).json()) as Record<
-          string,
-          unknown
-        >
-      if (given.node !== -1)
-        await until('a config', async () => (await status())['source'] === 'control-plane')
-      return {
-        dataDir,
-        status,
-        async get(headers: Record<string, string> = {}) {
-          const response = await fetch(`http://127.0.0.1:${gateway.httpPort}/`, { headers })
-          const text = await response.text()
-          return response.ok ? text : response.status
-        },
-        stop: () => (running.delete(gateway), gateway.stop()),
-      }
-    },
-  }
-}
-
-function operationsOf(definitions: readonly Input[]): readonly object[] {
-  return definitions.map((each) => ({ op: 'put', ...each }))
-}
-
-function sending(secret: string): object {
-  return { plugins: { headers: { request: { set: { 'x-key': `{{secret.${secret}}}` } } } } }
 }
 
 async function filesOf(directory: string): Promise<string> {
@@ -131,32 +36,11 @@ async function filesOf(directory: string): Promise<string> {
   return (await Promise.all(files.map((file) => readFile(file, 'latin1')))).join('\n')
 }
 
-/** Opens a watch. `until` returns everything that it has received, once that contains a text. */
-async function watch(url: string, token: string, query: string) {
-  const response = await fetch(`${url}/v1/watch?${query}`, {
-    headers: { authorization: `Bearer ${token}` },
-  })
-  const reader = response.body?.pipeThrough(new TextDecoderStream()).getReader()
-  onTestFinished(() => reader?.cancel().catch(() => {}))
-  let text = ''
-  return {
-    response,
-    async until(wanted: string): Promise<string> {
-      while (!text.includes(wanted)) {
-        const piece = await reader?.read()
-        if (piece?.done !== false) throw new Error(`the watch ended: ${text}`)
-        text += piece.value
-      }
-      return text
-    },
-  }
-}
-
 test('no snapshot, change, replay, call or file shows a gateway the definitions of others', async () => {
-  const { cluster, api, put, gateway, admin, as, tokenOf } = await start()
+  const { cluster, api, put, gateway, admin, as, tokenOf } = await startGroups()
   const token = await tokenOf('a')
   const { revision: from } = await put(api('mine', ['a']))
-  const live = await watch(cluster.url(0), token, 'gateway=live')
+  const live = await openWatch(cluster.url(0), token, 'gateway=live')
   const real = await gateway('a')
   const targets = { targets: [{ url: 'http://marker.test' }] }
   const pair = await (await TestAuthority.make('marker')).issue(['marker.test'])
@@ -173,8 +57,8 @@ test('no snapshot, change, replay, call or file shows a gateway the definitions 
     { kind: 'Upstream', name: 'marker-unused', spec: targets },
     { kind: 'Stream', name: 'marker', spec: { groups: ['b'], port: 9_000, upstream: 'marker' } },
     { kind: 'Certificate', name: 'marker', spec: { groups: ['b'], ...pair } },
-    { kind: 'Secret', name: 'marker', spec: { value: 'marker' } },
-    { kind: 'Plan', name: 'marker', spec: {} },
+    { kind: 'Secret', name: 'marker', spec: { groups: ['*'], value: 'marker' } },
+    { kind: 'Plan', name: 'marker', spec: { groups: ['*'] } },
     { ...ADA, name: 'marker' },
     {
       kind: 'Sink',
@@ -204,7 +88,7 @@ test('no snapshot, change, replay, call or file shows a gateway the definitions 
 
   const others = await Promise.all(
     ['', 'gateway=late', `gateway=back&from=${from}`, 'gateway=old&from=0', 'from=1'].map((query) =>
-      watch(cluster.url(0), token, query),
+      openWatch(cluster.url(0), token, query),
     ),
   )
   for (const each of [live, ...others])
@@ -225,7 +109,7 @@ test('no snapshot, change, replay, call or file shows a gateway the definitions 
 })
 
 test('two sidecars serve the same path, and a change concerns only its own group', async () => {
-  const { api, put, gateway, admin } = await start()
+  const { api, put, gateway, admin } = await startGroups()
   await put(api('shop', ['a']), api('cart', ['b']))
   const [a, b] = [await gateway('a'), await gateway('b')]
   expect([await a.get(), await b.get()]).toEqual(['/shop/ undefined', '/cart/ undefined'])
@@ -258,7 +142,7 @@ test('two sidecars serve the same path, and a change concerns only its own group
 })
 
 test('an API that moves takes its Secret and the Consumers along, also from the disk', async () => {
-  const { api, put, gateway } = await start()
+  const { api, put, gateway } = await startGroups()
   const spec = {
     plugins: {
       ...WITH_KEYS.plugins,
@@ -268,7 +152,7 @@ test('an API that moves takes its Secret and the Consumers along, also from the 
   const [a, b] = [await gateway('a'), await gateway('b')]
   await put(
     api('moving', ['a'], spec),
-    { kind: 'Secret', name: 'moving-secret', spec: { value: 'v' } },
+    { kind: 'Secret', name: 'moving-secret', spec: { groups: ['*'], value: 'v' } },
     { ...ADA, name: 'moving-ada' },
   )
   await until('the config is saved', async () =>
@@ -288,7 +172,7 @@ test('an API that moves takes its Secret and the Consumers along, also from the 
 })
 
 test('a script reaches an Upstream whose URL it keeps in a variable', async () => {
-  const { api, put, gateway } = await start()
+  const { api, put, gateway } = await startGroups()
   const a = await gateway('a')
   const source = `const URL = 'http://login/token'
     async function request() { return { body: await (await fetch(URL)).text() } }`
@@ -299,10 +183,10 @@ test('a script reaches an Upstream whose URL it keeps in a variable', async () =
 })
 
 test('a group that no longer verifies signatures keeps no secret of a Consumer on disk', async () => {
-  const { api, put, gateway } = await start()
+  const { api, put, gateway } = await startGroups()
   const a = await gateway('a')
   const credentials = { hmac: [{ keyId: 'k', secret: 'a-secret-of-32-characters-or-more' }] }
-  await put(api('shop', ['a'], { plugins: { hmac: {} } }), { ...ADA, spec: { credentials } })
+  await put(api('shop', ['a'], { plugins: { hmac: {} } }), ada({ groups: ['a'], credentials }))
   const holdsSecret = async () => (await filesOf(a.dataDir).catch(() => '')).includes('resealed":"')
   await until('the secret is saved', holdsSecret)
   await put(api('shop', ['a'], WITH_KEYS))
@@ -311,8 +195,8 @@ test('a group that no longer verifies signatures keeps no secret of a Consumer o
 })
 
 test('a gateway without a seal key restarts with its Secrets, and fetches them again if it loses its own key', async () => {
-  const { api, put, gateway } = await start()
-  const secret = (value: string) => ({ kind: 'Secret', name: 's', spec: { value } })
+  const { api, put, gateway } = await startGroups()
+  const secret = (value: string) => ({ kind: 'Secret', name: 's', spec: { groups: ['a'], value } })
   await put(api('shop', ['a'], sending('s')), secret('first-value'))
   const first = await gateway('a')
   const { dataDir } = first
@@ -347,15 +231,15 @@ test(
 )
 
 test('a watch ends when its token loses the group', async () => {
-  const { cluster, admin, tokenOf } = await start()
-  const live = await watch(cluster.url(0), await tokenOf('a'), 'gateway=g&group=a')
+  const { cluster, admin, tokenOf } = await startGroups()
+  const live = await openWatch(cluster.url(0), await tokenOf('a'), 'gateway=g&group=a')
   const { spec } = (await admin('GET /v1/tokens/of-a')).body
   await admin('PUT /v1/tokens/of-a', { spec: { ...spec, groups: ['b'] } })
   expect(await live.until('"closed"')).toContain('its token is for the group b, not for a')
 })
 
 test('a limit of a Consumer counts across groups and nodes', async () => {
-  const { api, put, gateway, admin } = await start(2)
+  const { api, put, gateway, admin } = await startGroups(2)
   const limits = [{ name: 'hour', limit: 5, windowMs: 3_600_000, scope: 'cluster' }]
   await put(api('shop', ['a'], WITH_KEYS), api('cart', ['b'], WITH_KEYS), api('open', ['c']), {
     ...ADA,
@@ -374,7 +258,7 @@ test('a limit of a Consumer counts across groups and nodes', async () => {
 })
 
 test('a gateway hears only the counts and quota totals that its group uses, and adopts keys only for its APIs', async () => {
-  const { api, put, as, tokenOf } = await start()
+  const { api, put, as, tokenOf } = await startGroups()
   const adopt = { url: 'http://old.test/', until: '2099-01-01T00:00:00Z' }
   const quotas = [{ name: 'calls', limit: 9, everyMs: 3_600_000 }]
   await put(
@@ -418,13 +302,17 @@ test('a gateway hears only the counts and quota totals that its group uses, and 
 })
 
 test('an editor who is limited to groups can neither change nor borrow what other groups receive', async () => {
-  const { cluster, api, put, as } = await start()
+  const { cluster, api, put, as } = await startGroups()
   const upstream = (name: string) => ({
     kind: 'Upstream',
     name,
     spec: { targets: [{ url: 'http://127.0.0.1:9' }] },
   })
-  const secret = (name: string) => ({ kind: 'Secret', name, spec: { value: 'x' } })
+  const secret = (name: string, group = 'b') => ({
+    kind: 'Secret',
+    name,
+    spec: { groups: [group], value: 'x' },
+  })
   const secretly = (name: string) => ({
     url: 'http://127.0.0.1:9',
     authorization: { secret: name },
@@ -444,6 +332,7 @@ test('an editor who is limited to groups can neither change nor borrow what othe
     { ...api('labeled', ['b'], { hosts: ['labeled.test'] }), labels: TEAM } as Input,
     secret('token'),
     secret('shared'),
+    secret('unused'),
     upstream('theirs'),
     secret('theirs'),
     inner,
@@ -461,7 +350,7 @@ test('an editor who is limited to groups can neither change nor borrow what othe
       await write(
         api('mine', ['a'], { upstream: 'mine', ...sending('mine') }),
         upstream('mine'),
-        secret('mine'),
+        secret('mine', 'a'),
         sink({ apis: ['mine'] }),
       )
     ).status,
@@ -472,17 +361,20 @@ test('an editor who is limited to groups can neither change nor borrow what othe
     api('mine', ['*']),
     { kind: 'Api', name: 'new', spec: { routes: [{ path: '/' }], upstream: 'mine' } },
     api('theirs', ['a'], { hosts: ['taken.test'] }),
-    api('mine', ['a'], sending('theirs')),
-    api('mine', ['a'], sending('shared')),
     api('mine', ['a'], sending('not-yet')),
-    api('mine', ['a'], { plugins: { hmac: {} } }),
     api('mine', ['a'], { plugins: LIMITED }),
     { ...api('mine', ['a']), labels: TEAM } as Input,
     api('mine', ['a'], { upstream: 'theirs' }),
     api('mine', ['a'], { upstream: { api: 'inner' } }),
     upstream('theirs'),
-    secret('theirs'),
+    secret('theirs', 'a'),
+    secret('unused', 'a'),
     ADA,
+    ada(),
+    ada({
+      groups: ['a'],
+      quotas: [{ name: 'calls', limit: 1, period: 'day', by: { label: 'org' } }],
+    }),
     { kind: 'Plan', name: 'gold', spec: {} },
     { kind: 'Defaults', name: 'default', spec: {} },
     sink({}),
@@ -501,6 +393,8 @@ test('an editor who is limited to groups can neither change nor borrow what othe
       expect.stringContaining('limited to the group a'),
     ])
   }
+  for (const name of ['theirs', 'shared', 'unused'])
+    expect((await write(api('mine', ['a'], sending(name)))).status).toBe(422)
   const calls = [
     ['DELETE /v1/apis/theirs', undefined, 403],
     ['DELETE /v1/apis/mine', undefined, 403],

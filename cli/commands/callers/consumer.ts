@@ -3,7 +3,13 @@ import type { ConsumerSpec } from '../../../shared/definitions/consumers/consume
 import { CONTROL_OPTION, withClient } from '../../client-options.ts'
 import { defineCommand, type Command } from '../../../shared/command/command.ts'
 import { consumerSpec, createDefinition, editConsumer, readConsumer } from '../../consumers/edit.ts'
-import { readEnd, readPairs, tellSecret } from '../../consumers/options.ts'
+import {
+  GROUPS_OPTION,
+  readEnd,
+  readGroups,
+  readPairs,
+  tellSecret,
+} from '../../consumers/options.ts'
 import { EXIT } from '../../../shared/command/exit-codes.ts'
 import { printJson, printYaml } from '../../../shared/command/output.ts'
 import { definitionTable } from '../../render/definition-table.ts'
@@ -25,6 +31,7 @@ const CREATE = defineCommand({
   options: {
     plan: { type: 'list', describe: 'a plan for the consumer; may be repeated' },
     role: { type: 'list', describe: 'a role of the consumer; may be repeated' },
+    ...GROUPS_OPTION,
     label: { type: 'list', describe: 'KEY=VALUE; may be repeated' },
     metadata: { type: 'list', describe: 'KEY=VALUE, for headers and templates; may be repeated' },
     'email-verified': { type: 'boolean', describe: 'mark its email address as verified' },
@@ -37,6 +44,7 @@ const CREATE = defineCommand({
     const { name, description, expires } = args
     const spec = {
       plans: args.plan,
+      groups: readGroups(args.groups),
       roles: args.role,
       metadata: readPairs('--metadata', args.metadata),
       emailVerified: args['email-verified'] || undefined,

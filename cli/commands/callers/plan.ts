@@ -6,6 +6,7 @@ import type { RateLimitSpec } from '../../../shared/definitions/consumers/rate-l
 import { CONTROL_OPTION, withClient } from '../../client-options.ts'
 import { defineCommand } from '../../../shared/command/command.ts'
 import { createDefinition } from '../../consumers/edit.ts'
+import { GROUPS_OPTION, readGroups } from '../../consumers/options.ts'
 import { UsageError } from '../../../shared/command/failures.ts'
 import { WRITE_OPTIONS, reportWrite } from '../../rollout.ts'
 import { readDuration } from '../../start/option-values.ts'
@@ -35,11 +36,12 @@ const CREATE = defineCommand({
       describe: 'an API that may be called, or API=METHOD,METHOD; default all; may be repeated',
     },
     role: { type: 'list', describe: 'a role that consumers get with the plan; may be repeated' },
+    ...GROUPS_OPTION,
     priority: {
       type: 'number',
       describe: 'if several plans have the same limit, the highest priority wins',
     },
-    description: { type: 'string', describe: 'the consumer that gets it' },
+    description: { type: 'string', describe: 'a description of the plan' },
     ...WRITE_OPTIONS,
   },
   run: async (args, terminal) => {
@@ -49,6 +51,7 @@ const CREATE = defineCommand({
       ...(args.quota === undefined ? {} : { quotas: args.quota.map(readQuota) }),
       ...(args.api === undefined ? {} : { access: args.api.map(readRule) }),
       ...(args.role === undefined ? {} : { roles: [...args.role] }),
+      ...(args.groups === undefined ? {} : { groups: readGroups(args.groups) }),
       ...(priority === undefined ? {} : { priority }),
       ...(description === undefined ? {} : { description }),
     }

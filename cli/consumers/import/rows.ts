@@ -54,6 +54,7 @@ const COLUMNS = [
   'name',
   'plans',
   'roles',
+  'groups',
   'enabled',
   'emailVerified',
   'expiresAt',
@@ -187,12 +188,13 @@ function rowOf({ line, members }: Given, keys: KeyForm, issues: RowIssue[]): Row
 
 /** Returns the spec of a row, or builds it from the row's members. */
 function specOf(members: Given['members']): Readonly<Record<string, unknown>> {
-  const { spec, plans, roles, enabled, emailVerified, expiresAt, description } = members
+  const { spec, plans, roles, groups, enabled, emailVerified, expiresAt, description } = members
   const given = spec !== null && typeof spec === 'object' ? (spec as Record<string, unknown>) : {}
   return {
     ...given,
     ...optional('plans', listOf(plans)),
     ...optional('roles', listOf(roles)),
+    ...optional('groups', listOf(groups)),
     ...optional('enabled', booleanOf(enabled)),
     ...optional('emailVerified', booleanOf(emailVerified)),
     ...optional('expiresAt', expiresAt),

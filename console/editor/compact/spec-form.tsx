@@ -10,6 +10,13 @@ import './compact.css'
 
 const HOSTS = lines('hosts', { label: 'Hosts', placeholder: 'Any host', hint: 'One per line.' })
 const GROUPS = lines('groups', { label: 'Gateway groups', placeholder: 'default', size: 'medium' })
+const receivingGroups = (placeholder: string): Control =>
+  lines('groups', {
+    label: 'Gateway groups',
+    placeholder,
+    size: 'medium',
+    hint: 'The groups that may receive it, one per line.',
+  })
 const ACCESS: Control = {
   name: 'access',
   fits: () => true,
@@ -39,8 +46,16 @@ const SPECS: Readonly<Record<string, readonly Control[]>> = {
   ],
   Upstream: UPSTREAM_CONTROLS,
   Defaults: [titled('Plugins', PLUGINS)],
-  Plan: [text('description', { label: 'Description', size: 'full' }), ...LIMITED],
-  Consumer: [lines('plans', { label: 'Plans', hint: 'One per line.' }), ...LIMITED],
+  Plan: [
+    text('description', { label: 'Description', size: 'full' }),
+    receivingGroups('Those of Defaults'),
+    ...LIMITED,
+  ],
+  Consumer: [
+    lines('plans', { label: 'Plans', hint: 'One per line.' }),
+    receivingGroups('Those of its Plans'),
+    ...LIMITED,
+  ],
 } satisfies Partial<Record<Kind, unknown>>
 
 /** Whether a kind has a purpose-built form. */

@@ -3,6 +3,20 @@ import { Notice } from '../../components/notice.tsx'
 
 /** Reports which gateways serve a write, and why others do not. */
 export function RolloutNotice({ written }: { readonly written: WrittenMany }) {
+  const { warnings = [], ...rest } = written
+  return (
+    <>
+      <Propagation written={rest} />
+      {warnings.map((warning) => (
+        <Notice key={warning} type="warning">
+          {warning}
+        </Notice>
+      ))}
+    </>
+  )
+}
+
+function Propagation({ written }: { readonly written: WrittenMany }) {
   const { revision, rollout } = written
   if (rollout === undefined) return <Notice type="good">Saved as revision {revision}.</Notice>
   const { gateways, applied, behind } = rollout
@@ -24,8 +38,14 @@ export function RolloutNotice({ written }: { readonly written: WrittenMany }) {
   )
 }
 
-/** One or two sentences about a save. */
-export function savedText({ revision, rollout }: WrittenMany): string {
+/** One or two sentences about a save, and its first warning. */
+export function savedText({ warnings: [warning] = [], ...written }: WrittenMany): string {
+  return warning === undefined
+    ? propagationText(written)
+    : `${propagationText(written)} ${warning}.`
+}
+
+function propagationText({ revision, rollout }: WrittenMany): string {
   const saved = `Saved as revision ${revision}.`
   const { gateways: count = 0, applied = 0, behind = [] } = rollout ?? {}
   if (behind.length > 0) return `${saved} ${applied} of ${count} gateways serve it so far.`

@@ -58,7 +58,7 @@ export const REPORT_CALLS: readonly Call[] = [
         `The group of this gateway does not serve an API ${adoption.api}.`,
       )
     api.gate.admitWrites(sender, REVISION_WRITES)
-    return { revision: await adoptKey(api, params.name, adoption) }
+    return { revision: await adoptKey(api, sender, adoption) }
   }),
   leaderCall(GATEWAYS.renewSession, ({ api, request, params }, call) =>
     decideRenewal(api, call, ownerOf(senderOf(api, request, params.name))),

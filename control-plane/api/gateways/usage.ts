@@ -1,7 +1,8 @@
 import { CONSUMERS } from '../../../shared/api/consumers.ts'
 import { RaftwayError } from '../../../shared/errors.ts'
-import { groupsText, hasGroup } from '../../../shared/groups.ts'
-import { CONSUMERS as ALL_CONSUMERS } from '../../../shared/routing/groups/references.ts'
+import { holderOf } from '../../../shared/callers/quota-count.ts'
+import { ALL_GROUPS, groupsOutside, groupsText } from '../../../shared/groups.ts'
+import { allowedGroups } from '../../../shared/routing/groups/credential-groups.ts'
 import { consumerUsage } from '../../fleet/consumer-usage.ts'
 import { type Call, type Incoming, leaderCall, localCall } from '../calls.ts'
 import { findShown, seenBy } from '../definitions/shown.ts'
@@ -23,13 +24,16 @@ async function adjust(
   }: Omit<Incoming<typeof CONSUMERS.resetQuota>, 'contract'>,
   amount: number | null,
 ) {
-  findShown(api, request, { kind: 'Consumer', name: consumer })
-  const { groups } = api.authenticator.admitted(request).caller
-  const others = api.hub.groups.index
-    .groupsOf(ALL_CONSUMERS)
-    .filter((each) => groups && !hasGroup(groups, each))
+  const { spec } = findShown(api, request, { kind: 'Consumer', name: consumer })
+  const { groups = [ALL_GROUPS] } = api.authenticator.admitted(request).caller
+  // Consumers of any group may share a count by their labels.
+  const isShared = holderOf(consumer, quota) !== consumer
+  const owners = isShared
+    ? [ALL_GROUPS]
+    : allowedGroups(spec, (kind, name) => api.plane.state.get(kind, name))
+  const others = groupsOutside(owners, groups)
   if (others.length > 0) {
-    const detail = `The quotas of ${consumer} also count in ${groupsText(others)}: use a token for all groups that authenticate Consumers.`
+    const detail = `The quota ${quota} of ${consumer} counts in ${groupsText(others)}, but this token is limited to ${groupsText(groups)}.`
     throw new RaftwayError('FORBIDDEN', detail)
   }
   const [total] = (await api.plane.usage.adjust({ consumer, quota, amount })).totals

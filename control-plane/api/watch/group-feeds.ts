@@ -1,10 +1,11 @@
 import { randomBytes } from 'node:crypto'
-import type { DefinitionChange } from '../../../shared/changes.ts'
+import { DEFAULTS_KEY, definitionKey, type DefinitionChange } from '../../../shared/changes.ts'
 import { ConfigHash } from '../../../shared/config-hash.ts'
 import { KIND_NAMES } from '../../../shared/definitions/kinds.ts'
 import { resealText } from '../../../shared/definitions/secrets/opened-secret.ts'
 import { sealKeyOf, type SealKey, type SealKeys } from '../../../shared/definitions/secrets/seal.ts'
-import { ALL_GROUPS, hasGroup, DEFAULT_GROUP } from '../../../shared/groups.ts'
+import { getOrCreate } from '../../../shared/get-or-create.ts'
+import { ALL_GROUPS, hasGroup, DEFAULT_GROUP, unionOfGroups } from '../../../shared/groups.ts'
 import {
   GroupIndex,
   type HashedDefinition,
@@ -12,6 +13,12 @@ import {
 } from '../../../shared/routing/groups/group-index.ts'
 import { CONSUMER_SECRETS, CONSUMERS } from '../../../shared/routing/groups/references.ts'
 import type { AppliedChange, StateReader } from '../../ports/state.ts'
+import {
+  captureConsumers,
+  ConsumerPlacement,
+  type CapturedConsumers,
+  type Regrouped,
+} from './consumer-placement.ts'
 import {
   encodeChange,
   RecentChanges,
@@ -39,6 +46,13 @@ export type GroupFeed = {
   readonly config: SnapshotSource
   /** The secrets in its lines are encrypted with this key. Created on first use. */
   key: { readonly bytes: Buffer; readonly seal: SealKey } | null
+}
+
+/** A changed Consumer, and the groups that had it and that have it now. */
+type ConsumerChange = {
+  readonly change: DefinitionChange<HashedDefinition>
+  readonly before: readonly string[]
+  readonly after: readonly string[]
 }
 
 export type GroupFeedsOptions = {
@@ -73,8 +87,9 @@ export class GroupFeeds {
   #storedBytes = 0
   #queue: Generator<undefined, void>[] = []
   #index = new GroupIndex()
-  /** The config hash of the whole cluster at `revision`. */
-  #hash = new ConfigHash().toHex()
+  #consumers = new ConsumerPlacement(() => [])
+  /** Results of `#peersOf` since the last revision. */
+  readonly #peers = new Map<string, readonly string[]>()
 
   constructor(options: GroupFeedsOptions) {
     this.#options = options
@@ -82,13 +97,32 @@ export class GroupFeeds {
     this.reload()
   }
 
-  get index(): Pick<GroupIndex, 'groupsOf' | 'groupsOfBucket'> {
+  get index(): Pick<GroupIndex, 'groupsOf' | 'groupsOfConsumer'> {
     return this.#index
   }
 
   /** Whether a group receives the definition with this key. */
   receives(group: string, key: string): boolean {
     return hasGroup(this.#index.groupsOf(key), group)
+  }
+
+  /**
+   * The groups that get what a group counts in a bucket of rate limits. Consumers and Plans can specify any bucket but that of an API,
+   * so it is also shared with the groups that have one of them in common. May contain duplicates.
+   */
+  groupsSharing(group: string, bucket: string): readonly string[] {
+    const routing = this.#index.groupsOfBucket(bucket)
+    const own = hasGroup(routing, group) ? routing : [group]
+    const isOfApi = this.#index.find('Api', bucket.split('/', 1)[0] ?? '') !== undefined
+    return isOfApi ? own : [...own, ...getOrCreate(this.#peers, group, () => this.#peersOf(group))]
+  }
+
+  #peersOf(group: string): readonly string[] {
+    const plans = this.#index.definitionsOf(group).filter(({ kind }) => kind === 'Plan')
+    const ofPlans = plans.flatMap(({ kind, name }) =>
+      this.#index.groupsOf(definitionKey(kind, name)),
+    )
+    return unionOfGroups([...ofPlans, ...this.#consumers.peersOf(group)])
   }
 
   /** The groups whose config a revision changed. Null if that is no longer known. */
@@ -171,8 +205,9 @@ export class GroupFeeds {
         (_, at) => state.find(kind, view.nameAt(at)) ?? [],
       ).flat()
     })
+    const at = { revision: state.revision, hash: state.hash }
     this.#queue = []
-    this.#enqueue(this.#load(changes, { revision: state.revision, hash: state.hash }))
+    this.#enqueue(this.#load(changes, at, captureConsumers(state.consumers)))
   }
 
   #enqueue(work: Generator<undefined, void>): void {
@@ -200,32 +235,38 @@ export class GroupFeeds {
     }
   }
 
-  *#load(definitions: readonly HashedDefinition[], at: ConfigPoint): Generator<undefined, void> {
+  *#load(
+    definitions: readonly HashedDefinition[],
+    at: ConfigPoint,
+    consumers: CapturedConsumers,
+  ): Generator<undefined, void> {
     const index = new GroupIndex()
+    const placement = new ConsumerPlacement((audience) => index.groupsOfConsumer(audience))
     const moved = yield* index.apply(definitions.map((definition) => ({ op: 'put', definition })))
+    // The Consumers are the part of the cluster's hash that the index does not have.
+    const total = ConfigHash.fromHex(at.hash)
+    total.removeDigest(index.total.toDigest())
+    yield* placement.load(consumers, total)
     this.#index = index
+    this.#consumers = placement
     this.scopes.reset(moved)
     this.revision = at.revision
-    this.#hash = at.hash
     this.#touched.clear()
+    this.#peers.clear()
     for (const feed of this.#feeds.values()) this.#reset(feed)
   }
 
-  *#apply({ revision, hash, changes, replaced = [] }: AppliedChange): Generator<undefined, void> {
+  *#apply({ revision, changes, replaced }: AppliedChange): Generator<undefined, void> {
     const moved = yield* this.#index.apply(changes)
-    this.scopes.record(
-      moved,
-      replaced.filter(({ kind }) => kind === 'Consumer'),
-    )
+    const { consumers, regrouped } = this.#placeConsumers({ changes, replaced }, moved)
     this.revision = revision
-    this.#hash = hash
-    const consumers = changes.filter(
-      (change) => (change.op === 'put' ? change.definition : change).kind === 'Consumer',
-    )
+    this.#peers.clear()
     const byGroup = movedByGroup(moved)
     const touched = new Set(byGroup.keys())
-    for (const group of consumers.length === 0 ? [] : this.#index.groupsOf(CONSUMERS))
-      touched.add(group)
+    for (const { before, after } of consumers)
+      for (const group of [...before, ...after]) touched.add(group)
+    for (const { before, after } of regrouped)
+      for (const group of new Set(before).symmetricDifference(new Set(after))) touched.add(group)
     this.#touched.set(revision, [...touched])
     this.#touched.delete(revision - TOUCHED_REVISIONS_MAX)
     if (touched.size === 0) this.#options.onUnused()
@@ -233,18 +274,47 @@ export class GroupFeeds {
     for (const group of touched.has(ALL_GROUPS) ? this.#feeds.keys() : touched) {
       const feed = this.#feeds.get(group)
       if (feed === undefined) continue
-      this.#send(feed, new Set([...common, ...(byGroup.get(group) ?? [])]), consumers)
+      // Any number of Consumers may come or go.
+      if (regrouped.some(({ before, after }) => hasGroup(before, group) !== hasGroup(after, group)))
+        this.#reset(feed)
+      else this.#send(feed, new Set([...common, ...(byGroup.get(group) ?? [])]), consumers)
     }
   }
 
-  #send(feed: GroupFeed, moved: Iterable<Moved>, consumers: AppliedChange['changes']): void {
+  /** Applies the Consumers of a revision whose other definitions the index has just placed. */
+  #placeConsumers(
+    { changes, replaced }: Pick<AppliedChange, 'changes' | 'replaced'>,
+    moved: readonly Moved[],
+  ): { readonly consumers: readonly ConsumerChange[]; readonly regrouped: readonly Regrouped[] } {
+    const former = replaced
+      .filter(({ kind }) => kind === 'Consumer')
+      .map((each) => ({ name: each.name, text: each.text, groups: this.#consumers.remove(each) }))
+    const mayRegroup = moved.some(
+      ({ key }) => key === CONSUMERS || key === DEFAULTS_KEY || key.startsWith('Plan/'),
+    )
+    const regrouped = mayRegroup ? this.#consumers.regroup() : []
+    this.scopes.record(moved, former, regrouped)
+    const had = new Map(former.map(({ name, groups }) => [name, groups]))
+    const consumers = changes.flatMap((change) => {
+      const { kind, name } = change.op === 'put' ? change.definition : change
+      if (kind !== 'Consumer') return []
+      const after = change.op === 'put' ? this.#consumers.add(change.definition) : []
+      return { change, before: had.get(name) ?? [], after }
+    })
+    return { consumers, regrouped }
+  }
+
+  #send(feed: GroupFeed, moved: Iterable<Moved>, consumers: readonly ConsumerChange[]): void {
     const { group } = feed
-    const changes: DefinitionChange<HashedDefinition>[] = this.receives(group, CONSUMERS)
-      ? [...consumers]
-      : []
+    const changes: DefinitionChange<HashedDefinition>[] = []
+    for (const { change, before, after } of consumers) {
+      const { kind, name } = change.op === 'put' ? change.definition : change
+      if (hasGroup(after, group)) changes.push(change)
+      else if (hasGroup(before, group)) changes.push({ op: 'delete', kind, name })
+    }
     for (const { key, before, after } of moved) {
       const [had, has] = [hasGroup(before.groups, group), hasGroup(after.groups, group)]
-      if (had !== has && (key === CONSUMERS || key === CONSUMER_SECRETS)) return this.#reset(feed)
+      if (had !== has && key === CONSUMER_SECRETS) return this.#reset(feed)
       const [old, now] = [had ? before.definition : null, has ? after.definition : null]
       if (now !== null && now !== old) changes.push({ op: 'put', definition: now })
       if (now === null && old !== null)
@@ -279,25 +349,20 @@ export class GroupFeeds {
 
   #pointOf(group: string): ConfigPoint {
     const sum = this.#index.hashOf(group)
-    if (this.receives(group, CONSUMERS)) {
-      // The Consumers are the part of the cluster's hash that the index does not have.
-      sum.addDigest(ConfigHash.fromHex(this.#hash).toDigest())
-      sum.removeDigest(this.#index.total.toDigest())
-    }
+    this.#consumers.addTo(sum, group)
     return { revision: this.revision, hash: sum.toHex() }
   }
 
   #definitionsOf(feed: GroupFeed): ReturnType<SnapshotSource>['definitions'] {
     const own = this.#index.definitionsOf(feed.group)
-    const consumers = this.receives(feed.group, CONSUMERS)
-      ? this.#options.plane.state.view('Consumer')
-      : null
+    const audiences = this.#consumers.audiencesOf(feed.group)
+    const consumers = this.#options.plane.state.consumers.viewOf(audiences)
     // The group may gain access to them while this snapshot is being read.
     const hasSecrets = this.receives(feed.group, CONSUMER_SECRETS)
     return {
-      count: own.length + (consumers?.count ?? 0),
+      count: own.length + consumers.count,
       textAt: (at) =>
-        this.#resealed(feed, own[at]?.text ?? consumers?.textAt(at - own.length) ?? '', hasSecrets),
+        this.#resealed(feed, own[at]?.text ?? consumers.textAt(at - own.length), hasSecrets),
     }
   }
 

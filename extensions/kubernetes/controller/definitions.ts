@@ -7,6 +7,7 @@ import type { Issue } from '../../../shared/errors.ts'
 import { getOrCreate } from '../../../shared/get-or-create.ts'
 import { API_BODY_BYTES_MAX, OPERATIONS_PER_TRANSACTION_MAX } from '../../../shared/limits.ts'
 import { MANAGED_LABELS, type Translated } from '../translate/output.ts'
+import { withSecretGroups } from '../translate/secret-groups.ts'
 
 /** In the order in which they may refer to each other. */
 const KINDS = ['Secret', 'Upstream', 'Certificate', 'Listener', 'Api', 'Stream'] as const
@@ -75,7 +76,10 @@ export class DefinitionWriter {
   /** Writes the differences. Rejects as the client, and with REVISION_CONFLICT if someone else has written: call `read` then. */
   async write(definitions: ReadonlyMap<string, Translated>, signal: AbortSignal): Promise<void> {
     const all = new Map(
-      Array.from(definitions, ([key, each]) => [key, getOrCreate(WITH_TEXT, each, withText)]),
+      Array.from(withSecretGroups(definitions), ([key, each]) => [
+        key,
+        getOrCreate(WITH_TEXT, each, withText),
+      ]),
     )
     for (let round = 0; round < ROUNDS_MAX; round++) {
       const wanted = this.#usable(all)

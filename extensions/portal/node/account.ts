@@ -46,6 +46,20 @@ export function newDeveloper(portal: Portal, email: string, nowMs: number): Deve
   return { labels, spec: { description: email, emailVerified: true, metadata } }
 }
 
+/** A developer inherits the groups of their Plans. Without a Plan, their address must stay in the groups of the portal. */
+export function withPortalGroups(portal: Portal, developer: Developer): Developer {
+  const { groups = portal.groups, plans = [] } = developer.spec
+  if (plans.length > 0 || groups === undefined) return developer
+  return { ...developer, spec: { ...developer.spec, groups: [...groups] } }
+}
+
+/** Undoes `withPortalGroups`. Groups that an operator has chosen stay. */
+export function withoutPortalGroups<T extends Developer>(portal: Portal | null, developer: T): T {
+  const { groups, ...spec } = developer.spec
+  const isOfPortal = (spec.plans ?? []).length === 0 && groups?.join() === portal?.groups?.join()
+  return isOfPortal ? { ...developer, spec } : developer
+}
+
 /**
  * What remains of a deleted account: everything that an operator has set, without credentials and personal data. Null if there is
  * nothing of the sort.

@@ -12,7 +12,7 @@ import { RaftwayError } from '../../../shared/errors.ts'
 import { DEFAULT_GROUP } from '../../../shared/groups.ts'
 import { PORTAL, PORTAL_REQUESTS_MAX } from '../contracts.ts'
 import { offersOf } from '../settings.ts'
-import { emailOf, METADATA, withDecision } from './account.ts'
+import { emailOf, METADATA, withDecision, withoutPortalGroups } from './account.ts'
 import { eventsOf } from './events.ts'
 import { Mailer, mailOf } from './mail.ts'
 import { noticeQuota, reviewAccounts } from './notices.ts'
@@ -167,7 +167,8 @@ function planDecision(
         `The Plan ${plan} does not exist. Create it, or reject the request.`,
       )
     decided = plan
-    return withDecision(current, decision === 'approved' ? plan : null)
+    if (decision === 'rejected') return withDecision(current, null)
+    return withDecision(withoutPortalGroups(portalOf(api.plane.state, current), current), plan)
   })
   return {
     action,

@@ -18,7 +18,12 @@ const NAME_PREFIX = 'dev-'
 export type Consumer = Extract<Definition, { kind: 'Consumer' }>
 
 /** A portal has the name of its API. */
-export type Portal = { readonly name: string; readonly options: PortalOptions }
+export type Portal = {
+  readonly name: string
+  readonly options: PortalOptions
+  /** `groups` of its API. */
+  readonly groups?: readonly string[] | undefined
+}
 
 /** Why a visitor's request is refused. The message is for the visitor. */
 export class Refusal extends Error {
@@ -37,7 +42,7 @@ export function findPortal(state: Pick<StateReader, 'get'>, name: string): Porta
   const options = [api.spec, ...api.spec.routes]
     .map(({ plugins }) => optionsOf(plugins, 'portal'))
     .find(Boolean)
-  return options ? { name, options: options as PortalOptions } : null // The schema of the API has checked them.
+  return options ? { name, options: options as PortalOptions, groups: api.spec.groups } : null // The schema of the API has checked them.
 }
 
 /** The options of `oidc` on each route `openid` of a portal. */

@@ -19,6 +19,8 @@ import {
   withChoice,
   withKeyChange,
   withMetadata,
+  withoutPortalGroups,
+  withPortalGroups,
   type Developer,
 } from './account.ts'
 import { Codes } from './codes.ts'
@@ -159,7 +161,7 @@ export class Visits {
     if (stored === undefined) return { portal, client, mailbox, name, consumer: null }
     if (!isDeveloper(stored) || stored.labels?.[PORTAL_LABEL] !== portal.name)
       throw new Refusal(403, 'The operators of this portal manage your account. Contact them.')
-    const consumer = withAddress(stored, mailbox.address, clock.now())
+    const consumer = withAddress(withoutPortalGroups(portal, stored), mailbox.address, clock.now())
     if (emailOf(consumer) !== mailbox.address)
       throw new Refusal(
         401,
@@ -253,7 +255,7 @@ export class Visits {
     const action = editOf(name, 'portal', (current) => {
       if (current?.revision !== consumer?.revision)
         throw new RaftwayError('REVISION_CONFLICT', 'The Consumer has changed.')
-      return next
+      return withPortalGroups(portal, next)
     })
     await writeAsPortal(this.#api, portal, { action, message, client }).catch(asRefusal)
     this.#changes.add(name, this.#api.clock.monotonic())

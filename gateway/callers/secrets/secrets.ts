@@ -1,14 +1,20 @@
+import { DEFAULTS_KEY } from '../../../shared/changes.ts'
 import type { Definition } from '../../../shared/definitions/kinds.ts'
 import type { SealKeys } from '../../../shared/definitions/secrets/seal.ts'
 import { maySendTo, secretHostOf } from '../../../shared/definitions/secrets/secret-hosts.ts'
 import {
+  gatewaySecretUsesOf,
   NAMED_UPSTREAM,
-  secretUsesOf,
   type SecretUse,
 } from '../../../shared/definitions/secrets/secret-uses.ts'
 import type { SecretSpec } from '../../../shared/definitions/secrets/secret.ts'
 import { describeError } from '../../../shared/errors.ts'
-import type { Quarantined } from '../../../shared/routing/types.ts'
+import { isolateRoute, referencedKeys } from '../../../shared/routing/groups/references.ts'
+import { apiOf, type RoutingTable } from '../../../shared/routing/table.ts'
+import { valuesOf } from '../../../shared/routing/hash-map.ts'
+import type { CompiledRoute, Quarantined } from '../../../shared/routing/types.ts'
+import type { ApiSpec, RouteSpec } from '../../../shared/definitions/api.ts'
+import { getOrCreate } from '../../../shared/get-or-create.ts'
 import { keyOf, nameOfKey, nameOfText, type DefinitionName } from '../../base/definition-text.ts'
 import { openedText } from '../../../shared/definitions/secrets/opened-secret.ts'
 
@@ -25,6 +31,10 @@ export class Secrets {
   readonly #unusable = new Map<string, string>()
   /** Key of a definition → the Secrets that its plugins and upstreams need. */
   readonly #needs = new Map<string, readonly SecretUse[]>()
+  /** The Secrets that definitions need, but that this gateway has not received. Nearly always empty. */
+  #missing: ReadonlySet<string> = new Set()
+  /** Results of `findMissing` since the last config change. */
+  #missingByRoute = new WeakMap<CompiledRoute, string | null>()
   #version = 0
   #quarantined: readonly Quarantined[] = []
 
@@ -51,6 +61,50 @@ export class Secrets {
     return opened !== undefined && maySendTo(opened.hosts, url, names) ? opened.text : null
   }
 
+  /** Returns a Secret that a route needs, but that does not exist or is withheld from this gateway's group. Null if there is none. */
+  findMissing(table: RoutingTable, route: CompiledRoute): string | null {
+    if (this.#missing.size === 0) return null
+    return getOrCreate(this.#missingByRoute, route, () => {
+      const api = apiOf(table, route.api)?.definition
+      const spec = api?.spec.routes[route.at]
+      return api && spec ? this.#missingFor(table, api, spec) : null
+    })
+  }
+
+  /** Leaves out Defaults if they only lack Secrets that no route inherits. All groups receive Defaults, but not their Secrets. */
+  withoutUnusedDefaults(
+    quarantined: readonly Quarantined[],
+    table: RoutingTable,
+  ): readonly Quarantined[] {
+    const needed = (this.#needs.get(DEFAULTS_KEY) ?? []).filter(
+      (each) => this.#whyUnusable(each) !== null,
+    )
+    if (needed.length === 0 || needed.some(({ secret }) => !this.#missing.has(secret)))
+      return quarantined
+    for (const { definition: api } of valuesOf(table.apis))
+      for (const route of api.spec.routes) {
+        const missing = this.#missingFor(table, api, route)
+        if (needed.some(({ secret }) => secret === missing)) return quarantined
+      }
+    return quarantined.filter(({ kind }) => kind !== 'Defaults')
+  }
+
+  #missingFor(
+    table: RoutingTable,
+    api: { name: string; spec: ApiSpec },
+    route: RouteSpec,
+  ): string | null {
+    const names = referencedKeys(isolateRoute(api, route, table.defaults.definition)).flatMap(
+      (key) => {
+        const { kind, name } = nameOfKey(key)
+        if (kind === 'Upstream') return (this.#needs.get(key) ?? []).map(({ secret }) => secret)
+        // The routes of an internal API are checked when they are called.
+        return kind === 'Secret' ? name : []
+      },
+    )
+    return names.find((name) => this.#missing.has(name)) ?? null
+  }
+
   /** Extracts Secrets, and the APIs that use them, from changed definitions. Returns the unusable ones. Never throws. */
   adopt(puts: readonly string[], deletes: readonly DefinitionName[]): readonly Quarantined[] {
     let isChanged = false
@@ -67,7 +121,13 @@ export class Secrets {
         isChanged = this.#need(keyOf(named), text) || isChanged
       }
     }
-    if (isChanged) this.#quarantined = [...this.#findUnusable()]
+    this.#missingByRoute = new WeakMap()
+    if (!isChanged) return this.#quarantined
+    const needed = this.#needs.values().flatMap((uses) => uses.map(({ secret }) => secret))
+    this.#missing = new Set(
+      needed.filter((name) => !this.#opened.has(name) && !this.#unusable.has(name)),
+    )
+    this.#quarantined = [...this.#findUnusable()]
     return this.#quarantined
   }
 
@@ -119,6 +179,8 @@ export class Secrets {
   }
 
   #whyUnusable({ secret, sentTo }: SecretUse): string | null {
+    if (this.#missing.has(secret))
+      return `"${secret}", which does not exist, or whose \`groups\` lack the group of this gateway`
     if (!this.#opened.has(secret)) return `"${secret}", which cannot be used here`
     // The destination of a named Upstream is only known at request time.
     if (sentTo === null || sentTo.url.startsWith(NAMED_UPSTREAM)) return null
@@ -135,7 +197,7 @@ type Opened = {
 /** Empty for an invalid definition. */
 function secretsNeeded(text: string): readonly SecretUse[] {
   try {
-    return secretUsesOf(JSON.parse(text) as Definition)
+    return gatewaySecretUsesOf(JSON.parse(text) as Definition)
   } catch {
     // The compiler reports the error.
     return []

@@ -4,6 +4,7 @@ import type { BasicAuthOptions } from './options.ts'
 /** The definition rules of the plugin `basic-auth`. */
 export const manifest = {
   definition: {
+    admitsOnlyConsumers: true,
     identityHeaders: ({ keep }: BasicAuthOptions) => ({ schemes: keep === true ? ['basic'] : [] }),
   },
 } as const satisfies PluginManifest

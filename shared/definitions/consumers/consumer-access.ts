@@ -2,7 +2,14 @@ import { canonical } from '../../text/canonical-json.ts'
 import type { ConsumerSpec } from './consumer.ts'
 
 /** The fields that decide whether a Consumer is admitted, with which credential, and from where. The others specify what it may do then. */
-const ACCESS_MEMBERS = ['enabled', 'expiresAt', 'emailVerified', 'allow', 'credentials'] as const
+const ACCESS_MEMBERS = [
+  'enabled',
+  'expiresAt',
+  'emailVerified',
+  'allow',
+  'groups',
+  'credentials',
+] as const
 
 /** Returns the spec with the access fields of another version of the Consumer. Canonical if both are. */
 export function withAccessOf(spec: ConsumerSpec, other: ConsumerSpec): ConsumerSpec {

@@ -1,7 +1,7 @@
 import { z } from 'zod'
 import { DESCRIPTION_CHARS_MAX, PRIORITY_MAX, ROLES_MAX } from '../../limits.ts'
 import { accessRulesSchema } from './access-rule.ts'
-import { roleSchema } from '../common.ts'
+import { receivingGroupsSchema, roleSchema } from '../common.ts'
 import { quotasSchema } from './quota.ts'
 import { rateLimitsSchema, replaceLimitsSchema } from './rate-limit.ts'
 
@@ -15,6 +15,7 @@ export const planSpecSchema = z.strictObject({
     .describe(
       'If several Plans have a limit of the same name, the highest priority wins, then the first by name. Default 0.',
     ),
+  groups: receivingGroupsSchema,
   access: accessRulesSchema
     .optional()
     .describe(

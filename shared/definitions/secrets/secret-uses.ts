@@ -17,6 +17,8 @@ export type SecretUse = {
    * The URL that receives the value, and the path of that URL in the definition. Null: the value stays in the process.
    */
   readonly sentTo: SentTo | null
+  /** Only nodes use the value, so no gateway receives it for this reference. */
+  readonly isForNodes?: true
 }
 
 /** Prefix for the name of an Upstream, used in place of its target URLs. */
@@ -61,6 +63,11 @@ export function secretUsesOf(definition: Definition | DefinitionInput): readonly
   return uses
 }
 
+/** Like `secretUsesOf`, without the Secrets that only nodes use. */
+export function gatewaySecretUsesOf(definition: DefinitionInput): readonly SecretUse[] {
+  return secretUsesOf(definition).filter(({ isForNodes }) => isForNodes !== true)
+}
+
 /** The key of a client certificate stays in the gateway, but `hosts` still decide which targets may see the identity. */
 function collectUpstream(upstream: ApiPart['upstream'], path: string, uses: SecretUse[]): void {
   if (typeof upstream !== 'object') return
@@ -86,6 +93,7 @@ function usesOfAcme({
     secret,
     path: `spec.acme.${path}`,
     sentTo: { url, path: `spec.acme.${urlPath}` },
+    isForNodes: true,
   })
   return [
     ...(dns?.authorization
@@ -137,10 +145,11 @@ function collectPlugins(
     const at = `${path}.${name}`
     const named = value ? RULES.get(name)?.secrets?.(value as never) : undefined
     if (named === undefined) collectAll({ value, path: at }, uses)
-    for (const { path: inner, secret, sentTo } of named ?? []) {
+    for (const { path: inner, secret, sentTo, isForNodes } of named ?? []) {
       if (secret === undefined) continue
       const servers = sentTo === 'targets' ? targets : serversOf(sentTo, at)
-      sendTo(servers, [{ secret, path: `${at}.${inner}`, sentTo: null }], uses)
+      const use = { secret, path: `${at}.${inner}`, sentTo: null }
+      sendTo(servers, [isForNodes === true ? { ...use, isForNodes } : use], uses)
     }
   }
 }

@@ -1,6 +1,6 @@
 import { z } from 'zod'
 import { DESCRIPTION_CHARS_MAX, HOST_CHARS_MAX, SECRET_CHARS_MAX } from '../../limits.ts'
-import { labelsSchema } from '../common.ts'
+import { labelsSchema, receivingGroupsSchema } from '../common.ts'
 import type { ManagedStatus } from '../managed-status.ts'
 import { secretSourceSchema } from './source.ts'
 import { readSecretHost } from './secret-hosts.ts'
@@ -69,6 +69,7 @@ export const secretSpecSchema = z
     from: secretSourceSchema
       .optional()
       .describe('In place of `value`: the leader reads it from a store, and follows changes.'),
+    groups: receivingGroupsSchema,
     hosts: hostsSchema
       .optional()
       .describe(

@@ -1,10 +1,17 @@
 import { hash } from 'node:crypto'
 import { DEFAULTS_KEY, definitionKey, type DefinitionChange } from '../../changes.ts'
 import { ConfigHash } from '../../config-hash.ts'
-import type { Definition, Kind } from '../../definitions/kinds.ts'
+import type { Definition, DefinitionInput, Kind } from '../../definitions/kinds.ts'
 import type { PurgeSpec } from '../../definitions/purge.ts'
-import { ALL_GROUPS } from '../../groups.ts'
+import { ALL_GROUPS, commonGroups } from '../../groups.ts'
 import { RULES } from '../../plugins/manifests.ts'
+import {
+  allowedGroups,
+  credentialGroupsOf,
+  isCredential,
+  type Audience,
+  type FindDefinition,
+} from './credential-groups.ts'
 import {
   bucketKey,
   CONSUMERS,
@@ -61,7 +68,8 @@ const NOWHERE: Placement = { definition: null, groups: NONE }
  * result depends only on the current definitions, so all nodes agree. References are counted, so the cost of a change does not
  * depend on the size of a group. Counting is exact because references never form a cycle.
  *
- * There may be a million Consumers, so the index ignores them. The key CONSUMERS shows which groups receive them.
+ * A Secret or a Plan, stable or staged, reaches only the groups that its owner allows, whoever needs it. There may be a million
+ * Consumers, so the index does not store them: `groupsOfConsumer` applies the same rule.
  */
 export class GroupIndex {
   /** The config hash of all definitions except Consumers, whether or not a group receives them. */
@@ -85,14 +93,19 @@ export class GroupIndex {
     return this.#entries.get(key)?.placement.groups ?? NONE
   }
 
-  /** The groups that may count in a bucket of rate limits: an API, one of its routes, a named bucket, or `*`. May contain duplicates. */
+  /** The groups that receive a Consumer: those in which it is valid, if they authenticate clients. */
+  groupsOfConsumer(consumer: Audience): readonly string[] {
+    return commonGroups(this.groupsOf(CONSUMERS), allowedGroups(consumer, this.find))
+  }
+
+  /** Returns a definition as it is after the last complete change. */
+  readonly find: FindDefinition = (kind, name) =>
+    this.#entries.get(definitionKey(kind, name))?.placement.definition?.value
+
+  /** The groups whose routes count in a bucket of rate limits: an API, one of its routes, or a named bucket. May contain duplicates. */
   groupsOfBucket(bucket: string): readonly string[] {
     const api = this.groupsOf(definitionKey('Api', bucket.split('/', 1)[0] ?? ''))
-    // Consumers and Plans can specify any bucket.
-    return [
-      ...(api.length > 0 ? api : this.groupsOf(CONSUMERS)),
-      ...this.groupsOf(bucketKey(bucket)),
-    ]
+    return [...api, ...this.groupsOf(bucketKey(bucket))]
   }
 
   /** The definitions of a group except Consumers, in no particular order. */
@@ -237,13 +250,18 @@ export class GroupIndex {
   }
 
   #publish(): Moved[] {
+    const defaults = this.#entries.get(DEFAULTS_KEY)?.definition?.value
+    const fallback = credentialGroupsOf(defaults)
+    if (fallback.join() !== credentialGroupsOf(this.find('Defaults', 'default')).join())
+      for (const entry of this.#entries.values())
+        if (credentialIn(entry.definition) !== null) this.#dirty.add(entry)
     const moved: Moved[] = []
     for (const entry of this.#dirty) {
       const { key, definition, counts, needs, placement: before } = entry
-      const after = {
-        definition,
-        groups: counts.has(ALL_GROUPS) ? EVERY_GROUP : [...counts.keys()],
-      }
+      const needing = counts.has(ALL_GROUPS) ? EVERY_GROUP : [...counts.keys()]
+      const credential = credentialIn(definition)
+      const groups = credential ? commonGroups(needing, credential.groups ?? fallback) : needing
+      const after = { definition, groups }
       entry.placement = after
       if (definition === null && counts.size + needs.length === 0) this.#entries.delete(key)
       this.#remove(before)
@@ -279,6 +297,15 @@ export class GroupIndex {
 export function hashed(value: Definition): HashedDefinition {
   const text = JSON.stringify(value)
   return { kind: value.kind, name: value.name, text, digest: hash('sha256', text, 'latin1'), value }
+}
+
+/** The spec of a Secret or a Plan, stable or staged. Null for anything else. */
+function credentialIn(definition: HashedDefinition | null): Audience | null {
+  const value = definition?.value
+  const isStaged = value?.kind === 'StagedChange' && value.spec.op === 'put'
+  // A staged definition was validated when its rollout started.
+  const subject = isStaged ? (value.spec.definition as DefinitionInput) : value
+  return isCredential(subject) ? subject.spec : null
 }
 
 /** The definitions that canaries need besides the staged ones, each with a group. */

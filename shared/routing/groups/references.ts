@@ -1,17 +1,18 @@
 import { definitionKey } from '../../changes.ts'
-import type { ApiSpec } from '../../definitions/api.ts'
+import type { ApiSpec, RouteSpec } from '../../definitions/api.ts'
 import type { DefinitionInput } from '../../definitions/kinds.ts'
-import { secretUsesOf } from '../../definitions/secrets/secret-uses.ts'
+import { gatewaySecretUsesOf } from '../../definitions/secrets/secret-uses.ts'
 import { FLEET_EVENTS, QUOTA_EVENT } from '../../events.ts'
 import { RULES, withRules } from '../../plugins/manifests.ts'
 import { AUTHENTICATORS } from '../../../plugins/list.ts'
 import { placesOfCalls } from '../compile/api-calls.ts'
 import { referencesOf } from '../compile/compile-api.ts'
+import { mergePlugins } from '../compile/compile-plugins.ts'
 import { upstreamsOfPlugins } from '../compile/plugin-rules.ts'
 import { DEFAULT_GROUP } from '../../groups.ts'
 import { placesOfStream } from '../../definitions/upstreams/upstream-locations.ts'
 
-/** The key that stands for all Consumers. A group receives all of them, with all Plans, or none. */
+/** The key that stands for all Consumers. A group that needs it receives the Consumers and Plans that allow the group. */
 export const CONSUMERS = 'Consumer/*'
 
 /** The key that stands for the secrets of all Consumers, which only some plugins need. */
@@ -48,12 +49,10 @@ export function groupsOf({ kind, spec }: DefinitionInput): readonly string[] | n
   return spec.groups ?? [DEFAULT_GROUP]
 }
 
-/** Returns the keys of the Upstreams, internal APIs and Secrets that a definition refers to. May contain duplicates. */
+/** Returns the keys of the Upstreams, internal APIs and Secrets that gateways need for a definition. May contain duplicates. */
 export function referencedKeys(definition: DefinitionInput): string[] {
   const { kind, spec } = definition
-  // Only the leader uses the Secrets of a Certificate.
-  if (kind === 'Certificate') return []
-  const keys = secretUsesOf(definition).map(({ secret }) => definitionKey('Secret', secret))
+  const keys = gatewaySecretUsesOf(definition).map(({ secret }) => definitionKey('Secret', secret))
   const add = (upstreams: readonly { readonly upstream: string }[]): void => {
     for (const { upstream } of upstreams) keys.push(definitionKey('Upstream', upstream))
   }
@@ -68,6 +67,20 @@ export function referencedKeys(definition: DefinitionInput): string[] {
   add(referencesOf(spec))
   for (const { api } of placesOfCalls(spec)) keys.push(definitionKey('Api', api))
   return keys
+}
+
+/** Returns an API with only one of its routes and what that route inherits, so that its references are those of the route. */
+export function isolateRoute(
+  { name, spec: { upstream, ...spec } }: { readonly name: string; readonly spec: ApiSpec },
+  { plugins: own, ...route }: RouteSpec,
+  defaults: DefinitionInput | null | undefined,
+): DefinitionInput {
+  const isInherited = defaults?.kind === 'Defaults' && spec.internal !== true
+  const ofDefaults = mergePlugins(null, isInherited ? defaults.spec.plugins : undefined)
+  const plugins = mergePlugins(mergePlugins(ofDefaults, spec.plugins), own) ?? {}
+  const inheritsUpstream = route.upstream === undefined && route.split === undefined
+  const isolated = { ...spec, ...(inheritsUpstream && { upstream }), plugins, routes: [route] }
+  return { kind: 'Api', name, spec: isolated }
 }
 
 function optionalUpstreamsOf({ plugins }: Pick<ApiSpec, 'plugins'>) {
@@ -115,4 +128,12 @@ export function selectorOf({ kind, spec }: DefinitionInput): ApiSelector | 'all'
   }
   if (kind !== 'Webhook' || spec.events.every((event) => NODE_EVENTS.includes(event))) return null
   return spec.apis === undefined ? 'all' : { apis: spec.apis }
+}
+
+/** The Plans that the plugins of an API or of Defaults add to those of a Consumer. May contain duplicates. */
+export function plansAssignedBy({ kind, spec }: DefinitionInput): readonly string[] {
+  const places = kind === 'Api' ? [spec, ...spec.routes] : kind === 'Defaults' ? [spec] : []
+  return places
+    .flatMap(({ plugins }) => withRules(plugins))
+    .flatMap(({ rules, options }) => rules.assignsPlans?.(options) ?? [])
 }

@@ -1,6 +1,5 @@
 // Creates a backup of a cluster with any number of Consumers. This takes seconds, where writing them to a real cluster
 // takes an hour.
-import { hash } from 'node:crypto'
 import { createWriteStream } from 'node:fs'
 import { Readable } from 'node:stream'
 import { pipeline } from 'node:stream/promises'
@@ -14,6 +13,7 @@ import {
 } from '../../../control-plane/storage/snapshots/snapshot-stream.ts'
 import type { AppliedMark } from '../../../control-plane/storage/state-records.ts'
 import { ConfigHash } from '../../../shared/config-hash.ts'
+import { hashApiKey } from '../../../shared/definitions/consumers/api-key.ts'
 import { SNAPSHOT_CHUNK_BYTES } from '../../../control-plane/storage/history/retention.ts'
 import { VERSION } from '../../../shared/version.ts'
 
@@ -25,8 +25,13 @@ export function consumerName(at: number): string {
   return `consumer-${String(at).padStart(7, '0')}`
 }
 
+/** The API key of Consumer number `at`. */
+export function keyOf(at: number): string {
+  return `the-key-of-${consumerName(at)}`
+}
+
 /** A Consumer as created by `raftway key create`, with a plan, a label and a key. */
-function consumerText(at: number): string {
+function consumerText(at: number, plan: string): string {
   return JSON.stringify({
     kind: 'Consumer',
     name: consumerName(at),
@@ -36,14 +41,14 @@ function consumerText(at: number): string {
         keys: [
           {
             createdAt: '2026-01-01T00:00:00.000Z',
-            hash: hash('sha256', String(at)),
+            hash: hashApiKey(keyOf(at)),
             lastFour: String(at % 10_000).padStart(4, '0'),
             name: 'default',
             prefix: 'rw_',
           },
         ],
       },
-      plans: ['gold'],
+      plans: [plan],
     },
     revision: REVISION - (at % 100),
     createdRevision: REVISION - (at % 100),
@@ -51,10 +56,15 @@ function consumerText(at: number): string {
 }
 
 /** Writes the backup. */
-export async function writeBackup(file: string, consumers: number): Promise<void> {
+export async function writeBackup(
+  file: string,
+  consumers: number,
+  planOf: (at: number) => string = () => 'gold',
+): Promise<void> {
+  const textOf = (at: number): string => consumerText(at, planOf(at))
   // The checksum comes first in the file, so everything is generated twice instead of kept in memory.
   const sum = new ConfigHash()
-  for (let at = 0; at < consumers; at++) sum.add(consumerText(at))
+  for (let at = 0; at < consumers; at++) sum.add(textOf(at))
   const mark: AppliedMark = {
     appliedIndex: REVISION,
     appliedTerm: 1,
@@ -76,20 +86,21 @@ export async function writeBackup(file: string, consumers: number): Promise<void
     version: VERSION,
     definitions: { Consumer: consumers },
   }
-  const chunks = encodeSnapshot(meta, records(mark, consumers), SNAPSHOT_CHUNK_BYTES)
+  const chunks = encodeSnapshot(meta, records(mark, consumers, textOf), SNAPSHOT_CHUNK_BYTES)
   await pipeline(Readable.from(encodeBackup(header, chunks)), createWriteStream(file))
 }
 
 async function* records(
   mark: AppliedMark,
   consumers: number,
+  textOf: (at: number) => string,
 ): AsyncGenerator<readonly SnapshotRecord[]> {
   yield [{ name: APPLIED_SUFFIX, value: sealJson(APPLIED_SUFFIX, mark) }]
   for (let from = 0; from < consumers; from += PAGE) {
     const count = Math.min(PAGE, consumers - from)
     yield Array.from({ length: count }, (_, i) => {
       const name = definitionSuffix('Consumer', consumerName(from + i))
-      return { name, value: seal(name, Buffer.from(consumerText(from + i))) }
+      return { name, value: seal(name, Buffer.from(textOf(from + i))) }
     })
   }
 }

@@ -7,7 +7,6 @@ import { COUNTS_FORGOTTEN_MS, COUNTS_MS } from '../../../shared/limits.ts'
 import { otherWork } from '../../../shared/process/turns.ts'
 import { CountSum, type Counted } from '../../../shared/protocols/count-sum.ts'
 import { ManualClock } from '../manual-clock.ts'
-import { AUTHENTICATING_API, indexOf } from '../../shared/routing/group-indexes.ts'
 
 let clock: ManualClock
 let exchange: CountExchange
@@ -18,7 +17,7 @@ beforeEach(() => {
   exchange = new CountExchange({
     plane,
     clock,
-    groups: { index: indexOf([AUTHENTICATING_API]) },
+    groups: { receives: () => true, groupsSharing: (group) => [group] },
     metrics: { onDropped() {} },
   })
 })

@@ -41,6 +41,7 @@ function apiSpec(group: string, plugins: object = {}): object {
 
 async function start(bounds: Partial<ApiBounds> = {}): Promise<void> {
   await cluster.found(1, { auth: 'on', bounds })
+  await write('defaults/default', { credentialGroups: ['a', 'b'] })
   await write('consumers/ada', { quotas: [DAILY] })
   for (const group of ['a', 'b']) {
     await write(

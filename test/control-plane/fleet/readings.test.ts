@@ -4,13 +4,13 @@ import { expect, test } from 'vitest'
 import { READINGS_WAITING_MAX, ReadingService } from '../../../control-plane/fleet/readings.ts'
 import { READINGS_MS_MAX } from '../../../shared/limits.ts'
 import { linkedExchanges } from './linked-exchanges.ts'
-import { AUTHENTICATING_API, indexOf } from '../../shared/routing/group-indexes.ts'
 
 test('silent gateways are awaited until the timeout, with a bounded number of requests', async () => {
   const counter = {
     limit: { name: 'minute', limit: 5, windowMs: 60_000 },
     bucket: '*',
     key: ['ada'],
+    groups: ['default'],
   }
   const lines: string[] = []
   const timers: (() => void)[] = []
@@ -32,7 +32,6 @@ test('silent gateways are awaited until the timeout, with a bounded number of re
         ])
       },
     },
-    groups: { index: indexOf([AUTHENTICATING_API]) },
   })
   const reading = Array.from({ length: READINGS_WAITING_MAX }, () => service.read([counter]))
   await expect(service.read([])).rejects.toMatchObject({ code: 'OVERLOADED' })

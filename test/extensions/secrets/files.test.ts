@@ -114,7 +114,7 @@ test('a token may refer only to what a rule allows it, whatever the labels of th
   ] as const
   const seen = []
   for (const [at, [who, from]] of cases.entries()) {
-    const json = { labels: { team: 'shop', area: 'x' }, spec: { from } }
+    const json = { labels: { team: 'shop', area: 'x' }, spec: { from, groups: ['edge'] } }
     seen.push([
       who,
       from,

@@ -280,6 +280,7 @@ export async function startImpatientWorker(
   const hold = new RequestHold()
   const parts = {
     ...kept,
+    secrets,
     hold,
     traffic: new RecentTraffic(now()),
     shedding,

@@ -144,7 +144,7 @@ test('a provider whose targets are not in `hosts` of its Secret gets no call', a
   bench.worker.adopt(secret('first', ['api.example.com']), secret('second', [bench.second.url]))
   expect(await ask(bench.worker)).toBe(TEXT)
   expect(bench.worker.warnings).toMatchObject([{ plugin: 'model', secret: 'first' }])
-  bench.worker.remove('Secret', 'second')
+  bench.worker.adopt(secret('second', ['api.example.com']))
   await expect(ask({ ...bench.worker, maxRetries: 2 })).rejects.toThrow('500 a secret')
   expect(await bench.records(2)).toHaveLength(2)
   expect([bench.first.calls.length, bench.second.calls.length]).toEqual([0, 1])

@@ -53,8 +53,11 @@ function randomInput(kind: Kind, at: number, random: Random): object {
     }),
     Stream: () => ({ ...(groups && { groups }), port: 9_000, upstream: any() }),
     Upstream: () => TARGETS,
-    Secret: () => ({ value: 'x' }),
-    Defaults: () => ({ plugins: { ...headers(), ...maybe({ 'key-auth': {} }) } }),
+    Secret: () => ({ groups, value: 'x' }),
+    Defaults: () => ({
+      credentialGroups: groups,
+      plugins: { ...headers(), ...maybe({ 'key-auth': {} }) },
+    }),
     Sink: () => ({
       http: { url: 'http://127.0.0.1:9', authorization: { secret: any() } },
       only: { ...maybe({ apis: [any()] }), ...maybe({ labels: { team: any() } }) },
@@ -65,7 +68,7 @@ function randomInput(kind: Kind, at: number, random: Random): object {
       ...maybe({ apis: [any()] }),
       ...maybe({ authorization: { secret: any() } }),
     }),
-    Plan: () => ({}),
+    Plan: () => ({ groups }),
   }
   const input = {
     kind,
@@ -133,7 +136,7 @@ test('only groups that verify signatures receive the secrets of Consumers', () =
   expect([index.groupsOf(CONSUMERS), index.groupsOf(CONSUMER_SECRETS)]).toEqual([['a', 'b'], ['b']])
 })
 
-test('a bucket of rate limits belongs to the groups that can count in it', () => {
+test('a bucket of rate limits belongs to the groups whose routes count in it', () => {
   const limits = [{ name: 'minute', limit: 1, windowMs: 60_000, by: 'ip', bucket: 'shared' }]
   const index = indexOf([
     api('one', { groups: ['a'], plugins: { 'rate-limit': { limits } } }),
@@ -142,12 +145,7 @@ test('a bucket of rate limits belongs to the groups that can count in it', () =>
     api('open', { groups: ['d'] }),
   ])
   const groupsOf = (bucket: string) => index.groupsOfBucket(bucket).toSorted()
-  expect(['one', 'two/0', '*', 'shared'].map(groupsOf)).toEqual([
-    ['a'],
-    ['b'],
-    ['c'],
-    ['a', 'b', 'c'],
-  ])
+  expect(['one', 'two/0', '*', 'shared'].map(groupsOf)).toEqual([['a'], ['b'], [], ['a', 'b']])
 })
 
 test('hundreds of purges of one API reach another group only a few times, and never by name', () => {

@@ -29,7 +29,7 @@ const HINTS = {
   api: ['shop'],
   name: ['shop', 'ada', 'Api/shop'],
 }
-/** The group `partner` receives the Consumers, and `edge` does not. An admin acts only as a gateway, because it may change anything. */
+/** The group `partner` authenticates Consumers, and `edge` does not. An admin acts only as a gateway, because it may change anything. */
 const SENDERS = {
   edge: { role: 'gateway', groups: ['edge'], names: ['edge-*'] },
   partner: { role: 'gateway', groups: ['partner'], names: ['partner-*'] },
@@ -67,6 +67,7 @@ beforeAll(async () => {
       plugins,
     })
   await write('consumers/ada', {
+    groups: ['shop'],
     quotas: [{ name: 'calls', limit: 100, period: 'day', alerts: ALERTS }],
   })
   await api('shop', {
@@ -97,16 +98,14 @@ beforeAll(async () => {
 
 afterAll(() => cluster.close())
 
-/** What belongs to the group `shop`. With `sharesConsumers`, it omits the count that every group with Consumers may add to. */
-async function victimState({ sharesConsumers }: { readonly sharesConsumers: boolean }) {
+/** What belongs to the group `shop`. */
+async function victimState() {
   const { state, usage } = cluster.node(0).plane
-  const { calls, ...others } = usage.of('ada')?.quotas ?? {}
   const gateways: { group: string }[] = (await asAdmin('GET /v1/gateways')).body.items
   const strangers = gateways.map((each) => Object(each)).filter(({ group }) => group !== 'shop')
   return {
     definitions: [state.get('Api', 'shop'), state.get('Consumer', 'ada')],
-    calls: sharesConsumers ? (calls?.endMs ?? 0) - (calls?.startMs ?? 0) : calls,
-    others,
+    quotas: usage.of('ada')?.quotas,
     invented: ['invented', 'calls:org=acme'].map((holder) => usage.of(holder)),
     targets: (await asAdmin('GET /v1/targets')).body.items.filter(
       ({ upstream }: { upstream: string }) => /shop|pets/.test(upstream),
@@ -198,8 +197,7 @@ async function sendOnLink(sender: string): Promise<number[]> {
 test.each(Object.keys(SENDERS))(
   'what %s sends changes nothing of another group',
   async (sender) => {
-    const sharing = { sharesConsumers: sender === 'partner' }
-    const before = await victimState(sharing)
+    const before = await victimState()
     const isGateway = sender === 'edge' || sender === 'partner'
     const contracts = apiCalls().map(({ contract }) => contract)
     const failed: string[] = []
@@ -214,7 +212,7 @@ test.each(Object.keys(SENDERS))(
     const linked = await sendOnLink(sender)
     expect(linked.includes(200), `seed ${SEED}`).toBe(isGateway || sender === 'admin')
     expect([...failed, ...linked.filter((status) => status === 500)], `seed ${SEED}`).toEqual([])
-    expect(await victimState(sharing), `seed ${SEED}`).toEqual(before)
+    expect(await victimState(), `seed ${SEED}`).toEqual(before)
     expect((await asAdmin('GET /v1/consumers/ada/usage')).status).toBe(200)
   },
 )

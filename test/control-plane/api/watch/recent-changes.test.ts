@@ -14,6 +14,7 @@ function changeAt(revision: number): AppliedChange {
   return {
     revision,
     hash,
+    replaced: [],
     atMs: 0,
     changes: [{ op: 'delete', kind: 'Api', name: `a${'x'.repeat(revision % 17)}` }],
   }

@@ -1,5 +1,6 @@
 // Goal: the objects of one namespace cannot break those of another, and a faulty rule never fails open.
 import { expect, test } from 'vitest'
+import { withSecretGroups } from '../../../extensions/kubernetes/translate/secret-groups.ts'
 import { apiSpecSchema } from '../../../shared/definitions/api.ts'
 import { REGEX_SIZE_PER_API_MAX } from '../../../shared/limits.ts'
 import { sizeOfRegexesIn } from '../../../shared/routing/compile/regex-size.ts'
@@ -177,3 +178,23 @@ test.each([
     expect(listener?.conditions[0]?.reason).toBe(isServed ? 'Accepted' : 'HostnameConflict')
   },
 )
+
+test('a Secret gets the groups of the Gateways whose routes use it, and no others', () => {
+  const gateway = BASE.find(({ kind }) => kind === 'Gateway') as Manifest
+  const manifests = [
+    ...BASE,
+    { ...gateway, metadata: { ...gateway.metadata, name: 'other' } },
+    { kind: 'Secret', metadata: { name: 'token', namespace: 'shop' }, data: { value: btoa('v') } },
+    guard({ headers: { request: { set: { a: '{{secret.token}}' } } } }),
+    route('guarded', [{}], { filters: [GUARD] }),
+  ]
+  const secretsOf = (all: readonly Manifest[]) =>
+    [...withSecretGroups(translated(all).definitions).values()].filter(
+      ({ kind }) => kind === 'Secret',
+    )
+  const [{ name = '' } = {}] = secretsOf(manifests)
+  const set = [{ name: 'a', value: `{{secret.${name}}}` }]
+  const filters = [{ type: 'RequestHeaderModifier', requestHeaderModifier: { set } }]
+  const mentioning = route('mentioning', [{}], { filters }, { parentRefs: [{ name: 'other' }] })
+  expect(secretsOf([...manifests, mentioning])).toMatchObject([{ spec: { groups: ['shop.edge'] } }])
+})

@@ -125,3 +125,18 @@ test.for([
 ] as const)('a portal whose %s cannot work is refused', async ([path, options]) => {
   await expect(TestPortal.open(bench.url, options)).rejects.toThrow(`portal.${path}"`)
 })
+
+test('a developer stays in the groups of the portal until they have a Plan, and then follows the Plan', async () => {
+  const portal = await TestPortal.open(bench.url)
+  const { spec } = (await call(bench.url, `GET /v1/apis/${portal.name}`)).body
+  const groups = ['default', 'edge']
+  await call(bench.url, `PUT /v1/apis/${portal.name}`, { json: { spec: { ...spec, groups } } })
+  const groupsOfAll = async () =>
+    (await portal.consumers()).map((each: { spec: { groups?: string[] } }) => each.spec.groups)
+  await portal.signUp('cy@example.com', 'business')
+  const dee = await portal.signUp('dee@example.com', 'business')
+  expect(await groupsOfAll()).toEqual([groups, groups])
+  await bench.run('portal approve cy@example.com')
+  await dee.choose('free')
+  expect(await groupsOfAll()).toEqual([undefined, undefined])
+})

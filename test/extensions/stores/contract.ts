@@ -77,7 +77,7 @@ export function sourceContract(open: (context: TestContext) => Source): void {
       replying('inner'),
       replying('both', 'both', { groups: ['*'] }),
       { kind: 'Upstream', name: 'pets', spec: { targets: [{ url: target.url }] } },
-      { kind: 'Consumer', name: 'bob', spec: { credentials: { keys } } },
+      { kind: 'Consumer', name: 'bob', spec: { groups: ['edge'], credentials: { keys } } },
       {
         kind: 'Api',
         name: 'edge',

@@ -543,7 +543,7 @@ describe('a Secret as the key', () => {
     expect(await codeOf(bench, shown)).toBeNull()
     bench.worker.remove('Secret', 'shared')
     const answer = await bench.get(`Authorization: Bearer ${shown}`)
-    expect([answer.status, answer.code]).toEqual([500, 'PLUGIN_UNUSABLE'])
+    expect([answer.status, answer.code]).toEqual([503, 'SECRET_UNAVAILABLE'])
   })
 
   test.each(['HS256', 'HS384', 'HS512'] as const)(

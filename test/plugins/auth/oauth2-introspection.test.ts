@@ -264,7 +264,7 @@ describe('without a response', () => {
     expect(await codeOf(bench)).toBeNull()
     bench.worker.remove('Secret', 'client')
     const answer = await bench.get('Authorization: Bearer t')
-    expect([answer.status, answer.code]).toEqual([500, 'PLUGIN_UNUSABLE'])
+    expect([answer.status, answer.code]).toEqual([503, 'SECRET_UNAVAILABLE'])
     expect(server.asked).toHaveLength(1)
   })
 })

@@ -417,11 +417,11 @@ describe('a session', () => {
     bench.worker.adopt(secret('session', SESSION_SECRET))
     expect((await browser.get('/a')).status).toBe(200)
     bench.worker.remove('Secret', 'session')
-    expect((await browser.get('/a')).code).toBe('PLUGIN_UNUSABLE')
+    expect((await browser.get('/a')).code).toBe('SECRET_UNAVAILABLE')
     bench.worker.adopt(secret('session', SESSION_SECRET))
     expect((await browser.get('/a')).status).toBe(200)
     bench.worker.remove('Secret', 'client')
-    expect((await browser.get('/a')).code).toBe('PLUGIN_UNUSABLE')
+    expect((await browser.get('/a')).code).toBe('SECRET_UNAVAILABLE')
   })
 
   test('is refused together with the token of another person, if both are required', async () => {

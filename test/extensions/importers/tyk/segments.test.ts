@@ -184,3 +184,27 @@ test('repairs close a path in all of its groups, and in no others', () => {
     'two /b open',
   ])
 })
+
+test('Secrets get the groups that need them, and keys stay valid in all groups', () => {
+  const jwt = { keys: [{ secret: 'signing' }], algorithms: ['HS256'] }
+  const api = (name: string, plugins: object) => ({
+    kind: 'Api',
+    name,
+    spec: { groups: [name], routes: [{ path: '/' }], upstream: 'http://a', plugins },
+  })
+  const given = [
+    api('one', { jwt }),
+    api('two', { 'key-auth': {} }),
+    { kind: 'Secret', name: 'signing', spec: { value: 'x' } },
+    { kind: 'Plan', name: 'gold', spec: {} },
+    { kind: 'Consumer', name: 'inherits', spec: { plans: ['gold'] } },
+    { kind: 'Consumer', name: 'alone', spec: {} },
+  ]
+  const { definitions } = repairRefused({ definitions: given, losses: [], notes: [] })
+  expect(definitions.slice(2).map(({ spec }) => (spec as ApiSpec).groups)).toEqual([
+    ['one'],
+    ['one', 'two'],
+    undefined,
+    ['one', 'two'],
+  ])
+})

@@ -98,7 +98,9 @@ test('an API whose headers need a Secret is quarantined if there is none, or its
   const needy = { kind: 'Api', name: 'needy', spec: { routes, upstream, plugins: { headers } } }
   const reasons = (...puts: string[]): unknown[] =>
     secrets.adopt(puts, []).map(({ reason }) => reason)
-  expect(reasons(JSON.stringify(needy))).toEqual([expect.stringContaining('"a", which cannot')])
+  expect(reasons(JSON.stringify(needy))).toEqual([
+    expect.stringContaining('"a", which does not exist'),
+  ])
   const value = sealed('a', 'x')
   const secretFor = (...hosts: string[]): string =>
     JSON.stringify({ kind: 'Secret', name: 'a', spec: { value, hosts } })

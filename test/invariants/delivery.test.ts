@@ -63,7 +63,9 @@ function credentialOf({ owner, kind, name, other, place, variant }: Step): objec
   const own = owner === 'admin' ? 'default' : owner
   const plans = kind === 'Consumer' && variant < 4 ? [other] : []
   const inherited = stored().get('Plan', other)
-  const isGiven = plans.length > 0 && inherited !== undefined && ownerOf(inherited) !== owner
+  // `c` may move its own Plan to any group, and an admin may choose the Plan of a team.
+  const isForeign = inherited !== undefined && ownerOf(inherited) !== owner
+  const isGiven = plans.length > 0 && (owner === 'c' || isForeign)
   // The nodes must refuse it if the token is limited to groups.
   const isKept =
     place === 'own' || owner === 'a' || owner === 'b' || (place === 'omitted' && !isGiven)
@@ -177,7 +179,7 @@ test('no credential reaches a gateway of another owner, in any order of writes, 
       await watch.close()
     }
   })
-  await fc.assert(property, { seed: SEED, numRuns: 15, endOnFailure: true })
+  await fc.assert(property, { seed: SEED, numRuns: 25, endOnFailure: true })
   expect(seen.accepted).toBeGreaterThan(5 * seen.runs)
   expect(seen.delivered).toBeGreaterThan(0)
 })

@@ -18,6 +18,7 @@ import {
   type PluginServices,
 } from '../../gateway/plugin.ts'
 import { tcpTargetAt } from '../../shared/routing/compile/tcp-targets.ts'
+import { hostsInScript } from './names.ts'
 
 const SCRIPT = { plugin: 'script', reply: errorReply('PLUGIN_UNUSABLE.secret') }
 
@@ -57,7 +58,7 @@ export class Scripts {
   constructor(services: PluginServices) {
     this.#services = services
     const parts: ConstructorParameters<typeof ScriptRunner>[0] = {
-      fetch: (request) => fetchForScript(request, services),
+      fetch: (request, source) => fetchForScript(request, source, services),
       log: ({ script, api, level, text }) => {
         const line = this.#lineOf(script)
         const more =
@@ -134,13 +135,18 @@ export class Scripts {
 }
 
 /** Sends a script's `fetch` to an Upstream. Never rejects: the script receives a failure as an error. */
-async function fetchForScript(request: ScriptRequest, services: PluginServices): Promise<Fetched> {
+async function fetchForScript(
+  request: ScriptRequest,
+  source: string,
+  services: PluginServices,
+): Promise<Fetched> {
   const { id, method, path, upstream: name } = request
   const refused = (reason: string): Fetched => ({
     answer: JSON.stringify({ id, error: `fetch: ${reason}` }),
     body: null,
   })
-  const upstream = namedUpstream(services, name)
+  // Nodes have checked that the author may use these Upstreams, but not the others of the gateway.
+  const upstream = hostsInScript(source).includes(name) ? namedUpstream(services, name) : null
   if (upstream === null)
     return refused(
       `there is no Upstream "${name}": scripts reach only Upstreams whose URL they contain as text, such as 'http://NAME/'`,

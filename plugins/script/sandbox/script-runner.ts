@@ -28,7 +28,8 @@ type CompileResult =
 /** The dependencies of a runner. */
 type RunnerDependencies = {
   /** Never rejects: failures are returned as results. */
-  readonly fetch: (request: ScriptRequest) => Promise<Fetched>
+  /** `source` is that of the calling script. */
+  readonly fetch: (request: ScriptRequest, source: string) => Promise<Fetched>
   readonly log: (line: Extract<FromScripts, { type: 'log' }>) => void
   readonly warn: (fields: object, message: string) => void
 }
@@ -227,7 +228,7 @@ export class ScriptRunner {
     const queue = this.#queues.get(given.script)
     queue?.asked.delete(pending)
     if (queue !== undefined) this.#ask(queue)
-    const response = fetched.get(request.id) ?? this.#dependencies.fetch(request)
+    const response = fetched.get(request.id) ?? this.#dependencies.fetch(request, given.source)
     fetched.set(request.id, response)
     // Never rejects.
     void this.#giveResponse(call, pending, response)

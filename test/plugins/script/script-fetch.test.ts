@@ -96,6 +96,18 @@ test('a failed fetch is an error that the script can catch', async () => {
   }
 })
 
+test('a script cannot compute the name of an Upstream', async () => {
+  const login = await loginServer()
+  const source = `
+    async function request() {
+      try { await fetch('http://log' + 'in/') }
+      catch (error) { return { body: error.message } }
+    }`
+  const bench = await pluginBench({ script: { source } }, login.upstream)
+  expect((await bench.ask('GET / HTTP/1.1\r\n')).body).toContain('there is no Upstream "login"')
+  expect(login.asked).toEqual([])
+})
+
 test('a Secret reaches only its hosts, and never a client', async () => {
   const login = await loginServer()
   const uses = {

@@ -47,6 +47,7 @@ export class ClientConnection {
   readonly head: RequestHead
   readonly output: WriteBatcher
   readonly clientAddress: string
+  readonly isAddressReported: boolean
   readonly localAddress: string
   readonly localPort: number
   readonly tls: TlsFacts | null
@@ -91,6 +92,7 @@ export class ClientConnection {
     this.clientAddress = client.address
     this.trusted =
       dependencies.trusted?.networks.hasText(client.address) === true ? dependencies.trusted : null
+    this.isAddressReported = client.isProxied || this.trusted !== null
     this.localAddress = socket.localAddress ?? ''
     this.localPort = socket.localPort ?? 0
     this.tls = client.tls

@@ -6,6 +6,8 @@ import type { TlsFacts } from '../http/exchange.ts'
 export type ClientFacts = {
   /** IP address. IPv4 addresses are not mapped to IPv6. */
   readonly address: string
+  /** `address` is from a PROXY header, and is not that of the socket. */
+  readonly isProxied: boolean
   /** Null without TLS. */
   readonly tls: TlsFacts | null
 }
@@ -13,6 +15,8 @@ export type ClientFacts = {
 /** The client's side of a connection, and whether it is trusted to identify its own clients. */
 export type ConnectionFacts = {
   readonly clientAddress: string
+  /** A trusted proxy reports the client's address, in a PROXY header or in each request. */
+  readonly isAddressReported: boolean
   readonly localAddress: string
   readonly localPort: number
   readonly tls: TlsFacts | null

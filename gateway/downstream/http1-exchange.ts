@@ -9,6 +9,7 @@ import type { RequestTarget } from './request-target.ts'
 import type { RequestHead } from '../../shared/http1/request-head.ts'
 import type { WriteBatcher } from '../http/write-batcher.ts'
 import { clientOf, isSecure, proxiedPort } from './trusted-proxies.ts'
+import { hasBorrowedAddress } from '../http/relayed.ts'
 
 /** The parts of a connection that an exchange uses. */
 type ExchangeConnection = ConnectionFacts & {
@@ -40,6 +41,7 @@ export class Http1Exchange implements Exchange {
   readonly localPort: number
   readonly isTls: boolean
   readonly isFromProxy: boolean
+  readonly hasBorrowedAddress: boolean
   readonly forwardedLines: string
   readonly tls: TlsFacts | null
   readonly protocol: 'HTTP/1.0' | 'HTTP/1.1'
@@ -76,6 +78,10 @@ export class Http1Exchange implements Exchange {
     this.localPort = connection.localPort
     this.isTls = isFromProxy ? isSecure(connection, head.fields) : connection.tls !== null
     this.isFromProxy = isFromProxy
+    this.hasBorrowedAddress = hasBorrowedAddress(
+      head.fields,
+      connection.isAddressReported ? this.clientAddress : null,
+    )
     const port = isFromProxy ? proxiedPort(connection, head.fields) : null
     this.forwardedLines = connection.hostCache.forwardedLines(this.clientAddress, this.isTls, port)
     this.tls = connection.tls

@@ -220,19 +220,20 @@ export class Http1Listener {
       return
     }
     this.#perAddress.set(address, ofAddress + 1)
-    if (this.#tls === null) this.#serve(socket, { address, tls: null })
-    else this.#handshake(this.#tls, socket, address)
+    const client = { address, isProxied: address !== addressOf(socket), tls: null }
+    if (this.#tls === null) this.#serve(socket, client)
+    else this.#handshake(this.#tls, socket, client)
   }
 
-  #handshake(acceptor: TlsAcceptor, socket: Socket, address: string): void {
+  #handshake(acceptor: TlsAcceptor, socket: Socket, client: ClientFacts): void {
     this.#handshakes.add(socket)
     socket.once('close', () => {
-      if (this.#handshakes.delete(socket)) this.#leave(address)
+      if (this.#handshakes.delete(socket)) this.#leave(client.address)
     })
     acceptor.accept(socket, (secure, tls) => {
       carriedBy(secure, socket)
       this.#handshakes.delete(socket)
-      this.#serve(secure, { address, tls })
+      this.#serve(secure, { ...client, tls })
     })
   }
 

@@ -12,6 +12,7 @@ import { refusalOfFields, type Http2Refusal, type Http2Request } from './http2-r
 import { addLines } from '../http/http2/outgoing-fields.ts'
 import { isRefused, readTrailers } from '../http/http2/raw-fields.ts'
 import { clientOf, isSecure, proxiedPort } from './trusted-proxies.ts'
+import { hasBorrowedAddress } from '../http/relayed.ts'
 
 /** The field of a 101 response that has no meaning on HTTP/2 (RFC 8441 5). */
 const NO_ACCEPT = 'sec-websocket-accept'
@@ -41,6 +42,7 @@ export class Http2Exchange implements Exchange, StreamHandler {
   readonly localPort: number
   readonly isTls: boolean
   readonly isFromProxy: boolean
+  readonly hasBorrowedAddress: boolean
   readonly forwardedLines: string
   readonly tls: TlsFacts | null
   readonly protocol = 'HTTP/2'
@@ -89,6 +91,10 @@ export class Http2Exchange implements Exchange, StreamHandler {
     this.tls = client.tls
     this.isTls = isSecure(client, request.fields)
     this.isFromProxy = client.trusted !== null
+    this.hasBorrowedAddress = hasBorrowedAddress(
+      request.fields,
+      client.isAddressReported ? this.clientAddress : null,
+    )
     const port = proxiedPort(client, request.fields)
     this.forwardedLines = client.hostCache.forwardedLines(this.clientAddress, this.isTls, port)
     this.fields = request.fields

@@ -57,6 +57,8 @@ export type Exchange = {
   readonly isTls: boolean
   /** The connection comes from a trusted proxy. */
   readonly isFromProxy: boolean
+  /** A gateway has sent the request, and `clientAddress` is not known to be that of its client. */
+  readonly hasBorrowedAddress: boolean
   /** `peerAddress` as the last value of X-Forwarded-For, then X-Real-IP, X-Forwarded-Proto, -Host and -Port, each with its CRLF. */
   readonly forwardedLines: string
   /** The handshake with the gateway. Null: none. */

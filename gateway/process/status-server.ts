@@ -1,6 +1,8 @@
 import type { IncomingMessage, Server, ServerResponse } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import type { OwnHosts } from '../../shared/addresses/own-hosts.ts'
+import { RELAY_MARK } from '../../shared/net/relay-mark.ts'
+import { isRelayed } from '../http/relayed.ts'
 import { http } from '../base/node-http.ts'
 import type { Address } from './options.ts'
 
@@ -30,6 +32,9 @@ export type StatusSource = {
 /** These reveal nothing about the gateway, and load balancers request them with their own host names. */
 const FOR_ALL_HOSTS: readonly unknown[] = ['/healthz', '/readyz']
 
+const THROUGH_GATEWAY =
+  'this port serves only /healthz and /readyz to requests that come through a gateway: connect to it directly'
+
 /** The port for operators: health, readiness, metrics, status. Separate from the traffic port. */
 export class StatusServer {
   readonly #server: Server
@@ -52,10 +57,16 @@ export class StatusServer {
           send(response, 421, problem('MISDIRECTED_REQUEST', otherHost(host)))
           return
         }
+        if (isFromGateway(request) && !FOR_ALL_HOSTS.includes(path)) {
+          send(response, 403, problem('FORBIDDEN', THROUGH_GATEWAY))
+          return
+        }
         // `#answer` handles its own failures.
         void this.#answer(path ?? '', response)
       },
     )
+    // Node would ignore the headers after the 2000th, and those of gateways come last.
+    this.#server.maxHeadersCount = 0
   }
 
   /** Resolves with the port. Rejects if it is in use. */
@@ -131,6 +142,10 @@ export class StatusServer {
         )
     }
   }
+}
+
+function isFromGateway({ headers }: IncomingMessage): boolean {
+  return isRelayed(headers.via, headers[RELAY_MARK.name]?.toString())
 }
 
 function otherHost(host: string): string {

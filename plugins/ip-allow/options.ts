@@ -9,6 +9,13 @@ const ipListSchema = z.strictObject({
     'Addresses, and networks in CIDR notation: 10.0.0.0/8, 2001:db8::/32. Behind trusted proxies, the address that ' +
       'they report is used.',
   ),
+  trustGateways: z
+    .boolean()
+    .optional()
+    .describe(
+      'true: a Raftway gateway with an allowed address may send requests for any client, so all who write its definitions have access. ' +
+        'Default false: a request through a gateway is allowed only if that gateway is a trusted proxy and reports an allowed client.',
+    ),
   ...enforceOption,
 })
 

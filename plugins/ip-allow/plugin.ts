@@ -7,10 +7,17 @@ const NOT_FROM_HERE = withReason(
   'the address of the client is not in the networks of ip-allow',
 )
 
-export const compile: CompilePlugin<typeof declaration> = ({ networks }) => {
+const THROUGH_GATEWAY = withReason(
+  errorReply('ACCESS_DENIED.address'),
+  'the request came through a gateway that does not identify its client: add that gateway to --trusted-proxies, or set trustGateways of ip-allow',
+)
+
+export const compile: CompilePlugin<typeof declaration> = ({ networks, trustGateways }) => {
   const allowed = new Networks(networks)
   return {
-    request: ({ exchange }) =>
-      allowed.hasText(exchange.clientAddress) ? undefined : NOT_FROM_HERE,
+    request: ({ exchange }) => {
+      if (!allowed.hasText(exchange.clientAddress)) return NOT_FROM_HERE
+      return exchange.hasBorrowedAddress && trustGateways !== true ? THROUGH_GATEWAY : undefined
+    },
   }
 }

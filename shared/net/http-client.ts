@@ -2,6 +2,7 @@ import { addAbortListener } from 'node:events'
 import type { ConnectionOptions } from 'node:tls'
 import type * as Undici from 'undici'
 import { HEAD_BYTES_MAX } from '../limits.ts'
+import { RELAY_MARK } from './relay-mark.ts'
 import type { TargetGuard } from './target-guard.ts'
 
 /** Connections of one pool to one origin. */
@@ -11,7 +12,7 @@ const REDIRECTS_MAX = 20
 /** An HTTP request that Raftway sends on its own behalf. */
 export type HttpCall = {
   readonly url: string
-  /** Checks each connection. Null only for URLs from the command line or from process options, never from a definition. */
+  /** Checks each connection, and the request gets RELAY_MARK. Null only for URLs from the command line or from process options, never from a definition. */
   readonly guard: TargetGuard | null
   /** Default GET. */
   readonly method?: string
@@ -143,7 +144,9 @@ async function send(
   agent: Undici.Agent,
   call: HttpCall & { readonly signal: AbortSignal },
 ): Promise<HttpResponse> {
-  const { url, method = 'GET', headers = {}, body = null, signal, responseBytesMax } = call
+  const { url, method = 'GET', headers: given = {}, body = null, signal, responseBytesMax } = call
+  const mark = call.guard === null ? [] : [RELAY_MARK.name, RELAY_MARK.value]
+  const headers = [...(Array.isArray(given) ? given : Object.entries(given).flat()), ...mark]
   const dispatcher =
     call.followsRedirects === true
       ? agent.compose(interceptors.redirect({ maxRedirections: REDIRECTS_MAX }))

@@ -13,6 +13,7 @@ import { SINK_RESPONSE_MS_MAX, tlsSourceOf } from './http-client.ts'
 import { timeOf } from './opensearch.ts'
 import type { DriverDependencies } from './open-sink.ts'
 import { idOfAll, type SinkDriver, type SinkRecord } from './sink.ts'
+import { RELAY_MARK } from '../../../shared/net/relay-mark.ts'
 
 /** An S3 bucket. Each part becomes one Parquet file per hour of records. A retry overwrites the same files. */
 export function openS3(place: S3Destination, dependencies: DriverDependencies): SinkDriver {
@@ -46,7 +47,7 @@ function clientOf(place: S3Destination, { guard, secrets }: DriverDependencies):
   const dial = guard.dialOptions(hostname, Number(port) || (protocol === 'http:' ? 80 : 443))
   // Without explicit TLS options, each bucket's host name is verified.
   const secure = tls === undefined ? {} : tlsSourceOf(hostname, tls, guard).get()
-  return new S3Client({
+  const client = new S3Client({
     region,
     // Stores with a custom endpoint rarely have a DNS name for each bucket.
     ...(endpoint === undefined ? {} : { endpoint, forcePathStyle: true }),
@@ -63,6 +64,16 @@ function clientOf(place: S3Destination, { guard, secrets }: DriverDependencies):
     requestChecksumCalculation: 'WHEN_REQUIRED',
     maxAttempts: 1,
   })
+  // This step runs after signing, so that proxies may extend the header.
+  client.middlewareStack.add(
+    (next) => (call) => {
+      const { headers } = call.request as { headers: Record<string, string> } // An HTTP request of the SDK.
+      headers[RELAY_MARK.name] = RELAY_MARK.value
+      return next(call)
+    },
+    { step: 'deserialize' },
+  )
+  return client
 }
 
 type Credentials = {

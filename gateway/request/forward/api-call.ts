@@ -92,6 +92,7 @@ class CalledExchange implements Exchange {
   readonly localPort: number
   readonly isTls: boolean
   readonly isFromProxy: boolean
+  readonly hasBorrowedAddress: boolean
   readonly forwardedLines: string
   readonly tls: TlsFacts | null
   readonly protocol: Exchange['protocol']
@@ -133,6 +134,7 @@ class CalledExchange implements Exchange {
     this.localPort = client.localPort
     this.isTls = client.isTls
     this.isFromProxy = client.isFromProxy
+    this.hasBorrowedAddress = client.hasBorrowedAddress
     this.forwardedLines = client.forwardedLines
     this.tls = client.tls
     // A plugin may have translated the request to gRPC.

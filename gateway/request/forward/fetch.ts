@@ -25,6 +25,7 @@ export class Fetch implements Exchange {
   readonly localPort: number
   readonly isTls: boolean
   readonly isFromProxy: boolean
+  readonly hasBorrowedAddress: boolean
   readonly forwardedLines: string
   readonly tls: TlsFacts | null
   /** With HTTP/2, trailers and all interim responses are forwarded. */
@@ -54,6 +55,7 @@ export class Fetch implements Exchange {
     this.localPort = exchange.localPort
     this.isTls = exchange.isTls
     this.isFromProxy = exchange.isFromProxy
+    this.hasBorrowedAddress = exchange.hasBorrowedAddress
     this.forwardedLines = exchange.forwardedLines
     this.tls = exchange.tls
     this.fields = exchange.fields.copy()

@@ -42,6 +42,7 @@ export class InnerExchange implements Exchange {
   readonly localPort: number
   readonly isTls: boolean
   readonly isFromProxy: boolean
+  readonly hasBorrowedAddress: boolean
   readonly forwardedLines: string
   readonly tls: Exchange['tls']
   readonly protocol: Exchange['protocol']
@@ -73,6 +74,7 @@ export class InnerExchange implements Exchange {
     this.localPort = client.localPort
     this.isTls = client.isTls
     this.isFromProxy = client.isFromProxy
+    this.hasBorrowedAddress = client.hasBorrowedAddress
     this.forwardedLines = client.forwardedLines
     this.tls = client.tls
     this.protocol = client.protocol

@@ -20,6 +20,7 @@ import {
   type UpstreamHandler,
   type UpstreamRequest,
 } from './upstream-connection.ts'
+import { markRelayed } from '../../http/relayed.ts'
 
 /** The part of the pool that a call uses. */
 type CallPool = {
@@ -250,7 +251,8 @@ export class Http2Call implements UpstreamCall, StreamHandler {
   }
 
   #head(): string[] {
-    const { method, path, host, lines, bodyLength, expectsContinue, upgrade } = this.request
+    const { method, path, host, bodyLength, expectsContinue, upgrade } = this.request
+    const lines = markRelayed(this.request.lines, this.request.context)
     const scheme = this.#pool.settings.target.isTls ? 'https' : 'http'
     const place = [':scheme', scheme, ':authority', host, ':path', path]
     if (upgrade !== null) {

@@ -3,6 +3,7 @@ import { CHUNKED_LINE, lastChunk, lengthLine } from '../../../shared/http1/seria
 import { WriteBatcher } from '../../http/write-batcher.ts'
 import { outliveFailedWrites } from './failed-writes.ts'
 import type { UpstreamRequest } from './upstream-connection.ts'
+import { markRelayed } from '../../http/relayed.ts'
 
 /** Writes the requests of one HTTP/1.1 connection, one after another. */
 export class RequestWriter {
@@ -60,7 +61,8 @@ export class RequestWriter {
 }
 
 function headOf(request: UpstreamRequest, expectation: string): string {
-  const { method, path, host, lines, bodyLength, upgrade } = request
+  const { method, path, host, bodyLength, upgrade } = request
+  const lines = markRelayed(request.lines, request.context)
   let framing = expectation
   if (bodyLength === null) framing += CHUNKED_LINE
   else if (bodyLength > 0 || WITH_BODY.includes(method)) framing += lengthLine(bodyLength)

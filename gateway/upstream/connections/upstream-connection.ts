@@ -29,7 +29,7 @@ export type UpstreamRequest = {
   readonly firstByteMs: number
   /** Timeout between two pieces of a body: of the response, or of a request that continues after the response. */
   readonly idleMs: number
-  /** The request that is forwarded, for an internal API. Null: it has none. */
+  /** The client's request that is forwarded. Null: there is none. */
   readonly context: { readonly exchange: Exchange } | null
 }
 

@@ -5,6 +5,7 @@ import type { ActiveCheck } from '../../../shared/routing/types.ts'
 import { http } from '../../base/node-http.ts'
 import { CHECK_RESPONSE_BYTES_MAX, askHttp2 } from './http2-probe.ts'
 import { connect, isOnOtherPort, USER_AGENT, type Checked } from './probe-session.ts'
+import { RELAY_MARK } from '../../../shared/net/relay-mark.ts'
 
 /**
  * Checks a target with a GET in the target's own protocol. Returns null for a healthy status, or else the reason.
@@ -37,6 +38,7 @@ function askHttp1({ target, check, signal }: Checked, socket: Socket): Promise<s
     headers: {
       Host: check.host ?? target.authority,
       'User-Agent': USER_AGENT,
+      [RELAY_MARK.name]: RELAY_MARK.value,
       Connection: 'close',
     },
     maxHeaderSize: HEAD_BYTES_MAX,

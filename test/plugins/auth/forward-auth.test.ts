@@ -76,6 +76,7 @@ test('the service gets a GET for its own URL, with facts that the client cannot 
     'x-forwarded-for': '127.0.0.1',
     'x-real-ip': '127.0.0.1',
     via: '1.1 raftway',
+    'cdn-loop': 'raftway',
     'x-request-id': response.headers['x-request-id'],
   })
 })

@@ -10,7 +10,7 @@ import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest'
 import type { SinkSpec } from '../../../../shared/definitions/sinks/sink.ts'
 import { TargetGuard } from '../../../../shared/net/target-guard.ts'
 import { OPEN_GUARD } from '../../support/open-guard.ts'
-import { startRawTarget, type TestTarget } from '../../support/target.ts'
+import { startRawTarget, startTarget, type TestTarget } from '../../support/target.ts'
 import { TestAuthority, type Pair } from '../../support/test-authority.ts'
 import { until } from '../../../kit/until.ts'
 import { manyRecords, openTestSink } from './support.ts'
@@ -104,6 +104,17 @@ test.each(TYPES)('%s: nothing is sent to a denied address', async (type) => {
     expect(bytes).toBe(0)
   }
 })
+
+test.each(['http', 'clickhouse', 'opensearch', 's3', 'otlp'])(
+  '%s: a gateway can recognize the requests',
+  async (type) => {
+    const target = await startTarget((_request, response) => response.writeHead(400).end())
+    onTestFinished(() => target.close())
+    const spec = JSON.stringify(sinksWith(target.authority, undefined)[type])
+    await failureOf(JSON.parse(spec.replace('https:', 'http:')) as SinkSpec, OPEN_GUARD)
+    expect(target.requests[0]?.headers['cdn-loop']).toBe('raftway')
+  },
+)
 
 test.each(TYPES)('%s: the server must have a certificate for its name', async (type) => {
   const place = `localhost:${server.authority.split(':')[1] ?? ''}`

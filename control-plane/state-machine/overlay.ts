@@ -1,5 +1,10 @@
 import { definitionKey } from '../../shared/changes.ts'
-import { KIND_NAMES, type Definition, type Kind } from '../../shared/definitions/kinds.ts'
+import {
+  KIND_NAMES,
+  type Definition,
+  type DefinitionInput,
+  type Kind,
+} from '../../shared/definitions/kinds.ts'
 import type { StoredDefinition } from '../base/stored-definition.ts'
 import type { StoredChange } from '../ports.ts'
 import type { ReplicatedState } from './state.ts'
@@ -50,6 +55,23 @@ export class Overlay {
     return [...untouched, ...layers.flatMap(({ definition }) => definition?.value ?? [])]
   }
 
+  /** Like `listOf`, for kinds that may have a million. Parses only definitions whose JSON contains `text`, and yields null for others. */
+  *search(kind: Kind, text: string): Generator<Definition | null> {
+    const applied = this.#state.view(kind)
+    const layers = new Map(this.#layers)
+    for (let place = 0; place < applied.count; place++) {
+      const found = applied.textAt(place).includes(text) ? applied.at(place) : null
+      yield found === null || layers.has(definitionKey(kind, found.name)) ? null : found
+    }
+    for (const { kind: own, definition } of layers.values())
+      if (own === kind && definition?.text.includes(text)) yield definition.value
+  }
+
+  /** The definitions that rollouts will put. */
+  listStaged(): readonly DefinitionInput[] {
+    return this.listOf('StagedChange').flatMap(stagedDefinition)
+  }
+
   /** False if no rollout is running or about to start. Cheap enough for every write. */
   get mayHaveRollouts(): boolean {
     return this.#stagedLayers > 0 || this.#state.view('StagedChange').count > 0
@@ -76,6 +98,12 @@ export class Overlay {
     this.#layers.clear()
     this.#stagedLayers = 0
   }
+}
+
+/** The definition that a StagedChange puts, if it is one. */
+export function stagedDefinition({ kind, spec }: Definition): readonly DefinitionInput[] {
+  // It was validated when its rollout started.
+  return kind === 'StagedChange' && spec.op === 'put' ? [spec.definition as DefinitionInput] : []
 }
 
 /** Merges sorted definitions with the layers over them. */

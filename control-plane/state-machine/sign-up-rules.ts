@@ -1,35 +1,38 @@
 // Rules for the definitions that make the leader create Consumers for strangers.
 import { definitionKey } from '../../shared/changes.ts'
 import type { DefinitionInput, Kind } from '../../shared/definitions/kinds.ts'
+import { MANAGED_BY_LABEL } from '../../shared/definitions/managed-by.ts'
+import { RULES } from '../../shared/plugins/manifests.ts'
 import { adoptionsIn } from '../../shared/plugins/adopted-keys.ts'
 import { offeredPlans } from '../../shared/plugins/creates-consumers.ts'
 import type { CompileIssue } from '../../shared/routing/types.ts'
 import type { StoredChange } from '../ports.ts'
-import type { Overlay } from './overlay.ts'
+import { stagedDefinition, type Overlay } from './overlay.ts'
 
 const REMEDY = 'add `access: [{api: NAME}]` to the Plan'
 
 /**
- * Issues of a write after which an API would offer a Plan without `access`, which allows every API. Staged versions count too, because
- * canaries serve them. `config` has the definitions from before the changes. Yields after each API.
+ * Issues of a write after which an API would offer a Plan without `access`, which allows every API, or that takes `access` from a Plan
+ * that strangers have. Staged versions count too, because canaries serve them.
+ * `config` has the definitions from before the changes. Yields after each API.
  */
 export function* offeredPlanIssues(
   changes: readonly StoredChange[],
-  config: Pick<Overlay, 'get' | 'listOf'>,
+  config: Pick<Overlay, 'get' | 'listOf' | 'listStaged' | 'search'>,
 ): Generator<undefined, readonly CompileIssue[]> {
-  const changed = changes.filter(({ kind }) => kind === 'Api' || kind === 'Plan')
-  if (changed.length === 0) return []
+  const puts = changes.flatMap(({ kind, after }): readonly DefinitionInput[] => {
+    if (after === null) return []
+    if (kind === 'Api' || kind === 'Plan') return [after.value]
+    // Until a rollout is promoted, strangers still get the Plans that the stable side offers.
+    return kind === 'StagedChange' ? stagedDefinition(after.value).filter(allowsAll) : []
+  })
+  if (puts.length === 0) return []
   const written = new Map(
     changes.map(({ kind, name, after }) => [definitionKey(kind, name), after] as const),
   )
   const isWritten = ({ kind, name }: { kind: Kind; name: string }): boolean =>
     written.has(definitionKey(kind, name))
-  const staged = config.listOf('StagedChange').flatMap((each) =>
-    each.kind === 'StagedChange' && each.spec.op === 'put' && !isWritten(each)
-      ? [each.spec.definition as DefinitionInput] // It was validated when its rollout started.
-      : [],
-  )
-  const puts = changed.flatMap(({ after }) => after?.value ?? [])
+  const staged = config.listStaged().filter((each) => !isWritten(each))
   const opened = new Set(puts.filter(allowsAll).map(({ name }) => name))
   const isOpen = (name: string): boolean =>
     (isWritten({ kind: 'Plan', name }) ? opened.has(name) : allowsAll(config.get('Plan', name))) ||
@@ -50,7 +53,32 @@ export function* offeredPlanIssues(
       issues.push({ kind: 'Plan', name: plan, path: 'spec.access', message })
     }
   }
-  return issues
+  return issues.length > 0 ? issues : yield* heldPlanIssues(changes, config)
+}
+
+/** Consumers keep a Plan that is no longer offered, even if it is deleted and created again. Yields after each Consumer. */
+function* heldPlanIssues(
+  changes: readonly StoredChange[],
+  config: Pick<Overlay, 'search'>,
+): Generator<undefined, readonly CompileIssue[]> {
+  const opened = changes.filter(
+    ({ kind, before, after }) =>
+      kind === 'Plan' && allowsAll(after?.value) && !allowsAll(before?.value),
+  )
+  if (opened.length === 0) return []
+  // The caller decides about the Plans of the Consumers in this write.
+  const written = new Set(changes.flatMap(({ kind, name }) => (kind === 'Consumer' ? name : [])))
+  const text = opened.length === 1 ? JSON.stringify(opened[0]?.name) : MANAGED_BY_LABEL
+  for (const consumer of config.search('Consumer', text)) {
+    yield
+    if (consumer?.kind !== 'Consumer' || written.has(consumer.name)) continue
+    if (!RULES.get(consumer.labels?.[MANAGED_BY_LABEL] ?? '')?.createsConsumers) continue
+    const held = opened.find(({ name }) => consumer.spec.plans?.includes(name))
+    if (held === undefined) continue
+    const message = `is required, because the Consumer "${consumer.name}" has this Plan and signed up in public, so its keys would open every API: ${REMEDY}, or first move such Consumers to another Plan`
+    return [{ kind: 'Plan', name: held.name, path: 'spec.access', message }]
+  }
+  return []
 }
 
 function allowsAll(definition: DefinitionInput | undefined): boolean {

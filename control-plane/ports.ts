@@ -87,6 +87,8 @@ export type WriteRequest = {
   readonly scope?: WriteScope | undefined
   /** Omitted: the caller may change the config of all gateway groups. */
   readonly groups?: WriteGroups | undefined
+  /** The `targets` of the caller's token. Omitted: its definitions may connect to anything. */
+  readonly targets?: readonly string[] | undefined
   readonly ifConfigRevision: number | null
   /** Validates the write and returns its result, without changing anything. */
   readonly dryRun: boolean

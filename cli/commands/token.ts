@@ -40,8 +40,8 @@ const CREATE = defineCommand({
       'For a viewer restricted to some kinds',
     ],
     [
-      'raftway token create --only-label team=a --hosts b.example/shop/',
-      'For a team: limited to definitions with this label, and to these paths',
+      'raftway token create --only-label team=a --hosts b.example/shop/ --targets 10.1.0.0/16',
+      'For a team: limited to definitions with this label, to these paths, and to targets in this network',
     ],
     ['raftway token create --role node --founding > founding.token', 'For the first nodes'],
     ['raftway token create --role gateway --ttl 90d > gw1.token', 'For one gateway, in a file'],
@@ -74,6 +74,11 @@ const CREATE = defineCommand({
       type: 'list',
       describe:
         'with --only-label: the only hosts that an editor may serve, separated by commas; example.com/shop/ allows only these paths',
+    },
+    targets: {
+      type: 'list',
+      describe:
+        'the only destinations that the definitions of an editor may connect to, separated by commas: hosts, HOST:PORT, *.example.com or networks; default: any',
     },
     names: {
       type: 'string',
@@ -115,6 +120,7 @@ const CREATE = defineCommand({
       scope,
       names: args.names?.split(',').map((each) => each.trim()),
       groups: args.groups?.flatMap((text) => text.split(',')).map((each) => each.trim()),
+      targets: args.targets?.flatMap((text) => text.split(',')).map((each) => each.trim()),
       maxUses: args['max-uses'],
       description: args.description,
     }
@@ -380,10 +386,11 @@ function subjectsOf(token: DefinitionResponse): string {
   const spec = tokenSpecOf(token)
   if (spec === null) return ''
   if (spec.role === 'node' || spec.role === 'gateway') return namesOfToken(spec)
-  const { kinds = [], scope } = spec
+  const { kinds = [], scope, targets } = spec
   const labels = scope === undefined ? [] : [`with ${labelsText(scope)}`]
   const hosts = scope?.hosts === undefined ? [] : [`on ${scope.hosts.join(', ')}`]
-  return [kinds.join(', '), ...labels, ...hosts].filter((part) => part !== '').join(' ')
+  const to = targets === undefined ? [] : [`to ${targets.join(', ') || 'no targets'}`]
+  return [kinds.join(', '), ...labels, ...hosts, ...to].filter((part) => part !== '').join(' ')
 }
 
 /** Lists the groups that a token is limited to. Empty if it has no such limit. */

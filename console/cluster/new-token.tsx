@@ -36,10 +36,19 @@ type Form = {
   readonly days: string
   readonly label: string
   readonly groups: string
+  readonly targets: string
   readonly description: string
 }
 
-const EMPTY: Form = { name: '', role: 'viewer', days: '30', label: '', groups: '', description: '' }
+const EMPTY: Form = {
+  name: '',
+  role: 'viewer',
+  days: '30',
+  label: '',
+  groups: '',
+  targets: '',
+  description: '',
+}
 
 /** Creates a token, and shows it once. */
 export function NewToken({ onClose }: { readonly onClose: () => void }) {
@@ -116,6 +125,16 @@ function Fields({ form, onChange, error }: FieldsProps) {
           error={issues.find(({ path }) => path.startsWith('spec.groups'))?.message}
         />
       ) : null}
+      {form.role === 'editor' ? (
+        <TextField
+          label="Targets"
+          placeholder="*.pets.internal, 10.1.0.0/16"
+          hint="Its definitions can connect only to these hosts and networks. Leave empty for any."
+          value={form.targets}
+          onInput={set('targets')}
+          error={issues.find(({ path }) => path.startsWith('spec.targets'))?.message}
+        />
+      ) : null}
       <TextField label="Description" value={form.description} onInput={set('description')} />
     </>
   )
@@ -126,13 +145,18 @@ function isForUsers({ role }: Form): boolean {
   return role === 'viewer' || role === 'editor'
 }
 
+function splitList(text: string): readonly string[] {
+  return text.split(/[\s,]+/).filter((each) => each !== '')
+}
+
 function specOf(form: Form): Readonly<Record<string, unknown>> {
   const { role, days, label, description } = form
   const [key = '', value = ''] = label.split(/=(.*)/s)
-  const groups = form.groups.split(/[\s,]+/).filter((group) => group !== '')
+  const [groups, targets] = [splitList(form.groups), splitList(form.targets)]
   return {
     role,
     ...(groups.length > 0 && role in GROUPS_HINTS ? { groups } : {}),
+    ...(targets.length > 0 && role === 'editor' ? { targets } : {}),
     ...(days === ''
       ? {}
       : { expiresAt: new Date(Date.now() + Number(days) * DAY_MS).toISOString() }),

@@ -5,6 +5,7 @@ import { tokenScopeSchema } from '../../shared/definitions/token-scope.ts'
 import { HOST_CHARS_MAX, NAME_CHARS_MAX } from '../../shared/limits.ts'
 import { tryParseJson } from '../../shared/text/json.ts'
 import { groupsSchema } from '../../shared/definitions/common.ts'
+import { tokenTargetsSchema } from '../../shared/definitions/token-targets.ts'
 
 /** Header with the caller of a forwarded call. Only nodes of this cluster may send it. */
 export const CALLER_HEADER = 'raftway-caller'
@@ -20,6 +21,8 @@ const callerSchema = z.strictObject({
   scope: tokenScopeSchema.optional(),
   /** See `TokenHolder`. Only for editors. */
   groups: groupsSchema.optional(),
+  /** See `TokenHolder`. */
+  targets: tokenTargetsSchema.optional(),
   /** The group of a caller that is a gateway, or acts as one. */
   group: z.string().max(NAME_CHARS_MAX).optional(),
   /** For a gateway with a certificate: the token that it enrolled with. */

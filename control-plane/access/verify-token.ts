@@ -23,6 +23,8 @@ export type TokenHolder = {
   readonly scope?: TokenScope | undefined
   /** The only gateway groups whose config an editor may change; undefined for all. */
   readonly groups?: string[] | undefined
+  /** The only destinations that an editor's definitions may connect to; undefined for all. */
+  readonly targets?: string[] | undefined
   readonly hash: string
   /** Milliseconds since 1970; null if the token does not expire. */
   readonly expiresAtMs: number | null
@@ -76,8 +78,8 @@ export function stillHolds(
 }
 
 /** Definitions are canonical, so equal rights give equal text. */
-function rightsText({ role, kinds, scope, groups }: TokenHolder): string {
-  return JSON.stringify([role, kinds, scope, groups])
+function rightsText({ role, kinds, scope, groups, targets }: TokenHolder): string {
+  return JSON.stringify([role, kinds, scope, groups, targets])
 }
 
 /** An uncached view that reads definitions on each call. For callers that check tokens rarely. */
@@ -112,10 +114,10 @@ export function holderOf(view: AccessView, name: string): TokenHolder | null {
   }
   const spec = view.token(name)
   if (spec === undefined) return null
-  const { role, hash, kinds, scope, expiresAt } = spec
+  const { role, hash, kinds, scope, targets, expiresAt } = spec
   const expiresAtMs = expiresAt === undefined ? null : Date.parse(expiresAt)
   const groups = role === 'editor' && !spec.groups?.includes(ALL_GROUPS) ? spec.groups : undefined
-  return { name, role, kinds: kinds ?? null, scope, groups, hash, expiresAtMs }
+  return { name, role, kinds: kinds ?? null, scope, groups, targets, hash, expiresAtMs }
 }
 
 function refusalOf(view: AccessView, holder: TokenHolder, nowMs: number): TokenRefusal | null {

@@ -364,7 +364,7 @@ export class Authenticator {
   }
 
   #holding(request: RequestHead, holder: TokenHolder): Admitted {
-    const { name, role, kinds, scope, groups } = holder
+    const { name, role, kinds, scope, groups, targets } = holder
     const address = addressOf(request)
     return {
       caller: {
@@ -374,6 +374,7 @@ export class Authenticator {
         kinds: kinds === null ? null : [...kinds],
         scope,
         ...(groups !== undefined && { groups }),
+        ...(targets !== undefined && { targets }),
         ...(role === 'gateway' && this.#certified(request)),
         address,
       },

@@ -200,7 +200,7 @@ async function writeHere(
   const receiving = (name: string) => feeds.index.groupsOf(name)
   const groups = caller.groups && { allowed: caller.groups, receiving }
   const how = { ifConfigRevision, dryRun, isForwarded, mayWriteSecrets, scope, groups }
-  const request = { key, author, origin, message, action, rollout, ...how }
+  const request = { key, author, origin, message, action, rollout, targets: caller.targets, ...how }
   let written: WriteResponse
   try {
     const managed = plan.managed ?? (await runWriteHooks(api.writeHooks ?? [], action, caller))

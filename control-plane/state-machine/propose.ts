@@ -12,7 +12,7 @@ import type { CompileIssue } from '../../shared/routing/types.ts'
 import { runToEnd } from '../../shared/steps.ts'
 import type { OperationResult, StoredChange, WriteCommand, WriteRequest } from '../ports.ts'
 import { operationText } from './command.ts'
-import { openedHostIssues } from './certificate-rules.ts'
+import { bypassedGuardIssues, openedHostIssues } from './certificate-rules.ts'
 import { clashesOf, credentialChangesOf } from './credentials.ts'
 import { expandAction, type Expanded } from './expand.ts'
 import { levelInSteps } from './feature-level.ts'
@@ -23,6 +23,7 @@ import { missingSecretIssues, referredSecretIssues, secretRuleIssues } from './s
 import { definitionChange, ROUTES_AT_ONCE, type ReplicatedState } from './state.ts'
 import { runTransaction, type Refusal } from './transaction.ts'
 import { adoptionIssues, offeredPlanIssues } from './sign-up-rules.ts'
+import { targetIssues } from './target-rules.ts'
 import { ownerIssues } from './owner-rules.ts'
 import { groupRuleIssues } from './group-rules.ts'
 import {
@@ -250,6 +251,7 @@ export class WritePlanner {
         : [...managedByIssues(changes), ...openedHostIssues(changes, request, this.#overlay)]),
       ...(groups === undefined ? [] : yield* groupRuleIssues(changes, groups, this.#overlay)),
       ...((request.origin?.role ?? 'admin') === 'admin' ? [] : adoptionIssues(changes)),
+      ...(yield* targetIssues(changes, request, this.#overlay)),
     ]
     if (ofOthers.length > 0) throw forbiddenError(ofOthers, expanded)
     const { mayHaveRollouts } = this.#overlay
@@ -347,7 +349,7 @@ export class WritePlanner {
     if (written.length === 0) return []
     const names = new Set(changed.map(({ name }) => name))
     const kept = this.#overlay.listOf('Certificate').filter(({ name }) => !names.has(name))
-    return clientRuleIssues(written, kept)
+    return [...clientRuleIssues(written, kept), ...bypassedGuardIssues(changes, this.#overlay)]
   }
 
   #view(): { revision: number; find(kind: Kind, name: string): StoredDefinition | undefined } {

@@ -21,7 +21,7 @@ export const REMEDIES: Readonly<Record<ErrorCode, string>> = {
   UNAUTHENTICATED:
     'Provide a valid token: `--token`, RAFTWAY_TOKEN or `Authorization: Bearer`. `detail` reports whether it has expired or was revoked.',
   FORBIDDEN:
-    '`detail` reports the missing permission: use a token with another role, or with more kinds. A token limited to labels or hosts can write only those: `issues` lists each location and what to change. A gateway may act only under its own name: `detail` reports whose token or certificate it presented. If a definition may not reference a Secret, or send it to its destination, `issues` lists the location and what to set in the Secret (`usableBy`, `hosts`).',
+    '`detail` reports the missing permission: use a token with another role, or with more kinds. A token limited to labels, hosts or targets can write only those: `issues` lists each location and what to change. A gateway may act only under its own name: `detail` reports whose token or certificate it presented. If a definition may not reference a Secret, or send it to its destination, `issues` lists the location and what to set in the Secret (`usableBy`, `hosts`).',
   TOKEN_USED_UP:
     'Create another token; `detail` explains how. A token admits only the first node or gateway that uses it, unless `names` or `maxUses` allow more.',
   TOO_MANY_ATTEMPTS:

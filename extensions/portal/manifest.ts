@@ -47,6 +47,9 @@ export const portal = {
           notInDefaults: 'a portal belongs to one API: set it there',
           createsConsumers: true,
           offeredPlans,
+          targets: ({ mail }: { mail?: { url?: string } }) => [
+            { path: 'mail.url', url: mail?.url },
+          ],
           needsIdToken: ({ openid }: { openid?: object }) => openid !== undefined,
           kinds: ['Plan', 'Publication'],
           secrets: ({ mail }: { mail?: { url?: string; password?: { secret: string } } }) => [

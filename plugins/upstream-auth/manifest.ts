@@ -29,6 +29,13 @@ export const manifest = {
     },
   },
   definition: {
+    targets: ({ oauth, upstreams = {} }: UpstreamAuthOptions) => [
+      { path: 'oauth.tokenUrl', url: oauth?.tokenUrl },
+      ...Object.entries(upstreams).map(([name, login]) => ({
+        path: `upstreams.${name}.oauth.tokenUrl`,
+        url: login.oauth?.tokenUrl,
+      })),
+    ],
     upstreams: ({ upstreams = {} }: UpstreamAuthOptions) =>
       Object.keys(upstreams).map((upstream) => ({ path: `upstreams.${upstream}`, upstream })),
     secrets: (options: UpstreamAuthOptions): readonly NamedSecret[] => [

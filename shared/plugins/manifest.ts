@@ -27,6 +27,13 @@ export type DefinitionRules = {
   ) => readonly { readonly path: string; readonly upstream: string }[]
   /** Other names that the plugin may use as Upstreams. Gateways receive those that exist. */
   readonly optionalUpstreams?: (options: never) => readonly string[]
+  /**
+   * The URLs that the plugin connects to, other than through Upstreams. The `targets` of a token must allow them. Default: none for a
+   * built-in plugin, and every URL in the options for an operator's.
+   */
+  readonly targets?: (
+    options: never,
+  ) => readonly { readonly path: string; readonly url: string | undefined }[]
   /** Whether a route with the plugin needs an upstream. Default: it does. */
   readonly needsUpstream?: (options: never) => boolean
   /** The Secrets that the plugin uses. Default: every `{secret: NAME}`, with no receiver. */
@@ -44,7 +51,10 @@ export type DefinitionRules = {
   readonly countsTokens?: true
   /** It sets `context.access.queryCost`, so limits and quotas on its routes may count that. */
   readonly countsQueryCost?: true
-  /** It makes the leader write Consumers, so only a caller who may write all Consumers may use it. */
+  /**
+   * It makes the leader write Consumers, so only a caller who may write all Consumers may use it. Their label `raftway.dev/managed-by`
+   * is the name of the plugin.
+   */
   readonly createsConsumers?: true
   /** The Plans that strangers can get through it. Each must have `access`. */
   readonly offeredPlans?: (

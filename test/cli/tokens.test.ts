@@ -126,9 +126,23 @@ test('a scoped token works as if the definitions of other teams did not exist', 
   expect((await node.run('get api payroll -o json')).out).toContain('"team": "b"')
 })
 
+test('a token with --targets applies only definitions that connect to them', async () => {
+  const made = await node.run('token create --role editor --name near --targets a.test,10.1.0.0/16')
+  expect((await node.run('token list')).out).toMatch(/near +editor .* to a\.test, 10\.1\.0\.0\/16/)
+  const apply = (url: string) => {
+    const stdin = JSON.stringify({ kind: 'Upstream', name: 'near', spec: { targets: [{ url }] } })
+    return node.run('apply -f -', { stdin, env: { RAFTWAY_TOKEN: made.out.trim() } })
+  }
+  expect((await apply('http://10.1.0.7:9000')).exit).toBe(0)
+  const { exit, said } = await apply('https://b.test')
+  expect([exit, said]).toEqual([7, expect.stringContaining('connects to b.test:443')])
+})
+
 test('labels and hosts of a token are validated before it is created', async () => {
   for (const [line, exit, said] of [
     ['--role editor --hosts b.example', 2, '--only-label'],
+    ['--role viewer --targets a.test', 8, 'editors only'],
+    ['--role editor --targets a.test/path', 8, 'or a network'],
     ['--only-label team', 2, 'KEY=VALUE'],
     ['--name x', 2, '--role is required'],
     ['--role admin --only-label team=a', 8, 'editors and viewers'],

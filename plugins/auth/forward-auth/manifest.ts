@@ -4,6 +4,7 @@ import type { ForwardAuthOptions } from './options.ts'
 /** The definition rules of the plugin `forward-auth`. */
 export const manifest = {
   definition: {
+    targets: ({ url }: ForwardAuthOptions) => [{ path: 'url', url }],
     identityHeaders: ({
       copyHeaders = [],
       identityHeader,

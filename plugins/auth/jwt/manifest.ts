@@ -6,6 +6,12 @@ import { plansOfScopes } from '../tokens/scope-plans.ts'
 /** The definition rules of the plugin `jwt`. */
 export const manifest = {
   definition: {
+    targets: ({ keys, issuers = [] }: JwtOptions) =>
+      keys?.flatMap((key, at) => {
+        if ('pem' in key || 'jwk' in key || 'secret' in key) return []
+        const field = key.jwks === undefined ? 'issuer' : 'jwks'
+        return { path: `keys.${at}.${field}`, url: key[field] }
+      }) ?? issuers.map((url, at) => ({ path: `issuers.${at}`, url })),
     identityHeaders: keptHeaders,
     assignsPlans: plansOfScopes,
     secrets: ({ keys = [] }: JwtOptions): readonly NamedSecret[] => {

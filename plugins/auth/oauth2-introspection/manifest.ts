@@ -6,6 +6,7 @@ import { plansOfScopes } from '../tokens/scope-plans.ts'
 /** The definition rules of the plugin `oauth2-introspection`. */
 export const manifest = {
   definition: {
+    targets: ({ url }: Oauth2IntrospectionOptions) => [{ path: 'url', url }],
     identityHeaders: keptHeaders,
     assignsPlans: plansOfScopes,
     secrets: ({ clientSecret, url }: Oauth2IntrospectionOptions) => [

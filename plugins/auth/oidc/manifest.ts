@@ -5,6 +5,7 @@ import { plansOfScopes } from '../tokens/scope-plans.ts'
 /** The definition rules of the plugin `oidc`. */
 export const manifest = {
   definition: {
+    targets: ({ issuer }: OidcOptions) => [{ path: 'issuer', url: issuer }],
     assignsPlans: plansOfScopes,
     returnPaths: {
       options: ['callbackPath', 'logoutPath'],

@@ -2,6 +2,7 @@ import { z } from 'zod'
 import { DESCRIPTION_CHARS_MAX, HOST_CHARS_MAX, TOKEN_USES_MAX } from '../../limits.ts'
 import { momentSchema, nameSchema, groupsSchema } from '../common.ts'
 import { tokenScopeSchema } from '../token-scope.ts'
+import { tokenTargetsSchema } from '../token-targets.ts'
 
 /** Names or name patterns of one token. */
 const TOKEN_NAMES_MAX = 100
@@ -60,6 +61,12 @@ export const tokenSpecSchema = z
         'gateway: the groups that it may join; omitted: [default]. editor: the only groups whose definitions it may write; ' +
           'omitted: all.',
       ),
+    targets: tokenTargetsSchema
+      .optional()
+      .describe(
+        'editor: the only destinations that its definitions may connect to: `shop.internal`, `*.shop.internal:8443`, `10.1.0.0/16`. ' +
+          'Omitted: any.',
+      ),
     names: z
       .array(
         z
@@ -109,6 +116,10 @@ export const tokenSpecSchema = z
   .refine(({ role, scope }) => scope?.hosts === undefined || role === 'editor', {
     path: ['scope', 'hosts'],
     message: 'is for editors only: viewers serve nothing',
+  })
+  .refine(({ role, targets }) => targets === undefined || role === 'editor', {
+    path: ['targets'],
+    message: 'is for editors only',
   })
   .refine(({ role, groups }) => groups === undefined || role === 'editor' || role === 'gateway', {
     path: ['groups'],

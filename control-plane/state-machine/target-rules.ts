@@ -1,0 +1,71 @@
+import type { Definition } from '../../shared/definitions/kinds.ts'
+import { namedTargets, type NamedTarget } from '../../shared/definitions/named-targets.ts'
+import { isInScope } from '../../shared/definitions/token-scope.ts'
+import { compileTargets, parseDestination } from '../../shared/definitions/token-targets.ts'
+import type { CompileIssue } from '../../shared/routing/types.ts'
+import type { StoredChange, WriteRequest } from '../ports.ts'
+import { contentOf } from './expand.ts'
+import type { Overlay } from './overlay.ts'
+
+const NOT_LISTED = 'the --targets of this token'
+const REMEDY = 'have an admin add it to the token'
+
+/**
+ * Issues of a write by a token with `targets`: every destination of a changed definition must be listed. It may use an Upstream whose
+ * targets are listed, and any Upstream in its scope, because an admin must have written one that it could not. `config` has the
+ * definitions from before the changes. Yields after each change.
+ */
+export function* targetIssues(
+  changes: readonly StoredChange[],
+  { scope, targets }: Pick<WriteRequest, 'scope' | 'targets'>,
+  config: Pick<Overlay, 'get'>,
+): Generator<undefined, readonly CompileIssue[]> {
+  if (targets === undefined) return []
+  const isListed = compileTargets(targets)
+  /** Many routes may use the same Upstream, which may have a thousand targets. Those of this write are checked themselves. */
+  const usable = new Map(
+    changes.flatMap((each) =>
+      each.kind === 'Upstream' && changedBy(each) ? [[each.name, true]] : [],
+    ),
+  )
+  const mayUse = (name: string): boolean => {
+    const upstream = config.get('Upstream', name)
+    if (upstream === undefined || (scope !== undefined && isInScope(scope, upstream))) return true
+    return namedTargets(upstream).every((each) => faultOf(each) === null)
+  }
+  const faultOf = (target: NamedTarget): string | null => {
+    if (target.type === 'discovered')
+      return `discovers targets that may be outside ${NOT_LISTED}: list them in \`targets\`, or have an admin write an Upstream for you`
+    if (target.type === 'upstream') {
+      const { name } = target
+      if (!usable.has(name)) usable.set(name, mayUse(name))
+      return usable.get(name)
+        ? null
+        : `uses the Upstream "${name}", which has a target outside ${NOT_LISTED}: use another one, or ${REMEDY}`
+    }
+    const destination = parseDestination(target.url)
+    if (destination !== null && isListed(destination)) return null
+    const place =
+      destination === null
+        ? target.url
+        : [destination.host, destination.port ?? []].flat().join(':')
+    return `connects to ${place}, which is not among ${NOT_LISTED}: use another target, or ${REMEDY}`
+  }
+  const issues: CompileIssue[] = []
+  for (const change of changes) {
+    yield
+    const changed = changedBy(change)
+    for (const target of changed === null ? [] : namedTargets(changed)) {
+      const message = faultOf(target)
+      if (message !== null)
+        issues.push({ kind: change.kind, name: change.name, path: target.path, message })
+    }
+  }
+  return issues
+}
+
+/** The new definition, or null if it is deleted or stays the same. */
+function changedBy({ before, after }: StoredChange): Definition | null {
+  if (after === null) return null
+  return before !== null && contentOf(before.value) === contentOf(after.value) ? null : after.value
+}

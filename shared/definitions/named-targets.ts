@@ -1,0 +1,107 @@
+import { RULES } from '../plugins/manifests.ts'
+import { OWN_NAMES } from '../plugins/own.ts'
+import type { QuotaSpec } from './consumers/quota.ts'
+import type { DefinitionInput } from './kinds.ts'
+import { destinationsOf } from './sinks/destinations.ts'
+import type { SinkSpec } from './sinks/sink.ts'
+import { placesOf, placesOfStream } from './upstreams/upstream-locations.ts'
+import type { UpstreamSpec } from './upstreams/upstream.ts'
+
+/** A place where a definition makes a gateway or a node connect to something. */
+export type NamedTarget = { readonly path: string } & (
+  | { readonly type: 'url'; readonly url: string }
+  | { readonly type: 'upstream'; readonly name: string }
+  /** A server or a file lists the targets. */
+  | { readonly type: 'discovered' }
+)
+
+/** Lists everything that a definition connects to. Paths begin at the definition. Calls to internal APIs open no connection. */
+export function namedTargets({ kind, spec }: DefinitionInput): readonly NamedTarget[] {
+  if (kind === 'Upstream') return ofUpstream(spec, 'spec')
+  if (kind === 'Stream')
+    return placesOfStream(spec).flatMap(({ path, upstream }) =>
+      ofUpstream(upstream, `spec.${path}`),
+    )
+  if (kind === 'Defaults') return ofPlugins(spec.plugins, 'spec.plugins')
+  if (kind === 'Plan' || kind === 'Consumer') return ofQuotas(spec.quotas, 'spec')
+  if (kind === 'Webhook') return ofUrl(spec.url, 'spec.url')
+  if (kind === 'Sink') return ofSink(spec)
+  if (kind === 'Certificate') {
+    const { directory, dns } = spec.acme ?? {}
+    return [...ofUrl(directory, 'spec.acme.directory'), ...ofUrl(dns?.url, 'spec.acme.dns.url')]
+  }
+  if (kind !== 'Api') return []
+  return [
+    ...ofUpstream(spec.upstream, 'spec.upstream'),
+    ...ofPlugins(spec.plugins, 'spec.plugins'),
+    ...spec.routes.flatMap((route, at) => [
+      ...placesOf(route).flatMap(({ path, upstream }) =>
+        ofUpstream(upstream, `spec.routes.${at}.${path}`),
+      ),
+      ...ofPlugins(route.plugins, `spec.routes.${at}.plugins`),
+    ]),
+  ]
+}
+
+function ofUrl(url: string | undefined, path: string): readonly NamedTarget[] {
+  return url === undefined ? [] : [{ type: 'url', path, url }]
+}
+
+function ofUpstream(
+  upstream: string | UpstreamSpec | undefined,
+  path: string,
+): readonly NamedTarget[] {
+  if (typeof upstream === 'string') return [{ type: 'upstream', path, name: upstream }]
+  const { discover, health, targets = [] } = upstream ?? {}
+  const urls = targets.map(({ url }, at) => ({ url, path: `${path}.targets.${at}.url` }))
+  if (discover !== undefined) {
+    const { dns, port, scheme = 'http' } = discover
+    if (dns === undefined || dns.type === 'srv' || dns.server !== undefined)
+      return [{ type: 'discovered', path: `${path}.discover` }]
+    urls.push({ url: `${scheme}://${dns.name}:${port ?? ''}`, path: `${path}.discover.dns.name` })
+  }
+  const port = health?.active?.port
+  const checked = (port === undefined ? [] : urls).map(({ url }) => ({
+    url: `tcp://${URL.parse(url)?.hostname}:${port}`,
+    path: `${path}.health.active.port`,
+  }))
+  return [...urls, ...checked].map((each) => ({ type: 'url', ...each }))
+}
+
+function ofQuotas(quotas: readonly QuotaSpec[] | undefined, path: string): readonly NamedTarget[] {
+  return (quotas ?? []).flatMap(({ alerts }, at) =>
+    ofUrl(alerts?.url, `${path}.quotas.${at}.alerts.url`),
+  )
+}
+
+function ofSink(spec: SinkSpec): readonly NamedTarget[] {
+  const { s3, syslog } = spec
+  return [
+    ...destinationsOf(spec).flatMap(({ url, path }) => ofUrl(url, path)),
+    ...ofUrl(s3 && (s3.endpoint ?? `https://s3.${s3.region}.amazonaws.com`), 'spec.s3.endpoint'),
+    ...ofUrl(syslog?.url, 'spec.syslog.url'),
+  ]
+}
+
+function ofPlugins(plugins: object | undefined, at: string): readonly NamedTarget[] {
+  return Object.entries(plugins ?? {}).flatMap(([name, given]: [string, unknown]) => {
+    if (!given) return []
+    const options = given as never // The rules of each plugin accept its own options.
+    const base = `${at}.${name}`
+    const { optionalUpstreams, targets, upstreams } = RULES.get(name) ?? {}
+    return [
+      ...(targets === undefined && OWN_NAMES.includes(name) ? urlsIn(options, base) : []),
+      ...(targets?.(options) ?? []).flatMap(({ path, url }) => ofUrl(url, `${base}.${path}`)),
+      ...(upstreams?.(options) ?? []).flatMap(({ path, upstream }) =>
+        ofUpstream(upstream, `${base}.${path}`),
+      ),
+      ...(optionalUpstreams?.(options) ?? []).flatMap((upstream) => ofUpstream(upstream, base)),
+    ]
+  })
+}
+
+/** An operator's plugin that does not list its targets may connect to any URL in its options. */
+function urlsIn(value: unknown, path: string): readonly NamedTarget[] {
+  if (typeof value === 'string') return URL.parse(value)?.hostname ? ofUrl(value, path) : []
+  return Object.entries(value ?? {}).flatMap(([key, member]) => urlsIn(member, `${path}.${key}`))
+}

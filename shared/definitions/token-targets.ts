@@ -1,0 +1,53 @@
+import { z } from 'zod'
+import { isNetwork, Networks } from '../addresses/networks.ts'
+import { readSecretHost } from './secrets/secret-hosts.ts'
+
+/** Targets of one token. Nodes forward them in a header of each call. */
+const TOKEN_TARGETS_BYTES_MAX = 2 * 1_024
+
+/** The destinations that the definitions of an editor may specify. */
+export const tokenTargetsSchema = z
+  .array(
+    z
+      .string()
+      .refine(
+        (text) => isNetwork(text) || readSecretHost(text) !== null,
+        'must be a host or *.example.com, optionally with a port, or a network such as 10.1.0.0/16',
+      ),
+  )
+  .refine(
+    (targets) => JSON.stringify(targets).length <= TOKEN_TARGETS_BYTES_MAX,
+    `is too long: at most ${TOKEN_TARGETS_BYTES_MAX} bytes (TOKEN_TARGETS_BYTES_MAX)`,
+  )
+
+/** A host as `URL` writes it, without a final dot, and a port. Null: the default port of the protocol is not known. */
+export type Destination = { readonly host: string; readonly port: number | null }
+
+const DEFAULT_PORTS: Readonly<Record<string, number>> = { 'http:': 80, 'https:': 443 }
+
+/** Parses a URL of any scheme. Returns null if it is invalid. */
+export function parseDestination(text: string): Destination | null {
+  const url = URL.parse(text)
+  // `URL` normalizes the host only for schemes that it knows.
+  const host = url && URL.parse(`http://${url.hostname}`)?.hostname.replace(/\.$/, '')
+  if (!url || !host) return null
+  return { host, port: url.port === '' ? (DEFAULT_PORTS[url.protocol] ?? null) : Number(url.port) }
+}
+
+/** Returns a test for the `targets` of a token. An entry without a port or a scheme allows every port. Names are not resolved. */
+export function compileTargets(targets: readonly string[]): (destination: Destination) => boolean {
+  const networks = new Networks(targets)
+  const hosts = targets.flatMap((text) => {
+    const entry = readSecretHost(text)
+    if (entry === null) return []
+    const port = Number(entry.port || DEFAULT_PORTS[entry.protocol])
+    return { ...entry, port: /:(\/\/|\d+$)/.test(text) ? port : 'any' }
+  })
+  return ({ host, port }) =>
+    networks.hasText(host.replace(/^\[(.*)\]$/, '$1')) ||
+    hosts.some(
+      (each) =>
+        (each.port === 'any' || each.port === port) &&
+        (each.isBelow ? host.endsWith(`.${each.host}`) : host === each.host),
+    )
+}

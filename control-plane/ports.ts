@@ -89,6 +89,8 @@ export type WriteRequest = {
   readonly scope?: WriteScope | undefined
   /** Omitted: the caller may change the config of all gateway groups. */
   readonly groups?: WriteGroups | undefined
+  /** The `targets` of the caller's token. Omitted: its definitions may connect to anything. */
+  readonly targets?: readonly string[] | undefined
   /** The groups that authenticate clients, for warnings about Consumers that are valid in none of them. */
   readonly authenticating?: readonly string[]
   readonly ifConfigRevision: number | null

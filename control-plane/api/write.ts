@@ -200,7 +200,7 @@ async function writeHere(
   if (caller.groups !== undefined) await feeds.settled()
   const receiving = (name: string) => feeds.index.groupsOf(name)
   const groups = caller.groups && { allowed: caller.groups, receiving }
-  const rights = { mayWriteSecrets, mayWriteConsumers, scope, groups }
+  const rights = { mayWriteSecrets, mayWriteConsumers, scope, groups, targets: caller.targets }
   const how = {
     ifConfigRevision,
     dryRun,

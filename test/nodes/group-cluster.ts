@@ -63,7 +63,7 @@ export async function startGroups(nodes = 1) {
       const reply = await admin('POST /v1/transactions?wait=applied&timeoutMs=30000', {
         operations: operationsOf(definitions),
       })
-      expect(reply.status, reply.text).toBe(200)
+      expect([reply.status, reply.body.issues]).toEqual([200, undefined])
       expect(reply.body.rollout.behind).toEqual([])
       return reply.body
     },

@@ -90,8 +90,8 @@ export class ConsumerPlacement {
 
   /** The groups that have a Consumer in common with a group. */
   peersOf(group: string): readonly string[] {
-    const shared = this.#members.values().filter(({ groups }) => hasGroup(groups, group))
-    return unionOfGroups([...shared.flatMap(({ groups }) => groups)])
+    const shared = [...this.#members.values()].filter(({ groups }) => hasGroup(groups, group))
+    return unionOfGroups(shared.flatMap(({ groups }) => groups))
   }
 
   /** Adds the Consumers of a group to its config hash. */

@@ -79,10 +79,10 @@ async function startNode(launcher: string, consumers: number, fleet: Fleet): Pro
 }
 
 function startSidecar(launcher: string, node: string): Promise<BenchServer> {
+  const options = `--group shop --workers 1 --data-dir data --log-level error --status 127.0.0.1:0 --control ${node}`
   return BenchServer.start('sidecar', 0, '/ready', ({ port }) => [
-    ...[launcher, 'gateway', 'start', '--name', `gw${port}`, '--group', 'shop', '--workers', '1'],
-    ...['--control', node, '--data-dir', 'data', '--log-level', 'error'],
-    ...['--http', `127.0.0.1:${port}`, '--status', '127.0.0.1:0'],
+    launcher,
+    ...`gateway start --name gw${port} --http 127.0.0.1:${port} ${options}`.split(' '),
   ])
 }
 

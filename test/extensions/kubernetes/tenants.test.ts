@@ -192,7 +192,7 @@ test('a Secret gets the groups of the Gateways whose routes use it, and no other
     [...withSecretGroups(translated(all).definitions).values()].filter(
       ({ kind }) => kind === 'Secret',
     )
-  const [{ name = '' } = {}] = secretsOf(manifests)
+  const name = secretsOf(manifests)[0]?.name ?? ''
   const set = [{ name: 'a', value: `{{secret.${name}}}` }]
   const filters = [{ type: 'RequestHeaderModifier', requestHeaderModifier: { set } }]
   const mentioning = route('mentioning', [{}], { filters }, { parentRefs: [{ name: 'other' }] })

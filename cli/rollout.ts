@@ -1,5 +1,6 @@
 import type { ResponseOf } from '../shared/api/contract.ts'
 import type { Rollout, WriteContract, WrittenMany } from '../shared/api/common.ts'
+import { getOrCreate } from '../shared/get-or-create.ts'
 import { WAIT_APPLIED_MS_MAX } from '../shared/limits.ts'
 import type { ControlClient, CallInput } from './client.ts'
 import type { ArgumentsOf, OptionSpecs, Terminal } from '../shared/command/command.ts'
@@ -27,6 +28,9 @@ export const WRITE_OPTIONS = { ...WAIT_OPTIONS, ...CONTROL_OPTION, ...OUTPUT_OPT
 
 export type WaitArguments = ArgumentsOf<typeof WAIT_OPTIONS>
 
+/** A command may make several writes with the same warning. */
+const PRINTED_WARNINGS = new WeakMap<ControlClient, Set<string>>()
+
 type WriteContext = { readonly client: ControlClient; readonly terminal: Terminal }
 
 /** Makes a write, and prints its warnings. If requested, waits for gateways and shows their progress. Throws as the client does. */
@@ -49,7 +53,11 @@ export async function writeAndWait<C extends WriteContract>(
         )
       : await context.client.call(contract, input)
   const { warnings = [] } = response as Pick<WrittenMany, 'warnings'> // Every write may have them.
-  for (const warning of warnings) context.terminal.say(`warning: ${printable(warning)}`)
+  const printed = getOrCreate(PRINTED_WARNINGS, context.client, () => new Set())
+  for (const warning of warnings) {
+    if (!printed.has(warning)) context.terminal.say(`warning: ${printable(warning)}`)
+    printed.add(warning)
+  }
   return response
 }
 

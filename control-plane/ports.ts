@@ -91,8 +91,8 @@ export type WriteRequest = {
   readonly groups?: WriteGroups | undefined
   /** The `targets` of the caller's token. Omitted: its definitions may connect to anything. */
   readonly targets?: readonly string[] | undefined
-  /** The groups that authenticate clients, for warnings about Consumers that are valid in none of them. */
-  readonly authenticating?: readonly string[]
+  /** As in `WriteGroups`, for warnings, and for the rights of a rollout's author. */
+  readonly receiving?: WriteGroups['receiving']
   readonly ifConfigRevision: number | null
   /** Validates the write and returns its result, without changing anything. */
   readonly dryRun: boolean

@@ -22,7 +22,7 @@ export function shareGroup(
   a: readonly string[] | undefined,
   b: readonly string[] | undefined,
 ): boolean {
-  return (a ?? DEFAULT_GROUPS).some((group) => group === ALL_GROUPS || hasGroup(b, group))
+  return commonGroups(a ?? DEFAULT_GROUPS, b ?? DEFAULT_GROUPS).length > 0
 }
 
 /** Removes duplicates, and everything beside `*`. */
@@ -42,6 +42,7 @@ export function groupsOutside(groups: readonly string[], allowed: readonly strin
 
 /** Formats groups for a message: `the group shop`, `all groups`. */
 export function groupsText(groups: readonly string[]): string {
+  if (groups.length === 0) return 'no group'
   if (groups.includes(ALL_GROUPS)) return 'all groups'
   return `the ${groups.length === 1 ? 'group' : 'groups'} ${groups.slice(0, 5).join(', ')}${groups.length > 5 ? ' …' : ''}`
 }

@@ -18,3 +18,16 @@ export function* mapInSteps<T, U>(
   }
   return mapped
 }
+
+/** Like `Array.filter`, but yields after each item. */
+export function* filterInSteps<T>(
+  items: Iterable<T>,
+  keep: (item: T) => boolean,
+): Generator<undefined, T[]> {
+  const kept: T[] = []
+  for (const item of items) {
+    if (keep(item)) kept.push(item)
+    yield
+  }
+  return kept
+}

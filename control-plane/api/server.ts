@@ -218,7 +218,10 @@ function createRoom(options: ApiOptions, guard: TargetGuard): ApiResources {
   const leaderWaitMs = Math.max(1_000, 2 * (options.electionMs ?? ELECTION_MS_DEFAULT))
   const forwarder = createForwarder(options, { metrics, leaderWaitMs })
   const usage = new UsageRelay({ plane, clock, forwarder })
-  const background = [new RolloutController({ ...options, gateways }), ...webhooks]
+  const background = [
+    new RolloutController({ ...options, gateways, groups: hub.groups }),
+    ...webhooks,
+  ]
   const parts = [authenticator, hub, rollouts, balance, gateways, gate, counts, usage]
   const api: ApiContext = {
     plane,

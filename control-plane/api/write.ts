@@ -26,7 +26,6 @@ import { parseBodyOf } from './input.ts'
 import { runWriteHooks, type WriteHook } from './definitions/managed.ts'
 import { readBody } from './bodies/body.ts'
 import type { GroupFeeds } from './watch/group-feeds.ts'
-import { CONSUMERS } from '../../shared/routing/groups/references.ts'
 import { ALL_GROUPS } from '../../shared/groups.ts'
 
 /** How long a write that waits for gateways may spend querying other nodes for their gateways. */
@@ -197,7 +196,7 @@ async function writeHere(
   const scope = isWhole ? undefined : { ...caller.scope, kinds: caller.kinds }
   const mayWriteConsumers = missingRight(caller, { right: 'write', kind: 'Consumer' }) === null
   const { groups: feeds } = api.hub
-  if (caller.groups !== undefined) await feeds.settled()
+  if (caller.groups !== undefined || action.type === 'end-rollout') await feeds.settled()
   const receiving = (name: string) => feeds.index.groupsOf(name)
   const groups = caller.groups && { allowed: caller.groups, receiving }
   const rights = { mayWriteSecrets, mayWriteConsumers, scope, groups, targets: caller.targets }
@@ -205,7 +204,7 @@ async function writeHere(
     ifConfigRevision,
     dryRun,
     isForwarded,
-    authenticating: receiving(CONSUMERS),
+    receiving,
     ...rights,
   }
   const request = { key, author, origin, message, action, rollout, ...how }

@@ -29,8 +29,11 @@ type Version = {
   readonly text: string
   readonly groups: readonly string[]
   readonly untilMs: number
-  value?: DefinitionInput
+  value?: FormerDefinition
 }
+
+/** A staged definition has no revisions. */
+type FormerDefinition = DefinitionInput & { readonly createdRevision?: number }
 
 type GroupScopesOptions = {
   readonly plane: { readonly state: StateReader }
@@ -67,7 +70,10 @@ export class GroupScopes {
     if (kind === 'Consumer' && !this.#includesKey(group, CONSUMERS)) return
     const stable = this.#options.plane.state.get(kind, name)
     if (stable !== undefined && this.#receives(group, stable)) yield stable
-    for (const version of this.#otherVersions(group, key)) yield read(version)
+    // A new Consumer may have the name of one that this group had.
+    for (const version of this.#otherVersions(group, key).map(read))
+      if (stable?.kind !== 'Consumer' || version.createdRevision === stable.createdRevision)
+        yield version
   }
 
   /** A Consumer also counts if the group has recently lost it through a change of its Plans or of Defaults. */
@@ -212,9 +218,9 @@ function stagedIn(change: Definition | undefined) {
   return { key: definitionKey(definition.kind, definition.name), version }
 }
 
-function read(version: Version): DefinitionInput {
+function read(version: Version): FormerDefinition {
   // The leader has validated it.
-  return (version.value ??= JSON.parse(version.text) as DefinitionInput)
+  return (version.value ??= JSON.parse(version.text) as FormerDefinition)
 }
 
 /** Whether a late usage report may depend on this version of a definition. */

@@ -2,16 +2,19 @@
 // that withdraws a Secret gets warnings instead. `GroupIndex` enforces the groups at delivery, whatever these rules let pass.
 import { definitionKey } from '../../shared/changes.ts'
 import type { DefinitionInput } from '../../shared/definitions/kinds.ts'
+import { withoutManaged } from '../../shared/definitions/managed.ts'
 import { secretUsesOf } from '../../shared/definitions/secrets/secret-uses.ts'
-import { shareGroup } from '../../shared/groups.ts'
-import { allowedGroups } from '../../shared/routing/groups/credential-groups.ts'
-import { referencedKeys } from '../../shared/routing/groups/references.ts'
+import { shareGroup, unionOfGroups } from '../../shared/groups.ts'
+import { allowedGroups, allowsCertificate } from '../../shared/routing/groups/credential-groups.ts'
+import { groupsOf, referencedKeys } from '../../shared/routing/groups/references.ts'
 import {
   describeWithheld,
   findWithheldSecrets,
   type WithheldSecret,
 } from '../../shared/routing/groups/withheld-secrets.ts'
 import type { CompileIssue } from '../../shared/routing/types.ts'
+import { filterInSteps } from '../../shared/steps.ts'
+import { contentOf } from './expand.ts'
 import { changesCredentialGroups } from './inheritance-rules.ts'
 import type { ProposedConfig } from './proposed-config.ts'
 
@@ -29,31 +32,79 @@ export function* checkSecretDelivery(
   config: ProposedConfig,
   writerGroups?: readonly string[],
 ): Generator<undefined, { issues: readonly CompileIssue[]; warnings: readonly Warning[] }> {
-  const issues = new Map<string, CompileIssue>()
+  const refused = new Map<string, Refusal>()
   const warnings: Warning[] = []
-  const refuse = (withheld: Omit<WithheldSecret, 'routes'>, subject: DefinitionInput): void => {
-    const { kind, name } = subject
-    const path = subject === withheld.holder ? withheld.path : ''
-    const key = `${definitionKey(kind, name)} ${withheld.secret}`
-    if (!issues.has(key))
-      issues.set(key, { kind, name, path, message: describeWithheld(withheld, subject) })
+  const refuse = (refusal: Refusal): void => {
+    const { subject, secret, missing } = refusal
+    const key = `${definitionKey(subject.kind, subject.name)} ${secret}`
+    const known = refused.get(key) ?? refusal
+    refused.set(key, { ...known, missing: unionOfGroups([...known.missing, ...missing]) })
   }
   const written = config.edited.filter(({ kind }) => kind !== 'Consumer')
-  const mayAffectAll = changesAudiences(config) || written.some(mayBeShared)
+  const mayAffectAll =
+    changesAudiences(config) || (yield* filterInSteps(written, mayBeShared)).length > 0
   const all = mayAffectAll ? [...config.listOf('Api'), ...config.listOf('Stream')] : written
   const observers = all.length === 0 ? [] : [...config.listOf('Sink'), ...config.listOf('Webhook')]
   for (const served of all) {
     yield
     for (const withheld of findWithheldSecrets(served, config.after, observers)) {
       const subject = findCause(withheld, served, config)
-      if (subject !== null) refuse(withheld, subject)
+      if (subject !== null) refuse({ ...withheld, subject, served })
       else if (isAffected(withheld, served, config)) warnings.push(warningOf(withheld, served))
     }
   }
-  for (const holder of writerGroups === undefined ? [] : written)
-    for (const withheld of findForeignSecrets(holder, writerGroups ?? [], config))
-      refuse(withheld, holder)
-  return { issues: [...issues.values()], warnings }
+  for (const subject of writerGroups === undefined ? [] : written) {
+    yield
+    for (const withheld of findForeignSecrets(subject, writerGroups ?? [], config))
+      refuse({ ...withheld, subject })
+  }
+  for (const subject of changesAudiences(config) ? config.listOf('Certificate') : written) {
+    for (const withheld of findSecretsWithheldFromNodes(subject, config)) {
+      const text = `${definitionKey(subject.kind, subject.name)} ${describeWithheld(withheld, subject)}. Until then, it cannot be renewed`
+      if (
+        config.isWritten({ kind: 'Secret', name: withheld.secret }) &&
+        !isRewritten(subject, config)
+      )
+        warnings.push({ subject, text })
+      else if (isRewritten(subject, config)) refuse({ ...withheld, subject })
+    }
+  }
+  return { issues: Array.from(refused.values(), issueOf), warnings }
+}
+
+/** `subject` is the written definition that needs the Secret for the gateways of `served`. */
+type Refusal = Omit<WithheldSecret, 'routes'> & {
+  readonly subject: DefinitionInput
+  readonly served?: DefinitionInput
+}
+
+function issueOf({ subject, served = subject, ...withheld }: Refusal): CompileIssue {
+  const { kind, name } = subject
+  const cause =
+    served === subject
+      ? ''
+      : `, or change ${definitionKey(served.kind, served.name)}, which uses it there`
+  const path = subject === withheld.holder ? withheld.path : ''
+  return { kind, name, path, message: describeWithheld(withheld, subject) + cause }
+}
+
+/** Whether a user has changed a Certificate. The leader also writes the progress of its orders there. */
+function isRewritten(certificate: DefinitionInput, config: ProposedConfig): boolean {
+  const before = config.before(certificate.kind, certificate.name)
+  return (
+    before === undefined ||
+    contentOf(withoutManaged(before)) !== contentOf(withoutManaged(certificate))
+  )
+}
+
+function findSecretsWithheldFromNodes(holder: DefinitionInput, config: ProposedConfig) {
+  if (holder.kind !== 'Certificate') return []
+  const missing = groupsOf(holder) ?? []
+  return secretUsesOf(holder).flatMap(({ secret, path }) => {
+    const found = config.after('Secret', secret)
+    if (found?.kind !== 'Secret' || allowsCertificate(found.spec, missing)) return []
+    return { secret, holder, path, missing, allowed: found.spec.groups ?? [] }
+  })
 }
 
 /** Whether the write changes which groups may receive a Secret. */

@@ -239,10 +239,10 @@ function* difference(
  *
  * - Secrets stay as they are
  * - no Consumer is added or deleted, and each keeps its credentials
- * - a Consumer that was created later stays as it is with its Plans, even under the name of an earlier one
+ * - a Consumer that was created later stays as it is with its Plans, even under the name of an earlier one. So does a managed one
  *
- * A rollback therefore never restores access (through a revoked key, a disabled or deleted Consumer, or an old Secret), and never
- * revokes access that was granted later.
+ * A rollback therefore never restores a revoked key, a disabled or deleted Consumer, or an old Secret, and never revokes a key that
+ * was created later. It does restore what Plans allow.
  */
 function* rolledBack(
   config: ConfigView,
@@ -254,7 +254,8 @@ function* rolledBack(
   const consumers = current.flatMap((each): readonly Definition[] => {
     if (each.kind !== 'Consumer') return []
     const before = former.get(definitionKey('Consumer', each.name))
-    if (before?.kind === 'Consumer' && before.createdRevision === each.createdRevision)
+    const isRestored = before?.createdRevision === each.createdRevision && !hasManager(each)
+    if (before?.kind === 'Consumer' && isRestored)
       return [{ ...before, spec: withAccessOf(before.spec, each.spec) }]
     for (const plan of each.spec.plans ?? []) plans.add(plan)
     return [each]

@@ -78,17 +78,36 @@ function credentialIssueOf(
   const othersOf = (definition: Definition | undefined, find: FindDefinition) =>
     isCredential(definition) ? groupsOutside(allowedGroups(definition.spec, find), allowed) : []
   const owners = othersOf(before?.value, config.before)
-  if (owners.length > 0) return { path: '', message: `belongs to ${groupsText(owners)}` }
+  const isOfNobody = (definition: Definition | undefined, find: FindDefinition) =>
+    isCredential(definition) && allowedGroups(definition.spec, find).length === 0
+  if (owners.length > 0 || isOfNobody(before?.value, config.before))
+    return { path: '', message: `belongs to ${groupsText(owners)}` }
   const wanted = othersOf(after?.value, config.after)
-  if (wanted.length > 0) {
+  if (wanted.length > 0 || (before === null && isOfNobody(after?.value, config.after))) {
     const remedy = `set ${groupsLine([], allowed)} in its spec`
     return { path: 'spec.groups', message: `would belong to ${groupsText(wanted)}`, remedy }
   }
+  // The Consumer would inherit the groups of whoever creates that Plan.
+  const plan = inheritedPlans(after?.value).find(
+    (name) =>
+      config.after('Plan', name) === undefined && !inheritedPlans(before?.value).includes(name),
+  )
+  if (plan !== undefined)
+    return {
+      path: 'spec.plans',
+      message: `has the Plan "${plan}", which does not exist`,
+      remedy: 'create it first',
+    }
   const kept = sharedQuotasOf(before?.value)
   const added = sharedQuotasOf(after?.value).find((name) => !kept.includes(name))
   if (added === undefined) return null
   const message = `counts the quota "${added}" by a label, together with the Consumers of all groups`
   return { path: 'spec.quotas', message, remedy: 'have an admin add that quota once' }
+}
+
+function inheritedPlans(definition: Definition | undefined): readonly string[] {
+  const inherits = definition?.kind === 'Consumer' && definition.spec.groups === undefined
+  return (inherits && definition.spec.plans) || []
 }
 
 function sharedQuotasOf(definition: Definition | undefined): readonly string[] {

@@ -1,15 +1,17 @@
 // A Plan and Defaults give their groups to credentials that specify none. Changing them moves credentials that the write does not list.
 import type { Definition } from '../../shared/definitions/kinds.ts'
 import { isInScope, type TokenScope } from '../../shared/definitions/token-scope.ts'
-import { groupsOutside, groupsText } from '../../shared/groups.ts'
+import { groupsOutside, groupsText, shareGroup } from '../../shared/groups.ts'
 import {
   allowedGroups,
+  audienceKeyOf,
   credentialGroupsOf,
   parseAudience,
   type Audience,
   type FindDefinition,
 } from '../../shared/routing/groups/credential-groups.ts'
 import type { CompileIssue } from '../../shared/routing/types.ts'
+import type { StoredDefinition } from '../base/stored-definition.ts'
 import type { Overlay } from './overlay.ts'
 import type { ProposedConfig } from './proposed-config.ts'
 
@@ -28,8 +30,6 @@ type Widening = {
   readonly plan: string
   readonly before: readonly string[]
   readonly gained: readonly string[]
-  /** None of their Plans exists afterwards. */
-  readonly isOrphaned: boolean
 }
 
 /** Whether a write changes `credentialGroups` of Defaults. */
@@ -46,34 +46,64 @@ export function credentialGroupsIssues(config: ProposedConfig): readonly Compile
   return [{ kind: 'Defaults', name: 'default', path: 'spec.credentialGroups', message }]
 }
 
-/**
- * Issues of Plans that would bring Consumers to further groups. `forbidden`: the caller may not write one of these Consumers.
- * `invalid`: they would fall back to `credentialGroups`, which nobody has chosen for them. Yields after each Consumer that it reads.
- */
+/** Issues of Plans that would bring Consumers whom the caller may not write to further groups. Yields after each Consumer that it reads. */
 export function* widenedPlanIssues(
   config: ProposedConfig,
   consumers: Consumers,
   { mayWriteConsumers = true, scope, groups }: ConsumerRights,
-): Generator<undefined, { forbidden: readonly CompileIssue[]; invalid: readonly CompileIssue[] }> {
-  for (const { key, plan, before, gained, isOrphaned } of findWidenings(config, consumers)) {
-    const isForeign =
-      groups !== undefined && groupsOutside([...before, ...gained], groups).length > 0
-    const mayWrite = (consumer: Definition): boolean =>
-      mayWriteConsumers && !isForeign && (scope === undefined || isInScope(scope, consumer))
-    if (!isOrphaned && mayWriteConsumers && !isForeign && scope === undefined) continue
+): Generator<undefined, readonly CompileIssue[]> {
+  if (mayWriteConsumers && scope === undefined && groups === undefined) return []
+  for (const { key, plan, before, gained } of findWidenings(config, consumers)) {
+    const isOwn =
+      groups === undefined ||
+      (before.length > 0 && groupsOutside([...before, ...gained], groups).length === 0)
+    const mayWriteSome = mayWriteConsumers && isOwn
+    if (mayWriteSome && scope === undefined) continue
     for (const consumer of consumers.consumersIn(key)) {
       yield
-      if (config.isWritten(consumer) || (!isOrphaned && mayWrite(consumer))) continue
-      const subject = { kind: 'Plan', name: plan } as const
-      if (isOrphaned) {
-        const message = `gives its groups to Consumers, which would move to ${groupsText(gained)} without it: delete them, or give them another Plan or \`groups\` of their own`
-        return { forbidden: [], invalid: [{ ...subject, path: '', message }] }
-      }
-      const message = `would bring Consumers that this token may not write to ${groupsText(gained)}, because they inherit its groups: choose another name, or use a token that may write them`
-      return { forbidden: [{ ...subject, path: 'spec.groups', message }], invalid: [] }
+      if (config.isWritten(consumer) || (mayWriteSome && scope && isInScope(scope, consumer)))
+        continue
+      const message = `would bring Consumers that this token may not write to ${groupsText(gained)}, because they inherit its groups: choose another name, or ask an admin`
+      return [{ kind: 'Plan', name: plan, path: 'spec.groups', message }]
     }
   }
-  return { forbidden: [], invalid: [] }
+  return []
+}
+
+/**
+ * Issues of deleted Plans that Consumers still have. They would lose their access, or fall back to other groups. A Consumer that is valid
+ * in none of the Plan's groups does not count, so that another group cannot prevent a deletion.
+ */
+export function usedPlanIssues(
+  config: ProposedConfig,
+  consumers: Consumers,
+): readonly CompileIssue[] {
+  const deleted = config.changes.flatMap(({ before, after }) =>
+    after === null && before?.value.kind === 'Plan' ? before.value : [],
+  )
+  if (deleted.length === 0) return []
+  const counts = new Map(consumers.audiences())
+  const count = (consumer: StoredDefinition | null, step: number): void => {
+    const key = consumer?.kind === 'Consumer' ? audienceKeyOf(consumer.text) : null
+    if (key !== null) counts.set(key, (counts.get(key) ?? 0) + step)
+  }
+  for (const { before, after } of config.changes) {
+    count(before, -1)
+    count(after, 1)
+  }
+  const users = new Map(deleted.map(({ name }) => [name, 0]))
+  for (const [key, members] of counts) {
+    const { groups, plans = [] } = parseAudience(key)
+    for (const name of plans.filter((each) => users.has(each))) {
+      const allowed = allowedGroups({ plans: [name] }, config.before)
+      if (groups === undefined || shareGroup(groups, allowed))
+        users.set(name, (users.get(name) ?? 0) + members)
+    }
+  }
+  return [...users].flatMap(([name, members]) => {
+    const message = `is still used by ${members} ${members === 1 ? 'Consumer' : 'Consumers'}: give them another Plan, or delete them, first or in the same request. See \`raftway consumer list --plan ${name}\``
+    return members === 0 ? [] : ({ kind: 'Plan', name, path: '', message } as const)
+  })
 }
 
 function findWidenings(config: ProposedConfig, consumers: Consumers): readonly Widening[] {
@@ -81,7 +111,7 @@ function findWidenings(config: ProposedConfig, consumers: Consumers): readonly W
   const before: FindDefinition = (kind, name) =>
     kind === 'Defaults' ? config.after(kind, name) : config.before(kind, name)
   const stated = (plan: Definition | undefined) =>
-    plan?.kind === 'Plan' && (plan.spec.groups?.join() ?? '')
+    plan?.kind === 'Plan' && (plan.spec.groups?.join() ?? null)
   const plans = new Set(
     config.changes.flatMap(({ kind, name }) =>
       kind === 'Plan' && stated(config.before(kind, name)) !== stated(config.after(kind, name))
@@ -89,13 +119,12 @@ function findWidenings(config: ProposedConfig, consumers: Consumers): readonly W
         : [],
     ),
   )
-  return (plans.size === 0 ? [] : [...consumers.audiences()]).flatMap((key) => {
+  return (plans.size === 0 ? [] : [...consumers.audiences().keys()]).flatMap((key) => {
     const audience: Audience = parseAudience(key)
     const plan = audience.plans?.find((each) => plans.has(each))
-    if (plan === undefined) return []
+    if (plan === undefined || audience.groups !== undefined) return []
     const had = allowedGroups(audience, before)
     const gained = groupsOutside(allowedGroups(audience, config.after), had)
-    const isOrphaned = audience.plans?.every((each) => !config.after('Plan', each)) === true
-    return gained.length === 0 ? [] : { key, plan, before: had, gained, isOrphaned }
+    return gained.length === 0 ? [] : { key, plan, before: had, gained }
   })
 }

@@ -11,6 +11,7 @@ import {
   type Credential,
 } from '../../shared/routing/groups/credential-groups.ts'
 import { groupsOf, plansAssignedBy } from '../../shared/routing/groups/references.ts'
+import { filterInSteps } from '../../shared/steps.ts'
 import type { Warning } from './delivery-rules.ts'
 import type { Overlay } from './overlay.ts'
 import type { ProposedConfig } from './proposed-config.ts'
@@ -32,20 +33,18 @@ export function* findKeyWarnings(
 ): Generator<undefined, readonly Warning[]> {
   const apis = config.edited.filter((each) => each.kind === 'Api')
   const written = config.edited.filter((each) => each.kind === 'Consumer')
-  const keyed = apis.filter((api) => admitsOnlyConsumers(api, config))
+  const keyed = yield* filterInSteps(apis, (api) => admitsOnlyConsumers(api, config))
   const groups = unionOfGroups([...authenticating, ...keyed.flatMap((api) => groupsOf(api) ?? [])])
   const warnings: Warning[] = []
   for (const consumer of written.slice(0, CONSUMERS_CHECKED_MAX)) {
     warnings.push(...warningsOfConsumer(consumer, groups, config))
     yield
   }
-  const moved = apis.filter((api) => hasMoved(api, config))
-  const plans = moved.length > 0 ? config.listOf('Plan') : config.edited
+  const moved = new Set(apis.filter((api) => hasMoved(api, config)).map(({ name }) => name))
+  const plans = moved.size > 0 ? config.listOf('Plan') : config.edited
   for (const plan of plans.filter((each) => each.kind === 'Plan')) {
     const names = (plan.spec.access ?? []).map(({ api }) => api)
-    const affected = names.filter(
-      (name) => config.isEdited(plan) || moved.some((api) => api.name === name),
-    )
+    const affected = names.filter((name) => config.isEdited(plan) || moved.has(name))
     warnings.push(...unreachedApis(plan, affected, config))
     yield
   }
@@ -55,11 +54,12 @@ export function* findKeyWarnings(
       if (plan?.kind === 'Plan') warnings.push(...unreachedApis(plan, [api.name], config))
     yield
   }
-  const unused = keyed.filter(
+  const unused = yield* filterInSteps(
+    keyed,
     (api) => hasMoved(api, config) || !admitsOnlyConsumers(config.before('Api', api.name), config),
   )
   if (unused.length === 0) return warnings
-  const audiences = [...consumers.audiences()].map(parseAudience)
+  const audiences = [...consumers.audiences().keys()].map(parseAudience)
   const valid = unionOfGroups(
     [...audiences, ...written.map(({ spec }) => spec)].flatMap((each) =>
       allowedGroups(each, config.after),

@@ -56,10 +56,23 @@ export class Overlay {
     return [...untouched, ...layers.flatMap(({ definition }) => definition?.value ?? [])]
   }
 
-  /** The keys of `audienceKeyOf` that Consumers have. A pending write may have removed the last Consumer with one of them. */
-  audiences(): ReadonlySet<string> {
-    const pending = this.#pendingConsumers().map(({ text }) => audienceKeyOf(text))
-    return new Set([...this.#state.consumers.audiences.keys(), ...pending])
+  /** The number of Consumers with each key of `audienceKeyOf`. Has only keys that some Consumer has. */
+  audiences(): ReadonlyMap<string, number> {
+    const counts = new Map(
+      Array.from(this.#state.consumers.audiences, ([key, { count }]) => [key, count]),
+    )
+    const count = (consumer: StoredDefinition | null | undefined, step: number): void => {
+      if (!consumer) return
+      const key = audienceKeyOf(consumer.text)
+      counts.set(key, (counts.get(key) ?? 0) + step)
+      if (counts.get(key) === 0) counts.delete(key)
+    }
+    for (const { kind, name, definition } of this.#layers.values()) {
+      if (kind !== 'Consumer') continue
+      count(this.#state.find(kind, name), -1)
+      count(definition, 1)
+    }
+    return counts
   }
 
   /** The Consumers with a key of `audienceKeyOf`, each read on demand. */
@@ -76,18 +89,6 @@ export class Overlay {
     return [...this.#layers.values()].flatMap(
       ({ kind, definition }) => (kind === 'Consumer' && definition) || [],
     )
-  }
-
-  /** Like `listOf`, for kinds that may have a million. Parses only definitions whose JSON contains `text`, and yields null for others. */
-  *search(kind: Kind, text: string): Generator<Definition | null> {
-    const applied = this.#state.view(kind)
-    const layers = new Map(this.#layers)
-    for (let place = 0; place < applied.count; place++) {
-      const found = applied.textAt(place).includes(text) ? applied.at(place) : null
-      yield found === null || layers.has(definitionKey(kind, found.name)) ? null : found
-    }
-    for (const { kind: own, definition } of layers.values())
-      if (own === kind && definition?.text.includes(text)) yield definition.value
   }
 
   /** The definitions that rollouts will put. */

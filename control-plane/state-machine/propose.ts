@@ -8,6 +8,7 @@ import { rolloutMessage } from '../base/running-rollout.ts'
 import type { StoredDefinition } from '../base/stored-definition.ts'
 import { RaftwayError, type Issue } from '../../shared/errors.ts'
 import { ISSUES_MAX } from '../../shared/limits.ts'
+import { CONSUMERS } from '../../shared/routing/groups/references.ts'
 import { applyChanges, applyInSteps, type RoutingTable } from '../../shared/routing/table.ts'
 import type { CompileIssue } from '../../shared/routing/types.ts'
 import { runToEnd } from '../../shared/steps.ts'
@@ -31,14 +32,15 @@ import { checkSecretDelivery, type Warning } from './delivery-rules.ts'
 import {
   changesCredentialGroups,
   credentialGroupsIssues,
+  usedPlanIssues,
   widenedPlanIssues,
-  type ConsumerRights,
 } from './inheritance-rules.ts'
 import { findKeyWarnings } from './key-warnings.ts'
 import { proposeChanges, type ProposedConfig } from './proposed-config.ts'
 import {
   assertNotStaged,
   assertStagedValid,
+  authorsRequest,
   checkHaltingRollouts,
   endingOperations,
   startingOperations,
@@ -209,9 +211,9 @@ export class WritePlanner {
     const repeat = this.#findRepeat(context)
     if (repeat !== null) return repeat
     const { action, scope, rollout, managed } = request
-    if (scope !== undefined) {
-      yield* refuseOutOfScope(action, scope, (kind, name) => this.#overlay.get(kind, name))
-    }
+    const ofAuthor = authorsRequest(request, this.#overlay)
+    for (const each of [request, ...(ofAuthor === null ? [] : [ofAuthor])])
+      if (each.scope !== undefined) yield* refuseOutOfScope(each.action, each.scope, this.#find)
     const expanded =
       action.type === 'end-rollout'
         ? {
@@ -221,7 +223,7 @@ export class WritePlanner {
         : yield* expandAction({ action, scope, managed }, this.#overlay, context.configAtRollback)
     const asked = { request, operations: expanded.operations, atMs: context.atMs }
     const [plan, checked] = yield* checkHaltingRollouts(asked, this.#overlay, (operations) =>
-      this.#check(request, context, { ...expanded, operations }),
+      this.#check(request, context, { ...expanded, operations }, ofAuthor),
     )
     if (rollout === undefined || plan.command === null) return plan
     // The change is valid as a whole. Now only its start is written.
@@ -235,13 +237,13 @@ export class WritePlanner {
     return { ...started, warnings: plan.warnings ?? [] }
   }
 
-  /** Validates the operations of a request, and creates their command. */
+  /** Validates the operations of a request, and creates their command. `ofAuthor`: see `authorsRequest`. */
   *#check(
     request: WriteRequest,
     context: PlanContext,
     expanded: Expanded,
+    ofAuthor: WriteRequest | null = null,
   ): Generator<undefined, Plan> {
-    const { scope, groups } = request
     const level = yield* levelInSteps(expanded.operations)
     const command: WriteCommand = {
       type: 'write',
@@ -262,37 +264,12 @@ export class WritePlanner {
     }
     const { revision, results, changes } = transaction
     yield
-    const find = (kind: Kind, name: string): Definition | undefined => this.#overlay.get(kind, name)
-    const config = proposeChanges(changes, this.#overlay)
-    const ofOthers = [
-      ...(scope === undefined && groups === undefined
-        ? []
-        : [...managedByIssues(changes), ...openedHostIssues(changes, request, this.#overlay)]),
-      ...(groups === undefined ? [] : yield* groupRuleIssues(config, groups, this.#overlay)),
-      ...((request.origin?.role ?? 'admin') === 'admin'
-        ? []
-        : [...adoptionIssues(changes), ...credentialGroupsIssues(config)]),
-      ...(yield* targetIssues(changes, request, this.#overlay)),
-    ]
-    if (ofOthers.length > 0) throw forbiddenError(ofOthers, expanded)
+    const config = yield* proposeChanges(changes, this.#overlay)
+    const warnings = yield* this.#checkCaller(request, config, expanded)
+    if (ofAuthor !== null) yield* this.#checkCaller(ofAuthor, config, expanded)
     const { mayHaveRollouts } = this.#overlay
-    if (mayHaveRollouts) assertNotStaged(changes, this.#overlay)
-    const mayWriteSecrets = request.mayWriteSecrets === true
-    const forbidden = yield* secretRuleIssues(changes, { mayWriteSecrets, scope, find })
-    if (forbidden.length > 0) throw forbiddenError(forbidden, expanded)
-    const warnings = yield* this.#checkDelivery(request, config, expanded)
-    const listOf = (kind: Kind): readonly Definition[] => this.#overlay.listOf(kind)
-    const referred = yield* referredSecretIssues(changes, { scope, groups, find }, listOf)
-    // The deletion of a Secret in use is invalid, like that of an Upstream. Taking a name that others use is forbidden.
-    const taken = referred.filter(({ name }) => find('Secret', name) === undefined)
-    if (taken.length > 0) throw forbiddenError(taken, expanded)
-    if (referred.length > 0) throw compileError(referred, expanded)
-    if (scope !== undefined) {
-      const orphaned = orphanedNameIssues(changes, scope, listOf)
-      if (orphaned.length > 0) throw forbiddenError(orphaned, expanded)
-    }
     const missing = [
-      ...missingSecretIssues(changes, find),
+      ...missingSecretIssues(changes, this.#find),
       ...ownerIssues(changes, this.#overlay),
       ...(yield* offeredPlanIssues(changes, this.#overlay)),
     ]
@@ -310,44 +287,65 @@ export class WritePlanner {
     return { command, predicted: { revision, results }, unchanged: false, warnings }
   }
 
+  /** Checks the rules that depend on who writes. Returns the warnings of the write. */
+  *#checkCaller(
+    request: WriteRequest,
+    config: ProposedConfig,
+    expanded: Expanded,
+  ): Generator<undefined, readonly string[]> {
+    const { scope, groups } = request
+    const { changes, before: find } = config
+    const ofOthers = [
+      ...(scope === undefined && groups === undefined
+        ? []
+        : [...managedByIssues(changes), ...openedHostIssues(changes, request, this.#overlay)]),
+      ...(groups === undefined ? [] : yield* groupRuleIssues(config, groups, this.#overlay)),
+      ...((request.origin?.role ?? 'admin') === 'admin'
+        ? []
+        : [...adoptionIssues(changes), ...credentialGroupsIssues(config)]),
+      ...(yield* targetIssues(changes, request, this.#overlay)),
+    ]
+    if (ofOthers.length > 0) throw forbiddenError(ofOthers, expanded)
+    if (this.#overlay.mayHaveRollouts) assertNotStaged(changes, this.#overlay)
+    const mayWriteSecrets = request.mayWriteSecrets === true
+    const forbidden = yield* secretRuleIssues(changes, { mayWriteSecrets, scope, find })
+    if (forbidden.length > 0) throw forbiddenError(forbidden, expanded)
+    const warnings = yield* this.#checkDelivery(request, config, expanded)
+    const listOf = (kind: Kind): readonly Definition[] => this.#overlay.listOf(kind)
+    const referred = yield* referredSecretIssues(changes, { scope, groups, find }, listOf)
+    // The deletion of a Secret in use is invalid, like that of an Upstream. Taking a name that others use is forbidden.
+    const taken = referred.filter(({ name }) => find('Secret', name) === undefined)
+    if (taken.length > 0) throw forbiddenError(taken, expanded)
+    if (referred.length > 0) throw compileError(referred, expanded)
+    const orphaned = scope === undefined ? [] : orphanedNameIssues(changes, scope, this.#overlay)
+    if (orphaned.length > 0) throw forbiddenError(orphaned, expanded)
+    return warnings
+  }
+
   /** Checks to which groups a write brings Secrets, Consumers and Plans. Returns its warnings. */
   *#checkDelivery(
     request: WriteRequest,
     config: ProposedConfig,
     expanded: Expanded,
   ): Generator<undefined, readonly string[]> {
-    const { scope, groups, rollout, authenticating = [] } = request
+    const { scope, groups, rollout, mayWriteConsumers, receiving = () => [] } = request
     if (rollout !== undefined && changesCredentialGroups(config)) {
       const detail =
         '`credentialGroups` of Defaults grants and revokes access, so it cannot be rolled out. Change it first, without a rollout.'
       throw new RaftwayError('INVALID_REQUEST', detail)
     }
-    const { forbidden, invalid } = yield* widenedPlanIssues(
-      config,
-      this.#overlay,
-      this.#rightsOf(request),
-    )
+    const rights = { scope, groups: groups?.allowed, mayWriteConsumers }
+    const forbidden = yield* widenedPlanIssues(config, this.#overlay, rights)
     if (forbidden.length > 0) throw forbiddenError(forbidden, expanded)
     const { issues, warnings } = yield* checkSecretDelivery(config, groups?.allowed)
-    if (invalid.length + issues.length > 0) throw compileError([...invalid, ...issues], expanded)
-    const ofKeys = yield* findKeyWarnings(config, this.#overlay, authenticating)
+    const invalid = [...issues, ...usedPlanIssues(config, this.#overlay)]
+    if (invalid.length > 0) throw compileError(invalid, expanded)
+    const ofKeys = yield* findKeyWarnings(config, this.#overlay, receiving(CONSUMERS))
     return listWarnings([...warnings, ...ofKeys], scope)
   }
 
-  /** A promotion has the rights of the rollout's author. Consumers may have been added since the start. */
-  #rightsOf({ action, scope, groups, mayWriteConsumers }: WriteRequest): ConsumerRights {
-    if (action.type !== 'end-rollout') return { scope, groups: groups?.allowed, mayWriteConsumers }
-    const rollout = this.#overlay.get('Rollout', action.id)
-    const author = rollout?.kind === 'Rollout' ? rollout.spec.startedWith?.token : undefined
-    const token = this.#overlay.get('Token', author ?? '')
-    if (token?.kind !== 'Token') return {}
-    const { spec } = token
-    return {
-      scope: spec.scope,
-      groups: spec.groups,
-      mayWriteConsumers: spec.kinds?.includes('Consumer'),
-    }
-  }
+  readonly #find = (kind: Kind, name: string): Definition | undefined =>
+    this.#overlay.get(kind, name)
 
   /** Records that a planned command was proposed. Later plans build on it. */
   taken(command: WriteCommand): void {

@@ -1,5 +1,6 @@
 import { definitionKey } from '../../shared/changes.ts'
 import type { Definition, Kind } from '../../shared/definitions/kinds.ts'
+import { filterInSteps } from '../../shared/steps.ts'
 import type { StoredChange } from '../ports.ts'
 import { contentOf } from './expand.ts'
 import type { Overlay } from './overlay.ts'
@@ -20,20 +21,23 @@ export type ProposedConfig = {
   readonly isWritten: (subject: Subject) => boolean
 }
 
-/** Lays the changes of a write over a config. */
-export function proposeChanges(
+/** Lays the changes of a write over a config. Yields after each change. */
+export function* proposeChanges(
   changes: readonly StoredChange[],
   config: Pick<Overlay, 'get' | 'listOf'>,
-): ProposedConfig {
+): Generator<undefined, ProposedConfig> {
   const written = new Map(changes.map((each) => [definitionKey(each.kind, each.name), each]))
   const isWritten = ({ kind, name }: Subject) => written.has(definitionKey(kind, name))
   // Comparing thousands of Consumers would be slow, and no rule needs it.
-  const edited = changes.flatMap(({ kind, before, after }) => {
-    if (after === null) return []
-    const isSame =
-      kind !== 'Consumer' && before !== null && contentOf(before.value) === contentOf(after.value)
-    return isSame ? [] : after.value
-  })
+  const differing = yield* filterInSteps(
+    changes,
+    ({ kind, before, after }) =>
+      kind === 'Consumer' ||
+      !before ||
+      !after ||
+      contentOf(before.value) !== contentOf(after.value),
+  )
+  const edited = differing.flatMap(({ after }) => after?.value ?? [])
   const editedKeys = new Set(edited.map(({ kind, name }) => definitionKey(kind, name)))
   return {
     changes,

@@ -21,7 +21,6 @@ import { secretUsesOf } from '../../shared/definitions/secrets/secret-uses.ts'
 import { isRaftwayError, RaftwayError } from '../../shared/errors.ts'
 import { ALL_GROUPS, hasGroup, shareGroup } from '../../shared/groups.ts'
 import { NAME_CHARS_MAX } from '../../shared/limits.ts'
-import { allowedGroups } from '../../shared/routing/groups/credential-groups.ts'
 import { GroupIndex, type Moved } from '../../shared/routing/groups/group-index.ts'
 import { referencedKeys } from '../../shared/routing/groups/references.ts'
 import { applyInSteps, type RoutingTable } from '../../shared/routing/table.ts'
@@ -29,7 +28,8 @@ import { authorFault, identifyAuthor } from '../base/rollout-author.ts'
 import { runningRollout, underRollout } from '../base/running-rollout.ts'
 import type { Operation, StoredChange, WriteRequest } from '../ports.ts'
 import { contentOf } from './expand.ts'
-import type { Overlay } from './overlay.ts'
+import { stagedDefinition, type Overlay } from './overlay.ts'
+import { mayOutliveSecret, teamScopes } from './secret-rules.ts'
 import { reasonToYield, type Rival } from './rollout-precedence.ts'
 
 /** Ended rollouts that are still listed. */
@@ -195,6 +195,36 @@ export function endingOperations(
   ]
 }
 
+/**
+ * The request with which a rollout's author would make its changes directly now. A promotion must pass the rules for it, because others
+ * may have started to use a staged definition. Null for other actions, and if the author's token has no limits.
+ */
+export function authorsRequest(
+  request: WriteRequest,
+  config: Pick<Config, 'get' | 'listOf'>,
+): WriteRequest | null {
+  const { action, receiving = () => [] } = request
+  if (action.type !== 'end-rollout' || action.state !== 'promoted') return null
+  const rollout = config.get('Rollout', action.id)
+  const name = rollout?.kind === 'Rollout' ? rollout.spec.startedWith?.token : undefined
+  const token = config.get('Token', name ?? '')
+  if (token?.kind !== 'Token' || token.spec.role === 'admin') return null
+  const { role, scope, kinds = null, groups = [ALL_GROUPS], targets } = token.spec
+  const operations = stagedIn(config)
+    .filter(({ spec }) => spec.rollout === action.id)
+    .flatMap(operationsOf)
+  return {
+    ...request,
+    action: { type: 'operations', operations },
+    origin: { caller: `token:${name}`, role, address: '' },
+    scope: scope && { ...scope, kinds },
+    groups: groups.includes(ALL_GROUPS) ? undefined : { allowed: groups, receiving },
+    targets,
+    mayWriteSecrets: kinds?.includes('Secret') ?? true,
+    mayWriteConsumers: kinds?.includes('Consumer') ?? true,
+  }
+}
+
 /** Throws ROLLOUT_RUNNING if a write changes a definition that is under a rollout, unless it ends that rollout. */
 export function assertNotStaged(changes: readonly StoredChange[], config: Config): void {
   const ended = endedBy(changes)
@@ -241,14 +271,14 @@ export function* assertStagedValid(
 
 /** A rollout whose groups have lost a Secret does not keep the owner from deleting it. */
 function needsSecret(staged: Staged, secret: Definition | undefined, config: Config): boolean {
-  if (secret?.kind !== 'Secret') return false
-  const allowed = allowedGroups(secret.spec, (kind, name) => config.get(kind, name))
-  return operationsOf(staged)
-    .flatMap((each) => (each.op === 'put' ? secretUsesOf(each.definition) : []))
-    .some(
-      (use) =>
-        use.secret === secret.name && (use.isForNodes || shareGroup(staged.spec.groups, allowed)),
-    )
+  const groups = { allowed: [], receiving: () => staged.spec.groups }
+  const find = (kind: Kind, name: string) => config.get(kind, name)
+  const caller = { groups, find, teams: teamScopes(config.listOf('Token')) }
+  return stagedDefinition(staged).some((referrer) =>
+    secretUsesOf(referrer).some(
+      (use) => use.secret === secret?.name && !mayOutliveSecret(use, referrer, caller),
+    ),
+  )
 }
 
 /** Throws INVALID_REQUEST if a Consumer, which is written at once, would have a Plan that only canaries know. */

@@ -17,6 +17,7 @@ import { createsConsumers } from '../../shared/plugins/creates-consumers.ts'
 import { placesOfCalls } from '../../shared/routing/compile/api-calls.ts'
 import type { CompileIssue } from '../../shared/routing/types.ts'
 import type { StoredChange, WriteRequest, WriteScope } from '../ports.ts'
+import type { Overlay } from './overlay.ts'
 import { outsideOf, readPlaces } from '../../shared/routing/served-paths.ts'
 import { hasManager, MANAGED_BY_LABEL } from '../../shared/definitions/managed-by.ts'
 
@@ -65,12 +66,12 @@ export function* refuseOutOfScope(
 
 /**
  * Deleted APIs that a Sink or Webhook of the caller still references. Another team could reuse the name, and the caller would receive
- * its records. `listOf` returns definitions from before the changes.
+ * its records, also through a staged version. `config` has the definitions from before the changes.
  */
 export function orphanedNameIssues(
   changes: readonly StoredChange[],
   scope: TokenScope,
-  listOf: (kind: Kind) => readonly Definition[],
+  config: Pick<Overlay, 'listOf' | 'listStaged'>,
 ): readonly CompileIssue[] {
   const deleted = new Set(
     changes.flatMap(({ kind, name, after }) => (kind === 'Api' && after === null ? [name] : [])),
@@ -78,12 +79,14 @@ export function orphanedNameIssues(
   if (deleted.size === 0) return []
   // `refuseOutOfScope` has checked those that are written now.
   const written = new Set(changes.map(({ kind, name }) => definitionKey(kind, name)))
-  return [...listOf('Sink'), ...listOf('Webhook')].flatMap((each) => {
-    if (!isInScope(scope, each) || written.has(definitionKey(each.kind, each.name))) return []
-    const message = `is still referenced by ${each.kind} "${each.name}": remove the reference first, or in the same request`
-    const names = apisNamedBy(each, scope).filter((name) => deleted.has(name))
-    return names.map((name) => ({ kind: 'Api', name, path: '', message }) as const)
-  })
+  return [...config.listOf('Sink'), ...config.listOf('Webhook'), ...config.listStaged()].flatMap(
+    (each) => {
+      if (!isInScope(scope, each) || written.has(definitionKey(each.kind, each.name))) return []
+      const message = `is still referenced by ${each.kind} "${each.name}": remove the reference first, or in the same request`
+      const names = apisNamedBy(each, scope).filter((name) => deleted.has(name))
+      return names.map((name) => ({ kind: 'Api', name, path: '', message }) as const)
+    },
+  )
 }
 
 /**
@@ -105,7 +108,7 @@ const CREATES_CONSUMERS =
   'has a plugin that creates Consumers for all teams, so a token with a scope or groups may not write it: use one without these limits'
 
 /** The APIs that a Sink or Webhook selects by name alone. */
-function apisNamedBy({ kind, spec }: Definition, scope: TokenScope): readonly string[] {
+function apisNamedBy({ kind, spec }: DefinitionInput, scope: TokenScope): readonly string[] {
   if (kind === 'Webhook') return spec.apis ?? []
   if (kind !== 'Sink' || isInScope(scope, { labels: spec.only?.labels ?? {} })) return []
   return spec.only?.apis ?? []

@@ -1,5 +1,5 @@
 import { definitionKey } from '../../shared/changes.ts'
-import type { Definition, Kind } from '../../shared/definitions/kinds.ts'
+import type { Definition, DefinitionInput, Kind } from '../../shared/definitions/kinds.ts'
 import { maySendTo, secretHostOf } from '../../shared/definitions/secrets/secret-hosts.ts'
 import {
   NAMED_UPSTREAM,
@@ -128,9 +128,7 @@ export function* referredSecretIssues(
 ): Generator<undefined, readonly CompileIssue[]> {
   if (!changes.some(({ kind }) => kind === 'Secret')) return []
   const { scope } = caller
-  const teams = listOf('Token').flatMap((token) =>
-    token.kind === 'Token' ? (token.spec.scope ?? []) : [],
-  )
+  const teams = teamScopes(listOf('Token'))
   // Labels decide which team may write the value, so new labels make it a new Secret.
   const isNew = ({ before, after }: StoredChange): boolean =>
     before === null || !sameJson(before.value.labels ?? {}, after?.value.labels ?? {})
@@ -156,7 +154,7 @@ export function* referredSecretIssues(
     for (const use of secretUsesOf(referrer)) {
       const secret = concerned.get(use.secret)
       if (secret === undefined || (secret !== null && secret.kind !== 'Secret')) continue
-      if (secret === null && isWithdrawn(use, referrer, caller)) continue
+      if (secret === null && mayOutliveSecret(use, referrer, { ...caller, teams })) continue
       // An admin who writes both in one call intends them to belong together.
       const isMeant = written.has(definitionKey(referrer.kind, referrer.name))
       const message = referrerIssue(secret, { referrer, use }, scope, isMeant ? [] : teams)
@@ -168,21 +166,34 @@ export function* referredSecretIssues(
   return issues
 }
 
-/** Whether no gateway gets the Secret for this reference any more, so that it must not keep the owner from deleting the Secret. */
-function isWithdrawn(
+/** The scopes of the tokens that are limited to labels. */
+export function teamScopes(tokens: readonly Definition[]): readonly TokenScope[] {
+  return tokens.flatMap((token) => (token.kind === 'Token' ? (token.spec.scope ?? []) : []))
+}
+
+/**
+ * Whether a reference may remain when its Secret is deleted, because its groups have lost the Secret already. The next Secret of that
+ * name reaches them only if its owner lists them. That does not hold for the labels of teams, or for what nodes use.
+ */
+export function mayOutliveSecret(
   { secret: name, isForNodes }: SecretUse,
-  referrer: Definition,
-  { groups, find }: Pick<WriteRequest, 'groups'> & { readonly find: Find },
+  referrer: DefinitionInput,
+  {
+    groups,
+    find,
+    teams,
+  }: Pick<WriteRequest, 'groups'> & { readonly find: Find; readonly teams: readonly TokenScope[] },
 ): boolean {
   const secret = find('Secret', name)
-  if (secret?.kind !== 'Secret') return false
-  const allowed = allowedGroups(secret.spec, find)
-  if (isForNodes === true && groups === undefined) return false
+  if (secret?.kind !== 'Secret' || isForNodes === true) return false
+  if (teams.some((team) => isInScope(team, referrer))) return false
   // A caller without `groups` can change a referrer that has none of its own.
   const served =
     groupsOf(referrer) ?? groups?.receiving(definitionKey(referrer.kind, referrer.name))
   const isOfCluster = referrer.kind === 'Webhook' && served?.length === 0
-  return served !== undefined && !isOfCluster && !shareGroup(served, allowed)
+  return (
+    served !== undefined && !isOfCluster && !shareGroup(served, allowedGroups(secret.spec, find))
+  )
 }
 
 /** Anyone who sets the value of these Secrets can log in as any user. */

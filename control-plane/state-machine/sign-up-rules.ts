@@ -5,6 +5,7 @@ import { MANAGED_BY_LABEL } from '../../shared/definitions/managed-by.ts'
 import { RULES } from '../../shared/plugins/manifests.ts'
 import { adoptionsIn } from '../../shared/plugins/adopted-keys.ts'
 import { offeredPlans } from '../../shared/plugins/creates-consumers.ts'
+import { parseAudience } from '../../shared/routing/groups/credential-groups.ts'
 import type { CompileIssue } from '../../shared/routing/types.ts'
 import type { StoredChange } from '../ports.ts'
 import { stagedDefinition, type Overlay } from './overlay.ts'
@@ -18,7 +19,7 @@ const REMEDY = 'add `access: [{api: NAME}]` to the Plan'
  */
 export function* offeredPlanIssues(
   changes: readonly StoredChange[],
-  config: Pick<Overlay, 'get' | 'listOf' | 'listStaged' | 'search'>,
+  config: Pick<Overlay, 'get' | 'listOf' | 'listStaged' | 'audiences' | 'consumersIn'>,
 ): Generator<undefined, readonly CompileIssue[]> {
   const puts = changes.flatMap(({ kind, after }): readonly DefinitionInput[] => {
     if (after === null) return []
@@ -59,7 +60,7 @@ export function* offeredPlanIssues(
 /** Consumers keep a Plan that is no longer offered, even if it is deleted and created again. Yields after each Consumer. */
 function* heldPlanIssues(
   changes: readonly StoredChange[],
-  config: Pick<Overlay, 'search'>,
+  config: Pick<Overlay, 'audiences' | 'consumersIn'>,
 ): Generator<undefined, readonly CompileIssue[]> {
   const opened = changes.filter(
     ({ kind, before, after }) =>
@@ -68,10 +69,14 @@ function* heldPlanIssues(
   if (opened.length === 0) return []
   // The caller decides about the Plans of the Consumers in this write.
   const written = new Set(changes.flatMap(({ kind, name }) => (kind === 'Consumer' ? name : [])))
-  const text = opened.length === 1 ? JSON.stringify(opened[0]?.name) : MANAGED_BY_LABEL
-  for (const consumer of config.search('Consumer', text)) {
+  const holders = config
+    .audiences()
+    .keys()
+    .filter((key) => opened.some(({ name }) => parseAudience(key).plans?.includes(name)))
+    .flatMap((key) => config.consumersIn(key))
+  for (const consumer of holders) {
     yield
-    if (consumer?.kind !== 'Consumer' || written.has(consumer.name)) continue
+    if (consumer.kind !== 'Consumer' || written.has(consumer.name)) continue
     if (!RULES.get(consumer.labels?.[MANAGED_BY_LABEL] ?? '')?.createsConsumers) continue
     const held = opened.find(({ name }) => consumer.spec.plans?.includes(name))
     if (held === undefined) continue

@@ -100,7 +100,10 @@ async function logIn({ api, issuance }: Attempt, client: AcmeClient): Promise<vo
   const binding = () => {
     const secrets = { state: api.plane.state, sealKeys: api.sealKeys }
     try {
-      const key = authorizationOf({ authorization: external?.key, url: directory }, secrets)
+      const key = authorizationOf(
+        { authorization: external?.key, url: directory, groups: issuance.groups },
+        secrets,
+      )
       return external === undefined || key === null ? null : { keyId: external.keyId, key }
     } catch (error) {
       throw new AcmeError(`\`acme.externalAccount.key\` cannot be used: ${describeError(error)}`)

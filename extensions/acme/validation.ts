@@ -167,7 +167,10 @@ export async function callDnsWebhook(
   url.pathname = `${url.pathname.replace(/\/$/, '')}/${action}`
   for (const record of records) {
     try {
-      const authorization = authorizationOf(dns, { state: api.plane.state, sealKeys: api.sealKeys })
+      const authorization = authorizationOf(
+        { ...dns, groups: issuance.groups },
+        { state: api.plane.state, sealKeys: api.sealKeys },
+      )
       const headers = {
         'content-type': 'application/json',
         ...(authorization !== null && { authorization }),

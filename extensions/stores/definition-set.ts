@@ -115,7 +115,7 @@ function issuesAmong(definitions: readonly Definition[]): readonly CompileIssue[
     return { op: 'put', kind, name, before: null, after: StoredDefinition.of(each) } as const
   })
   const find = (): undefined => undefined
-  const config = proposeChanges(changes, { get: find, listOf: () => [] })
+  const config = runToEnd(proposeChanges(changes, { get: find, listOf: () => [] }))
   return [
     ...runToEnd(secretRuleIssues(changes, { mayWriteSecrets: true, find })),
     ...missingSecretIssues(changes, find),

@@ -38,8 +38,8 @@ export const groupSchema = z
     `must be a group name: 1 to ${NAME_CHARS_MAX} characters of a-z, 0-9, "." and "-"`,
   )
 
-/** A list of gateway groups, or `["*"]`. */
-export const groupsSchema = z
+/** A list of gateway groups that may be empty, or `["*"]`. */
+export const audienceSchema = z
   .array(
     z
       .string()
@@ -48,13 +48,15 @@ export const groupsSchema = z
         `must be "*", or a group name: 1 to ${NAME_CHARS_MAX} characters of a-z, 0-9, "." and "-"`,
       ),
   )
-  .min(1)
   .max(GROUPS_MAX)
   .refine((groups) => new Set(groups).size === groups.length, 'lists a group twice')
   .refine(
-    (groups) => groups.length === 1 || !groups.includes(ALL_GROUPS),
+    (groups) => groups.length <= 1 || !groups.includes(ALL_GROUPS),
     'must not list other groups with "*", which already means all groups',
   )
+
+/** A list of at least one gateway group, or `["*"]`. */
+export const groupsSchema = audienceSchema.min(1)
 
 /** The `groups` field of an API, Listener, Stream or Certificate. */
 export const servingGroupsSchema = groupsSchema
@@ -62,10 +64,10 @@ export const servingGroupsSchema = groupsSchema
   .describe('The gateway groups that serve it. ["*"]: all groups. Omitted: [default].')
 
 /** The `groups` field of a Secret or a Plan. */
-export const receivingGroupsSchema = groupsSchema
+export const receivingGroupsSchema = audienceSchema
   .optional()
   .describe(
-    'The gateway groups that may receive it. ["*"]: all groups. Omitted: `credentialGroups` of Defaults, or [default].',
+    'The gateway groups that may receive it. ["*"]: all groups. []: none. Omitted: `credentialGroups` of Defaults, or [default].',
   )
 
 /** Ports in `ports` of one API or Certificate. @limit Definitions */

@@ -23,7 +23,11 @@ const steps = fc.array(
   fc.record({
     owner: fc.constantFrom(...OWNERS),
     action: fc.constantFrom(
-      ...Array<string>(5).fill('put'), 'stage', 'promote', 'delete', 'revert',
+      ...Array<string>(5).fill('put'),
+      'stage',
+      'promote',
+      'delete',
+      'revert',
     ),
     kind: fc.constantFrom(...KINDS, 'Consumer', 'Plan', 'Api'),
     name: fc.constantFrom(...NAMES),

@@ -1,6 +1,7 @@
 // Goal: `groups` of Secrets, Consumers and Plans work as documented, and each refusal or warning names its remedy. Method: real nodes
 // and gateways. test/invariants/delivery.test.ts tries random attacks.
 import { expect, test } from 'vitest'
+import { authorizationOf } from '../../control-plane/base/secret-values.ts'
 import { hashApiKey } from '../../shared/definitions/consumers/api-key.ts'
 import { until } from '../kit/until.ts'
 import {
@@ -197,7 +198,7 @@ test('a Plan brings Consumers to further groups only for a caller who may write 
   expect((await admin(`POST /v1/rollouts/${id}/promote`, {})).status).toBe(403)
 
   await put(plan('gold', { groups: ['a'] }), ada({ plans: ['gold'] }))
-  expect((await admin('DELETE /v1/plans/gold')).text).toContain('would move to the group default')
+  expect((await admin('DELETE /v1/plans/gold')).text).toContain('is still used by 1 Consumer')
 })
 
 test('editors of different groups manage their own Consumers, and cannot reset the quotas of others', async () => {
@@ -330,4 +331,108 @@ test('a Secret that only nodes use reaches no gateway, and needs no groups', asy
   expect((await writeAs(await editor('b', { groups: ['b'] }))(certificate)).text).toContain(
     'which may not receive it',
   )
+})
+
+test('a team cannot keep a reference to a deleted Secret, stable or staged', async () => {
+  const { api, as, writeAs, editor } = await start()
+  const labels = { team: 'c' }
+  const token = await editor('c', { scope: { labels } })
+  const using = { ...api('shop', ['default'], sending('s')), labels }
+  await writeAs(token)({ ...secret(), labels })
+  const { id } = (
+    await as(token)('POST /v1/rollouts', { operations: operationsOf([using]), steps: [50] })
+  ).body
+  expect((await writeAs(token)({ ...secret({ groups: [] }), labels })).status).toBe(200)
+  expect((await as(token)('DELETE /v1/secrets/s')).status).toBe(409)
+  await as(token)(`POST /v1/rollouts/${id}/abort`, {})
+  expect((await writeAs(token)({ ...secret(), labels }, using)).status).toBe(200)
+  await writeAs(token)({ ...secret({ groups: [] }), labels })
+  expect((await as(token)('DELETE /v1/secrets/s')).status).toBe(422)
+})
+
+test('a rollout halts if its author may no longer make the change directly', async () => {
+  const { api, put, as, admin, editor, gateway } = await start()
+  const billing = (port: number) => ({
+    kind: 'Upstream',
+    name: 'billing',
+    spec: { targets: [{ url: `http://127.0.0.1:${port}` }] },
+  })
+  await put(billing(1))
+  const operations = operationsOf([billing(2), api('shop', ['a'])])
+  const body = { operations, steps: [50], bakeMs: 0, ifUnknown: 'proceed' }
+  const { id } = (await as(await editor('a', { groups: ['a'] }))('POST /v1/rollouts', body)).body
+  await put(api('cart', ['b'], { upstream: 'billing' }))
+  expect((await admin(`POST /v1/rollouts/${id}/promote`, {})).text).toContain(
+    'is used by the group b',
+  )
+  await gateway('a')
+  const latest = async () => (await admin('GET /v1/rollouts')).body.items[0]
+  await until('the end of the rollout', async () => (await latest()).state !== 'running')
+  expect(await latest()).toMatchObject({
+    state: 'halted',
+    reason: expect.stringContaining('is used by the group b'),
+  })
+})
+
+test('nodes no longer use a withdrawn Secret for the Certificate of a group', async () => {
+  const { cluster, put, write, admin } = await start()
+  const dns = { url: 'https://127.0.0.1:9', authorization: { secret: 's' } }
+  const acme = { agreeTerms: true, directory: 'https://127.0.0.1:9', challenge: 'dns-01', dns }
+  const certificate = (host: string) => ({
+    kind: 'Certificate',
+    name: 'c',
+    spec: { groups: ['b'], hosts: [host], acme },
+  })
+  await put(secret({ groups: ['a', 'b'] }), certificate('b.example.com'))
+  const read = () =>
+    authorizationOf(
+      { ...dns, groups: ['b'] },
+      { state: cluster.node(0).state, sealKeys: SEAL_KEYS },
+    )
+  expect(read()).toBe('v')
+  expect((await write(secret({ groups: ['a'] }))).body.warnings).toEqual([
+    expect.stringMatching(/^Certificate\/c .* cannot be renewed$/),
+  ])
+  expect(read).toThrow('do not include the group b')
+  expect((await write(certificate('c.example.com'))).status).toBe(422)
+  expect((await admin('DELETE /v1/secrets/s')).status).toBe(422)
+})
+
+test('a Consumer of a group cannot wait for the Plan of another, or keep it from being deleted', async () => {
+  const { put, admin, as, writeAs, editor } = await start()
+  const token = await editor('a', { groups: ['a'] })
+  const own = ['own', 'gold'].map((name) => plan(name, { groups: ['a'] }))
+  const both = ada({ plans: ['own', 'gold'] })
+  expect((await writeAs(token)(...own.slice(0, 1), both)).text).toContain('which does not exist')
+  expect((await writeAs(token)(...own, both)).status).toBe(200)
+  expect((await as(token)('DELETE /v1/plans/gold')).text).toContain('is still used by 1 Consumer:')
+  await put(plan('theirs', { groups: ['b'] }), ada({ groups: ['a'], plans: ['theirs'] }))
+  expect((await admin('DELETE /v1/plans/theirs')).status).toBe(200)
+})
+
+test('a group gets neither the hashes of other Consumers, nor the quota of a namesake', async () => {
+  const { api, put, admin, as, editor, tokenOf } = await start()
+  const quotas = [{ name: 'calls', limit: 9, everyMs: 3_600_000 }]
+  await put(api('shop', ['a', 'b'], WITH_KEYS), ada({ groups: ['a'], quotas }))
+  await admin('DELETE /v1/consumers/ada')
+  await put(ada({ groups: ['b'], quotas }))
+  const counts = [{ consumer: 'ada', quota: 'calls', used: 9, startMs: null, periodMs: 3_600_000 }]
+  const report = { source: 'source-a', sequence: 1, counts }
+  expect(
+    (await as(await tokenOf('a'))('POST /v1/gateways/gw-a/usage', report)).body.totals,
+  ).toEqual([])
+  const shown = await as(await editor('a', { groups: ['a'] }))('GET /v1/consumers/ada')
+  expect(shown.body.spec.credentials.keys[0].hash).toEqual({ redacted: expect.any(String) })
+})
+
+test('a refusal lists all groups that need the Secret, and an API that causes it', async () => {
+  const { api, put, write } = await start()
+  await put(secret(), api('shop', ['a']), api('cart', ['b']))
+  expect((await write(defaults({ plugins: JWT }))).body.issues).toMatchObject([
+    {
+      message: expect.stringMatching(
+        /`groups: \[default, (a, b|b, a)\]`.*, or change Api\/(shop|cart)/,
+      ),
+    },
+  ])
 })

@@ -5,6 +5,7 @@ import { RolloutController } from '../../control-plane/fleet/rollouts/controller
 import type { GatewayStatus } from '../../control-plane/ports.ts'
 import { parseDefinition } from '../../shared/definitions/parse.ts'
 import { SILENT } from '../../shared/logger.ts'
+import { GroupIndex } from '../../shared/routing/groups/group-index.ts'
 import { Random } from '../../shared/random.ts'
 import { BAD_CHANGES, ModelGateway, oneOf, STEADY } from '../checkers/traffic-model.ts'
 import { calmWorld, isolate, leaderOf, outcome, put, until } from './directed.ts'
@@ -50,7 +51,8 @@ test.each(SEEDS)('a rollout survives crashes and partitions of leaders (seed %i)
       if (node === null || life === null || controlled.has(node)) continue
       controlled.add(node)
       const gateways = { statuses: () => statuses }
-      void new RolloutController({ plane: node, clock: life, gateways, logger: SILENT })
+      const groups = { settled: () => Promise.resolve(), index: new GroupIndex() }
+      void new RolloutController({ plane: node, clock: life, gateways, groups, logger: SILENT })
     }
     const { name: id, spec } = rollout
     statuses = fleet.map(({ name, model }) => {

@@ -82,7 +82,7 @@ const LIST = defineCommand({
 
 const DELETE = defineCommand({
   usage: 'plan delete <name>',
-  summary: 'Delete a plan; consumers without another plan lose all access',
+  summary: 'Delete a plan that no consumer has',
   examples: [['raftway plan delete gold --wait', 'Wait until every gateway has removed it']],
   positionals: NAME,
   options: WRITE_OPTIONS,

@@ -51,10 +51,13 @@ function isOfKind<K extends Kind>(
   return definition.kind === kind
 }
 
-/** Whether the caller sees the hashes of keys and passwords: only callers that may write Consumers. */
+/** Whether the caller sees the hashes of keys and passwords: only callers that may write every Consumer that they see. */
 export function seesHashes(api: Pick<ApiContext, 'authenticator'>, request: RequestHead): boolean {
   const { caller } = api.authenticator.admitted(request)
-  return missingRight(caller, { right: 'write', kind: 'Consumer' }) === null
+  return (
+    caller.groups === undefined &&
+    missingRight(caller, { right: 'write', kind: 'Consumer' }) === null
+  )
 }
 
 /** Returns a function that redacts secrets, and also hashes if the caller may not see them. */

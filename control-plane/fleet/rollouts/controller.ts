@@ -15,6 +15,10 @@ const CANARY_ABSENT_MS_MAX = 10_000
 export type RolloutControllerOptions = {
   readonly plane: Pick<ControlPlane, 'isLeader' | 'state' | 'write'>
   readonly gateways: { statuses(): readonly GatewayStatus[] }
+  readonly groups: {
+    settled(): Promise<void>
+    readonly index: { groupsOf(key: string): readonly string[] }
+  }
   readonly clock: Pick<Clock, 'every' | 'now'>
   readonly logger: Logger
 }
@@ -117,12 +121,15 @@ export class RolloutController {
     message: string,
     action: WriteRequest['action'],
   ): Promise<void> {
-    await this.#options.plane.write({
+    const { groups, plane } = this.#options
+    await groups.settled()
+    await plane.write({
       key: null,
       author: spec.author,
       message,
       action,
-      // The author's rights were checked when the rollout started, and it halts when they change.
+      // A promotion is also checked with the rights of the author.
+      receiving: (key) => groups.index.groupsOf(key),
       mayWriteSecrets: true,
       ifConfigRevision: null,
       dryRun: false,

@@ -17,7 +17,7 @@ import {
   URL_CHARS_MAX,
   USERNAME_CHARS_MAX,
 } from '../../limits.ts'
-import { groupsSchema, momentSchema, nameSchema, networksSchema, roleSchema } from '../common.ts'
+import { audienceSchema, momentSchema, nameSchema, networksSchema, roleSchema } from '../common.ts'
 import { quotasSchema } from './quota.ts'
 import { rateLimitsSchema, replaceLimitsSchema } from './rate-limit.ts'
 import { redactedSchema, secretSchema } from '../secrets/secret.ts'
@@ -135,10 +135,10 @@ export const consumerSpecSchema = z.strictObject({
     .refine((plans) => new Set(plans).size === plans.length, 'lists a plan twice')
     .optional()
     .describe('Names of Plans.'),
-  groups: groupsSchema
+  groups: audienceSchema
     .optional()
     .describe(
-      'The gateway groups in which it is valid. ["*"]: all groups. Omitted: those of its Plans, else `credentialGroups` of Defaults, or [default].',
+      'The gateway groups in which it is valid. ["*"]: all groups. []: none. Omitted: those of its Plans, else `credentialGroups` of Defaults, or [default].',
     ),
   roles: z
     .array(roleSchema)

@@ -1,6 +1,6 @@
 // The owner of a Secret, a Consumer or a Plan decides which gateway groups may receive it. A reference to it never does.
 import type { DefinitionInput, Kind } from '../../definitions/kinds.ts'
-import { DEFAULT_GROUP, unionOfGroups } from '../../groups.ts'
+import { DEFAULT_GROUP, shareGroup, unionOfGroups } from '../../groups.ts'
 
 /** Returns a definition of a config. */
 export type FindDefinition = (kind: Kind, name: string) => DefinitionInput | undefined
@@ -29,27 +29,38 @@ export function credentialGroupsOf(defaults: DefinitionInput | undefined): reado
 
 /**
  * The groups that may receive a Secret, a Consumer or a Plan: its own, else those of its Plans that exist, else `credentialGroups`
- * of Defaults. Never empty.
+ * of Defaults.
  */
 export function allowedGroups({ groups, plans = [] }: Audience, find: FindDefinition) {
   if (groups !== undefined) return groups
-  const inherited = plans.flatMap((name): readonly string[] => {
+  const inherited = plans.flatMap((name): (readonly string[])[] => {
     const plan = find('Plan', name)
-    return plan?.kind === 'Plan' ? allowedGroups(plan.spec, find) : []
+    return plan?.kind === 'Plan' ? [allowedGroups(plan.spec, find)] : []
   })
   return inherited.length > 0
-    ? unionOfGroups(inherited)
+    ? unionOfGroups(inherited.flat())
     : credentialGroupsOf(find('Defaults', 'default'))
 }
 
+/** Whether nodes may use a Secret for a Certificate. Its `groups`, if it has any, must include one of the Certificate's. */
+export function allowsCertificate(
+  secret: Audience,
+  groups: readonly string[] | undefined,
+): boolean {
+  return secret.groups === undefined || shareGroup(secret.groups, groups)
+}
+
 /**
- * Returns the `groups` member in the canonical text of a Consumer, else its `plans` member, else an empty string. Consumers with
- * the same key are valid in the same groups. There may be a million, so the text is not parsed: no other member of these names
- * holds a list.
+ * Returns the members `groups` and `plans` in the canonical text of a Consumer. Consumers with the same key are valid in the same
+ * groups. There may be a million, so the text is not parsed: no other member of these names holds a list.
  */
 export function audienceKeyOf(text: string | Buffer): string {
-  const stated = text.indexOf('"groups":[')
-  const from = stated === -1 ? text.indexOf('"plans":[') : stated
+  const [groups, plans] = [listIn(text, '"groups":['), listIn(text, '"plans":[')]
+  return groups === '' || plans === '' ? groups + plans : `${groups},${plans}`
+}
+
+function listIn(text: string | Buffer, start: string): string {
+  const from = text.indexOf(start)
   if (from === -1) return ''
   const to = text.indexOf(']', from) + 1
   // A slice of a string would keep the whole text in memory.

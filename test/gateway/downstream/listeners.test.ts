@@ -303,7 +303,7 @@ test('targets are verified by subjectAltNames, and get the current client certif
     return {
       kind: 'Secret',
       name: 'identity',
-      spec: { value: pair.certificate + pair.key, ...more },
+      spec: { groups: ['*'], value: pair.certificate + pair.key, ...more },
     }
   }
   const expecting = (...subjectAltNames: string[]) => {

@@ -74,7 +74,14 @@ test('every field that references a Secret is listed with its path', () => {
   expect(new Set(naming.map(({ kind }) => kind))).toEqual(new Set(KINDS_NAMING_SECRETS))
   const found = naming.map(({ kind, path }) => [
     placeOf({ kind, path }),
-    secretUsesOf(namingAt(kind, path)).map(({ secret, path: at }) => `${at}.secret = ${secret}`),
+    // A field is listed once for each of its recipients.
+    [
+      ...new Set(
+        secretUsesOf(namingAt(kind, path)).map(
+          ({ secret, path: at }) => `${at}.secret = ${secret}`,
+        ),
+      ),
+    ],
   ])
   expect(found.length).toBeGreaterThan(8)
   expect(found).toEqual(

@@ -35,7 +35,7 @@ import { Usage, type UsageApplied } from './usage.ts'
 const REMOVED_MAX = 1_000
 
 /** Routes that `compileSome` should compile in one step, which takes a few milliseconds. */
-export const ROUTES_AT_ONCE = 64
+export const ROUTES_AT_ONCE = 32
 
 /** The effect of one command. Without changes, `change` is null and `records` is empty. */
 export type Applied = {

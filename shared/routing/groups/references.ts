@@ -51,8 +51,15 @@ export function groupsOf({ kind, spec }: DefinitionInput): readonly string[] | n
 
 /** Returns the keys of the Upstreams, internal APIs and Secrets that gateways need for a definition. May contain duplicates. */
 export function referencedKeys(definition: DefinitionInput): string[] {
-  const { kind, spec } = definition
-  const keys = gatewaySecretUsesOf(definition).map(({ secret }) => definitionKey('Secret', secret))
+  const secrets = gatewaySecretUsesOf(definition).map(({ secret }) =>
+    definitionKey('Secret', secret),
+  )
+  return [...secrets, ...calledKeys(definition)]
+}
+
+/** Returns the keys of the Upstreams and internal APIs that a definition calls. May contain duplicates. */
+export function calledKeys({ kind, spec }: DefinitionInput): string[] {
+  const keys: string[] = []
   const add = (upstreams: readonly { readonly upstream: string }[]): void => {
     for (const { upstream } of upstreams) keys.push(definitionKey('Upstream', upstream))
   }

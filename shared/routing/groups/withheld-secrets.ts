@@ -4,7 +4,7 @@ import { gatewaySecretUsesOf } from '../../definitions/secrets/secret-uses.ts'
 import { getOrCreate } from '../../get-or-create.ts'
 import { groupsOutside, groupsText, unionOfGroups } from '../../groups.ts'
 import { allowedGroups, groupsLine, type FindDefinition } from './credential-groups.ts'
-import { groupsOf, isolateRoute, referencedKeys, selectorOf, selects } from './references.ts'
+import { calledKeys, groupsOf, isolateRoute, selectorOf, selects } from './references.ts'
 
 type Api = Extract<DefinitionInput, { kind: 'Api' }>
 
@@ -116,7 +116,7 @@ function readReferences(holder: DefinitionInput) {
   const uses = new Map(gatewaySecretUsesOf(holder).map((use) => [use.secret, use.path]))
   return {
     secrets: Array.from(uses, ([secret, path]) => ({ secret, holder, path })),
-    others: [...new Set(referencedKeys(holder))].filter((key) => !key.startsWith('Secret/')),
+    others: [...new Set(calledKeys(holder))],
   }
 }
 

@@ -110,11 +110,14 @@ test('a Webhook gets sign-ups, requests and decisions even after a failure, and 
 })
 
 test('a request for a Plan that was deleted cannot be approved, but can be rejected', async () => {
-  const portal = await TestPortal.open(bench.url)
-  const cy = await portal.signUp('cy@example.com', 'business')
-  expect((await call(bench.url, 'DELETE /v1/plans/business')).status).toBe(200)
+  await bench.run('plan create retired --api shop')
+  const portal = await TestPortal.open(bench.url, {
+    plans: [{ name: 'retired', access: 'approval' }],
+  })
+  const cy = await portal.signUp('cy@example.com', 'retired')
+  expect((await call(bench.url, 'DELETE /v1/plans/retired')).status).toBe(200)
   expect((await bench.run('portal approve cy@example.com')).said).toContain('does not exist')
-  expect(await cy.show()).toMatchObject({ account: { plans: [], pending: 'business' } })
+  expect(await cy.show()).toMatchObject({ account: { plans: [], pending: 'retired' } })
   expect(await bench.run('portal reject cy@example.com')).toMatchObject({ exit: 0 })
 })
 
@@ -133,10 +136,10 @@ test('a developer stays in the groups of the portal until they have a Plan, and 
   await call(bench.url, `PUT /v1/apis/${portal.name}`, { json: { spec: { ...spec, groups } } })
   const groupsOfAll = async () =>
     (await portal.consumers()).map((each: { spec: { groups?: string[] } }) => each.spec.groups)
-  await portal.signUp('cy@example.com', 'business')
+  await portal.signUp('eve@example.com', 'business')
   const dee = await portal.signUp('dee@example.com', 'business')
   expect(await groupsOfAll()).toEqual([groups, groups])
-  await bench.run('portal approve cy@example.com')
+  await bench.run('portal approve eve@example.com')
   await dee.choose('free')
   expect(await groupsOfAll()).toEqual([undefined, undefined])
 })

@@ -7,13 +7,15 @@ import { describeError, RaftwayError } from '../shared/errors.ts'
 import { OWN_RELEASE } from '../shared/features.ts'
 import type { Logger } from '../shared/logger.ts'
 import { makeOwnDirectory } from '../shared/process/own-directory.ts'
+import { hostPortText } from '../shared/process/options.ts'
 import { Random } from '../shared/random.ts'
-import { TOKEN_SECRET_BYTES } from '../shared/callers/token-text.ts'
+import { parseToken, TOKEN_SECRET_BYTES } from '../shared/callers/token-text.ts'
 import { VERSION } from '../shared/version.ts'
 import { DEFAULT_BOUNDS, type ApiBounds } from './api/bounds.ts'
 import { startApi, type ApiServer } from './api/server.ts'
 import { Admission } from './cluster/admission.ts'
 import { FormingResponder, formOrJoin } from './cluster/forming.ts'
+import { MERGE_REMEDY, watchJoinList } from './cluster/join-check.ts'
 import { expandJoin } from './cluster/join-list.ts'
 import { writeMemberCard, type MemberCard } from './cluster/member-card.ts'
 import { Alarms } from '../shared/alarms.ts'
@@ -45,9 +47,9 @@ import {
   type ServerOptions,
 } from './options.ts'
 import type { Auth, ControlPlane, Identity, Lookup, NodeAddress, PeerNote } from './ports.ts'
-import { setAside, wasRemoved } from './rejoin.ts'
 import type { Security } from './security.ts'
 import { beginScrub } from './scrubbing.ts'
+import { isEmptyClusterOfOne, setAside, wasRemoved } from './set-aside.ts'
 import { systemLookup } from './system-lookup.ts'
 import { SYSTEM_CLOCK } from './system-clock.ts'
 
@@ -110,23 +112,36 @@ export async function startServer(given: ServerOptions): Promise<Server> {
   try {
     const { dataDir, healCorrupt: mayHeal } = options
     const { logger, retention } = given
-    const open = () => openOrReplace({ dataDir, mayHeal, space, logger, retention })
-    let opened = await open()
+    const opened = await openOrReplace({ dataDir, mayHeal, space, logger, retention })
     store = opened.store
-    if (options.rejoin && (await isRemoved(store.notes))) {
-      await store.close()
-      store = null
-      await setAside(dataDir, logger)
-      opened = await open()
-      store = opened.store
+    const reason = await reasonToSetAside(options, store)
+    if (reason === null) {
+      await assertNotRemoved(store.notes)
+      return await new ServerProcess(options, given, { ...opened, space }).start()
     }
-    await assertNotRemoved(store.notes)
-    return await new ServerProcess(options, given, { ...opened, space }).start()
+    await store.close()
+    store = null
+    if (reason === 'standalone') given.withdrawToken?.()
+    await setAside(dataDir, reason, logger)
   } catch (error) {
     await store?.close()
     await space.close()
     throw error
   }
+  await space.close()
+  // Starts over, because the data directory decides whether TLS stays on.
+  return startServer(given)
+}
+
+async function reasonToSetAside(
+  options: CheckedServerOptions,
+  store: NodeStore,
+): Promise<'removed' | 'standalone' | null> {
+  if (await isRemoved(store.notes)) return options.rejoin ? 'removed' : null
+  const { join: entries, expect, peer, advertisePeer } = options
+  const own = [advertisePeer, hostPortText(peer)]
+  const wantsOthers = expect !== 1 && entries.some((entry) => !own.includes(entry))
+  return wantsOthers && isEmptyClusterOfOne(store) ? 'standalone' : null
 }
 
 /**
@@ -302,10 +317,7 @@ class ServerProcess {
       identity,
       self: this.#self,
       hints,
-      seeds: async () => {
-        const { peers } = await expandJoin(this.#options.join, this.#lookup)
-        return [...peers.values()].flat()
-      },
+      seeds: () => this.#joinAddresses(),
       removeDead:
         this.#options.removeDeadAfterMs === null
           ? null
@@ -348,6 +360,7 @@ class ServerProcess {
     this.#proxy.arrive(node)
     this.#files.follow(this.#proxy)
     this.#keepCard(node, identity, hints)
+    this.#checkJoinOptions(node, transport)
     this.#scrub = beginScrub({
       options: this.#options,
       store: this.#store,
@@ -363,6 +376,36 @@ class ServerProcess {
     })
     // Must come last: a certificate for a changed address may have to wait for a member with the authority.
     await this.#security?.onFormed(identity, (...call) => transport.call(...call))
+  }
+
+  async #joinAddresses(): Promise<string[]> {
+    const { peers } = await expandJoin(this.#options.join, this.#lookup)
+    return [...peers.values()].flat()
+  }
+
+  /** A member keeps its cluster, whatever its options say. This reports the options that describe another cluster. */
+  #checkJoinOptions(node: Node, transport: TcpTransport): void {
+    const { join: entries, joinToken, expect } = this.#options
+    const count = node.status().members.length
+    if (count > 0 && count < (expect ?? 0)) {
+      const text = '--expect has no effect: this node already belongs to a cluster'
+      this.#logger.warn({ expect, members: count }, text)
+    }
+    const wanted = parseToken(joinToken ?? '')?.fingerprint
+    if (wanted !== undefined && wanted !== this.#security?.credentials.fingerprint) {
+      const problem = '--join-token belongs to another cluster than the data of this node'
+      this.#alarms.raise('join-token', `${problem}. ${MERGE_REMEDY}`)
+    }
+    if (entries.length === 0) return
+    const stop = watchJoinList({
+      addresses: () => this.#joinAddresses(),
+      isMember: (address) =>
+        node.status().members.some(({ peer, healthy }) => peer === address && healthy),
+      call: (...call) => transport.call(...call),
+      clock: SYSTEM_CLOCK,
+      alarms: this.#alarms,
+    })
+    this.#stops.push(stop)
   }
 
   #noteFirstLeader(node: Node): void {

@@ -292,6 +292,8 @@ export type ServerOptions = OptionsOf<typeof OWN_OPTIONS> & {
   readonly sealKeys?: SealKeys
   /** Called once with the first admin's token, on the leader that creates it. Without it, the token is never shown. */
   readonly announceToken?: (token: string) => void
+  /** Called when that token becomes void, because the node gives up its empty cluster of one to join another. */
+  readonly withdrawToken?: () => void
   /** The secret of the first admin's token. Default: a random one. */
   readonly adminSecret?: string
   /** Overrides limits of the API. The command line has no such option. */

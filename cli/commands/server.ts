@@ -10,7 +10,7 @@ import { OUTPUT_OPTION, printResult } from '../../shared/command/output.ts'
 import { CONFIRMATION, explainRecovery, isTyped, tellRecovery } from '../recovery.ts'
 import {
   ADMIN_TOKEN_OPTION,
-  adminTokenHandler,
+  adminTokenHandlers,
   derivedAdminToken,
 } from '../start/admin-token-file.ts'
 import { configureHeap } from '../start/heap.ts'
@@ -93,7 +93,7 @@ const START = defineCommand({
       },
       logger,
       sealKeys: await readSealKeyOption(args['seal-key'], terminal.env),
-      announceToken: adminTokenHandler(args['admin-token-file'], terminal, logger),
+      ...adminTokenHandlers(args['admin-token-file'], terminal, logger),
       ...(args['derive-admin-token'] === true && derivedAdminToken(token)),
     }
     const sealKeyFile = args['seal-key'] ?? terminal.env['RAFTWAY_SEAL_KEY_FILE']

@@ -1,5 +1,5 @@
 import { createHmac } from 'node:crypto'
-import { writeFileSync } from 'node:fs'
+import { rmSync, statSync, writeFileSync } from 'node:fs'
 import { parseToken } from '../../shared/callers/token-text.ts'
 import { UsageError } from '../../shared/command/failures.ts'
 import { describeError } from '../../shared/errors.ts'
@@ -21,24 +21,33 @@ export const ADMIN_TOKEN_OPTION = {
 } as const satisfies OptionSpecs
 
 /**
- * Returns the handler for the first admin token of a new cluster. The token is shown only once, so it is printed if the file cannot be
- * written.
+ * Returns the node options that handle the first admin token of a new cluster. The token is shown only once, so it is printed if the
+ * file cannot be written.
  */
-export function adminTokenHandler(
+export function adminTokenHandlers(
   file: string | undefined,
   terminal: Pick<Terminal, 'out'>,
   logger: Pick<Logger, 'info' | 'warn'>,
-): (token: string) => void {
+): { readonly announceToken: (token: string) => void; readonly withdrawToken?: () => void } {
   const print = (token: string): void => terminal.out(`bootstrap admin token: ${token}\n`)
-  if (file === undefined) return print
-  return (token) => {
-    try {
-      writeFileSync(file, `${token}\n`, { mode: 0o600 })
-      logger.info({ file }, 'the first admin token is in this file')
-    } catch (error) {
-      logger.warn({ file, error: describeError(error) }, 'cannot write the first admin token')
-      print(token)
-    }
+  if (file === undefined) return { announceToken: print }
+  return {
+    announceToken(token) {
+      try {
+        writeFileSync(file, `${token}\n`, { mode: 0o600 })
+        logger.info({ file }, 'the first admin token is in this file')
+      } catch (error) {
+        logger.warn({ file, error: describeError(error) }, 'cannot write the first admin token')
+        print(token)
+      }
+    },
+    withdrawToken() {
+      try {
+        if (statSync(file, { throwIfNoEntry: false })?.isFile()) rmSync(file)
+      } catch (error) {
+        logger.warn({ file, error: describeError(error) }, 'cannot delete the void admin token')
+      }
+    },
   }
 }
 

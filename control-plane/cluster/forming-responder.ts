@@ -124,9 +124,11 @@ export class FormingResponder {
     )
   }
 
-  /** Releases a promise. Does nothing if the state has changed since. */
-  release(promise: Promised): Promise<FormationState> {
-    return this.#decide((state) => (state === promise ? { type: 'fresh' } : state))
+  /** Releases a promise or a request to join. Does nothing if the state has changed since. */
+  release(
+    binding: Extract<FormationState, { type: 'promised' | 'joining' }>,
+  ): Promise<FormationState> {
+    return this.#decide((state) => (state === binding ? { type: 'fresh' } : state))
   }
 
   /** Turns the promise into a founded cluster. */

@@ -56,7 +56,8 @@ export type FormingOptions = {
  * when they contact a node of that cluster.
  *
  * No node is in two clusters. It is bound to one at a time, on disk before other nodes learn of it. The binding is permanent once the
- * node has founded, joined, or asked to join.
+ * node has founded or joined. A founder that has only asked to join is released if its whole join list responds, and no node belongs to
+ * that cluster any more: an empty cluster of one gives itself up when it gets a join list.
  *
  * No two clusters arise from one join list. Founders are more than half of it, so any two sets of founders share a node (`mayFound`),
  * and that node is bound to one of them at a time.
@@ -123,7 +124,7 @@ class Search {
     )
     // The results are compared with the state from before the first request.
     if (state.type === 'promised') await this.#settle(state, round)
-    else if (state.type === 'joining') await this.#join(state.clusterId, round)
+    else if (state.type === 'joining') await this.#join(state, round)
     else if ((await responder.state()) === state) await this.#begin(round)
   }
 
@@ -263,10 +264,16 @@ class Search {
     })
   }
 
-  async #join(clusterId: string, round: Round): Promise<void> {
-    const { responder, random, logger } = this.#options
+  async #join(joining: Extract<FormationState, { type: 'joining' }>, round: Round): Promise<void> {
+    const { responder, expect, random, logger } = this.#options
+    const { clusterId } = joining
     const members = round.sightings.filter((sighting) => sighting.clusterId === clusterId)
     const member = members[random.below(Math.max(1, members.length))]
+    if (member === undefined && expect !== null && round.silent.size === 0) {
+      logger.info({ clusterId }, 'the cluster that this node was joining no longer exists')
+      await responder.release(joining)
+      return
+    }
     if (member === undefined) {
       return this.#log(
         'warn',

@@ -1,5 +1,5 @@
 import type { CommonOptions, NodeAddress, NodeId } from '../ports.ts'
-import { differenceOf } from './common-options.ts'
+import { differenceOf, hasSameAuth } from './common-options.ts'
 
 /** Entries of the join list with the id of the node that answered there; null if none has responded. */
 export type JoinList = ReadonlyMap<string, NodeId | null>
@@ -76,10 +76,10 @@ export function chooseFounders(view: {
   if (willing.length + 1 < expect) {
     const other = free.find((node) => !willing.includes(node))
     if (other === undefined) return missing(`sees ${willing.length + 1} of ${expect} nodes`)
-    return {
-      ...missing(`${difference(other)}: start all founders with the same options`),
-      isMistake: true,
-    }
+    const remedy = hasSameAuth(other.options.auth, options.auth)
+      ? 'copy one seal key file to all founders, and restart them with the same --seal-key'
+      : 'start all founders with the same options'
+    return { ...missing(`${difference(other)}: ${remedy}`), isMistake: true }
   }
   const named = new Set(view.fresh.flatMap((node) => node.lists))
   const rank = (node: NodeAddress) => (named.has(node.id) || isListed(node, list) ? 0 : 1)

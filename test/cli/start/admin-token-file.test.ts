@@ -1,7 +1,7 @@
 import { readFile, stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import { beforeEach, expect, test } from 'vitest'
-import { adminTokenHandler } from '../../../cli/start/admin-token-file.ts'
+import { adminTokenHandlers } from '../../../cli/start/admin-token-file.ts'
 import { SILENT } from '../../../shared/logger.ts'
 import { temporaryFolder } from '../../kit/folders.ts'
 
@@ -14,7 +14,7 @@ beforeEach(() => {
 function taken(file: string | undefined): string {
   let printed = ''
   const terminal = { out: (text: string) => void (printed += text) }
-  adminTokenHandler(file, terminal, SILENT)('rwt_x')
+  adminTokenHandlers(file, terminal, SILENT).announceToken('rwt_x')
   return printed
 }
 

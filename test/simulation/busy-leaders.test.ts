@@ -133,3 +133,26 @@ test('the announcements of a follower do not delay the replacement of a silent l
   await world.pass(3 * ELECTION_MS, () => isGivenUp(leader, followers))
   expect(isGivenUp(leader, followers)).toBe(true)
 })
+
+test.each([
+  [3, 'falls silent'],
+  [3, 'crashes'],
+  [5, 'falls silent'],
+  [5, 'crashes'],
+])('with 700 ms per disk sync, %i nodes soon replace a leader that %s', async (size, fate) => {
+  const waits: number[] = []
+  for (let seed = 1; seed <= 3; seed++) {
+    const world = await calmWorld(size, { seed })
+    const old = leaderOf(world)
+    for (const { diskWeather } of world.machines) diskWeather.syncDelayMs = 700
+    if (fate === 'crashes') old.crash('process')
+    else isolate(world, old)
+    const beganMs = world.timeline.nowMs
+    await until(world, 'a new leader', () => (world.leader ?? old) !== old, 120_000)
+    waits.push(Math.round(world.timeline.nowMs - beganMs))
+    const elected = termOf(world)
+    expect(await put(world, 'after')).toMatchObject({ status: 200 })
+    expect(termOf(world)).toBe(elected)
+  }
+  expect(Math.max(...waits)).toBeLessThan(6_000)
+})

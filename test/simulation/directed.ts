@@ -11,9 +11,11 @@ import { World } from './world.ts'
 /** A world without random faults. The test causes all failures. */
 export async function calmWorld(
   machines: number,
-  more: Partial<Pick<Profile, 'retention' | 'bounds' | 'idempotency'>> = {},
+  more: Partial<Pick<Profile, 'retention' | 'bounds' | 'idempotency'>> & {
+    readonly seed?: number
+  } = {},
 ): Promise<World> {
-  const world = new World({ ...profileOf(0), ...more, seed: 1, machines, onLine: null })
+  const world = new World({ ...profileOf(0), seed: 1, ...more, machines, onLine: null })
   for (const machine of world.machines) machine.start()
   await until(world, 'a leader', () => world.leader !== null)
   await world.pass(200)

@@ -20,6 +20,8 @@ export type DiskStep = (typeof DISK_STEPS)[number]
 export type DiskWeather = {
   /** Longest duration of a sync. Milliseconds. */
   syncMsMax: number
+  /** Added to the duration of every sync. Milliseconds. */
+  syncDelayMs?: number
   /** The disk is full. */
   isFull: boolean
   /** Maximum number of items in one page of an iteration. */
@@ -221,7 +223,7 @@ export class VirtualDisk implements Disk {
           answer(resolve)
           return
         }
-        life.in(micros(weather.syncMsMax), '', () => {
+        life.in(micros(weather.syncMsMax) + (weather.syncDelayMs ?? 0), '', () => {
           platter.sync()
           witness.onSynced()
           witness.onStep('synced')

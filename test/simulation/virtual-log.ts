@@ -43,7 +43,7 @@ export class VirtualLog implements SegmentFiles {
       throw noSpace()
     }
     platter.make(number, bytes)
-    await this.#take(weather.syncMsMax)
+    await this.#take(weather.syncMsMax, weather.syncDelayMs)
     platter.syncNames()
     return this.#file(number)
   }
@@ -59,7 +59,7 @@ export class VirtualLog implements SegmentFiles {
     const assertOpen = (): void => assert(isOpen, 'a file is used while it is open')
     const sync = async (): Promise<void> => {
       assertOpen()
-      await this.#take(weather.syncMsMax)
+      await this.#take(weather.syncMsMax, weather.syncDelayMs)
       platter.sync(number)
       witness.onLogSynced()
       await this.#step('synced')
@@ -97,11 +97,11 @@ export class VirtualLog implements SegmentFiles {
   }
 
   /** Waits up to this many milliseconds. Never resolves in a process that has ended. */
-  #take(msMax: number): Promise<void> {
+  #take(msMax: number, delayMs = 0): Promise<void> {
     const { life, random } = this.#options
     const ms = random.below(Math.max(1, Math.round(msMax * 1_000))) / 1_000
     return new Promise((resolve) => {
-      life.in(ms, '', resolve)
+      life.in(ms + delayMs, '', resolve)
     })
   }
 

@@ -3,6 +3,7 @@ import * as extensions from '../../extensions/list.ts'
 import type { Alarms } from '../../shared/alarms.ts'
 import { describeError, isRaftwayError } from '../../shared/errors.ts'
 import type { TargetGuard } from '../../shared/net/target-guard.ts'
+import { runAsLeader } from '../base/leader-task.ts'
 import type { DerivedEvent } from '../fleet/fleet-poster.ts'
 import type { CheckedServerOptions } from '../options.ts'
 import type { HistoryRecord } from '../ports.ts'
@@ -70,7 +71,7 @@ function schedule(api: ApiContext, extension: string, task: LeaderTask): () => P
   let running: Promise<void> | null = null
   const stop = api.clock.every(task.everyMs, () => {
     if (!api.plane.isLeader || api.isStopping()) return
-    running ??= Promise.try(() => task.run(api))
+    running ??= Promise.try(() => runAsLeader(api.plane, () => task.run(api)))
       .catch((error: unknown) => {
         if (!isRaftwayError(error)) api.barrier.report(error)
         api.logger.warn({ extension, reason: describeError(error) }, 'a leader task failed')

@@ -309,7 +309,10 @@ function webhookEvents(
   },
 ): readonly (QuotaAlerts | FleetEvents)[] {
   const parts = { ...options, ...room, sealKeys }
-  return [new QuotaAlerts(parts), new FleetEvents({ ...parts, eventsOf })]
+  return [
+    new QuotaAlerts(parts),
+    new FleetEvents({ ...parts, eventsOf, electionMs: options.electionMs ?? ELECTION_MS_DEFAULT }),
+  ]
 }
 
 function keptGateways(

@@ -2,6 +2,7 @@ import { AsyncLocalStorage } from 'node:async_hooks'
 import type { Alarms } from '../../shared/alarms.ts'
 import { describeError } from '../../shared/errors.ts'
 import type { Logger } from '../../shared/logger.ts'
+import { withPrecondition } from '../../shared/net/http-client.ts'
 import { interceptStrayErrors } from '../../shared/process/stray-errors.ts'
 import type { Clock } from '../clock.ts'
 
@@ -33,7 +34,8 @@ export class FaultBarrier {
 
   /** Runs `work` behind the barrier, with everything that it schedules. The caller handles what `work` itself throws. */
   enter<T>(work: () => T): T {
-    return CURRENT.run(this, work)
+    // A listener may be called by the write of a leader task, but is not part of that task.
+    return CURRENT.run(this, () => withPrecondition(null, work))
   }
 
   /** Like `enter`, but also reports what `work` throws. Returns whether it has completed. May be passed on without binding. */

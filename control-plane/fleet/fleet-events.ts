@@ -1,5 +1,6 @@
 import { isDeepStrictEqual } from 'node:util'
 import { FLEET_EVENTS } from '../../shared/events.ts'
+import { runAsLeader } from '../base/leader-task.ts'
 import type { Clock } from '../clock.ts'
 import type { Definition } from '../../shared/definitions/kinds.ts'
 import type { ControlPlane, FleetEventState, GatewayStatus } from '../ports.ts'
@@ -16,6 +17,7 @@ type FleetEventsOptions = Omit<PosterOptions, 'plane' | 'clock'> & {
   readonly plane: ControlPlane
   readonly groups: { isCurrent(status: GatewayStatus, revision: number): boolean }
   readonly gateways: GatewayRegistry
+  readonly electionMs: number
   readonly clock: Pick<Clock, 'every' | 'now' | 'monotonic'>
 }
 
@@ -65,7 +67,9 @@ export class FleetEvents {
     }
     const memory = plane.state.fleet
     if (memory === null) return
-    for (const { name, spec } of webhooks) this.#posterOf(name).wake(spec, memory)
+    runAsLeader(plane, () => {
+      for (const { name, spec } of webhooks) this.#posterOf(name).wake(spec, memory)
+    })
   }
 
   #remember(observer: FleetObserver, webhooks: readonly Webhook[]): void {
@@ -75,6 +79,9 @@ export class FleetEvents {
     const seen = observer.look(nowMs)
     const { term } = plane.status()
     if (this.#isProposing(before, term)) return
+    // The former leader counts as healthy until it has been silent for long enough, and a script would not replace it.
+    const isNewLeader = before !== null && before.leader !== plane.self.name
+    if (isNewLeader && observer.ageMs < 2 * this.#options.electionMs) return
     const delivered = new Map(
       [...this.#posters].map(([name, poster]) => [name, poster.delivered] as const),
     )
@@ -147,12 +154,20 @@ class FleetObserver {
   /** The config revision at the most recent checks, oldest first. */
   #revisions: readonly number[] = []
 
+  #looks = 0
+
   constructor(options: ObserverOptions) {
     this.#options = options
   }
 
-  look(nowMs: number): Pick<FleetView, 'members' | 'gateways' | 'backups'> {
+  /** Time since the first check. */
+  get ageMs(): number {
+    return (this.#looks - 1) * FLEET_LOOK_MS
+  }
+
+  look(nowMs: number): Pick<FleetView, 'members' | 'membership' | 'gateways' | 'backups'> {
     const { plane, gateways } = this.#options
+    this.#looks++
     const silent = new Map<string, number>()
     const looksOf = (key: string, isSilent: boolean): number => {
       const looks = isSilent ? (this.#silent.get(key) ?? 0) + 1 : 0
@@ -169,6 +184,13 @@ class FleetObserver {
         const looks = looksOf(`member ${name}`, !healthy)
         return { name, state: stateAt(looks, 'lost'), sinceMs: nowMs - (lastHeardMs ?? 0) }
       }),
+      membership: members.map(({ name, role, api, peer, healthy }) => ({
+        name,
+        role,
+        api,
+        peer,
+        healthy,
+      })),
       gateways: running.map((status): Seen<'behind' | 'gone'> => {
         const looks = looksOf(`gateway ${status.name}`, !status.connected)
         const state = looks === 0 ? this.#lagOf(status) : stateAt(looks, 'gone')

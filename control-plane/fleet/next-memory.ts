@@ -1,5 +1,5 @@
 import { HISTORY_EVENTS, type FleetEventName } from '../../shared/events.ts'
-import type { FleetCondition, FleetEventState } from '../ports.ts'
+import type { FleetCondition, FleetEventState, MemberStatus } from '../ports.ts'
 
 /** Maximum events queued for Webhooks. Beyond this, the oldest are dropped and counted. */
 export const FLEET_EVENTS_WAITING_MAX = 500
@@ -12,6 +12,8 @@ export type FleetView = {
   readonly term: number
   /** `since`: when the state began. */
   readonly members: readonly Seen<'lost'>[]
+  /** The members as `leader-changed` lists them. */
+  readonly membership: readonly Pick<MemberStatus, 'name' | 'role' | 'api' | 'peer' | 'healthy'>[]
   readonly gateways: readonly Seen<'behind' | 'gone'>[]
   readonly backups: readonly {
     readonly node: string
@@ -50,8 +52,8 @@ export function nextMemory(
   const news = new NewEvents(view)
   // Without an earlier state, only future changes are reported.
   if (before !== null && before.leader !== view.leader) {
-    const { leader, term } = view
-    news.add('leader-changed', String(term), { leader, previous: before.leader, term })
+    const { leader, term, membership: members } = view
+    news.add('leader-changed', String(term), { leader, previous: before.leader, term, members })
   }
   const members = look(view.members, before?.members ?? {}, {
     began: (name, { since }) =>

@@ -1,5 +1,6 @@
 import { z } from 'zod'
 import type { ApiContext } from '../../control-plane/api/context.ts'
+import { runAsLeader } from '../../control-plane/base/leader-task.ts'
 import type { AppliedChange } from '../../control-plane/ports.ts'
 import { backoffMs } from '../../shared/backoff.ts'
 import { describeError, isRaftwayError } from '../../shared/errors.ts'
@@ -108,14 +109,11 @@ export class Renewer {
       else {
         const abort = new AbortController()
         task.dueAtMs = Infinity
+        const signal = AbortSignal.any([abort.signal, AbortSignal.timeout(ATTEMPT_MS_MAX)])
         task.running = {
           abort,
           spec,
-          done: this.#run(
-            name,
-            task,
-            AbortSignal.any([abort.signal, AbortSignal.timeout(ATTEMPT_MS_MAX)]),
-          ),
+          done: runAsLeader(plane, () => this.#run(name, task, signal)),
         }
       }
     }

@@ -1,3 +1,4 @@
+import { AsyncLocalStorage } from 'node:async_hooks'
 import { addAbortListener } from 'node:events'
 import type { ConnectionOptions } from 'node:tls'
 import type * as Undici from 'undici'
@@ -56,10 +57,19 @@ export type HttpResponse = {
 }
 
 const POOLS = new WeakMap<object, Undici.Agent>()
+const PRECONDITION = new AsyncLocalStorage<(() => void) | null>()
+
+/**
+ * Runs `work` and everything that it schedules with a check that precedes each of its requests. If the check throws, the
+ * request fails with that error, and nothing is sent. Null removes an inherited check.
+ */
+export function withPrecondition<T>(check: (() => void) | null, work: () => T): T {
+  return PRECONDITION.run(check, work)
+}
 
 /**
  * Sends a request and reads the response, whatever its status. Rejects if the connection is denied or fails, or if the response
- * is late or too large. The first call loads undici, which an idle gateway does not need.
+ * is late or too large. A call that is already aborted, or whose precondition fails, opens no connection. The first call loads undici, which an idle gateway does not need.
  */
 export async function httpRequest(call: HttpCall): Promise<HttpResponse> {
   const undici = await import('undici')
@@ -87,6 +97,8 @@ async function attempt(
   pool: object | undefined,
 ): Promise<HttpResponse> {
   const { signal } = call
+  signal.throwIfAborted()
+  PRECONDITION.getStore()?.()
   const agent =
     (pool && POOLS.get(pool)) ??
     new undici.Agent({
@@ -128,6 +140,7 @@ function connector(
   return (target, callback) => {
     const isTls = target.protocol === 'https:'
     try {
+      lifetime.signal?.throwIfAborted()
       const options = (isTls ? tls?.() : undefined) ?? {}
       const { servername = target.servername } = options
       const guarded = guard?.dialOptions(target.hostname, Number(target.port) || (isTls ? 443 : 80))

@@ -81,7 +81,16 @@ test.concurrent('an event that the last leader could not deliver comes from the 
     changes: [{ op: 'put', kind: 'Upstream', name: 'pets' }],
     count: 1,
   })
-  expect(taken('leader-changed')[0]).toMatchObject({ previous: leader.name })
+  expect(taken('leader-changed')[0]).toMatchObject({
+    previous: leader.name,
+    members: nodes.map(({ name, peer, url }) => ({
+      name,
+      role: 'voter',
+      api: url,
+      peer,
+      healthy: name !== leader.name,
+    })),
+  })
   // What was received is not sent again.
   await until(() => taken('member-lost').some(({ member }) => member === leader.name))
   const ids = hook.taken.map(({ id }) => id)

@@ -18,6 +18,7 @@ const QUIET: FleetView = {
   leader: 'n1',
   term: 2,
   members: [],
+  membership: [],
   gateways: [],
   backups: [],
   webhooks: [{ name: 'on-call', revision: 5, events: FLEET_EVENTS }],
@@ -51,6 +52,7 @@ test('a leader change is reported once', () => {
       leader: 'n2',
       previous: 'n1',
       term: 3,
+      members: [],
       at: '2026-12-24T18:00:00.000Z',
     },
   ])

@@ -2,7 +2,7 @@ import { once } from 'node:events'
 import { createServer } from 'node:http'
 import { createServer as createTcpServer, type AddressInfo, type Server } from 'node:net'
 import { expect, onTestFinished, test } from 'vitest'
-import { closePool, httpRequest } from '../../../shared/net/http-client.ts'
+import { closePool, httpRequest, withPrecondition } from '../../../shared/net/http-client.ts'
 
 const CALL = { guard: null, timeoutMs: 30_000, responseBytesMax: 100 }
 
@@ -60,4 +60,23 @@ test.each([
     ({ code }: { readonly code: string }) => code,
   )
   expect(second).toBe(outcome)
+})
+
+test.each([{}, { pool: {} }])('cancelled work opens no connection: %j', async (pooled) => {
+  const server = createServer((_, response) => response.end())
+  let connections = 0
+  server.on('connection', () => connections++)
+  const call = { ...CALL, ...pooled, url: `http://${await hostOf(server)}` }
+  const reason = new Error('cancelled')
+  await expect(httpRequest({ ...call, signal: AbortSignal.abort(reason) })).rejects.toBe(reason)
+  const fail = (): void => {
+    throw reason
+  }
+  await expect(withPrecondition(fail, () => httpRequest(call))).rejects.toBe(reason)
+  // Connections are accepted in order, so an earlier one would be counted by now.
+  await withPrecondition(fail, () =>
+    withPrecondition(null, () => httpRequest({ ...call, pool: {} })),
+  )
+  expect(connections).toBe(1)
+  server.closeAllConnections()
 })

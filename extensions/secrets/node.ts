@@ -1,10 +1,12 @@
 import { X509Certificate } from 'node:crypto'
+import { isDeepStrictEqual } from 'node:util'
 import { coversHost, hostsOfCertificate } from '../../shared/definitions/certificate-hosts.ts'
 import { Gauge } from 'prom-client'
 import type { ApiContext } from '../../control-plane/api/context.ts'
 import type { ManagedWrite, WriteHook } from '../../control-plane/api/definitions/managed.ts'
 import { sealingFailed } from '../../control-plane/api/definitions/sealing.ts'
 import type { NodeExtension } from '../../control-plane/api/extensions.ts'
+import { runAsLeader } from '../../control-plane/base/leader-task.ts'
 import { definitionKey } from '../../shared/changes.ts'
 import { inputOf, type Definition } from '../../shared/definitions/kinds.ts'
 import {
@@ -17,6 +19,7 @@ import type { SecretSource } from '../../shared/definitions/secrets/source.ts'
 import { describeError, RaftwayError, type Issue } from '../../shared/errors.ts'
 import { ISSUES_MAX } from '../../shared/limits.ts'
 import { withOpenSecrets } from '../../control-plane/access/seal-definition.ts'
+import { LocalCopies } from './local-copies.ts'
 import type { SecretStoreOptions } from './options.ts'
 import { Sources, type Contents } from './sources.ts'
 import { StoreDown } from './vault.ts'
@@ -46,18 +49,19 @@ export const NODE: NodeExtension = {
       },
     })
   },
-  start(api, { options }) {
+  start(api, { options, alarms }) {
     // The node has validated them against the table.
     const { stores, refreshMs } = options['secrets'] as SecretStoreOptions
     const sources = new Sources(stores, () => api.clock.monotonic())
-    api.writeHooks.push(writeHook(api, sources))
-    const refresher = new Refresher(api, sources, refreshMs)
+    const copies = new LocalCopies(api.plane, alarms)
+    api.writeHooks.push(writeHook(api, sources, copies))
+    const refresher = new Refresher(api, sources, copies, refreshMs)
     return Promise.resolve(() => refresher.close())
   },
 }
 
 /** Reads each new source before the write, so that a mistake is refused, and gateways never get a definition without its contents. */
-function writeHook(api: ApiContext, sources: Sources): WriteHook {
+function writeHook(api: ApiContext, sources: Sources, copies: LocalCopies): WriteHook {
   return async (written, caller) => {
     if (written.every(({ definition }) => definition.spec.from === undefined)) return []
     await api.plane.readBarrier(api.bounds.catchUpMs)
@@ -96,34 +100,39 @@ function writeHook(api: ApiContext, sources: Sources): WriteHook {
     )
     return changed.flatMap((each, at) => {
       const result = results[at]
-      return result === undefined || result instanceof Error
-        ? []
-        : [[each, sealed(api, each.definition, result)] as const]
+      if (result === undefined || result instanceof Error) return []
+      if (isLocal(each.definition)) copies.noteWritten(each.definition, result)
+      return [[each, sealed(api, each.definition, result)] as const]
     })
   }
 }
 
 const NO_SEAL_KEY = 'cannot be sealed: this node was started without --seal-key'
 
-/** Reads all sources again at an interval, while this node is the leader, and commits what has changed. */
+/** Reads the sources again at an interval. The leader commits what has changed. Other nodes only compare their own copies. */
 class Refresher {
   readonly #api: ApiContext
   readonly #sources: Sources
+  readonly #copies: LocalCopies
   readonly #stops: readonly (() => void)[]
   /** The keys of the definitions whose last read failed. One failure is not reported: a file may be in the middle of a replacement. */
   #failed: ReadonlySet<string> = new Set()
   #dueAtMs = 0
   #running: Promise<void> | null = null
 
-  constructor(api: ApiContext, sources: Sources, refreshMs: number) {
+  constructor(api: ApiContext, sources: Sources, copies: LocalCopies, refreshMs: number) {
     this.#api = api
     this.#sources = sources
+    this.#copies = copies
     const { clock, plane, logger } = api
+    let wasLeader = false
     const stopLooking = clock.every(LOOK_MS, () => {
-      if (!plane.isLeader || api.isStopping()) this.#dueAtMs = 0
-      else if (this.#running === null && clock.monotonic() >= this.#dueAtMs) {
+      if (plane.isLeader && !wasLeader) this.#dueAtMs = 0
+      wasLeader = plane.isLeader
+      if (api.isStopping() || plane.state.access === null) return
+      if (this.#running === null && clock.monotonic() >= this.#dueAtMs) {
         this.#dueAtMs = clock.monotonic() + refreshMs
-        this.#running = this.#refresh()
+        this.#running = runAsLeader(plane, () => this.#refresh())
           .catch((error: unknown) =>
             logger.debug({ reason: describeError(error) }, 'a refresh of secrets is retried'),
           )
@@ -150,9 +159,20 @@ class Refresher {
 
   async #refresh(): Promise<void> {
     const api = this.#api
-    const definitions = [...sourced(api)]
-    await this.#sources.keepAlive()
-    const results = await readAll(this.#sources, definitions)
+    const { isLeader } = api.plane
+    const definitions = [...sourced(api)].filter((each) => isLeader || isLocal(each))
+    if (isLeader) await this.#sources.keepAlive()
+    const read = await readAll(this.#sources, definitions)
+    const stored = definitions.map((definition) => storedContents(api, definition))
+    const results = read.map((result, at) => unexpired(result, stored[at] ?? null, api.clock.now()))
+    this.#copies.update(
+      definitions.flatMap((definition, at) => {
+        const result = results[at]
+        if (result === undefined || !isLocal(definition)) return []
+        return [{ definition, stored: stored[at] ?? null, result }]
+      }),
+    )
+    if (!isLeader) return
     const failedBefore = this.#failed
     this.#failed = new Set(
       definitions.flatMap(({ kind, name }, at) =>
@@ -167,7 +187,11 @@ class Refresher {
         (result instanceof Error && !failedBefore.has(key) && !definition.spec.status?.isUnread)
       )
         return []
-      const fields = fieldsAfter(api, definition, result)
+      const isLeftBehind =
+        !(result instanceof Error) &&
+        !definition.spec.status?.isUnread &&
+        !this.#copies.mayStore(definition)
+      const fields = isLeftBehind ? null : fieldsAfter(api, definition, result)
       return fields === null ? [] : [{ key, definition, fields }]
     })
     const batches = Map.groupBy(updates, (_update, at) => Math.floor(at / WRITTEN_MAX))
@@ -244,14 +268,34 @@ function fieldsAfter(
       },
     }
   }
-  // Compared in plain text, because nodes may seal with different keys while a key is replaced.
-  const { value, certificate, key } = managedFieldsOf(withOpenSecrets(definition, api.sealKeys))
-  const isSame =
-    'value' in result
-      ? value === result.value
-      : certificate === result.certificate && key === result.key
-  if (!isSame) return sealed(api, definition, result)
+  if (!isDeepStrictEqual(storedContents(api, definition), result))
+    return sealed(api, definition, result)
   return before.status === undefined ? null : { ...before, status: undefined }
+}
+
+/** In plain text, because nodes may seal with different keys while a key is replaced. Null if there are none. */
+function storedContents({ sealKeys }: ApiContext, definition: Stored): Contents | null {
+  const { value, certificate, key } = managedFieldsOf(withOpenSecrets(definition, sealKeys))
+  if (typeof value === 'string') return { value }
+  return certificate !== undefined && typeof key === 'string' ? { certificate, key } : null
+}
+
+/** Turns an expired certificate into an error, if it would replace another one. */
+function unexpired(
+  result: Contents | Error,
+  stored: Contents | null,
+  nowMs: number,
+): Contents | Error {
+  if (!('certificate' in result) || stored === null || isDeepStrictEqual(stored, result))
+    return result
+  const { validToDate } = new X509Certificate(result.certificate)
+  if (validToDate.getTime() > nowMs) return result
+  return new Error(`its certificate expired at ${validToDate.toISOString()}`)
+}
+
+/** Whether each node has its own copy of the source. */
+function isLocal({ spec }: Subject): boolean {
+  return spec.from?.vault === undefined
 }
 
 function sealed(

@@ -82,7 +82,7 @@ export const SECRET_STORE_OPTIONS = {
     default: '30s',
     min: '100ms',
     max: '1d',
-    description: 'how often the leader reads them again',
+    description: 'how often the nodes read them again',
   },
 } as const satisfies OptionTable
 

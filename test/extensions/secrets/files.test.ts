@@ -150,6 +150,14 @@ test('a Certificate follows only matching pairs, and a rollback does not bring b
     unchanged: true,
   })
 
+  const expired = await authority.issue(['a.test'], -1, undefined, { fromDays: -2 })
+  await write('mounted/tls/tls.key', expired.key)
+  await write('mounted/tls/tls.crt', expired.certificate)
+  await until('the expiry', () =>
+    stored('a', 'Certificate').status?.error?.message.includes('expired'),
+  )
+  expect(pem()).toBe(second.certificate.trim())
+
   const other = await authority.issue(['other.test'])
   await Promise.all([
     write('mounted/tls/tls.key', other.key),

@@ -30,6 +30,7 @@ export class RolloutReporter {
   #suspending: NodeJS.Timeout | undefined
   #rollout: Canary['rollout'] = null
   #restartsBefore = 0
+  #attempt = 0
 
   constructor(dependencies: Dependencies) {
     this.#dependencies = dependencies
@@ -48,21 +49,22 @@ export class RolloutReporter {
       return pool.resume(end)
     }
     const { name: id, spec } = rollout
-    const step = { id, step: spec.step, apis: spec.apis }
+    const currentStep = () => ({ id, step: spec.step, attempt: this.#attempt, apis: spec.apis })
     if (
       id !== before?.name ||
       !before.spec.canaries.some(({ instance }) => instance === canary.instance)
     )
       this.#restartsBefore = pool.restarts
     // Starts the step. It never rejects.
-    void pool.measure(step)
+    void pool.measure(currentStep())
     give()
     // All reports of a large fleet reach every node.
     const usualMs = Math.min(spec.bakeMs / 4, MEASURE_MS_MAX)
     const everyMs = Math.max(MEASURE_MS_MIN, usualMs, spec.gateways)
     const measure = async (): Promise<void> => {
+      const step = currentStep()
       const measured = await pool.measure(step)
-      if (this.#rollout !== rollout || measured === null) return
+      if (this.#rollout !== rollout || step.attempt !== this.#attempt || measured === null) return
       // The requests of a suspended canary say nothing about the change.
       if (!canary.isSuspended)
         this.report = { id, step: step.step, fault: this.#fault(), ...measured }
@@ -71,13 +73,18 @@ export class RolloutReporter {
     this.#measuring = setInterval(() => void measure(), everyMs).unref()
   }
 
-  /** A canary without a node returns to the stable side, because its rollout may have been halted. */
+  /**
+   * A canary without a node returns to the stable side, because its rollout may have been halted. When a node is back, both
+   * sides measure the step from its start.
+   */
   connectionChanged(isConnected: boolean): void {
     const { canary, onSuspension } = this.#dependencies
     clearTimeout(this.#suspending)
     if (isConnected ? !canary.isSuspended : canary.rollout === null) return
     const suspend = (): void => {
       canary.isSuspended = !isConnected
+      this.report = undefined
+      this.#attempt++
       onSuspension()
     }
     this.#suspending = setTimeout(suspend, isConnected ? CATCH_UP_MS : CANARY_ALONE_MS_MAX).unref()

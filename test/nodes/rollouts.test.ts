@@ -482,3 +482,26 @@ test("a team's staged Certificate does not stop the change of the seal key", asy
   expect(socket.getPeerCertificate().subjectaltname).toBe('DNS:shop.test')
   socket.destroy()
 })
+
+test('a rollout is one entry of the history, and its id reverts it once it is promoted', async () => {
+  const { admin, api, put, stage, run, gateway, settle } = await start()
+  const one = await gateway('one')
+  await put(api('v1'))
+  const id = await stage([api('v2')])
+  const entries = async (query = '') => {
+    const { items } = (await admin(`GET /v1/history${query}`)).body
+    const all = items as { message: string | null; changes: { kind: string }[] }[]
+    return all.filter(({ changes }) => changes.some(({ kind }) => /^(Rollout|Staged)/.test(kind)))
+  }
+  expect(await entries()).toMatchObject([{ message: `rollout ${id}: step 1: 1 of 1 gateways` }])
+  expect(await run(`revert ${id}`)).toMatchObject({
+    said: expect.stringContaining(`raftway rollout abort ${id}`),
+  })
+
+  expect(await run(`rollout promote ${id}`)).toMatchObject({ exit: 0 })
+  expect(await entries()).toMatchObject([{ changes: [{ kind: 'Api' }, { kind: 'Rollout' }] }])
+  expect(await entries(`?kind=Rollout&name=${id}`)).toHaveLength(3)
+  expect(await run(`revert ${id}`)).toMatchObject({ exit: 0, out: 'Api/shop restored\n' })
+  await settle()
+  expect(await one.get()).toBe('/v1/')
+})

@@ -100,3 +100,52 @@ test.each(SEEDS)('a rollout survives crashes and partitions of leaders (seed %i)
     expect(node?.state.view('StagedChange').count).toBe(0)
   }
 })
+
+test.each([
+  ['returns after a minute', 60_000, 'promoted'],
+  ['never returns', Infinity, 'halted'],
+])('a new leader waits for a fleet that %s', async (_, awayMs, state) => {
+  const world = await calmWorld(1)
+  await put(world, 'orders')
+  await startRollout(world)
+  const fleet = ['a', 'b'].map((name) => ({ name, model: new ModelGateway(new Random(1), 50) }))
+  let statuses: GatewayStatus[] = []
+  const control = (): RolloutController => {
+    const { node, life } = leaderOf(world)
+    if (node === null || life === null) throw new Error('the leader is down')
+    const groups = { settled: () => Promise.resolve(), index: new GroupIndex() }
+    const gateways = { statuses: () => statuses }
+    return new RolloutController({ plane: node, clock: life, gateways, groups, logger: SILENT })
+  }
+  const serve = async (isConnected: boolean): Promise<void> => {
+    const step = rolloutIn(world)?.spec.step ?? 0
+    statuses = (isConnected ? fleet : []).map(({ name, model }) => {
+      model.measure('2', step)
+      model.serve(STEADY, TICK_MS)
+      const rollout = { id: '2', step, fault: null, ...model.measure('2', step) }
+      const report = {
+        revision: 0,
+        hash: '',
+        version: '',
+        quarantined: [],
+        instance: name,
+        rollout,
+      }
+      return { name, node: '', connected: true, lastReportMs: 0, report }
+    })
+    await world.pass(TICK_MS)
+  }
+  control()
+  while (rolloutIn(world)?.spec.step !== 1) await serve(true)
+  const machine = leaderOf(world)
+  machine.crash('process')
+  machine.start()
+  await until(world, 'a leader', () => world.leader !== null && rolloutIn(world) !== undefined)
+  statuses = []
+  control()
+  for (let ms = 0; rolloutIn(world)?.spec.state === 'running'; ms += TICK_MS) {
+    expect(ms).toBeLessThan(300_000)
+    await serve(ms >= awayMs)
+  }
+  expect(rolloutIn(world)?.spec.state).toBe(state)
+})

@@ -127,12 +127,28 @@ async function historyPage(
     for (const record of records.slice(0, size)) {
       if (items.length === limit) return { items, cursor: at ?? null }
       at = record.revision
-      items.push(...historyItem(record, sees).filter(matches))
+      const shown = about.kind === undefined ? withoutRolloutSteps(api, record) : [record]
+      items.push(...shown.flatMap((each) => historyItem(each, sees)).filter(matches))
     }
     if (records.length <= size) return { items, cursor: null }
     if (items.length === limit) break
   }
   return { items, cursor: at ?? null }
+}
+
+/**
+ * Makes a rollout one entry of the history: its end, or its current step. Returns nothing for a revision that only started
+ * or advanced a rollout.
+ */
+function withoutRolloutSteps({ plane }: ApiContext, record: HistoryRecord): HistoryRecord[] {
+  const changes = record.changes.filter(({ kind, name, after }) => {
+    if (kind !== 'Rollout') return kind !== 'StagedChange'
+    if (after?.kind !== 'Rollout') return false
+    return (
+      after.spec.state !== 'running' || plane.state.get(kind, name)?.revision === after.revision
+    )
+  })
+  return changes.length === 0 && record.changes.length > 0 ? [] : [{ ...record, changes }]
 }
 
 async function getDiff(call: Incoming<typeof CONFIG.getDiff>): Promise<void> {

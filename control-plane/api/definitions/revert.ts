@@ -9,6 +9,7 @@ import {
   type Definition,
 } from '../../../shared/definitions/kinds.ts'
 import { isRaftwayError, RaftwayError } from '../../../shared/errors.ts'
+import { underRollout } from '../../base/running-rollout.ts'
 import type { HistoryChange, Operation } from '../../ports.ts'
 import type { ApiContext } from '../context.ts'
 import { manyWritten, type Planner } from '../write.ts'
@@ -29,7 +30,8 @@ type Reverted = HistoryChange & { readonly revision: number }
 export const planRevert: Planner<typeof CONFIG.revert> = async ({ api, request }, body) => {
   // A new leader may not have applied them yet.
   await api.plane.readBarrier(api.bounds.catchUpMs)
-  const revisions = new Set([body.revisions ?? body.revision ?? []].flat())
+  const given = [body.revisions ?? body.revision ?? []].flat()
+  const revisions = new Set([...given, ...(await promotionsOf(api, given, seenBy(api, request)))])
   const all = await combinedChanges(api, revisions, seenBy(api, request))
   const own = all.filter((change) => !isManaged(change))
   const managed = all.filter(isManaged).map(({ kind, name }) => definitionKey(kind, name))
@@ -62,6 +64,37 @@ export function isSame(a: Definition, b: Definition): boolean {
   )
 }
 
+/**
+ * The id of a rollout is the revision that started it, but its change is written by a later one. Returns these later
+ * revisions. Throws ROLLOUT_RUNNING.
+ */
+async function promotionsOf(
+  api: ApiContext,
+  revisions: readonly number[],
+  sees: Sees,
+): Promise<number[]> {
+  const promotions: number[] = []
+  for (const revision of revisions) {
+    for (const { after } of await changesOf(api, revision)) {
+      if (after?.kind !== 'Rollout' || after.spec.state !== 'running' || !sees(after)) continue
+      // The latest revision of an old rollout deletes it.
+      const records = await api.plane.state.historyOf({
+        kind: 'Rollout',
+        name: after.name,
+        limit: 2,
+      })
+      const latest = records
+        .flatMap(({ changes }) => changes.map((change) => change.after))
+        .find((each) => each?.kind === 'Rollout' && each.name === after.name)
+      if (latest?.kind !== 'Rollout') continue
+      if (latest.spec.state === 'running')
+        throw underRollout(after.name, `Revision ${revision} belongs to the running`)
+      if (latest.spec.state === 'promoted') promotions.push(latest.revision)
+    }
+  }
+  return promotions
+}
+
 /** Throws REVISION_CONFLICT if another revision changed a definition in between, because that change would be lost. */
 async function combinedChanges(
   api: ApiContext,
@@ -75,7 +108,8 @@ async function combinedChanges(
       if (change.before === null && change.after === null) continue
       const key = definitionKey(change.kind, change.name)
       const earlier = changes.get(key)
-      if (earlier !== undefined && !isUnchanged(earlier.after, change.before))
+      const isUndone = !isLeftAlone(change.kind)
+      if (isUndone && earlier !== undefined && !isUnchanged(earlier.after, change.before))
         throw conflict(earlier, change.before?.revision ?? 0)
       changes.set(key, { ...change, before: (earlier ?? change).before, revision })
     }

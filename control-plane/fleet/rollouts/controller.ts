@@ -6,11 +6,13 @@ import type { Clock } from '../../clock.ts'
 import type { ControlPlane, GatewayStatus, WriteRequest } from '../../ports.ts'
 import { authorFault } from '../../base/rollout-author.ts'
 import { rolloutMessage, runningRollout } from '../../base/running-rollout.ts'
-import { nextStep, progressOf, type RolloutDefinition } from './progress.ts'
+import { isFleetComplete, nextStep, progressOf, type RolloutDefinition } from './progress.ts'
 
 const LOOK_MS = 250
 /** How long a canary may be disconnected before its rollout halts. @limit Rollouts */
 const CANARY_ABSENT_MS_MAX = 10_000
+/** How long a new leader waits for the gateways of a rollout, which may be recovering from an outage of the nodes. @limit Rollouts */
+const FLEET_RETURN_MS_MAX = 120_000
 
 export type RolloutControllerOptions = {
   readonly plane: Pick<ControlPlane, 'isLeader' | 'state' | 'write'>
@@ -32,6 +34,8 @@ export class RolloutController {
   readonly close: () => void
   /** By rollout: the consecutive checks that missed a canary. Unlike time, they do not pass while this node is frozen. */
   readonly #absences = new Map<string, number>()
+  /** The rollouts whose gateways have all been connected since this node became the leader. */
+  readonly #complete = new Set<string>()
   /** Consecutive checks as the leader. */
   #looks = 0
   #isWriting = false
@@ -40,10 +44,10 @@ export class RolloutController {
     this.#options = options
     this.close = options.clock.every(LOOK_MS, () => {
       this.#looks = options.plane.isLeader ? this.#looks + 1 : 0
-      if (this.#looks === 0 || options.plane.state.view('StagedChange').count === 0)
+      if (this.#looks === 0 || options.plane.state.view('StagedChange').count === 0) {
         this.#absences.clear()
-      // It handles its own errors.
-      else if (!this.#isWriting) void this.#look()
+        this.#complete.clear()
+      } else if (!this.#isWriting) void this.#look() // It handles its own errors.
     })
   }
 
@@ -69,6 +73,9 @@ export class RolloutController {
     const fault = authorFault(rollout, access, clock.now())
     if (fault !== null) return this.#end(rollout, 'halted', fault)
     const { type, reason } = progressOf(rollout, statuses)
+    if (type !== 'absent' && isFleetComplete(rollout.spec, statuses)) this.#complete.add(id)
+    const isReturning = !this.#complete.has(id) && this.#looks * LOOK_MS < FLEET_RETURN_MS_MAX
+    if (isReturning && type !== 'halt') return
     const looks = type === 'absent' ? (this.#absences.get(id) ?? 0) + 1 : 0
     this.#absences.set(id, looks)
     const patienceMs = CANARY_ABSENT_MS_MAX + reconnectSpreadMs(rollout.spec.gateways)

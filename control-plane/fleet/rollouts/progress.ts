@@ -73,6 +73,11 @@ export function nextStep(
   return { ...spec, step: spec.step + 1, gateways: fleet.length, canaries }
 }
 
+/** Whether as many gateways are connected as when the current step began. Pure. */
+export function isFleetComplete(spec: RolloutSpec, statuses: readonly GatewayStatus[]): boolean {
+  return eligible(spec, statuses).length >= spec.gateways
+}
+
 /** The gateways of the affected groups that can take part. */
 function eligible({ groups }: RolloutSpec, statuses: readonly GatewayStatus[]): GatewayStatus[] {
   return statuses.filter(

@@ -16,6 +16,8 @@ const CLIENT_GONE = 499
 export type MeasuredStep = {
   readonly id: string
   readonly step: number
+  /** A higher number starts the step again. */
+  readonly attempt?: number
   readonly apis: readonly string[] | null
 }
 
@@ -65,7 +67,8 @@ export class RecentTraffic {
     const before = this.#step
     this.#step = step
     if (before === null) this.#close([...this.#past, this.#current], nowMs, this.#pastMs)
-    else if (before.id !== step.id || before.step !== step.step) this.#restart(nowMs)
+    else if (before.id !== step.id || before.step !== step.step || before.attempt !== step.attempt)
+      this.#restart(nowMs)
     return {
       now: trafficOf([this.#current], nowMs - this.#current.fromMs, step),
       past: trafficOf(this.#past, this.#pastMs, step),

@@ -22,10 +22,10 @@ import {
   isDeveloper,
   PENDING_LABEL,
   PORTAL_LABEL,
-  portalOf,
   Refusal,
   type Consumer,
 } from './portals.ts'
+import { loadRenames, portalOf } from './renames.ts'
 import { Visits } from './visits.ts'
 import { editOf } from './writes.ts'
 
@@ -62,8 +62,9 @@ export const NODE: NodeExtension = {
     localCall(PORTAL.listPortalRequests, async ({ api, request }) => {
       const sees = seenBy(api, request)
       const items = []
+      const renames = await loadRenames(api.plane.state)
       for await (const each of developersIn(api.plane.state))
-        if (each.labels?.[PENDING_LABEL] && sees(each)) items.push(requestOf(each))
+        if (each.labels?.[PENDING_LABEL] && sees(each)) items.push(requestOf(each, renames))
       items.sort((a, b) => (a.requestedAt < b.requestedAt ? -1 : 1))
       return { items: items.slice(0, PORTAL_REQUESTS_MAX), count: items.length }
     }),
@@ -119,15 +120,16 @@ function serviceOf(api: ApiContext): Service {
   return service
 }
 
-function requestOf(consumer: Consumer) {
+function requestOf(consumer: Consumer, renames: ReadonlyMap<string, string>) {
   const {
     name,
     labels = {},
     spec: { metadata = {} },
   } = consumer
+  const portal = labels[PORTAL_LABEL] ?? ''
   return {
     consumer: name,
-    portal: labels[PORTAL_LABEL] ?? '',
+    portal: renames.get(portal) ?? portal,
     email: emailOf(consumer),
     plan: labels[PENDING_LABEL] ?? '',
     note: metadata[METADATA.note] ?? '',
@@ -136,7 +138,7 @@ function requestOf(consumer: Consumer) {
 }
 
 /** `expected` is the Plan that the operator saw in the queue. */
-function planDecision(
+async function planDecision(
   {
     api,
     request,
@@ -145,7 +147,8 @@ function planDecision(
   }: Omit<Incoming<typeof PORTAL.approvePortalRequest>, 'contract'>,
   decision: 'approved' | 'rejected',
   expected: string | undefined,
-): WritePlan<ResponseOf<typeof PORTAL.approvePortalRequest>> {
+): Promise<WritePlan<ResponseOf<typeof PORTAL.approvePortalRequest>>> {
+  await loadRenames(api.plane.state)
   const consumer = findShown(api, request, { kind: 'Consumer', name })
   /** Stays null if the call repeats an earlier one. */
   let decided: string | null = null

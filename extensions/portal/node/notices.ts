@@ -7,7 +7,8 @@ import { RaftwayError } from '../../../shared/errors.ts'
 import type { WindowCounts } from '../window-counts.ts'
 import { emailOf, expiringKeys, METADATA, withWarning } from './account.ts'
 import { mailOf, type Mailer } from './mail.ts'
-import { developersIn, isDeveloper, portalOf, type Consumer, type Portal } from './portals.ts'
+import { developersIn, isDeveloper, type Consumer, type Portal } from './portals.ts'
+import { loadRenames, portalOf } from './renames.ts'
 import { editOf, writeAsPortal } from './writes.ts'
 
 /** A step that passes both sends only the first. */
@@ -45,6 +46,7 @@ export async function reviewAccounts(
 ): Promise<void> {
   const { plane, clock } = api
   await plane.readBarrier(api.bounds.catchUpMs)
+  await loadRenames(plane.state)
   const recent = new Map<string, number>()
   const due: [Portal, Consumer][] = []
   for await (const consumer of developersIn(plane.state)) {

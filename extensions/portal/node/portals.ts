@@ -62,7 +62,7 @@ export function providersOf(
 }
 
 /** The name of the Consumer for a mailbox. It outlives a deletion, so a new account continues the quotas of the old one. */
-export function consumerNameOf({ name }: Portal, { id }: Mailbox): string {
+export function consumerNameOf({ name }: Pick<Portal, 'name'>, { id }: Mailbox): string {
   return NAME_PREFIX + hash('sha256', `${name} ${id}`).slice(0, 24)
 }
 
@@ -74,11 +74,6 @@ export function isDeveloper(definition: Definition | undefined): definition is C
     labels[MANAGED_BY_LABEL] === 'portal' &&
     PORTAL_LABEL in labels
   )
-}
-
-/** The portal of a developer. Null if it no longer exists. */
-export function portalOf(state: Pick<StateReader, 'get'>, { labels }: Consumer): Portal | null {
-  return findPortal(state, labels?.[PORTAL_LABEL] ?? '')
 }
 
 /** The developers of all portals. There may be a million other Consumers, which are not read. */

@@ -27,14 +27,8 @@ import { Codes } from './codes.ts'
 import { IdTokens } from './id-tokens.ts'
 import { mailOf, type Mailer } from './mail.ts'
 import { readMailbox, type Mailbox } from './mailbox.ts'
-import {
-  consumerNameOf,
-  isDeveloper,
-  PORTAL_LABEL,
-  Refusal,
-  type Consumer,
-  type Portal,
-} from './portals.ts'
+import { isDeveloper, Refusal, type Consumer, type Portal } from './portals.ts'
+import { findAccountName, portalOf } from './renames.ts'
 import { Sessions } from './sessions.ts'
 import { editOf, writeAsPortal } from './writes.ts'
 
@@ -116,7 +110,8 @@ export class Visits {
     if (action.type === 'send-form' && portal.options.apiUmbrella === undefined)
       throw new Refusal(404, 'This portal does not accept this form.')
     const typed = mailboxOf(action.email)
-    const consumer = this.#api.plane.state.get('Consumer', consumerNameOf(portal, typed))
+    const { state } = this.#api.plane
+    const consumer = state.get('Consumer', await findAccountName(state, portal, typed))
     // At some providers, another spelling is another person. Only the address of the account may log in to it.
     const known = isDeveloper(consumer) ? readMailbox(emailOf(consumer)) : null
     const request =
@@ -156,10 +151,10 @@ export class Visits {
   async #visitorOf(portal: Portal, client: string, mailbox: Mailbox): Promise<Visitor> {
     const { plane, bounds, clock } = this.#api
     await plane.readBarrier(bounds.catchUpMs)
-    const name = consumerNameOf(portal, mailbox)
+    const name = await findAccountName(plane.state, portal, mailbox)
     const stored = plane.state.get('Consumer', name)
     if (stored === undefined) return { portal, client, mailbox, name, consumer: null }
-    if (!isDeveloper(stored) || stored.labels?.[PORTAL_LABEL] !== portal.name)
+    if (!isDeveloper(stored) || portalOf(plane.state, stored)?.name !== portal.name)
       throw new Refusal(403, 'The operators of this portal manage your account. Contact them.')
     const consumer = withAddress(withoutPortalGroups(portal, stored), mailbox.address, clock.now())
     if (emailOf(consumer) !== mailbox.address)

@@ -143,3 +143,28 @@ test('a developer stays in the groups of the portal until they have a Plan, and 
   await dee.choose('free')
   expect(await groupsOfAll()).toEqual([undefined, undefined])
 })
+
+test('developers keep their accounts when the API of their portal is renamed, twice', async () => {
+  const own = await CommandBench.open()
+  onTestFinished(() => own.close())
+  const [older, first] = [await TestPortal.open(own.url), await TestPortal.open(own.url)]
+  const ann = await first.signUp('ann@example.com')
+  await first.signUp('bob@example.com', 'business')
+  const rename = async (portal: TestPortal): Promise<TestPortal> => {
+    expect(await own.run(`delete api ${portal.name}`)).toMatchObject({ exit: 0 })
+    return TestPortal.open(own.url)
+  }
+  const second = await rename(first)
+  expect((await second.logIn('ann@example.com')).account).toEqual(ann.account)
+  await second.signUp('cat@example.com')
+
+  const third = await rename(second)
+  expect((await own.run('portal requests')).out).toContain(third.name)
+  expect(await own.run('portal approve bob@example.com')).toMatchObject({ exit: 0 })
+  expect((await third.logIn('bob@example.com')).account.plans).toEqual(['business'])
+  expect((await third.logIn('cat@example.com')).account.plans).toEqual(['free'])
+  const again = await third.logIn('ann@example.com')
+  expect(await again.change({ type: 'create-key', key: '' })).toMatchObject({ type: 'account' })
+  expect(await first.consumers()).toHaveLength(2)
+  expect((await older.logIn('ann@example.com')).account.plans).toEqual([])
+})

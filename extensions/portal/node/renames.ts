@@ -1,0 +1,105 @@
+// An account keeps the name of the portal at which it was created, in its label and in the hash that names it. This finds the
+// portal that has taken over after a rename.
+import type { StateReader } from '../../../control-plane/ports.ts'
+import { getOrCreate } from '../../../shared/get-or-create.ts'
+import { sliced } from '../../../shared/process/slices.ts'
+import { offersOf } from '../settings.ts'
+import type { Mailbox } from './mailbox.ts'
+import {
+  consumerNameOf,
+  developersIn,
+  findPortal,
+  PENDING_LABEL,
+  PORTAL_LABEL,
+  type Consumer,
+  type Portal,
+} from './portals.ts'
+
+type State = Pick<StateReader, 'get' | 'view'>
+
+/** The accounts of a portal that no longer exists. */
+type Orphans = { readonly plans: Set<string>; firstRevision: number }
+
+type Renames = {
+  /** The portals that existed when the accounts were read. Only a change of these can orphan accounts. */
+  readonly portals: string
+  readonly orphans: Promise<ReadonlyMap<string, Orphans>>
+  /** Current names by former name. */
+  successors: ReadonlyMap<string, string>
+}
+
+const RENAMES = new WeakMap<State, Renames>()
+
+/**
+ * Returns the current name for each former name of a portal, and remembers the result for `portalOf`. The successor is the
+ * oldest portal that was created after the first account, and that offers a Plan of the accounts. So a portal that ran beside
+ * a deleted one from the start never gets its accounts.
+ */
+export async function loadRenames(state: State): Promise<ReadonlyMap<string, string>> {
+  const portals: { readonly portal: Portal; readonly createdRevision: number }[] = []
+  for await (const { name, createdRevision } of sliced(state.view('Api'))) {
+    const portal = findPortal(state, name)
+    if (portal !== null) portals.push({ portal, createdRevision })
+  }
+  if (portals.length === 0) return new Map()
+  portals.sort((a, b) => a.createdRevision - b.createdRevision)
+  const names = portals.map(({ portal }) => portal.name)
+  const known = RENAMES.get(state)
+  const renames =
+    known?.portals === names.join()
+      ? known
+      : { portals: names.join(), orphans: findOrphans(state, names), successors: new Map() }
+  RENAMES.set(state, renames)
+  const successors = new Map<string, string>()
+  for (const [former, { plans, firstRevision }] of await renames.orphans) {
+    const found = portals.find(
+      ({ portal, createdRevision }) =>
+        createdRevision > firstRevision &&
+        offersOf(portal.options).some(({ name }) => plans.has(name)),
+    )
+    if (found !== undefined) successors.set(former, found.portal.name)
+  }
+  renames.successors = successors
+  return successors
+}
+
+/** The portal of a developer, as of the latest `loadRenames`. Null if it no longer exists. */
+export function portalOf(state: State, { labels }: Consumer): Portal | null {
+  const name = labels?.[PORTAL_LABEL] ?? ''
+  return (
+    findPortal(state, name) ?? findPortal(state, RENAMES.get(state)?.successors.get(name) ?? '')
+  )
+}
+
+/** The name of the Consumer for a mailbox at a portal, whether or not it exists. */
+export async function findAccountName(
+  state: State,
+  portal: Portal,
+  mailbox: Mailbox,
+): Promise<string> {
+  const exists = (name: string): boolean => state.get('Consumer', name) !== undefined
+  const own = consumerNameOf(portal, mailbox)
+  if (exists(own)) return own
+  const earlier = [...(await loadRenames(state))].flatMap(([former, current]) =>
+    current === portal.name ? consumerNameOf({ name: former }, mailbox) : [],
+  )
+  return earlier.find(exists) ?? own
+}
+
+async function findOrphans(
+  state: State,
+  portals: readonly string[],
+): Promise<Map<string, Orphans>> {
+  const found = new Map<string, Orphans>()
+  for await (const { labels = {}, spec, createdRevision } of developersIn(state)) {
+    const former = labels[PORTAL_LABEL] ?? ''
+    if (portals.includes(former)) continue
+    const orphans = getOrCreate(found, former, () => ({
+      plans: new Set<string>(),
+      firstRevision: Infinity,
+    }))
+    orphans.firstRevision = Math.min(orphans.firstRevision, createdRevision)
+    for (const plan of [...(spec.plans ?? []), labels[PENDING_LABEL] ?? '']) orphans.plans.add(plan)
+  }
+  return found
+}

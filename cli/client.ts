@@ -106,6 +106,11 @@ export class ControlClient {
     this.#authorization = parts.token === null ? {} : { authorization: `Bearer ${parts.token}` }
   }
 
+  /** The URLs of all nodes that it tries. */
+  get urls(): readonly string[] {
+    return this.#urls
+  }
+
   /** The node that responded last. */
   get url(): string {
     return this.#urls[this.#at] ?? ''

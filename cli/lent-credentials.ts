@@ -15,6 +15,10 @@ const WARNINGS_MAX = 10
 /** Internal APIs that are followed from one route. */
 const CALL_DEPTH_MAX = 4
 
+/** What to do about a result of `findLentCredentials`. */
+export const LENDING_REMEDY =
+  'Add an authentication plugin or ip-allow, or list the intended ports in spec.ports'
+
 type Config = ReadonlyMap<string, DefinitionInput>
 
 /**
@@ -35,22 +39,32 @@ export function warnOfLentCredentials(
   const [earlier, own] = [byKey(before), byKey(written)]
   const config = new Map([...earlier, ...own])
   for (const { kind, name } of deleted) config.delete(definitionKey(kind, name))
-  const warnings = [...config].flatMap(([key, api]) => {
-    const found = describeLending(api, config)
-    if (found === null || (!own.has(key) && describeLending(earlier.get(key), earlier))) return []
-    return `warning: ${key} ${found} to anonymous callers on every port. Add an authentication plugin or ip-allow, or list the intended ports in spec.ports`
-  })
+  const known = findLentCredentials(before)
+  const warnings = [...findLentCredentials([...config.values()])]
+    .filter(([key]) => own.has(key) || !known.has(key))
+    .map(([, problem]) => `warning: ${problem}. ${LENDING_REMEDY}`)
   for (const warning of warnings.slice(0, WARNINGS_MAX)) terminal.say(warning)
   const more = warnings.length - WARNINGS_MAX
   if (more > 0) terminal.say(`warning: ${more} more APIs lend credentials to anonymous callers`)
+}
+
+/** Describes each API that uses a credential of the gateway for anonymous callers on every port, by its key. */
+export function findLentCredentials(definitions: readonly DefinitionInput[]): Map<string, string> {
+  const config = byKey(definitions)
+  const problems = new Map<string, string>()
+  for (const [key, api] of config) {
+    const found = describeLending(api, config)
+    if (found !== null) problems.set(key, `${key} ${found} to anonymous callers on every port`)
+  }
+  return problems
 }
 
 function byKey(definitions: readonly DefinitionInput[]): Config {
   return new Map(definitions.map((each) => [definitionKey(each.kind, each.name), each]))
 }
 
-function describeLending(api: DefinitionInput | undefined, config: Config): string | null {
-  if (api?.kind !== 'Api' || api.spec.internal === true || api.spec.ports !== undefined) return null
+function describeLending(api: DefinitionInput, config: Config): string | null {
+  if (api.kind !== 'Api' || api.spec.internal === true || api.spec.ports !== undefined) return null
   for (const route of api.spec.routes) {
     const [credential] = lentCredentials(api.spec, route, config, 0)
     if (credential !== undefined) return `lends ${credential} at ${route.path}`

@@ -1,5 +1,7 @@
+import { setTimeout as pause } from 'node:timers/promises'
 import { CLUSTER, type Cluster } from '../../shared/api/cluster.ts'
 import type { GatewayList } from '../../shared/api/gateways.ts'
+import { CLIENT_RETRY_MS, CLIENT_ROUNDS_MAX } from '../../shared/limits.ts'
 import type { ControlClient } from '../client.ts'
 import { alarmsOf, type SourcedAlarm } from '../render/alarms.ts'
 
@@ -32,8 +34,25 @@ export type InspectedMember = Cluster['members'][number] & {
   /** Committed entries that the member has not applied. Null if unknown. */
   readonly lag: number | null
   readonly revision: number | null
+  /** How far its clock is at least ahead of this machine's; negative if it is behind. Null if unknown. */
+  readonly clockAheadMs: number | null
   /** Members that respond to us but not to this one. Listed only if it cannot reach the leader or a majority. */
   readonly cutOffFrom: readonly string[]
+}
+
+/** Calls `GET /v1/cluster`. Retries if there is no leader, because an election takes only a moment. */
+export async function askWithLeader(client: ControlClient): Promise<Cluster> {
+  for (let round = 1; ; round++) {
+    const cluster = await client.call(CLUSTER.getCluster)
+    if (cluster.leader !== null || round >= CLIENT_ROUNDS_MAX) return cluster
+    client.moveOn()
+    await pause(CLIENT_RETRY_MS)
+  }
+}
+
+/** Whether the member's vote counts. A voter with a full disk acknowledges nothing. */
+export function isOfUse({ condition, disk, cutOffFrom }: InspectedMember): boolean {
+  return condition !== 'down' && disk !== 'none' && cutOffFrom.length === 0
 }
 
 /**
@@ -58,14 +77,15 @@ export async function inspectCluster(
     if (own === null) {
       const condition = member.healthy ? 'unreachable' : 'down'
       const lag = member.matchIndex > 0 ? Math.max(0, commitIndex - member.matchIndex) : null
-      return { ...member, condition, lag, revision: null, cutOffFrom: [] }
+      return { ...member, condition, lag, revision: null, clockAheadMs: null, cutOffFrom: [] }
     }
     const state = own.members.find(({ name }) => name === member.name)?.state ?? member.state
     const lag = Math.max(0, commitIndex - own.appliedIndex)
     const cutOffFrom = cutOff(own, { name: member.name, leader: cluster.leader, isThere })
     // A member that is cut off cannot report its alarms to the others.
     const alarms = own.members.find(({ name }) => name === member.name)?.alarms ?? []
-    return { ...member, state, alarms, condition: 'up', lag, revision: own.revision, cutOffFrom }
+    const { revision, clockAheadMs } = own
+    return { ...member, state, alarms, condition: 'up', lag, revision, clockAheadMs, cutOffFrom }
   })
   return { cluster, members, gateways: gateways === null ? null : countGateways(gateways) }
 }
@@ -96,8 +116,19 @@ function cutOff(
   return isFine ? [] : silent.map((one) => one.name).filter(isThere)
 }
 
-async function askMember(client: ControlClient): Promise<Cluster | null> {
-  const answer = client.call(CLUSTER.getCluster).catch(() => null)
+async function askMember(
+  client: ControlClient,
+): Promise<(Cluster & { readonly clockAheadMs: number }) | null> {
+  const sentMs = Date.now()
+  const answer = client.call(CLUSTER.getCluster).then(
+    (cluster) => {
+      const timeMs = Date.parse(cluster.time)
+      // Any time between the request and the response is right.
+      const clockAheadMs = timeMs - Math.min(Math.max(timeMs, sentMs), Date.now())
+      return { ...cluster, clockAheadMs }
+    },
+    () => null,
+  )
   const silence = Promise.withResolvers<null>()
   const timer = setTimeout(() => silence.resolve(null), ASK_MS)
   try {

@@ -2,7 +2,7 @@ import type { Cluster } from '../../shared/api/cluster.ts'
 import { alarmsOf, renderAlarms } from '../render/alarms.ts'
 import type { Colours } from '../../shared/command/colour.ts'
 import { renderTable } from '../render/table.ts'
-import type { InspectedCluster, InspectedMember } from './inspect.ts'
+import { isOfUse, type InspectedCluster, type InspectedMember } from './inspect.ts'
 
 /** Prints the health of the cluster: a summary, then one row per member. */
 export function renderStatus(inspected: InspectedCluster, colours: Colours): string {
@@ -96,11 +96,6 @@ function backupLines(members: readonly InspectedMember[], red: Colours['red']): 
     at === '' ? `last backup: none yet in ${to}` : `last backup: ${at} in ${to}, by ${by}`,
   )
   return [...lines, ...failures]
-}
-
-/** Whether the member's vote counts. A voter with a full disk acknowledges nothing. */
-function isOfUse({ condition, disk, cutOffFrom }: InspectedMember): boolean {
-  return condition !== 'down' && disk !== 'none' && cutOffFrom.length === 0
 }
 
 function spareText(

@@ -1,10 +1,7 @@
-import { setTimeout as pause } from 'node:timers/promises'
-import { CLUSTER, type Cluster } from '../../shared/api/cluster.ts'
+import { CLUSTER } from '../../shared/api/cluster.ts'
 import { GATEWAYS } from '../../shared/api/gateways.ts'
-import { CLIENT_RETRY_MS, CLIENT_ROUNDS_MAX } from '../../shared/limits.ts'
 import { CONTROL_OPTION, withClient, callOnce } from '../client-options.ts'
-import type { ControlClient } from '../client.ts'
-import { inspectCluster } from '../cluster/inspect.ts'
+import { askWithLeader, inspectCluster } from '../cluster/inspect.ts'
 import { renderMembers, renderStatus } from '../cluster/render-status.ts'
 import { defineCommand } from '../../shared/command/command.ts'
 import { EXIT } from '../../shared/command/exit-codes.ts'
@@ -39,16 +36,6 @@ const STATUS = defineCommand({
     return cluster.leader === null ? EXIT.unavailable : EXIT.ok
   },
 })
-
-/** Retries if there is no leader, because an election takes only a moment. */
-async function askWithLeader(client: ControlClient): Promise<Cluster> {
-  for (let round = 1; ; round++) {
-    const cluster = await client.call(CLUSTER.getCluster)
-    if (cluster.leader !== null || round >= CLIENT_ROUNDS_MAX) return cluster
-    client.moveOn()
-    await pause(CLIENT_RETRY_MS)
-  }
-}
 
 const MEMBERS = defineCommand({
   usage: 'cluster members',

@@ -43,6 +43,7 @@ const FAMILIES: Readonly<Record<string, Family>> = {
   secret: async () => (await import('../commands/secret.ts')).SECRET_COMMANDS,
   gateways: async () => (await import('../commands/gateways.ts')).GATEWAYS_COMMANDS,
   targets: async () => (await import('../commands/targets.ts')).TARGETS_COMMANDS,
+  doctor: async () => (await import('../commands/doctor.ts')).DOCTOR_COMMANDS,
   health: async () => (await import('../commands/health.ts')).HEALTH_COMMANDS,
   watch: async () => (await import('../commands/watch.ts')).WATCH_COMMANDS,
   ...Object.fromEntries(EXTENSIONS.flatMap(({ commands = {} }) => Object.entries(commands))),
@@ -60,7 +61,7 @@ export const SECTIONS: Readonly<Record<string, readonly string[]>> = {
   Changes: ['diff', 'history', 'watch', 'rollout', 'rollback', 'revert'],
   Consumers: ['consumer', 'key', 'password', 'hmac', 'plan', 'usage'],
   Traffic: ['explain', 'targets', 'cache'],
-  Cluster: ['cluster', 'gateways', 'health', 'token', 'secret', 'snapshot'],
+  Cluster: ['cluster', 'gateways', 'doctor', 'health', 'token', 'secret', 'snapshot'],
 }
 
 /** Descriptions of the words that only group subcommands. */

@@ -8,6 +8,7 @@ import { type ResponseOf, defineContracts, documentedAs } from './contract.ts'
 const clusterSchema = z.strictObject({
   clusterId: z.string(),
   node: z.string().describe('The node that responds.'),
+  time: z.iso.datetime().describe('The time on that node.'),
   leader: z.string().nullable(),
   term: z.int(),
   commitIndex: z.int(),

@@ -121,6 +121,7 @@ describe('the status of a cluster', () => {
     condition: 'up' as const,
     lag: 0,
     revision: 42,
+    clockAheadMs: 0,
     cutOffFrom: [],
     ...more,
   })
@@ -129,6 +130,7 @@ describe('the status of a cluster', () => {
     leader: string | null,
   ): InspectedCluster => ({
     cluster: {
+      time: '2026-12-24T18:00:00.000Z',
       clusterId: 'c',
       node: 'n1',
       leader,

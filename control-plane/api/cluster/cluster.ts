@@ -13,7 +13,7 @@ export const CLUSTER_CALLS: readonly Call[] = [
       ...member,
       backup: member.backup && shownBackup(member.backup),
     }))
-    return { ...status, members: shown }
+    return { ...status, time: new Date(api.clock.now()).toISOString(), members: shown }
   }),
   changeCall(CLUSTER.addMember, async ({ api }, { peer }) => ({
     member: await api.plane.membership.add(peer),

@@ -1,0 +1,138 @@
+// Goal: `raftway doctor` finds each kind of problem, and none in a sound installation. Method: real nodes and gateways.
+import { join } from 'node:path'
+import { expect, test } from 'vitest'
+import { ControlClient } from '../../cli/client.ts'
+import { findProblems, type Problem } from '../../cli/doctor/checks.ts'
+import { examine } from '../../cli/doctor/examine.ts'
+import { startGateway } from '../../gateway/main.ts'
+import { SILENT } from '../../shared/logger.ts'
+import { call, TestWatch } from '../conformance/api-client.ts'
+import { freePort } from '../free-port.ts'
+import { TestAuthority } from '../gateway/support/test-authority.ts'
+import { put } from '../kit/put.ts'
+import { until } from '../kit/until.ts'
+import { ready } from '../nodes/node.ts'
+import { clusterForTest } from '../nodes/support.ts'
+import { addToken } from '../nodes/tokens.ts'
+import { SEAL_KEYS } from '../nodes/watched-node.ts'
+import { raftway } from './terminal.ts'
+
+async function doctor(control: string, token?: string) {
+  const env = { RAFTWAY_CONTROL: control, ...(token && { RAFTWAY_TOKEN: token }) }
+  const { exit, out } = await raftway(['doctor', '-o', 'json'], { env })
+  const { problems } = JSON.parse(out) as { problems: Problem[] }
+  for (const { remedy } of problems) expect(remedy).not.toBe('')
+  return { exit, problems, codes: problems.map(({ severity, code }) => `${severity} ${code}`) }
+}
+
+test('a sound installation has no problems, until its nodes fail one by one', async (context) => {
+  const cluster = clusterForTest(context)
+  await cluster.found(3, ({ dataDir }) => ({ backupTo: `${dataDir}-backups` }))
+  const ports = { http: '127.0.0.1:0', status: '127.0.0.1:0' }
+  const options = { name: 'gw', workers: 1, drainMs: 0, dataDir: join(cluster.dir, 'gw'), ...ports }
+  const gateway = await startGateway({ ...options, controlUrls: [cluster.url(0)] }, SILENT)
+  context.onTestFinished(() => gateway.stop())
+  const control = cluster.nodes.map(({ url }) => url).join()
+  await until('no problems', async () => (await doctor(control)).problems.length === 0)
+  const run = () => raftway(['doctor', '--control', control], {})
+  expect(await run()).toMatchObject({ exit: 0, out: 'no problems found\n' })
+
+  await cluster.node(2).stop()
+  const { out } = await until('the loss', () => run().then((ran) => ran.exit === 1 && ran))
+  expect(out).toMatch(
+    /^error NODE_DOWN: Node n3 is down.\n {2}remedy: .*raftway cluster remove n3.*\n\n1 error, 0 warnings\n$/,
+  )
+  await cluster.node(1).stop()
+  await until('no leader', () => cluster.node(0).plane.leader() === null)
+  expect((await doctor(control)).codes).toEqual(
+    expect.arrayContaining(['error NO_LEADER', 'warning NOT_CHECKED']),
+  )
+})
+
+test.for(['off', 'on'] as const)(
+  'separate clusters are an error, with --auth %s',
+  async (auth, context) => {
+    const cluster = clusterForTest(context)
+    await cluster.found(1, { auth })
+    const { adminToken } = cluster
+    await ready((await cluster.start('n2', { auth })).server)
+    const { exit, codes } = await doctor(`${cluster.url(0)},${cluster.url(1)}`, adminToken)
+    expect([exit, codes[0]]).toEqual([1, 'error SPLIT_CLUSTER'])
+  },
+)
+
+test('without a node, or without a token, the report is still a list of problems', async (context) => {
+  const cluster = clusterForTest(context)
+  await cluster.found(1, { auth: 'on' })
+  for (const url of [cluster.url(0), `http://127.0.0.1:${await freePort()}`])
+    expect(await doctor(url)).toMatchObject({ exit: 1, codes: ['error NO_ACCESS'] })
+})
+
+test('risks are warnings, and do not change the exit code', async (context) => {
+  const cluster = clusterForTest(context)
+  await cluster.found(1, { auth: 'on', sealKeys: SEAL_KEYS })
+  const [url, token] = [cluster.url(0), cluster.adminToken]
+  const authority = await TestAuthority.make('ca')
+  const { certificate, key } = await authority.issue(['a.test'], 2, undefined, { fromDays: -80 })
+  await put(url, 'certificates/a', { hosts: ['a.test'], certificate, key }, { token })
+  await put(url, 'secrets/key', { value: 'harmless', groups: ['shop'] }, { token })
+  const plugins = { headers: { request: { set: { 'X-Key': '{{secret.key}}' } } } }
+  const api = { groups: ['shop'], routes: [{ path: '/' }], upstream: 'http://127.0.0.1:9', plugins }
+  await put(url, 'apis/shop', api, { token })
+  await addToken(cluster, 'ci', {
+    role: 'editor',
+    expiresAt: new Date(Date.now() + 3_600_000).toISOString(),
+  })
+  const { exit, problems } = await doctor(url, token)
+  expect(exit).toBe(0)
+  expect(problems.map(({ code }) => code)).toEqual([
+    'NO_REDUNDANCY',
+    'NO_BACKUP',
+    'NO_GATEWAY',
+    'CERTIFICATE_EXPIRING',
+    'CREDENTIAL_LENT',
+    'NOT_SERVED',
+    'TOKEN_EXPIRING',
+  ])
+})
+
+test('a failing backup, and a gateway of another version that lags and has an alarm', async (context) => {
+  const cluster = clusterForTest(context)
+  await cluster.found(1, { backupTo: '/dev/null/backups', backupEveryMs: 1_000 })
+  const url = cluster.url(0)
+  const watch = await TestWatch.open(url, '?gateway=old')
+  context.onTestFinished(() => watch.close())
+  const { revision, hash } = await watch.nextOf('snapshot-end')
+  const alarms = [{ name: 'disk', reason: 'it is full', since: new Date().toISOString() }]
+  const json = { revision, hash, version: '0.0.1', status: 'serving', quarantined: [], alarms }
+  await call(url, 'POST /v1/gateways/old/report', { json })
+  await put(url, 'apis/shop', { routes: [{ path: '/' }], upstream: 'http://127.0.0.1:9' })
+  await until(
+    'the backup to fail',
+    () => cluster.node(0).plane.status().members[0]?.backup?.failure,
+  )
+  expect((await doctor(url)).codes).toEqual([
+    'error BACKUP_FAILING',
+    'error ALARM',
+    'error GATEWAY_LAGS',
+    'warning NO_REDUNDANCY',
+    'warning VERSIONS_DIFFER',
+  ])
+})
+
+test.for([
+  [[0, 0, 90_000], ['error: The clock of node n3 is 90 s ahead of the others.']],
+  [[0, -8_000, 0], ['warning: The clock of node n2 is 8 s behind the others.']],
+  [[90_000, 90_000, 91_000], ['warning: The clock of this machine is 90 s behind the others.']],
+])('clocks that are ahead by %j ms', async ([offsets = [], expected], context) => {
+  const cluster = clusterForTest(context)
+  await cluster.found(1)
+  const client = new ControlClient({ urls: [cluster.url(0)], token: null, ca: null, say() {} })
+  const found = await examine(client).finally(() => client.close())
+  expect(found.members).toMatchObject([{ clockAheadMs: 0 }])
+  const members = offsets.flatMap((ms, at) =>
+    found.members.map((member) => ({ ...member, name: `n${at + 1}`, clockAheadMs: Number(ms) })),
+  )
+  const problems = findProblems({ ...found, members }).filter(({ code }) => code === 'CLOCK_SKEW')
+  expect(problems.map(({ severity, message }) => `${severity}: ${message}`)).toEqual(expected)
+})

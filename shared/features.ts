@@ -6,7 +6,7 @@ import { VERSION } from './version.ts'
  * has its level.
  *
  * A new command, kind or plugin gets a feature here, at the level of the release that introduces it. The meaning of a released level
- * never changes.
+ * never changes: `test/compatibility/` holds the formats and some files of each level.
  */
 export const FEATURES = {
   /** Everything in 0.1.0. */

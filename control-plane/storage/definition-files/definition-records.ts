@@ -1,5 +1,5 @@
 import { ConfigHash } from '../../../shared/config-hash.ts'
-import type { Definition } from '../../../shared/definitions/kinds.ts'
+import { KINDS, type Definition } from '../../../shared/definitions/kinds.ts'
 import { RaftwayError } from '../../../shared/errors.ts'
 import { Consumers } from '../../state-machine/consumers.ts'
 import type { Disk } from '../disk.ts'
@@ -8,7 +8,7 @@ import { recordPages } from '../record-pages.ts'
 
 /**
  * Reads all definitions of a state. `definitions` contains all but the Consumers. Rejects with STORAGE_CORRUPT if a record is
- * damaged, or if the definitions do not match the config hash.
+ * damaged, or if the definitions do not match the config hash. Rejects with VERSION_TOO_OLD if a kind is unknown.
  */
 export async function loadDefinitions(
   disk: Disk,
@@ -27,6 +27,11 @@ export async function loadDefinitions(
       // The checksum proves that this program wrote it.
       else definitions.push(JSON.parse(payload.toString()) as Definition)
     }
+  }
+  const unknown = definitions.find(({ kind }) => !Object.hasOwn(KINDS, kind))
+  if (unknown !== undefined) {
+    const detail = `${disk.path} contains ${unknown.kind}/${unknown.name}, but this build of raftway does not know that kind: start the one that wrote it`
+    throw new RaftwayError('VERSION_TOO_OLD', detail)
   }
   if (sum.toHex() === mark.hash) return { definitions, consumers }
   const detail = `the definitions in ${disk.path} do not match the config hash of revision ${mark.revision}`

@@ -1,5 +1,9 @@
 import { expect, test } from 'vitest'
-import type { IncomingSnapshot, OutgoingSnapshot } from '../../../control-plane/ports.ts'
+import type {
+  AppliedRecord,
+  IncomingSnapshot,
+  OutgoingSnapshot,
+} from '../../../control-plane/ports.ts'
 import { ReplicatedState } from '../../../control-plane/state-machine/state.ts'
 import type { NodeStore } from '../../../control-plane/storage/node-store.ts'
 import { OWN_RELEASE } from '../../../shared/features.ts'
@@ -332,4 +336,29 @@ test('the access of the first admin survives a crash, and is part of a snapshot'
   expect((await into.installSnapshot(incoming, HARD_STATE)).access).toEqual(access)
   await from.close()
   expect((await openStore(dir)).restored.access).toEqual(access)
+})
+
+test('a store with a kind that this build does not know is not opened', async () => {
+  const dir = temporaryFolder()
+  const store = await bootstrapped(dir)
+  const text = '{"kind":"Mesh","name":"all","spec":{},"revision":1,"createdRevision":1}'
+  const change = { op: 'put', kind: 'Mesh', name: 'all', before: null, after: { text } }
+  const history = {
+    revision: 1,
+    atMs: 0,
+    author: 'a later build',
+    message: null,
+    changes: [change],
+  }
+  const records = [{ type: 'revision', history, hash: '' } as unknown as AppliedRecord]
+  await store.persist({
+    entries: entriesBetween(2, 2, 1),
+    hardState: { term: 1, vote: 0, commit: 2 },
+  })
+  await store.apply({ appliedIndex: 2, appliedTerm: 1, confState: CONF_STATE, records })
+  await store.close()
+  await expect(openStore(dir)).rejects.toMatchObject({
+    code: 'VERSION_TOO_OLD',
+    message: expect.stringContaining('Mesh/all'),
+  })
 })

@@ -59,10 +59,10 @@ describe('operating a cluster as the documentation describes', needs('root', 'ip
     return ''
   }
 
-  /** Copies tokens and backups from the admin's machine to every other, as the pages say. */
+  /** Copies tokens, keys and backups from the admin's machine to every other, as the pages say. */
   async function shareTokens(from: Box): Promise<void> {
     for (const file of await readdir(from.dir)) {
-      if (!/\.(token|backup)$/.test(file)) continue
+      if (!/\.(token|key|backup)$/.test(file)) continue
       for (const name of NAMES) {
         const to = boxes.box(name)
         if (to !== from) await copyFile(join(from.dir, file), join(to.dir, file))

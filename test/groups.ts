@@ -18,7 +18,7 @@ export const SLOW_GROUPS = {
   /** Clusters on several machines, which are made of namespaces. */
   machines: ['test/processes/{drill,kubernetes}.test.ts', 'test/deploy/compose.test.ts'],
   packages: [
-    'test/deploy/{kubernetes/cluster,packages/packages}.test.ts',
+    'test/deploy/{kubernetes/cluster,packages/packages,packages/production}.test.ts',
     'test/extensions/kubernetes/guide.test.ts',
     'test/processes/{fresh-clone,package}.test.ts',
   ],

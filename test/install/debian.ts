@@ -28,6 +28,7 @@ export const PACKAGES: Readonly<Record<string, string>> = {
   python3: 'python3-venv',
   rpmbuild: 'rpm',
   rsyslogd: 'rsyslog',
+  'ssh-keygen': 'openssh-client',
   script: 'bsdutils',
   skopeo: 'skopeo',
   traffic_server: 'trafficserver',

@@ -46,6 +46,7 @@ export const PROFILES: Readonly<Record<string, readonly string[]>> = {
     'python-sdks',
     'rpmbuild',
     's3-versity',
+    'ssh-keygen',
     'valkey-cluster',
     'vault',
     ...RECIPES,

@@ -24,9 +24,9 @@ class Holder {
     this.pid = pid
   }
 
-  static async start(): Promise<Holder> {
+  static async start(seconds = HOLD_SECONDS): Promise<Holder> {
     const spaces = ['--net', '--mount', '--pid', '--fork', '--kill-child', '--mount-proc']
-    const child = spawn('unshare', [...spaces, 'sleep', String(HOLD_SECONDS)], { stdio: 'ignore' })
+    const child = spawn('unshare', [...spaces, 'sleep', String(seconds)], { stdio: 'ignore' })
     await once(child, 'spawn')
     const at = `/proc/${child.pid}/task/${child.pid}/children`
     const pid = await until('namespaces', () => {
@@ -97,9 +97,9 @@ export class Box {
 export class Boxes {
   readonly #dir: string
   readonly #boxes: readonly Box[]
-  readonly #bridge: Holder
+  readonly #bridge: Bridge
 
-  private constructor(dir: string, boxes: readonly Box[], bridge: Holder) {
+  private constructor(dir: string, boxes: readonly Box[], bridge: Bridge) {
     this.#dir = dir
     this.#boxes = boxes
     this.#bridge = bridge
@@ -113,14 +113,12 @@ export class Boxes {
     const script = `#!/bin/sh\nexec '${process.execPath}' '${LAUNCHER}' "$@"\n`
     await writeFile(join(bin, 'raftway'), script, { mode: 0o755 })
     const path = `${bin}:${process.env['PATH'] ?? ''}`
-    const bridge = await Holder.start()
-    within(bridge, ['ip', 'link', 'add', 'br0', 'type', 'bridge'])
-    within(bridge, ['ip', 'link', 'set', 'br0', 'up'])
+    const bridge = await Bridge.open()
     const boxes: Box[] = []
     for (const [at, name] of names.entries()) {
       const holder = await Holder.start()
       const address = `10.0.0.${at + 1}`
-      connect({ bridge, holder, port: `p${at}`, address })
+      bridge.connect(holder.pid, address)
       const own = join(dir, name)
       await mkdir(join(own, 'var-lib'), { recursive: true })
       within(holder, ['mount', '--bind', join(own, 'var-lib'), '/var/lib'])
@@ -139,36 +137,52 @@ export class Boxes {
   /** Ends everything in every box, and removes network and folders. */
   async close(): Promise<void> {
     for (const box of this.#boxes) await box.end()
-    await this.#bridge.end()
+    await this.#bridge.close()
     await rm(this.#dir, { recursive: true, force: true })
   }
 }
 
-function connect(to: {
-  readonly bridge: Holder
-  readonly holder: Holder
-  readonly port: string
-  readonly address: string
-}): void {
-  const { bridge, holder, port, address } = to
-  const peer = ['peer', 'name', 'eth0', 'netns', String(holder.pid)]
-  // The other holder has no process id within the bridge's namespace, so the pair is created from outside.
-  execFileSync('nsenter', [
-    '-t',
-    String(bridge.pid),
-    '--net',
-    'ip',
-    'link',
-    'add',
-    port,
-    'type',
-    'veth',
-    ...peer,
-  ])
-  within(bridge, ['ip', 'link', 'set', port, 'master', 'br0', 'up'])
-  within(holder, ['ip', 'address', 'add', `${address}/24`, 'dev', 'eth0'])
-  within(holder, ['ip', 'link', 'set', 'eth0', 'up'])
-  within(holder, ['ip', 'link', 'set', 'lo', 'up'])
+/** A private network, 10.0.0.0/24, in a namespace of its own. */
+export class Bridge {
+  readonly #holder: Holder
+  #ports = 0
+
+  private constructor(holder: Holder) {
+    this.#holder = holder
+  }
+
+  /** `address` is for the programs of `start`. The network ends by itself after `seconds`. */
+  static async open(options: { readonly address?: string; readonly seconds?: number } = {}): Promise<Bridge> {
+    const holder = await Holder.start(options.seconds)
+    // Otherwise the bridge takes the hardware address of one of its ports, which may go away.
+    within(holder, ['ip', 'link', 'add', 'br0', 'address', '02:00:00:00:00:01', 'type', 'bridge'])
+    within(holder, ['ip', 'link', 'set', 'br0', 'up'])
+    if (options.address !== undefined)
+      within(holder, ['ip', 'address', 'add', `${options.address}/24`, 'dev', 'br0'])
+    return new Bridge(holder)
+  }
+
+  /** Gives the network namespace of a process an address on this network. */
+  connect(pid: number, address: string): void {
+    const port = `p${this.#ports++}`
+    // The process has no id within the bridge's namespaces, so only the network is entered.
+    const ip = (at: number, line: string) =>
+      execFileSync('nsenter', ['-t', String(at), '--net', 'ip', ...line.split(' ')])
+    ip(this.#holder.pid, `link add ${port} type veth peer name eth0 netns ${pid}`)
+    ip(this.#holder.pid, `link set ${port} master br0 up`)
+    ip(pid, `address add ${address}/24 dev eth0`)
+    ip(pid, 'link set eth0 up')
+    ip(pid, 'link set lo up')
+  }
+
+  /** Starts a program on this network. The caller must end it. */
+  start(command: readonly string[]): Command {
+    return new Command('nsenter', ['-t', String(this.#holder.pid), '--net', ...command], '/')
+  }
+
+  close(): Promise<void> {
+    return this.#holder.end()
+  }
 }
 
 function within(holder: Holder, command: readonly string[]): void {

@@ -94,14 +94,19 @@ export class StreamPorts {
     if (this.#retry !== null) clearTimeout(this.#retry)
     const closed = Promise.all([...this.#listeners.values()].map((listener) => listener.close()))
     this.#listeners.clear()
-    for (const socket of this.#beginning) socket.destroy()
     for (const connections of this.#connections.values()) {
       for (const connection of connections) connection.drain(drainMs, 'GATEWAY_STOPPING')
     }
     // Listeners still receive the connections that the system has already accepted.
     this.#whenEmpty = () => {}
     await closed
-    if (this.#count > 0) await new Promise<void>((resolve) => (this.#whenEmpty = resolve))
+    // A client that has just connected may still be sending its PROXY header or ClientHello.
+    const timer = setTimeout(() => {
+      for (const socket of this.#beginning) socket.destroy()
+    }, drainMs)
+    while (this.#count + this.#beginning.size > 0)
+      await new Promise<void>((resolve) => (this.#whenEmpty = resolve))
+    clearTimeout(timer)
   }
 
   #reconcile(): void {
@@ -155,7 +160,10 @@ export class StreamPorts {
       hasRoom: () => this.#count + this.#beginning.size < STREAM_CONNECTIONS_MAX,
       onBeginning: (socket) => {
         this.#beginning.add(socket)
-        return () => void this.#beginning.delete(socket)
+        return () => {
+          this.#beginning.delete(socket)
+          this.#whenEmpty?.()
+        }
       },
       onArrival: (arrival) => this.#take(arrival),
       onRefused: (code) => metrics.failed(null, code),

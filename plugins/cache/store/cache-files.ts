@@ -1,6 +1,8 @@
+import { randomBytes } from 'node:crypto'
 import { createWriteStream, mkdirSync, unlink, type WriteStream } from 'node:fs'
 import { rm } from 'node:fs/promises'
 import { join } from 'node:path'
+import { hasCode } from '../../../shared/process/files.ts'
 import { LAST_FILE, type CacheMemory, type FileStorage } from './cache-memory.ts'
 
 /** Maximum number of files. */
@@ -27,12 +29,19 @@ const FOLDER = 'cache'
 export function fileStorageOf(dataDir: string, bytesMax: number): FileStorage | null {
   if (bytesMax === 0) return null
   const table = new SharedArrayBuffer(24 * FILES_MAX)
-  return { directory: join(dataDir, FOLDER), bytesMax, table }
+  return {
+    directory: join(dataDir, FOLDER),
+    prefix: `${randomBytes(6).toString('hex')}-`,
+    bytesMax,
+    table,
+  }
 }
 
-/** Removes the files of a previous process. */
+/** Removes the files of a previous process. During a reload, that process may still be adding some. */
 export async function clearFiles(dataDir: string): Promise<void> {
-  await rm(join(dataDir, FOLDER), { recursive: true, force: true })
+  await rm(join(dataDir, FOLDER), { recursive: true, force: true }).catch((error: unknown) => {
+    if (!hasCode(error, 'ENOTEMPTY')) throw error
+  })
 }
 
 /** The cache files, which all workers share. File numbers are never reused. If a file is missing, its response counts as not stored. */
@@ -103,7 +112,7 @@ export class CacheFiles {
   }
 
   pathOf(number: number): string {
-    return join(this.#place.directory, String(number))
+    return join(this.#place.directory, `${this.#place.prefix}${number}`)
   }
 
   /** The length of a stored file that is about to be sent. Null: it was evicted. */

@@ -3,6 +3,8 @@ import { WORKERS_MAX } from '../../../shared/limits.ts'
 /** The location of bodies that are too large for memory. */
 export type FileStorage = {
   readonly directory: string
+  /** Starts the name of each file. During a reload, two processes use the directory and the same numbers. */
+  readonly prefix: string
   /** Maximum total size of all files. */
   readonly bytesMax: number
   /** The file table that all workers share. */

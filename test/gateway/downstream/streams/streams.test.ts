@@ -461,6 +461,20 @@ describe('a change of the config', () => {
     expect(streams.records).toMatchObject([{ code: 'GATEWAY_STOPPING' }])
   })
 
+  test('a stop serves a client that has connected, but not yet sent its PROXY header', async () => {
+    const streams = await start({ trusted: ['127.0.0.1'] })
+    const port = await freePort()
+    await streams.adopt(stream('db', port, [await echo('db')], { acceptProxyProtocol: true }))
+    const header = 'PROXY TCP4 203.0.113.5 192.0.2.80 4711 443\r\n'
+    const early = await openRaw(port)
+    // Gives the port the time to accept the first connection.
+    expect(await talk(port, header)).toBe('db:')
+    const drained = streams.ports.drain()
+    early.end(`${header}hello`)
+    expect(await readToEnd(early)).toBe('db:hello')
+    await drained
+  })
+
   test('under load no connection is dropped', async () => {
     const streams = await start()
     const [port, other] = [await freePort(), await freePort()]

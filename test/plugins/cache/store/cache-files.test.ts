@@ -43,6 +43,14 @@ async function store(
   })
 }
 
+test('during a reload, a process never reads a file of the other one', async () => {
+  const [[old], [next]] = [bench().files, bench().files]
+  const number = (await store(old, 'a'))!
+  await clearFiles(dataDir)
+  expect(await store(next, 'b')).toBe(number)
+  await expect(readFile(old.pathOf(number)).then(() => 'read')).rejects.toThrow('ENOENT')
+})
+
 test('a file is available to all workers until it is dropped', async () => {
   const { files } = bench()
   const [one, two] = files

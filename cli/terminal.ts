@@ -41,10 +41,10 @@ function isTerminal(stream: { readonly isTTY?: boolean }): boolean {
 function takeSignals(): AbortSignal {
   const stop = new AbortController()
   let firstMs: number | null = null
-  const onSignal = (): void => {
+  const onSignal = (name: NodeJS.Signals): void => {
     if (firstMs === null) {
       firstMs = performance.now()
-      stop.abort()
+      stop.abort(name)
     } else if (performance.now() - firstMs > SAME_SIGNAL_MS) {
       process.exit(1)
     }

@@ -3,7 +3,11 @@ import { SETTLE_AGAIN_MS, settleHeap } from '../shared/process/settle-heap.ts'
 import type { Logger } from '../shared/logger.ts'
 import { readGatewayOptions, type GatewayOptions } from './process/options.ts'
 import { Supervisor, type GatewayPorts } from './process/supervisor.ts'
+import type { Handover, Inheritance } from './process/handover.ts'
+import type { EndlessStreams } from './process/drain.ts'
 import { LocalSecrets } from './config/local-secrets.ts'
+
+export type { Inheritance }
 
 /** A thread that serves requests collects the garbage of load only after a long pause, because load that returns then costs more. */
 const ONE_WORKER_REST_MS = 30_000
@@ -11,18 +15,22 @@ const ONE_WORKER_REST_MS = 30_000
 /** A gateway running in this process. */
 export type RunningGateway = GatewayPorts & {
   /** Keeps serving for `stopDelayMs`. Then it stops accepting, finishes requests within `drainMs`, and releases everything. */
-  stop(): Promise<void>
+  stop(endless?: EndlessStreams): Promise<void>
+  /** For a reload. */
+  readonly handover: Handover
   /** Reopens the access log after another program has renamed it. */
   reopenRecords(): void
 }
 
 /**
  * Starts a gateway. Resolves when all ports listen, without waiting for a config. Without a logger, it logs JSON lines to stderr.
+ * With an `inheritance`, it takes over the sockets of the previous process.
  * Throws INVALID_REQUEST for invalid options, and the system's error if a port is in use.
  */
 export async function startGateway(
   options: GatewayOptions,
   logger: Logger = pino({ base: { gateway: options.name } }, pino.destination(2)),
+  inheritance?: Inheritance,
 ): Promise<RunningGateway> {
   const settings = readGatewayOptions(options)
   const secrets =
@@ -34,14 +42,15 @@ export async function startGateway(
     logger,
     secrets,
   )
-  const ports = await supervisor.start()
+  const ports = await supervisor.start(inheritance)
   const restMs = settings.workers === 1 ? ONE_WORKER_REST_MS : 0
   const stopSettling = settleHeap(SETTLE_AGAIN_MS, restMs, { firstRestMs: 0 })
   return {
-    async stop() {
+    handover: supervisor.handover,
+    async stop(endless) {
       stopSettling()
-      await supervisor.announceStop()
-      await supervisor.stop()
+      if (!supervisor.handover.isComplete) await supervisor.announceStop()
+      await supervisor.stop(endless)
     },
     reopenRecords: () => supervisor.reopenRecords(),
     ...ports,

@@ -18,7 +18,7 @@ export const SLOW_GROUPS = {
   /** Clusters on several machines, which are made of namespaces. */
   machines: ['test/processes/{drill,kubernetes}.test.ts', 'test/deploy/compose.test.ts'],
   packages: [
-    'test/deploy/{kubernetes/cluster,packages/packages}.test.ts',
+    'test/deploy/{kubernetes/cluster,packages/packages,packages/repositories}.test.ts',
     'test/extensions/kubernetes/guide.test.ts',
     'test/processes/{fresh-clone,package}.test.ts',
   ],
@@ -31,7 +31,7 @@ export const SLOW_GROUPS = {
     'test/processes/{bundle,large-bodies,launcher,plugin-manifest,plugin-services}.test.ts',
     'test/extensions/{hooks,analytics/removed,analytics/processes,portal/flood}.test.ts',
     'test/processes/{access,adopted-keys,changes-under-load,clocks,dev,gateways-alone,guides}.test.ts',
-    'test/processes/{hostile-clients,membership,quiet-restarts,quotas,renewals,restarts,rollouts,tls,upstream-auth,walk-through}.test.ts',
+    'test/processes/{hostile-clients,membership,quiet-restarts,quotas,reload,renewals,restarts,rollouts,tls,upstream-auth,walk-through}.test.ts',
   ],
   /** Outside servers and SDKs. */
   real: ['test/**/*.real.test.ts'],

@@ -1,19 +1,28 @@
+import { resolve } from 'node:path'
 import { GATEWAY_OPTIONS } from '../../gateway/process/options.ts'
 import { nameOfHost } from '../../shared/process/options.ts'
 import { defineCommand } from '../../shared/command/command.ts'
+import { EXIT } from '../../shared/command/exit-codes.ts'
+import { CommandFailure } from '../../shared/command/failures.ts'
+import { OUTPUT_OPTION, printJson } from '../../shared/command/output.ts'
+import { describeError } from '../../shared/errors.ts'
+import { hasCode } from '../../shared/process/files.ts'
 import { PLUGINS_OPTION } from '../parse/plugins-option.ts'
 import { readGatewayToken } from '../start/gateway-token.ts'
 import { LOG_OPTION, processLogger } from '../start/log.ts'
 import { flagsOf, readFlags, refuseOptions } from '../start/option-values.ts'
+import { requestReload } from '../start/reload-socket.ts'
+import { Reloader } from '../start/reloader.ts'
 import { runUntilStopped } from '../start/run-until-stopped.ts'
 import { readSealKeyOption, warnOfReaders, GATEWAY_SEAL_KEY_OPTION } from '../start/secret-files.ts'
-import { TOKEN_OPTIONS, tokenFileOf } from '../token-option.ts'
+import { findPredecessor } from '../start/successor.ts'
+import { readToken, TOKEN_OPTIONS, tokenFileOf } from '../token-option.ts'
 import { textOf } from '../trust.ts'
 
 /** The default of `--forget-after` in Kubernetes. */
 const POD_FORGOTTEN_MS = 180_000
 
-/** `raftway gateway start`: runs a gateway in this process. */
+/** `raftway gateway start` runs a gateway in this process, and `raftway gateway reload` replaces that process. */
 export const GATEWAY_COMMANDS = [
   defineCommand({
     usage: 'gateway start',
@@ -107,12 +116,17 @@ export const GATEWAY_COMMANDS = [
     run: async (args, terminal) => {
       const given = readFlags(GATEWAY_OPTIONS, args)
       const logger = processLogger(args['log-level'], { gateway: given.name ?? nameOfHost() })
+      const dataDir = given.dataDir ?? GATEWAY_OPTIONS.dataDir.default
+      const predecessor = await findPredecessor()
       const options = {
         // A pod that is gone never returns under its name.
         ...('KUBERNETES_SERVICE_HOST' in terminal.env && { forgetAfterMs: POD_FORGOTTEN_MS }),
         ...given,
         controlUrls: given.controlUrls ?? (given.definitionsDir ? [] : ['http://127.0.0.1:7400']),
-        token: await readGatewayToken(args, given.dataDir ?? '', logger),
+        // A reload must not replace a gateway that has a token with one that has none.
+        token: await (predecessor === null
+          ? readGatewayToken(args, dataDir, logger)
+          : readToken(args)),
         tokenFile: tokenFileOf(args),
         ca: args.ca === undefined ? null : await textOf(args.ca),
         sealKeys: await readSealKeyOption(args['seal-key'], terminal.env),
@@ -124,13 +138,63 @@ export const GATEWAY_COMMANDS = [
       )
       const { startGateway } = await import('../../gateway/main.ts')
       return runUntilStopped(terminal, logger, async () => {
-        const gateway = await startGateway(options, logger).catch(refuseOptions(GATEWAY_OPTIONS))
+        const gateway = await startGateway(options, logger, predecessor?.inheritance)
+          .catch(refuseOptions(GATEWAY_OPTIONS))
+          .catch(async (error: unknown) => {
+            await predecessor?.report(describeError(error))
+            throw error
+          })
         const hasLogFile = !['off', 'stdout'].includes(given.records?.to ?? 'off')
         if (hasLogFile) terminal.onHangUp(() => gateway.reopenRecords())
-        const { httpPort, httpsPort, statusPort } = gateway
+        const { handover, httpPort, httpsPort, statusPort } = gateway
+        const reloader = new Reloader({ handover, dataDir, env: terminal.env, logger })
+        await reloader.open(predecessor)
         logger.info({ httpPort, httpsPort, statusPort }, 'listening')
-        return gateway
+        return {
+          replaced: reloader.replaced,
+          async stop(signal) {
+            await reloader.close()
+            await gateway.stop(signal === 'SIGINT' ? 'close' : 'drain')
+          },
+        }
       })
+    },
+  }),
+  defineCommand({
+    usage: 'gateway reload',
+    summary: 'Replace a running gateway with the installed program, without dropping connections',
+    examples: [
+      [
+        'raftway gateway reload --data-dir /var/lib/raftway-gateway',
+        'After you have installed a new version',
+      ],
+    ],
+    positionals: {},
+    options: {
+      'data-dir': {
+        type: 'string',
+        default: GATEWAY_OPTIONS.dataDir.default,
+        describe: 'data directory of the gateway',
+      },
+      ...OUTPUT_OPTION,
+    },
+    run: async (args, terminal) => {
+      const dataDir = args['data-dir']
+      const result = await requestReload(resolve(terminal.cwd, dataDir)).catch((error: unknown) => {
+        const message = hasCode(error, 'EACCES')
+          ? `cannot access ${dataDir}: run this command as root, or as the user of the gateway`
+          : `no gateway is running in ${dataDir} (${describeError(error)}): start it, or give its --data-dir`
+        throw new CommandFailure(EXIT.error, message)
+      })
+      if (!result.ok)
+        throw new CommandFailure(
+          EXIT.error,
+          `the gateway in ${dataDir} was not reloaded: ${result.reason}.`,
+        )
+      const { pid, version } = result
+      if (args.output === 'json') printJson(terminal, { pid, version })
+      else terminal.out(`reloaded: process ${pid} serves with version ${version}\n`)
+      return EXIT.ok
     },
   }),
 ]

@@ -1,5 +1,6 @@
 import { flushCompileCache } from 'node:module'
 import { execFile } from 'node:child_process'
+import { promisify } from 'node:util'
 import { describeError, ERROR_CODES, isRaftwayError } from '../../shared/errors.ts'
 import type { Logger } from '../../shared/logger.ts'
 import type { Terminal } from '../../shared/command/command.ts'
@@ -8,12 +9,15 @@ import { limitHeapGrowth } from './one-worker.ts'
 
 /** A server that runs until it is stopped, or exits on its own with a reason. */
 export type Running = {
-  stop(): Promise<void>
+  /** `signal` is the name of the signal that stops it, if any. */
+  stop(signal: unknown): Promise<void>
   readonly ended?: Promise<unknown>
+  /** Resolves when another process has taken over. */
+  readonly replaced?: Promise<void>
 }
 
 /**
- * Starts a server, runs it until SIGINT or SIGTERM, and stops it: exit code 0.
+ * Starts a server, runs it until SIGINT, SIGTERM or its replacement, and stops it: exit code 0.
  *
  * If it exits on its own, it is stopped too: exit code 1, or 7 if the cluster has removed or refused the node. A second signal ends
  * the process at once. A signal during the start takes effect after it. Throws if the start fails.
@@ -28,16 +32,18 @@ export async function runUntilStopped(
     stop.addEventListener('abort', () => resolve(null), { once: true })
   })
   const running = await start()
-  notifyReady(terminal.env, logger)
+  // It never rejects.
+  void notifySystemd('--ready', terminal.env, logger)
   // Otherwise compiled code would be saved only when the process exits, perhaps after months.
   flushCompileCache()
   limitHeapGrowth()
   const ended = running.ended?.then((reason) => ({ reason }))
-  const outcome = await (ended === undefined ? asked : Promise.race([asked, ended]))
+  const replaced = running.replaced?.then(() => null)
+  const outcome = await Promise.race([asked, ended ?? asked, replaced ?? asked])
   if (outcome === null) logger.info({}, 'stopping')
   else logger.error(wordsOf(outcome.reason), 'stopped unexpectedly')
   try {
-    await running.stop()
+    await running.stop(stop.reason)
     logger.info({}, 'stopped')
     return outcome === null ? EXIT.ok : exitCodeOfEnd(outcome.reason)
   } catch (error) {
@@ -64,13 +70,17 @@ export function exitCodeOfEnd(reason: unknown): ExitCode {
 }
 
 /**
- * Notifies the service manager that this process is ready, if it expects that (systemd's `Type=notify`). Node has no Unix datagram
- * sockets, so `systemd-notify` sends the message. If that program is missing, the service manager would keep waiting, so the reason is
+ * Sends the service manager an option of `systemd-notify`, if it expects that (systemd's `Type=notify`). Node has no Unix datagram
+ * sockets, so that program sends the message. If it is missing, the service manager would keep waiting, so the reason is
  * logged.
  */
-function notifyReady(env: Terminal['env'], logger: Pick<Logger, 'error'>): void {
+export async function notifySystemd(
+  option: string,
+  env: Terminal['env'],
+  logger: Pick<Logger, 'error'>,
+): Promise<void> {
   if ((env['NOTIFY_SOCKET'] ?? '') === '') return
-  execFile('systemd-notify', ['--ready'], (error) => {
-    if (error !== null) logger.error({ error: describeError(error) }, 'cannot notify systemd')
-  })
+  await promisify(execFile)('systemd-notify', [option]).catch((error: unknown) =>
+    logger.error({ error: describeError(error) }, 'cannot notify systemd'),
+  )
 }

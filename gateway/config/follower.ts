@@ -107,6 +107,7 @@ export class ConfigFollower {
   /** Start of the last outage of all nodes that was logged as a warning. */
   #absence: number | null = null
   #isStopped = false
+  #isReporting = true
   #status: ConnectionStatus
 
   constructor(options: FollowerOptions, replica: ConfigReplica, sink: FollowerSink) {
@@ -170,6 +171,12 @@ export class ConfigFollower {
     this.stop()
   }
 
+  /** Another process reports under this name from now on. The config is still followed, because a change may revoke a key. */
+  stopReporting(): void {
+    this.#isReporting = false
+    this.#reporter.close()
+  }
+
   stop(): void {
     this.#isStopped = true
     if (this.#timer !== null) clearTimeout(this.#timer)
@@ -184,7 +191,7 @@ export class ConfigFollower {
   /** Reports the applied config to the node: now unless it is `later`, and again every REPORT_MS until the next call. */
   report(report: GatewayReport, when: 'now' | 'later' = 'now'): void {
     this.#catchUp.applied(report.revision)
-    this.#reporter.report(report, when)
+    if (this.#isReporting) this.#reporter.report(report, when)
   }
 
   #connect(): void {

@@ -1,9 +1,17 @@
 import { once } from 'node:events'
 import { createServer, type AddressInfo, type Server, type Socket } from 'node:net'
 import { setImmediate as endOfTurn } from 'node:timers/promises'
+import {
+  claimInheritedSockets,
+  listeningSocketOf,
+  type ListeningSocket,
+} from './listening-sockets.ts'
 
 /** Connections that may wait for one worker, in all its sockets together. */
 const BACKLOG = 8_192
+
+/** The servers of all ports in this thread. */
+const SERVERS = new Set<Server>()
 
 export type ListenAddress = {
   readonly host: string
@@ -32,12 +40,16 @@ export class ListeningPort {
     this.#onAccepted = onAccepted
   }
 
-  /** Resolves with the number of the port. Rejects with the system's error, and then nothing listens. */
+  /** Resolves with the number of the port. Uses the sockets of the previous process, if it had any. Rejects with the system's error, and then nothing listens. */
   async open({ host, port, isShared }: ListenAddress): Promise<number> {
     const count = isShared ? this.#sockets : 1
     const options = { host, port, reusePort: isShared, backlog: BACKLOG / count }
+    const inherited = claimInheritedSockets(port)
     try {
-      for (let opened = 0; opened < count; opened++) {
+      // Node ignores the option `backlog` for a descriptor, but not the argument.
+      const adopted = inherited.map((fd) => this.#newServer().listen({ fd }, options.backlog))
+      await Promise.all(adopted.map((server) => once(server, 'listening')))
+      for (let opened = inherited.length; opened < count; opened++) {
         const server = this.#newServer()
         await once(server.listen(options), 'listening')
         const bound = server.address() as AddressInfo // A TCP server has a TCP address.
@@ -68,6 +80,7 @@ export class ListeningPort {
 
   /** Stops accepting immediately. Resolves when every accepted connection is closed. */
   async close(): Promise<void> {
+    for (const server of this.#servers) SERVERS.delete(server)
     await Promise.all(this.#servers.splice(0).map((server) => once(server.close(), 'close')))
   }
 
@@ -80,8 +93,14 @@ export class ListeningPort {
     // Later errors concern individual connections. Without this listener they would end the worker.
     server.on('error', () => {})
     this.#servers.push(server)
+    SERVERS.add(server)
     return server
   }
+}
+
+/** Returns the sockets of all open ports in this thread. Throws if they cannot be passed to another process. */
+export function listOpenSockets(): readonly ListeningSocket[] {
+  return [...SERVERS].filter(({ listening }) => listening).map(listeningSocketOf)
 }
 
 /** The last operation that was queued for each port in this thread. */

@@ -10,6 +10,9 @@ export function drainTimesOf(drainMs: number): DrainTimes {
   return { quietMs: Math.min(DRAIN_QUIET_MS_MAX, drainMs / DRAIN_QUIET_SHARE), drainMs }
 }
 
+/** What a stopping gateway does with WebSockets and event streams, whose clients reconnect: wait for them, or close them at once. */
+export type EndlessStreams = 'drain' | 'close'
+
 /** The listeners of a worker, and its tunnels. */
 export type Traffic = {
   readonly http: Http1Listener
@@ -24,7 +27,12 @@ export async function drainTraffic(
   { http, https, ports, tunnels }: Traffic,
   times: DrainTimes,
 ): Promise<void> {
+  // Early enough for the closing handshake.
+  const lastCall = setTimeout(() => tunnels.closeWebSockets(), times.drainMs - times.quietMs)
   const timer = setTimeout(() => tunnels.cutOff('GATEWAY_STOPPING'), times.drainMs)
   await Promise.all([http.drain(times), https?.drain(times), ports?.drain(times)])
+  // A tunnel is recorded when its target has closed too.
+  await tunnels.whenClosed()
+  clearTimeout(lastCall)
   clearTimeout(timer)
 }

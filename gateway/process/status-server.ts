@@ -1,12 +1,16 @@
 import type { IncomingMessage, Server, ServerResponse } from 'node:http'
-import type { AddressInfo } from 'node:net'
+import { Server as TcpServer, type AddressInfo } from 'node:net'
 import type { OwnHosts } from '../../shared/addresses/own-hosts.ts'
 import { RELAY_MARK } from '../../shared/net/relay-mark.ts'
 import { isRelayed } from '../http/relayed.ts'
+import { listeningSocketOf, type ListeningSocket } from '../downstream/listening-sockets.ts'
 import { http } from '../base/node-http.ts'
 import type { Address } from './options.ts'
 
 const STATUS_HEAD_BYTES_MAX = 8 * 1024
+
+/** After a reload: how long idle connections stay open, because a request may be in flight. */
+const QUIET_MS = 1_000
 
 const UNREADY = {
   NO_CONFIG: 'no config is applied',
@@ -39,6 +43,8 @@ const THROUGH_GATEWAY =
 export class StatusServer {
   readonly #server: Server
   readonly #source: StatusSource
+  /** Resolves when the connections have ended after a reload, or had the time to. */
+  #drained: Promise<void> | null = null
 
   constructor(source: StatusSource) {
     this.#source = source
@@ -47,6 +53,7 @@ export class StatusServer {
       (request, response) => {
         const path = (request.url ?? '').split('?', 1)[0]
         request.resume()
+        if (this.#drained !== null) response.setHeader('Connection', 'close')
         if (request.method !== 'GET' && request.method !== 'HEAD') {
           const headers = { Allow: 'GET, HEAD' }
           send(response, 405, problem('METHOD_NOT_ALLOWED', 'only GET is served'), headers)
@@ -70,7 +77,7 @@ export class StatusServer {
   }
 
   /** Resolves with the port. Rejects if it is in use. */
-  listen(address: Address): Promise<number> {
+  listen(address: Address | { readonly fd: number }): Promise<number> {
     return new Promise((resolve, reject) => {
       this.#server.once('error', reject)
       this.#server.listen(address, () => {
@@ -81,7 +88,22 @@ export class StatusServer {
     })
   }
 
-  close(): Promise<void> {
+  /** Throws if the socket cannot be passed to another process. */
+  get socket(): ListeningSocket {
+    return listeningSocketOf(this.#server)
+  }
+
+  /** Leaves new connections to the process that has inherited the socket. */
+  stopAccepting(): void {
+    this.#drained = new Promise((resolve) => {
+      setTimeout(resolve, QUIET_MS).unref()
+      // The method of an HTTP server would also close idle connections at once.
+      TcpServer.prototype.close.call(this.#server, () => resolve())
+    })
+  }
+
+  async close(): Promise<void> {
+    await this.#drained
     return new Promise((resolve) => {
       this.#server.close(() => resolve())
       this.#server.closeAllConnections()

@@ -72,6 +72,11 @@ export class SupervisorServices {
   }
 
   /** Never rejects. */
+  onReload(): Promise<void> {
+    return this.#notify((part) => closed(part.onReload?.()))
+  }
+
+  /** Never rejects. */
   close(): Promise<void> {
     return this.#notify((part) => closed(part.close?.()))
   }

@@ -1,5 +1,4 @@
 import { hostname, networkInterfaces } from 'node:os'
-import { join } from 'node:path'
 import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises'
 import { TargetGuard, TARGET_DENIED } from '../../shared/net/target-guard.ts'
 import type { OwnPort } from '../../shared/addresses/denied-targets.ts'
@@ -9,7 +8,6 @@ import type { Logger } from '../../shared/logger.ts'
 import { makeOwnDirectory } from '../../shared/process/own-directory.ts'
 import { QUARANTINED_MAX, REPORT_MS } from '../../shared/limits.ts'
 import { VERSION } from '../../shared/version.ts'
-import type { UsageReport } from '../../shared/protocols/usage-protocol.ts'
 import type { GatewayReport } from '../../shared/protocols/watch-protocol.ts'
 import type { DefinitionsDirectory } from '../config/definitions-dir.ts'
 import { openSource, schemeOf, type DefinitionSource } from '../config/definition-source.ts'
@@ -30,7 +28,8 @@ import { applicationCheck } from './application-check.ts'
 import { checkDisk } from './disk-alarm.ts'
 import type { GatewaySettings } from './options.ts'
 import { CountReporter } from '../config/count-reporter.ts'
-import { KeptList } from '../../shared/process/kept-list.ts'
+import type { EndlessStreams } from './drain.ts'
+import { Handover, usageFileIn, type Inheritance } from './handover.ts'
 import { UsageReporter } from '../callers/quotas/usage-reporter.ts'
 import { Deliveries } from '../observe/delivery/deliveries.ts'
 import { Sinks } from '../observe/sinks/sinks.ts'
@@ -82,6 +81,7 @@ type ConfigSource = NonNullable<GatewayReport['source']>
  * serves the status port, and reports to nodes.
  */
 export class Supervisor {
+  readonly handover: Handover
   readonly #settings: GatewaySettings
   readonly #logger: Logger
   readonly #alarms: Alarms
@@ -143,7 +143,7 @@ export class Supervisor {
     const { name, records, sealKeys } = settings
     this.#records =
       records === null ? null : new RecordFile(records.destination, logger, this.#alarms)
-    const file = new KeptList<UsageReport>(join(settings.dataDir, 'usage.pending'), 'usage', logger)
+    const file = usageFileIn(settings.dataDir, logger)
     const access = () => this.#access
     this.#usage = new UsageReporter({ name, access, file, logger })
     this.#services = new SupervisorServices(settings.workers)
@@ -191,6 +191,13 @@ export class Supervisor {
     this.#status = new StatusServer(this.#statusSource())
     const isDirectory = settings.definitionsDir !== null && !schemeOf(settings.definitionsDir)
     this.#lastGood = isDirectory ? null : this.#makeLastGood()
+    this.handover = this.#makeHandover()
+  }
+
+  #makeHandover(): Handover {
+    const files = { usage: this.#usage, deliveries: this.#deliveries, lastGood: this.#lastGood }
+    const parts = { ...files, pool: this.#pool, status: this.#status, services: this.#services }
+    return new Handover(this.#settings.dataDir, this.#logger, parts, () => this.#follower)
   }
 
   #whole() {
@@ -224,19 +231,20 @@ export class Supervisor {
   }
 
   /** Resolves when all ports listen. After a failure nothing keeps running. */
-  async start(): Promise<GatewayPorts> {
+  async start(inherited?: Inheritance): Promise<GatewayPorts> {
     try {
       const { status, dataDir } = this.#settings
-      const statusPort = await this.#status.listen(status)
+      const statusPort = inherited?.status.port ?? (await this.#status.listen(status))
       // Before the workers start, because they receive this list at startup.
       this.#ownPorts.push({ ...status, port: statusPort, name: 'the status port of this gateway' })
       await this.#records?.open()
       if (this.#lastGood !== null) await makeOwnDirectory(dataDir, this.#logger)
       await this.#affinityKey.open()
       await this.#startServices()
-      await this.#pool.start()
+      await this.#pool.start(inherited)
       // Workers start while the config is read. Each one adopts it before it listens.
       await this.#firstConfig()
+      await this.handover.collect()
       this.#startChecks()
       // The follower may hold the first requests back. Its first message comes later, so the workers can load their
       // code meanwhile.
@@ -244,6 +252,8 @@ export class Supervisor {
       // A gateway that never had a config opens its ports when it has one, so that its first requests find their routes.
       if (this.#follower !== null && this.#step === 0) await this.#awaitConfig()
       const { http: httpPort, https: httpsPort } = await this.#pool.listen()
+      // Until now the previous process has responded, because this one was not ready.
+      if (inherited !== undefined) await this.#status.listen({ fd: inherited.status.fd })
       this.#follower?.listening()
       const ports = { httpPort, httpsPort, statusPort }
       this.#ports = ports
@@ -308,12 +318,12 @@ export class Supervisor {
     await sleep(stopDelayMs)
   }
 
-  async stop(): Promise<void> {
+  async stop(endless: EndlessStreams = 'drain'): Promise<void> {
     clearInterval(this.#checks)
-    this.#isStopping = true
+    this.#isStopping = !this.handover.isComplete
     this.#begun.resolve()
     // Open connections are served until they close. Config changes apply until then, since one may revoke a key.
-    await this.#pool.stop(this.#settings.drainMs)
+    await this.#pool.stop(this.#settings.drainMs, endless)
     this.#isStopped = true
     this.#rollout.close()
     await this.#follower?.leave()

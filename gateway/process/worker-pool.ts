@@ -31,7 +31,8 @@ import type { Address, GatewaySettings } from './options.ts'
 import { serviceFailure } from '../request/phases/service.ts'
 import { type Measured, sumTraffic } from '../../shared/protocols/rollout-protocol.ts'
 import type { MeasuredStep, RolloutEnd } from '../base/metrics/recent-traffic.ts'
-import { drainTimesOf } from './drain.ts'
+import { drainTimesOf, type EndlessStreams } from './drain.ts'
+import type { ListeningSocket } from '../downstream/listening-sockets.ts'
 
 /** How long the status port waits for a worker's report on its targets. */
 const TARGETS_ASK_MS_MAX = 1_000
@@ -41,6 +42,19 @@ export const TICKET_KEY_MS = 12 * 3_600_000
 const DRAIN_GRACE_MS = 3_000
 const WORKER_RESTART_MS_MIN = 50
 const WORKER_RESTART_MS_MAX = 5_000
+
+/** How long a reload waits for a worker's list of sockets. */
+const SOCKETS_ASK_MS_MAX = 10_000
+
+/** A listening socket, with the index of its worker. */
+export type WorkerSocket = ListeningSocket & { readonly worker: number }
+
+/** What the workers of the previous process had. */
+type Inherited = {
+  readonly ports: Ports
+  readonly sockets: readonly WorkerSocket[]
+  readonly hasConfig: boolean
+}
 
 export type PoolDependencies = {
   readonly settings: GatewaySettings
@@ -84,6 +98,11 @@ export class WorkerPool {
   /** Shared by all workers, so that any of them accepts a ticket. Null if no port can use TLS. */
   readonly #ticketKeys: TicketKeyMaker | null
   readonly #redisTroubles: RedisTroubles
+  /** Its sockets are removed as workers receive them. */
+  #inherited: Inherited | undefined
+  #hasConfig = false
+  /** The workers listen when they get their first config. */
+  #isWaitingForConfig = false
   #isShared = true
   #isStopping = false
   #isHeld = false
@@ -123,6 +142,24 @@ export class WorkerPool {
   /** The oldest step that any worker may still serve. */
   get oldestStep(): number {
     return Math.min(...[...this.#links.values()].map(({ oldestStep }) => oldestStep))
+  }
+
+  get ports(): Ports {
+    return this.#ports
+  }
+
+  get hasConfig(): boolean {
+    return this.#hasConfig
+  }
+
+  /** Returns the sockets of all ports. Rejects if a worker cannot list them in time. */
+  async listSockets(): Promise<readonly WorkerSocket[]> {
+    const lists = [...this.#links.values()].map(async ({ calls, index: worker }) => {
+      const sockets = await within(calls.listSockets(), SOCKETS_ASK_MS_MAX)
+      if (sockets === null) throw new Error(`worker ${worker} did not list its sockets`)
+      return sockets.map(({ port, fd }) => ({ port, fd, worker }))
+    })
+    return (await Promise.all(lists)).flat()
   }
 
   get restarts(): number {
@@ -180,10 +217,11 @@ export class WorkerPool {
   }
 
   /** Starts the threads, which do not listen yet. Throws if a port is in use. */
-  async start(): Promise<void> {
+  async start(inherited?: Inherited): Promise<void> {
     const { settings, logger } = this.#parts
     const { http, https } = settings
-    this.#ports = { http: http.port, https: https === null ? null : https.port }
+    this.#inherited = inherited
+    this.#ports = inherited?.ports ?? { http: http.port, https: https === null ? null : https.port }
     if (!(await canSharePorts(http.host))) {
       this.#isShared = false
       if (this.#workers > 1) {
@@ -191,15 +229,25 @@ export class WorkerPool {
       }
       this.#workers = 1
     }
-    for (const address of [http, https]) {
+    for (const address of inherited === undefined ? [http, https] : []) {
       if (address === null || address.port === 0 || this.#parts.settings.sharesPort) continue
       await checkPortIsFree(address)
     }
     for (let index = 0; index < this.#workers; index++) this.#spawn(index)
   }
 
-  /** Makes every worker listen, after the messages sent before. Resolves with the ports when all listen. */
+  /**
+   * Makes every worker listen, after the messages sent before. Resolves with the ports when all listen. Without a config, it takes no
+   * connections from a process that can serve them: with `--share-port` it resolves at once and listens later, and a reload fails.
+   */
   async listen(): Promise<Ports> {
+    if (!this.#hasConfig && this.#inherited?.hasConfig === true)
+      throw new Error('it has no config, neither from its data directory nor from its source')
+    this.#isWaitingForConfig = !this.#hasConfig && this.#parts.settings.sharesPort && this.#hasPorts
+    if (this.#isWaitingForConfig) {
+      this.#parts.logger.info({}, 'the shared ports open when this gateway has a config')
+      return this.#ports
+    }
     const { promise, resolve, reject } = Promise.withResolvers<Ports>()
     this.#whenListening = { resolve, reject }
     // With port 0, the first worker takes a free port, and the others share it.
@@ -212,11 +260,20 @@ export class WorkerPool {
   /** Sends the complete config to workers without one. */
   giveAll(parts: readonly WholePart[], to: Applied): void {
     for (const link of this.#links.values()) link.giveAll(parts, to)
+    this.#onConfig()
   }
 
   /** Sends the changes of one step. */
   give(change: WorkerChange, to: Applied): void {
     for (const link of this.#links.values()) link.give(change, to)
+    this.#onConfig()
+  }
+
+  #onConfig(): void {
+    this.#hasConfig = true
+    if (!this.#isWaitingForConfig || this.#isStopping) return
+    this.#isWaitingForConfig = false
+    for (const link of this.#links.values()) void this.#listen(link)
   }
 
   /** Holds new requests back, or releases them. Also applies to workers that start later. */
@@ -232,7 +289,7 @@ export class WorkerPool {
   }
 
   /** Stops accepting, waits at most `drainMs` for requests, and ends the threads. */
-  async stop(drainMs: number): Promise<void> {
+  async stop(drainMs: number, endless: EndlessStreams): Promise<void> {
     this.#isStopping = true
     this.#ticketKeys?.stop()
     for (const timer of this.#timers) clearTimeout(timer)
@@ -242,7 +299,7 @@ export class WorkerPool {
     const { promise, resolve } = Promise.withResolvers<void>()
     this.#whenGone = resolve
     const { quietMs } = drainTimesOf(drainMs)
-    for (const link of this.#links.values()) void this.#drain(link, quietMs)
+    for (const link of this.#links.values()) void this.#drain(link, quietMs, endless)
     const telling = setTimeout(() => {
       this.#parts.logger.warn({ drainMs }, 'aborting requests in flight')
     }, drainMs)
@@ -316,8 +373,9 @@ export class WorkerPool {
       http: { host: http.host, port: this.#ports.http },
       https: https === null ? null : { host: https.host, port: this.#ports.https ?? 0 },
     }
+    const inherited = this.#takeInherited(link.index)
     // The call fails only if the thread ends, which `#onGone` handles.
-    const result = await link.calls.listen(addresses, this.#isShared).catch(() => null)
+    const result = await link.calls.listen(addresses, this.#isShared, inherited).catch(() => null)
     if (result === null) return
     if ('http' in result) return this.#onListening(link, result)
     this.#parts.logger.error({ worker: link.index, ...result }, 'a worker cannot listen')
@@ -325,6 +383,15 @@ export class WorkerPool {
     this.#whenListening = null
     // It is replaced, with growing delays.
     await link.terminate()
+  }
+
+  /** A worker's sockets close with its thread, so its replacement gets none. The number of workers may have changed. */
+  #takeInherited(index: number): readonly WorkerSocket[] {
+    if (this.#inherited === undefined) return []
+    const { sockets } = this.#inherited
+    const isOwn = ({ worker }: WorkerSocket): boolean => worker % this.#workers === index
+    this.#inherited = { ...this.#inherited, sockets: sockets.filter((socket) => !isOwn(socket)) }
+    return sockets.filter(isOwn)
   }
 
   #onListening(link: WorkerLink, ports: Ports): void {
@@ -343,8 +410,8 @@ export class WorkerPool {
   }
 
   /** Never rejects. */
-  async #drain(link: WorkerLink, quietMs: number): Promise<void> {
-    await link.calls.drain(quietMs).catch(() => {})
+  async #drain(link: WorkerLink, quietMs: number, endless: EndlessStreams): Promise<void> {
+    await link.calls.drain(quietMs, endless).catch(() => {})
     link.isListening = false
     await link.terminate()
   }
@@ -408,6 +475,7 @@ export class WorkerPool {
     const link = this.#spawn(index)
     const whole = this.#parts.whole()
     if (whole !== null) link.giveAll(whole.parts, whole.to)
+    if (this.#isWaitingForConfig) return
     if (this.#hasPorts || this.#links.size === 1) void this.#listen(link)
   }
 

@@ -14,6 +14,8 @@ import type { CounterMemory } from '../callers/limits/counter-memory.ts'
 import type { MetricsMemory } from '../base/metrics/slots.ts'
 import type { Address, GatewaySettings } from './options.ts'
 import type { TicketMemory } from '../downstream/tls/ticket-keys.ts'
+import type { ListeningSocket } from '../downstream/listening-sockets.ts'
+import type { EndlessStreams } from './drain.ts'
 import type { UpstreamReport } from '../upstream/report.ts'
 import type { RecordBlock } from '../request/records/recorder.ts'
 import type { Measured } from '../../shared/protocols/rollout-protocol.ts'
@@ -80,17 +82,20 @@ export type WorkerDetails = {
 export type WorkerCalls = {
   /** The worker confirms with `applied`. */
   change(change: Change): void
-  /** Resolves with the ports, or with the reason for a failure. */
+  /** Resolves with the ports, or with the reason for a failure. The worker owns the `inherited` sockets from now on. */
   listen(
     addresses: Addresses,
     isShared: boolean,
+    inherited: readonly ListeningSocket[],
   ): Promise<Ports | { readonly code: string; readonly reason: string }>
+  /** Returns the sockets of all its ports. */
+  listSockets(): readonly ListeningSocket[]
   /** Makes new requests wait, or releases them. */
   hold(isHeld: boolean): void
   /** Starts or stops records for analytics and Sinks. */
   recordBlocks(isOn: boolean): void
   /** Resolves after the last request. Idle connections stay open for `quietMs`. */
-  drain(quietMs: number): Promise<void>
+  drain(quietMs: number, endless: EndlessStreams): Promise<void>
   /** The cluster's totals include this worker's usage up to a batch. */
   learnUsage(totals: readonly UsageColumn[], through: number): void
   /** Counts of shared limits at other gateways. One worker gets the counts, and the others only the seed. */

@@ -16,7 +16,9 @@ import { TableAdopter } from '../config/table-adopter.ts'
 import { Consumers } from '../callers/consumers/consumers.ts'
 import { Deadlines } from '../base/deadlines.ts'
 import { Discovery, type Discover } from '../upstream/discovery/discovery.ts'
-import { drainTraffic } from './drain.ts'
+import { drainTraffic, type EndlessStreams } from './drain.ts'
+import { listOpenSockets } from '../downstream/listening-port.ts'
+import { withInheritedSockets } from '../downstream/listening-sockets.ts'
 import { RequestEvents } from '../request/request-events.ts'
 import { RevocationCheck } from '../request/revocation-check.ts'
 import { RouteDrain } from '../request/route-drain.ts'
@@ -119,7 +121,7 @@ export async function startWorker(start: WorkerStart, port: MessagePort): Promis
   Object.assign(calls, own)
   loaded.resolve()
   // Nobody is left to hear of a failure.
-  return () => void own.drain(0).catch(() => {})
+  return () => void own.drain(0, 'drain').catch(() => {})
 }
 
 /** Creates the components of a worker. */
@@ -269,10 +271,12 @@ function runWorker(parts: Parts, code: Optional['pluginCode']): WorkerCalls {
         return change(parts, step, puts)
       })
     },
-    listen: (addresses, isShared) => changed.then(() => listen(parts, addresses, isShared)),
+    listen: (addresses, isShared, inherited) =>
+      changed.then(() => withInheritedSockets(inherited, () => listen(parts, addresses, isShared))),
+    listSockets: listOpenSockets,
     hold: (isHeld) => void changed.then(() => parts.hold.set(isHeld)),
     recordBlocks: (isOn) => void (parts.records.sendsBlocks = isOn),
-    drain: (quietMs) => (drained ??= drain(parts, quietMs).finally(stopLooking)),
+    drain: (quietMs, endless) => (drained ??= drain(parts, quietMs, endless).finally(stopLooking)),
     learnUsage: (totals, through) => parts.usage.learn(totalsOf(totals), through),
     learnCounts: (response) => learnCounts(parts, response),
     measure: (step) => changed.then(() => parts.traffic.measure(step, now())),
@@ -320,10 +324,11 @@ function change(parts: Parts, message: Change, puts: readonly string[]): void {
   if (!message.isPartial) ports.applied(message.to, quarantined)
 }
 
-async function drain(parts: Parts, quietMs: number): Promise<void> {
+async function drain(parts: Parts, quietMs: number, endless: EndlessStreams): Promise<void> {
   const { connections, limitStore, listeners, records, services } = parts
   const { ports, tracer, tunnels, upstreams } = parts
   const times = { quietMs, drainMs: parts.start.settings.drainMs }
+  if (endless === 'close') parts.routeDrain.closeEndless()
   await drainTraffic({ ...listeners, ports, tunnels }, times)
   await services.close()
   upstreams.close()

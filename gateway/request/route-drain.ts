@@ -13,6 +13,8 @@ export const ROUTE_CHECK_MS = 250
 export type RouteHolder = {
   /** Ends the request. Called once, after its release. */
   onCutOff(code: CutOff): void
+  /** Ends a WebSocket or an event stream that would never finish by itself, and whose client reconnects. */
+  closeIfEndless?(): void
 }
 
 /** State of one long request. */
@@ -41,6 +43,7 @@ export class RouteDrain {
   readonly #deadline: Deadline
   readonly #holds = new Map<RouteHolder, Hold>()
   #table: RoutingTable
+  #closesEndless = false
 
   constructor(
     current: CurrentTable,
@@ -78,7 +81,13 @@ export class RouteDrain {
     this.#holds.delete(holder)
   }
 
+  /** Closes endless streams from the next check on, also those that begin later. */
+  closeEndless(): void {
+    this.#closesEndless = true
+  }
+
   onDeadline(): void {
+    if (this.#closesEndless) for (const holder of this.#holds.keys()) holder.closeIfEndless?.()
     const nextMs = this.look()
     if (this.#holds.size > 0) this.#deadline.set(nextMs)
   }

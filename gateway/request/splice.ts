@@ -1,6 +1,9 @@
 import { breakOff } from '../http/break-off.ts'
 import type { ByteStream } from '../http/exchange.ts'
 
+/** Receives the bytes for one side. False: wait until that side has drained. */
+type Output = { write(bytes: Buffer): boolean }
+
 /** Events of a splice. */
 export type SpliceOwner = {
   /** Copied `size` bytes from one side to the other. */
@@ -17,9 +20,16 @@ export class Splice {
   readonly #client: ByteStream
   readonly #target: ByteStream
   readonly #owner: SpliceOwner
+  readonly #toClient: Output
   #isClosed = false
 
-  constructor(client: ByteStream, target: ByteStream, owner: SpliceOwner) {
+  constructor(
+    client: ByteStream,
+    target: ByteStream,
+    owner: SpliceOwner,
+    toClient: Output = client,
+  ) {
+    this.#toClient = toClient
     this.#client = client
     this.#target = target
     this.#owner = owner
@@ -48,9 +58,10 @@ export class Splice {
   }
 
   #carry(side: 'client' | 'target', from: ByteStream, to: ByteStream): void {
+    const output: Output = side === 'client' ? to : this.#toClient
     from.on('data', (bytes: Buffer) => {
       this.#owner.onCarried(side, bytes.length)
-      if (!to.write(bytes)) from.pause()
+      if (!output.write(bytes)) from.pause()
     })
     to.on('drain', () => from.resume())
     // A side may have ended while the other one was still being connected.

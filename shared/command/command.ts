@@ -103,7 +103,7 @@ export type Terminal = {
   readonly hasColour: boolean
   /**
    * From now on, the first SIGINT or SIGTERM aborts the returned signal instead of ending the process. The second one
-   * ends it at once. For commands that run until they are stopped.
+   * ends it at once. For commands that run until they are stopped. The reason is the name of the signal.
    */
   takeStop(): AbortSignal
   /** From now on, SIGHUP calls `hear` instead of ending the process. */

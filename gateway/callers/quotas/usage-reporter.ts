@@ -44,7 +44,7 @@ type Gathered = {
  */
 export class UsageReporter {
   readonly #node: NodeCalls
-  readonly #file: KeptList<UsageReport>
+  #file: KeptList<UsageReport>
   readonly #logger: Logger
   readonly #source = randomBytes(12).toString('base64url')
   readonly #workers = new Set<UsageReceiver>()
@@ -73,6 +73,23 @@ export class UsageReporter {
   /** Loads the unsent reports of an earlier process. */
   async open(): Promise<void> {
     for (const report of await this.#file.read()) this.#waiting.push({ report, through: null })
+    this.#next()
+  }
+
+  /** Takes over the unsent reports of a process that has ended. They are in this reporter's file afterwards. */
+  async collect(file: KeptList<UsageReport>): Promise<void> {
+    for (const report of await file.read()) this.#waiting.push({ report, through: null })
+    await this.#keep()
+    this.#next()
+  }
+
+  /** Keeps the unsent reports in another file from now on, together with those that it already has. */
+  async moveTo(file: KeptList<UsageReport>): Promise<void> {
+    const previous = this.#file
+    for (const report of await file.read()) this.#waiting.push({ report, through: null })
+    this.#file = file
+    await this.#keep()
+    await previous.clear()
     this.#next()
   }
 

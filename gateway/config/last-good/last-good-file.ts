@@ -106,6 +106,8 @@ export class LastGoodFile {
   #savedKeyId: SavedConfig['keyId']
   /** `last-good.json` exists but cannot be read. */
   #isDamaged = false
+  /** Another process owns the files. */
+  #isSuspended = false
   #baseBytes = 0
   #changesBytes = 0
   #timer: NodeJS.Timeout | null = null
@@ -160,6 +162,7 @@ export class LastGoodFile {
    * step.
    */
   changed(change: LastGoodChange | null): void {
+    if (this.#isSuspended) return
     if (change === null || change.puts.length > PUTS_PER_CHANGE_MAX) this.#mustRewrite = true
     else if (!this.#mustRewrite) this.#waiting.push(change)
     const sinceMs = performance.now() - this.#beganMs
@@ -179,6 +182,18 @@ export class LastGoodFile {
       await this.#saving
     }
     clearTimeout(this.#retry)
+  }
+
+  /** Saves all pending changes, and then leaves the files to another process. */
+  async suspend(): Promise<void> {
+    this.#isSuspended = true
+    await this.flush()
+  }
+
+  /** Takes the files back, and replaces what the other process has written. */
+  resume(): void {
+    this.#isSuspended = false
+    this.changed(null)
   }
 
   #save(): void {

@@ -14,6 +14,7 @@ import { Delivery, type DeliveryStatus, type Gather } from './delivery.ts'
 import { DeliveryAlarm } from './delivery-alarm.ts'
 import { DiskSpace } from './disk-space.ts'
 import { NodeSender } from './node-sender.ts'
+import { mergeSpool } from './spool.ts'
 
 /** How long a gateway waits before it checks again whether the nodes have analytics. */
 const ANALYTICS_ASK_MS = 60_000
@@ -35,6 +36,8 @@ type DeliveriesDependencies = {
   readonly onWanted: (isWanted: boolean) => void
 }
 
+/** The folder in the data directory. */
+const FOLDER = 'records'
 /** The destination name for the nodes. */
 const NODES = 'nodes'
 /** The alarm for delivery to the nodes. */
@@ -48,7 +51,7 @@ export class Deliveries {
   readonly #dependencies: DeliveriesDependencies
   readonly #space: DiskSpace
   readonly #maker: BatchMaker
-  readonly #directory: string
+  #directory: string
   readonly #stopping = new AbortController()
   #sender: NodeSender | null = null
   /** The delivery to nodes, while they store analytics. */
@@ -67,7 +70,7 @@ export class Deliveries {
   constructor(dependencies: DeliveriesDependencies) {
     this.#dependencies = dependencies
     this.#space = new DiskSpace(dependencies.diskBytes)
-    this.#directory = join(dependencies.dataDir, 'records')
+    this.#directory = join(dependencies.dataDir, FOLDER)
     this.#maker = new BatchMaker({
       onBatch: (batch) => this.#deliver(batch),
       onLost: (records) => (this.#dropped += records),
@@ -130,6 +133,27 @@ export class Deliveries {
     for (const name of found) {
       if (name === NODES || this.#others.has(name)) continue
       await rm(join(this.#directory, name), { recursive: true, force: true }).catch(() => {})
+    }
+  }
+
+  /** Stores records below another directory from now on. Those that are pending stay in the previous one. Never rejects. */
+  async moveTo(dataDir: string): Promise<void> {
+    const directory = join(dataDir, FOLDER)
+    this.#directory = directory
+    await Promise.all(this.#all().map(([name, delivery]) => delivery.reopen(join(directory, name))))
+  }
+
+  /** Takes over the records that an ended process has stored below `dataDir`. Throws the system's error. */
+  async collect(dataDir: string): Promise<void> {
+    for (const name of await readdir(join(dataDir, FOLDER)).catch(() => [])) {
+      const into = join(this.#directory, name)
+      const delivery = name === NODES ? this.#nodes : this.#others.get(name)
+      let merged = Promise.resolve()
+      const merge = () => (merged = mergeSpool(join(dataDir, FOLDER, name), into))
+      if (delivery) await delivery.reopen(into, merge)
+      // A destination that is added meanwhile opens its folder afterwards.
+      else this.#deleting = Promise.allSettled([this.#deleting, merge()])
+      await merged
     }
   }
 
@@ -205,7 +229,7 @@ export class Deliveries {
   async #startNodes(sender: NodeSender): Promise<void> {
     if (this.#nodes !== null) return
     this.#nodes = this.#newDelivery(NODES, NODES_ALARM, sender)
-    await this.#nodes.open()
+    await this.#nodes.open(this.#deleting)
     this.#dependencies.onWanted(this.#isWanted)
   }
 

@@ -58,7 +58,7 @@ type Waiting = { batch: Batch }
  */
 export class Delivery {
   readonly #dependencies: DeliveryDependencies
-  readonly #spool: Spool
+  #spool: Spool
   /** Newer than everything on disk. */
   #memory: Waiting[] = []
   #delivered = 0
@@ -67,7 +67,9 @@ export class Delivery {
   #error: string | null = null
   #running: Promise<void> | null = null
   #storing: Promise<void> | null = null
-  readonly #ending = new AbortController()
+  #ending = new AbortController()
+  /** Closing waits for a move to another folder. */
+  #moving: Promise<void> = Promise.resolve()
   #wake: () => void = () => {}
   /** Called when enough records are pending. */
   #onGathered: () => void = () => {}
@@ -81,9 +83,13 @@ export class Delivery {
 
   constructor(dependencies: DeliveryDependencies) {
     this.#dependencies = dependencies
-    const { directory, space, segmentBytes } = dependencies
+    this.#spool = this.#newSpool(dependencies.directory)
+  }
+
+  #newSpool(directory: string): Spool {
+    const { space, segmentBytes } = this.#dependencies
     const onDropped = (records: number, reason: string): void => this.#drop(records, reason)
-    this.#spool = new Spool({ directory, space, segmentBytes, onDropped })
+    return new Spool({ directory, space, segmentBytes, onDropped })
   }
 
   get status(): DeliveryStatus {
@@ -134,17 +140,13 @@ export class Delivery {
     const { id } = batch
     setTimeout(() => this.#storeIfWaiting(id), DELIVERY_MEMORY_MS_MAX).unref()
     if (!this.#spool.isEmpty || this.#isFull()) void this.#store()
-    this.#run()
+    if (!this.#isClosing) this.#run()
   }
 
   /** Delivers pending batches for a limited time, and stores the rest. Never rejects. */
   async close(): Promise<void> {
-    this.#isClosing = true
-    this.#wake()
-    this.#onGathered()
-    const timer = setTimeout(() => this.#ending.abort(), DELIVERY_CLOSE_MS_MAX)
-    await this.#running
-    clearTimeout(timer)
+    await this.#moving
+    await this.#halt()
     await this.#store()
     await this.#spool.close().catch(() => {})
     await this.#dependencies.sender.close()
@@ -152,8 +154,40 @@ export class Delivery {
     if (lost > 0) this.#drop(lost, 'the gateway is stopping, and they cannot be stored')
   }
 
+  /**
+   * Stores the pending batches, closes their folder, runs `whileClosed`, and resumes with the batches in `directory`. Batches may be
+   * added meanwhile. Never rejects.
+   */
+  reopen(directory: string, whileClosed = async (): Promise<void> => {}): Promise<void> {
+    this.#moving = this.#moving.then(async () => {
+      if (this.#isClosing) return
+      await this.#halt()
+      await this.#store()
+      // A batch that is added now must find either the old folder or the new one open.
+      while (this.#storing !== null) await this.#storing
+      const closed = this.#spool.close().then(whileClosed)
+      this.#spool = this.#newSpool(directory)
+      this.#ending = new AbortController()
+      this.#isClosing = false
+      this.#together = null
+      return this.open(closed.catch(() => {}))
+    })
+    return this.#moving
+  }
+
+  /** Ends the attempts, after a limited time. */
+  async #halt(): Promise<void> {
+    this.#isClosing = true
+    this.#wake()
+    this.#onGathered()
+    const timer = setTimeout(() => this.#ending.abort(), DELIVERY_CLOSE_MS_MAX)
+    await this.#running
+    clearTimeout(timer)
+  }
+
   /** Stops, and deletes the stored batches. */
   async discard(): Promise<void> {
+    await this.#moving
     this.#dependencies.alarm.close()
     this.#memory = []
     this.#ending.abort()

@@ -1,4 +1,4 @@
-import { open, readdir, readFile, rm, type FileHandle } from 'node:fs/promises'
+import { open, readdir, readFile, rename, rm, type FileHandle } from 'node:fs/promises'
 import { join } from 'node:path'
 import { crc32 } from 'node:zlib'
 import { makeDirectory } from '../../../shared/process/own-directory.ts'
@@ -80,10 +80,8 @@ export class Spool {
   async open(): Promise<void> {
     const { directory, space } = this.#dependencies
     space.join(this)
-    const names = await readdir(directory).catch(() => [])
-    const numbers = names.map((name) => Number(SEGMENT.exec(name)?.[1] ?? Number.NaN))
-    const delivered = await this.#readDelivered()
-    const found = numbers.filter(Number.isInteger).toSorted((a, b) => a - b)
+    const found = await listSegments(directory)
+    const delivered = await readDelivered(directory)
     // A new segment with the number in DELIVERED would count as partly delivered after a restart.
     this.#number = Math.max(found.at(-1) ?? 0, delivered?.segment ?? 0)
     for (const number of found) {
@@ -318,7 +316,7 @@ export class Spool {
   }
 
   #pathOf(number: number): string {
-    return join(this.#dependencies.directory, `${String(number).padStart(10, '0')}.batches`)
+    return segmentPath(this.#dependencies.directory, number)
   }
 
   async #writeDelivered(): Promise<void> {
@@ -328,16 +326,40 @@ export class Spool {
     const path = join(this.#dependencies.directory, DELIVERED)
     await replaceFile(path, JSON.stringify({ ...delivered, checksum: checksumOf(delivered) }))
   }
+}
 
-  async #readDelivered(): Promise<Delivered | null> {
-    try {
-      const text = await readFile(join(this.#dependencies.directory, DELIVERED), 'utf8')
-      // The checksum proves that this is what we wrote.
-      const delivered = JSON.parse(text) as Delivered & { readonly checksum: unknown }
-      return delivered.checksum === checksumOf(delivered) ? delivered : null
-    } catch {
-      return null // Delivered batches are then sent again, with the same ids.
-    }
+/**
+ * Appends the batches of one closed spool to another. Those of a partly delivered segment are sent again, with the same ids.
+ * Throws the system's error.
+ */
+export async function mergeSpool(from: string, into: string): Promise<void> {
+  const delivered = await readDelivered(into)
+  let last = Math.max(delivered?.segment ?? 0, ...(await listSegments(into)))
+  for (const number of await listSegments(from)) {
+    await makeDirectory(into, 0o700)
+    await rename(segmentPath(from, number), segmentPath(into, ++last))
+  }
+}
+
+/** Returns the numbers of the segments, oldest first. */
+async function listSegments(directory: string): Promise<readonly number[]> {
+  const names = await readdir(directory).catch(() => [])
+  const numbers = names.map((name) => Number(SEGMENT.exec(name)?.[1] ?? Number.NaN))
+  return numbers.filter(Number.isInteger).toSorted((a, b) => a - b)
+}
+
+function segmentPath(directory: string, number: number): string {
+  return join(directory, `${String(number).padStart(10, '0')}.batches`)
+}
+
+async function readDelivered(directory: string): Promise<Delivered | null> {
+  try {
+    const text = await readFile(join(directory, DELIVERED), 'utf8')
+    // The checksum proves that this is what we wrote.
+    const delivered = JSON.parse(text) as Delivered & { readonly checksum: unknown }
+    return delivered.checksum === checksumOf(delivered) ? delivered : null
+  } catch {
+    return null // Delivered batches are then sent again, with the same ids.
   }
 }
 

@@ -21,7 +21,7 @@ import { record } from '../record.ts'
 import { httpDate } from '../../http/http-date.ts'
 import { Attempts } from './attempts.ts'
 import { Hedge, mayHedge, type HedgeOwner } from './hedge.ts'
-import { endpointFilter } from './endpoint-event.ts'
+import { endpointFilter, isEventSource } from './endpoint-event.ts'
 import { Mirror } from './mirror.ts'
 import { responseTrailers } from './pass-trailers.ts'
 import { RequestBody, type BodyOwner } from './request-body.ts'
@@ -78,6 +78,7 @@ export class Forwarding implements ExchangeHandler, HedgeOwner, BodyOwner, Route
   #mirrors: readonly Mirror[] | null = null
   /** The request takes longer than one read, so `RouteDrain` watches it. */
   #isHeld = false
+  #isEndless = false
   /** Null: no option needs a timer. */
   #timers: RequestTimers | null = null
 
@@ -153,10 +154,9 @@ export class Forwarding implements ExchangeHandler, HedgeOwner, BodyOwner, Route
     this.#context.status = status
     const lines = responseHead(this.#context, fields, this.#compiled.sticky, this.#attempts.target)
     // Event streams have no length.
+    this.#isEndless = length === null && isEventSource(this.#context, fields)
     const filter =
-      length === null &&
-      this.#context.exchange.method === 'GET' &&
-      this.#context.internal.fetch === null
+      this.#isEndless && this.#context.internal.fetch === null
         ? endpointFilter(this.#context, fields)
         : null
     if (filter !== null || this.#context.internal.plugins?.changesResponse) {
@@ -202,6 +202,10 @@ export class Forwarding implements ExchangeHandler, HedgeOwner, BodyOwner, Route
     openTunnel(this.#context, this.#services.tunnels, { fields, target: stream }, () =>
       this.#finish(),
     )
+  }
+
+  closeIfEndless(): void {
+    if (this.#isEndless) this.onCutOff('GATEWAY_STOPPING')
   }
 
   onCutOff(code: CutOff): void {

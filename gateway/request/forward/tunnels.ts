@@ -7,6 +7,7 @@ import type { RequestContext } from '../context.ts'
 import { httpDate } from '../../http/http-date.ts'
 import { translateAddresses } from './translate-addresses.ts'
 import { filteredTunnel } from '../phases/tunnel-filter.ts'
+import { WebSocketCloser } from './websocket-closer.ts'
 import { Splice, type SpliceOwner } from '../splice.ts'
 
 /** How often a tunnel checks for inactivity. */
@@ -29,6 +30,7 @@ export class Tunnels {
   readonly #deadlines: Deadlines
   readonly #routeDrain: RouteDrain
   readonly #open = new Set<Tunnel>()
+  #onEmpty = (): void => {}
 
   constructor(deadlines: Deadlines, routeDrain: RouteDrain) {
     this.#deadlines = deadlines
@@ -48,10 +50,21 @@ export class Tunnels {
         this.#open.delete(tunnel)
         this.#routeDrain.release(tunnel)
         onClosed()
+        if (this.#open.size === 0) this.#onEmpty()
       },
     })
     this.#open.add(tunnel)
     this.#routeDrain.hold(tunnel, ends.context)
+  }
+
+  /** Resolves when every tunnel is closed and recorded. */
+  async whenClosed(): Promise<void> {
+    if (this.#open.size > 0) await new Promise<void>((resolve) => (this.#onEmpty = resolve))
+  }
+
+  /** Starts the closing handshake of all WebSockets. */
+  closeWebSockets(): void {
+    for (const tunnel of this.#open) tunnel.closeIfEndless()
   }
 
   /** Closes all tunnels. */
@@ -67,6 +80,8 @@ type TunnelDependencies = {
 
 class Tunnel implements SpliceOwner, RouteHolder {
   readonly #splice: Splice
+  /** Null for other protocols. */
+  readonly #closer: WebSocketCloser | null
   readonly #context: RequestContext
   readonly #dependencies: TunnelDependencies
   readonly #deadline: Deadline
@@ -78,11 +93,20 @@ class Tunnel implements SpliceOwner, RouteHolder {
     this.#activeAtMs = dependencies.deadlines.now()
     this.#deadline = dependencies.deadlines.create(this)
     this.#deadline.set(TUNNEL_CHECK_MS)
-    this.#splice = new Splice(client, target, this)
+    const closer =
+      context.outgoing.upgrade?.toLowerCase() === 'websocket' ? new WebSocketCloser(client) : null
+    this.#closer = closer
+    this.#splice = new Splice(client, target, this, closer ?? client)
     this.#splice.start()
   }
 
+  closeIfEndless(): void {
+    this.#closer?.close()
+  }
+
   onCutOff(code: CutOff): void {
+    // The client has been told, so no message is cut short.
+    if (this.#closer?.isClosed === true) return this.#splice.close()
     this.#context.code = code
     this.#splice.breakOff()
   }

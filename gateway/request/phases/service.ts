@@ -45,6 +45,11 @@ export type SupervisorPart<Shared = unknown, Own extends Calls = Calls> = {
   readonly calls?: Own
   /** A worker has exited. Release its locks here: its replacement starts afterwards. */
   onWorkerExit?(worker: number): void
+  /**
+   * Another process shares the data directory during a reload. Called in the old process before the new one starts, and in the one
+   * that stays after the other has ended. Save your files here, and read what the other process has saved.
+   */
+  onReload?(): Promise<void> | void
   /** Called after all workers have stopped. */
   close?(): Promise<void> | void
 }

@@ -25,7 +25,12 @@ export const service = defineService({
       exchange(ENDED_SESSIONS_MS)
     }
     const calls = { endSessions, renew: renewalRelay(host) }
-    return { shared: keeper.memory, calls, close: () => keeper.close() }
+    return {
+      shared: keeper.memory,
+      calls,
+      onReload: () => keeper.sync(),
+      close: () => keeper.close(),
+    }
   },
   inWorker: (_services, { call, shared, worker }) => ({
     endedSessions: new EndedTable(shared, worker, (ended) => void call('endSessions', ended)),

@@ -29,6 +29,7 @@ export class SessionKeeper {
   readonly #own = new EndedSessions()
   readonly #heard = new EndedSessions()
   #timer: NodeJS.Timeout | null = null
+  #isShared = false
 
   constructor({ counters, dataDir, logger, workers }: SupervisorHost) {
     // Twice the size, because pages fill unevenly. Unused memory costs nothing.
@@ -74,10 +75,18 @@ export class SessionKeeper {
     })
   }
 
-  async close(): Promise<void> {
-    if (this.#timer === null) return
-    clearTimeout(this.#timer)
+  /** Merges the list with the file, which another process also writes during a reload. */
+  async sync(): Promise<void> {
+    this.#isShared = true
+    clearTimeout(this.#timer ?? undefined)
+    this.#timer = null
+    await this.open()
     await this.#write()
+  }
+
+  /** After a reload, the other process may have overwritten what this one has saved. */
+  async close(): Promise<void> {
+    if (this.#timer !== null || this.#isShared) await this.sync()
   }
 
   #save(): void {

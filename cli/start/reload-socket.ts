@@ -1,0 +1,86 @@
+import { once } from 'node:events'
+import { open, rename, rm } from 'node:fs/promises'
+import { connect, createServer } from 'node:net'
+import { join } from 'node:path'
+import { describeError } from '../../shared/errors.ts'
+import { membersOf } from '../../shared/text/json.ts'
+
+/** The Unix socket of the process that serves. The permissions of the data directory decide who may use it. */
+const SOCKET = 'reload.sock'
+/** The longest path of a Unix socket on all systems. */
+const PATH_BYTES_MAX = 103
+const REQUEST = 'reload\n'
+
+/** The result of a reload. A command of one release reads it from a gateway of another, so fields may only be added. */
+export type ReloadResult =
+  | { readonly ok: true; readonly pid: number; readonly version: string }
+  | { readonly ok: false; readonly reason: string }
+
+/** A socket that accepts requests for a reload. */
+export type ReloadSocket = {
+  /** Stops accepting. The file stays, because it may belong to a new process by now. */
+  close(): void
+  /** Stops accepting, and deletes the file. Never rejects. */
+  remove(): Promise<void>
+}
+
+/** Opens the socket in a data directory, and replaces that of a previous process. Rejects with the system's error. */
+export async function listenForReloads(
+  dataDir: string,
+  reload: () => Promise<ReloadResult>,
+): Promise<ReloadSocket> {
+  const server = createServer((client) => {
+    client.on('error', () => {}).unref()
+    client.setEncoding('utf8').once('data', (request: string) => {
+      if (request !== REQUEST) return void client.destroy()
+      client.ref()
+      // `reload` never rejects.
+      void reload().then((result) => client.end(JSON.stringify(result)))
+    })
+  })
+  // Closing a server deletes the name that it was bound to, so that must not be the shared name.
+  const own = `${process.pid}.sock`
+  await rm(join(dataDir, own), { force: true })
+  await withShortPath(dataDir, own, (path) => once(server.listen(path), 'listening'))
+  server.on('error', () => {}).unref()
+  await rename(join(dataDir, own), join(dataDir, SOCKET))
+  return {
+    close: () => void server.close(),
+    async remove() {
+      server.close()
+      await rm(join(dataDir, SOCKET), { force: true }).catch(() => {})
+    },
+  }
+}
+
+/** Asks the gateway of a data directory to reload, and waits for the result. Rejects with the system's error if none listens. */
+export async function requestReload(dataDir: string): Promise<ReloadResult> {
+  const socket = await withShortPath(dataDir, SOCKET, async (path) => {
+    const connecting = connect(path)
+    await once(connecting, 'connect')
+    return connecting
+  })
+  socket.setEncoding('utf8').write(REQUEST)
+  try {
+    const { ok, pid, version, reason } = membersOf(JSON.parse((await socket.toArray()).join('')))
+    if (ok === true) return { ok, pid: Number(pid), version: String(version) }
+    return { ok: false, reason: String(reason) }
+  } catch (error) {
+    return {
+      ok: false,
+      reason: `the gateway did not respond (${describeError(error)}). See its log`,
+    }
+  }
+}
+
+/** On Linux, the descriptor of a directory stands in for a path that is too long. */
+async function withShortPath<T>(
+  directory: string,
+  name: string,
+  use: (path: string) => Promise<T>,
+): Promise<T> {
+  const path = join(directory, name)
+  if (Buffer.byteLength(path) <= PATH_BYTES_MAX || process.platform !== 'linux') return use(path)
+  await using opened = await open(directory)
+  return await use(`/proc/self/fd/${opened.fd}/${name}`)
+}

@@ -1,0 +1,339 @@
+// Goal: `raftway gateway reload` replaces the process, and neither clients nor nodes notice. Method: real processes, with clients
+// that open a new connection for every request on every kind of port.
+import { once } from 'node:events'
+import { existsSync } from 'node:fs'
+import { mkdir, readdir, readFile, writeFile } from 'node:fs/promises'
+import { createServer, get, type ServerResponse } from 'node:http'
+import { get as getSecurely } from 'node:https'
+import type { AddressInfo } from 'node:net'
+import { join } from 'node:path'
+import { text } from 'node:stream/consumers'
+import { request } from 'undici'
+import { afterEach, beforeEach, expect, test } from 'vitest'
+import { WebSocket, WebSocketServer } from 'ws'
+import { raftway } from '../cli/terminal.ts'
+import { freePort } from '../free-port.ts'
+import { eventually, until } from '../kit/until.ts'
+import { isGone, LAUNCHER, pasteWell } from './command.ts'
+import { call, Fleet, Process } from './processes.ts'
+
+let fleet: Fleet
+let target: Awaited<ReturnType<typeof startTarget>>
+/** The processes that reloads have started. */
+const successors: number[] = []
+
+beforeEach(async () => {
+  fleet = new Fleet()
+  target = await startTarget()
+})
+
+afterEach(async () => {
+  for (const pid of successors.splice(0)) if (!isGone(pid)) process.kill(pid, 'SIGKILL')
+  target.close()
+  await fleet.close()
+})
+
+/** Serves an event stream at /events, an echoing WebSocket, and a collector of records at /records. */
+async function startTarget() {
+  const streams: ServerResponse[] = []
+  const collector = { isUp: true, text: '' }
+  const server = createServer((incoming, response) => {
+    if (incoming.url?.startsWith('/events') === true) {
+      response.writeHead(200, { 'content-type': 'text/event-stream' }).write('data: first\n\n')
+      streams.push(response)
+    } else if (incoming.url === '/records') {
+      void text(incoming).then((body) => {
+        if (collector.isUp) collector.text += body
+        return response.writeHead(collector.isUp ? 200 : 503).end()
+      })
+    } else response.end('ok')
+  })
+  new WebSocketServer({ server }).on('connection', (socket) =>
+    socket.on('message', (data) => socket.send(data)),
+  )
+  await once(server.listen(0, '127.0.0.1'), 'listening')
+  const address = `127.0.0.1:${(server.address() as AddressInfo).port}`
+  const endStreams = () => streams.splice(0).map((stream) => stream.end('data: last\n\n'))
+  return { address, collector, endStreams, close: () => server.close().closeAllConnections() }
+}
+
+function shop(spec: object = {}): object {
+  const upstream = { targets: [{ url: `http://${target.address}` }] }
+  return { kind: 'Api', name: 'shop', spec: { routes: [{ path: '/' }], upstream, ...spec } }
+}
+
+const yaml = (definitions: readonly object[]) =>
+  definitions.map((each) => JSON.stringify(each)).join('\n---\n')
+
+/** Starts a gateway without nodes. */
+async function standalone(definitions: readonly object[], options: readonly string[] = []) {
+  const dir = join(fleet.dir, 'definitions')
+  await mkdir(dir)
+  await writeFile(join(dir, 'all.yaml'), yaml(definitions))
+  return started(await fleet.gateway(['--definitions', dir, ...options]))
+}
+
+async function started<T extends Process>(gateway: T): Promise<T> {
+  await gateway.ready()
+  await until('the start is complete', () => gateway.output.includes('"listening"'))
+  return gateway
+}
+
+function tryReload({ dataDir }: Pick<Process, 'dataDir'>) {
+  return raftway(['gateway', 'reload', '--data-dir', dataDir, '-o', 'json'])
+}
+
+/** Returns the id of the new process. */
+async function reload(gateway: Process): Promise<number> {
+  const { exit, out, said } = await tryReload(gateway)
+  if (exit !== 0) throw new Error(`${said}\n${gateway.output}`)
+  const { pid } = JSON.parse(out) as { pid: number }
+  successors.push(pid)
+  return pid
+}
+
+async function admin(line: string, stdin = ''): Promise<string> {
+  const env = { RAFTWAY_CONTROL: fleet.nodes[0]?.url ?? '' }
+  const { exit, out, said } = await raftway(line.split(' '), { env, stdin })
+  if (exit !== 0) throw new Error(said)
+  return out
+}
+
+/** Requests each URL without pause, on a new connection each time. */
+function connectOften(urls: readonly string[]) {
+  const failures: string[] = []
+  const counts = new Map(urls.map((url) => [url, 0]))
+  const stopping = new AbortController()
+  const visit = (url: string) =>
+    new Promise<void>((resolve, reject) => {
+      const options = { agent: false, rejectUnauthorized: false }
+      const send = url.startsWith('https') ? getSecurely : get
+      send(url, options, (response) => {
+        if (response.statusCode !== 200) reject(new Error(`status ${response.statusCode}`))
+        response.on('error', reject).on('end', resolve).resume()
+      }).on('error', reject)
+    })
+  const clients = [...urls, ...urls].map(async (url) => {
+    while (!stopping.signal.aborted) {
+      await visit(url).catch((error: unknown) => failures.push(`${url}: ${String(error)}`))
+      counts.set(url, (counts.get(url) ?? 0) + 1)
+    }
+  })
+  return {
+    /** Waits for some more requests to each URL. */
+    async more(): Promise<void> {
+      const before = new Map(counts)
+      await until(() => urls.every((url) => counts.get(url)! > before.get(url)! + 30))
+    },
+    async stop(): Promise<readonly string[]> {
+      stopping.abort()
+      await Promise.all(clients)
+      return failures
+    },
+  }
+}
+
+/** The inodes of the sockets that listen on these ports. */
+async function listeningSockets(ports: readonly number[]): Promise<readonly string[]> {
+  const rows = (await readFile('/proc/net/tcp', 'utf8'))
+    .split('\n')
+    .map((row) => row.trim().split(/ +/))
+  const found = rows.filter(
+    ([, local = '', , state]) =>
+      state === '0A' && ports.includes(Number.parseInt(local.slice(9), 16)),
+  )
+  return [...new Set(found.map((row) => row[9] ?? ''))].toSorted()
+}
+
+test.for([1, 2])(
+  'with %i workers, reloads pass on every socket, and no connection fails',
+  async (workers) => {
+    const [https, listener, stream] = [await freePort(), await freePort(), await freePort()]
+    await pasteWell(
+      'openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes -subj /CN=a -addext subjectAltName=DNS:a -keyout k -out c; cat c k > pair.pem',
+      fleet.dir,
+    )
+    const tcp = { targets: [{ url: `tcp://${target.address}` }] }
+    const gateway = await standalone(
+      [
+        shop(),
+        { kind: 'Listener', name: 'extra', spec: { port: listener, protocol: 'http' } },
+        { kind: 'Stream', name: 'raw', spec: { port: stream, upstream: tcp } },
+      ],
+      `--drain-ms 3600000 --workers ${workers} --https 127.0.0.1:${https} --https-certificate ${fleet.dir}/pair.pem --stream-host 127.0.0.1 --listener-ports ${listener} --stream-ports ${stream}`.split(
+        ' ',
+      ),
+    )
+    const urls = [gateway.traffic, `${gateway.url}/readyz`, `https://127.0.0.1:${https}`]
+    urls.push(`http://127.0.0.1:${listener}`, `http://127.0.0.1:${stream}`)
+    const ports = urls.map((url) => Number(new URL(url).port))
+    const sockets = process.platform === 'linux' ? await listeningSockets(ports) : null
+    const clients = connectOften(urls)
+    const events = await request(`${gateway.traffic}/events`)
+    await clients.more()
+
+    const second = await reload(gateway)
+    await clients.more()
+    await reload(gateway)
+    await until('the second process ends', () => isGone(second))
+    expect(gateway.isRunning).toBe(true)
+    target.endStreams()
+    expect(await events.body.text()).toBe('data: first\n\ndata: last\n\n')
+    await until('the first process ends', () => !gateway.isRunning)
+    expect(gateway.exitCode).toBe(0)
+    await clients.more()
+    expect(await clients.stop()).toEqual([])
+    if (sockets !== null) expect(await listeningSockets(ports)).toEqual(sockets)
+    expect(gateway.output).not.toMatch(/"level":[45]0|Warning/)
+  },
+)
+
+test('a reload runs the program that is installed now, and the old process stays if that one fails', async () => {
+  const program = join(fleet.dir, 'raftway.mjs')
+  const working = `await import(${JSON.stringify(LAUNCHER)})`
+  await writeFile(program, working)
+  fleet.launcher = program
+  await fleet.form(1)
+  await admin('apply -f -', yaml([shop()]))
+  const gateway = await started(await fleet.gateway())
+  const clients = connectOften([gateway.traffic, `${gateway.url}/readyz`])
+
+  await writeFile(program, 'process.exit(3)')
+  expect(await tryReload(gateway)).toMatchObject({
+    exit: 1,
+    said: expect.stringMatching(/exit code 3[^]*keeps serving/),
+  })
+  // The old process saves its config again.
+  await admin('apply --wait -f -', yaml([shop({ routes: [{ path: '/' }, { path: '/later' }] })]))
+  const saved = join(gateway.dataDir, 'last-good.json')
+  await eventually('the save', async () => (await readFile(saved, 'utf8')).includes('/later'))
+
+  await fleet.nodes[0]?.kill('SIGKILL')
+  const forgetful = `for (const name of ['', '.previous']) fs.rmSync('${gateway.dataDir}/last-good' + name + '.json')`
+  await writeFile(program, `import fs from 'node:fs'\n${forgetful}\n${working}`)
+  expect(await tryReload(gateway)).toMatchObject({
+    exit: 1,
+    said: expect.stringContaining('no config'),
+  })
+
+  await writeFile(program, working)
+  await reload(gateway)
+  await until('the old process ends', () => !gateway.isRunning)
+  await clients.more()
+  expect(await clients.stop()).toEqual([])
+})
+
+test('nodes see one connected gateway, and a revocation reaches the streams of the old process', async () => {
+  await fleet.form(1)
+  await admin('apply -f -', yaml([shop({ plugins: { 'key-auth': {} } })]))
+  await admin('consumer create alice')
+  const headers = { 'x-api-key': (await admin('key create alice --name laptop')).trim() }
+  const gateway = await started(await fleet.gateway())
+  const listed = async () => (await call(`${fleet.nodes[0]?.url}/v1/gateways`)).body['items']
+  const events = await request(`${gateway.traffic}/events`, { headers })
+  const ending = events.body.text().catch(() => 'cut off')
+
+  await reload(gateway)
+  await admin('key revoke alice laptop --wait')
+  expect(await ending).toBe('cut off')
+  await until('the old process ends', () => !gateway.isRunning)
+  expect(await listed()).toMatchObject([{ name: 'gw1', connected: true }])
+  await admin('apply --wait -f -', yaml([shop()]))
+  expect(await (await request(gateway.traffic)).body.text()).toBe('ok')
+})
+
+test('usage and records that neither process can deliver during a reload arrive later, once', async () => {
+  await fleet.form(1)
+  const [node] = fleet.nodes
+  const sink = {
+    kind: 'Sink',
+    name: 'logs',
+    spec: { http: { url: `http://${target.address}/records` } },
+  }
+  const plugins = { 'key-auth': {}, quota: { cost: 1 } }
+  await admin('apply -f -', yaml([shop({ plugins }), sink]))
+  await admin('plan create gold --quota calls=100/month')
+  await admin('consumer create alice --plan gold')
+  const headers = { 'x-api-key': (await admin('key create alice --name laptop')).trim() }
+  const gateway = await started(await fleet.gateway())
+  const visit = (path: string) => request(`${gateway.traffic}${path}`, { headers, reset: true })
+  await node?.kill('SIGKILL')
+  target.collector.isUp = false
+
+  await (await visit('/before')).body.dump()
+  const events = await visit('/events')
+  await reload(gateway)
+  await (await visit('/after')).body.dump()
+  target.endStreams()
+  await events.body.dump()
+  await until('the old process ends', () => !gateway.isRunning)
+
+  target.collector.isUp = true
+  node?.start()
+  const paths = () => target.collector.text.match(/\/(before|events|after)/g)?.toSorted()
+  await expect.poll(paths).toEqual(['/after', '/before', '/events'])
+  await node?.ready()
+  await expect.poll(() => admin('usage alice -o json')).toMatch(/"used": ?3\b/)
+  expect(await readdir(join(gateway.dataDir, 'draining'))).toEqual([])
+})
+
+test('a WebSocket that outlasts the drain is closed with 1001, and nothing counts as a failure', async () => {
+  const options = ['--drain-ms', '4000', '--access-log', 'stdout']
+  const gateway = await standalone([shop()], options)
+  const socket = new WebSocket(gateway.traffic.replace('http', 'ws'))
+  await once(socket, 'open')
+  const closed = once(socket, 'close')
+  await reload(gateway)
+  socket.on('message', (data) => socket.send(data)).send(Buffer.alloc(200_000))
+  expect((await closed)[0]).toBe(1001)
+  await until('the old process ends', () => !gateway.isRunning)
+  expect(gateway.exitCode).toBe(0)
+  await until('its record', () => gateway.output.includes('"status":101'))
+  expect(gateway.output).not.toContain('GATEWAY_STOPPING')
+})
+
+test('a data directory with a long path works, and without a gateway the command names the remedy', async () => {
+  const dataDir = join(fleet.dir, 'long'.repeat(30))
+  const dir = join(fleet.dir, 'all.yaml')
+  await writeFile(dir, yaml([shop()]))
+  const args = `gateway start --definitions ${dir} --http 127.0.0.1:0 --status 127.0.0.1:0 --workers 2 --data-dir ${dataDir}`
+  const gateway = new Process('gw', '', dataDir, args.split(' '))
+  fleet.gateways.push(Object.assign(gateway, { traffic: '' }))
+  gateway.start()
+  const [, port] = await until(() => /"httpPort":(\d+).*"listening"/.exec(gateway.output))
+  const pid = await reload(gateway)
+  await until('the old process ends', () => !gateway.isRunning)
+  expect(await (await request(`http://127.0.0.1:${port}`)).body.text()).toBe('ok')
+  process.kill(pid, 'SIGTERM')
+  await until('the new process ends', () => isGone(pid))
+  expect(existsSync(join(dataDir, 'reload.sock'))).toBe(false)
+  expect(await tryReload(gateway)).toMatchObject({
+    exit: 1,
+    said: expect.stringMatching(/no gateway is running in .*--data-dir/),
+  })
+})
+
+test('with --share-port, a process takes no connection until it has a config', async () => {
+  await fleet.addFounders(1, [])
+  const gateway = await fleet.gateway(['--share-port'])
+  await until('the start is complete', () => gateway.output.includes('"listening"'))
+  await expect(request(gateway.traffic)).rejects.toMatchObject({ code: 'ECONNREFUSED' })
+  fleet.nodes[0]?.start()
+  await gateway.ready()
+  expect((await call(gateway.traffic)).status).toBe(404)
+})
+
+test('on SIGINT, which a restart sends, endless streams do not keep the port closed, and other requests finish', async () => {
+  const gateway = await standalone([shop()], ['--drain-ms', '3600000'])
+  const events = await request(`${gateway.traffic}/events`)
+  const completion = await request(`${gateway.traffic}/events`, { method: 'POST', body: '{}' })
+  const socket = new WebSocket(gateway.traffic.replace('http', 'ws'))
+  await once(socket, 'open')
+  const closed = once(socket, 'close')
+  const stopped = gateway.kill('SIGINT')
+  await expect(events.body.text()).rejects.toThrow(/./)
+  expect((await closed)[0]).toBe(1001)
+  target.endStreams()
+  expect(await completion.body.text()).toBe('data: first\n\ndata: last\n\n')
+  expect(await stopped).toBe(0)
+})

@@ -8,7 +8,7 @@ import { definitionContracts } from '../../../shared/api/definitions.ts'
 import { describeError } from '../../../shared/errors.ts'
 import { hasStatus, type KubernetesClient } from '../../../shared/kubernetes/client.ts'
 import type { KubeObject } from '../../../shared/kubernetes/informer.ts'
-import { GATEWAY_API, pathOf, type Objects } from '../objects.ts'
+import { GATEWAY_API, pathOf, RESOURCES, type Objects } from '../objects.ts'
 import { Fault, type DataPlane } from '../translate/output.ts'
 
 /** The collection of Deployments. */
@@ -174,16 +174,17 @@ export class DataPlanes {
     if (deployment?.kind !== 'Deployment') throw new Error('--gateway-template has no Deployment')
     const { name } = deployment.metadata
     const existing = deployments.get(`${namespace}/${name}`)?.metadata
+    if (plane.isUnused === true && existing === undefined) return
     // Whatever it came to own now would be deleted with it.
     if (existing?.deletionTimestamp !== undefined)
       throw new Error('the pods of a deleted Gateway of this name are still stopping')
-    const digest = hash('sha256', JSON.stringify(manifests))
+    const digest = hash('sha256', JSON.stringify([manifests, ownerOf(plane)]))
     const hasService = others.every(
       ({ kind, metadata }) => kind !== 'Service' || services.has(`${namespace}/${metadata.name}`),
     )
     const known = this.#applied.get(group)
     if (known?.digest === digest && known.uid === existing?.uid && hasService) return
-    const { uid } = (await this.#patch(deployment, {}, signal)).metadata
+    const { uid } = (await this.#patch(deployment, ownerOf(plane), signal)).metadata
     const owned = { ownerReferences: [{ apiVersion: 'apps/v1', kind: 'Deployment', name, uid }] }
     const tokenName = tokenNameOf(group)
     // Read from the API server: a copy that lags would revoke the token of running gateways.
@@ -292,6 +293,16 @@ export class DataPlanes {
       (a, b) => Number(b.kind === 'Deployment') - Number(a.kind === 'Deployment'),
     )
   }
+}
+
+/**
+ * Kubernetes deletes the gateways of an IngressClass with it, even if `helm uninstall` has already stopped the controller. A Gateway
+ * cannot own objects in another namespace.
+ */
+function ownerOf({ source: { kind, object } }: DataPlane): object {
+  if (kind !== 'IngressClass') return {}
+  const { name, uid } = object.metadata
+  return { ownerReferences: [{ apiVersion: RESOURCES[kind][0], kind, name, uid }] }
 }
 
 function tokenNameOf(group: string): string {

@@ -39,10 +39,10 @@ export function translateIngresses(objects: Objects, output: Output): void {
     raised.add(key)
   }
   for (const object of classes) {
-    const group = addPlane(object, output)
     const sources = (byClass.get(object.metadata.name) ?? [])
       .sort(byAge)
       .map((ingress): Source<Ingress> => ({ kind: 'Ingress', object: ingress }))
+    const group = addPlane(object, sources, output)
     for (const source of sources) output.setStatus(source, { addressesOf: group })
     const hasTls = addCertificates(sources, group, { objects, output, warn })
     const paths = sources.flatMap((source) => pathsOf(source.object))
@@ -51,12 +51,17 @@ export function translateIngresses(objects: Objects, output: Output): void {
 }
 
 /** Returns the name of the group. */
-function addPlane(object: IngressClass, output: Output): string {
+function addPlane(object: IngressClass, ingresses: readonly Source[], output: Output): string {
   const source: Source = { kind: 'IngressClass', object }
   const plain = `ingress-${object.metadata.name}`
   const isUsable = plain.length <= NAME_CHARS_MAX && !plain.includes('.')
   const group = isUsable ? plain : nameOf(plain.replaceAll('.', '-'), plain)
-  output.planes.push({ group, source, ports: Object.values(PORTS) })
+  output.planes.push({
+    group,
+    source,
+    ports: Object.values(PORTS),
+    isUnused: ingresses.length === 0,
+  })
   for (const [protocol, port] of Object.entries(PORTS)) {
     const name = nameOf(`${group}-${protocol}`, source.kind)
     output.addOwned(source, group, { kind: 'Listener', name, spec: { port, protocol } })

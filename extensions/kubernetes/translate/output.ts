@@ -75,6 +75,8 @@ export type DataPlane = {
   /** A Gateway, or an IngressClass. */
   readonly source: Source
   readonly ports: readonly number[]
+  /** An IngressClass without Ingresses. Its gateways are not created, but running ones stay, and keep their address. */
+  readonly isUnused?: boolean
   /** IP addresses that the Gateway requests. */
   readonly addresses?: readonly string[]
   readonly labels?: Readonly<Record<string, string>> | undefined

@@ -4,6 +4,7 @@ import { BlockList } from 'node:net'
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest'
 import { ControlClient } from '../../../cli/client.ts'
 import { Controller } from '../../../extensions/kubernetes/controller/controller.ts'
+import { GROUP_LABEL } from '../../../extensions/kubernetes/controller/data-planes.ts'
 import { startGateway, type RunningGateway } from '../../../gateway/main.ts'
 import { SILENT } from '../../../shared/logger.ts'
 import { call } from '../../conformance/api-client.ts'
@@ -229,4 +230,57 @@ test('one controller leads, and the other continues without rewriting anything',
     .poll(async () => (await fetch(`http://127.0.0.1:${ports[0]}/later`)).status)
     .toBe(404)
   expect(cluster.node(0).state.revision).toBe(revision + 1)
+})
+
+test('the gateways of an IngressClass start with its first Ingress, and go with the class even without a controller', async () => {
+  await Promise.all(controllers.map(({ controller }) => controller.stop()))
+  const template = `
+apiVersion: apps/v1
+kind: Deployment
+metadata: {name: __NAME__}
+spec:
+  replicas: 0
+  selector: {matchLabels: {app: __NAME__}}
+  template: {metadata: {labels: {app: __NAME__}}, spec: {containers: [{name: gateway, image: raftway}]}}
+---
+{apiVersion: v1, kind: Service, metadata: {name: __NAME__}, spec: {type: LoadBalancer}}`
+  const control = new ControlClient({ urls: [cluster.url(0)], token: null, say: () => {} })
+  stack.defer(() => control.close())
+  const options = { client: api.client, control, namespace: 'default', leaseSeconds: 8 }
+  const countOf = async (group: string): Promise<number> => {
+    const lists = ['/apis/apps/v1/deployments', '/api/v1/services'].map((path) =>
+      api.client.call<{ items: unknown[] }>('GET', `${path}?labelSelector=${GROUP_LABEL}=${group}`),
+    )
+    return (await Promise.all(lists)).flatMap(({ items }) => items).length
+  }
+  const addClass = (name: string) =>
+    api.apply(
+      `{kind: IngressClass, metadata: {name: ${name}}, spec: {controller: raftway.dev/ingress}}`,
+    )
+  const addIngress = (name: string) =>
+    api.apply(
+      `{kind: Ingress, metadata: {name: ${name}, namespace: default}, spec: {ingressClassName: ${name}, defaultBackend: {service: {name: web, port: {number: 80}}}}}`,
+    )
+  for (const name of ['first', 'second', 'third']) await addClass(name)
+  await addIngress('second')
+  const controller = new Controller({
+    ...options,
+    template,
+    addressPool: new BlockList(),
+    logger: SILENT,
+  })
+  stack.defer(() => controller.stop())
+  await expect.poll(() => countOf('ingress-second')).toBe(2)
+  expect(await countOf('ingress-first')).toBe(0)
+
+  // The load balancer keeps its address while an Ingress is being replaced.
+  await api.call('DELETE', 'Ingress', 'second')
+  await addIngress('third')
+  await expect.poll(() => countOf('ingress-third')).toBe(2)
+  expect(await countOf('ingress-second')).toBe(2)
+
+  // As `helm uninstall` does.
+  await controller.stop()
+  await api.client.call('DELETE', '/apis/networking.k8s.io/v1/ingressclasses/second')
+  await expect.poll(() => countOf('ingress-second')).toBe(0)
 })

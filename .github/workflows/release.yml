@@ -67,13 +67,22 @@ jobs:
       - uses: azure/setup-helm@v4
         with:
           version: v4.2.0
-      - run: sudo apt-get update && sudo apt-get install -y buildah skopeo
+      - run: sudo apt-get update && sudo apt-get install -y apt-utils buildah createrepo-c rpm skopeo
       - uses: actions/download-artifact@v5
         with:
           pattern: packages-*
           path: dist/packages/
           merge-multiple: true
       - run: npm run release -- assemble
+      - run: npm run release -- repositories
+        env:
+          RELEASE_SIGNING_KEY: ${{ secrets.RELEASE_SIGNING_KEY }}
+          RELEASE_SIGNING_PASSPHRASE: ${{ secrets.RELEASE_SIGNING_PASSPHRASE }}
+      - uses: actions/upload-artifact@v4
+        with:
+          name: repositories
+          path: dist/repositories/
+          overwrite: true
       - name: Publish
         env:
           GH_TOKEN: ${{ github.token }}

@@ -11,6 +11,7 @@ import {
   type Architecture,
 } from './architectures.ts'
 import { MANIFEST, ROOT } from './program.ts'
+import { writeRepositories } from './repositories.ts'
 import { PackageError, run, showStep } from './run.ts'
 import { billOfMaterials } from './sbom.ts'
 
@@ -43,6 +44,7 @@ const STEPS: Readonly<Record<string, (release: Release) => Promise<void>>> = {
   audit,
   packages,
   assemble,
+  repositories,
   publish,
 }
 const SKIPPED_IN_DRY_RUN = new Set(['audit', 'publish'])
@@ -110,16 +112,26 @@ async function packages(): Promise<void> {
   await run(process.execPath, [join(import.meta.dirname, 'main.ts'), 'deb', 'rpm', 'image'])
 }
 
-/** Combines the packages in dist/packages with the files that are the same for all architectures. */
-async function assemble({ isDry, work }: Release): Promise<void> {
+/** Returns the names of the packages in dist/packages. A dry run needs only those for this machine. Throws if one is missing. */
+function builtPackages({ isDry }: Release): readonly ReturnType<typeof packageNames>[] {
   const architectures = isDry ? [OWN_ARCHITECTURE] : (Object.keys(ARCHITECTURES) as Architecture[])
   const built = architectures.map((architecture) => packageNames(VERSION, architecture))
-  const pathOf = (name: string): string => join(ROOT, 'dist/packages', name)
   const missing = built.flatMap(Object.values).filter((name) => !existsSync(pathOf(name)))
   if (missing.length > 0)
     throw new PackageError(
       `dist/packages lacks ${missing.join(', ')}: run "npm run release -- packages" on a machine of each architecture`,
     )
+  return built
+}
+
+function pathOf(name: string): string {
+  return join(ROOT, 'dist/packages', name)
+}
+
+/** Combines the packages in dist/packages with the files that are the same for all architectures. */
+async function assemble(release: Release): Promise<void> {
+  const { work } = release
+  const built = builtPackages(release)
   await rm(OUT, { recursive: true, force: true })
   await mkdir(OUT, { recursive: true })
   // GitHub renames files with a tilde, which would invalidate the list of checksums.
@@ -139,6 +151,21 @@ async function assemble({ isDry, work }: Release): Promise<void> {
   }
   await writeFile(join(OUT, 'SHA256SUMS'), sums.join(''))
   for (const file of await releasedFiles()) console.log(relative(process.cwd(), file))
+}
+
+/** Adds the packages to the Apt and Yum repositories in dist/repositories. A dry run may lack the key. */
+async function repositories(release: Release): Promise<void> {
+  const { RELEASE_SIGNING_KEY: key = '', RELEASE_SIGNING_PASSPHRASE: passphrase = '' } = process.env
+  if (key === '') {
+    const remedy = 'set RELEASE_SIGNING_KEY to the output of "gpg --armor --export-secret-keys KEY"'
+    if (release.isDry) return showStep(`No repositories are written. To get them, ${remedy}`)
+    throw new PackageError(`the repositories cannot be signed: ${remedy}`)
+  }
+  const files = builtPackages(release).flatMap(({ deb, rpm }) => [deb, rpm].map(pathOf))
+  const channel = IS_PRERELEASE ? 'testing' : 'stable'
+  const out = join(ROOT, 'dist/repositories')
+  await writeRepositories({ packages: files, channel, key, passphrase, out, work: release.work })
+  console.log(relative(process.cwd(), out))
 }
 
 /** Writes one OCI archive whose index lists the image of each architecture. */

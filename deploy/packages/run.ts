@@ -8,10 +8,15 @@ export class PackageError extends Error {
 
 /** Debian's packages with the programs that build ours. */
 const SOURCES: Readonly<Record<string, string>> = {
+  'apt-ftparchive': 'apt-utils',
   buildah: 'buildah',
+  createrepo_c: 'createrepo-c',
   'dpkg-deb': 'dpkg',
+  gpg: 'gnupg',
+  gpgconf: 'gnupg',
   mmdebstrap: 'mmdebstrap',
   rpmbuild: 'rpm',
+  rpmsign: 'rpm',
   skopeo: 'skopeo',
 }
 

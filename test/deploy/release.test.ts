@@ -26,6 +26,13 @@ test('a --dry-run that is mistyped, or that npm has taken, stops the script', ()
   expect(release(['check'], { npm_config_dry_run: 'true' })).toEqual(refused)
 })
 
+test('a release needs a key for its repositories, and a dry run does not', () => {
+  const remedy = expect.stringContaining('set RELEASE_SIGNING_KEY')
+  const env = { RELEASE_SIGNING_KEY: '' }
+  expect(release(['repositories'], env)).toEqual([1, remedy])
+  expect(release(['--dry-run', 'repositories'], env)).toEqual([0, remedy])
+})
+
 test('nothing is published without a repository', () => {
   expect(release(['publish'], { GITHUB_REPOSITORY: '' })).toEqual([
     1,

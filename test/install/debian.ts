@@ -4,12 +4,16 @@ import { systemProgramOf } from './recipe.ts'
 
 /** Program → the package that contains it. `|` separates the names in different releases. */
 export const PACKAGES: Readonly<Record<string, string>> = {
+  'apt-ftparchive': 'apt-utils',
   buildah: 'buildah',
   chromium: 'chromium',
+  createrepo_c: 'createrepo-c',
   curl: 'curl',
+  dnf: 'dnf',
   'docker-registry': 'docker-registry',
   'dpkg-deb': 'dpkg',
   git: 'git',
+  gpg: 'gnupg',
   haproxy: 'haproxy',
   ip: 'iproute2',
   java: 'default-jdk-headless',

@@ -52,3 +52,18 @@ export function tellRecovery(survivor: Survivor, refounded: Refounded): string {
     .map((line) => `${line}\n`)
     .join('')
 }
+
+/** Tells the operator what remains to be done after a restore or a recovery. `since` describes the age of the data. */
+export function describeNextSteps({ abortedRollouts }: Refounded, since: string): string {
+  const aborted = abortedRollouts.map(
+    (id) => `rollout ${id} was aborted: start it again if you still need it\n`,
+  )
+  return `${aborted.join('')}All changes since ${since} are undone, including revocations.
+Gateways that have later changes keep serving them. When they have connected, "raftway gateways confirm --all" lists the
+differences, and can repeat the revocations of Consumers and their credentials.
+Gateways do not know the following, so check it yourself:
+  - Tokens and Revocations: revoke again what you had revoked or deleted, and replace the Tokens that were created later
+  - removed members, forgotten gateways, and sign-outs from the console
+  - the usage of quotas
+  - Consumers and other definitions of groups that have no running gateway`
+}

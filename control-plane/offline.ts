@@ -25,6 +25,8 @@ export type Refounded = {
   readonly nodeId: NodeId
   /** First revision of the new cluster. */
   readonly revision: number
+  /** Ids of the rollouts that were running. */
+  readonly abortedRollouts: readonly string[]
 }
 
 /** 128 random bits, so that cluster ids never collide. */
@@ -54,12 +56,13 @@ export async function restore(options: {
     .toSorted((a, b) => a.id - b.id)
   const self = founders.find((founder) => founder.name === name)
   if (self === undefined) throw new RaftwayError('INVALID_REQUEST', `${name} is not a founder`)
-  const { contents, refounding } = await restoreBackup({
+  const { contents, refounding, aborted } = await restoreBackup({
     file,
     dataDir,
     logger,
     refound: ({ header }): Refounding => ({
       identity: { clusterId, nodeId: self.id },
+      ancestor: { clusterId: header.clusterId, revision: header.revision },
       founders,
       revision: revision ?? header.revision + REVISION_BUMP,
       // The same on every founder.
@@ -68,7 +71,7 @@ export async function restore(options: {
       message: `restored from revision ${header.revision} of cluster ${header.clusterId}`,
     }),
   })
-  return { contents, refounded: refoundedBy(refounding) }
+  return { contents, refounded: refoundedBy(refounding, aborted) }
 }
 
 /**
@@ -92,6 +95,7 @@ export async function forceNewCluster(options: {
     const { identity, self } = survivor
     return {
       identity: { clusterId: newClusterId(), nodeId: identity.nodeId },
+      ancestor: { clusterId: identity.clusterId, revision: survivor.revision },
       founders: [self],
       revision,
       atMs: nowMs,
@@ -99,16 +103,19 @@ export async function forceNewCluster(options: {
       message: `recovered from revision ${survivor.revision} of cluster ${identity.clusterId}`,
     }
   }
-  const { survivor, refounding } = await refoundAlone(
+  const { survivor, refounding, aborted } = await refoundAlone(
     dataDir,
     { logger, clock: SYSTEM_CLOCK },
     decide,
   )
-  return { survivor, refounded: refounding === null ? null : refoundedBy(refounding) }
+  return { survivor, refounded: refounding === null ? null : refoundedBy(refounding, aborted) }
 }
 
-function refoundedBy({ identity, revision }: Refounding): Refounded {
-  return { ...identity, revision }
+function refoundedBy(
+  { identity, revision }: Refounding,
+  abortedRollouts: readonly string[],
+): Refounded {
+  return { ...identity, revision, abortedRollouts }
 }
 
 /** A 48-bit id, the same on every founder. */

@@ -5,7 +5,7 @@ import type { ManagedFields } from '../shared/definitions/managed.ts'
 import type { TokenScope } from '../shared/definitions/token-scope.ts'
 import type { GroupCounter, GatewayReadings } from '../shared/protocols/reading-protocol.ts'
 import type { Progress } from '../shared/protocols/link-protocol.ts'
-import type { GatewayReport } from '../shared/protocols/watch-protocol.ts'
+import type { GatewayReport, WatchLine } from '../shared/protocols/watch-protocol.ts'
 import type { AskedOperation, OperationResult, Origin } from './ports/commands.ts'
 import type { BackupReport, OutgoingBackup, SpaceLevel } from './ports/disk.ts'
 import type { FleetEventState } from './ports/fleet.ts'
@@ -182,6 +182,9 @@ export type GatewayDelta = {
   readonly progressed: readonly { readonly progress: Progress; readonly names: readonly string[] }[]
 }
 
+/** A watch line for one gateway, which may watch any node. */
+export type RelayedLine = { readonly gateway: string; readonly line: WatchLine }
+
 export type ReadCounters = (
   counters: readonly GroupCounter[],
 ) => Promise<readonly GatewayReadings[]>
@@ -209,10 +212,10 @@ export type GatewayChannel = {
     counters: readonly GroupCounter[],
     timeoutMs: number,
   ): Promise<readonly GatewayReadings[]>
-  /** Sets the function that passes an operator's confirmation on to a gateway of this node. */
-  confirmWith(tell: (gateway: string) => void): void
-  /** Asks the other nodes to pass a confirmation on to a gateway. Never rejects. */
-  confirm(gateway: string, timeoutMs: number): Promise<void>
+  /** Sets the function that passes a line from another node on to a gateway of this node. */
+  relayWith(send: (relayed: RelayedLine) => void): void
+  /** Asks the other nodes to pass a line on to a gateway. Never rejects. */
+  relay(relayed: RelayedLine, timeoutMs: number): Promise<void>
   /** Called with the gateways that another node published. */
   onGateways(listener: (node: string, gateways: readonly GatewayStatus[]) => void): () => void
 }

@@ -1,61 +1,12 @@
-import { setTimeout as pause } from 'node:timers/promises'
-import { GATEWAYS, type Gateway, type GatewayList } from '../../shared/api/gateways.ts'
-import { callOnce, CONTROL_OPTION, withClient } from '../client-options.ts'
+import { GATEWAYS, type GatewayList } from '../../shared/api/gateways.ts'
+import { callOnce, CONTROL_OPTION } from '../client-options.ts'
 import { defineCommand } from '../../shared/command/command.ts'
 import { EXIT } from '../../shared/command/exit-codes.ts'
 import { OUTPUT_OPTION, printJson, printResult } from '../../shared/command/output.ts'
 import { alarmsOf, renderAlarms } from '../render/alarms.ts'
 import { colours, type Colours } from '../../shared/command/colour.ts'
 import { renderTable } from '../render/table.ts'
-import type { ControlClient } from '../client.ts'
-import { UsageError } from '../../shared/command/failures.ts'
-
-const POLL_MS = 200
-
-/** `raftway gateways confirm`: lets gateways switch to a cluster that they have refused. */
-const GATEWAYS_CONFIRM = defineCommand({
-  usage: 'gateways confirm [name]',
-  summary: 'Switch gateways that serve the config of another cluster to this cluster',
-  examples: [
-    ['raftway gateways confirm gw1', 'One gateway first, after you have applied your definitions'],
-    ['raftway gateways confirm --all', 'Every gateway that is waiting for confirmation'],
-  ],
-  positionals: { name: { describe: 'the gateway' } },
-  options: {
-    all: { type: 'boolean', describe: 'all gateways that serve the config of another cluster' },
-    'timeout-ms': {
-      type: 'number',
-      default: 30_000,
-      describe: 'how long to wait for the gateways to switch; after that, exit 6',
-    },
-    ...CONTROL_OPTION,
-    ...OUTPUT_OPTION,
-  },
-  run: async (args, terminal) => {
-    if ((args.name === undefined) !== (args.all === true))
-      throw new UsageError('specify one gateway, or use --all')
-    const { confirmed, pending } = await withClient(args, terminal, async (client) => {
-      const unconfirmed = (await listGateways(client)).filter(isUnconfirmed)
-      const names = args.name === undefined ? unconfirmed.map(({ name }) => name) : [args.name]
-      // With --all, a disconnected gateway must not keep the others from switching.
-      const away = args.all === true ? unconfirmed.filter(({ connected }) => !connected) : []
-      const reachable = names.filter((name) => !away.some((gateway) => gateway.name === name))
-      const late = await confirm(client, reachable, args['timeout-ms'])
-      return {
-        confirmed: reachable.filter((name) => !late.includes(name)),
-        pending: [...late, ...away.map(({ name }) => name)],
-      }
-    })
-    if (args.output === 'json') printJson(terminal, { confirmed, pending })
-    else for (const name of confirmed) terminal.out(`${name} follows this cluster\n`)
-    if (confirmed.length + pending.length === 0) terminal.say('no gateway needs a confirmation')
-    for (const name of pending)
-      terminal.say(
-        `${name} has not switched: check that it is connected and has a token of this cluster, then confirm it again`,
-      )
-    return pending.length === 0 ? EXIT.ok : EXIT.unavailable
-  },
-})
+import { GATEWAYS_CONFIRM } from './gateways-confirm.ts'
 
 const OPTIONS = { ...CONTROL_OPTION, ...OUTPUT_OPTION } as const
 
@@ -146,34 +97,4 @@ function render({ items }: GatewayList, colours: Colours): string {
   return reasons.length === 0
     ? table
     : `${table}\n${renderTable(['GATEWAY', 'QUARANTINED', 'REASON'], reasons)}`
-}
-
-/** Confirms gateways, and waits until they serve this cluster's config. Returns those that do not in time. */
-async function confirm(
-  client: ControlClient,
-  names: readonly string[],
-  timeoutMs: number,
-): Promise<readonly string[]> {
-  for (const name of names) {
-    await client.call(GATEWAYS.confirmGateway, { params: { name } })
-  }
-  const deadlineMs = performance.now() + timeoutMs
-  for (;;) {
-    // A gateway that has just reconnected has no revision until it reports.
-    const switched = (await listGateways(client)).filter(
-      (gateway) => typeof gateway.revision === 'number' && !isUnconfirmed(gateway),
-    )
-    const done = new Set(switched.map(({ name }) => name))
-    const late = names.filter((name) => !done.has(name))
-    if (late.length === 0 || performance.now() >= deadlineMs) return late
-    await pause(POLL_MS)
-  }
-}
-
-async function listGateways(client: ControlClient): Promise<readonly Gateway[]> {
-  return (await client.call(GATEWAYS.listGateways)).items
-}
-
-function isUnconfirmed({ otherCluster, status }: Gateway): boolean {
-  return typeof otherCluster === 'string' && status !== 'stopped'
 }

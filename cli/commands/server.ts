@@ -7,7 +7,13 @@ import { defineCommand } from '../../shared/command/command.ts'
 import { EXIT } from '../../shared/command/exit-codes.ts'
 import { UsageError, offline } from '../../shared/command/failures.ts'
 import { OUTPUT_OPTION, printResult } from '../../shared/command/output.ts'
-import { CONFIRMATION, explainRecovery, isTyped, tellRecovery } from '../recovery.ts'
+import {
+  CONFIRMATION,
+  describeNextSteps,
+  explainRecovery,
+  isTyped,
+  tellRecovery,
+} from '../recovery.ts'
 import {
   ADMIN_TOKEN_OPTION,
   adminTokenHandler,
@@ -174,6 +180,7 @@ const RECOVER = defineCommand({
       terminal.say('not confirmed: nothing was changed')
       return EXIT.error
     }
+    terminal.say(describeNextSteps(refounded, `revision ${survivor.revision}`))
     return printResult(
       args,
       terminal,

@@ -9,6 +9,7 @@ import { printJson, OUTPUT_OPTION, printable, printResult } from '../../shared/c
 import { readHostPort } from '../start/option-values.ts'
 import { nameOfHost, hostPortText } from '../../shared/process/options.ts'
 import type { Founder, BackupContents } from '../../control-plane/offline.ts'
+import { describeNextSteps } from '../recovery.ts'
 import { renderTable } from '../render/table.ts'
 
 const FILE = { describe: 'the backup', required: true } as const
@@ -157,9 +158,7 @@ const RESTORE = defineCommand({
       terminal.out(`restored revision ${revision} of cluster ${from} into ${args['data-dir']}\n`)
       terminal.out(`new cluster ${refounded.clusterId}, beginning at ${refounded.revision}\n`)
     }
-    terminal.say(
-      `credentials were restored as of ${contents.header.createdAt}: repeat any revocations made since then`,
-    )
+    terminal.say(describeNextSteps(refounded, contents.header.createdAt))
     if (others.length > 0 && clusterIdGiven === null) {
       const same = `the same file and members, and --cluster-id ${clusterId}`
       terminal.say(`restore ${others.join(', ')} too, with ${same}`)

@@ -1,5 +1,6 @@
 import { CERTIFICATE_STATUS_CALL, SECRET_STATUS_CALL } from './definitions/certificate-status.ts'
 import { CLUSTER_CALLS } from './cluster/cluster.ts'
+import { CONFIRMATION_CALLS } from './gateways/confirmation.ts'
 import { CREDENTIAL_CALLS } from './definitions/consumer-credentials.ts'
 import type { Call } from './calls.ts'
 import { DEFINITION_CALLS } from './definitions/definitions.ts'
@@ -30,6 +31,7 @@ export function apiCalls(): readonly Call[] {
     ...TRANSACTION_CALLS,
     ...REPORT_CALLS,
     ...GATEWAY_CALLS,
+    ...CONFIRMATION_CALLS,
     ...CREDENTIAL_CALLS,
     ...USAGE_CALLS,
     ...HISTORY_CALLS,

@@ -1,6 +1,7 @@
 import type { X509Certificate } from 'node:crypto'
 import type { SealKeys } from '../../shared/definitions/secrets/seal.ts'
 import type { RenewalTable } from '../../shared/callers/renewal-table.ts'
+import type { ComparisonReport } from '../../shared/protocols/comparison-protocol.ts'
 import type { Logger } from '../../shared/logger.ts'
 import type { Clock } from '../clock.ts'
 import type { ApiBounds } from './bounds.ts'
@@ -53,6 +54,8 @@ export type ApiContext = {
   readonly readings: ReadingService
   /** Receivers of the results of pending test requests, by `GATEWAY ID`. */
   readonly testRequests: Map<string, (result: TestResult) => void>
+  /** Receivers of the reports for pending comparisons, by `GATEWAY ID`. */
+  readonly comparisons: Map<string, (report: ComparisonReport) => void>
   /** Null without TLS. */
   readonly tls: ApiTls | null
   readonly renewals: RenewalTable

@@ -1,5 +1,10 @@
 import { NODE } from '../../shared/api/cluster.ts'
-import { CLUSTER_ID_HEADER, GATEWAY_ROOM_HEADER } from '../../shared/protocols/watch-format.ts'
+import {
+  ANCESTORS_HEADER,
+  formatAncestors,
+  CLUSTER_ID_HEADER,
+  GATEWAY_ROOM_HEADER,
+} from '../../shared/protocols/watch-format.ts'
 import { sendResponse } from './response.ts'
 import { type Call, type Incoming, localCall, rawCall } from './calls.ts'
 import type { ApiContext } from './context.ts'
@@ -64,6 +69,7 @@ function ready({ api, response }: Incoming): void {
   if (reason === null) {
     const headers = {
       [CLUSTER_ID_HEADER]: api.plane.identity?.clusterId ?? '',
+      [ANCESTORS_HEADER]: formatAncestors(api.plane.state.ancestors),
       ...(api.balance.hasRoom && { [GATEWAY_ROOM_HEADER]: 'yes' }),
     }
     sendResponse(response, { status: 200, revision, body: { status: 'ready', revision }, headers })

@@ -294,6 +294,7 @@ function createFleet(
     counts: new CountExchange({ plane, clock, groups, metrics }),
     readings: new ReadingService({ plane, clock, gateways }),
     testRequests: new Map(),
+    comparisons: new Map(),
     tls: options.tls ?? null,
     barrier: options.barrier,
   }

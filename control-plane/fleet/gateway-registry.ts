@@ -3,7 +3,13 @@ import { GATEWAY_FORGOTTEN_MS } from '../limits.ts'
 import { GATEWAYS_MAX, REPORT_MS } from '../../shared/limits.ts'
 import type { Logger } from '../../shared/logger.ts'
 import { isSameButProgress } from '../../shared/protocols/link-protocol.ts'
-import type { ControlPlane, GatewayDelta, GatewayStatus, ConnectedGateways } from '../ports.ts'
+import type {
+  ControlPlane,
+  GatewayDelta,
+  GatewayStatus,
+  ConnectedGateways,
+  RelayedLine,
+} from '../ports.ts'
 import { AbsentGateways } from './absent-gateways.ts'
 import { GatewayGossip } from './gateway-gossip.ts'
 import type { Sender } from './rate-budget.ts'
@@ -14,7 +20,6 @@ const GATEWAYS_NODE_SILENT_MS = 15_000
 /** A gateway that did not move may know no other node, so it is not asked again for this long. */
 const SENT_ON_AGAIN_MS = 60_000
 const CROWDED = encodeLine({ type: 'crowded' })
-const CONFIRMED = encodeLine({ type: 'confirmed' })
 
 type Labels = Readonly<Record<string, string>>
 
@@ -81,7 +86,7 @@ export class GatewayRegistry {
     this.#options = options
     this.#forgetAfterMs = options.forgetGatewaysAfterMs ?? GATEWAY_FORGOTTEN_MS
     options.plane.gateways.respondWith(() => this.#connectedHere())
-    options.plane.gateways.confirmWith((name) => this.#confirmHere(name))
+    options.plane.gateways.relayWith((relayed) => this.#relayHere(relayed))
     this.#gossip = new GatewayGossip({
       plane: options.plane,
       size: () => this.#own.size,
@@ -241,14 +246,14 @@ export class GatewayRegistry {
     this.#changed(name)
   }
 
-  /** Tells a gateway to follow this cluster, whichever node it watches. Never rejects. */
-  async confirm(name: string): Promise<void> {
-    this.#confirmHere(name)
-    await this.#options.plane.gateways.confirm(name, GATEWAYS_NODE_SILENT_MS)
+  /** Sends a line to a gateway, whichever node it watches. Never rejects. */
+  async relay(relayed: RelayedLine): Promise<void> {
+    this.#relayHere(relayed)
+    await this.#options.plane.gateways.relay(relayed, GATEWAYS_NODE_SILENT_MS)
   }
 
-  #confirmHere(name: string): void {
-    for (const watcher of this.#own.get(name)?.watchers ?? []) watcher.mark(CONFIRMED)
+  #relayHere({ gateway, line }: RelayedLine): void {
+    for (const watcher of this.#own.get(gateway)?.watchers ?? []) watcher.mark(encodeLine(line))
   }
 
   #bestOf(name: string, now: number): GatewayStatus | null {

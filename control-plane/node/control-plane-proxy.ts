@@ -32,6 +32,7 @@ const NOTHING: StateReader = {
   count: 0,
   access: null,
   fleet: null,
+  ancestors: [],
   consumers: { audiences: new Map(), viewOf: () => NO_DEFINITIONS },
   membershipOf: () => 'stranger',
   get: () => undefined,

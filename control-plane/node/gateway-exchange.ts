@@ -14,6 +14,7 @@ import type {
   NodeId,
   PeerNote,
   ReadCounters,
+  RelayedLine,
   Transport,
   ConnectedGateways,
 } from '../ports.ts'
@@ -40,7 +41,7 @@ export class GatewayExchange {
   #options: GatewayExchangeOptions | null = null
   #read: () => ConnectedGateways = () => []
   #readCounters: ReadCounters = () => Promise.resolve([])
-  #confirm: (gateway: string) => void = () => {}
+  #relay: (relayed: RelayedLine) => void = () => {}
 
   /** `attempt` runs each listener. */
   constructor(attempt: Attempt | null = null) {
@@ -126,20 +127,20 @@ export class GatewayExchange {
     return [...answers.values()].flatMap((body) => gatewayReadingsSchema.safeParse(body).data ?? [])
   }
 
-  /** Sets the function that passes an operator's confirmation on to a gateway of this node. */
-  confirmWith(tell: (gateway: string) => void): void {
-    this.#confirm = tell
+  /** Sets the function that passes a line from another node on to a gateway of this node. */
+  relayWith(send: (relayed: RelayedLine) => void): void {
+    this.#relay = send
   }
 
-  /** Responds to another node. */
-  onConfirmed(gateway: unknown): null {
-    if (typeof gateway === 'string') this.#confirm(gateway)
+  /** Responds to another node. Calls from members are trusted to contain what `relay` sent. */
+  onRelayed(body: unknown): null {
+    this.#relay(body as RelayedLine)
     return null
   }
 
-  /** Asks the other nodes to pass a confirmation on to a gateway. Never rejects. */
-  async confirm(gateway: string, timeoutMs: number): Promise<void> {
-    await this.#askOthers({ type: 'confirm-gateway', body: gateway }, timeoutMs)
+  /** Asks the other nodes to pass a line on to a gateway. Never rejects. */
+  async relay(relayed: RelayedLine, timeoutMs: number): Promise<void> {
+    await this.#askOthers({ type: 'gateway-line', body: relayed }, timeoutMs)
   }
 
   /** Calls all reachable nodes and returns their responses by name. Omits those whose call fails. */

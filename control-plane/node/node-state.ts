@@ -1,3 +1,4 @@
+import type { Ancestor } from '../../shared/protocols/watch-format.ts'
 import type { Definition, Kind } from '../../shared/definitions/kinds.ts'
 import type { StoredDefinition } from '../base/stored-definition.ts'
 import {
@@ -57,6 +58,10 @@ export class NodeState implements StateReader {
 
   get fleet(): FleetEventState | null {
     return this.#applier.state.fleet
+  }
+
+  get ancestors(): readonly Ancestor[] {
+    return this.#applier.state.ancestors
   }
 
   get consumers(): ConsumerAudiences {

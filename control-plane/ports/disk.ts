@@ -1,3 +1,4 @@
+import type { Ancestor } from '../../shared/protocols/watch-format.ts'
 import type { Definition } from '../../shared/definitions/kinds.ts'
 import type { StoredDefinition } from '../base/stored-definition.ts'
 import type { ConfState, NodeId, SnapshotMeta } from '../raft/messages.ts'
@@ -89,6 +90,8 @@ export type RestoredState = {
   readonly access: ClusterAccess | null
   /** Absent: none. */
   readonly fleet?: FleetEventState | null
+  /** Absent: none. */
+  readonly ancestors?: readonly Ancestor[] | undefined
   readonly idempotency: readonly (IdempotencyRecord & { readonly index: number })[]
   /** Definitions of all kinds, except Consumers that are in `consumers`. */
   readonly definitions: readonly Definition[]

@@ -1,3 +1,4 @@
+import type { Ancestor } from '../../shared/protocols/watch-format.ts'
 import type { DefinitionChange } from '../../shared/changes.ts'
 import type { Definition, Kind } from '../../shared/definitions/kinds.ts'
 import type { StoredDefinition } from '../base/stored-definition.ts'
@@ -68,6 +69,8 @@ export type StateReader = {
   readonly access: ClusterAccess | null
   /** The fleet state reported to Webhooks; null if no Webhook subscribes to it. */
   readonly fleet: FleetEventState | null
+  /** The clusters from which this one was restored or recovered, the latest last. */
+  readonly ancestors: readonly Ancestor[]
   /** The membership of any node, including this one. */
   membershipOf(id: NodeId): Membership
   get(kind: Kind, name: string): Definition | undefined

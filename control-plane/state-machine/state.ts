@@ -1,3 +1,4 @@
+import type { Ancestor } from '../../shared/protocols/watch-format.ts'
 import { assert } from '../../shared/assert.ts'
 import { definitionKey, isSelfService, type DefinitionChange } from '../../shared/changes.ts'
 import { ConfigHash } from '../../shared/config-hash.ts'
@@ -57,6 +58,8 @@ export class ReplicatedState {
   readonly #removed: Set<NodeId>
   readonly #idempotency: IdempotencyWindow
   readonly usage: Usage
+  /** The clusters from which this one was restored or recovered, the latest last. No command changes them. */
+  readonly ancestors: readonly Ancestor[]
   #hash: string
   /** The hash behind the text in `#hash`. */
   #sum: ConfigHash
@@ -90,6 +93,7 @@ export class ReplicatedState {
     this.#compactedRevision = stored?.compactedRevision ?? 0
     this.#access = stored?.access ?? null
     this.#fleet = stored?.fleet ?? null
+    this.ancestors = stored?.ancestors ?? []
     this.#featureLevel = stored?.featureLevel ?? LEAST_LEVEL
     this.#table = EMPTY_TABLE
     const restored: AppliedStep[] = []

@@ -1,4 +1,5 @@
 import { assert } from '../../shared/assert.ts'
+import type { Definition } from '../../shared/definitions/kinds.ts'
 import type { RaftwayError } from '../../shared/errors.ts'
 import { OWN_RELEASE, type Release } from '../../shared/features.ts'
 import type { Logger } from '../../shared/logger.ts'
@@ -329,7 +330,7 @@ export class NodeStore {
    * Turns a received state into the start of a new cluster, in one synchronous batch.
    * Close the store afterwards: its identity has changed.
    */
-  async foundFrom(incoming: IncomingSnapshot, refounding: Refounding): Promise<void> {
+  async foundFrom(incoming: IncomingSnapshot, refounding: Refounding): Promise<readonly string[]> {
     assert(incoming instanceof StagedSnapshot, 'a snapshot is installed where it was staged')
     const restored = incoming.takeRestored()
     const { appliedIndex, appliedTerm, confState, revision, hash } = restored
@@ -341,15 +342,22 @@ export class NodeStore {
       mark: { ...reached, compactedRevision, featureLevel },
       members: restored.members.map(({ id }) => id),
       removed: restored.removed ?? [],
+      ancestors: restored.ancestors ?? [],
+      definitions: restored.definitions,
     }
-    await this.#refound(base, refounding, () => this.#state.switchWrites(generation))
+    return this.#refound(base, refounding, () => this.#state.switchWrites(generation))
   }
 
   /**
    * Turns this node's own state, with `batch` applied, into the start of a new cluster, in one synchronous batch. Close
-   * the store afterwards: its identity has changed.
+   * the store afterwards: its identity has changed. `definitions` are those after the batch. Like `foundFrom`, it returns the ids of
+   * the rollouts that it has aborted.
    */
-  async refound(batch: AppliedBatch, refounding: Refounding): Promise<void> {
+  async refound(
+    batch: AppliedBatch,
+    definitions: readonly Definition[],
+    refounding: Refounding,
+  ): Promise<readonly string[]> {
     const { generation } = this.#state
     const changed: ChangedDefinitions = new Map()
     const records = batch.records.flatMap((record) => [
@@ -361,16 +369,17 @@ export class NodeStore {
     )
     const members = new Set([...this.restored.members.map(({ id }) => id), ...joined])
     const mark = { ...this.#state.mark, ...reachedBy(batch) }
-    const { removed = [] } = this.restored
-    await this.#refound({ generation, mark, members, removed }, refounding, () => records)
+    const { removed = [], ancestors = [] } = this.restored
+    const base = { generation, mark, members, removed, ancestors, definitions }
+    return this.#refound(base, refounding, () => records)
   }
 
   async #refound(
     base: Parameters<typeof refoundingWrites>[0],
     refounding: Refounding,
     first: () => readonly Write[],
-  ): Promise<void> {
-    const { mark, writes } = refoundingWrites(base, refounding)
+  ): Promise<readonly string[]> {
+    const { mark, writes, aborted } = refoundingWrites(base, refounding)
     const { appliedIndex: index, appliedTerm, confState } = mark
     const { term } = this.log.initialState().hardState
     const hardState: HardState = { term: Math.max(term, appliedTerm), vote: 0, commit: index }
@@ -387,6 +396,7 @@ export class NodeStore {
         done: () => log.done(),
       }),
     )
+    return aborted
   }
 
   #stage(meta: SnapshotMeta, skipped: readonly Section[]): StagedSnapshot {

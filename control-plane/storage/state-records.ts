@@ -1,3 +1,4 @@
+import type { Ancestor } from '../../shared/protocols/watch-format.ts'
 import { definitionKey } from '../../shared/changes.ts'
 import { ConfigHash } from '../../shared/config-hash.ts'
 import type { StoredDefinition } from '../base/stored-definition.ts'
@@ -51,6 +52,7 @@ export type AppliedMark = {
 }
 
 const ACCESS_SUFFIX = systemSuffix('access')
+const ANCESTORS_SUFFIX = systemSuffix('ancestors')
 const FLEET_SUFFIX = systemSuffix('fleet')
 const REMOVED_SUFFIX = systemSuffix('removed-members')
 // Neither is a prefix of the other.
@@ -110,6 +112,11 @@ export function deleteState(generation: number, suffix: Buffer): Write {
 /** Stores the ids of removed members. */
 export function putRemoved(generation: number, ids: readonly NodeId[]): Write {
   return putState(generation, REMOVED_SUFFIX, ids)
+}
+
+/** Stores the clusters from which this one was restored or recovered. */
+export function putAncestors(generation: number, ancestors: readonly Ancestor[]): Write {
+  return putState(generation, ANCESTORS_SUFFIX, ancestors)
 }
 
 /** Deletes the fleet state reported to Webhooks. */
@@ -231,6 +238,7 @@ export async function loadState(disk: Disk, generation: number): Promise<Restore
   const access = (await loadSystem(disk, generation, ACCESS_SUFFIX)) as ClusterAccess | null
   const fleet = (await loadSystem(disk, generation, FLEET_SUFFIX)) as FleetEventState | null
   const removed = (await loadSystem(disk, generation, REMOVED_SUFFIX)) as NodeId[] | null
+  const ancestors = (await loadSystem(disk, generation, ANCESTORS_SUFFIX)) as Ancestor[] | null
   const usage = await loadUsage(disk, generation)
   const membership = { members, removed: removed ?? [] }
   const position = { ...mark, ...(await loadOperatorRevision(disk, generation, mark)) }
@@ -239,6 +247,7 @@ export async function loadState(disk: Disk, generation: number): Promise<Restore
     ...membership,
     access,
     fleet,
+    ...(ancestors && { ancestors }),
     idempotency,
     definitions,
     consumers,

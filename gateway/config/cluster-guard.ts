@@ -15,7 +15,10 @@ export const STORE_ORIGIN = 'store'
 type ClusterGuardOptions = {
   readonly name: string
   readonly dataDir: string
-  readonly replica: Pick<ConfigReplica, 'clusterId' | 'revision' | 'isOfOtherCluster'>
+  readonly replica: Pick<
+    ConfigReplica,
+    'clusterId' | 'revision' | 'changedRevision' | 'isOfOtherCluster'
+  >
   readonly alarms: Alarms
   readonly logger: Logger
 }
@@ -24,8 +27,10 @@ type ClusterGuardOptions = {
  * Decides whether the gateway may replace its config with that of another cluster. Nodes that lost their disks form an
  * empty cluster at the same addresses, and following it would remove every route.
  *
- * A restored or recovered cluster starts REVISION_BUMP higher, and is followed at once. Any cluster that is not ahead is
- * refused until an operator confirms it. The refusal is stored, so it still holds when that cluster has caught up. The
+ * A restored or recovered cluster is followed at once if it contains the gateway's last change. Otherwise it could bring
+ * back a revoked key. Any other cluster is followed only if its revision is higher.
+ *
+ * All others are refused until an operator confirms them. The refusal is stored, so it still holds when that cluster has caught up. The
  * revisions of a store cannot be compared with those of a cluster, so a move from a store always needs a confirmation.
  */
 export class ClusterGuard {
@@ -46,33 +51,49 @@ export class ClusterGuard {
   }
 
   /** Whether the gateway may follow a node of this cluster. */
-  mayFollow({ clusterId, revision }: NodeCluster): boolean {
+  mayFollow({ clusterId, revision, ancestors }: NodeCluster): boolean {
     const { replica } = this.#options
     const served = replica.revision ?? 0
     if (!replica.isOfOtherCluster(clusterId) || served === 0) return true
-    const isAhead = replica.clusterId !== STORE_ORIGIN && revision > served
+    const isAhead =
+      ancestors.length === 0
+        ? replica.clusterId !== STORE_ORIGIN && revision > served
+        : ancestors.some(
+            (each) =>
+              each.clusterId === replica.clusterId && each.revision >= replica.changedRevision,
+          )
     return clusterId === this.#confirmed || (isAhead && !this.#refused.includes(clusterId))
   }
 
   /** Like `mayFollow`, for a node that the gateway tries to watch: also stores a refusal, and raises or clears the alarm. */
   admit(cluster: NodeCluster): boolean {
-    const { name, replica, alarms } = this.#options
+    const { alarms } = this.#options
     const { clusterId } = cluster
     if (this.mayFollow(cluster)) {
       alarms.clear(OTHER_CLUSTER_ALARM)
       return true
     }
     this.#refuse(clusterId)
+    alarms.raise(OTHER_CLUSTER_ALARM, this.#describeRefusal(cluster))
+    return false
+  }
+
+  #describeRefusal({ clusterId, ancestors }: NodeCluster): string {
+    const { name, replica } = this.#options
+    const restored = ancestors.at(-1)
+    if (restored !== undefined && replica.clusterId !== STORE_ORIGIN) {
+      return (
+        `The nodes were restored or recovered from revision ${restored.revision}, and may lack changes that this gateway has. It keeps ` +
+        `serving revision ${replica.revision}, and applies no changes, not even revocations. To see the differences and to switch, ` +
+        `run "raftway gateways confirm ${name}".`
+      )
+    }
     const situation =
       replica.clusterId === STORE_ORIGIN
         ? `The gateway keeps serving revision ${replica.revision} from a store, and applies no changes of the nodes. Once the cluster`
         : `The nodes belong to another cluster (${clusterId}). The gateway keeps serving revision ${replica.revision} of cluster ` +
           `${replica.clusterId}, and applies no changes. Restore a backup. Or, once the new cluster`
-    alarms.raise(
-      OTHER_CLUSTER_ALARM,
-      `${situation} has your definitions and the gateway's Token, run "raftway gateways confirm ${name}".`,
-    )
-    return false
+    return `${situation} has your definitions and the gateway's Token, run "raftway gateways confirm ${name}".`
   }
 
   /** An operator has confirmed this cluster. From now on, a return to the previous one needs a confirmation too. */

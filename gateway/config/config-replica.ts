@@ -52,6 +52,7 @@ export class ConfigReplica {
   readonly consumerStore = new ConsumerStore()
   #clusterId: string | null = null
   #revision: number | null = null
+  #changedRevision = 0
   #hash = EMPTY_HASH
   #texts = new Map<string, string>()
   #incoming: Incoming | null = null
@@ -70,6 +71,11 @@ export class ConfigReplica {
   /** Null without a config. */
   get revision(): number | null {
     return this.#revision
+  }
+
+  /** No later revision has changed the config. 0 without one. */
+  get changedRevision(): number {
+    return this.#changedRevision
   }
 
   get hash(): string {
@@ -98,6 +104,7 @@ export class ConfigReplica {
   }): void {
     this.#clusterId = saved.clusterId ?? null
     this.#revision = saved.revision
+    this.#changedRevision = saved.revision
     this.#hash = saved.hash
     this.#texts = new Map(saved.texts)
   }
@@ -117,7 +124,7 @@ export class ConfigReplica {
     const before = new Map<string, string>()
     for (const change of line.changes) {
       const key = keyOf(change.op === 'put' ? change.definition : change)
-      const was = before.get(key) ?? this.#textOf(key)
+      const was = before.get(key) ?? this.textOf(key)
       const standing = latest.has(key) ? latest.get(key) : was
       if (typeof standing === 'string') hash.remove(committedText(standing))
       if (was !== undefined) before.set(key, was)
@@ -199,6 +206,7 @@ export class ConfigReplica {
       return refused(`the snapshot of revision ${revision} has hash ${hash}, here it is ${reached}`)
     }
     this.#incoming = null
+    if (clusterId !== this.#clusterId) this.#changedRevision = line.revision
     this.#clusterId = clusterId
     if (this.secrets !== null) this.secrets.isComplete = incoming.isComplete
     const latest = new Map<string, string | null>()
@@ -243,7 +251,8 @@ export class ConfigReplica {
     return this.end(whole)
   }
 
-  #textOf(key: string): string | undefined {
+  /** The text of a definition of any kind. */
+  textOf(key: string): string | undefined {
     if (!key.startsWith(CONSUMER)) return this.#texts.get(key)
     const id = this.consumerStore.standing(key.slice(CONSUMER.length))
     return id === 0 ? undefined : this.consumerStore.text(id)
@@ -286,6 +295,7 @@ export class ConfigReplica {
       readonly consumers: ConsumerDelta
     },
   ): Extract<Stepped, { ok: true }> {
+    if (to.hash !== this.#hash) this.#changedRevision = to.revision
     this.#revision = to.revision
     this.#hash = to.hash
     const puts: string[] = []

@@ -3,12 +3,15 @@ import { describeError, isRaftwayError } from '../../shared/errors.ts'
 import { AWAY_MS_MAX } from '../../shared/limits.ts'
 import type { Logger } from '../../shared/logger.ts'
 import { VERSION } from '../../shared/version.ts'
+import type { ComparisonReport } from '../../shared/protocols/comparison-protocol.ts'
 import type { ReadingRequest } from '../../shared/protocols/reading-protocol.ts'
 import type { TestRequestLine } from '../../shared/protocols/test-request-protocol.ts'
 import type { GatewayReport } from '../../shared/protocols/watch-protocol.ts'
 import type { Delta, ConfigReplica } from './config-replica.ts'
 import { CatchUp } from './catch-up.ts'
 import type { ClusterGuard } from './cluster-guard.ts'
+import { ConfigComparison } from './config-comparison.ts'
+import { NodeCalls } from '../control/node-calls.ts'
 import { ControlAccess } from '../control/control-access.ts'
 import { StartupWarning } from '../control/startup-warning.ts'
 import type { NodeLink } from '../control/node-link.ts'
@@ -16,7 +19,7 @@ import { nodeOrder } from '../control/node-order.ts'
 import { ReadyNodeSearch } from '../control/ready-node-search.ts'
 import { reconnectMs } from '../control/reconnect.ts'
 import { Reporter } from '../control/reporter.ts'
-import { readRefused, WatchReader, type LineResult } from './watch-reader.ts'
+import { WatchReader, type LineResult } from './watch-reader.ts'
 import { WatchStream, type WatchedNode, type WatchEnd } from './watch-stream.ts'
 import { DEFAULT_GROUP } from '../../shared/groups.ts'
 
@@ -73,6 +76,8 @@ export type ConnectionStatus = {
 
 /** After this many rounds of failed attempts, an earlier link no longer proves that upgrades get through. */
 const LINK_ROUNDS_MAX = 3
+
+const COMPARISON_BOUNDS = { silenceMs: 10_000, responseBytesMax: 16 * 1024 }
 
 const SILENT_WATCH =
   'the watch is open, but no data arrives: a proxy in between may buffer responses'
@@ -205,7 +210,7 @@ export class ConfigFollower {
 
   #watch(url: string): void {
     if (this.#isStopped) return
-    let reader: WatchReader | null = null
+    let reader: WatchReader | ConfigComparison | null = null
     let isTrusted = false
     const { token } = this.#access
     const agent = this.#access.agent(url, { keepAlive: false })
@@ -216,7 +221,7 @@ export class ConfigFollower {
           isTrusted = node.version === VERSION
           reader = this.#begin(url, node)
         },
-        onLine: (line) => this.#take(reader?.read(line) ?? readRefused(line), isTrusted),
+        onLine: (line) => reader === null || this.#take(reader.read(line), isTrusted),
         onEnd: (end) => {
           if (end.isRefused) this.#access.refused()
           if (this.#stream === stream) this.#ended(url, end)
@@ -241,16 +246,16 @@ export class ConfigFollower {
     return `/v1/watch?${query.toString()}`
   }
 
-  /** A node has responded. Returns the reader for its config, or null if the gateway does not follow this watch. */
-  #begin(url: string, node: WatchedNode): WatchReader | null {
-    const { clusterId, revision, affinityKey } = node
+  /** A node has responded. Returns the reader for its lines, or null if the gateway has closed this watch. */
+  #begin(url: string, node: WatchedNode): WatchReader | ConfigComparison | null {
+    const { clusterId, revision, ancestors, affinityKey } = node
     const isKnown = clusterId !== null && revision !== null
-    if (isKnown && this.#options.guard?.admit({ clusterId, revision }) === false) {
+    if (isKnown && this.#options.guard?.admit({ clusterId, revision, ancestors }) === false) {
       this.#catchUp.alone()
       this.#opened(url, { ...node, needsConfirmation: true })
       // Other addresses may still lead to the gateway's own cluster.
       this.#search.begin(this.#at % this.#urls.length)
-      return null
+      return new ConfigComparison(this.#replica, (report) => this.#sendComparison(url, report))
     }
     if (this.#replica.isOfOtherCluster(clusterId) && !this.#needsSnapshot) {
       this.#loadSnapshot()
@@ -261,6 +266,19 @@ export class ConfigFollower {
     this.#catchUp.answered(revision, this.#needsSnapshot)
     this.#opened(url, { ...node, needsConfirmation: false })
     return new WatchReader(this.#replica, clusterId)
+  }
+
+  #sendComparison(url: string, report: ComparisonReport): void {
+    const { name, logger } = this.#options
+    const calls = new NodeCalls(name, () => this.#access)
+    calls.follow(url)
+    // The node tells the operator if no report arrives.
+    void calls
+      .post('differences', report, COMPARISON_BOUNDS)
+      .catch((error: unknown) =>
+        logger.warn({ url, reason: describeError(error) }, 'a comparison was not delivered'),
+      )
+      .finally(() => calls.follow(null))
   }
 
   /** Watches the same node again. Changes of another cluster cannot be applied to the replica. */

@@ -141,13 +141,6 @@ export class WatchReader {
   }
 }
 
-/** Reads a line of a watch whose config the gateway has refused. Skips everything that would change the replica. */
-export function readRefused(bytes: Buffer): LineResult {
-  const type = isDefinition(bytes) ? null : parseLine(bytes.toString())?.type
-  if (type === 'bookmark') return { type: 'alive', stale: null }
-  return type === 'confirmed' ? { type } : NOTHING
-}
-
 function isDefinition(line: Buffer): boolean {
   for (let i = 0; i < DEFINITION_HEAD.length; i++) if (line[i] !== DEFINITION_HEAD[i]) return false
   return true
@@ -157,7 +150,8 @@ function broken(reason: string): LineResult {
   return { type: 'broken', reason, needsSnapshot: true }
 }
 
-function parseLine(text: string): WatchLine | null {
+/** Parses a line of a watch. Null if it is malformed. */
+export function parseLine(text: string): WatchLine | null {
   const value = tryParseJson(text)
   return isObject(value) && 'type' in value && isWellFormed(value) ? value : null
 }

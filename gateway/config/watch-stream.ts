@@ -8,11 +8,14 @@ import { AFFINITY_KEY_HEADER } from '../../shared/protocols/affinity-key.ts'
 import { LineSplitter } from '../../shared/protocols/line-splitter.ts'
 import { LINK_PROTOCOL } from '../../shared/protocols/link-protocol.ts'
 import {
+  ANCESTORS_HEADER,
   CLUSTER_ID_HEADER,
   FLEET_SIZE_HEADER,
   WATCH_FORMAT_HEADER,
   watchFormatIssue,
   SECRETS_KEY_HEADER,
+  parseAncestors,
+  type Ancestor,
 } from '../../shared/protocols/watch-format.ts'
 import { controlRequest } from '../control/control-request.ts'
 import { NodeLink } from '../control/node-link.ts'
@@ -34,6 +37,7 @@ export type WatchStreamHandler = {
 /** Node metadata from the response headers. Null: not reported. */
 export type WatchedNode = {
   readonly clusterId: string | null
+  readonly ancestors: readonly Ancestor[]
   readonly version: string | null
   /** Its newest revision. */
   readonly revision: number | null
@@ -163,6 +167,7 @@ export class WatchStream {
     const clusterId = headers[CLUSTER_ID_HEADER]
     this.#handler.onOpen({
       clusterId: typeof clusterId === 'string' && clusterId.length <= 64 ? clusterId : null,
+      ancestors: parseAncestors(headers[ANCESTORS_HEADER]),
       version: typeof version === 'string' ? version : null,
       secretsKey: typeof secretsKey === 'string' ? secretsKey : null,
       affinityKey: typeof affinityKey === 'string' ? affinityKey : null,

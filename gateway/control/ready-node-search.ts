@@ -1,13 +1,20 @@
 import type { Agent } from 'node:http'
 import {
+  ANCESTORS_HEADER,
   CLUSTER_ID_HEADER,
   GATEWAY_ROOM_HEADER,
+  parseAncestors,
   reconnectSpreadMs,
+  type Ancestor,
 } from '../../shared/protocols/watch-format.ts'
 import { controlRequest } from './control-request.ts'
 
-/** The cluster of a node, and its newest revision. */
-export type NodeCluster = { readonly clusterId: string; readonly revision: number }
+/** The cluster of a node, its newest revision, and the clusters from which it was restored. */
+export type NodeCluster = {
+  readonly clusterId: string
+  readonly revision: number
+  readonly ancestors: readonly Ancestor[]
+}
 
 /**
  * Shortest interval between requests. The first one comes after a random part of it, so that not all gateways switch at
@@ -90,9 +97,10 @@ export class ReadyNodeSearch {
       if (statusCode !== 200) return
       const clusterId = headers[CLUSTER_ID_HEADER]
       const revision = Number(headers['raftway-revision'])
+      const ancestors = parseAncestors(headers[ANCESTORS_HEADER])
       onReady({
         hasRoom: headers[GATEWAY_ROOM_HEADER] !== undefined,
-        cluster: typeof clusterId === 'string' ? { clusterId, revision } : null,
+        cluster: typeof clusterId === 'string' ? { clusterId, revision, ancestors } : null,
       })
     })
     // A node that cannot be reached is not ready.

@@ -117,13 +117,6 @@ export const GATEWAYS = defineContracts('Gateways', {
     response: z.strictObject({ name: z.string() }),
     errors: ['GATEWAY_NOT_FOUND', 'GATEWAY_CONNECTED'],
   },
-  confirmGateway: {
-    route: 'POST /v1/gateways/{name}/confirm',
-    need: { right: 'operate' },
-    summary: 'Let a gateway that serves the config of another cluster switch to this cluster',
-    response: z.strictObject({ name: z.string() }),
-    errors: ['GATEWAY_NOT_FOUND', 'GATEWAY_NOT_CONNECTED'],
-  },
   reportGateway: {
     ...FROM_GATEWAY,
     route: 'POST /v1/gateways/{name}/report',

@@ -15,6 +15,26 @@ export const FLEET_SIZE_HEADER = 'raftway-fleet-size'
 /** Response header of a gateway's watch and of `GET /readyz`: the id of the node's cluster. */
 export const CLUSTER_ID_HEADER = 'raftway-cluster-id'
 
+/** A cluster from which another one was restored or recovered, and the last of its revisions that the new cluster contains. */
+export type Ancestor = { readonly clusterId: string; readonly revision: number }
+
+/** Response header of a gateway's watch and of `GET /readyz`: the ancestors of the node's cluster. Empty if it was never restored. */
+export const ANCESTORS_HEADER = 'raftway-ancestors'
+
+/** Formats the value of ANCESTORS_HEADER. */
+export function formatAncestors(ancestors: readonly Ancestor[]): string {
+  return ancestors.map(({ clusterId, revision }) => `${clusterId}@${revision}`).join(',')
+}
+
+/** Parses the value of ANCESTORS_HEADER. Skips what is malformed. */
+export function parseAncestors(header: string | readonly string[] = ''): readonly Ancestor[] {
+  const matches = String(header).matchAll(/([^,@]{1,64})@(\d{1,15})/g)
+  return Array.from(matches, ([, clusterId = '', revision]) => ({
+    clusterId,
+    revision: Number(revision),
+  }))
+}
+
 /**
  * Response header of a gateway's watch, only over TLS or loopback: the key that opens the `resealed` members of the secrets in this
  * watch. 32 bytes in base64url.

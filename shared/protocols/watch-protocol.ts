@@ -4,6 +4,7 @@ import type { DefinitionChange } from '../changes.ts'
 import { KIND_NAMES, type Definition, type Kind } from '../definitions/kinds.ts'
 import { FAILING_TARGETS_MAX, QUARANTINED_MAX } from '../limits.ts'
 import { TARGET_STANDINGS } from '../target-standings.ts'
+import type { ComparisonRequest } from './comparison-protocol.ts'
 import type { ReadingRequest } from './reading-protocol.ts'
 import type { TestRequestLine } from './test-request-protocol.ts'
 import { COUNTS_LENGTH } from './rollout-protocol.ts'
@@ -43,6 +44,7 @@ export type WatchLine =
   | { readonly type: 'crowded' }
   /** An operator has confirmed that the gateway may replace its config with that of this node's cluster. */
   | { readonly type: 'confirmed' }
+  | ComparisonRequest
   | ReadingRequest
   | TestRequestLine
 

@@ -293,7 +293,7 @@ function planEdit<Told>(
       kind: 'Consumer',
       name,
       asked,
-      change: (current) => changed(api, { name, current }, edit),
+      change: (current) => editConsumer(api, { name, current }, edit),
     },
     message: MESSAGES[asked.call],
     hiddenPath: 'operations.0',
@@ -313,10 +313,11 @@ function planEdit<Told>(
   }
 }
 
-function changed(
+/** Returns the changed Consumer, validated and sealed. Throws DEFINITION_NOT_FOUND, INVALID_DEFINITION or SEAL_KEY_MISSING. */
+export function editConsumer(
   api: ApiContext,
   { name, current }: { readonly name: string; readonly current: Definition | undefined },
-  edit: ConsumerEdit<unknown>,
+  edit: Pick<ConsumerEdit<unknown>, 'change'>,
 ): DefinitionInput {
   if (current?.kind !== 'Consumer')
     throw new RaftwayError('DEFINITION_NOT_FOUND', `There is no Consumer named ${name}.`)

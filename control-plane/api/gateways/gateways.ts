@@ -20,14 +20,6 @@ export const GATEWAY_CALLS: readonly Call[] = [
   TARGETS_CALL,
   ...TEST_REQUEST_CALLS,
   rawCall(GATEWAYS.forgetGateway, forgetGateway),
-  localCall(GATEWAYS.confirmGateway, async ({ api, params: { name } }) => {
-    if (!namedGateway(api, name).connected) {
-      const detail = `${name} is not connected to any node: confirm it when it has reconnected.`
-      throw new RaftwayError('GATEWAY_NOT_CONNECTED', detail)
-    }
-    await api.gateways.confirm(name)
-    return { name }
-  }),
 ]
 
 function listGateways({ api, request }: Incoming): { readonly items: readonly Gateway[] } {
@@ -88,8 +80,8 @@ async function forgetGateway(call: Incoming<typeof GATEWAYS.forgetGateway>): Pro
   sendResponse(response, answer)
 }
 
-/** Throws GATEWAY_NOT_FOUND. */
-function namedGateway(api: ApiContext, name: string): GatewayStatus {
+/** The status of a gateway. Throws GATEWAY_NOT_FOUND. */
+export function namedGateway(api: ApiContext, name: string): GatewayStatus {
   const status = api.gateways.status(name)
   if (status === null) throw new RaftwayError('GATEWAY_NOT_FOUND', `No gateway ${name} is known.`)
   return status

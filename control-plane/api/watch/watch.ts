@@ -6,8 +6,10 @@ import { AFFINITY_KEY_HEADER } from '../../../shared/protocols/affinity-key.ts'
 import { RaftwayError } from '../../../shared/errors.ts'
 import { LINK_PROTOCOL } from '../../../shared/protocols/link-protocol.ts'
 import {
+  ANCESTORS_HEADER,
   CLUSTER_ID_HEADER,
   FLEET_SIZE_HEADER,
+  formatAncestors,
   WATCH_FORMAT,
   SECRETS_KEY_HEADER,
 } from '../../../shared/protocols/watch-format.ts'
@@ -141,6 +143,7 @@ function headersOf(
         }),
         [AFFINITY_KEY_HEADER]: affinityKeyOf(api),
         [FLEET_SIZE_HEADER]: api.balance.fleetSize,
+        [ANCESTORS_HEADER]: formatAncestors(api.plane.state.ancestors),
         ...(identity !== null && { [CLUSTER_ID_HEADER]: identity.clusterId }),
       }),
   }

@@ -32,7 +32,7 @@ export type MemberServiceOptions = {
   /** The members with their latest known addresses. */
   readonly known: () => readonly NodeAddress[]
   /** Responds to other members' requests about this node's gateways. */
-  readonly gateways: Pick<GatewayExchange, 'onAsked' | 'onCountersAsked' | 'onConfirmed'>
+  readonly gateways: Pick<GatewayExchange, 'onAsked' | 'onCountersAsked' | 'onRelayed'>
   readonly readBarrier: (timeoutMs: number) => Promise<void>
   /** The cluster has removed this node. */
   readonly onRemoved: () => void
@@ -135,9 +135,9 @@ export class MemberService {
       case 'read-counters':
         await this.#assertMember(from)
         return this.#options.gateways.onCountersAsked(call.body)
-      case 'confirm-gateway':
+      case 'gateway-line':
         await this.#assertMember(from)
-        return this.#options.gateways.onConfirmed(call.body)
+        return this.#options.gateways.onRelayed(call.body)
       case 'removed':
         return this.#onRemoved(from, call.body)
       default:

@@ -39,7 +39,11 @@ export async function refoundAlone(
   dataDir: string,
   shell: { readonly logger: Logger; readonly clock: Clock },
   decide: (survivor: Survivor) => Promise<Refounding | null>,
-): Promise<{ readonly survivor: Survivor; readonly refounding: Refounding | null }> {
+): Promise<{
+  readonly survivor: Survivor
+  readonly refounding: Refounding | null
+  readonly aborted: readonly string[]
+}> {
   const store = await openStoreIn(dataDir, shell.logger)
   try {
     const { identity } = store
@@ -61,8 +65,9 @@ export async function refoundAlone(
       definitions: applier.state.count,
     }
     const refounding = await decide(survivor)
-    if (refounding !== null) await store.refound(batch, refounding)
-    return { survivor, refounding }
+    const rollouts = [...applier.state.view('Rollout'), ...applier.state.view('StagedChange')]
+    const aborted = refounding === null ? [] : await store.refound(batch, rollouts, refounding)
+    return { survivor, refounding, aborted }
   } finally {
     await store.close()
   }

@@ -37,7 +37,11 @@ export async function restoreBackup(options: {
   /** Returns the new cluster for the contents of the backup. */
   readonly refound: (contents: BackupContents) => Refounding
   readonly logger: Logger
-}): Promise<{ readonly contents: BackupContents; readonly refounding: Refounding }> {
+}): Promise<{
+  readonly contents: BackupContents
+  readonly refounding: Refounding
+  readonly aborted: readonly string[]
+}> {
   const { file, logger } = options
   const dataDir = resolve(options.dataDir)
   await assertEmpty(dataDir)
@@ -48,22 +52,22 @@ export async function restoreBackup(options: {
   const partial = join(dataDir, PARTIAL)
   await mkdir(partial)
   const store = await openStoreIn(partial, logger)
-  try {
-    await fill(store, file, refounding)
-  } finally {
-    await store.close()
-  }
+  const aborted = await fill(store, file, refounding).finally(() => store.close())
   await rename(join(partial, 'db'), join(dataDir, 'db'))
   for (const folder of [dataDir, dirname(dataDir)]) await syncDirectory(folder)
   await rm(partial, { recursive: true })
-  return { contents, refounding }
+  return { contents, refounding, aborted }
 }
 
 /**
  * Loads the backup into the store. Checksums of the file and of the state
- * detect missing data.
+ * detect missing data. Returns the ids of the aborted rollouts.
  */
-async function fill(store: NodeStore, file: string, refounding: Refounding): Promise<void> {
+async function fill(
+  store: NodeStore,
+  file: string,
+  refounding: Refounding,
+): Promise<readonly string[]> {
   const backup = new BackupDecoder()
   let incoming: Awaited<ReturnType<NodeStore['receiveState']>> | null = null
   for await (const piece of readBackup(file)) {
@@ -76,7 +80,7 @@ async function fill(store: NodeStore, file: string, refounding: Refounding): Pro
   backup.finish()
   if (incoming === null) throw new RaftwayError('BACKUP_DAMAGED', 'the backup is empty')
   await incoming.finish()
-  await store.foundFrom(incoming, refounding)
+  return store.foundFrom(incoming, refounding)
 }
 
 /** Revisions must increase: clients of the old cluster must not mistake new revisions for ones that they have seen. */

@@ -46,7 +46,12 @@ async function enrolledWith(token: string): Promise<readonly string[]> {
 test('this test tries every call that names a gateway', () => {
   // Only operators can forget gateways; gateways themselves cannot.
   const calls = CALLS.filter(
-    (line) => !['DELETE /v1/gateways/{name}', 'POST /v1/gateways/{name}/confirm'].includes(line),
+    (line) =>
+      ![
+        'DELETE /v1/gateways/{name}',
+        'POST /v1/gateways/{name}/confirm',
+        'POST /v1/gateways/{name}/compare',
+      ].includes(line),
   )
   const named = calls.filter((line) => line.includes('/gateways/{name}') || line.includes('/watch'))
   const tried = GATEWAY_CALLS.map((line) => line.replace(/\?.*/, ''))

@@ -299,6 +299,7 @@ test('the feature level stays when a state becomes another cluster', async () =>
   await incoming.finish()
   await store.foundFrom(incoming, {
     identity: { clusterId: 'd', nodeId: 1 },
+    ancestor: { clusterId: 'c', revision: 1 },
     founders: [{ id: 1, name: 'n1', api: '', peer: '' }],
     revision: 1_000,
     atMs: 0,

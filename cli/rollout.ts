@@ -9,6 +9,8 @@ import { EXIT, type ExitCode } from '../shared/command/exit-codes.ts'
 import { UsageError } from '../shared/command/failures.ts'
 import { printable, OUTPUT_OPTION, printResult } from '../shared/command/output.ts'
 
+const STOPPED_NAMED_MAX = 20
+
 /** Options of every command that can wait for gateways. */
 export const WAIT_OPTIONS = {
   wait: {
@@ -87,7 +89,7 @@ export function reportWrite(
 /** Prints the result of a rollout. Returns exit code 6 if a gateway is behind, and prints each with its reason. */
 export function reportRollout(rollout: Rollout | undefined, terminal: Terminal): ExitCode {
   if (rollout === undefined) return EXIT.ok
-  const { gateways, applied, revision, behind } = rollout
+  const { gateways, applied, revision, behind, stopped = [] } = rollout
   if (gateways === 0) terminal.say('no gateway is connected in the affected groups')
   else terminal.say(`${applied} of ${gateways} gateways serve revision ${revision}`)
   for (const gateway of behind) {
@@ -96,6 +98,14 @@ export function reportRollout(rollout: Rollout | undefined, terminal: Terminal):
         ? ''
         : ` at revision ${gateway.revision}`
     terminal.say(`  behind: ${gateway.name}${at}: ${gateway.reason ?? 'no reason given'}`)
+  }
+  if (stopped.length > 0) {
+    const names = stopped.slice(0, STOPPED_NAMED_MAX).map(({ name }) => name)
+    const more = stopped.length > names.length ? ` and ${stopped.length - names.length} more` : ''
+    terminal.say(
+      `  stopped without this change: ${names.join(', ')}${more}. A gateway that restarts and reaches no node serves its stored ` +
+        'config, unless that is older than its --stored-config-max-age. If one is permanently gone: raftway gateways forget NAME',
+    )
   }
   return behind.length === 0 ? EXIT.ok : EXIT.unavailable
 }

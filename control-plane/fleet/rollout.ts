@@ -13,6 +13,8 @@ export type Rollout = {
   readonly gateways: number
   readonly applied: number
   readonly behind: readonly Behind[]
+  /** Listed gateways that have stopped without the write. They may restart with their stored config. Omitted if there are none. */
+  readonly stopped?: readonly Omit<Behind, 'reason'>[]
 }
 
 /** A gateway that does not serve the write, and the reason. `revision`: what it serves; 0 if unknown. */
@@ -85,7 +87,7 @@ export class RolloutBoard {
     }
     const mayWait = request.timeoutMs > 0 && this.#waiting.size < ROLLOUTS_WAITING_MAX
     if (pending.size === 0 || !mayWait) {
-      resolve(rolloutOf(request, verdicts))
+      resolve(this.#outcomeOf(request, verdicts))
       return promise
     }
     const waiting: Waiting = {
@@ -143,15 +145,25 @@ export class RolloutBoard {
   #settle(waiting: Waiting): void {
     if (waiting.timer !== null) clearTimeout(waiting.timer)
     this.#waiting.delete(waiting)
-    waiting.settle(rolloutOf(waiting.request, waiting.verdicts))
+    waiting.settle(this.#outcomeOf(waiting.request, waiting.verdicts))
+  }
+
+  #outcomeOf(request: RolloutRequest, verdicts: ReadonlyMap<string, Verdict>): Rollout {
+    const stopped = this.#options.gateways
+      .statuses()
+      .filter(
+        (each) =>
+          each.gone === 'stopped' && isConcerned(each, request) && !hasReached(each, request),
+      )
+      .map(({ name, report }) => ({ name, revision: report?.revision ?? 0 }))
+      .sort((a, b) => (a.name < b.name ? -1 : 1))
+    return { ...rolloutOf(request, verdicts), ...(stopped.length > 0 && { stopped }) }
   }
 
   #verdictOf(status: GatewayStatus, request: RolloutRequest): Verdict {
     const { name, report } = status
-    const hasReached =
-      report !== null &&
-      (hasApplied(report, request.revision) || request.isCurrent?.(status) === true)
-    if (!status.connected && !hasReached) return this.#verdictOfAbsent(status)
+    const isReached = hasReached(status, request)
+    if (!status.connected && !isReached) return this.#verdictOfAbsent(status)
     if (report === null) return behind(name, 0, 'has not reported yet', false)
     const { revision, hash, quarantined, otherCluster, alarms = [] } = report
     if (otherCluster !== undefined) {
@@ -161,7 +173,7 @@ export class RolloutBoard {
       const reason = `serves the config of another cluster (${otherCluster})${remedy}`
       return behind(name, revision, reason, isWaiting)
     }
-    if (!hasReached) return behind(name, revision, 'has not applied yet', false)
+    if (!isReached) return behind(name, revision, 'has not applied yet', false)
     const refused = quarantined.find((each) =>
       request.definitions.has(definitionKey(each.kind, each.name)),
     )
@@ -182,6 +194,12 @@ function isConcerned(
   { groups }: RolloutRequest,
 ): boolean {
   return groups === undefined || hasGroup(groups, group)
+}
+
+function hasReached(status: GatewayStatus, { revision, isCurrent }: RolloutRequest): boolean {
+  return (
+    status.report !== null && (hasApplied(status.report, revision) || isCurrent?.(status) === true)
+  )
 }
 
 /** Whether a disconnected gateway may still serve requests. */

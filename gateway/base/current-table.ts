@@ -16,6 +16,8 @@ export class CurrentTable {
   rollout: { readonly id: string; readonly apis: readonly string[] | null } | null = null
   /** Whether the gateway ever had a config. An empty config counts. */
   hasConfig = false
+  /** Whether the config is older than `--stored-config-max-age`, and must not be served. */
+  isExpired = false
   /** Whether a target could interpret some path as belonging to a stricter route. */
   hasGuards = false
 

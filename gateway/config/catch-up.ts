@@ -8,6 +8,8 @@ const CATCH_UP_MS_MAX = 5_000
 export type CatchUpDependencies = {
   /** Holds new requests back, or releases them. */
   hold(isHeld: boolean): void
+  /** The workers serve the config of the node. Optional. */
+  onCaughtUp?(): void
   readonly logger: Logger
 }
 
@@ -77,6 +79,7 @@ export class CatchUp {
   }
 
   #caughtUp(): void {
+    this.#dependencies.onCaughtUp?.()
     this.#missing = null
     this.#release()
     this.#leftMs = CATCH_UP_MS_MAX

@@ -1,3 +1,4 @@
+import type { Alarms } from '../../shared/alarms.ts'
 import { unreachable } from '../../shared/assert.ts'
 import { describeError, isRaftwayError } from '../../shared/errors.ts'
 import { AWAY_MS_MAX } from '../../shared/limits.ts'
@@ -19,6 +20,7 @@ import { nodeOrder } from '../control/node-order.ts'
 import { ReadyNodeSearch } from '../control/ready-node-search.ts'
 import { reconnectMs } from '../control/reconnect.ts'
 import { Reporter } from '../control/reporter.ts'
+import { StoredConfigAge } from './stored-config-age.ts'
 import { WatchReader, type LineResult } from './watch-reader.ts'
 import { WatchStream, type WatchedNode, type WatchEnd } from './watch-stream.ts'
 import { DEFAULT_GROUP } from '../../shared/groups.ts'
@@ -33,6 +35,12 @@ export type FollowerOptions = {
   readonly access?: ControlAccess
   /** Default: every cluster is followed. */
   readonly guard?: ClusterGuard
+  /** Default: a stored config is served at any age. */
+  readonly storedConfig?: {
+    readonly dataDir: string
+    readonly ageMaxMs: number | null
+    readonly alarms: Alarms
+  }
   readonly labels: Readonly<Record<string, string>>
   readonly logger: Logger
 }
@@ -50,6 +58,8 @@ export type FollowerSink = {
   onConnection(status: ConnectionStatus, link: NodeLink | null): void
   /** Holds new requests while a node has changes that this gateway may lack, or releases them. Optional. */
   onHold?(isHeld: boolean): void
+  /** The stored config is too old to be served, or a node has replaced it. Optional. */
+  onExpired?(isExpired: boolean): void
   /** No node can be watched. The gateway keeps trying. Optional. */
   onAlone?(): void
   /** The cluster's session affinity key. Optional. */
@@ -97,6 +107,7 @@ export class ConfigFollower {
   readonly #access: ControlAccess
   readonly #search: ReadyNodeSearch
   readonly #catchUp: CatchUp
+  readonly #age: StoredConfigAge | null
   #firstWord: StartupWarning | null = null
   #stream: WatchStream | null = null
   #timer: NodeJS.Timeout | null = null
@@ -128,7 +139,14 @@ export class ConfigFollower {
       reason: null,
     }
     const { name, logger } = options
-    this.#catchUp = new CatchUp({ hold: (isHeld) => sink.onHold?.(isHeld), logger })
+    const { storedConfig: stored } = options
+    const onExpired = (isExpired: boolean) => sink.onExpired?.(isExpired)
+    this.#age =
+      typeof stored?.ageMaxMs === 'number'
+        ? new StoredConfigAge({ ...stored, ageMaxMs: stored.ageMaxMs, replica, logger, onExpired })
+        : null
+    const onCaughtUp = () => this.#age?.refresh()
+    this.#catchUp = new CatchUp({ hold: (isHeld) => sink.onHold?.(isHeld), onCaughtUp, logger })
     this.#access =
       options.access ?? new ControlAccess({ name, dataDir: '', token: null, ca: null, logger })
     this.#reporter = new Reporter({ name, access: this.#access }, (failure) => {
@@ -148,6 +166,11 @@ export class ConfigFollower {
 
   get status(): ConnectionStatus {
     return this.#status
+  }
+
+  /** Reads what the last process has stored. Call it before `start`. */
+  async open(): Promise<void> {
+    await Promise.all([this.#options.guard?.open(), this.#age?.open()])
   }
 
   start(): void {
@@ -173,6 +196,7 @@ export class ConfigFollower {
   async leave(): Promise<void> {
     await this.#reporter.sayStopped()
     this.stop()
+    await Promise.all([this.#options.guard?.close(), this.#age?.close()])
   }
 
   stop(): void {
@@ -316,11 +340,13 @@ export class ConfigFollower {
         this.#failures = 0
         this.#needsSnapshot = false
         this.#sink.onDelta(result.delta, isTrusted)
+        if (this.#stale === null) this.#age?.refresh()
         return true
       case 'alive':
         this.#failures = 0
         if (result.hasSkipped === true) this.#sink.onSkipped?.()
         this.#heardStale(result.stale)
+        if (result.stale === null && !this.#status.needsConfirmation) this.#age?.refresh()
         return true
       case 'nothing':
         return true

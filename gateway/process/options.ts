@@ -139,6 +139,14 @@ const OWN_OPTIONS = {
     description:
       'how long --wait counts this gateway if it disappears without stopping, at most --forget-gateways-after of the nodes; default 3m in Kubernetes, otherwise that maximum',
   },
+  storedConfigAgeMaxMs: {
+    flag: 'stored-config-max-age',
+    type: 'duration',
+    min: '1s',
+    max: '21d',
+    description:
+      'after a restart without a node, respond with 503 once the last contact with a node is this old; default never',
+  },
   stopDelayMs: {
     flag: 'stop-delay',
     type: 'duration',
@@ -364,6 +372,11 @@ function rulesOf(settings: SettingsOf<typeof OWN_OPTIONS>): readonly OptionRule[
       'definitionsDir',
       controlUrls.length === 0 || definitionsDir === null,
       'is for a gateway without a control plane; omit --control, and unset RAFTWAY_CONTROL',
+    ],
+    [
+      'storedConfigAgeMaxMs',
+      settings.storedConfigAgeMaxMs === null || definitionsDir === null,
+      'is for a gateway that follows nodes; omit it, or --definitions',
     ],
     [
       'labels',

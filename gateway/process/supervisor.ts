@@ -112,7 +112,6 @@ export class Supervisor {
   #checks: NodeJS.Timeout | undefined
   #access: ControlAccess | null = null
   #follower: ConfigFollower | null = null
-  #guard: ClusterGuard | null = null
   /** The cluster whose config is served from `step` on, and the one before it. */
   #origin: Origin = { clusterId: null, step: 0, before: null }
   #watchedCluster: string | null = null
@@ -324,7 +323,7 @@ export class Supervisor {
     await this.#services.close()
     await this.#deliveries.close()
     await this.#records?.close()
-    await Promise.all([this.#lastGood?.flush(), this.#guard?.close()])
+    await this.#lastGood?.flush()
     await this.#status.close()
     this.#logger.info({}, 'gateway has stopped')
   }
@@ -348,11 +347,11 @@ export class Supervisor {
     await this.#deliveries.open(access)
     const { replica } = this.#served
     const guard = new ClusterGuard({ name, dataDir, replica, alarms: this.#alarms, logger })
-    this.#guard = guard
-    await guard.open()
+    const ageMaxMs = this.#settings.storedConfigAgeMaxMs
+    const storedConfig = { dataDir, ageMaxMs, alarms: this.#alarms }
     const tests = new TestRequests(this.#settings, access, () => this.#ports)
     this.#serviceCalls.push(tests.calls)
-    const options = { name, group, controlUrls, access, guard, labels, logger }
+    const options = { name, group, controlUrls, access, guard, storedConfig, labels, logger }
     this.#follower = new ConfigFollower(options, replica, {
       onDelta: (delta, isTrusted) => this.#onDelta(delta, isTrusted),
       onSkipped: () => this.#onSkipped(),
@@ -369,6 +368,7 @@ export class Supervisor {
         this.#reportAgain()
       },
       onHold: (isHeld) => this.#pool.hold(isHeld),
+      onExpired: (isExpired) => this.#pool.expire(isExpired),
       onAlone: this.#begun.resolve,
       // It handles its own failures.
       onAffinityKey: (key) => void this.#affinityKey.learn(key),
@@ -376,6 +376,7 @@ export class Supervisor {
       onAsked: (request) => void this.#counts.respond(request),
       onTestRequest: (line) => tests.start(line),
     })
+    await this.#follower.open()
   }
 
   async #followDirectory(path: string): Promise<void> {
@@ -514,8 +515,7 @@ export class Supervisor {
       ...(readyCheck !== null && {
         checkApplication: applicationCheck(readyCheck, () => this.#pool.askTargets()),
       }),
-      unready: () =>
-        this.#isStopping ? 'GATEWAY_STOPPING' : this.#applied === null ? 'NO_CONFIG' : null,
+      unready: () => (this.#isStopping ? 'GATEWAY_STOPPING' : this.#hasConfig ? null : 'NO_CONFIG'),
       status: () => this.#statusDocument(),
       metrics: () => this.#metricsText(),
       targets: async () => ({
@@ -524,6 +524,10 @@ export class Supervisor {
       }),
       hosts: new OwnHosts({ hostname, networkInterfaces }, statusHosts),
     }
+  }
+
+  get #hasConfig(): boolean {
+    return this.#applied !== null && !this.#pool.isExpired
   }
 
   #position(): Applied {

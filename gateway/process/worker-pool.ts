@@ -87,6 +87,7 @@ export class WorkerPool {
   #isShared = true
   #isStopping = false
   #isHeld = false
+  #isExpired = false
   #recordsBlocks = false
   #restarts = 0
   /** Consecutive worker deaths without a successful start. */
@@ -223,6 +224,17 @@ export class WorkerPool {
   hold(isHeld: boolean): void {
     this.#isHeld = isHeld
     for (const link of this.#links.values()) link.send('hold', isHeld)
+  }
+
+  /** Whether workers refuse requests because the config is too old. */
+  get isExpired(): boolean {
+    return this.#isExpired
+  }
+
+  /** Makes workers refuse requests, or serve them again. Also applies to workers that start later. */
+  expire(isExpired: boolean): void {
+    this.#isExpired = isExpired
+    for (const link of this.#links.values()) link.send('expire', isExpired)
   }
 
   /** Starts or stops records for analytics and Sinks. */
@@ -397,6 +409,7 @@ export class WorkerPool {
     )
     this.#links.set(index, link)
     if (this.#isHeld) link.send('hold', true)
+    if (this.#isExpired) link.send('expire', true)
     return link
   }
 

@@ -87,6 +87,8 @@ export type WorkerCalls = {
   ): Promise<Ports | { readonly code: string; readonly reason: string }>
   /** Makes new requests wait, or releases them. */
   hold(isHeld: boolean): void
+  /** Refuses new requests because the config is too old, or serves them again. */
+  expire(isExpired: boolean): void
   /** Starts or stops records for analytics and Sinks. */
   recordBlocks(isOn: boolean): void
   /** Resolves after the last request. Idle connections stay open for `quietMs`. */

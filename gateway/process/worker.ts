@@ -271,6 +271,7 @@ function runWorker(parts: Parts, code: Optional['pluginCode']): WorkerCalls {
     },
     listen: (addresses, isShared) => changed.then(() => listen(parts, addresses, isShared)),
     hold: (isHeld) => void changed.then(() => parts.hold.set(isHeld)),
+    expire: (isExpired) => void changed.then(() => (parts.current.isExpired = isExpired)),
     recordBlocks: (isOn) => void (parts.records.sendsBlocks = isOn),
     drain: (quietMs) => (drained ??= drain(parts, quietMs).finally(stopLooking)),
     learnUsage: (totals, through) => parts.usage.learn(totalsOf(totals), through),

@@ -45,7 +45,8 @@ export function matchStage(context: RequestContext, services: RequestServices): 
   if (exchange.tls !== null && context.calledBy === null && services.tls?.isMisdirected(exchange))
     return OTHER_SERVER_NAME
   const hasDots = hasDotSegment(exchange.path)
-  if (!current.hasConfig) return hasDots ? refuseDots(context, services) : NO_CONFIG
+  if (!current.hasConfig || current.isExpired)
+    return hasDots ? refuseDots(context, services) : NO_CONFIG
   const { table } = current
   // An inner request already has its route.
   const route =

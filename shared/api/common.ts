@@ -35,6 +35,12 @@ const rolloutSchema = z.strictObject({
   behind: z.array(
     z.strictObject({ name: z.string(), revision: revisionSchema, reason: z.string() }),
   ),
+  stopped: z
+    .array(z.strictObject({ name: z.string(), revision: revisionSchema }))
+    .optional()
+    .describe(
+      'Gateways that stopped recently without the write. If one restarts while it reaches no node, it serves its stored config.',
+    ),
 })
 
 /** The response fields that every write may have. */

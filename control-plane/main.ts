@@ -250,6 +250,10 @@ class ServerProcess {
         electionMs: this.#options.electionMs,
         forgetGatewaysAfterMs: this.#options.forgetGatewaysAfterMs,
         gatewaysFile: join(this.#options.dataDir, 'gateways.known'),
+        leaderless: {
+          graceMs: this.#options.leaderlessGraceMs,
+          file: join(this.#options.dataDir, 'leader.seen'),
+        },
         sealKeys: this.#sealKeys,
         scrub: () => this.#scrub?.report ?? null,
         node: this.#options,

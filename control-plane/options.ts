@@ -192,6 +192,15 @@ const OWN_OPTIONS = {
     max: '30d',
     description: 'how long --wait counts a gateway that disappeared without stopping',
   },
+  leaderlessGraceMs: {
+    flag: 'leaderless-grace',
+    type: 'duration',
+    default: '24h',
+    min: '0s',
+    max: '30d',
+    description:
+      'how long a node without a leader accepts enrolled gateways and reusable tokens; 0s switches that off',
+  },
   tickMs: {
     type: 'integer',
     default: TICK_MS_DEFAULT,

@@ -138,6 +138,7 @@ export class Security {
     const service = new EnrolmentService({
       plane,
       credentials,
+      clock,
       logger,
       reasonForHolder: (role, name) => revocations.reasonForHolder(role, name),
       lifetimesMs: {
@@ -149,9 +150,9 @@ export class Security {
     this.certificateService = {
       authority: credentials.authority,
       fault: () => credentials.fault(),
-      enrol: (body, by) => {
+      enrol: (body, by, leaderlessUntilMs) => {
         const checked = check(enrolmentSchema, body)
-        if (checked.ok) return service.enrol(checked.value, rightOf(by))
+        if (checked.ok) return service.enrol(checked.value, rightOf(by), leaderlessUntilMs)
         const { issues } = checked
         throw new RaftwayError('INVALID_REQUEST', 'The enrolment is not valid.', { issues })
       },

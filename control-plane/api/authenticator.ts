@@ -89,6 +89,8 @@ export type Admitted = {
   readonly vouchedBy: { readonly name: string; readonly address: string } | null
   /** The token with which the certificate's holder enrolled, if known. */
   readonly enrolledWith?: TokenMark | null
+  /** When the caller's certificate expires, in milliseconds since 1970. */
+  readonly validToMs?: number
   /** Returns why an open stream must end, or null. The property is null if nothing can end the stream. */
   readonly refusal: (() => string | null) | null
 }
@@ -460,6 +462,7 @@ export class Authenticator {
         },
         vouchedBy: null,
         enrolledWith: peer.token,
+        validToMs: peer.validToMs,
         refusal: () => (peer.isRevoked() ? `the certificate of ${name} was revoked` : null),
       }
     }

@@ -15,6 +15,7 @@ import type { FaultBarrier } from '../base/fault-barrier.ts'
 import type { GatewayGate } from '../fleet/gateway-gate.ts'
 import type { GatewayBalance } from '../fleet/gateway-balance.ts'
 import type { GatewayRegistry } from '../fleet/gateway-registry.ts'
+import type { LeaderlessPeriod } from '../fleet/leaderless-period.ts'
 import type { Metrics } from './metrics.ts'
 import type { ReadingService } from '../fleet/readings.ts'
 import type { RolloutBoard } from '../fleet/rollout.ts'
@@ -48,6 +49,7 @@ export type ApiContext = {
   readonly barrier: Pick<FaultBarrier, 'report'>
   readonly balance: GatewayBalance
   readonly rollouts: RolloutBoard
+  readonly leaderless: LeaderlessPeriod
   readonly forwarder: Forwarder
   readonly counts: CountExchange
   readonly usage: UsageRelay
@@ -105,11 +107,13 @@ export type CertificateService = {
   fault(): string | null
   /**
    * Issues the certificate that the body requests, if the caller may have it. With a token, only the leader can do
-   * this, because it records the use. Any node can renew a certificate. Throws INVALID_REQUEST, FORBIDDEN or
-   * TOKEN_USED_UP.
+   * this, because it records the use. Any node can renew a certificate. `leaderlessUntilMs` is null unless the node has
+   * no leader. Then nothing is recorded, and the certificate expires by that time. Throws INVALID_REQUEST, FORBIDDEN,
+   * TOKEN_USED_UP or NO_LEADER.
    */
   enrol(
     body: unknown,
     by: Pick<Admitted, 'caller' | 'enrolledWith'>,
+    leaderlessUntilMs: number | null,
   ): Promise<{ readonly certificate: string; readonly authority: string }>
 }

@@ -23,6 +23,7 @@ import type { FaultBarrier } from '../base/fault-barrier.ts'
 import { GatewayGate } from '../fleet/gateway-gate.ts'
 import { GatewayBalance } from '../fleet/gateway-balance.ts'
 import { GatewayRegistry } from '../fleet/gateway-registry.ts'
+import { LeaderlessPeriod } from '../fleet/leaderless-period.ts'
 import { metricsSource } from './health.ts'
 import { openIdClient } from './console/openid-client.ts'
 import { KeptGateways } from '../fleet/kept-gateways.ts'
@@ -73,6 +74,8 @@ export type ApiOptions = {
   readonly forgetGatewaysAfterMs?: number
   /** File for the list of gateways. Omitted: the list does not survive a restart. */
   readonly gatewaysFile?: string
+  /** How long gateways are accepted without a leader, and the file for the time of the last one. */
+  readonly leaderless: { readonly graceMs: number; readonly file: string }
   readonly bounds?: Partial<ApiBounds>
   /** Options for authentication. Default: an open API. */
   readonly access?: Omit<AccessOptions, 'peerOf'> & Partial<Pick<AccessOptions, 'peerOf'>>
@@ -211,11 +214,11 @@ function createRoom(options: ApiOptions, guard: TargetGuard): ApiResources {
   const certificates = tls === undefined ? null : new ClientCertificates(tls, options)
   const authenticator = createAuthenticator(options, certificates, () => api)
   const hub = new WatchHub({ plane, clock, logger, bounds, metrics, otherWork, sealKeys })
-  const fleet = createFleet(options, { hub, bounds, metrics })
-  const { gateways, gate, balance, rollouts, counts } = fleet
+  const leaderWaitMs = Math.max(1_000, 2 * (options.electionMs ?? ELECTION_MS_DEFAULT))
+  const fleet = createFleet(options, { hub, bounds, metrics, leaderWaitMs })
+  const { gateways, gate, balance, rollouts, counts, leaderless } = fleet
   const kept = keptGateways(options, gateways)
   const webhooks = webhookEvents(options, { guard, gateways, groups: hub.groups })
-  const leaderWaitMs = Math.max(1_000, 2 * (options.electionMs ?? ELECTION_MS_DEFAULT))
   const forwarder = createForwarder(options, { metrics, leaderWaitMs })
   const usage = new UsageRelay({ plane, clock, forwarder })
   const background = [
@@ -263,9 +266,13 @@ function createRoom(options: ApiOptions, guard: TargetGuard): ApiResources {
       for (const each of [...parts, ...background]) each.close()
     },
     open: async () =>
-      void (await Promise.all([kept?.open(), startExtensions(api, host, extensions)])),
+      void (await Promise.all([
+        kept?.open(),
+        leaderless.open(),
+        startExtensions(api, host, extensions),
+      ])),
     async close() {
-      await kept?.close()
+      await Promise.all([kept?.close(), leaderless.close()])
       this.stop()
       await Promise.all([forwarder.close(), extensions.disposeAsync()])
       metrics.close()
@@ -276,9 +283,16 @@ function createRoom(options: ApiOptions, guard: TargetGuard): ApiResources {
 /** Creates the parts that track gateways. */
 function createFleet(
   options: ApiOptions,
-  { hub, bounds, metrics }: Pick<ApiContext, 'hub' | 'bounds' | 'metrics'>,
+  {
+    hub,
+    bounds,
+    metrics,
+    leaderWaitMs,
+  }: Pick<ApiContext, 'hub' | 'bounds' | 'metrics' | 'leaderWaitMs'>,
 ) {
-  const { plane, clock } = options
+  const { plane, clock, alarms, logger } = options
+  const { graceMs, file: path } = options.leaderless
+  const file = new KeptList<number>(path, 'last leader', logger)
   const { groups } = hub
   const hashAt = (revision: number, group: string) => groups.pointAt(group, revision)?.hash ?? null
   const gateways = new GatewayRegistry({
@@ -293,6 +307,7 @@ function createFleet(
     rollouts: new RolloutBoard({ gateways, hashAt }),
     counts: new CountExchange({ plane, clock, groups, metrics }),
     readings: new ReadingService({ plane, clock, gateways }),
+    leaderless: new LeaderlessPeriod({ plane, clock, alarms, graceMs, leaderWaitMs, file }),
     testRequests: new Map(),
     comparisons: new Map(),
     tls: options.tls ?? null,

@@ -108,9 +108,9 @@ export class ClientCertificates {
       throw new RaftwayError('UNAUTHENTICATED', `The caller is refused: ${proof.reason}.`)
     }
     if (proof.type !== 'certificate') return null
-    const { role, name, nodeId, token } = proof.certificate
+    const { role, name, nodeId, token, validToMs } = proof.certificate
     const isRevoked = (): boolean => this.proofOf(socket).type === 'refused'
-    return { role, name, nodeId, token, isRevoked }
+    return { role, name, nodeId, token, validToMs, isRevoked }
   }
 
   #onConnection(socket: TLSSocket): void {

@@ -7,9 +7,10 @@ import { keyOfEnrolment, type EnrolmentRequest } from '../../shared/protocols/en
 import { RaftwayError } from '../../shared/errors.ts'
 import { HOST_CHARS_MAX, NAME_CHARS_MAX } from '../../shared/limits.ts'
 import type { Logger } from '../../shared/logger.ts'
-import type { TokenUse } from '../../shared/callers/token-uses.ts'
+import { isNamed, usesMaxOf, type TokenUse } from '../../shared/callers/token-uses.ts'
+import type { Clock } from '../clock.ts'
 import type { ControlPlane } from '../ports.ts'
-import { useOfToken } from '../access/token-uses.ts'
+import { refusalOfUse, useOfToken } from '../access/token-uses.ts'
 import type { Credentials } from './credentials.ts'
 
 /** Names and addresses in one certificate. */
@@ -56,6 +57,7 @@ export type EnrolmentRight =
 export type EnrolmentOptions = {
   readonly plane: ControlPlane
   readonly credentials: Credentials
+  readonly clock: Pick<Clock, 'now'>
   readonly reasonForHolder: (role: CertificateRole, name: string) => string | null
   readonly lifetimesMs: Readonly<Record<CertificateRole, number>>
   readonly logger: Logger
@@ -63,7 +65,7 @@ export type EnrolmentOptions = {
 
 /**
  * Issues certificates to nodes and gateways. Runs on the leader, because token uses are counted in the replicated
- * state.
+ * state. A node without a leader accepts only tokens whose uses are not counted.
  */
 export class EnrolmentService {
   readonly #options: EnrolmentOptions
@@ -75,18 +77,24 @@ export class EnrolmentService {
   /**
    * Issues a certificate. A repeated request with the same key gets a new certificate, but the token counts one use.
    * Throws FORBIDDEN, TOKEN_USED_UP, INVALID_REQUEST, MEMBER_EXISTS, MEMBER_REMOVED, NOT_LEADER, and the errors of
-   * `write`.
+   * `write`. With `leaderlessUntilMs` (milliseconds since 1970), nothing is written, and the certificate expires by then.
    */
-  async enrol(request: EnrolmentRequest, right: EnrolmentRight): Promise<EnrolmentResponse> {
-    const { credentials, lifetimesMs, logger, plane } = this.#options
+  async enrol(
+    request: EnrolmentRequest,
+    right: EnrolmentRight,
+    leaderlessUntilMs: number | null = null,
+  ): Promise<EnrolmentResponse> {
+    const { credentials, clock, lifetimesMs, logger, plane } = this.#options
     const publicKey = this.#check(request, right)
-    const token =
-      right.type === 'token' ? await this.#useToken(request, right.name) : right.enrolledWith
     const { role, name, nodeId, hosts } = request
+    if (right.type === 'token' && leaderlessUntilMs !== null) this.#checkReusable(right.name, name)
+    else if (right.type === 'token')
+      await plane.write(useOfToken(right.name, { name, key: hashOf(request) }))
+    const token = right.type === 'token' ? markOf(plane, right.name) : right.enrolledWith
     // Only members have the cluster in their certificate. A node issues that certificate itself, after it has joined
     // and received the authority's seed.
     const clusterId = role === 'node' ? null : (plane.identity?.clusterId ?? null)
-    const lifetimeMs = lifetimesMs[role]
+    const lifetimeMs = Math.min(lifetimesMs[role], (leaderlessUntilMs ?? Infinity) - clock.now())
     const grant = { role, name, nodeId, hosts, clusterId, token, publicKey, lifetimeMs }
     const certificate = await credentials.issue(grant)
     const validTo = certificate.validToDate.toISOString()
@@ -150,8 +158,16 @@ export class EnrolmentService {
     throw new RaftwayError('MEMBER_EXISTS', detail)
   }
 
-  #useToken(request: EnrolmentRequest, token: string): Promise<TokenMark> {
-    return countUse(this.#options.plane, token, { name: request.name, key: hashOf(request) })
+  /** Throws NO_LEADER if the uses of the token must be counted, and FORBIDDEN if it does not allow the name. */
+  #checkReusable(token: string, gateway: string): void {
+    const { state, self } = this.#options.plane
+    const found = findToken(state, token)
+    if (!isNamed(found.spec, gateway)) throw refusalOfUse(found, gateway, 'other-name')
+    if (usesMaxOf(found.spec) === null) return
+    const detail =
+      `The token ${token} has a limit on uses, which only a leader can count, and ${self.name} has none. ` +
+      'Wait for a leader, or use a token with --names and without --max-uses.'
+    throw new RaftwayError('NO_LEADER', detail)
   }
 }
 
@@ -184,18 +200,20 @@ type Asker = {
   readonly enrolledWith?: TokenMark | null
 }
 
-/**
- * Records that a node or gateway enrolled with a token. Runs on the leader; repeated uses with the same key count once.
- * Returns the reference to the token for the certificate. Throws FORBIDDEN, TOKEN_USED_UP, and the errors of `write`.
- */
-async function countUse(
-  plane: Pick<ControlPlane, 'identity' | 'state' | 'write'>,
+/** The reference to a token in a certificate. Throws FORBIDDEN. */
+function markOf(
+  { identity, state }: Pick<ControlPlane, 'identity' | 'state'>,
   token: string,
-  use: TokenUse,
-): Promise<TokenMark> {
-  await plane.write(useOfToken(token, use))
-  const used = plane.state.get('Token', token)
-  if (used?.kind !== 'Token') throw new RaftwayError('FORBIDDEN', 'the token no longer exists')
-  const clusterId = plane.identity?.clusterId ?? ''
-  return { name: token, hash: used.spec.hash, clusterId, revision: used.revision }
+): TokenMark {
+  const { spec, revision } = findToken(state, token)
+  return { name: token, hash: spec.hash, clusterId: identity?.clusterId ?? '', revision }
+}
+
+function findToken(
+  state: ControlPlane['state'],
+  name: string,
+): Extract<Definition, { kind: 'Token' }> {
+  const found = state.get('Token', name)
+  if (found?.kind === 'Token') return found
+  throw new RaftwayError('FORBIDDEN', 'the token no longer exists')
 }

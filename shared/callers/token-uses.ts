@@ -35,7 +35,7 @@ export function isNamed({ names }: TokenSpec, name: string): boolean {
 }
 
 /** How many nodes or gateways a token admits. Null for any number. */
-function usesMaxOf({ role, names, maxUses }: TokenSpec): number | null {
+export function usesMaxOf({ role, names, maxUses }: TokenSpec): number | null {
   if (maxUses !== undefined) return maxUses
   if (role === 'node') return 1
   return role === 'gateway' && names === undefined ? 1 : null

@@ -6,6 +6,7 @@ import type { Admitted } from '../authenticator.ts'
 import { sendResponse } from '../response.ts'
 import { type Call, type Incoming, readInput, runOnLeader, localCall, rawCall } from '../calls.ts'
 import type { ApiContext, CertificateService } from '../context.ts'
+import { isForwarded } from './forward.ts'
 
 /** The authority's certificate is public. Issuing a certificate needs a token or an older certificate. */
 export const ENROLMENT_CALLS: readonly Call[] = [
@@ -15,20 +16,36 @@ export const ENROLMENT_CALLS: readonly Call[] = [
   }),
   rawCall(CLUSTER.enrol, async (call) => {
     const { api, request, response } = call
-    if (api.authenticator.admitted(request).caller.via !== 'certificate')
+    const { caller, validToMs = 0 } = api.authenticator.admitted(request)
+    const isOwnGateway = caller.role === 'gateway' && !isForwarded(request)
+    const untilMs = isOwnGateway ? await api.leaderless.admitEnrolment() : null
+    // A renewal writes nothing, so it is not forwarded.
+    if (caller.via !== 'certificate' && untilMs === null)
       return sendResponse(response, await runOnLeader(call, enrol))
-    // A renewal writes nothing, so it needs no leader.
-    const body = await enrol(call, await readInput(call))
+    // Certificates expire at whole seconds.
+    if (untilMs !== null && untilMs < validToMs + 1_000) {
+      const detail = `Only a leader can extend the certificate of ${caller.name}, and ${api.plane.self.name} has none (--leaderless-grace).`
+      throw new RaftwayError('NO_LEADER', detail)
+    }
+    const body = await enrol(call, await readInput(call), untilMs)
     sendResponse(response, { status: 201, revision: api.plane.state.revision, body })
   }),
 ]
 
-async function enrol({ api, request }: Incoming, body: unknown) {
+async function enrol(
+  { api, request }: Incoming,
+  body: unknown,
+  leaderlessUntilMs: number | null = null,
+) {
   const admitted = api.authenticator.admitted(request)
   const name = String((Object(body) as { readonly name?: unknown }).name)
   const isTransfer =
     admitted.caller.role === 'gateway' && checkName(api, admitted, name) === 'transfer'
-  const enrolled = await certificateServiceOf(api).enrol(body, admitted)
+  if (isTransfer && leaderlessUntilMs !== null) {
+    const detail = `Only a leader can move the name ${name} to another token, and ${api.plane.self.name} has none.`
+    throw new RaftwayError('NO_LEADER', detail)
+  }
+  const enrolled = await certificateServiceOf(api).enrol(body, admitted, leaderlessUntilMs)
   const transfers = isTransfer
     ? transfersOfName(api.plane.state.view('Token'), name, admitted.caller.name)
     : []

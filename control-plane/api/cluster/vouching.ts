@@ -13,6 +13,8 @@ export type Peer = {
   readonly nodeId: NodeId | null
   /** The token with which the holder enrolled, if the certificate contains it. */
   readonly token: TokenMark | null
+  /** When the certificate expires, in milliseconds since 1970. */
+  readonly validToMs: number
   /** Whether the certificate was revoked in the meantime. */
   readonly isRevoked: () => boolean
 }

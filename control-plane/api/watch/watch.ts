@@ -108,8 +108,9 @@ async function wantedBy(
   request: ApiRequest,
   { from, hash, gateway, 'label.*': labels = {} }: WatchCall['query'],
 ): Promise<WantedWatch> {
-  if (gateway !== undefined) await catchUpForGateway(api)
   const { group = null } = api.authenticator.admitted(request).caller
+  if (group !== null) await api.leaderless.admitWatch()
+  if (gateway !== undefined) await catchUpForGateway(api)
   const start = await watchStart(api, from)
   if (group === null) return { gateway, labels, group, start }
   return { gateway, labels, group, start: await api.hub.groups.startOf(group, start, hash) }

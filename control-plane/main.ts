@@ -329,6 +329,7 @@ class ServerProcess {
       heartbeatMs: this.#options.heartbeatMs,
       electionMs: this.#options.electionMs,
       auth: this.#common.auth,
+      staysLearner: this.#options.learner,
       backup: () => this.#backups?.report ?? null,
       alarms: this.#alarms,
       admission: new Admission({

@@ -78,6 +78,10 @@ const OWN_OPTIONS = {
     description:
       'form a cluster once this many fresh nodes see each other; more than half of the join list',
   },
+  learner: {
+    type: 'boolean',
+    description: 'stay a learner after joining: a replica for gateways that does not vote',
+  },
   rejoin: {
     type: 'boolean',
     description:

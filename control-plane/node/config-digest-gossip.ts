@@ -29,6 +29,8 @@ const digestNoteSchema = z.object({
   /** Omitted by members without automatic backups. */
   backup: backupReportSchema.optional(),
   alarms: alarmsSchema.optional(),
+  /** The member runs with `--learner`. */
+  staysLearner: z.boolean().optional(),
 })
 
 /** A member's status note: its revision and config hash, its disk space, and whether its API requires tokens. */
@@ -45,6 +47,7 @@ export type ConfigDigestGossipOptions = {
   readonly self: { readonly id: NodeId }
   /** Whether this node's API requires tokens. */
   readonly auth?: Auth
+  readonly staysLearner?: boolean
   /** This node's automatic backups. */
   readonly backup?: () => BackupReport | null
   readonly alarms?: Alarms
@@ -98,7 +101,7 @@ export class ConfigDigestGossip {
 
   /** Sends this node's status note to the others. */
   tell(): void {
-    const { self, auth, space, transport } = this.#options
+    const { self, auth, staysLearner, space, transport } = this.#options
     const backup = this.#options.backup?.() ?? null
     const alarms = this.#options.alarms?.list ?? []
     const { revision, hash, members } = this.#options.state()
@@ -108,6 +111,7 @@ export class ConfigDigestGossip {
       room: space.look(),
       ...(auth && { auth }),
       ...(backup && { backup }),
+      ...(staysLearner === true && { staysLearner }),
       ...(alarms.length > 0 && { alarms }),
     }
     for (const id of members.keys()) {
@@ -148,6 +152,12 @@ export class ConfigDigestGossip {
   /** The members among `ids` that recently reported enough free space. */
   withRoom(ids: readonly NodeId[]): ReadonlySet<NodeId> {
     return new Set(ids.filter((id) => this.#fresh(id)?.note.room === 'plenty'))
+  }
+
+  /** Whether a recent note of a member shows that it runs without `--learner`. */
+  wantsToVote(id: NodeId): boolean {
+    const note = this.#fresh(id)?.note
+    return note !== undefined && note.staysLearner !== true
   }
 
   /** Free space of a member according to its latest note; null if that note is old or missing. */

@@ -47,6 +47,8 @@ export type NodeOptions = {
   readonly electionMs: number
   /** Whether this node's API requires tokens. Omitted without an API. */
   readonly auth?: Auth
+  /** Whether this node asks not to be promoted automatically. */
+  readonly staysLearner?: boolean
   /** This node's automatic backups. */
   readonly backup?: () => BackupReport | null
   /** The alarms of this node, which it reports to the other members. */

@@ -13,7 +13,10 @@ export function tick(raft: Raft): void {
 
 function tickElection(raft: Raft): void {
   raft.electionElapsed++
-  if (!raft.isPromotable() || raft.electionElapsed < raft.electionTimeout) return
+  if (raft.electionElapsed < raft.electionTimeout) return
+  // A voter forgets a silent leader when it campaigns. A learner would believe forever that it is up to date.
+  if (raft.tracker.get(raft.id)?.isLearner === true) raft.leader = NO_NODE
+  if (!raft.isPromotable()) return
   raft.electionElapsed = 0
   step(raft, { type: 'hup', from: raft.id, to: raft.id, term: 0 })
 }

@@ -31,6 +31,8 @@ export type FollowerOptions = {
   readonly group?: string
   /** Addresses of nodes, at least one. Each gateway tries them in its own order. */
   readonly controlUrls: readonly string[]
+  /** Addresses of the nodes in the gateway's region. It prefers them to all others. Default: none. */
+  readonly localControlUrls?: readonly string[]
   /** Credentials for nodes. Default: none. */
   readonly access?: ControlAccess
   /** Default: every cluster is followed. */
@@ -127,7 +129,9 @@ export class ConfigFollower {
 
   constructor(options: FollowerOptions, replica: ConfigReplica, sink: FollowerSink) {
     this.#options = options
-    this.#urls = nodeOrder(options.name, options.controlUrls)
+    const local = options.localControlUrls ?? []
+    const remote = options.controlUrls.filter((url) => !local.includes(url))
+    this.#urls = [local, remote].flatMap((urls) => nodeOrder(options.name, urls))
     this.#replica = replica
     this.#sink = sink
     this.#status = {
@@ -157,6 +161,7 @@ export class ConfigFollower {
     })
     this.#search = new ReadyNodeSearch({
       urls: this.#urls,
+      localCount: local.length,
       agent: (origin) => this.#access.agent(origin, { keepAlive: false }),
       fleetSize: () => this.#reporter.fleetSize,
       mayFollow: (cluster) => options.guard?.mayFollow(cluster) ?? true,
@@ -289,6 +294,7 @@ export class ConfigFollower {
     this.#replica.secrets?.useWatchKey(node.secretsKey)
     this.#catchUp.answered(revision, this.#needsSnapshot)
     this.#opened(url, { ...node, needsConfirmation: false })
+    this.#search.lookForLocal(this.#at % this.#urls.length)
     return new WatchReader(this.#replica, clusterId)
   }
 
@@ -381,7 +387,7 @@ export class ConfigFollower {
     this.#stale = reason
     const { url } = this.#status
     if (reason === null) {
-      if (!this.#status.needsConfirmation) this.#search.end()
+      if (!this.#status.needsConfirmation) this.#search.lookForLocal(this.#at % this.#urls.length)
       this.#options.logger.info({ url }, 'the node is in sync with the cluster again')
       return
     }

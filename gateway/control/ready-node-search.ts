@@ -23,11 +23,15 @@ export type NodeCluster = {
 const ASK_MS = 500
 /** Without a leader, all gateways poll, each time on new connections. A large fleet must not prevent an election. */
 const SPREADS_BETWEEN_ASKS = 4
+/** How often a gateway that watches a remote node asks whether a local one is ready. */
+const ASK_LOCAL_MS = 3_000
 const RESPONSE_MS_MAX = 1_000
 
 /** The nodes to ask. `onFound` gets the index of the first ready one in `urls`. */
 export type ReadyNodeSearchDependencies = {
   readonly urls: readonly string[]
+  /** The first this many of `urls` are in the gateway's region. */
+  readonly localCount: number
   agent(origin: string): Agent
   /** Number of gateways in the cluster. */
   fleetSize(): number
@@ -38,7 +42,7 @@ export type ReadyNodeSearchDependencies = {
 type ReadyNode = { readonly hasRoom: boolean; readonly cluster: NodeCluster | null }
 
 /** One search. Responses after its end are ignored. */
-type Search = { readonly needsRoom: boolean; timer: NodeJS.Timeout }
+type Search = { readonly goal: 'ready' | 'room' | 'local'; timer: NodeJS.Timeout }
 
 /** Looks for another node that follows the cluster, by `GET /readyz`. */
 export class ReadyNodeSearch {
@@ -51,7 +55,7 @@ export class ReadyNodeSearch {
 
   /** Polls the other nodes repeatedly, because the watched node no longer follows the cluster. `watched` is its index. */
   begin(watched: number): void {
-    if (this.#search?.needsRoom === false) return
+    if (this.#search?.goal === 'ready') return
     this.end()
     const spreadMs = reconnectSpreadMs(this.#dependencies.fleetSize())
     const ask = (): void => {
@@ -62,16 +66,32 @@ export class ReadyNodeSearch {
       this.#askOthers(watched, search)
     }
     const firstMs = Math.max(ASK_MS, spreadMs) * Math.random()
-    const search: Search = { needsRoom: false, timer: setTimeout(ask, firstMs) }
+    const search: Search = { goal: 'ready', timer: setTimeout(ask, firstMs) }
     this.#search = search
   }
 
   /** Queries the other nodes once, because the watched node has too many gateways. Accepts only a node with spare capacity. */
   lookForRoom(watched: number): void {
     if (this.#search !== null) return
-    const search: Search = { needsRoom: true, timer: setTimeout(() => this.end(), RESPONSE_MS_MAX) }
+    const search: Search = { goal: 'room', timer: setTimeout(() => this.end(), RESPONSE_MS_MAX) }
     this.#search = search
     this.#askOthers(watched, search)
+  }
+
+  /** Ends any other search. If the watched node is in another region, polls the local nodes until one is ready. */
+  lookForLocal(watched: number): void {
+    this.end()
+    const { localCount } = this.#dependencies
+    if (localCount === 0 || watched < localCount) return
+    const ask = (): void => {
+      search.timer = setTimeout(ask, ASK_LOCAL_MS)
+      this.#askOthers(watched, search)
+    }
+    const search: Search = {
+      goal: 'local',
+      timer: setTimeout(ask, ASK_LOCAL_MS * (1 + Math.random())),
+    }
+    this.#search = search
   }
 
   end(): void {
@@ -110,15 +130,17 @@ export class ReadyNodeSearch {
   }
 
   #askOthers(watched: number, search: Search): void {
-    const { urls } = this.#dependencies
-    const others = urls.map((_, at) => at).filter((at) => at !== watched)
+    const { urls, localCount } = this.#dependencies
+    // Only a node that is out of sync is a reason to leave the region.
+    const candidates = localCount > 0 && search.goal !== 'ready' ? urls.slice(0, localCount) : urls
+    const others = candidates.map((_, at) => at).filter((at) => at !== watched)
     // One address may lead to several nodes, behind a load balancer.
     for (const at of others.length === 0 ? [watched] : others) this.#ask(at, search)
   }
 
   #ask(at: number, search: Search): void {
     this.ask(this.#dependencies.urls[at] ?? '', ({ hasRoom, cluster }) => {
-      if (this.#search !== search || (search.needsRoom && !hasRoom)) return
+      if (this.#search !== search || (search.goal === 'room' && !hasRoom)) return
       if (cluster !== null && !this.#dependencies.mayFollow(cluster)) return
       this.end()
       this.#dependencies.onFound(at)

@@ -69,6 +69,14 @@ const OWN_OPTIONS = {
     parse: mustBe('http:// or https://, a host and an optional port', originOf),
     description: 'API URLs of control-plane nodes; default http://127.0.0.1:7400',
   },
+  localControlUrls: {
+    flag: 'local-control',
+    type: 'list',
+    max: 64,
+    parse: mustBe('http:// or https://, a host and an optional port', originOf),
+    description:
+      'API URLs of the nodes in this region; the others in --control are used only while none of these is ready',
+  },
   http: {
     type: 'text',
     default: '0.0.0.0:8080',
@@ -376,6 +384,11 @@ function rulesOf(settings: SettingsOf<typeof OWN_OPTIONS>): readonly OptionRule[
     [
       'storedConfigAgeMaxMs',
       settings.storedConfigAgeMaxMs === null || definitionsDir === null,
+      'is for a gateway that follows nodes; omit it, or --definitions',
+    ],
+    [
+      'localControlUrls',
+      settings.localControlUrls.length === 0 || definitionsDir === null,
       'is for a gateway that follows nodes; omit it, or --definitions',
     ],
     [

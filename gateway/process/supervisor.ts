@@ -334,7 +334,7 @@ export class Supervisor {
   }
 
   async #firstConfig(): Promise<void> {
-    const { definitionsDir, dataDir, name, group, controlUrls, labels } = this.#settings
+    const { definitionsDir, dataDir, name } = this.#settings
     if (definitionsDir !== null && !schemeOf(definitionsDir))
       return await this.#followDirectory(definitionsDir)
     const loaded = (await this.#lastGood?.load(this.#served.replica.consumerStore)) ?? null
@@ -351,7 +351,7 @@ export class Supervisor {
     const storedConfig = { dataDir, ageMaxMs, alarms: this.#alarms }
     const tests = new TestRequests(this.#settings, access, () => this.#ports)
     this.#serviceCalls.push(tests.calls)
-    const options = { name, group, controlUrls, access, guard, storedConfig, labels, logger }
+    const options = { ...this.#settings, access, guard, storedConfig, logger }
     this.#follower = new ConfigFollower(options, replica, {
       onDelta: (delta, isTrusted) => this.#onDelta(delta, isTrusted),
       onSkipped: () => this.#onSkipped(),

@@ -87,7 +87,7 @@ export class Members {
     this.view = new ClusterView({ ...options, digests: this.digests, gate: this.gate })
     this.#stops = [
       clock.every(LEARNER_CHECK_MS, () => {
-        if (leadership.isLeading) this.changes.checkLearners()
+        if (leadership.isLeading) this.changes.checkLearners((id) => this.digests.wantsToVote(id))
       }),
       clock.every(PROGRESS_NOTE_MS, () => this.#tell()),
     ]

@@ -194,8 +194,8 @@ export class MembershipChanges {
     for (const { reject } of this.#pending.values()) reject(error)
   }
 
-  /** Promotes a learner that has stayed caught up. Called regularly on the leader. */
-  checkLearners(): void {
+  /** Promotes a learner that has stayed caught up, and wants to vote. Called regularly on the leader. */
+  checkLearners(wantsToVote: (id: NodeId) => boolean): void {
     const { raw, applier, logger } = this.#options
     const { learners } = applier.confState
     if (learners.length === 0 || this.#isBusy) return
@@ -209,7 +209,7 @@ export class MembershipChanges {
         learner.match + CAUGHT_UP_ENTRIES >= commit
       const checks = isCaughtUp ? (this.#steady.get(id) ?? 0) + 1 : 0
       this.#steady.set(id, checks)
-      if (checks < CAUGHT_UP_CHECKS) continue
+      if (checks < CAUGHT_UP_CHECKS || !wantsToVote(id)) continue
       this.#steady.delete(id)
       const name = applier.state.members.get(id)?.name ?? String(id)
       logger.info({ member: name }, 'learner has caught up: promoting it to voter')

@@ -116,7 +116,10 @@ const PROMOTE = defineCommand({
   usage: 'cluster promote <name>',
   summary: 'Promote a learner to voter now',
   examples: [
-    ['raftway cluster promote n4', 'Usually not needed: learners are promoted automatically'],
+    [
+      'raftway cluster promote n4',
+      'Needed only for a node with --learner: the others are promoted automatically',
+    ],
   ],
   positionals: { name: { describe: 'the learner', required: true } },
   options: OPTIONS,

@@ -111,7 +111,9 @@ export const GATEWAY_COMMANDS = [
         // A pod that is gone never returns under its name.
         ...('KUBERNETES_SERVICE_HOST' in terminal.env && { forgetAfterMs: POD_FORGOTTEN_MS }),
         ...given,
-        controlUrls: given.controlUrls ?? (given.definitionsDir ? [] : ['http://127.0.0.1:7400']),
+        controlUrls:
+          given.controlUrls ??
+          (given.definitionsDir || given.localControlUrls ? [] : ['http://127.0.0.1:7400']),
         token: await readGatewayToken(args, given.dataDir ?? '', logger),
         tokenFile: tokenFileOf(args),
         ca: args.ca === undefined ? null : await textOf(args.ca),

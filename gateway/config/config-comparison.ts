@@ -93,6 +93,7 @@ export class ConfigComparison {
   #reportPage({ ask, after }: ComparisonRequest): ComparisonReport {
     const keys = [...this.#differing.keys()].filter((key) => key > after).sort()
     const differences: ReportedDifference[] = []
+    const served = { clusterId: this.#replica.clusterId, revision: this.#replica.changedRevision }
     let chars = 0
     for (const key of keys) {
       const own = this.#replica.textOf(key)
@@ -101,8 +102,8 @@ export class ConfigComparison {
       differences.push({ ...nameOfKey(key), isServed: own !== undefined, spec })
       chars += hasSpec ? own.length : 0
       if (differences.length === COMPARED_PER_PAGE_MAX || chars >= PAGE_CHARS_MAX)
-        return { ask, differences, next: key }
+        return { ask, served, differences, next: key }
     }
-    return { ask, differences, next: null }
+    return { ask, served, differences, next: null }
   }
 }

@@ -75,7 +75,7 @@ const OWN_OPTIONS = {
     max: 64,
     parse: mustBe('http:// or https://, a host and an optional port', originOf),
     description:
-      'API URLs of the nodes in this region; the others in --control are used only while none of these is ready',
+      'API URLs of the nodes in this region; the gateway prefers them to those in --control',
   },
   http: {
     type: 'text',
@@ -373,7 +373,7 @@ function rulesOf(settings: SettingsOf<typeof OWN_OPTIONS>): readonly OptionRule[
   return [
     [
       'controlUrls',
-      controlUrls.length > 0 || definitionsDir !== null,
+      controlUrls.length + settings.localControlUrls.length > 0 || definitionsDir !== null,
       'specify at least one control-plane URL, or a definitions directory',
     ],
     [

@@ -82,6 +82,10 @@ export const CONFIRMATION = defineContracts('Gateways', {
     summary: 'Report how the config of a gateway differs from that of the cluster',
     body: z.strictObject({
       ask: z.uuid(),
+      served: z.strictObject({
+        clusterId: z.string().max(64).nullable(),
+        revision: revisionSchema,
+      }),
       differences: z
         .array(
           z.strictObject({

@@ -28,6 +28,8 @@ export type ReportedDifference = {
 /** The body of `POST /v1/gateways/{name}/differences`. */
 export type ComparisonReport = {
   readonly ask: string
+  /** The origin of the gateway's config, and the revision of its last change. */
+  readonly served: { readonly clusterId: string | null; readonly revision: number }
   /** Sorted by `definitionKey`. */
   readonly differences: readonly ReportedDifference[]
   /** `after` for the next page. Null on the last one. */

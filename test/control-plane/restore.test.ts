@@ -191,6 +191,7 @@ test('the report of a gateway concerns only its group, and can only remove acces
     quarantined: [],
   }
   await call(url, 'POST /v1/gateways/evil/report', { json: report })
+  const served = { clusterId: 'c', revision: 99 }
   const before = state.revision
   const compared = call(url, 'POST /v1/gateways/evil/compare')
   const keys = [{ name: 'planted', hash: 'a'.repeat(64) }]
@@ -209,10 +210,10 @@ test('the report of a gateway concerns only its group, and can only remove acces
     if (type !== 'compare') continue
     // Another gateway cannot respond in its place.
     await call(url, 'POST /v1/gateways/gw1/differences', {
-      json: { ask, differences: [], next: null },
+      json: { ask, served, differences: [], next: null },
     })
     await call(url, 'POST /v1/gateways/evil/differences', {
-      json: { ask, differences, next: null },
+      json: { ask, served, differences, next: null },
     })
     break
   }

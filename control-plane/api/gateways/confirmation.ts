@@ -46,7 +46,7 @@ export const CONFIRMATION_CALLS: readonly Call[] = [
     if (gateway.report !== null && gateway.report.otherCluster === undefined)
       return { isRestored, differences: [], revocations: [], next: null }
     const report = await requestComparison(api, gateway.name, query.after)
-    return { isRestored, ...(await review(api, gateway, report.differences)), next: report.next }
+    return { isRestored, ...(await review(api, gateway, report)), next: report.next }
   }),
   leaderCall(CONFIRMATION.reportDifferences, ({ api, params }, report) => {
     api.comparisons.get(`${params.name} ${report.ask}`)?.(report)
@@ -98,15 +98,15 @@ async function requestComparison(
 /** Checks a report against the cluster's own state. A definition outside the gateway's group counts as one that does not exist. */
 async function review(
   api: ApiContext,
-  { group = DEFAULT_GROUP, report }: GatewayStatus,
-  reported: readonly ReportedDifference[],
+  { group = DEFAULT_GROUP }: GatewayStatus,
+  { served, differences: reported }: ComparisonReport,
 ): Promise<Pick<Comparison, 'differences' | 'revocations'>> {
   const { state } = api.plane
   const { groups: feeds } = api.hub
-  const ancestor = state.ancestors.find(({ clusterId }) => clusterId === report?.otherCluster)
+  const ancestor = state.ancestors.find(({ clusterId }) => clusterId === served.clusterId)
   const backupRevision = (ancestor ?? state.ancestors.at(-1))?.revision ?? 0
   // An older config lacks credentials that were never revoked.
-  const isAhead = (report?.revision ?? 0) > backupRevision
+  const isAhead = served.revision > backupRevision
   const differences: Difference[] = []
   const revocations: Comparison['revocations'][number][] = []
   await feeds.settled()

@@ -47,7 +47,8 @@ async function startInstallation() {
     async observe(): Promise<unknown> {
       const served = await fetch(`http://127.0.0.1:${gateway?.httpPort}/`, { headers })
       const ready = await fetch(`http://127.0.0.1:${gateway?.statusPort}/readyz`)
-      const { body } = await call(`http://127.0.0.1:${gateway?.statusPort}`, 'GET /status')
+      const status = await fetch(`http://127.0.0.1:${gateway?.statusPort}/status`)
+      const body = JSON.parse(await status.text())
       return [served.status, ready.status, ...body.alarms.map(({ name }: { name: string }) => name)]
     },
   }

@@ -302,6 +302,7 @@ class ServerProcess {
     if (this.#aborted.signal.aborted) throw new RaftwayError('STOPPING', 'this node is stopping')
     const identity = this.#store.identity
     if (identity === null) throw new RaftwayError('INTERNAL', 'a formed node has an identity')
+    const { removeDeadAfterMs: afterMs, removeDeadMin: votersMin } = this.#options
     const node = new Node({
       identity,
       self: this.#self,
@@ -310,13 +311,7 @@ class ServerProcess {
         const { peers } = await expandJoin(this.#options.join, this.#lookup)
         return [...peers.values()].flat()
       },
-      removeDead:
-        this.#options.removeDeadAfterMs === null
-          ? null
-          : {
-              afterMs: this.#options.removeDeadAfterMs,
-              votersMin: this.#options.removeDeadMin,
-            },
+      removeDead: afterMs === null ? null : { afterMs, votersMin },
       store: this.#store,
       space: this.#space,
       transport,

@@ -216,8 +216,8 @@ function createRoom(options: ApiOptions, guard: TargetGuard): ApiResources {
   const hub = new WatchHub({ plane, clock, logger, bounds, metrics, otherWork, sealKeys })
   const leaderWaitMs = Math.max(1_000, 2 * (options.electionMs ?? ELECTION_MS_DEFAULT))
   const fleet = createFleet(options, { hub, bounds, metrics, leaderWaitMs })
-  const { gateways, gate, balance, rollouts, counts, leaderless } = fleet
-  const kept = keptGateways(options, gateways)
+  const { gateways, gate, balance, rollouts, counts } = fleet
+  const files = fleetFiles(options, fleet)
   const webhooks = webhookEvents(options, { guard, gateways, groups: hub.groups })
   const forwarder = createForwarder(options, { metrics, leaderWaitMs })
   const usage = new UsageRelay({ plane, clock, forwarder })
@@ -266,13 +266,9 @@ function createRoom(options: ApiOptions, guard: TargetGuard): ApiResources {
       for (const each of [...parts, ...background]) each.close()
     },
     open: async () =>
-      void (await Promise.all([
-        kept?.open(),
-        leaderless.open(),
-        startExtensions(api, host, extensions),
-      ])),
+      void (await Promise.all([files.open(), startExtensions(api, host, extensions)])),
     async close() {
-      await Promise.all([kept?.close(), leaderless.close()])
+      await files.close()
       this.stop()
       await Promise.all([forwarder.close(), extensions.disposeAsync()])
       metrics.close()
@@ -328,12 +324,19 @@ function webhookEvents(
   return [new QuotaAlerts(parts), new FleetEvents({ ...parts, eventsOf })]
 }
 
-function keptGateways(
+/** Opens and closes the parts of the fleet that have a file. */
+function fleetFiles(
   { gatewaysFile, clock, logger }: ApiOptions,
-  gateways: GatewayRegistry,
-): KeptGateways | null {
-  if (gatewaysFile === undefined) return null
-  return new KeptGateways({ gateways, clock, file: new KeptList(gatewaysFile, 'gateways', logger) })
+  { gateways, leaderless }: Pick<ApiContext, 'gateways' | 'leaderless'>,
+) {
+  const kept =
+    gatewaysFile === undefined
+      ? null
+      : new KeptGateways({ gateways, clock, file: new KeptList(gatewaysFile, 'gateways', logger) })
+  return {
+    open: () => Promise.all([kept?.open(), leaderless.open()]),
+    close: () => Promise.all([kept?.close(), leaderless.close()]),
+  }
 }
 
 function createForwarder(

@@ -125,6 +125,7 @@ class WatchCheck {
         return
       case 'crowded':
       case 'confirmed':
+      case 'compare':
       case 'read-counters':
       case 'test-request':
         return

@@ -51,7 +51,7 @@ async function startInstallation(way: (typeof WAYS)[number]) {
       return made.body.secret
     },
     /** The body, or the status of a refusal. */
-    async served(key: string): Promise<string | number> {
+    served: async (key: string): Promise<string | number> => {
       const headers = { 'x-api-key': key }
       const response = await fetch(`http://127.0.0.1:${gateway.httpPort}/`, { headers })
       const text = await response.text()

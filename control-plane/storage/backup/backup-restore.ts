@@ -52,7 +52,12 @@ export async function restoreBackup(options: {
   const partial = join(dataDir, PARTIAL)
   await mkdir(partial)
   const store = await openStoreIn(partial, logger)
-  const aborted = await fill(store, file, refounding).finally(() => store.close())
+  let aborted: readonly string[]
+  try {
+    aborted = await fill(store, file, refounding)
+  } finally {
+    await store.close()
+  }
   await rename(join(partial, 'db'), join(dataDir, 'db'))
   for (const folder of [dataDir, dirname(dataDir)]) await syncDirectory(folder)
   await rm(partial, { recursive: true })

@@ -44,7 +44,7 @@ async function startInstallation() {
       gateway = await startGateway({ ...options, ...ports }, SILENT)
     },
     /** The status of a request with the key, that of `/readyz`, and the alarms. */
-    async observe(): Promise<unknown> {
+    observe: async (): Promise<unknown> => {
       const served = await fetch(`http://127.0.0.1:${gateway?.httpPort}/`, { headers })
       const ready = await fetch(`http://127.0.0.1:${gateway?.statusPort}/readyz`)
       const status = await fetch(`http://127.0.0.1:${gateway?.statusPort}/status`)

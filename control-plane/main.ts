@@ -265,6 +265,10 @@ class ServerProcess {
         electionMs: this.#options.electionMs,
         forgetGatewaysAfterMs: this.#options.forgetGatewaysAfterMs,
         gatewaysFile: join(this.#options.dataDir, 'gateways.known'),
+        leaderless: {
+          graceMs: this.#options.leaderlessGraceMs,
+          file: join(this.#options.dataDir, 'leader.seen'),
+        },
         sealKeys: this.#sealKeys,
         scrub: () => this.#scrub?.report ?? null,
         node: this.#options,
@@ -313,18 +317,13 @@ class ServerProcess {
     if (this.#aborted.signal.aborted) throw new RaftwayError('STOPPING', 'this node is stopping')
     const identity = this.#store.identity
     if (identity === null) throw new RaftwayError('INTERNAL', 'a formed node has an identity')
+    const { removeDeadAfterMs: afterMs, removeDeadMin: votersMin } = this.#options
     const node = new Node({
       identity,
       self: this.#self,
       hints,
       seeds: () => this.#joinAddresses(),
-      removeDead:
-        this.#options.removeDeadAfterMs === null
-          ? null
-          : {
-              afterMs: this.#options.removeDeadAfterMs,
-              votersMin: this.#options.removeDeadMin,
-            },
+      removeDead: afterMs === null ? null : { afterMs, votersMin },
       store: this.#store,
       space: this.#space,
       transport,
@@ -337,6 +336,7 @@ class ServerProcess {
       heartbeatMs: this.#options.heartbeatMs,
       electionMs: this.#options.electionMs,
       auth: this.#common.auth,
+      staysLearner: this.#options.learner,
       backup: () => this.#backups?.report ?? null,
       alarms: this.#alarms,
       admission: new Admission({

@@ -78,6 +78,10 @@ const OWN_OPTIONS = {
     description:
       'form a cluster once this many fresh nodes see each other; more than half of the join list',
   },
+  learner: {
+    type: 'boolean',
+    description: 'stay a learner after joining: a replica for gateways that does not vote',
+  },
   rejoin: {
     type: 'boolean',
     description:
@@ -191,6 +195,15 @@ const OWN_OPTIONS = {
     min: '1s',
     max: '30d',
     description: 'how long --wait counts a gateway that disappeared without stopping',
+  },
+  leaderlessGraceMs: {
+    flag: 'leaderless-grace',
+    type: 'duration',
+    default: '24h',
+    min: '0s',
+    max: '30d',
+    description:
+      'how long a node without a leader accepts enrolled gateways and reusable tokens; 0s switches that off',
   },
   tickMs: {
     type: 'integer',

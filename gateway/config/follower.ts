@@ -1,14 +1,18 @@
+import type { Alarms } from '../../shared/alarms.ts'
 import { unreachable } from '../../shared/assert.ts'
 import { describeError, isRaftwayError } from '../../shared/errors.ts'
 import { AWAY_MS_MAX } from '../../shared/limits.ts'
 import type { Logger } from '../../shared/logger.ts'
 import { VERSION } from '../../shared/version.ts'
+import type { ComparisonReport } from '../../shared/protocols/comparison-protocol.ts'
 import type { ReadingRequest } from '../../shared/protocols/reading-protocol.ts'
 import type { TestRequestLine } from '../../shared/protocols/test-request-protocol.ts'
 import type { GatewayReport } from '../../shared/protocols/watch-protocol.ts'
 import type { Delta, ConfigReplica } from './config-replica.ts'
 import { CatchUp } from './catch-up.ts'
 import type { ClusterGuard } from './cluster-guard.ts'
+import { ConfigComparison } from './config-comparison.ts'
+import { NodeCalls } from '../control/node-calls.ts'
 import { ControlAccess } from '../control/control-access.ts'
 import { StartupWarning } from '../control/startup-warning.ts'
 import type { NodeLink } from '../control/node-link.ts'
@@ -16,7 +20,8 @@ import { nodeOrder } from '../control/node-order.ts'
 import { ReadyNodeSearch } from '../control/ready-node-search.ts'
 import { reconnectMs } from '../control/reconnect.ts'
 import { Reporter } from '../control/reporter.ts'
-import { readRefused, WatchReader, type LineResult } from './watch-reader.ts'
+import { StoredConfigAge } from './stored-config-age.ts'
+import { WatchReader, type LineResult } from './watch-reader.ts'
 import { WatchStream, type WatchedNode, type WatchEnd } from './watch-stream.ts'
 import { DEFAULT_GROUP } from '../../shared/groups.ts'
 
@@ -26,10 +31,18 @@ export type FollowerOptions = {
   readonly group?: string
   /** Addresses of nodes, at least one. Each gateway tries them in its own order. */
   readonly controlUrls: readonly string[]
+  /** Addresses of the nodes in the gateway's region. It prefers them to all others. Default: none. */
+  readonly localControlUrls?: readonly string[]
   /** Credentials for nodes. Default: none. */
   readonly access?: ControlAccess
   /** Default: every cluster is followed. */
   readonly guard?: ClusterGuard
+  /** Default: a stored config is served at any age. */
+  readonly storedConfig?: {
+    readonly dataDir: string
+    readonly ageMaxMs: number | null
+    readonly alarms: Alarms
+  }
   readonly labels: Readonly<Record<string, string>>
   readonly logger: Logger
 }
@@ -47,6 +60,8 @@ export type FollowerSink = {
   onConnection(status: ConnectionStatus, link: NodeLink | null): void
   /** Holds new requests while a node has changes that this gateway may lack, or releases them. Optional. */
   onHold?(isHeld: boolean): void
+  /** The stored config is too old to be served, or a node has replaced it. Optional. */
+  onExpired?(isExpired: boolean): void
   /** No node can be watched. The gateway keeps trying. Optional. */
   onAlone?(): void
   /** The cluster's session affinity key. Optional. */
@@ -74,6 +89,8 @@ export type ConnectionStatus = {
 /** After this many rounds of failed attempts, an earlier link no longer proves that upgrades get through. */
 const LINK_ROUNDS_MAX = 3
 
+const COMPARISON_BOUNDS = { silenceMs: 10_000, responseBytesMax: 16 * 1024 }
+
 const SILENT_WATCH =
   'the watch is open, but no data arrives: a proxy in between may buffer responses'
 
@@ -92,6 +109,7 @@ export class ConfigFollower {
   readonly #access: ControlAccess
   readonly #search: ReadyNodeSearch
   readonly #catchUp: CatchUp
+  readonly #age: StoredConfigAge | null
   #firstWord: StartupWarning | null = null
   #stream: WatchStream | null = null
   #timer: NodeJS.Timeout | null = null
@@ -112,7 +130,9 @@ export class ConfigFollower {
 
   constructor(options: FollowerOptions, replica: ConfigReplica, sink: FollowerSink) {
     this.#options = options
-    this.#urls = nodeOrder(options.name, options.controlUrls)
+    const local = options.localControlUrls ?? []
+    const remote = options.controlUrls.filter((url) => !local.includes(url))
+    this.#urls = [local, remote].flatMap((urls) => nodeOrder(options.name, urls))
     this.#replica = replica
     this.#sink = sink
     this.#status = {
@@ -124,7 +144,14 @@ export class ConfigFollower {
       reason: null,
     }
     const { name, logger } = options
-    this.#catchUp = new CatchUp({ hold: (isHeld) => sink.onHold?.(isHeld), logger })
+    const { storedConfig: stored } = options
+    const onExpired = (isExpired: boolean) => sink.onExpired?.(isExpired)
+    this.#age =
+      typeof stored?.ageMaxMs === 'number'
+        ? new StoredConfigAge({ ...stored, ageMaxMs: stored.ageMaxMs, replica, logger, onExpired })
+        : null
+    const onCaughtUp = () => this.#age?.refresh()
+    this.#catchUp = new CatchUp({ hold: (isHeld) => sink.onHold?.(isHeld), onCaughtUp, logger })
     this.#access =
       options.access ?? new ControlAccess({ name, dataDir: '', token: null, ca: null, logger })
     this.#reporter = new Reporter({ name, access: this.#access }, (failure) => {
@@ -135,6 +162,7 @@ export class ConfigFollower {
     })
     this.#search = new ReadyNodeSearch({
       urls: this.#urls,
+      localCount: local.length,
       agent: (origin) => this.#access.agent(origin, { keepAlive: false }),
       fleetSize: () => this.#reporter.fleetSize,
       mayFollow: (cluster) => options.guard?.mayFollow(cluster) ?? true,
@@ -144,6 +172,11 @@ export class ConfigFollower {
 
   get status(): ConnectionStatus {
     return this.#status
+  }
+
+  /** Reads what the last process has stored. Call it before `start`. */
+  async open(): Promise<void> {
+    await Promise.all([this.#options.guard?.open(), this.#age?.open()])
   }
 
   start(): void {
@@ -169,6 +202,7 @@ export class ConfigFollower {
   async leave(): Promise<void> {
     await this.#reporter.sayStopped()
     this.stop()
+    await Promise.all([this.#options.guard?.close(), this.#age?.close()])
   }
 
   /** Another process reports under this name from now on. The config is still followed, because a change may revoke a key. */
@@ -212,7 +246,7 @@ export class ConfigFollower {
 
   #watch(url: string): void {
     if (this.#isStopped) return
-    let reader: WatchReader | null = null
+    let reader: WatchReader | ConfigComparison | null = null
     let isTrusted = false
     const { token } = this.#access
     const agent = this.#access.agent(url, { keepAlive: false })
@@ -223,7 +257,7 @@ export class ConfigFollower {
           isTrusted = node.version === VERSION
           reader = this.#begin(url, node)
         },
-        onLine: (line) => this.#take(reader?.read(line) ?? readRefused(line), isTrusted),
+        onLine: (line) => reader === null || this.#take(reader.read(line), isTrusted),
         onEnd: (end) => {
           if (end.isRefused) this.#access.refused()
           if (this.#stream === stream) this.#ended(url, end)
@@ -248,16 +282,16 @@ export class ConfigFollower {
     return `/v1/watch?${query.toString()}`
   }
 
-  /** A node has responded. Returns the reader for its config, or null if the gateway does not follow this watch. */
-  #begin(url: string, node: WatchedNode): WatchReader | null {
-    const { clusterId, revision, affinityKey } = node
+  /** A node has responded. Returns the reader for its lines, or null if the gateway has closed this watch. */
+  #begin(url: string, node: WatchedNode): WatchReader | ConfigComparison | null {
+    const { clusterId, revision, ancestors, affinityKey } = node
     const isKnown = clusterId !== null && revision !== null
-    if (isKnown && this.#options.guard?.admit({ clusterId, revision }) === false) {
+    if (isKnown && this.#options.guard?.admit({ clusterId, revision, ancestors }) === false) {
       this.#catchUp.alone()
       this.#opened(url, { ...node, needsConfirmation: true })
       // Other addresses may still lead to the gateway's own cluster.
       this.#search.begin(this.#at % this.#urls.length)
-      return null
+      return new ConfigComparison(this.#replica, (report) => this.#sendComparison(url, report))
     }
     if (this.#replica.isOfOtherCluster(clusterId) && !this.#needsSnapshot) {
       this.#loadSnapshot()
@@ -267,7 +301,21 @@ export class ConfigFollower {
     this.#replica.secrets?.useWatchKey(node.secretsKey)
     this.#catchUp.answered(revision, this.#needsSnapshot)
     this.#opened(url, { ...node, needsConfirmation: false })
+    this.#search.lookForLocal(this.#at % this.#urls.length)
     return new WatchReader(this.#replica, clusterId)
+  }
+
+  #sendComparison(url: string, report: ComparisonReport): void {
+    const { name, logger } = this.#options
+    const calls = new NodeCalls(name, () => this.#access)
+    calls.follow(url)
+    // The node tells the operator if no report arrives.
+    void calls
+      .post('differences', report, COMPARISON_BOUNDS)
+      .catch((error: unknown) =>
+        logger.warn({ url, reason: describeError(error) }, 'a comparison was not delivered'),
+      )
+      .finally(() => calls.follow(null))
   }
 
   /** Watches the same node again. Changes of another cluster cannot be applied to the replica. */
@@ -305,11 +353,13 @@ export class ConfigFollower {
         this.#failures = 0
         this.#needsSnapshot = false
         this.#sink.onDelta(result.delta, isTrusted)
+        if (this.#stale === null) this.#age?.refresh()
         return true
       case 'alive':
         this.#failures = 0
         if (result.hasSkipped === true) this.#sink.onSkipped?.()
         this.#heardStale(result.stale)
+        if (result.stale === null && !this.#status.needsConfirmation) this.#age?.refresh()
         return true
       case 'nothing':
         return true
@@ -344,7 +394,7 @@ export class ConfigFollower {
     this.#stale = reason
     const { url } = this.#status
     if (reason === null) {
-      if (!this.#status.needsConfirmation) this.#search.end()
+      if (!this.#status.needsConfirmation) this.#search.lookForLocal(this.#at % this.#urls.length)
       this.#options.logger.info({ url }, 'the node is in sync with the cluster again')
       return
     }

@@ -69,6 +69,14 @@ const OWN_OPTIONS = {
     parse: mustBe('http:// or https://, a host and an optional port', originOf),
     description: 'API URLs of control-plane nodes; default http://127.0.0.1:7400',
   },
+  localControlUrls: {
+    flag: 'local-control',
+    type: 'list',
+    max: 64,
+    parse: mustBe('http:// or https://, a host and an optional port', originOf),
+    description:
+      'API URLs of the nodes in this region; the gateway prefers them to those in --control',
+  },
   http: {
     type: 'text',
     default: '0.0.0.0:8080',
@@ -138,6 +146,14 @@ const OWN_OPTIONS = {
     max: '30d',
     description:
       'how long --wait counts this gateway if it disappears without stopping, at most --forget-gateways-after of the nodes; default 3m in Kubernetes, otherwise that maximum',
+  },
+  storedConfigAgeMaxMs: {
+    flag: 'stored-config-max-age',
+    type: 'duration',
+    min: '1s',
+    max: '21d',
+    description:
+      'after a restart without a node, respond with 503 once the last contact with a node is this old; default never',
   },
   stopDelayMs: {
     flag: 'stop-delay',
@@ -357,13 +373,23 @@ function rulesOf(settings: SettingsOf<typeof OWN_OPTIONS>): readonly OptionRule[
   return [
     [
       'controlUrls',
-      controlUrls.length > 0 || definitionsDir !== null,
+      controlUrls.length + settings.localControlUrls.length > 0 || definitionsDir !== null,
       'specify at least one control-plane URL, or a definitions directory',
     ],
     [
       'definitionsDir',
       controlUrls.length === 0 || definitionsDir === null,
       'is for a gateway without a control plane; omit --control, and unset RAFTWAY_CONTROL',
+    ],
+    [
+      'storedConfigAgeMaxMs',
+      settings.storedConfigAgeMaxMs === null || definitionsDir === null,
+      'is for a gateway that follows nodes; omit it, or --definitions',
+    ],
+    [
+      'localControlUrls',
+      settings.localControlUrls.length === 0 || definitionsDir === null,
+      'is for a gateway that follows nodes; omit it, or --definitions',
     ],
     [
       'labels',

@@ -275,6 +275,7 @@ function runWorker(parts: Parts, code: Optional['pluginCode']): WorkerCalls {
       changed.then(() => withInheritedSockets(inherited, () => listen(parts, addresses, isShared))),
     listSockets: listOpenSockets,
     hold: (isHeld) => void changed.then(() => parts.hold.set(isHeld)),
+    expire: (isExpired) => void changed.then(() => (parts.current.isExpired = isExpired)),
     recordBlocks: (isOn) => void (parts.records.sendsBlocks = isOn),
     drain: (quietMs, endless) => (drained ??= drain(parts, quietMs, endless).finally(stopLooking)),
     learnUsage: (totals, through) => parts.usage.learn(totalsOf(totals), through),

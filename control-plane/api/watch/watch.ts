@@ -6,8 +6,10 @@ import { AFFINITY_KEY_HEADER } from '../../../shared/protocols/affinity-key.ts'
 import { RaftwayError } from '../../../shared/errors.ts'
 import { LINK_PROTOCOL } from '../../../shared/protocols/link-protocol.ts'
 import {
+  ANCESTORS_HEADER,
   CLUSTER_ID_HEADER,
   FLEET_SIZE_HEADER,
+  formatAncestors,
   WATCH_FORMAT,
   SECRETS_KEY_HEADER,
 } from '../../../shared/protocols/watch-format.ts'
@@ -106,8 +108,9 @@ async function wantedBy(
   request: ApiRequest,
   { from, hash, gateway, 'label.*': labels = {} }: WatchCall['query'],
 ): Promise<WantedWatch> {
-  if (gateway !== undefined) await catchUpForGateway(api)
   const { group = null } = api.authenticator.admitted(request).caller
+  if (group !== null) await api.leaderless.admitWatch()
+  if (gateway !== undefined) await catchUpForGateway(api)
   const start = await watchStart(api, from)
   if (group === null) return { gateway, labels, group, start }
   return { gateway, labels, group, start: await api.hub.groups.startOf(group, start, hash) }
@@ -141,6 +144,7 @@ function headersOf(
         }),
         [AFFINITY_KEY_HEADER]: affinityKeyOf(api),
         [FLEET_SIZE_HEADER]: api.balance.fleetSize,
+        [ANCESTORS_HEADER]: formatAncestors(api.plane.state.ancestors),
         ...(identity !== null && { [CLUSTER_ID_HEADER]: identity.clusterId }),
       }),
   }

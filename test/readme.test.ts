@@ -41,9 +41,9 @@ const ROOT = join(import.meta.dirname, '..')
 
 /**
  * Marks of shell blocks that a test runs: `guides.test.ts` and, for README, `walk-through.test.ts`, `drill.test.ts` on the box with this name,
- * or `packages.test.ts` on a fresh machine.
+ * `packages.test.ts` on a fresh machine, or `production.test.ts` on several.
  */
-const TYPED = /^(dev|admin|n[1-4]|gw|spare|machine|authority|kubernetes|store)$/
+const TYPED = /^(dev|admin|n[1-4]|gw|spare|machine|authority|kubernetes|store|production \w+)$/
 
 test('every shell block in the pages is run by a test, or says why not', () => {
   const blocks = PAGES.flatMap((page) => blocksOf(page)).filter(({ language }) => language === 'sh')

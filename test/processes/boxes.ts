@@ -152,7 +152,9 @@ export class Bridge {
   }
 
   /** `address` is for the programs of `start`. The network ends by itself after `seconds`. */
-  static async open(options: { readonly address?: string; readonly seconds?: number } = {}): Promise<Bridge> {
+  static async open(
+    options: { readonly address?: string; readonly seconds?: number } = {},
+  ): Promise<Bridge> {
     const holder = await Holder.start(options.seconds)
     // Otherwise the bridge takes the hardware address of one of its ports, which may go away.
     within(holder, ['ip', 'link', 'add', 'br0', 'address', '02:00:00:00:00:01', 'type', 'bridge'])

@@ -17,7 +17,7 @@ export const MACHINE_NEEDS = [
   'ip',
 ]
 /** Packages that a typical Debian server has, and a minimal installation lacks. */
-const PROGRAMS = ['systemd-sysv', 'curl', 'openssl', 'libatomic1']
+const PROGRAMS = ['systemd-sysv', 'curl', 'openssl', 'libatomic1', 'openssh-server']
 
 /** Installs a fresh Debian into a tar file, from the sources of this machine. Takes most of a minute. */
 export async function installDebian(file: string): Promise<void> {
@@ -48,17 +48,26 @@ export function unpackDisk(file: string, root: string): void {
   execFileSync('tar', ['-xf', file, '-C', root])
 }
 
+/** Writes a copy of a deb with a later version to `<tree>.deb`, and returns that path. */
+export function makeUpgrade(deb: string, tree: string): string {
+  execFileSync('dpkg-deb', ['--raw-extract', deb, tree])
+  execFileSync('sed', ['-i', 's/^Version: .*/&.1/', join(tree, 'DEBIAN/control')])
+  execFileSync('dpkg-deb', ['-Znone', '--build', tree, `${tree}.deb`])
+  return `${tree}.deb`
+}
+
 /** A Debian machine with a running systemd, made of namespaces. It has its own ports. */
 export class Machine {
   /** Its disk. */
   readonly root: string
   readonly #outer: ChildProcess
-  readonly #pid: number
+  /** Its first process, as this machine sees it. */
+  readonly pid: number
 
   private constructor(root: string, outer: ChildProcess, pid: number) {
     this.root = root
     this.#outer = outer
-    this.#pid = pid
+    this.pid = pid
   }
 
   /** Boots the disk in the folder `root`, which `unpackDisk` wrote. */
@@ -90,7 +99,7 @@ export class Machine {
 
   /** Runs commands as root, in /root. Returns the exit code and all output. */
   async try(lines: string): Promise<{ readonly code: number | null; readonly text: string }> {
-    const enter = ['-t', String(this.#pid), ...'-m -p -n -u -i -C -r -w'.split(' ')]
+    const enter = ['-t', String(this.pid), ...'-m -p -n -u -i -C -r -w'.split(' ')]
     const env = [
       'env',
       '-i',
@@ -116,7 +125,7 @@ export class Machine {
   /** Ends every process of the machine. Its disk stays. */
   async close(): Promise<void> {
     const ended = once(this.#outer, 'exit')
-    process.kill(this.#pid, 'SIGKILL')
+    process.kill(this.pid, 'SIGKILL')
     await ended
   }
 }

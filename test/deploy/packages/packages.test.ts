@@ -13,7 +13,7 @@ import { OAUTH2_PROXY } from '../../servers/catalog/oauth2-proxy.ts'
 import { PEBBLE } from '../../servers/catalog/pebble.ts'
 import { has, needs, skipWithout } from '../../skips/needs.ts'
 import { temporaryFolder } from '../../kit/folders.ts'
-import { installDebian, Machine, MACHINE_NEEDS, unpackDisk } from './machine.ts'
+import { installDebian, Machine, MACHINE_NEEDS, makeUpgrade, unpackDisk } from './machine.ts'
 import { startOutsideWorld } from './outside-world.ts'
 
 const UNITS = ['raftway-server.service', 'raftway-gateway.service']
@@ -177,7 +177,7 @@ describe('packages', needs(...MACHINE_NEEDS), () => {
     await machine.type('systemctl restart raftway-server; raftway health --ready')
     await machine.type(`${WITH_TOKEN} raftway stats; raftway consumer create alice`)
 
-    const next = makeUpgrade(join(folder, 'next'))
+    const next = makeUpgrade(packageFile('*.deb'), join(folder, 'next'))
     await copyFile(next, join(machine.root, 'root/raftway_2.deb'))
     const before = await machine.type('systemctl show -P MainPID raftway-server')
     await machine.type('apt-get install -y ./raftway_2.deb')
@@ -226,14 +226,6 @@ describe('packages', needs(...MACHINE_NEEDS), () => {
   async function expectAlice(machine: Machine): Promise<void> {
     expect(await machine.type(`${WITH_TOKEN} raftway get consumers`)).toContain('alice')
     expect(await machine.type('cat /etc/raftway/server.env')).toContain('RAFTWAY_ANALYTICS_KEEP=7d')
-  }
-
-  /** The same package with a later version. */
-  function makeUpgrade(tree: string): string {
-    execFileSync('dpkg-deb', ['--raw-extract', packageFile('*.deb'), tree])
-    execFileSync('sed', ['-i', 's/^Version: .*/&.1/', join(tree, 'DEBIAN/control')])
-    execFileSync('dpkg-deb', ['-Znone', '--build', tree, `${tree}.deb`])
-    return `${tree}.deb`
   }
 
   test('the rpm has the same services, and starts them on request', async () => {

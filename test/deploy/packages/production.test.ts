@@ -16,7 +16,11 @@ import { installDebian, Machine, MACHINE_NEEDS, makeUpgrade, unpackDisk } from '
 const NODES = ['n1', 'n2', 'n3']
 const GATEWAYS = ['gw1', 'gw2']
 const NAMES = [...NODES, ...GATEWAYS]
-const GROUPS: Readonly<Record<string, readonly string[]>> = { all: NAMES, nodes: NODES, gateways: GATEWAYS }
+const GROUPS: Readonly<Record<string, readonly string[]>> = {
+  all: NAMES,
+  nodes: NODES,
+  gateways: GATEWAYS,
+}
 const addressOf = (name: string): string => `10.0.0.${NAMES.indexOf(name) + 1}`
 
 describe('going to production', needs(...MACHINE_NEEDS, 'ssh-keygen'), () => {
@@ -58,7 +62,9 @@ describe('going to production', needs(...MACHINE_NEEDS, 'ssh-keygen'), () => {
   async function boot(name: string): Promise<void> {
     const root = join(folder, `machine-${boots++}`)
     unpackDisk(disk, root)
-    await Promise.all(['.ssh', 'next'].map((each) => mkdir(join(root, 'root', each), { recursive: true })))
+    await Promise.all(
+      ['.ssh', 'next'].map((each) => mkdir(join(root, 'root', each), { recursive: true })),
+    )
     await link(debs.first, join(root, 'root', basename(debs.first)))
     await link(debs.next, join(root, 'root/next', basename(debs.next)))
     await copyFile(join(folder, 'id_ed25519'), join(root, 'root/.ssh/id_ed25519'))
@@ -112,7 +118,8 @@ describe('going to production', needs(...MACHINE_NEEDS, 'ssh-keygen'), () => {
     await type('--founding')
     await copyFile(join(home('n1'), 'founding.token'), join(folder, 'founding.token'))
     await type('RAFTWAY_EXPECT=3')
-    const hasToken = (name: string) => existsSync(join(machine(name).root, 'var/lib/raftway/admin.token'))
+    const hasToken = (name: string) =>
+      existsSync(join(machine(name).root, 'var/lib/raftway/admin.token'))
     await until('the first token', () => NODES.some(hasToken))
     await type('raftway login')
     await type('rm founding.token')
@@ -126,14 +133,20 @@ describe('going to production', needs(...MACHINE_NEEDS, 'ssh-keygen'), () => {
 
   test('backup and upgrade', async () => {
     await type('snapshot save')
-    const pids = () => Promise.all(GATEWAYS.map((name) => machine(name).type('systemctl show -P MainPID raftway-gateway')))
+    const pids = () =>
+      Promise.all(
+        GATEWAYS.map((name) => machine(name).type('systemctl show -P MainPID raftway-gateway')),
+      )
     const before = await pids()
     await type('raftway health --ready')
     await type('apt-get install')
     for (const [at, pid] of (await pids()).entries()) expect(pid).not.toBe(before[at])
     // The old processes end once they have closed their WebSockets.
     for (const [at, name] of GATEWAYS.entries())
-      await until('the drain', async () => (await machine(name).try(`test -e /proc/${before[at]}`)).code !== 0)
+      await until(
+        'the drain',
+        async () => (await machine(name).try(`test -e /proc/${before[at]}`)).code !== 0,
+      )
     await untilShown('raftway doctor', /no problems found/)
   })
 
@@ -163,8 +176,11 @@ describe('going to production', needs(...MACHINE_NEEDS, 'ssh-keygen'), () => {
   })
 
   test('no request has failed, and the revoked key has never worked again', async () => {
-    const call = 'curl -s --cacert api.crt --resolve api.example.com:443:10.0.0.5 https://api.example.com/'
-    expect(await machine('n1').type(`${call} -H "X-Api-Key: $(cat laptop.key)"`)).toContain('API_KEY')
+    const call =
+      'curl -s --cacert api.crt --resolve api.example.com:443:10.0.0.5 https://api.example.com/'
+    expect(await machine('n1').type(`${call} -H "X-Api-Key: $(cat laptop.key)"`)).toContain(
+      'API_KEY',
+    )
     traffic.process.kill('SIGTERM')
     const [, json = ''] = await traffic.says(/^totals (.*)$/m)
     console.log(`Going to production: ${json}`)

@@ -15,7 +15,8 @@ const PAUSE_MS = 100
 const GOING_AWAY = 1001
 
 const totals = { requests: 0, refusals: 0, echoes: 0, orderlyCloses: 0, failures: 0 }
-const read = (name: string): string => readFileSync(join(process.argv[2] ?? '', name), 'utf8').trim()
+const read = (name: string): string =>
+  readFileSync(join(process.argv[2] ?? '', name), 'utf8').trim()
 
 function fail(what: string): void {
   totals.failures++
@@ -59,7 +60,9 @@ async function chat(host: string): Promise<void> {
   }
 }
 
-const service = createServer((incoming, response) => incoming.resume().on('end', () => response.end('hello\n')))
+const service = createServer((incoming, response) =>
+  incoming.resume().on('end', () => response.end('hello\n')),
+)
 new WebSocketServer({ server: service }).on('connection', (socket) => {
   socket.on('message', (data) => socket.send(data)).on('error', () => {})
 })
@@ -68,7 +71,8 @@ await once(service.listen(3000, '10.0.0.9'), 'listening')
 // The loops handle their own errors.
 process.once('SIGHUP', () => {
   for (const host of GATEWAYS) {
-    for (const keepAlive of [true, false]) void call(host, 'server.key', new Agent({ keepAlive }), 200)
+    for (const keepAlive of [true, false])
+      void call(host, 'server.key', new Agent({ keepAlive }), 200)
     void chat(host)
   }
 })

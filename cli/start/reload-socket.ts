@@ -32,7 +32,10 @@ export async function listenForReloads(
   const server = createServer((client) => {
     client.on('error', () => {}).unref()
     client.setEncoding('utf8').once('data', (request: string) => {
-      if (request !== REQUEST) return void client.destroy()
+      if (request !== REQUEST) {
+        client.destroy()
+        return
+      }
       client.ref()
       // `reload` never rejects.
       void reload().then((result) => client.end(JSON.stringify(result)))

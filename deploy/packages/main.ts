@@ -132,7 +132,11 @@ async function makeDeb(build: Build, tree: string): Promise<string> {
   await writeFile(join(control, 'md5sums'), await checksumsOf(tree))
   await cp(join(ROOT, 'deploy/packages/debian'), control, { recursive: true })
   const postinst = await readFile(join(control, 'postinst'), 'utf8')
-  await writeFile(join(control, 'postinst'), postinst.replace('#SET-UP#\n', await setUpScript()))
+  const setUp = `${await setUpScript()}${await keepProgramScript()}`
+  await writeFile(
+    join(control, 'postinst'),
+    postinst.replace('#SET-UP#\n', () => setUp),
+  )
   await run('chmod', ['-R', 'u=rwX,go=rX', tree])
   for (const script of SCRIPTS) await chmod(join(control, script), 0o755)
   for (const file of OPTION_FILES) await chmod(join(tree, file), OPTIONS_MODE)
@@ -186,7 +190,10 @@ async function makeRpm(build: Build, tree: string): Promise<string> {
   const version = packageVersion(build.version)
   const architecture = ARCHITECTURES[build.architecture].rpm
   const spec = join(top, 'raftway.spec')
-  await writeFile(spec, specOf({ version, tree, setUp: await setUpScript() }))
+  await writeFile(
+    spec,
+    specOf({ version, tree, setUp: await setUpScript(), keepProgram: await keepProgramScript() }),
+  )
   const options = ['--quiet', '--target', `${architecture}-linux`, '--define', `_topdir ${top}`]
   await run('rpmbuild', ['-bb', ...options, spec], { env: { SOURCE_DATE_EPOCH: build.epoch } })
   const name = packageNames(build.version, build.architecture).rpm
@@ -199,6 +206,7 @@ function specOf(given: {
   readonly version: string
   readonly tree: string
   readonly setUp: string
+  readonly keepProgram: string
 }): string {
   return `%global __os_install_post %{nil}
 %global debug_package %{nil}
@@ -217,6 +225,7 @@ AutoReqProv: no
 Requires: glibc >= 2.28, libatomic, libstdc++
 Requires(pre): shadow-utils
 Requires(post): shadow-utils, coreutils
+Requires(posttrans): coreutils
 
 %description
 A small Raft cluster, the control plane, keeps your definitions. Stateless gateways follow it and serve the traffic. This
@@ -252,10 +261,16 @@ if [ "$1" = 0 ] && [ -d /run/systemd/system ]; then
 fi
 
 %postun
+[ "$1" != 0 ] || rm -rf /usr/lib/raftway-versions
+[ ! -d /run/systemd/system ] || systemctl daemon-reload
+
+%posttrans
+${given.keepProgram}
 if [ -d /run/systemd/system ]; then
-  systemctl daemon-reload
-  # A process of the old version would load parts of the new one.
-  [ "$1" = 0 ] || systemctl try-restart raftway-server.service raftway-gateway.service || true
+  systemctl try-restart raftway-server.service || true
+  if systemctl --quiet is-active raftway-gateway.service; then
+    systemctl reload raftway-gateway.service || echo "$RELOAD_FAILED" >&2
+  fi
 fi
 `
 }
@@ -373,6 +388,11 @@ async function writeMachineFiles(
 /** Shell commands that prepare a machine for the services. Scripts of packages contain them. */
 function setUpScript(): Promise<string> {
   return readFile(join(ROOT, 'deploy/packages/set-up.sh'), 'utf8')
+}
+
+/** Shell commands that protect running processes from the next upgrade. They run when only the new version's files are left. */
+function keepProgramScript(): Promise<string> {
+  return readFile(join(ROOT, 'deploy/packages/keep-program.sh'), 'utf8')
 }
 
 function completion(shell: 'bash' | 'zsh'): Promise<string> {

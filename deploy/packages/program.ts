@@ -125,9 +125,12 @@ async function removeDevelopment(modules: string, architecture: Architecture): P
   await run('find', [modules, '-type', 'd', '-empty', '-delete'])
 }
 
-/** The command runs on the bundled Node, without a shell. */
+/** The command runs on the bundled Node, without a shell. On a machine, it runs the copy of `keep-program.sh`. */
 async function writeCommand(program: string): Promise<void> {
-  const source = `#!/${PROGRAM_DIR}/bin/node\nrequire('../dist/raftway/main.js')\n`
+  const source = `#!/${PROGRAM_DIR}/bin/node
+const kept = '/usr/lib/raftway-versions/current/dist/raftway/main.js'
+require(require('node:fs').existsSync(kept) ? kept : '../dist/raftway/main.js')
+`
   await writeFile(join(program, 'bin/raftway'), source, { mode: 0o755 })
   // Node starts a CommonJS file faster than an ES module.
   await writeFile(join(program, 'bin/package.json'), '{ "type": "commonjs" }\n')

@@ -58,7 +58,7 @@ async function startTarget() {
 }
 
 function shop(spec: object = {}): object {
-  const upstream = { targets: [{ url: `http://${target.address}` }] }
+  const upstream = { targets: [{ url: `http://${target.address}` }], timeouts: { idleMs: 600_000 } }
   return { kind: 'Api', name: 'shop', spec: { routes: [{ path: '/' }], upstream, ...spec } }
 }
 
@@ -133,8 +133,9 @@ function connectOften(urls: readonly string[]) {
   }
 }
 
-/** The inodes of the sockets that listen on these ports. */
+/** The inodes of the sockets that listen on these ports. Only Linux lists them. */
 async function listeningSockets(ports: readonly number[]): Promise<readonly string[]> {
+  if (process.platform !== 'linux') return []
   const rows = (await readFile('/proc/net/tcp', 'utf8'))
     .split('\n')
     .map((row) => row.trim().split(/ +/))
@@ -167,7 +168,7 @@ test.for([1, 2])(
     const urls = [gateway.traffic, `${gateway.url}/readyz`, `https://127.0.0.1:${https}`]
     urls.push(`http://127.0.0.1:${listener}`, `http://127.0.0.1:${stream}`)
     const ports = urls.map((url) => Number(new URL(url).port))
-    const sockets = process.platform === 'linux' ? await listeningSockets(ports) : null
+    const sockets = await listeningSockets(ports)
     const clients = connectOften(urls)
     const events = await request(`${gateway.traffic}/events`)
     await clients.more()
@@ -183,7 +184,7 @@ test.for([1, 2])(
     expect(gateway.exitCode).toBe(0)
     await clients.more()
     expect(await clients.stop()).toEqual([])
-    if (sockets !== null) expect(await listeningSockets(ports)).toEqual(sockets)
+    expect(await listeningSockets(ports)).toEqual(sockets)
     expect(gateway.output).not.toMatch(/"level":[45]0|Warning/)
   },
 )

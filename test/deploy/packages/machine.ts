@@ -16,8 +16,8 @@ export const MACHINE_NEEDS = [
   'nsenter',
   'ip',
 ]
-/** Packages that a typical Debian server has, and a minimal installation lacks. */
-const PROGRAMS = ['systemd-sysv', 'curl', 'openssl', 'libatomic1']
+/** Packages that a typical Debian server has, and a minimal installation lacks. `rpm` stands in for another distribution. */
+const PROGRAMS = ['systemd-sysv', 'curl', 'openssl', 'libatomic1', 'rpm']
 
 /** Installs a fresh Debian into a tar file, from the sources of this machine. Takes most of a minute. */
 export async function installDebian(file: string): Promise<void> {

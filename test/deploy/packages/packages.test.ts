@@ -192,6 +192,63 @@ describe('packages', needs(...MACHINE_NEEDS), () => {
     expect(await machine.type('ls /var/lib/raftway/admin.token')).toContain('admin.token')
   })
 
+  test.for(['deb', 'rpm'] as const)(
+    'an upgrade of the %s reloads the gateway, and keeps the files of the old process',
+    async (format) => {
+      const machine = await boot(`reload-${format}`, async (root) => {
+        if (format === 'deb') return bringDeb(root)
+        await copyFile(packageFile('*.rpm'), join(root, 'root/raftway.rpm'))
+      })
+      const upgrade =
+        format === 'deb'
+          ? 'apt-get install -y --reinstall ./raftway_1.deb'
+          : 'rpm --nodeps --upgrade --force raftway.rpm'
+      await machine.type(upgrade)
+      const service = `require('http').createServer((q, a) => q.url === '/events' ? a.write('first') && require('fs').watch('/root/end', () => a.end(' last')) : a.end()).listen(3000)`
+      await writeFile(join(machine.root, 'root/service.cjs'), service)
+      await machine.type(`
+      mkdir end; cp /usr/lib/raftway/bin/node .; systemd-run --quiet /root/node /root/service.cjs
+      echo '{"kind":"Api","name":"a","spec":{"routes":[{"path":"/"}],"upstream":{"targets":[{"url":"http://127.0.0.1:3000"}],"timeouts":{"idleMs":600000}}}}' > /srv/api.yaml
+      printf '%s\\n' RAFTWAY_DEFINITIONS=/srv/api.yaml RAFTWAY_HTTP=0.0.0.0:80 RAFTWAY_DRAIN_MS=600000 >> /etc/raftway/gateway.env
+      systemctl start raftway-gateway
+      curl -sf --retry 30 http://127.0.0.1/`)
+      const mainPid = async () =>
+        (await machine.type('systemctl show -P MainPID raftway-gateway')).trim()
+      const current = () => machine.type('readlink -f /usr/lib/raftway-versions/current')
+      const [firstPid, firstFiles] = [await mainPid(), await current()]
+      const events = machine.type('curl -sSN http://127.0.0.1/events -o events; cat events')
+      const load = machine.try('until [ -e end/now ]; do curl -sSf http://127.0.0.1/; done')
+      await expect.poll(async () => (await machine.try('cat events')).text).toBe('first')
+
+      await machine.type(`${upgrade}; ${upgrade}`)
+      expect(await mainPid()).not.toBe(firstPid)
+      expect(await current()).not.toBe(firstFiles)
+      await machine.type(`kill -0 ${firstPid}; ls ${firstFiles.trim()}/dist/raftway/chunks`)
+      await machine.type('touch end/now')
+      expect(await events).toBe('first last')
+      expect(await load).toEqual({ code: 0, text: '' })
+      await expect.poll(async () => (await machine.try(`kill -0 ${firstPid}`)).code).not.toBe(0)
+
+      // A new version that cannot start leaves the old process serving.
+      const lastPid = await mainPid()
+      await machine.type('mv /srv/api.yaml /srv/away')
+      expect(await machine.type(upgrade)).toContain('still runs the previous version')
+      expect(await mainPid()).toBe(lastPid)
+      expect((await machine.try(`ls ${firstFiles}`)).code).not.toBe(0)
+      await machine.type('mv /srv/away /srv/api.yaml; systemctl reload raftway-gateway')
+
+      // systemd restarts a new process that fails, also while the old one is draining.
+      await machine.type('systemd-run --quiet curl -sN http://127.0.0.1/events -o /root/second')
+      await expect.poll(async () => (await machine.try('cat second')).text).toBe('first')
+      await machine.type('systemctl reload raftway-gateway')
+      await machine.type(`kill -KILL ${await mainPid()}`)
+      await expect
+        .poll(() => machine.type('systemctl show -P NRestarts raftway-gateway'))
+        .toBe('1\n')
+      await machine.type('curl -sf --retry 30 --retry-connrefused http://127.0.0.1/')
+    },
+  )
+
   test('data survives a purge, unless the operator opts out', async () => {
     const machine = await boot('purge', bringDeb)
     await machine.type('apt-get install -y ./raftway_1.deb')
@@ -210,7 +267,7 @@ describe('packages', needs(...MACHINE_NEEDS), () => {
       'echo raftway raftway/delete-data boolean true | debconf-set-selections; apt-get purge -y raftway',
     )
     const left = await machine.try(
-      'ls -d /etc/raftway /var/lib/raftway* /usr/lib/raftway; id raftway; id raftway-gateway',
+      'ls -d /etc/raftway /var/lib/raftway* /usr/lib/raftway*; id raftway; id raftway-gateway',
     )
     expect(left.text).not.toMatch(/^\/|uid=/m)
   })

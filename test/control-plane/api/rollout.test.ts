@@ -301,7 +301,7 @@ test('a frozen gateway counts as disconnected after three missed reports, and is
   expect(await wait(0, 5, 60_000)).toMatchObject({ applied: 1, behind: [] })
 })
 
-test('a gateway that stops gracefully is not named, and its applied revision counts', async () => {
+test('a gateway that stops gracefully is listed as stopped instead of behind, and its applied revision counts', async () => {
   serve(0, 'late', 4)
   const leave = serve(0, 'early', 5)
   const rollout = wait(0, 5, 60_000)
@@ -309,7 +309,13 @@ test('a gateway that stops gracefully is not named, and its applied revision cou
     station(0).gateways.report(name, reportOf(4, { status: 'stopped' }))
   }
   leave()
-  expect(await rollout).toEqual({ revision: 5, gateways: 1, applied: 1, behind: [] })
+  expect(await rollout).toEqual({
+    revision: 5,
+    gateways: 1,
+    applied: 1,
+    behind: [],
+    stopped: [{ name: 'late', revision: 4 }],
+  })
   await vi.advanceTimersByTimeAsync(100)
   for (const at of [0, 1]) {
     expect(await wait(at, 5)).toMatchObject({ gateways: 0 })

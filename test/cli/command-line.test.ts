@@ -254,6 +254,7 @@ describe('options', () => {
       'scrub-rate': '2MiB',
       'remove-dead-min': 3,
       'forget-gateways-after': '1h',
+      'leaderless-grace': '24h',
       analytics: 'off',
       'analytics-addresses': 'full',
       'analytics-engine': 'MergeTree',

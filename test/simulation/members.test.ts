@@ -59,7 +59,7 @@ test('a learner that has heard from a leader does not wait for it at an old addr
   for (const founder of founders) move(founder)
   await until(world, 'the others lead', () => world.leader !== null)
   await world.pass(1_000)
-  expect(moving.node?.status().leader).toBe(leader.name)
+  expect(moving.node?.status().leader).toBeNull()
   world.network.heal()
   await until(world, 'it is where the leader is', () => {
     const { leader: now } = world

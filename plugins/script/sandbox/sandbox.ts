@@ -12,6 +12,7 @@ import {
 import { collectGarbage } from '../../../shared/process/settle-heap.ts'
 import { OUT_OF_TIME, SCRIPT_CPU_MS_MAX, SCRIPT_MEMORY_BYTES_MAX } from './bounds.ts'
 import { PRELUDE } from './prelude.ts'
+import { loadImage, takeBaseImage, takeImage, type Image } from './image.ts'
 
 /** The engine and its extensions. */
 type Engine = {
@@ -33,13 +34,6 @@ export type ScriptFunction = (typeof SCRIPT_FUNCTIONS)[number]
 
 /** A body passed into or out of a sandbox. Scripts see text if it is UTF-8, and bytes otherwise. */
 export type ScriptBody = Uint8Array | string | null
-
-/** A snapshot of sandbox memory between two runs, for a compiled script or a call that waits for a response. */
-export type Image = {
-  readonly bytes: Uint8Array
-  /** Size of the whole memory when the image was taken. */
-  readonly memoryBytes: number
-}
 
 /** A script, ready to be called. */
 export type CompiledScript = {
@@ -79,8 +73,6 @@ export type Run = {
   readonly cpuMs: number
 }
 
-/** The first part of the memory is the stack of the engine. Nothing on it outlives a run. */
-const STACK_BYTES = 1_024 * 1_024
 /** An instance is replaced when its memory exceeds this. WebAssembly memory never shrinks. */
 const WORN_BYTES = 6 * 1_024 * 1_024
 /** V8 is slow to free the memory of discarded instances. */
@@ -89,7 +81,6 @@ const DISCARDED_BYTES_MAX = 64 * 1_024 * 1_024
 const SPARE_BYTES = 256 * 1_024
 /** Calls end before they produce this much garbage. A collection would cost more than the rest of the call. */
 const GARBAGE_BYTES = 4 * 1_024 * 1_024
-const ZEROS = new Uint8Array(4_096)
 const FILE = 'script'
 const REASON_CHARS_MAX = 1_000
 
@@ -166,7 +157,7 @@ export class Sandbox {
       functions.push(...SCRIPT_FUNCTIONS.filter((name) => found.getProp(name).isFunction))
     })
     if (fault !== null) return fault
-    return { type: 'compiled', image: this.#instance.image(), functions }
+    return { type: 'compiled', image: takeImage(this.#instance.buffer, image.base), functions }
   }
 
   /** Calls functions of a compiled script. */
@@ -200,7 +191,7 @@ export class Sandbox {
     })
     // The compiler does not see that `answer` has set it.
     const ended = outcome as Outcome | null
-    return fault ?? ended ?? { type: 'waiting', image: this.#instance.image() }
+    return fault ?? ended ?? { type: 'waiting', image: takeImage(this.#instance.buffer, image.base) }
   }
 
   /** Null: it ran to completion. */
@@ -307,28 +298,16 @@ class Instance {
     }
   }
 
-  image(): Image {
-    const memory = Buffer.from(this.#memory.buffer)
-    let end = memory.length
-    // Free memory is mostly at the end, and all zeros.
-    while (
-      end > STACK_BYTES &&
-      memory.compare(ZEROS, 0, ZEROS.length, end - ZEROS.length, end) === 0
-    ) {
-      end -= ZEROS.length
-    }
-    return { bytes: new Uint8Array(memory.subarray(STACK_BYTES, end)), memoryBytes: memory.length }
+  get buffer(): ArrayBuffer {
+    return this.#memory.buffer
   }
 
   /** Replaces all memory up to `usedBytes`. Returns the extent of the image's memory. */
-  load({ bytes, memoryBytes }: Image, usedBytes: number): number {
-    const missing = memoryBytes - this.memoryBytes
-    if (missing > 0) this.#memory.grow(Math.ceil(missing / 65_536))
-    const memory = new Uint8Array(this.#memory.buffer)
-    memory.set(bytes, STACK_BYTES)
-    const end = STACK_BYTES + bytes.length
-    if (usedBytes > end) memory.fill(0, end, usedBytes)
-    return memoryBytes
+  load(image: Image, usedBytes: number): number {
+    const missing = image.memoryBytes - this.memoryBytes
+    if (missing > 0) this.#memory.grow(Math.ceil(missing / PAGE_BYTES))
+    loadImage(this.buffer, image, usedBytes)
+    return image.memoryBytes
   }
 }
 
@@ -342,7 +321,7 @@ async function makeBase(engine: Engine): Promise<Base> {
   const [register = 0, run = 0, settle = 0] = ['0', '1', '2'].map((at) =>
     vm.exportHandle(parts.getProp(at)),
   )
-  return { snapshot: vm.snapshot(), image: instance.image(), entries: { register, run, settle } }
+  return { snapshot: vm.snapshot(), image: takeBaseImage(instance.buffer), entries: { register, run, settle } }
 }
 
 function bodyHandle(vm: QuickJS, body: Uint8Array | string): JSValueHandle {

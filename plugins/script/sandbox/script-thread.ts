@@ -10,11 +10,11 @@ import {
   SCRIPTS_WAITING_BYTES_MAX,
 } from './bounds.ts'
 import { CallHost } from './call-host.ts'
+import type { Image } from './image.ts'
 import { RUNNING, RUNS, type FromScripts, type ScriptCall, type ToScripts } from './protocol.ts'
 import {
   Sandbox,
   type CompiledScript,
-  type Image,
   type Outcome,
   type Run,
   type ScriptBody,
@@ -152,11 +152,11 @@ function go(
 }
 
 /** Whether one more call may wait. Large calls could otherwise exhaust the gateway's memory. */
-function hasRoom(script: number, { bytes }: Image): boolean {
-  let [own, all] = [bytes.length, bytes.length]
+function hasRoom(script: number, { ownBytes }: Image): boolean {
+  let [own, all] = [ownBytes, ownBytes]
   for (const { given, image } of waiting.values()) {
-    all += image.bytes.length
-    if (given.script === script) own += image.bytes.length
+    all += image.ownBytes
+    if (given.script === script) own += image.ownBytes
   }
   return own <= SCRIPT_WAITING_BYTES_MAX && all <= SCRIPTS_WAITING_BYTES_MAX
 }

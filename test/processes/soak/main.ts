@@ -47,8 +47,10 @@ async function soak(): Promise<boolean> {
     const keyFile = join(fleet.dir, 'seal-key')
     writeFileSync(keyFile, randomBytes(32).toString('base64'), { mode: 0o600 })
     await fleet.form(3, ['--analytics', 'on', '--seal-key', keyFile])
+    // A cache touches its memory only as it fills, which must happen in the first quarter.
+    const options = ['--seal-key', keyFile, '--cache-memory-mib', '4']
     for (const workers of ['1', '2'])
-      await (await fleet.gateway(['--workers', workers, '--seal-key', keyFile])).ready()
+      await (await fleet.gateway(['--workers', workers, ...options])).ready()
     const node = (at: number): string => fleet.nodes[at % 3]?.url ?? ''
     const gateway = (client: number): string => fleet.gateways[client % 2]?.traffic ?? ''
     await define(node(0), target.url)

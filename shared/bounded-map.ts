@@ -1,7 +1,12 @@
+import { detachText } from './detach.ts'
+
 /** An additional bound on the total size of the values, in any unit. */
 type SizeBound<V> = { readonly sizeMax: number; readonly sizeOf: (value: V) => number }
 
-/** A map for caches. When it is full, it evicts the entries that were set earliest. Reading does not change the order. */
+/**
+ * A map for caches. When it is full, it evicts the entries that were set earliest. Reading does not change the order. It detaches
+ * keys, so they may be slices of a request.
+ */
 export class BoundedMap<K, V> {
   readonly #entries = new Map<K, V>()
   readonly #entriesMax: number
@@ -25,7 +30,7 @@ export class BoundedMap<K, V> {
   /** Adds or replaces an entry, which becomes the newest. Returns `value`. */
   set(key: K, value: V): V {
     this.delete(key)
-    this.#entries.set(key, value)
+    this.#entries.set(typeof key === 'string' ? (detachText(key) as K) : key, value)
     this.#size += this.#bound?.sizeOf(value) ?? 0
     if (this.#exceeds(this.#entriesMax)) this.#evict()
     return value

@@ -1,4 +1,5 @@
 import { BoundedMap } from './bounded-map.ts'
+import { detachText } from './detach.ts'
 
 /** Results that a plugin caches by a text that clients send, such as User-Agent. Longer texts are not cached. */
 const CACHED_DECISIONS_MAX = 1_000
@@ -23,9 +24,8 @@ export class DecisionCache<T> {
   of(text: string): T {
     const known = this.#known.get(text)
     if (known !== undefined) return known
-    const decision = this.#decide(text)
-    if (text.length > this.#bounds.charsMax) return decision
-    // Copies the text: a slice would keep the whole request head in memory.
-    return this.#known.set(Buffer.from(text, 'latin1').toString('latin1'), decision)
+    if (text.length > this.#bounds.charsMax) return this.#decide(text)
+    // The decision may quote the text.
+    return this.#known.set(text, this.#decide(detachText(text)))
   }
 }

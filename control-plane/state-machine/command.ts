@@ -8,6 +8,7 @@ import { ENTRY_BYTES_MAX } from '../limits.ts'
 import { runToEnd } from '../../shared/steps.ts'
 import type { Command, LoggedOperation } from '../ports.ts'
 import { levelOfCommand } from './feature-level.ts'
+import { detachBytes } from '../../shared/detach.ts'
 
 /** First byte of every command. Each later format gets the next number. */
 const FORMAT_VERSION = 1
@@ -68,7 +69,8 @@ export function* encodeInSteps(command: Command): Generator<undefined, Uint8Arra
 }
 
 function withinBound(data: Uint8Array): Uint8Array {
-  if (data.length <= ENTRY_BYTES_MAX) return data
+  // The log would otherwise detach a copy, which the leader does not recognize as its own proposal.
+  if (data.length <= ENTRY_BYTES_MAX) return detachBytes(data)
   const detail = `the write is ${data.length} bytes; the limit is ${ENTRY_BYTES_MAX} (ENTRY_BYTES_MAX)`
   throw new RaftwayError('BODY_TOO_LARGE', detail)
 }

@@ -1,6 +1,7 @@
 import { definitionKey } from '../../shared/changes.ts'
 import type { Kind } from '../../shared/definitions/kinds.ts'
 import { membersOf, tryParseJson } from '../../shared/text/json.ts'
+import { detachText } from '../../shared/detach.ts'
 
 /** Kind and name of a definition. This version may not know the kind. */
 export type DefinitionName = { readonly kind: Kind; readonly name: string }
@@ -44,5 +45,5 @@ export function changesRoutes(
 function named(kind = '', name = ''): DefinitionName {
   // A newer control plane may have kinds that this version does not know. They are stored, hashed and reported like
   // others.
-  return { kind: kind as Kind, name }
+  return { kind: detachText(kind) as Kind, name: detachText(name) }
 }

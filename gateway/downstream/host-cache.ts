@@ -1,4 +1,5 @@
 import { readHost } from './request-target.ts'
+import { detachText } from '../../shared/detach.ts'
 
 /**
  * The host of a connection's last request. The next request nearly always has the same one. Then nothing is parsed or
@@ -20,8 +21,7 @@ export class HostCache {
   }
 
   read(authority: string): void {
-    // Copies the text: a slice would keep the whole head in memory.
-    this.authority = Buffer.from(authority, 'latin1').toString('latin1')
+    this.authority = detachText(authority)
     this.host = readHost(this.authority)
     this.#forwardedLines = ''
   }

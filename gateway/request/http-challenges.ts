@@ -1,6 +1,7 @@
 import type { CertificateSpec } from '../../shared/definitions/certificate.ts'
 import { nameOfText, type DefinitionName } from '../base/definition-text.ts'
 import type { Reply } from '../http/reply.ts'
+import { detachBytes } from '../../shared/detach.ts'
 
 const PREFIX = '/.well-known/acme-challenge/'
 const LINES = 'Content-Type: application/octet-stream\r\nCache-Control: no-store\r\n'
@@ -20,7 +21,7 @@ export class HttpChallenges {
       const { name, spec } = JSON.parse(text) as { name: string; spec: CertificateSpec }
       const replies = (spec.status?.challenges ?? []).flatMap((each) => {
         if (each.type !== 'http-01') return []
-        const reply = { status: 200, lines: LINES, body: Buffer.from(each.response), code: null }
+        const reply = { status: 200, lines: LINES, body: detachBytes(each.response), code: null }
         return [[PREFIX + each.token, reply] as const]
       })
       if (replies.length === 0) this.#byCertificate.delete(name)

@@ -20,6 +20,7 @@ import type { declaration, FilesOptions } from './options.ts'
 import { findProtectingRoute } from './other-names.ts'
 import { FileResponse, type Chosen } from './response.ts'
 import { service } from './service.ts'
+import { detachText } from '../../shared/detach.ts'
 
 const NO_FILE = errorReply('NOT_FOUND.file')
 const NOT_A_READ = errorReply('METHOD_NOT_ALLOWED.file')
@@ -124,8 +125,7 @@ class Site {
     const key = this.#keyStart + path
     const known = this.#lookups.get(key)
     if (known !== undefined) return known instanceof Promise ? known.then(proceed) : proceed(known)
-    // A slice of the request's head would keep all of it in memory.
-    return this.#lookups.add(key, lookUp(this.#folder, structuredClone(path))).then(proceed)
+    return this.#lookups.add(key, lookUp(this.#folder, detachText(path))).then(proceed)
   }
 
   #take(

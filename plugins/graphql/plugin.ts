@@ -18,6 +18,7 @@ import type { declaration } from './options.ts'
 import { asGraphqlResponse, badRequest, orRefusal } from './refusal.ts'
 import { ErrorCounter } from './response-errors.ts'
 import { restrictHandshake, SocketFilter, type SocketChecks } from './websocket.ts'
+import { detachText } from '../../shared/detach.ts'
 
 /** The default for `bodyBytesMax`. */
 const BODY_BYTES_DEFAULT = 1_024 * 1_024
@@ -181,8 +182,7 @@ function labeler({ now }: PluginServices): (operation: Analysis) => string {
       resetAtMs = now() + HOUR_MS
     }
     if (labels.size >= GRAPHQL_NAMES_MAX) return `${type} (other)`
-    // A copy, because a substring would keep the whole query in memory.
-    const copy = Buffer.from(label).toString()
+    const copy = detachText(label)
     labels.set(copy, copy)
     return copy
   }

@@ -24,6 +24,7 @@ import { isObject, type JsonObject } from '../../shared/text/json.ts'
 import { isJsonType } from '../../shared/openapi/media-types.ts'
 import { fillBody, parseBody, type Body } from './body.ts'
 import type { declaration, ReplyOptions } from './options.ts'
+import { detachBytes } from '../../shared/detach.ts'
 
 /** The client's choice among the examples. An empty string means no preference. */
 type Wanted = { readonly accept: string; readonly code: string; readonly example: string }
@@ -90,7 +91,7 @@ function compileFixed(
 
 /** Null: the body has variables. */
 function fixedBody({ parts }: Body): Buffer | null {
-  return parts.every((part) => typeof part === 'string') ? Buffer.from(parts.join('')) : null
+  return parts.every((part) => typeof part === 'string') ? detachBytes(parts.join('')) : null
 }
 
 /** Compiles an address that `redirectFault` accepts. Null: it becomes too long. */
@@ -170,7 +171,7 @@ function refusal(methods: readonly string[]): Reply {
 
 function replyOf({ status, headers, body }: ExampleResponse): Reply {
   const lines = headers.map(([name, value]) => fieldLine(name, value)).join('')
-  return { status, lines, body: Buffer.from(body), code: null }
+  return { status, lines, body: detachBytes(body), code: null }
 }
 
 function wantedBy(accept = '', prefer = ''): Wanted {

@@ -4,6 +4,7 @@ import { holdsSecrets, redact } from '../../access/redact.ts'
 import { markFor, type WatchView } from './snapshot-text.ts'
 import type { StateReader } from '../../ports.ts'
 import type { HashedDefinition } from '../../../shared/routing/groups/group-index.ts'
+import { detachBytes } from '../../../shared/detach.ts'
 
 /** Up to this number of strings, joining them and encoding once is faster. */
 const JOINED_PARTS_MAX = 1_024
@@ -65,8 +66,8 @@ export function lineInView(
 
 /** The parts in UTF-8. Joining them first would copy a change of many megabytes three times, in one turn. */
 function bytesOf(parts: readonly string[]): Buffer {
-  if (parts.length <= JOINED_PARTS_MAX) return Buffer.from(parts.join(''))
-  const bytes = Buffer.allocUnsafe(parts.reduce((sum, part) => sum + Buffer.byteLength(part), 0))
+  if (parts.length <= JOINED_PARTS_MAX) return detachBytes(parts.join(''))
+  const bytes = Buffer.allocUnsafeSlow(parts.reduce((sum, part) => sum + Buffer.byteLength(part), 0))
   parts.reduce((at, part) => at + bytes.write(part, at), 0)
   return bytes
 }

@@ -6,6 +6,7 @@ import { RaftwayError } from '../../../shared/errors.ts'
 import type { HistoryChange, StateReader, StoredChange } from '../../ports.ts'
 import { encodeChange, lineInView, type ConfigPoint } from './recent-changes.ts'
 import type { WatchView } from './snapshot-text.ts'
+import { detachBytes } from '../../../shared/detach.ts'
 
 export type ReplayBounds = Pick<ApiBounds, 'replayRevisions' | 'replayTextBytesMax'>
 
@@ -190,7 +191,7 @@ export class ReplayText {
     }
     const fitting = Math.floor((STRETCH_BYTES * records.length) / Math.max(length, 1))
     this.#revisions = Math.min(Math.max(fitting, 1), this.#bounds.replayRevisions)
-    const stretch = { after, until, ends, text: Buffer.concat(lines, length) }
+    const stretch = { after, until, ends, text: detachBytes(Buffer.concat(lines, length)) }
     this.#keep(stretch)
     return stretch
   }

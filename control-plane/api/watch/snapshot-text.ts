@@ -4,6 +4,7 @@ import type { LinkLine } from '../../../shared/protocols/link-protocol.ts'
 import { marksOf } from '../../access/shown-hashes.ts'
 import type { SnapshotView, StateReader } from '../../ports.ts'
 import type { Definition } from '../../../shared/definitions/kinds.ts'
+import { detachBytes } from '../../../shared/detach.ts'
 
 /**
  * What a watcher may see. `sealed`: everything that is hashed, with sealed secrets, for gateways. The other views only
@@ -82,7 +83,7 @@ export class SnapshotText {
     }
     this.#ends[at] = end
     const isPacked = form === 'packed' && text.length >= PACKED_CHARS_MIN
-    const piece = Buffer.from(isPacked ? packedLineOf(text) : text)
+    const piece = detachBytes(isPacked ? packedLineOf(text) : text)
     this.#keep(at, form, piece)
     return piece
   }

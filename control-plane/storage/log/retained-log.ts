@@ -4,6 +4,7 @@ import { makeEntry, NO_CONF_STATE, ZERO_ID } from '../../raft/entry.ts'
 import type { LogStorage } from '../../raft/log/log-storage.ts'
 import type { ConfState, Entry, EntryId, HardState, SnapshotMeta } from '../../raft/messages.ts'
 import { dataPlaces, type RecordLocation } from './log-record.ts'
+import { detachBytes } from '../../../shared/detach.ts'
 
 /** The options of a retained log. */
 export type RetainedLogOptions = {
@@ -113,7 +114,7 @@ export class RetainedLog implements LogStorage {
       const { term, type, data } = entry
       const known = { term, type, place: places[i] ?? place }
       this.#places.push({ ...known, bytes: data.length, checksum: crc32(data) })
-      this.#recent.push(entry)
+      this.#recent.push({ ...entry, data: detachBytes(data) })
     }
     // Removing old entries costs O(rest), so many are removed at once.
     const { recentMax } = this.#options

@@ -129,10 +129,7 @@ export class Consumers {
     if (known !== undefined) return known
     if (key.length > API_KEY_CHARS_MAX) return null
     const found = this.byKey(hashApiKey(key))
-    if (found !== null && this.#comesAgain) {
-      // Copies the text: a slice would keep the whole request head in memory.
-      this.#keys.set(Buffer.from(key).toString(), found)
-    }
+    if (found !== null && this.#comesAgain) this.#keys.set(key, found)
     return found
   }
 

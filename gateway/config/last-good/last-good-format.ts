@@ -1,6 +1,7 @@
 import { hash } from 'node:crypto'
 import type { DefinitionName } from '../../base/definition-text.ts'
 import { membersOf, tryParseJson } from '../../../shared/text/json.ts'
+import { detachText } from '../../../shared/detach.ts'
 
 /**
  * The last-good file, one line each:
@@ -65,7 +66,7 @@ export function linesOf(part: Uint8Array): string[] {
     .toString('utf8')
     .split('\n')
   lines.pop()
-  return lines
+  return lines.map(detachText)
 }
 
 /** The first line of a changes file. Names the file that the changes belong to. */

@@ -21,6 +21,7 @@ import { nameOfText, type DefinitionName } from '../../base/definition-text.ts'
 import { openedText } from '../../../shared/definitions/secrets/opened-secret.ts'
 import { Authorities } from './authorities.ts'
 import type { TicketKeys } from './ticket-keys.ts'
+import { detachBytes } from '../../../shared/detach.ts'
 
 /** Time to complete a TLS handshake. @limit Clients */
 export const TLS_HANDSHAKE_MS_MAX = 10_000
@@ -353,7 +354,7 @@ export class Certificates {
     })
     // Node does not report which of several certificates a handshake uses.
     if (ocsp !== undefined && entries.length === 1) {
-      const response = Buffer.from(ocsp, 'base64')
+      const response = detachBytes(Buffer.from(ocsp, 'base64'))
       server.on('OCSPRequest', (_certificate, _issuer, answer) => answer(null, response))
     }
     return server

@@ -1,5 +1,6 @@
 import type { CompilePlugin, Exchange, Reply } from '../../../gateway/plugin.ts'
 import type { declaration, OauthResourceOptions } from './options.ts'
+import { detachBytes } from '../../../shared/detach.ts'
 
 const METADATA_PATH = '/.well-known/oauth-protected-resource'
 
@@ -36,7 +37,7 @@ function metadataReply(
   return {
     status: 200,
     lines: 'Content-Type: application/json\r\n',
-    body: Buffer.from(JSON.stringify(body)),
+    body: detachBytes(JSON.stringify(body)),
     code: null,
   }
 }

@@ -14,6 +14,7 @@ import type { PathIndex, PathNode, Slot } from './path-index.ts'
 import type { RouteEntry } from './route-entry.ts'
 import { acceptsRequest, compareRoutes } from './routes.ts'
 import type { RequestView } from '../types.ts'
+import { detachText } from '../../detach.ts'
 
 /** Hosts for which a routing table caches the lookup. */
 export const HOST_MEMO_MAX = 10_000
@@ -108,8 +109,7 @@ function findByHost(hosts: HostIndex, memo: Hosts['hostMemo']): RouteEntry | nul
 /** Returns the routes for a host, and caches them while the cache has capacity. */
 function resolved(hosts: HostIndex, memo: Hosts['hostMemo'], host: string): readonly PathIndex[] {
   const levels = levelsOf(hosts, host).map(({ paths }) => paths)
-  // Copies the host. Otherwise the cache could keep a whole request alive through a substring.
-  if (memo.size < HOST_MEMO_MAX) memo.set(Buffer.from(host).toString(), levels)
+  if (memo.size < HOST_MEMO_MAX) memo.set(detachText(host), levels)
   return levels
 }
 

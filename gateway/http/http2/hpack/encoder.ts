@@ -1,6 +1,7 @@
 // Turns field lists into field blocks. RFC 7541 5 and 6.
 import { huffmanLength, writeHuffman } from './huffman.ts'
 import { fieldBytes, FieldTable, STATIC_NAMES, TABLE_BYTES_DEFAULT } from './table.ts'
+import { detachText } from '../../../../shared/detach.ts'
 
 // The first bits of each representation. RFC 7541 6.
 const INDEXED = 0x80
@@ -110,7 +111,7 @@ export class HpackEncoder {
       ? writeInteger(nameIndex, WITH_INDEXING, 0x3f, out, start)
       : writeInteger(nameIndex, known.literal & NEVER_INDEXED, 0x0f, out, start)
     if (nameIndex === 0) at = writeString(name, out, at)
-    if (enters) table.add(copyOf(name), copyOf(value))
+    if (enters) table.add(detachText(name), detachText(value))
     return writeString(value, out, at)
   }
 
@@ -122,12 +123,6 @@ export class HpackEncoder {
     }
     return known.literal === WITH_INDEXING ? this.#table.find(name, value) : 0
   }
-}
-
-/** A string may be a slice of a whole message head. In the table it would keep that head in memory. */
-function copyOf(text: string): string {
-  // V8 copies slices shorter than 13 characters.
-  return text.length < 13 ? text : Buffer.from(text, 'latin1').toString('latin1')
 }
 
 /** RFC 7541 5.1. `mask` selects the prefix, and `pattern` has the bits before it. */

@@ -34,6 +34,6 @@ export const TRANSFER_MS_MAX = 2_000
 export const MEMBER_CALL_MS_MAX = 5_000
 /** How long a disconnected gateway is remembered. `--forget-gateways-after` changes it. */
 export const GATEWAY_FORGOTTEN_MS = 3_600_000
-/** Largest log entry: the largest body, and the command around it. */
-export const ENTRY_BYTES_MAX = API_BODY_BYTES_MAX + 64 * 1024
+/** Size of one write. It exceeds the largest request body, because a rollback can undo several requests. @limit Cluster and admin API */
+export const ENTRY_BYTES_MAX = 3 * API_BODY_BYTES_MAX
 export const ELECTION_MS_DEFAULT = 300

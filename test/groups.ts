@@ -25,6 +25,7 @@ export const SLOW_GROUPS = {
   /** Long scenarios with several processes. `npm test` keeps the shorter ones, including a failover under load. */
   processes: [
     'test/plugins/files/streaming.test.ts',
+    'test/control-plane/storage/history/large-definitions.test.ts',
     'test/{control-plane,plugins}/slow-documents.test.ts',
     'test/extensions/analytics/deliveries.test.ts',
     'test/extensions/importers/{nginx/real-nginx,tyk/protection}.test.ts',

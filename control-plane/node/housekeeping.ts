@@ -1,7 +1,7 @@
 import type { Logger } from '../../shared/logger.ts'
 import type { Clock } from '../clock.ts'
 import type { FreeSpace } from '../ports.ts'
-import { compactionPoint } from '../storage/history/retention.ts'
+import { compactionPoint, findSurplus } from '../storage/history/retention.ts'
 import type { NodeStore } from '../storage/node-store.ts'
 import type { Applier } from './applier.ts'
 import { ConfirmedTime } from '../base/confirmed-time.ts'
@@ -94,16 +94,18 @@ export class Housekeeping {
 
   async #compactHistory(): Promise<void> {
     const { state } = this.#applier
-    const upTo = await compactionPoint(this.#store.past, {
+    const { past, retention } = this.#store
+    const oldUpTo = await compactionPoint(past, {
       revision: state.revision,
       nowMs: this.#historyTime.read() ?? -Infinity,
-      keep: this.#store.retention,
+      keep: retention,
       compactedRevision: state.compactedRevision,
     })
-    if (upTo <= state.compactedRevision) return
-    const forgetUpTo = await this.#store.past.operatorRevision(
-      this.#store.retention.historyRevisions,
-    )
+    const surplus = await findSurplus(past, retention.historyBytes)
+    const upTo = Math.max(oldUpTo, surplus.upTo, state.compactedRevision)
+    if (upTo === state.compactedRevision && surplus.forgetUpTo === 0) return
+    const displaced = await past.operatorRevision(retention.historyRevisions)
+    const forgetUpTo = Math.max(displaced, surplus.forgetUpTo)
     // Updates the readers first, so that none finds a gap.
     state.compactHistory(upTo)
     await this.#store.compactHistory(upTo, forgetUpTo)

@@ -71,7 +71,7 @@ export function* encodeInSteps(command: Command): Generator<undefined, Uint8Arra
 function withinBound(data: Uint8Array): Uint8Array {
   // The log would otherwise detach a copy, which the leader does not recognize as its own proposal.
   if (data.length <= ENTRY_BYTES_MAX) return detachBytes(data)
-  const detail = `the write is ${data.length} bytes; the limit is ${ENTRY_BYTES_MAX} (ENTRY_BYTES_MAX)`
+  const detail = `the write is ${data.length} bytes; the limit is ${ENTRY_BYTES_MAX} (ENTRY_BYTES_MAX). Divide it: roll back to a later revision first, or revert fewer revisions at once`
   throw new RaftwayError('BODY_TOO_LARGE', detail)
 }
 

@@ -24,7 +24,7 @@ import { getMeta, Notes, putMeta } from './meta.ts'
 import type { SegmentFiles } from './log/segment-files.ts'
 import { refoundingWrites, type Refounding } from './backup/refounding.ts'
 import type { RetainedLog } from './log/retained-log.ts'
-import type { Retention } from './history/retention.ts'
+import { BACKUP_HISTORY_BYTES_MAX, type Retention } from './history/retention.ts'
 import { StagedSnapshot } from './snapshots/snapshot-in.ts'
 import { openSnapshot } from './snapshots/snapshot-out.ts'
 import {
@@ -283,7 +283,9 @@ export class NodeStore {
   /** Opens a backup of the currently applied state. `about` describes its origin. The caller must close it. */
   async openBackup(about: BackupOrigin): Promise<OutgoingBackup> {
     await this.#settled()
-    return asBackup(await openSnapshot(this.#disk, this.#state.generation, this.retention), about)
+    const { generation } = this.#state
+    const snapshot = openSnapshot(this.#disk, generation, this.retention, BACKUP_HISTORY_BYTES_MAX)
+    return asBackup(await snapshot, about)
   }
 
   /** Starts to stage a snapshot next to the current state. End it with `installSnapshot` or `discard`. */

@@ -9,11 +9,12 @@ import {
   readHistoryOf,
   readOldest,
   readOperatorRevision,
+  readSurplus,
   type HistoryFilter,
   type HistoryLocation,
 } from './history.ts'
 import { SECTION, sectionRange } from '../keys.ts'
-import type { RevisionAge } from './retention.ts'
+import type { HistoryCut, RevisionAge } from './retention.ts'
 import type { StateStore } from '../state-store.ts'
 
 type Config = { readonly revision: number; view(): Iterable<Definition> }
@@ -71,6 +72,11 @@ export class HistoryReader {
   /** The newest revision of an operator that has `later` such revisions after it, or the last one that was deleted. */
   operatorRevision(later: number): Promise<number> {
     return this.#inHistory((place) => readOperatorRevision(place, later))
+  }
+
+  /** What must be deleted so that the rest fits into `bytesMax`. */
+  surplus(bytesMax: number): Promise<HistoryCut> {
+    return this.#inHistory((place) => readSurplus(place, bytesMax))
   }
 
   historyBytes(): Promise<number> {

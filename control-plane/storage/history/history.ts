@@ -12,6 +12,7 @@ import {
   type HistoryPart,
 } from './history-values.ts'
 import { historyLocationOf, historyRange, suffixOf } from '../keys.ts'
+import type { HistoryCut } from './retention.ts'
 import { isWhole, unseal } from '../seal.ts'
 
 /**
@@ -173,6 +174,28 @@ export async function readOperatorRevision(
     }
   }
   return forgottenRevision
+}
+
+/**
+ * What must be deleted so that the rest fits into `bytesMax`. The newest revisions fill the first half. The second half is only for those
+ * of operators, so a flood of sign-ups cannot displace them all.
+ */
+export async function readSurplus(
+  place: Omit<HistoryLocation, 'compactedRevision'>,
+  bytesMax: number,
+): Promise<HistoryCut> {
+  const { disk, generation, snapshot, forgottenRevision } = place
+  const range = historyRange(generation, forgottenRevision + 1, place.revision + 1)
+  let [upTo, bytes] = [0, 0]
+  for await (const page of disk.pages(range, { snapshot, reverse: true })) {
+    for (const [key, sealed] of page) {
+      const { revision } = historyLocationOf(key)
+      if (upTo === 0 && bytes + sealed.length > bytesMax / 2) upTo = revision
+      if (upTo === 0 || !isShortLivedValue(key, sealed, disk.path)) bytes += sealed.length
+      if (bytes > bytesMax) return { upTo, forgetUpTo: revision }
+    }
+  }
+  return { upTo, forgetUpTo: 0 }
 }
 
 /** Whether a stored value is a revision that `isShortLived`. False if it is damaged: its readers report that. */

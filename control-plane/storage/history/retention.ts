@@ -7,12 +7,14 @@ const LOG_SEGMENT_BYTES = 4 * 1024 * 1024
 /** How much of the log is kept for a connected member that is still catching up. */
 const LOG_ENTRIES_FOR_MEMBERS_MAX = 100_000
 const LOG_BYTES_FOR_MEMBERS_MAX = 128 * 1024 * 1024
-/** Revisions that the history always keeps. Self-service revisions, such as sign-ups, never displace the others. @limit Cluster and admin API */
+/** Revisions that the history keeps, unless it exceeds HISTORY_BYTES_MAX. Self-service revisions, such as sign-ups, never displace the others. @limit Cluster and admin API */
 export const HISTORY_REVISIONS_MIN = 10_000
 /** Time that the history keeps a revision, unless the history exceeds HISTORY_BYTES_MAX. @limit Cluster and admin API */
 export const HISTORY_HOURS_MIN = 24
-/** Size of the history on disk, above which only HISTORY_REVISIONS_MIN revisions are kept. @limit Cluster and admin API */
+/** Size of the history on disk, above which the oldest revisions are deleted. @limit Cluster and admin API */
 const HISTORY_BYTES_MAX = 128 * 1024 * 1024
+/** Size of the history in a backup. A restore does not need it. @limit Cluster and admin API */
+export const BACKUP_HISTORY_BYTES_MAX = 4 * 1024 * 1024
 export const SNAPSHOT_CHUNK_BYTES = 256 * 1024
 
 /** How much log and history a node keeps. Tests may use lower limits. */
@@ -29,7 +31,7 @@ export type Retention = {
   /** How often the log is checked for compaction. */
   readonly logCheckMs: number
   /**
-   * History is deleted only if both limits are exceeded. If it exceeds `historyBytes`, only `historyRevisions` matters.
+   * History is deleted only if both limits are exceeded. If it exceeds `historyBytes`, neither matters.
    */
   readonly historyRevisions: number
   readonly historyMs: number
@@ -67,9 +69,21 @@ export type HistoryAges = {
     readonly upTo: number
     readonly limit: number
   }): Promise<readonly RevisionAge[]>
+}
+
+/** The part of a store that reports the size of its history. */
+export type HistorySizes = {
   /** Approximate size of the history on disk. */
   historyBytes(): Promise<number>
+  /** What must be deleted so that the rest, uncompressed, fits into `bytesMax`. */
+  surplus(bytesMax: number): Promise<HistoryCut>
 }
+
+/** Self-service revisions up to `upTo` are deleted, and all revisions up to `forgetUpTo`. 0: none. */
+export type HistoryCut = { readonly upTo: number; readonly forgetUpTo: number }
+
+/** Deletes nothing. */
+export const NO_CUT: HistoryCut = { upTo: 0, forgetUpTo: 0 }
 
 /** Revisions checked per call. The next call continues. */
 const PAGE = 20_000
@@ -78,7 +92,7 @@ const PAGE = 20_000
 export type RetentionPoint = {
   readonly revision: number
   readonly nowMs: number
-  readonly keep: Pick<Retention, 'historyRevisions' | 'historyMs' | 'historyBytes'>
+  readonly keep: Pick<Retention, 'historyRevisions' | 'historyMs'>
   /** History up to and including this revision is already deleted. */
   readonly compactedRevision: number
 }
@@ -102,27 +116,17 @@ export function compactedUpTo(
 /** If the history is too large, it is reduced to this share of its limit. */
 const FILLED_SHARE = 0.8
 
-/**
- * The highest revision that must be deleted because the history takes too much space, whatever its age; 0 if none.
- * Assumes that all revisions have the same size.
- */
-export function surplusUpTo(
-  bytes: number,
-  { revision, compactedRevision, keep }: Omit<RetentionPoint, 'nowMs'>,
-): number {
-  if (bytes <= keep.historyBytes) return 0
-  const kept = revision - compactedRevision
-  const stays = Math.floor((kept * FILLED_SHARE * keep.historyBytes) / bytes)
-  return revision - Math.max(keep.historyRevisions, stays)
+/** What must be deleted because the history takes too much space, whatever its age. Reads nothing while it is small enough. */
+export async function findSurplus(sizes: HistorySizes, bytesMax: number): Promise<HistoryCut> {
+  return (await sizes.historyBytes()) > bytesMax ? sizes.surplus(FILLED_SHARE * bytesMax) : NO_CUT
 }
 
 /**
- * The highest revision that may be deleted from a store. Checks one page of revisions per call, and reads nothing if
+ * The highest revision that may be deleted from a store because of its age. Checks one page of revisions per call, and reads nothing if
  * there is nothing to delete.
  */
 export async function compactionPoint(ages: HistoryAges, at: RetentionPoint): Promise<number> {
   const upTo = at.revision - at.keep.historyRevisions
   if (upTo <= at.compactedRevision) return 0
-  const old = compactedUpTo(await ages.oldestRevisions({ upTo, limit: PAGE }), at)
-  return Math.max(old, surplusUpTo(await ages.historyBytes(), at))
+  return compactedUpTo(await ages.oldestRevisions({ upTo, limit: PAGE }), at)
 }

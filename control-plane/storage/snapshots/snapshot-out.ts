@@ -10,8 +10,8 @@ import {
   suffixOf,
   type KeyRange,
 } from '../keys.ts'
-import { forgottenOf, isShortLivedValue, readOperatorRevision } from '../history/history.ts'
-import type { Retention } from '../history/retention.ts'
+import { forgottenOf, isShortLivedValue, readOperatorRevision, readSurplus } from '../history/history.ts'
+import { NO_CUT, type Retention } from '../history/retention.ts'
 import { isWhole, sealJson } from '../seal.ts'
 import { encodeSnapshot, type SnapshotRecord } from './snapshot-stream.ts'
 import { loadMark, withCompaction, type AppliedMark } from '../state-records.ts'
@@ -26,16 +26,18 @@ export type OpenedSnapshot = OutgoingSnapshot & {
 
 /**
  * Opens a snapshot of a generation at the applied index on disk. Later writes do not affect it. Contains all
- * definitions, members and idempotency records, and the newest `historyRevisions` revisions, and as many of operators.
+ * definitions, members and idempotency records, and the newest `historyRevisions` revisions, and as many of operators,
+ * as far as they fit into `historyBytesMax`.
  */
 export async function openSnapshot(
   disk: Disk,
   generation: number,
   retention: Retention,
+  historyBytesMax = Infinity,
 ): Promise<OpenedSnapshot> {
   const view = disk.snapshot()
   try {
-    const mark = await boundedMark({ disk, generation, view }, retention)
+    const mark = await boundedMark({ disk, generation, view }, retention, historyBytesMax)
     const { appliedIndex, appliedTerm, confState } = mark
     const meta: SnapshotMeta = { index: appliedIndex, term: appliedTerm, confState }
     return {
@@ -62,12 +64,15 @@ type Source = { readonly disk: Disk; readonly generation: number; readonly view:
 async function boundedMark(
   { disk, generation, view: snapshot }: Source,
   { historyRevisions }: Retention,
+  bytesMax: number,
 ): Promise<AppliedMark> {
   const mark = await loadMark(disk, generation, snapshot)
   const { revision } = mark
   const place = { disk, snapshot, generation, revision, forgottenRevision: forgottenOf(mark) }
   const forgetUpTo = await readOperatorRevision(place, historyRevisions)
-  return withCompaction(mark, revision - historyRevisions, forgetUpTo)
+  const surplus = bytesMax === Infinity ? NO_CUT : await readSurplus(place, bytesMax)
+  const upTo = Math.max(revision - historyRevisions, surplus.upTo)
+  return withCompaction(mark, upTo, Math.max(forgetUpTo, surplus.forgetUpTo))
 }
 
 async function countByKind({ disk, generation, view }: Source): Promise<Record<string, number>> {

@@ -6,7 +6,8 @@ import {
   HISTORY_REVISIONS_MIN,
   compactedUpTo,
   compactionPoint,
-  surplusUpTo,
+  findSurplus,
+  NO_CUT,
   DEFAULT_RETENTION,
 } from '../../../../control-plane/storage/history/retention.ts'
 import type { NodeStore } from '../../../../control-plane/storage/node-store.ts'
@@ -196,19 +197,19 @@ test('a recent revision keeps all later ones, whatever their timestamps', () => 
 
 test('a store with little history is not read for compaction', async () => {
   const refuse = () => Promise.reject(new Error('was read'))
-  const never = { oldestRevisions: refuse, historyBytes: refuse }
+  const never = { oldestRevisions: refuse }
   const point = { nowMs: 9 * DAY, compactedRevision: 0, keep }
   expect(await compactionPoint(never, { ...point, revision: HISTORY_REVISIONS_MIN })).toBe(0)
   const at = { ...point, revision: HISTORY_REVISIONS_MIN + 2 }
   expect(await compactionPoint(store.past, at)).toBe(2)
 })
 
-test('history above the size limit is compacted at any age, except the minimum number of revisions', () => {
-  const at = { revision: 100_000, compactedRevision: 0, keep }
-  const max = keep.historyBytes
-  expect(surplusUpTo(max, at)).toBe(0)
-  // Twice the limit: the remaining history fills four fifths of the limit.
-  expect(surplusUpTo(2 * max, at)).toBe(60_000)
-  expect(surplusUpTo(2 * max, { ...at, compactedRevision: 50_000 })).toBe(80_000)
-  expect(surplusUpTo(1_000 * max, at)).toBe(100_000 - HISTORY_REVISIONS_MIN)
+test('history above the size limit is cut by the sizes of its revisions, whatever their number and age', async () => {
+  const labels = Object.fromEntries(Array.from({ length: 60 }, (_, at) => [`l${at}`, 'x'.repeat(60)]))
+  for (const name of ['c', 'd', 'e']) await applying.apply(write([put(api(name, undefined, labels))]))
+  // Revisions 6 to 8 have a little over 4,000 bytes each.
+  expect(await store.past.surplus(100_000)).toEqual(NO_CUT)
+  expect(await store.past.surplus(20_000)).toEqual({ upTo: 6, forgetUpTo: 0 })
+  expect(await store.past.surplus(10_000)).toEqual({ upTo: 7, forgetUpTo: 6 })
+  expect(await findSurplus(store.past, keep.historyBytes)).toEqual(NO_CUT)
 })

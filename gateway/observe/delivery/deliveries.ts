@@ -1,15 +1,13 @@
 import { readdir, rm, stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import { randomBytes } from 'node:crypto'
-import { promisify } from 'node:util'
-import { constants, zstdCompress } from 'node:zlib'
 import type { Alarms } from '../../../shared/alarms.ts'
 import type { Logger } from '../../../shared/logger.ts'
 import type { ControlAccess } from '../../control/control-access.ts'
 import { nodeOrder } from '../../control/node-order.ts'
 import { Lines } from '../../base/metrics/lines.ts'
 import type { RecordBlock } from '../../request/records/recorder.ts'
-import type { Batch, BatchSender } from './batch.ts'
+import { compressBlocks, type Batch, type BatchSender } from './batch.ts'
 import { Delivery, type DeliveryStatus, type Gather } from './delivery.ts'
 import { DeliveryAlarm } from './delivery-alarm.ts'
 import { DiskSpace } from './disk-space.ts'
@@ -156,12 +154,12 @@ export class Deliveries {
     await this.#sender?.close()
   }
 
-  /** For `GET /status`. */
   /** Resolves when the watched node has said whether it stores analytics, or has failed to. */
   async asked(): Promise<void> {
     await this.#asking
   }
 
+  /** For `GET /status`. */
   get status(): readonly ({ readonly to: string } & DeliveryStatus)[] {
     return this.#all().map(([to, { status }]) => ({ to, ...status }))
   }
@@ -204,7 +202,7 @@ export class Deliveries {
 
   async #startNodes(sender: NodeSender): Promise<void> {
     if (this.#nodes !== null) return
-    this.#nodes = this.#newDelivery(NODES, NODES_ALARM, sender)
+    this.#nodes = this.#newDelivery(NODES, NODES_ALARM, sender, () => TO_NODES)
     await this.#nodes.open()
     this.#dependencies.onWanted(this.#isWanted)
   }
@@ -224,14 +222,14 @@ export class Deliveries {
     )
   }
 
-  #newDelivery(name: string, alarm: string, sender: BatchSender, gather?: () => Gather): Delivery {
+  #newDelivery(name: string, alarm: string, sender: BatchSender, gather: () => Gather): Delivery {
     return new Delivery({
       name,
       sender,
       directory: join(this.#directory, name),
       space: this.#space,
       segmentBytes: RECORDS_SEGMENT_BYTES,
-      ...(gather === undefined ? {} : { gather }),
+      gather,
       logger: this.#dependencies.logger,
       alarm: new DeliveryAlarm(this.#dependencies.alarms, alarm),
     })
@@ -270,10 +268,9 @@ export function deliveryText(statuses: Deliveries['status'], dropped: number): s
 /** A batch is closed at this many uncompressed bytes, or after this time. */
 const RECORDS_BATCH_BYTES = 2 * 1024 * 1024
 const RECORDS_BATCH_MS = 250
+/** Nodes get batches without delay. Those that queue up are merged, to no more than a busy gateway sends as one batch. */
+const TO_NODES: Gather = { ms: 0, records: 20_000, plainBytes: RECORDS_BATCH_BYTES }
 
-const compress = promisify(zstdCompress)
-/** Higher levels cost more than they gain: `npm run bench -- analytics`. */
-const FAST = { params: { [constants.ZSTD_c_compressionLevel]: 1 } }
 /** Spare capacity for the block that closes a batch. */
 const ROOM_BYTES = 512 * 1_024
 
@@ -331,13 +328,13 @@ class BatchMaker {
   ): Promise<void> {
     const { id, records, before } = next
     await before
-    // Fails only when out of memory.
-    const bytes = await compress(plain, FAST).catch(() => null)
+    const bytes = await compressBlocks(plain).catch(() => null)
     // Reuse the buffer, unless a larger one has been allocated since.
     const whole = Buffer.from(plain.buffer)
     if (this.#length === 0 && this.#plain.length < whole.length) this.#plain = whole
     if (bytes === null) this.#dependencies.onLost(records)
-    else this.#dependencies.onBatch({ id, records, bytes, sentTo: [] })
+    else
+      this.#dependencies.onBatch({ id, records, bytes, plainBytes: plain.length, atMs: Date.now(), sentTo: [] })
   }
 
   #grow(more: number): void {

@@ -1,7 +1,7 @@
 import type { Alarms } from '../../../shared/alarms.ts'
 
 /** The possible faults of a delivery, in the order in which its alarm lists them. */
-const FAULTS = ['send', 'refused', 'read', 'write', 'warning'] as const
+const FAULTS = ['send', 'late', 'refused', 'read', 'write', 'warning'] as const
 
 /** A destination's single alarm, raised while its delivery has any fault. */
 export class DeliveryAlarm {

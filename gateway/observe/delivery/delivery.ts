@@ -1,10 +1,10 @@
 import { backoffMs, withJitter } from '../../../shared/backoff.ts'
 import { describeError } from '../../../shared/errors.ts'
 import type { Logger } from '../../../shared/logger.ts'
-import { BatchRefused, type Batch, type Batches, type BatchSender } from './batch.ts'
+import { BatchGroup, BatchRefused, type Batch, type Batches, type BatchSender, type GroupLimit } from './batch.ts'
 import { withoutBody, type DeliveryAlarm } from './delivery-alarm.ts'
 import type { DiskSpace } from './disk-space.ts'
-import { Spool, type GroupLimit } from './spool.ts'
+import { Spool } from './spool.ts'
 
 /** Memory for the pending batches of one destination. Beyond it, they are written to disk. */
 const DELIVERY_MEMORY_BYTES_MAX = 8 * 1024 * 1024
@@ -20,6 +20,8 @@ const DELIVERY_LOG_MS = 60_000
 const FAILURES_FOR_ALARM = 2
 /** An attempt that fails after this long raises the alarm immediately. */
 const SLOW_FAILURE_MS = 15_000
+/** How long the oldest record may wait after it is due, before the alarm is raised. @limit Access records and metrics */
+const DELIVERY_DELAY_MS_MAX = 60_000
 /** How long the oldest segment may be unreadable before it is dropped, so that the others can be delivered. */
 const UNREADABLE_MS_MAX = 5 * 60_000
 
@@ -36,8 +38,8 @@ type DeliveryDependencies = {
   readonly alarm: DeliveryAlarm
 }
 
-/** Batches are sent once this many records are pending, or the oldest has waited this long. */
-export type Gather = { readonly records: number; readonly ms: number }
+/** Batches are sent once this many records are pending, or the oldest has waited this long. `plainBytes` limits a group. */
+export type Gather = { readonly records: number; readonly ms: number; readonly plainBytes?: number }
 
 /** For metrics and the status document. */
 export type DeliveryStatus = {
@@ -183,6 +185,7 @@ export class Delivery {
     for (;;) {
       await this.#gathered()
       const batches = await this.#next()
+      if (batches !== 'unreadable') this.#checkDelay(batches?.[0] ?? null)
       // A backlog on disk can wait for the next process. Batches that were only being gathered there are sent if the destination responds.
       const isWaiting = this.#dependencies.gather === undefined || this.#failures > 0
       const isSafe = this.#isClosing && !this.#spool.isEmpty && isWaiting
@@ -192,6 +195,17 @@ export class Delivery {
       if (this.#isClosing) return
       await this.#pause()
     }
+  }
+
+  /** A destination that accepts everything may still be too slow. */
+  #checkDelay(oldest: Batch | null): void {
+    const { alarm, gather } = this.#dependencies
+    const limitMs = (gather?.().ms ?? 0) + DELIVERY_DELAY_MS_MAX
+    const isLate = oldest !== null && Date.now() - oldest.atMs > limitMs
+    const reason =
+      `The oldest record has waited on the gateway for more than ${limitMs / 1_000} s. ` +
+      'If this lasts, check the load of the destination and the network to it, or record fewer requests.'
+    alarm.set('late', isLate ? reason : null)
   }
 
   /** Resolves when enough records are pending, or the oldest has waited long enough. */
@@ -222,15 +236,9 @@ export class Delivery {
     }
     const [first, ...others] = this.#memory.map(({ batch }) => batch)
     if (first === undefined) return null
-    const { batches, records } = this.#limitFor(first)
-    const together: [Batch, ...Batch[]] = [first]
-    let sum = first.records
-    for (const batch of others) {
-      if (together.length >= batches || sum >= records) break
-      together.push(batch)
-      sum += batch.records
-    }
-    return together
+    const group = new BatchGroup(first, this.#limitFor(first))
+    for (const batch of others) if (!group.add(batch)) break
+    return group.batches
   }
 
   /** The cause may be temporary, such as running out of file descriptors. */
@@ -246,7 +254,8 @@ export class Delivery {
   #limitFor({ sentTo }: Batch): GroupLimit {
     const gather = this.#dependencies.gather?.()
     if (gather === undefined) return { batches: 1, records: 1 }
-    return { batches: this.#together ?? Number(sentTo.at(-1) ?? Infinity), records: gather.records }
+    const size = sentTo[0] === undefined ? Infinity : Number.parseInt(sentTo[0])
+    return { ...gather, batches: this.#together ?? size }
   }
 
   async #send(batches: Batches): Promise<boolean> {
@@ -254,9 +263,11 @@ export class Delivery {
     const startMs = performance.now()
     try {
       const signal = this.#ending.signal
-      const noteSentTo = (places: readonly string[]) => this.#noteSentTo(batches[0].id, places)
+      const [first, ...others] = batches
+      const [size = `${batches.length} batches`, ...sentTo] = first.sentTo
+      const noteSentTo = (places: readonly string[]) => this.#noteSentTo(first.id, [size, ...places])
       const isGroup = this.#dependencies.gather !== undefined
-      if (isGroup && batches[0].sentTo.length === 0) await noteSentTo([String(batches.length)])
+      if (isGroup && first.sentTo.length === 0) await noteSentTo([])
       let refused = 0
       let refusal = ''
       const noteRefused = (count: number, reason: string): void => {
@@ -265,7 +276,7 @@ export class Delivery {
         this.#drop(count, reason)
       }
       const attempt = { signal, noteSentTo, noteRefused }
-      await orAborted(this.#dependencies.sender.send(batches, attempt), signal)
+      await orAborted(this.#dependencies.sender.send([{ ...first, sentTo }, ...others], attempt), signal)
       this.#delivered += records - refused
       await this.#remove(batches)
       // A few bad records are not the destination's fault.

@@ -4,7 +4,7 @@ import { encodeRecords } from '../../../shared/records/codec.ts'
 import type { ControlAccess } from '../../control/control-access.ts'
 import { controlRequest } from '../../control/control-request.ts'
 import { refusalText } from '../../control/node-responses.ts'
-import { BatchRefused, type Attempt, type Batch, type Batches, type BatchSender } from './batch.ts'
+import { BatchRefused, mergeBatches, type Attempt, type Batch, type Batches, type BatchSender } from './batch.ts'
 
 /** How long a node may take to store a batch. */
 const DELIVERY_RESPONSE_MS_MAX = 10_000
@@ -24,7 +24,7 @@ type NodeSenderDependencies = {
 }
 
 /**
- * Sends batches to the watched node, or to another one if it does not accept them. Each batch lists the nodes that may already have
+ * Sends batches, merged into one, to the watched node, or to another one if it does not accept them. Each batch lists the nodes that may already have
  * it, so that the cluster counts its records once.
  */
 export class NodeSender implements BatchSender {
@@ -51,7 +51,7 @@ export class NodeSender implements BatchSender {
 
   /** Whether any node stores analytics. Null if unknown, because a node did not respond. */
   async ask(signal: AbortSignal): Promise<boolean | null> {
-    const nothing = { id: 'ask', records: 0, bytes: encodeRecords([]), sentTo: [] }
+    const nothing = { id: 'ask', bytes: encodeRecords([]), sentTo: [] }
     let isKnown = true
     for (const origin of this.#origins()) {
       const response = await this.#post(origin, nothing, { signal, onSent: () => {} }).catch(
@@ -63,9 +63,10 @@ export class NodeSender implements BatchSender {
     return isKnown ? false : null
   }
 
-  async send([batch]: Batches, attempt: Attempt): Promise<void> {
+  async send(batches: Batches, attempt: Attempt): Promise<void> {
     const origins = this.#origins()
     if (origins.length === 0) throw new Error('no node is known yet')
+    const batch = await mergeBatches(batches)
     for (let at = 0; at < origins.length; at++) {
       const origin = origins[(this.#failures + at) % origins.length] ?? ''
       const response = await this.#sendTo(origin, batch, attempt)
@@ -125,7 +126,7 @@ export class NodeSender implements BatchSender {
 
   #post(
     origin: string,
-    { id, bytes, sentTo }: Batch,
+    { id, bytes, sentTo }: Pick<Batch, 'id' | 'bytes' | 'sentTo'>,
     { signal, onSent }: { readonly signal: AbortSignal; readonly onSent: () => void },
   ): Promise<NodeResponse> {
     const { promise, resolve, reject } = Promise.withResolvers<NodeResponse>()

@@ -6,12 +6,12 @@ import type { Batch } from './batch.ts'
 //
 //   0       4             8             12        16
 //   ├───────┼─────────────┼─────────────┼─────────┼──────────────────┼──────┤
-//   │ crc32 │ meta length │ body length │ records │ meta: id, sentTo │ body │
+//   │ crc32 │ meta length │ body length │ records │ meta: id, …      │ body │
 //   └───────┴─────────────┴─────────────┴─────────┴──────────────────┴──────┘
 //           ╰── crc32 covers all of this ──────────────────────────────────╯
 
 export const HEAD_BYTES = 16
-/** An id, a number and a few names. */
+/** An id, three numbers and a few names. */
 const META_BYTES_MAX = 16 * 1_024
 /** Twice the size of the largest batch (RECORDS_BODY_BYTES_MAX). */
 const BODY_BYTES_MAX = 8 * 1_024 * 1_024
@@ -19,11 +19,11 @@ const BODY_BYTES_MAX = 8 * 1_024 * 1_024
 /** Prefix of every meta section. Used to find the next batch after a damaged one. */
 const META_START = '{"id":"'
 
-type Meta = Pick<Batch, 'id' | 'sentTo'>
+type Meta = Pick<Batch, 'id' | 'plainBytes' | 'atMs' | 'sentTo'>
 
 /** Encodes a batch with its checksum. */
-export function encodeEntry({ id, records, bytes, sentTo }: Batch): Buffer {
-  const meta = Buffer.from(JSON.stringify({ id, sentTo } satisfies Meta))
+export function encodeEntry({ id, records, bytes, plainBytes, atMs, sentTo }: Batch): Buffer {
+  const meta = Buffer.from(JSON.stringify({ id, plainBytes, atMs, sentTo } satisfies Meta))
   const entry = Buffer.allocUnsafe(HEAD_BYTES + meta.length + bytes.length)
   entry.writeUInt32LE(meta.length, 4)
   entry.writeUInt32LE(bytes.length, 8)

@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import { crc32 } from 'node:zlib'
 import { makeDirectory } from '../../../shared/process/own-directory.ts'
 import { hasCode, replaceFile } from '../../../shared/process/files.ts'
-import type { Batch, Batches } from './batch.ts'
+import { BatchGroup, type Batch, type Batches, type GroupLimit } from './batch.ts'
 import type { DiskSpace } from './disk-space.ts'
 import {
   countRecords,
@@ -27,9 +27,6 @@ type SpoolDependencies = {
   /** Reports records that were lost to a lack of space or to damage. */
   readonly onDropped: (records: number, reason: string) => void
 }
-
-/** How many batches are sent together. The last one may exceed the record limit. */
-export type GroupLimit = { readonly batches: number; readonly records: number }
 
 const ONE: GroupLimit = { batches: 1, records: 1 }
 
@@ -206,22 +203,15 @@ export class Spool {
     first: { readonly batch: Batch; readonly length: number },
     limit: GroupLimit,
   ): Promise<Next> {
-    const others: Batch[] = []
+    const group = new BatchGroup(first.batch, limit)
     let { length } = first
-    let { records } = first.batch
-    while (
-      others.length + 1 < limit.batches &&
-      records < limit.records &&
-      segment.at + length < segment.bytes
-    ) {
+    while (!group.isFull && segment.at + length < segment.bytes) {
       const entry = await this.#read(segment, segment.at + length).catch(() => null)
       const batch = entry === null ? null : decodeEntry(entry)
-      if (entry === null || batch === null) break
-      others.push(batch)
+      if (entry === null || batch === null || !group.add(batch)) break
       length += entry.length
-      records += batch.records
     }
-    return { batches: [first.batch, ...others], length, records }
+    return { batches: group.batches, length, records: group.records }
   }
 
   async #advance(

@@ -183,3 +183,23 @@ test.each([503, 401])('%i keeps the records for later, with an alarm', async (st
   await until('all records', () => pathsAt(node).length === paths.length)
   expect(node.batches.map(({ sentTo }) => sentTo)).toEqual(node.batches.map(() => ''))
 })
+
+test('batches that have queued up are merged, and a repeat has the same id and records', async () => {
+  const node = await startNode()
+  const gateway = await start(node)
+  await until('the node is asked', isOn(gateway))
+  node.refusals.set('records', 503)
+  const paths: string[] = []
+  for (let batch = 0; batch < 6; batch++) {
+    paths.push(...(await ask(gateway, `batch-${batch}`, 1)))
+    await until('it is queued', async () => (await statusOf(gateway))[0]?.pending === paths.length)
+  }
+  // The first batch was attempted alone, so it is sent alone again. The response for the others is lost once.
+  const record = node.onResponse
+  node.onResponse = (exchange) => record(exchange) && node.batches.length !== 2
+  node.refusals.clear()
+  await until('all are taken', async () => (await statusOf(gateway))[0]?.pending === 0)
+  const [first, merged, repeat] = node.batches
+  expect([first?.paths, merged?.paths]).toEqual([paths.slice(0, 1), paths.slice(1)])
+  expect(repeat).toEqual({ ...merged, sentTo: 'n1' })
+})

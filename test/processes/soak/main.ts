@@ -25,7 +25,11 @@ const { values } = parseArgs({
     changes: { type: 'string', default: '3' },
   },
 })
-const [minutes = 0, requests = 0, changes = 0] = [values.minutes, values.requests, values.changes].map(Number)
+const [minutes = 0, requests = 0, changes = 0] = [
+  values.minutes,
+  values.requests,
+  values.changes,
+].map(Number)
 const counts = { requests: 0, changes: 0 }
 /** How often each error occurred. */
 const failures = new Map<string, number>()
@@ -33,7 +37,9 @@ const failures = new Map<string, number>()
 if ([minutes, requests, changes].every((number) => number > 0)) {
   process.exitCode = (await soak()) ? 0 : 1
 } else {
-  console.error('usage: npm run soak -- [--minutes N] [--requests PER_SECOND] [--changes PER_SECOND]')
+  console.error(
+    'usage: npm run soak -- [--minutes N] [--requests PER_SECOND] [--changes PER_SECOND]',
+  )
   process.exitCode = 2
 }
 
@@ -42,7 +48,7 @@ async function soak(): Promise<boolean> {
   const fleet = new Fleet()
   const target = await startTarget()
   for (const signal of ['SIGINT', 'SIGTERM'] as const)
-    process.once(signal, () => void fleet.close().finally(() => process.exit(1)))
+    process.once(signal, () => void stop(fleet).finally(() => process.exit(1)))
   try {
     const keyFile = join(fleet.dir, 'seal-key')
     writeFileSync(keyFile, randomBytes(32).toString('base64'), { mode: 0o600 })
@@ -59,7 +65,9 @@ async function soak(): Promise<boolean> {
     const endMs = performance.now() + minutes * 60_000
     const [samples] = await Promise.all([
       sampleMemory(fleet),
-      repeat(changes, endMs, () => makeChange(node(counts.changes >> 2), target.url, counts.changes++)),
+      repeat(changes, endMs, () =>
+        makeChange(node(counts.changes >> 2), target.url, counts.changes++),
+      ),
       ...Array.from({ length: CLIENTS }, (_, client) => {
         let at = client * 1_001
         return repeat(requests / CLIENTS, endMs, () => {
@@ -70,13 +78,24 @@ async function soak(): Promise<boolean> {
     ])
     return report(samples)
   } finally {
-    await fleet.close()
+    await stop(fleet)
     target.server.close()
   }
 }
 
+/** The store of a killed node would still write to its folder while that is deleted. */
+async function stop(fleet: Fleet): Promise<void> {
+  for (const gateway of fleet.gateways) await gateway.kill('SIGKILL')
+  await Promise.all(fleet.nodes.map((node) => node.kill('SIGTERM')))
+  await fleet.close()
+}
+
 /** Runs `action` at a steady rate, or as fast as it can if that is slower. */
-async function repeat(perSecond: number, endMs: number, action: () => Promise<void>): Promise<void> {
+async function repeat(
+  perSecond: number,
+  endMs: number,
+  action: () => Promise<void>,
+): Promise<void> {
   while (performance.now() < endMs) {
     const next = delay(1_000 / perSecond)
     await action().catch((error: unknown) => {
@@ -96,9 +115,11 @@ async function sampleMemory({ nodes, gateways }: Fleet): Promise<ReadonlyMap<str
   const processes = [...nodes, ...stores, ...gateways]
   const samples = new Map(processes.map(({ name }) => [name, [] as number[]]))
   printRow('minute', [...samples.keys()])
+  let dueMs = performance.now()
   for (let row = 1; row <= ROWS; row++) {
     for (let sample = 0; sample < SAMPLES_PER_ROW; sample++) {
-      await delay((minutes * 60_000) / ROWS / SAMPLES_PER_ROW)
+      dueMs += (minutes * 60_000) / ROWS / SAMPLES_PER_ROW
+      await delay(Math.max(0, dueMs - performance.now()))
       for (const { name, pid } of processes) samples.get(name)?.push(residentMb(pid))
     }
     const medians = [...samples.values()].map((all) => percentile(all.slice(-SAMPLES_PER_ROW), 0.5))
@@ -116,11 +137,15 @@ function report(samples: ReadonlyMap<string, readonly number[]>): boolean {
   const ratios = last.map((mib, at) => mib / (second[at] ?? 0))
   printRow('2nd quarter', second.map(Math.round))
   printRow('4th quarter', last.map(Math.round))
-  printRow('ratio', ratios.map((ratio) => ratio.toFixed(2)))
+  printRow(
+    'ratio',
+    ratios.map((ratio) => ratio.toFixed(2)),
+  )
   console.log(`${counts.requests} requests and ${counts.changes} changes. gw2 has two workers.`)
   for (const [reason, count] of failures) console.error(`${count} calls failed: ${reason}`)
   const grown = [...samples.keys()].filter((_, at) => !((ratios[at] ?? 0) <= GROWTH_MAX))
-  if (grown.length > 0) console.error(`grew by a factor of more than ${GROWTH_MAX}: ${grown.join(', ')}`)
+  if (grown.length > 0)
+    console.error(`grew by a factor of more than ${GROWTH_MAX}: ${grown.join(', ')}`)
   return failures.size === 0 && grown.length === 0
 }
 

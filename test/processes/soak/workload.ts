@@ -11,9 +11,15 @@ const CONSUMERS = 50
 const SCRIPTS = 4
 const SIGNING_KEY = 'the signing key of the soak test, long enough for HS256'
 const JSON_TYPE = { 'content-type': 'application/json' }
-const PAGE = JSON.stringify({ items: Array.from({ length: 400 }, (_, id) => ({ id, name: 'item' })) })
+const PAGE = JSON.stringify({
+  items: Array.from({ length: 400 }, (_, id) => ({ id, name: 'item' })),
+})
 
-type Request = { readonly path?: string; readonly headers?: Record<string, string>; readonly body?: string }
+type Request = {
+  readonly path?: string
+  readonly headers?: Record<string, string>
+  readonly body?: string
+}
 
 /** An API, and its request with a given number. */
 type Scenario = { readonly plugins: Json; readonly request: (at: number) => Request }
@@ -102,7 +108,8 @@ export async function makeChange(node: string, target: string, at: number): Prom
   await put(node, 'apis/proposed?dryRun=true', apiSpec('proposed', target, large))
   const round = Math.floor(at / 3)
   if (at % 3 === 0) return putConsumer(node, round)
-  const name = (at % 3 === 1 ? `script-${round % SCRIPTS}` : NAMES[round % (NAMES.length - SCRIPTS)]) ?? ''
+  const name =
+    (at % 3 === 1 ? `script-${round % SCRIPTS}` : NAMES[round % (NAMES.length - SCRIPTS)]) ?? ''
   const plugins = at % 3 === 1 ? scriptPlugins(at) : SCENARIOS[name]?.plugins
   const headers = { response: { set: { 'X-Change': String(at) } } }
   return put(node, `apis/${name}`, apiSpec(name, target, { ...plugins, headers }))

@@ -1,7 +1,5 @@
 // Limits that several files in this part use.
 
-import { API_BODY_BYTES_MAX } from '../shared/limits.ts'
-
 /** Body size of any other admin call. @limit Cluster and admin API */
 export const API_CALL_BODY_BYTES_MAX = 3 * 1024 * 1024
 export const API_HEADERS_MS_MAX = 10_000
@@ -35,5 +33,5 @@ export const MEMBER_CALL_MS_MAX = 5_000
 /** How long a disconnected gateway is remembered. `--forget-gateways-after` changes it. */
 export const GATEWAY_FORGOTTEN_MS = 3_600_000
 /** Size of one write. It exceeds the largest request body, because a rollback can undo several requests. @limit Cluster and admin API */
-export const ENTRY_BYTES_MAX = 3 * API_BODY_BYTES_MAX
+export const ENTRY_BYTES_MAX = 48 * 1024 * 1024
 export const ELECTION_MS_DEFAULT = 300

@@ -247,7 +247,7 @@ test('progress after a reconnect to a lagging node never goes back', async () =>
 
 test('a gateway that is far behind continues from a snapshot, and one that is close from the changes', async () => {
   const world = await calmWorld(1, {
-    retention: { ...SHORT, historyRevisions: 500 },
+    retention: { ...SHORT, historyRevisions: 500, historyBytes: Infinity },
     bounds: { groupChangesBytesMax: 4_000 },
   })
   const present = new DirectedWatch(world, leaderOf(world), undefined, 'default')

@@ -67,7 +67,9 @@ export function lineInView(
 /** The parts in UTF-8. Joining them first would copy a change of many megabytes three times, in one turn. */
 function bytesOf(parts: readonly string[]): Buffer {
   if (parts.length <= JOINED_PARTS_MAX) return detachBytes(parts.join(''))
-  const bytes = Buffer.allocUnsafeSlow(parts.reduce((sum, part) => sum + Buffer.byteLength(part), 0))
+  const bytes = Buffer.allocUnsafeSlow(
+    parts.reduce((sum, part) => sum + Buffer.byteLength(part), 0),
+  )
   parts.reduce((at, part) => at + bytes.write(part, at), 0)
   return bytes
 }

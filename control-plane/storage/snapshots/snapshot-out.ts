@@ -10,7 +10,12 @@ import {
   suffixOf,
   type KeyRange,
 } from '../keys.ts'
-import { forgottenOf, isShortLivedValue, readOperatorRevision, readSurplus } from '../history/history.ts'
+import {
+  forgottenOf,
+  isShortLivedValue,
+  readOperatorRevision,
+  readSurplus,
+} from '../history/history.ts'
 import { NO_CUT, type Retention } from '../history/retention.ts'
 import { isWhole, sealJson } from '../seal.ts'
 import { encodeSnapshot, type SnapshotRecord } from './snapshot-stream.ts'

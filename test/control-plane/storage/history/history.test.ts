@@ -205,8 +205,10 @@ test('a store with little history is not read for compaction', async () => {
 })
 
 test('history above the size limit is cut by the sizes of its revisions, whatever their number and age', async () => {
-  const labels = Object.fromEntries(Array.from({ length: 60 }, (_, at) => [`l${at}`, 'x'.repeat(60)]))
-  for (const name of ['c', 'd', 'e']) await applying.apply(write([put(api(name, undefined, labels))]))
+  const labels = Object.fromEntries(
+    Array.from({ length: 60 }, (_, at) => [`l${at}`, 'x'.repeat(60)]),
+  )
+  for (const name of ['c', 'd', 'e']) await applying.apply(write([put(api(name, null, labels))]))
   // Revisions 6 to 8 have a little over 4,000 bytes each.
   expect(await store.past.surplus(100_000)).toEqual(NO_CUT)
   expect(await store.past.surplus(20_000)).toEqual({ upTo: 6, forgetUpTo: 0 })

@@ -9,8 +9,16 @@ const MIB = 1_024 * 1_024
 
 /** Writes a Publication of about this size, and returns the revision. */
 async function publish(url: string, name: string, bytes: number): Promise<number> {
-  const info = { title: name, version: '1', description: randomBytes(0.75 * bytes).toString('base64') }
-  const spec = { api: 'pets', title: name, openapi: JSON.stringify({ openapi: '3.1.0', info, paths: {} }) }
+  const info = {
+    title: name,
+    version: '1',
+    description: randomBytes(0.75 * bytes).toString('base64'),
+  }
+  const spec = {
+    api: 'pets',
+    title: name,
+    openapi: JSON.stringify({ openapi: '3.1.0', info, paths: {} }),
+  }
   const operations = [{ op: 'put', kind: 'Publication', name, spec }]
   const { status, body } = await call(url, 'POST /v1/transactions', { json: { operations } })
   expect({ status, body }).toMatchObject({ status: 200 })
@@ -24,7 +32,8 @@ test('the history keeps the newest revisions that fit into its size, however few
   await putApi(url, 'pets', 'http://127.0.0.1:9')
   const revisions: number[] = []
   for (let version = 0; version < 6; version++) revisions.push(await publish(url, 'pets', MIB))
-  const diffFrom = async (at: number) => (await call(url, `GET /v1/diff?from=${revisions.at(at)}`)).body.code
+  const diffFrom = async (at: number) =>
+    (await call(url, `GET /v1/diff?from=${revisions.at(at)}`)).body.code
   await expect.poll(() => diffFrom(0)).toBe('REVISION_COMPACTED')
   expect(await diffFrom(-2)).toBeUndefined()
 })
@@ -48,7 +57,9 @@ test('a rollback restores three Publications of 8.8 MB on every node', async (co
   let revision = 0
   for (const name of names) revision = await publish(url, name, 8_800_000)
   for (const name of names) await publish(url, name, 100)
-  expect(await call(url, 'POST /v1/rollback', { json: { revision } })).toMatchObject({ status: 200 })
+  expect(await call(url, 'POST /v1/rollback', { json: { revision } })).toMatchObject({
+    status: 200,
+  })
   const { revision: to } = await configOf(cluster.url(1))
   const { body } = await call(cluster.url(1), `GET /v1/diff?from=${revision}`)
   expect(body).toEqual({ from: revision, to, changes: [] })

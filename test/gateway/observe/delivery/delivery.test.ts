@@ -308,19 +308,22 @@ test('records on a disk that cannot be read for a moment are kept', async () => 
   await delivery.close()
 })
 
-test.each(['memory', 'disk'])('a group from the %s stays within its size in bytes', async (source) => {
-  const destination = new Destination()
-  const more = { ...SLOW, gather: () => ({ records: 1_000, ms: 0, plainBytes: 350 }) }
-  if (source === 'disk') destination.failure = new Error('busy')
-  const delivery = await opened(destination, undefined, more)
-  for (const id of IDS.slice(0, 6)) delivery.add(batchOf(id))
-  delivery.add(batchOf('large', 1_000))
-  await until('it was tried', () => destination.tries > 0)
-  destination.failure = null
-  await until('all have arrived', () => delivery.status.delivered === 70)
-  expect(destination.sizes.slice(-3)).toEqual([3, 3, 1])
-  await delivery.close()
-})
+test.each(['memory', 'disk'])(
+  'a group from the %s stays within its size in bytes',
+  async (source) => {
+    const destination = new Destination()
+    const more = { ...SLOW, gather: () => ({ records: 1_000, ms: 0, plainBytes: 350 }) }
+    if (source === 'disk') destination.failure = new Error('busy')
+    const delivery = await opened(destination, undefined, more)
+    for (const id of IDS.slice(0, 6)) delivery.add(batchOf(id))
+    delivery.add(batchOf('large', 1_000))
+    await until('it was tried', () => destination.tries > 0)
+    destination.failure = null
+    await until('all have arrived', () => delivery.status.delivered === 70)
+    expect(destination.sizes.slice(-3)).toEqual([3, 3, 1])
+    await delivery.close()
+  },
+)
 
 test('the alarm is raised while the oldest record is late, although no attempt fails', async () => {
   const destination = new Destination()
@@ -329,8 +332,8 @@ test('the alarm is raised while the oldest record is late, although no attempt f
   const delivery = await opened(destination)
   delivery.add({ ...batchOf('old'), atMs: Date.now() - 61_000 })
   await until('it is sent', () => destination.tries > 0)
-  expect(JSON.stringify(alarms.list())).toContain('has waited on the gateway for more than 60 s')
+  expect(alarms.list[0]?.reason).toContain('has waited on the gateway for more than 60 s')
   resolve()
-  await expect.poll(() => alarms.list()).toEqual([])
+  await expect.poll(() => alarms.list).toEqual([])
   await delivery.close()
 })

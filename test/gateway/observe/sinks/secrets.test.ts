@@ -17,7 +17,14 @@ async function send(spec: SinkSpec, hosts: readonly string[]): Promise<void> {
   const parts = { gateway: 'gw1', guard: OPEN_GUARD, secrets, labelsOf: () => undefined }
   const sender = await openSink(spec, parts)
   onTestFinished(() => sender.close())
-  const batch = { id: 'a', records: 1, bytes: encodeRecords([accessRecord({})]), plainBytes: 0, atMs: 0, sentTo: [] }
+  const batch = {
+    id: 'a',
+    records: 1,
+    bytes: encodeRecords([accessRecord({})]),
+    plainBytes: 0,
+    atMs: 0,
+    sentTo: [],
+  }
   const { signal } = new AbortController()
   await sender.send([batch], { signal, noteSentTo: () => Promise.resolve(), noteRefused: () => {} })
 }

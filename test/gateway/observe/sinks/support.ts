@@ -15,7 +15,14 @@ export function batchOf(...records: readonly WithFields<LineRecord>[]): Batch {
   const whole = records.map(({ time = '2026-12-23T07:01:02.345Z', ...record }, at) =>
     accessRecord({ requestId: `r${at}`, ...record, time: Date.parse(time) }),
   )
-  return { id: randomUUID(), records: whole.length, bytes: encodeRecords(whole), plainBytes: 0, atMs: Date.now(), sentTo: [] }
+  return {
+    id: randomUUID(),
+    records: whole.length,
+    bytes: encodeRecords(whole),
+    plainBytes: 0,
+    atMs: Date.now(),
+    sentTo: [],
+  }
 }
 
 /** A batch of `count` records. */

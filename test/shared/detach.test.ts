@@ -57,7 +57,10 @@ test.each(Object.entries(KEEPERS))('%s keeps nothing larger in memory', async (_
   expect((withKept - (await usedBytes())) / KEPT).toBeLessThan(PARENT_BYTES / 10)
 })
 
-test.each(['', 'short', 'é'.repeat(20), `${'😀'.repeat(20)}\ud800`])('detaching keeps %j', (text) => {
-  expect(detachText(text)).toBe(text)
-  expect(detachBytes(Buffer.from(text))).toEqual(Buffer.from(text))
-})
+test.each(['', 'short', 'é'.repeat(20), `${'😀'.repeat(20)}\ud800`])(
+  'detaching keeps %j',
+  (text) => {
+    expect(detachText(text)).toBe(text)
+    expect(detachBytes(Buffer.from(text))).toEqual(Buffer.from(text))
+  },
+)

@@ -60,7 +60,7 @@ const EXPORT_CALL = rawCall(ANALYTICS.exportRequests, async (call) => {
 const RECORDS_CALLS: readonly Call[] = [
   rawCall(ANALYTICS.sendRecords, takeBatch),
   localCall(ANALYTICS.claimBatch, async ({ api, request, params }) => ({
-    // A shared store drops a repeat itself.
+    // A shared store recognizes a repeat itself.
     has:
       !trafficOf(api).sharesWithSender(request) &&
       (await trafficOf(api).store.ask('claim', params.batch)),
@@ -173,15 +173,11 @@ async function takeBatch({
   const gateway = params.name
   const { name, api: url } = api.plane.self
   response.setHeader('Raftway-Node', name)
-  const { store, doubts, acceptsBatches } = trafficOf(api)
-  if (!acceptsBatches)
-    throw new RaftwayError(
-      'ANALYTICS_OFF',
-      'Gateways write to ClickHouse themselves (--analytics-writers).',
-    )
+  const { store, doubts, prefersSink } = trafficOf(api)
+  if (prefersSink) response.setHeader('Raftway-Writers', 'gateways')
   const id = headers['Raftway-Batch']
   const sentTo = sentBefore(headers['Raftway-Batch-Sent-To'] ?? '')
-  const isRepeat = sentTo.includes(name) || sentTo.includes(url)
+  const isRepeat = sentTo.some((node) => store.isShared || node === name || node === url)
   const others = sentTo.filter((node) => node !== name && node !== url)
   using body = await readBytes(api, request, RECORDS_BODY_BYTES_MAX)
   const { bytes } = body

@@ -75,8 +75,8 @@ class Traffic {
   searches = 0
   /** Whether this node stores whole client addresses. */
   readonly hasAddresses: boolean
-  /** False: gateways write to the shared store themselves. */
-  readonly acceptsBatches: boolean
+  /** Whether gateways that have a Sink for the shared store should write to it themselves. */
+  readonly prefersSink: boolean
   /** Null: this node keeps no records. */
   readonly doubts: BatchDeduplication | null
   readonly #store: StoreClient | null
@@ -96,7 +96,7 @@ class Traffic {
     this.#logger = logger
     this.hasAddresses = analytics?.shortensAddresses === false
     this.#self = options.plane.self.name
-    this.acceptsBatches = analytics?.clickhouse?.writers !== 'gateways'
+    this.prefersSink = analytics?.clickhouse?.writers === 'gateways'
     // The files of DuckDB stay for `raftway requests copy`.
     const below = analytics?.clickhouse === null ? '' : 'clickhouse'
     this.#store =

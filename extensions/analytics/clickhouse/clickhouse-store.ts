@@ -11,25 +11,20 @@ import {
   type StoreOptions,
   type StoreReport,
 } from '../store/protocol.ts'
-import { RecordFilter, shortenedText, type StoredColumns } from '../store/record-filter.ts'
+import { RecordFilter } from '../store/record-filter.ts'
 import type { Scan } from '../store/scans.ts'
 import type { ExportQuery, RecordsQuery, Selection, TotalsQuery } from '../store/traffic-query.ts'
-import { TIME_MS_MAX } from './conditions.ts'
 import { Connection, errorTypeOf, reasonOf } from './connection.ts'
+import { Inserter, RESPONSE_MS_MAX } from './inserter.ts'
 import { exportRecords, forgetConsumer, selectRecords } from './records.ts'
 import { selectTotals } from './rollups.ts'
 import { Scans } from './scans.ts'
 import { prepareTables, readMarks, writeMarks, type Mark, type SchemaOptions } from './schema.ts'
 
-/** Less than the 10 s that a gateway waits for its node. */
-const RESPONSE_MS_MAX = 8_000
 /** How long a failed batch counts as a fault if no other one arrives. */
 const BATCH_FAULT_MS = 60_000
 /** Batches that other nodes have claimed, and that may still be in flight. */
 const CLAIMED_MAX = 1_024
-/** Batches that are inserted at once. */
-const INSERTS_MAX = 8
-const LINES_PER_WRITE = 256
 
 /** The access records of all nodes, in ClickHouse. While it is unavailable, calls reject with OVERLOADED and the reason. */
 export class ClickhouseStore implements Store {
@@ -38,12 +33,8 @@ export class ClickhouseStore implements Store {
   readonly #connection: Connection
   readonly #filter: RecordFilter
   readonly #scans: Scans
-  readonly #openedMs = performance.now()
   readonly #claimed = new BoundedMap<string, true>(CLAIMED_MAX)
-  /** The latest insert of each queue. They never reject. */
-  readonly #inserts: Promise<unknown>[] = Array.from({ length: INSERTS_MAX }, () =>
-    Promise.resolve(),
-  )
+  readonly #inserter: Inserter
   readonly #faults = new Map<'server' | 'batch' | 'countries', string>()
   /** Rejects a query that waits for the server. */
   readonly #waiting = new Set<(error: RaftwayError) => void>()
@@ -60,6 +51,12 @@ export class ClickhouseStore implements Store {
     this.#connection = new Connection(options.clickhouse)
     this.#filter = new RecordFilter(options)
     this.#scans = new Scans(this.#connection, options.dir)
+    this.#inserter = new Inserter({
+      connection: this.#connection,
+      decode: ({ bytes, gateway, scope }) =>
+        this.#filter.apply(decodeRecords(bytes), gateway, scope),
+      onStored: (records) => (this.#stored += records),
+    })
   }
 
   /** Opens the store, even if ClickHouse is down: `maintain` then retries. `dir` is only for temporary files. */
@@ -89,11 +86,13 @@ export class ClickhouseStore implements Store {
       },
     )
     try {
-      if (!this.#isPrepared) await prepareTables(this.#connection, this.#options, this.#openedMs)
+      if (!this.#isPrepared) await prepareTables(this.#connection, this.#options)
       this.#isPrepared = true
       const sending = { timeoutMs: RESPONSE_MS_MAX }
       this.#marks = await readMarks(this.#connection, ['node', 'deleted'], sending)
       if (this.#faults.delete('server')) this.#faults.delete('batch')
+      // The next check tries again.
+      await this.#inserter.repair().catch(() => {})
     } catch (error) {
       // The server may have come back without its data.
       if (/^UNKNOWN_(TABLE|DATABASE)$/.test(errorTypeOf(error) ?? '')) this.#isPrepared = false
@@ -106,21 +105,12 @@ export class ClickhouseStore implements Store {
   async add(batch: IncomingBatch): Promise<null> {
     await this.#checkServer()
     if (this.#claimed.get(batch.id) === true) return null
-    const added = (this.#inserts.shift() ?? Promise.resolve()).then(() => this.#insert(batch))
-    this.#inserts.push(added.catch(() => {}))
-    await added
-    return null
-  }
-
-  async #insert({ id, gateway, scope, bytes }: IncomingBatch): Promise<void> {
-    await this.#checkServer()
-    const { count, lines } = encoded(this.#filter.apply(decodeRecords(bytes), gateway, scope), id)
     try {
-      const sending = { token: id, timeoutMs: RESPONSE_MS_MAX }
-      await this.#connection.insert('incoming', lines, sending)
-      this.#stored += count
+      await this.#inserter.add(batch)
       this.#faults.delete('batch')
+      return null
     } catch (error) {
+      if (isRaftwayError(error)) throw error
       this.#faults.set('batch', this.#describe(error))
       this.#batchFailedMs = performance.now()
       // With any other code, the gateway would assume that the batch was not stored.
@@ -131,9 +121,7 @@ export class ClickhouseStore implements Store {
   async claim(id: string): Promise<boolean> {
     await this.#checkServer()
     this.#claimed.set(id, true)
-    await Promise.all(this.#inserts)
-    const sql = `SELECT 1 FROM ${this.#connection.table('records')} WHERE batch = {id:String} LIMIT 1`
-    return (await this.#call(() => this.#connection.rows(sql, { values: { id } }))).length > 0
+    return this.#call(() => this.#inserter.has(id))
   }
 
   /** A batch is stored even if a node with a store of its own could not be asked for it. */
@@ -192,7 +180,7 @@ export class ClickhouseStore implements Store {
   }
 
   async close(): Promise<void> {
-    await Promise.all(this.#inserts)
+    await this.#inserter.drained()
     await this.#connection.close()
   }
 
@@ -239,28 +227,4 @@ export class ClickhouseStore implements Store {
       ? `ClickHouse at ${url} is unavailable: ${reasonOf(error)}. Gateways keep their records on disk until it is back.`
       : `ClickHouse at ${url} reports an error: ${reasonOf(error)}.`
   }
-}
-
-/**
- * Converts records to JSON lines, outside the small heap of this process. One value that ClickHouse cannot parse would fail the insert:
- * half of a surrogate pair, or a year with five digits.
- */
-function encoded({ count, columns }: StoredColumns, batch: string) {
-  const given = Object.entries(columns)
-  const lines: Buffer[] = []
-  let text = ''
-  for (let row = 0; row < count; row++) {
-    const record: Record<string, unknown> = { batch }
-    for (const [name, values] of given) {
-      const value = values?.[row] ?? null
-      if (value === null) continue
-      record[name] = typeof value === 'string' ? shortenedText(value).toWellFormed() : value
-    }
-    record['time'] = new Date(Math.min(Number(record['time']), TIME_MS_MAX)).toISOString()
-    text += `${JSON.stringify(record)}\n`
-    if ((row + 1) % LINES_PER_WRITE !== 0 && row + 1 < count) continue
-    lines.push(Buffer.from(text))
-    text = ''
-  }
-  return { count, lines }
 }

@@ -86,11 +86,7 @@ export class Connection {
   }
 
   /** Inserts JSON lines into one of our tables. */
-  async insert(
-    table: string,
-    lines: readonly (string | Buffer)[],
-    sending: Sending = {},
-  ): Promise<void> {
+  async insert(table: string, lines: Iterable<string>, sending: Sending = {}): Promise<void> {
     const query = `INSERT INTO ${this.table(table)} FORMAT JSONEachRow`
     const values = Readable.from(lines, { objectMode: false })
     const { stream } = await this.#client.exec({ query, values, ...requestOf(sending) })

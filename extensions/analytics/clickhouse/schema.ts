@@ -33,12 +33,12 @@ export type SchemaOptions = Pick<StoreOptions, 'keepMs' | 'omits' | 'shortensAdd
 /**
  * A fact that all nodes share, in the table `marks`. By kind, its name and time are:
  * `schema`: a fingerprint of the tables, and when they were changed. `total`: a plugin's field that the rollups add up.
- * `writers`: who inserts the records from this time on. `node`: a node that uses this store.
+ * `node`: a node that uses this store.
  * `deleted`: an API, and when it was deleted. `forgotten`: a consumer, and until when its records are dropped.
  * `subtracted`: the same, once the rollups no longer count them.
  */
 export type Mark = readonly [
-  kind: 'schema' | 'total' | 'writers' | 'node' | 'deleted' | 'forgotten' | 'subtracted',
+  kind: 'schema' | 'total' | 'node' | 'deleted' | 'forgotten' | 'subtracted',
   name: string,
   timeMs: number,
 ]
@@ -64,14 +64,9 @@ export async function writeMarks(connection: Connection, marks: readonly Mark[])
 /**
  * Creates the database and the tables, and adapts them to the options and to the fields of this release. Every step can be repeated,
  * so several nodes may run this at once, and a failed run can be retried. The node that starts last decides the options.
- * `startedMs` is when this node began to use them, by `performance.now()`.
  */
-export async function prepareTables(
-  connection: Connection,
-  options: SchemaOptions,
-  startedMs: number,
-): Promise<void> {
-  const { engine, writers } = options.clickhouse
+export async function prepareTables(connection: Connection, options: SchemaOptions): Promise<void> {
+  const { engine } = options.clickhouse
   const createMarks = `CREATE TABLE IF NOT EXISTS ${connection.table('marks')} (kind String, name String, time_ms Int64)
     ENGINE = ${engine.replace('MergeTree', 'ReplacingMergeTree')} ORDER BY (kind, name, time_ms)`
   await connection.run(createMarks).catch(async (error: unknown) => {
@@ -80,7 +75,7 @@ export async function prepareTables(
     await connection.run(`CREATE DATABASE IF NOT EXISTS "${connection.database}"`)
     await connection.run(createMarks)
   })
-  const marks = await readMarks(connection, ['schema', 'total', 'writers'])
+  const marks = await readMarks(connection, ['schema', 'total'])
   const totals = TOTAL_FIELDS.map(({ name }): Mark => ['total', name, 0])
   const isNew = ([kind, name]: Mark) => !marks.some((mark) => mark[0] === kind && mark[1] === name)
   const { creations, changes, newTotals } = statementsOf(connection, options)
@@ -92,19 +87,9 @@ export async function prepareTables(
   for (const statement of alterations)
     if (!(await isCurrentView(connection, statement))) await connection.run(statement)
   // The clocks of nodes may differ.
-  const [[nowMs, newestMs] = [0, 0]] = await connection.rows<[number, number]>(
-    `SELECT toUnixTimestamp64Milli(now64()), toUnixTimestamp64Milli(max("time")) FROM ${connection.table('records')}`,
-  )
+  const [[nowMs] = [0]] = await connection.rows<[number]>('SELECT toUnixTimestamp64Milli(now64())')
   const added = totals.filter(isNew)
   if (isChanged) added.push(['schema', fingerprint, nowMs])
-  const [, current = 'nodes', sinceMs = 0] = marks.findLast(([kind]) => kind === 'writers') ?? []
-  // The new writers may have kept records since this node started, because ClickHouse was down.
-  const switchMs = Math.max(
-    nowMs - Math.ceil(performance.now() - startedMs),
-    Math.min(newestMs + 1, nowMs),
-    sinceMs + 1,
-  )
-  if (current !== writers) added.push(['writers', writers, switchMs])
   await writeMarks(connection, added)
   await connection.run(
     `ALTER TABLE ${connection.table('incoming')} DROP COLUMN IF EXISTS not_ready`,
@@ -133,8 +118,9 @@ function statementsOf(connection: Connection, options: SchemaOptions) {
   const [incoming, records] = [connection.table('incoming'), connection.table('records')]
   const ttl = (slotMs: number): string =>
     `TTL toDateTime("time") + ${Math.ceil((Math.min(options.keepMs, KEEP_MS_MAX) + slotMs) / 1_000)}`
-  // A Sink leaves `batch` empty.
-  const columns = [...STORED_FIELDS.map(columnSql), 'batch LowCardinality(String)']
+  // A Sink leaves the last two empty.
+  const origins = ['batch', 'insert_token'].map((name) => `${name} LowCardinality(String)`)
+  const columns = [...STORED_FIELDS.map(columnSql), ...origins]
   const added = columns.map((column) => `ADD COLUMN IF NOT EXISTS ${column}`).join()
   // With the rights of their definer, the views need none of the user who inserts.
   const view = (table: string, select: string): string =>
@@ -160,7 +146,7 @@ function statementsOf(connection: Connection, options: SchemaOptions) {
         ORDER BY (${keys.join()}) ${ttl(slotMs)} ${TABLE_SETTINGS}, index_granularity = 1024`,
       view(table, select),
     ]),
-    // Until its view and the marks exist, the table would confirm inserts and discard them. `not_ready` makes them fail instead.
+    // Until its view exists, the table would confirm inserts and discard them. `not_ready` makes them fail instead.
     `CREATE TABLE IF NOT EXISTS ${incoming} (${columns.join()},
       not_ready UInt8 MATERIALIZED throwIf("time" = "time", 'A node is still creating the tables')) ENGINE = Null`,
     `ALTER TABLE ${incoming} ${added}`,
@@ -186,7 +172,7 @@ function columnSql({ name, type, unset, plugin, cardinality }: RecordField): str
 }
 
 /**
- * What is stored of the incoming rows: those of the current writers, unless their consumer is forgotten. `*` passes on the columns that
+ * What is stored of the incoming rows: all but those of forgotten consumers. `*` passes on the columns that
  * only other nodes know.
  */
 function storedSql(connection: Connection, { omits, shortensAddresses }: SchemaOptions): string {
@@ -199,11 +185,9 @@ function storedSql(connection: Connection, { omits, shortensAddresses }: SchemaO
     return `substringUTF8(${value}, 1, ${TEXT_CHARS_MAX}) AS "${name}"`
   })
   const marks = connection.table('marks')
-  const writers = `arrayLast(mark -> mark.1 <= ${TIME_MS_SQL},
-    (SELECT arraySort(groupArray((time_ms, name))) FROM ${marks} WHERE kind = 'writers')).2`
   return `SELECT * REPLACE (${texts.join()}) FROM (
     SELECT incoming.* FROM ${connection.table('incoming')} AS incoming LEFT JOIN (
       SELECT name AS forgotten_name, max(time_ms) AS until_ms FROM ${marks} WHERE kind = 'forgotten' GROUP BY name
     ) AS forgotten ON consumer = forgotten_name
-    WHERE ${TIME_MS_SQL} >= ifNull(until_ms, 0) AND (batch = '') = (${writers} = 'gateways'))`
+    WHERE ${TIME_MS_SQL} >= ifNull(until_ms, 0))`
 }

@@ -37,7 +37,7 @@ export type IncomingBatch = {
   readonly scope?: BatchScope
   /** Encoded by `shared/records/codec.ts`. */
   readonly bytes: Uint8Array
-  /** This node may have stored the batch before. */
+  /** This store may have received the batch before. */
   readonly isRepeat: boolean
   /** Null: no other node has the batch. */
   readonly doubt: Doubt | null

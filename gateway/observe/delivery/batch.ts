@@ -81,6 +81,8 @@ export type BatchSender = {
   send(batches: Batches, attempt: Attempt): Promise<void>
   /** Returns the part of a batch that the destination wants, or null for none. Only that part is stored on disk. */
   narrow?(batch: Batch): Batch | null
+  /** Whether the destination is the nodes' own store. A batch goes either there or to the nodes, never to both. */
+  readonly isAnalyticsStore?: boolean
   /** A problem that the operator should fix, even though the last batches were accepted. */
   readonly warning?: string | null
   /** Never rejects. */

@@ -80,7 +80,7 @@ export class Deliveries {
   async open(access: ControlAccess): Promise<void> {
     const { name, controlUrls } = this.#dependencies
     const urls = nodeOrder(name, controlUrls)
-    this.#sender = new NodeSender({ name, urls, access, onOff: () => this.#ask() })
+    this.#sender = new NodeSender({ name, urls, access, onChange: () => this.#ask() })
     // The folder exists while nodes store analytics, so a gateway that starts without reaching them keeps recording.
     const isThere = await stat(join(this.#directory, NODES)).catch(() => null)
     if (isThere !== null) await this.#startNodes(this.#sender)
@@ -173,9 +173,15 @@ export class Deliveries {
     return this.#nodes === null ? [...this.#others] : [[NODES, this.#nodes], ...this.#others]
   }
 
+  /** Each batch takes one path into the nodes' store, so a change of `--analytics-writers` neither loses nor repeats a record. */
   #deliver(batch: Batch): void {
-    for (const delivery of this.#retiring) delivery.add(batch)
-    for (const [, delivery] of this.#all()) delivery.add(batch)
+    const sinks = [...this.#others.values()]
+    const isDirect =
+      this.#sender?.prefersSink === true && sinks.some((sink) => sink.isAnalyticsStore)
+    const nodes = isDirect ? null : this.#nodes
+    nodes?.add(batch)
+    for (const sink of [...this.#retiring, ...sinks])
+      if (nodes === null || !sink.isAnalyticsStore) sink.add(batch)
   }
 
   /** Queries whether the nodes store analytics. */
@@ -194,7 +200,8 @@ export class Deliveries {
     if (this.#stopping.signal.aborted || sender === null) return
     if (isOn === true) await this.#startNodes(sender)
     if (isOn === false) await this.#stopNodes()
-    if (isOn === true) return
+    // Responses to batches show any change, but a gateway that writes directly sends none.
+    if (isOn === true && !sender.prefersSink) return
     const waitMs = isOn === null ? ANALYTICS_RETRY_MS : ANALYTICS_ASK_MS
     this.#timer = setTimeout(() => this.#ask(), waitMs)
     this.#timer.unref()
@@ -334,7 +341,14 @@ class BatchMaker {
     if (this.#length === 0 && this.#plain.length < whole.length) this.#plain = whole
     if (bytes === null) this.#dependencies.onLost(records)
     else
-      this.#dependencies.onBatch({ id, records, bytes, plainBytes: plain.length, atMs: Date.now(), sentTo: [] })
+      this.#dependencies.onBatch({
+        id,
+        records,
+        bytes,
+        plainBytes: plain.length,
+        atMs: Date.now(),
+        sentTo: [],
+      })
   }
 
   #grow(more: number): void {

@@ -1,7 +1,14 @@
 import { backoffMs, withJitter } from '../../../shared/backoff.ts'
 import { describeError } from '../../../shared/errors.ts'
 import type { Logger } from '../../../shared/logger.ts'
-import { BatchGroup, BatchRefused, type Batch, type Batches, type BatchSender, type GroupLimit } from './batch.ts'
+import {
+  BatchGroup,
+  BatchRefused,
+  type Batch,
+  type Batches,
+  type BatchSender,
+  type GroupLimit,
+} from './batch.ts'
 import { withoutBody, type DeliveryAlarm } from './delivery-alarm.ts'
 import type { DiskSpace } from './disk-space.ts'
 import { Spool } from './spool.ts'
@@ -86,6 +93,11 @@ export class Delivery {
     const { directory, space, segmentBytes } = dependencies
     const onDropped = (records: number, reason: string): void => this.#drop(records, reason)
     this.#spool = new Spool({ directory, space, segmentBytes, onDropped })
+  }
+
+  /** See `BatchSender`. */
+  get isAnalyticsStore(): boolean {
+    return this.#dependencies.sender.isAnalyticsStore === true
   }
 
   get status(): DeliveryStatus {
@@ -265,7 +277,8 @@ export class Delivery {
       const signal = this.#ending.signal
       const [first, ...others] = batches
       const [size = `${batches.length} batches`, ...sentTo] = first.sentTo
-      const noteSentTo = (places: readonly string[]) => this.#noteSentTo(first.id, [size, ...places])
+      const noteSentTo = (places: readonly string[]) =>
+        this.#noteSentTo(first.id, [size, ...places])
       const isGroup = this.#dependencies.gather !== undefined
       if (isGroup && first.sentTo.length === 0) await noteSentTo([])
       let refused = 0
@@ -276,7 +289,10 @@ export class Delivery {
         this.#drop(count, reason)
       }
       const attempt = { signal, noteSentTo, noteRefused }
-      await orAborted(this.#dependencies.sender.send([{ ...first, sentTo }, ...others], attempt), signal)
+      await orAborted(
+        this.#dependencies.sender.send([{ ...first, sentTo }, ...others], attempt),
+        signal,
+      )
       this.#delivered += records - refused
       await this.#remove(batches)
       // A few bad records are not the destination's fault.

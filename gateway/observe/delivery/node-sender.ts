@@ -4,7 +4,14 @@ import { encodeRecords } from '../../../shared/records/codec.ts'
 import type { ControlAccess } from '../../control/control-access.ts'
 import { controlRequest } from '../../control/control-request.ts'
 import { refusalText } from '../../control/node-responses.ts'
-import { BatchRefused, mergeBatches, type Attempt, type Batch, type Batches, type BatchSender } from './batch.ts'
+import {
+  BatchRefused,
+  mergeBatches,
+  type Attempt,
+  type Batch,
+  type Batches,
+  type BatchSender,
+} from './batch.ts'
 
 /** How long a node may take to store a batch. */
 const DELIVERY_RESPONSE_MS_MAX = 10_000
@@ -19,8 +26,8 @@ type NodeSenderDependencies = {
   /** The nodes, in this gateway's order. */
   readonly urls: readonly string[]
   readonly access: ControlAccess
-  /** Called when no node stores analytics. */
-  readonly onOff: () => void
+  /** Called when no node stores analytics, and when the nodes begin to prefer a Sink. */
+  readonly onChange: () => void
 }
 
 /**
@@ -28,6 +35,8 @@ type NodeSenderDependencies = {
  * it, so that the cluster counts its records once.
  */
 export class NodeSender implements BatchSender {
+  /** False while the nodes want to store the records themselves, even if the gateway has a Sink for their store. */
+  prefersSink = true
   readonly #path: string
   readonly #dependencies: NodeSenderDependencies
   readonly #agents = new Map<string, Agent>()
@@ -69,7 +78,9 @@ export class NodeSender implements BatchSender {
     const batch = await mergeBatches(batches)
     for (let at = 0; at < origins.length; at++) {
       const origin = origins[(this.#failures + at) % origins.length] ?? ''
+      const preferredSink = this.prefersSink
       const response = await this.#sendTo(origin, batch, attempt)
+      if (this.prefersSink && !preferredSink) this.#dependencies.onChange()
       if (isTaken(response)) return
       const refusal = refusalText(response.status, response.text)
       if (response.status === 400 || response.status === 413) throw new BatchRefused(refusal)
@@ -78,7 +89,7 @@ export class NodeSender implements BatchSender {
         throw new Error(refusal)
       }
     }
-    this.#dependencies.onOff()
+    this.#dependencies.onChange()
     throw new Error('no node keeps analytics')
   }
 
@@ -161,6 +172,8 @@ export class NodeSender implements BatchSender {
       response.on('end', () => {
         const node = String(response.headers['raftway-node'] ?? '')
         if (node !== '') this.#names.set(origin, node)
+        if (response.statusCode === 204)
+          this.prefersSink = response.headers['raftway-writers'] === 'gateways'
         resolve({ status: response.statusCode ?? 0, text })
       })
     })

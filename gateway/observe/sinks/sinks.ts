@@ -94,6 +94,9 @@ export class Sinks {
   }
 }
 
+/** The table through which records enter the nodes' store in ClickHouse. */
+const ANALYTICS_TABLE = 'raftway_incoming'
+
 type Labels = Readonly<Record<string, string>> | undefined
 
 /** The name of the delivery, used for its folder, metrics and the log. */
@@ -119,6 +122,10 @@ class SinkDestination implements BatchSender {
   constructor(spec: SinkSpec, parts: Parameters<typeof openSink>[1]) {
     this.#spec = spec
     this.#parts = parts
+  }
+
+  get isAnalyticsStore(): boolean {
+    return this.#spec.clickhouse?.table.split('.').at(-1) === ANALYTICS_TABLE
   }
 
   get gather(): Gather {

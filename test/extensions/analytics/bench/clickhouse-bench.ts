@@ -1,7 +1,9 @@
 // Goal: the console's overview stays fast as ClickHouse fills. Method: two databases whose records cover the same day, one with a hundred
 // times as many. The engine generates them, and they pass through the real views. A node for each answers the overview's calls, in turns.
+// `clickhouse-inserts.ts` has the other part.
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
+import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import type { ClickhouseSettings } from '../../../../extensions/analytics/clickhouse/settings.ts'
@@ -9,6 +11,7 @@ import { percentile, printFigure } from '../../../bench/figures.ts'
 import { startCluster, type Cluster } from '../../../nodes/cluster.ts'
 import { newDatabase, sql, urlOf, type ServerInfo } from '../clickhouse/support.ts'
 import { ANALYTICS } from '../store/store-options.ts'
+import { measureInserts } from './clickhouse-inserts.ts'
 
 const RECORDS = Number(process.env['BENCH_CLICKHOUSE_RECORDS'] ?? 100_000_000)
 const SPAN_MS = Number(process.env['BENCH_CLICKHOUSE_HOURS'] ?? 24) * 3_600_000
@@ -25,23 +28,37 @@ const OVERVIEW = [
   [5, 'filter=!api:&filter=status:>=400&by=api,status,code,reason'],
 ] as const
 
-/** Prints the time of the overview with RECORDS records and with a hundredth of them, and their ratio. */
+/** Runs both parts, or the one in BENCH_ONLY: `inserts` or `overview`. */
 export async function run(): Promise<void> {
   const main = join(import.meta.dirname, '../../../servers/main.ts')
   const server = spawn(process.execPath, [main, 'clickhouse', '--with-stdin'], {
     stdio: ['pipe', 'pipe', 'inherit'],
   })
   const ended = once(server, 'exit')
-  const clusters: Cluster[] = []
   try {
     const [line] = (await Promise.race([
       once(createInterface(server.stdout), 'line'),
       ended,
     ])) as unknown[]
     if (typeof line !== 'string') return
+    const info = JSON.parse(line) as ServerInfo
+    const children = readFileSync(`/proc/${server.pid}/task/${server.pid}/children`, 'utf8')
+    const only = process.env['BENCH_ONLY']
+    if (only !== 'overview') await measureInserts(info, Number.parseInt(children))
+    if (only !== 'inserts') await measureOverview(info)
+  } finally {
+    server.stdin.destroy()
+    await ended
+  }
+}
+
+/** Prints the time of the overview with RECORDS records and with a hundredth of them, and their ratio. */
+async function measureOverview(info: ServerInfo): Promise<void> {
+  const clusters: Cluster[] = []
+  try {
     const endMs = Date.now()
     for (const records of [RECORDS / 100, RECORDS]) {
-      const database = newDatabase(JSON.parse(line) as ServerInfo)
+      const database = newDatabase(info)
       const cluster = await startCluster(1, { analytics: { ...ANALYTICS, store: urlOf(database) } })
       clusters.push(cluster)
       // Waits for the tables.
@@ -66,8 +83,6 @@ export async function run(): Promise<void> {
     })
   } finally {
     for (const cluster of clusters) await cluster.close()
-    server.stdin.destroy()
-    await ended
   }
 }
 

@@ -189,9 +189,9 @@ test('while ClickHouse is down, gateways keep their records and queries say why;
   await expect.poll(alarms).toEqual([])
 })
 
-test('with --analytics-writers gateways, records bypass the nodes', async (context) => {
+test('--analytics-writers gateways bypasses the nodes, and no switch loses or repeats a record', async (context) => {
   const database = newDatabase(server.of(context))
-  await cluster.found(1, using(database, { writers: 'gateways' }))
+  await cluster.found(1, using(database))
   expect(await requestsAt(0)).toBe(0)
   const { url, username, password } = database
   const table = `${database.database}.raftway_incoming`
@@ -199,15 +199,31 @@ test('with --analytics-writers gateways, records bypass the nodes', async (conte
   const clickhouse = { url, table, username, password: { secret: 'ch' } }
   const operations = [
     { op: 'put', kind: 'Secret', name: 'ch', spec: { value: password } },
-    { op: 'put', kind: 'Sink', name: 'analytics', spec: { clickhouse } },
+    { op: 'put', kind: 'Sink', name: 'analytics', spec: { clickhouse, batch: { recordsMax: 1 } } },
   ]
   expect(
     await call(cluster.url(0), 'POST /v1/transactions', { json: { operations } }),
   ).toMatchObject({ status: 200 })
-  await expect.poll(() => gateway.status()).toMatchObject([{ to: 'sink-analytics' }])
-  await gateway.ask()
-  await expect.poll(() => requestsAt(0)).toBe(1)
-  expect(await sql(database, "SELECT count() FROM raftway_records WHERE batch = ''")).toBe('1')
+  await expect
+    .poll(() => gateway.status())
+    .toMatchObject([{ to: 'nodes' }, { to: 'sink-analytics' }])
+  let sent = 0
+  const request = (): Promise<number> => gateway.ask().then(() => ++sent)
+  const writerOfNewest = async (): Promise<string> => {
+    await request()
+    const writer = "if(batch = '', 'gateways', 'nodes')"
+    return sql(database, `SELECT ${writer} FROM raftway_records ORDER BY time DESC LIMIT 1`)
+  }
+  for (const writers of ['gateways', 'nodes']) {
+    await request()
+    await cluster.node(0).stop()
+    await request()
+    await ready(await cluster.node(0).start(using(database, { writers })))
+    await expect.poll(writerOfNewest, { interval: 500 }).toBe(writers)
+    await expect.poll(() => requestsAt(0)).toBe(sent)
+  }
+  await gateways.pop()?.stop()
+  expect(await requestsAt(0)).toBe(sent)
 })
 
 test('clickhouses:// verifies the server, and a password is in no alarm and no process list', async (context) => {

@@ -23,6 +23,7 @@ import { temporaryFolder } from '../../../kit/folders.ts'
 import { newDatabase, sql, urlOf } from './support.ts'
 
 const DAY_MS = 86_400_000
+const START_MS = Date.now()
 const ALL = { fromMs: 0, toMs: Number.MAX_SAFE_INTEGER, filters: [], apis: null }
 
 const dir = temporaryFolder()
@@ -233,27 +234,21 @@ test('a node that has not seen the deletion of an API hides its records from the
   ])
 })
 
-test('a record that a node and a Sink both insert counts once, and the rules for storing hold for the Sink', async (context) => {
+test('the rules for storing hold for a Sink too, and its repeats count once', async (context) => {
   const database = newDatabase(server.of(context))
   const sink = await sinkOf(database)
-  const byNodes = await open(database)
-  const both = async (record: Partial<AccessRecord> & { time: number }): Promise<void> => {
-    await add(byNodes, record)
-    const batch = batchOf({ ...record, time: new Date(record.time).toISOString() })
+  const twice = async (record: Partial<AccessRecord>): Promise<void> => {
+    const batch = batchOf({ ...record, time: new Date().toISOString() })
     await sink.deliver(batch)
     await sink.deliver(batch)
   }
-  const before = Date.now() - 1
-  await both({ time: before, path: '/1' })
-  const store = await open(
-    { ...database, writers: 'gateways' },
-    { shortensAddresses: true, omits: ['userAgent'] },
-  )
+  await add(await open(database), { path: '/1' })
+  const store = await open(database, { shortensAddresses: true, omits: ['userAgent'] })
   await store.forget({ consumer: 'bob', untilMs: Date.now() + 60_000 })
-  await both({ time: before - 1, path: '/0' })
-  await both({ time: Date.now(), path: '/2', referer: 'x'.repeat(600) })
-  await both({ time: Date.now(), path: '/3', client: '2001:db8:1:2::3' })
-  await both({ time: Date.now(), path: '/4', consumer: 'bob' })
+  await add(store, { path: '/0' })
+  await twice({ path: '/2', referer: 'x'.repeat(600) })
+  await twice({ path: '/3', client: '2001:db8:1:2::3' })
+  await twice({ path: '/4', consumer: 'bob' })
   const columns = "path, batch = '', client, userAgent IS NULL, ifNull(length(referer), 0)"
   const rows = await sql(database, `SELECT ${columns} FROM raftway_records ORDER BY path`)
   expect(rows.replaceAll('\t', ' ').split('\n')).toEqual([
@@ -332,4 +327,44 @@ test('a user who may only insert into one table fills all tables, and reads noth
   await (await sinkOf(gateway)).deliver(batchOf({ time: new Date().toISOString() }))
   await expect(countOf(gateway)).rejects.toThrow('ACCESS_DENIED')
   expect(await countOf(node)).toBe(1)
+})
+
+/** Adds a batch with one record, whose path is its id. */
+function addNamed(store: Store, id: string, isRepeat = false): Promise<null> {
+  const bytes = encodeRecords([accessRecord({ time: START_MS, path: id })])
+  return store.add({ id, gateway: id, isRepeat, doubt: null, bytes })
+}
+
+test('the batches of many gateways share an insert, and count once when another node gets them again', async (context) => {
+  const database = newDatabase(server.of(context))
+  const [first, second] = [await open(database), await open(database)]
+  const names = Array.from({ length: 40 }, (_, at) => `gw${at}`)
+  await Promise.all(names.slice(0, 30).map((name) => addNamed(first, name)))
+  await Promise.all(names.slice(20).map((name, at) => addNamed(second, name, at < 5)))
+  expect(await countOf(database)).toBe(40)
+  expect(await sql(database, 'SELECT uniqExact(insert_token) FROM raftway_records')).toBe('2')
+})
+
+test.for(['records', 'routes_15m'])(
+  'after %s has rejected an insert, every table counts its batches once',
+  async (table, context) => {
+    const database = newDatabase(server.of(context))
+    const [first, second] = [await open(database), await open(database)]
+    await sql(database, `ALTER TABLE raftway_${table} ADD CONSTRAINT never CHECK status = 0`)
+    const outcomes = await Promise.allSettled(['a', 'b'].map((name) => addNamed(first, name)))
+    expect(outcomes).toMatchObject([{ status: 'rejected' }, { status: 'rejected' }])
+    await sql(database, `ALTER TABLE raftway_${table} DROP CONSTRAINT never`)
+    await Promise.all([addNamed(first, 'a', true), addNamed(second, 'b', true)])
+    await expect.poll(() => first.maintain().then(() => countOf(database))).toBe(2)
+  },
+)
+
+test('a batch that ClickHouse rejects does not block the others of its insert', async (context) => {
+  const database = newDatabase(server.of(context))
+  const store = await open(database)
+  await sql(database, "ALTER TABLE raftway_records ADD CONSTRAINT good CHECK batch != 'bad'")
+  const addBoth = () => Promise.allSettled(['good', 'bad'].map((name) => addNamed(store, name)))
+  await addBoth()
+  expect(await addBoth()).toMatchObject([{ status: 'fulfilled' }, { status: 'rejected' }])
+  expect(await countOf(database)).toBe(1)
 })

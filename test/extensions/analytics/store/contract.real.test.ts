@@ -52,9 +52,16 @@ afterEach(async () => {
 
 type Given = WithFields<AccessRecord>
 
-function add(records: readonly Given[], id = `b${++ids}`): Promise<null> {
+/** A batch with an id may be a repeat. */
+function add(records: readonly Given[], id?: string): Promise<null> {
   const bytes = encodeRecords(records.map((each) => accessRecord({ time: START, ...each })))
-  return store.ask('add', { id, gateway: 'gw1', isRepeat: true, doubt: null, bytes })
+  return store.ask('add', {
+    id: id ?? `b${++ids}`,
+    gateway: 'gw1',
+    isRepeat: id !== undefined,
+    doubt: null,
+    bytes,
+  })
 }
 
 async function totals(query: Partial<TotalsQuery> = {}) {

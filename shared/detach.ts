@@ -13,7 +13,7 @@ export function detachText(text: string): string {
 /** Returns the bytes, or a text in UTF-8, in memory of their own. A Buffer that has such memory is returned itself. */
 export function detachBytes(given: Uint8Array | string): Buffer {
   const bytes = typeof given === 'string' ? Buffer.from(given) : given
-  if (bytes.length === bytes.buffer.byteLength) 
+  if (bytes.length === bytes.buffer.byteLength)
     return Buffer.isBuffer(bytes) ? bytes : Buffer.from(bytes.buffer)
   const copy = Buffer.allocUnsafeSlow(bytes.length)
   copy.set(bytes)

@@ -191,7 +191,9 @@ export class Sandbox {
     })
     // The compiler does not see that `answer` has set it.
     const ended = outcome as Outcome | null
-    return fault ?? ended ?? { type: 'waiting', image: takeImage(this.#instance.buffer, image.base) }
+    return (
+      fault ?? ended ?? { type: 'waiting', image: takeImage(this.#instance.buffer, image.base) }
+    )
   }
 
   /** Null: it ran to completion. */
@@ -321,7 +323,11 @@ async function makeBase(engine: Engine): Promise<Base> {
   const [register = 0, run = 0, settle = 0] = ['0', '1', '2'].map((at) =>
     vm.exportHandle(parts.getProp(at)),
   )
-  return { snapshot: vm.snapshot(), image: takeBaseImage(instance.buffer), entries: { register, run, settle } }
+  return {
+    snapshot: vm.snapshot(),
+    image: takeBaseImage(instance.buffer),
+    entries: { register, run, settle },
+  }
 }
 
 function bodyHandle(vm: QuickJS, body: Uint8Array | string): JSValueHandle {

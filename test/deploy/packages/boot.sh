@@ -1,7 +1,15 @@
 # Boots the systemd of a root folder, in namespaces of its own. It has the network of nobody, and sees no process of ours.
-# Started by `unshare`. $1: the folder. Messages of systemd go to the file $1.log.
+# Started by `unshare`. $1: the folder. $2: a name for its control group. Messages of systemd go to the file $1.log.
 set -e
 root=$1
+if [ $# = 2 ]; then
+  # Machines that shared a control group would take each other's services for their own.
+  mount -t cgroup2 cgroup2 "$root/mnt"
+  mkdir "$root/mnt/$2"
+  echo 0 >"$root/mnt/$2/cgroup.procs"
+  umount "$root/mnt"
+  exec unshare --cgroup bash "$0" "$root"
+fi
 exec 2>"$root.log"
 ip link set lo up
 mount --bind "$root" "$root"

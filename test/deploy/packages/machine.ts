@@ -83,6 +83,7 @@ export class Machine {
       'bash',
       script,
       root,
+      controlGroupOf(root),
     ]
     const outer = spawn('unshare', args, { stdio: 'ignore' })
     const pid = await until(
@@ -93,7 +94,10 @@ export class Machine {
     await until(
       () => `the boot: ${readFileSync(`${root}.log`, 'utf8').slice(-2_000)}`,
       async () => (await machine.try('systemctl is-system-running')).text.includes('running'),
-    )
+    ).catch(async (error: unknown) => {
+      await machine.close()
+      throw error
+    })
     return machine
   }
 
@@ -127,5 +131,11 @@ export class Machine {
     const ended = once(this.#outer, 'exit')
     process.kill(this.pid, 'SIGKILL')
     await ended
+    const remove = 'mount -t cgroup2 cgroup2 /mnt; find "/mnt/$0" -depth -type d -delete'
+    execFileSync('unshare', ['--mount', '--cgroup', 'sh', '-ec', remove, controlGroupOf(this.root)])
   }
+}
+
+function controlGroupOf(root: string): string {
+  return `machine${root.replaceAll('/', '-')}`
 }

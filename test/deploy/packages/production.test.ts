@@ -26,6 +26,7 @@ const addressOf = (name: string): string => `10.0.0.${NAMES.indexOf(name) + 1}`
 describe('going to production', needs(...MACHINE_NEEDS, 'ssh-keygen'), () => {
   const blocks = [...blocksOf('docs/operate/production.md')]
   const machines = new Map<string, Machine>()
+  const stack = new AsyncDisposableStack()
   let folder = ''
   let disk = process.env['TEST_DISK'] ?? ''
   let debs = { first: '', next: '' }
@@ -46,17 +47,18 @@ describe('going to production', needs(...MACHINE_NEEDS, 'ssh-keygen'), () => {
     debs = { first, next: makeUpgrade(first, join(folder, 'raftway_next')) }
     execFileSync('ssh-keygen', ['-q', '-t', 'ed25519', '-N', '', '-f', join(folder, 'id_ed25519')])
     bridge = await Bridge.open({ address: '10.0.0.9', seconds: 3_600 })
-    await Promise.all(NAMES.map(boot))
+    stack.defer(() => bridge.close())
+    stack.defer(
+      async () => void (await Promise.all([...machines.values()].map((each) => each.close()))),
+    )
+    for (const name of NAMES) await boot(name)
     const program = join(import.meta.dirname, 'steady-traffic.ts')
     traffic = bridge.start([process.execPath, program, home('n1')])
+    stack.defer(() => void traffic.process.kill('SIGKILL'))
     await traffic.says(/listening/)
   })
 
-  afterAll(async () => {
-    traffic.process.kill('SIGKILL')
-    await Promise.all([...machines.values()].map((each) => each.close()))
-    await bridge.close()
-  })
+  afterAll(() => stack.disposeAsync())
 
   /** A fresh machine with a name, an address, SSH access, and both packages in root's home directory. */
   async function boot(name: string): Promise<void> {
@@ -172,6 +174,8 @@ describe('going to production', needs(...MACHINE_NEEDS, 'ssh-keygen'), () => {
     await untilShown('raftway cluster status', /voters: 3 of 3 up[^]*gateways: 2 connected/)
     await type('--dry-run')
     await type('--repeat-revocations')
+    await untilShown('raftway doctor', /no problems found/)
+    await type('raftway doctor')
     expect(blocks).toEqual([])
   })
 

@@ -27,8 +27,9 @@ test('kinds, plugins and messages are those of the feature level', () => {
     (level) => JSON.parse(readFileSync(fixturePath(level, 'formats.json'), 'utf8')) as Formats,
   )
   const advice =
-    'If this level is released, add a feature with the next level to shared/features.ts. Then run: npm run freeze'
-  expect(findViolations(frozen, currentFormats(), declaredLevels()), advice).toEqual([])
+    'If this level is released, add the next one to shared/features.ts. Then run: npm run freeze'
+  const violations = findViolations(frozen, currentFormats(), declaredLevels())
+  expect(violations.map((each) => `${each}. ${advice}`)).toEqual([])
 })
 
 test('every change is a violation, and so is a new kind that claims an old level', () => {
@@ -58,7 +59,8 @@ describe.for(LEVELS)('the files of feature level %i', (level) => {
       if (source === 'backup') {
         const file = fixturePath(level, 'cluster.backup')
         const argv = ['snapshot', 'restore', file, '--name', 'n1', '--data-dir', node.dataDir]
-        expect(await raftway(argv)).toMatchObject({ exit: 0 })
+        const { exit, said } = await raftway(argv)
+        if (exit !== 0) throw new Error(said)
       } else unpackFolder(fixturePath(level, 'node.json.gz'), node.dataDir)
       await ready(await node.start({ sealKeys: SEAL_KEYS }))
       for (const input of DEFINITIONS) {

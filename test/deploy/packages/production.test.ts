@@ -101,7 +101,8 @@ describe('going to production', needs(...MACHINE_NEEDS, 'ssh-keygen'), () => {
     const where = mark.replace('production ', '')
     let printed = ''
     for (const name of GROUPS[where] ?? [where]) printed = await machine(name).type(text)
-    if (blocks[0]?.language === 'text') expect(printed).toMatch(shown(blocks.shift()?.text ?? ''))
+    const output = blocks[0]?.language === 'text' ? blocks.shift() : undefined
+    expect(printed).toMatch(shown(output?.text ?? ''))
     expect(traffic.text).not.toContain('failure')
   }
 
@@ -130,6 +131,7 @@ describe('going to production', needs(...MACHINE_NEEDS, 'ssh-keygen'), () => {
     await untilShown('raftway cluster status', /gateways: 2 connected/)
     await type('openssl req')
     await type('raftway apply')
+    expect(NODES.filter(hasToken)).toHaveLength(1)
     traffic.process.kill('SIGHUP')
   })
 
@@ -162,6 +164,7 @@ describe('going to production', needs(...MACHINE_NEEDS, 'ssh-keygen'), () => {
     await type('cluster remove n3')
     await untilShown('raftway cluster status', /voters: 3 of 3 up[^]*gateways: 2 connected\n/)
     await type('raftway doctor')
+    expect(await machine('n3').type('ls /var/lib/raftway')).toContain('standalone-1')
   })
 
   test('a restore', async () => {

@@ -41,6 +41,7 @@ export type FollowerOptions = {
   readonly storedConfig?: {
     readonly dataDir: string
     readonly ageMaxMs: number | null
+    readonly inheritedExpiryMs?: number | null | undefined
     readonly alarms: Alarms
   }
   readonly labels: Readonly<Record<string, string>>
@@ -172,6 +173,11 @@ export class ConfigFollower {
 
   get status(): ConnectionStatus {
     return this.#status
+  }
+
+  /** When the stored config expires, in milliseconds since 1970. Null: never. */
+  get configExpiresAtMs(): number | null {
+    return this.#age?.expiresAtMs ?? null
   }
 
   /** Reads what the last process has stored. Call it before `start`. */

@@ -14,6 +14,8 @@ type Contact = { readonly atMs: number; readonly revision: number }
 type StoredConfigAgeOptions = {
   readonly dataDir: string
   readonly ageMaxMs: number
+  /** After a reload: `expiresAtMs` of the previous process. */
+  readonly inheritedExpiryMs?: number | null | undefined
   readonly replica: Pick<ConfigReplica, 'revision' | 'changedRevision'>
   readonly alarms: Alarms
   readonly logger: Logger
@@ -32,6 +34,7 @@ export class StoredConfigAge {
   #savedAtMs = Number.NEGATIVE_INFINITY
   #timer: NodeJS.Timeout | undefined
   #isExpired = false
+  #expiresAtMs: number | null = null
 
   constructor(options: StoredConfigAgeOptions) {
     this.#options = options
@@ -42,23 +45,40 @@ export class StoredConfigAge {
     )
   }
 
+  /** When the config expires, in milliseconds since 1970. Null if this gateway has followed a node since it was started. */
+  get expiresAtMs(): number | null {
+    return this.#expiresAtMs
+  }
+
   /** Call it after the stored config is loaded, and before it is served. */
   async open(): Promise<void> {
-    const { replica, ageMaxMs } = this.#options
+    const { replica, inheritedExpiryMs } = this.#options
     if (replica.revision === null) return
+    // For the nodes, a reloaded gateway has never stopped.
+    this.#expiresAtMs =
+      inheritedExpiryMs === undefined ? await this.#readExpiry() : inheritedExpiryMs
+    if (this.#expiresAtMs === null) return
+    const leftMs = this.#expiresAtMs - Date.now()
+    if (leftMs > 0) this.#timer = setTimeout(() => this.#expire(), leftMs)
+    else this.#expire()
+  }
+
+  async #readExpiry(): Promise<number> {
+    const { replica, ageMaxMs } = this.#options
     const [contact] = await this.#file.read()
     // The newest config may not have reached the disk, or the clock may have been set back.
     const isKnown =
-      contact !== undefined && contact.revision <= replica.revision && contact.atMs <= Date.now()
-    const leftMs = isKnown ? contact.atMs + ageMaxMs - Date.now() : 0
-    if (leftMs > 0) this.#timer = setTimeout(() => this.#expire(), leftMs)
-    else this.#expire()
+      contact !== undefined &&
+      contact.revision <= (replica.revision ?? 0) &&
+      contact.atMs <= Date.now()
+    return isKnown ? contact.atMs + ageMaxMs : 0
   }
 
   /** The replica has the config of a node. */
   refresh(): void {
     const { replica, alarms, onExpired } = this.#options
     clearTimeout(this.#timer)
+    this.#expiresAtMs = null
     this.#contact = { atMs: Date.now(), revision: replica.changedRevision }
     if (this.#isExpired) {
       this.#isExpired = false

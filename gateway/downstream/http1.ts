@@ -50,8 +50,12 @@ export type ListenerDependencies = {
   readonly proxyProtocol?: ProxyProtocol
 }
 
-/** Times of a drain: `quietMs` for idle connections, `drainMs` for requests in progress. */
-export type DrainTimes = { readonly quietMs: number; readonly drainMs: number }
+/** Times of a drain: `drainMs` for requests in progress, and `idleMs` for idle connections, by default `quietMs`. */
+export type DrainTimes = {
+  readonly quietMs: number
+  readonly drainMs: number
+  readonly idleMs?: number
+}
 
 /**
  * Accepts HTTP/1.1 and HTTP/2 connections, plain or TLS, and turns requests into exchanges. Malformed heads get an
@@ -108,15 +112,16 @@ export class Http1Listener {
   /**
    * Stops accepting, and resolves when every connection is closed. Responses start to include `Connection: close` shortly after the
    * port closes. Clients reconnect immediately, and by then the other workers have closed the port too. Idle connections whose client
-   * was not told stay open for `quietMs`: a request may already be in flight. `onPortClosed` is called when the port is free.
+   * was not told stay open for `idleMs`: a request may already be in flight. `onPortClosed` is called when the port is free.
    */
-  async drain({ quietMs, drainMs }: DrainTimes, onPortClosed?: () => void): Promise<void> {
+  async drain(times: DrainTimes, onPortClosed?: () => void): Promise<void> {
+    const { quietMs, drainMs, idleMs = quietMs } = times
     // The header keeps its longer time. With `timeout=1`, undici reconnects immediately, while the port is closing.
-    this.#keepAlive.ms = Math.min(this.#keepAlive.ms, quietMs)
+    this.#keepAlive.ms = Math.min(this.#keepAlive.ms, idleMs)
     const timers = [
       setTimeout(() => this.#announceEnd(), quietMs / DRAIN_TELL_SHARE),
       // Processes requests that have already arrived in this turn.
-      setTimeout(() => setImmediate(() => this.#closeIdle()), quietMs),
+      setTimeout(() => setImmediate(() => this.#closeIdle()), idleMs),
       setTimeout(() => this.#lastCall(), drainMs - quietMs),
       setTimeout(() => this.#cutOff(), drainMs),
       setTimeout(() => this.#closeAll(), drainMs + DRAIN_LAST_REPLY_MS),

@@ -10,6 +10,12 @@ export function drainTimesOf(drainMs: number): DrainTimes {
   return { quietMs: Math.min(DRAIN_QUIET_MS_MAX, drainMs / DRAIN_QUIET_SHARE), drainMs }
 }
 
+/** Nobody waits for the ports after a reload. So idle connections stay until their next response, which tells the client to close. */
+export function drainTimesAfterReload(drainMs: number): DrainTimes {
+  const times = drainTimesOf(drainMs)
+  return { ...times, idleMs: drainMs - times.quietMs }
+}
+
 /** What a stopping gateway does with WebSockets and event streams, whose clients reconnect: wait for them, or close them at once. */
 export type EndlessStreams = 'drain' | 'close'
 

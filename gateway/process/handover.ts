@@ -24,6 +24,8 @@ export type Inheritance = {
   readonly sockets: readonly WorkerSocket[]
   /** If so, the new process must not serve without a config. */
   readonly hasConfig: boolean
+  /** The end of `--stored-config-max-age`, in milliseconds since 1970. Null if the config does not expire. */
+  readonly configExpiresAtMs: number | null
 }
 
 /** The parts of a supervisor that a reload concerns. */
@@ -66,7 +68,9 @@ export class Handover {
     await lastGood?.suspend()
     await this.#moveTo(join(dataDir, DRAINING, String(process.pid)))
     const sockets = await pool.listSockets()
-    return { ports: pool.ports, status: status.socket, sockets, hasConfig: pool.hasConfig }
+    const { ports, hasConfig } = pool
+    const configExpiresAtMs = this.#follower()?.configExpiresAtMs ?? null
+    return { ports, status: status.socket, sockets, hasConfig, configExpiresAtMs }
   }
 
   /** Returns to the data directory, after the new process has failed and ended. */

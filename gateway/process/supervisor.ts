@@ -28,7 +28,7 @@ import { applicationCheck } from './application-check.ts'
 import { checkDisk } from './disk-alarm.ts'
 import type { GatewaySettings } from './options.ts'
 import { CountReporter } from '../config/count-reporter.ts'
-import type { EndlessStreams } from './drain.ts'
+import { drainTimesAfterReload, drainTimesOf, type EndlessStreams } from './drain.ts'
 import { Handover, usageFileIn, type Inheritance } from './handover.ts'
 import { UsageReporter } from '../callers/quotas/usage-reporter.ts'
 import { Deliveries } from '../observe/delivery/deliveries.ts'
@@ -242,7 +242,7 @@ export class Supervisor {
       await this.#startServices()
       await this.#pool.start(inherited)
       // Workers start while the config is read. Each one adopts it before it listens.
-      await this.#firstConfig()
+      await this.#firstConfig(inherited)
       await this.handover.collect()
       this.#startChecks()
       // The follower may hold the first requests back. Its first message comes later, so the workers can load their
@@ -322,7 +322,8 @@ export class Supervisor {
     this.#isStopping = !this.handover.isComplete
     this.#begun.resolve()
     // Open connections are served until they close. Config changes apply until then, since one may revoke a key.
-    await this.#pool.stop(this.#settings.drainMs, endless)
+    const times = this.handover.isComplete ? drainTimesAfterReload : drainTimesOf
+    await this.#pool.stop(times(this.#settings.drainMs), endless)
     this.#isStopped = true
     this.#rollout.close()
     await this.#follower?.leave()
@@ -343,7 +344,7 @@ export class Supervisor {
     this.#records?.reopen()
   }
 
-  async #firstConfig(): Promise<void> {
+  async #firstConfig(inherited?: Inheritance): Promise<void> {
     const { definitionsDir, dataDir, name } = this.#settings
     if (definitionsDir !== null && !schemeOf(definitionsDir))
       return await this.#followDirectory(definitionsDir)
@@ -358,7 +359,8 @@ export class Supervisor {
     const { replica } = this.#served
     const guard = new ClusterGuard({ name, dataDir, replica, alarms: this.#alarms, logger })
     const ageMaxMs = this.#settings.storedConfigAgeMaxMs
-    const storedConfig = { dataDir, ageMaxMs, alarms: this.#alarms }
+    const inheritedExpiryMs = inherited?.configExpiresAtMs
+    const storedConfig = { dataDir, ageMaxMs, inheritedExpiryMs, alarms: this.#alarms }
     const tests = new TestRequests(this.#settings, access, () => this.#ports)
     this.#serviceCalls.push(tests.calls)
     const options = { ...this.#settings, access, guard, storedConfig, logger }

@@ -31,7 +31,8 @@ import type { Address, GatewaySettings } from './options.ts'
 import { serviceFailure } from '../request/phases/service.ts'
 import { type Measured, sumTraffic } from '../../shared/protocols/rollout-protocol.ts'
 import type { MeasuredStep, RolloutEnd } from '../base/metrics/recent-traffic.ts'
-import { drainTimesOf, type EndlessStreams } from './drain.ts'
+import type { DrainTimes } from '../downstream/http1.ts'
+import type { EndlessStreams } from './drain.ts'
 import type { ListeningSocket } from '../downstream/listening-sockets.ts'
 
 /** How long the status port waits for a worker's report on its targets. */
@@ -301,7 +302,8 @@ export class WorkerPool {
   }
 
   /** Stops accepting, waits at most `drainMs` for requests, and ends the threads. */
-  async stop(drainMs: number, endless: EndlessStreams): Promise<void> {
+  async stop(times: DrainTimes, endless: EndlessStreams): Promise<void> {
+    const { drainMs } = times
     this.#isStopping = true
     this.#ticketKeys?.stop()
     for (const timer of this.#timers) clearTimeout(timer)
@@ -310,8 +312,7 @@ export class WorkerPool {
     if (this.#links.size === 0) return
     const { promise, resolve } = Promise.withResolvers<void>()
     this.#whenGone = resolve
-    const { quietMs } = drainTimesOf(drainMs)
-    for (const link of this.#links.values()) void this.#drain(link, quietMs, endless)
+    for (const link of this.#links.values()) void this.#drain(link, times, endless)
     const telling = setTimeout(() => {
       this.#parts.logger.warn({ drainMs }, 'aborting requests in flight')
     }, drainMs)
@@ -422,8 +423,8 @@ export class WorkerPool {
   }
 
   /** Never rejects. */
-  async #drain(link: WorkerLink, quietMs: number, endless: EndlessStreams): Promise<void> {
-    await link.calls.drain(quietMs, endless).catch(() => {})
+  async #drain(link: WorkerLink, times: DrainTimes, endless: EndlessStreams): Promise<void> {
+    await link.calls.drain(times, endless).catch(() => {})
     link.isListening = false
     await link.terminate()
   }

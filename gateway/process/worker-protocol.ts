@@ -15,6 +15,7 @@ import type { MetricsMemory } from '../base/metrics/slots.ts'
 import type { Address, GatewaySettings } from './options.ts'
 import type { TicketMemory } from '../downstream/tls/ticket-keys.ts'
 import type { ListeningSocket } from '../downstream/listening-sockets.ts'
+import type { DrainTimes } from '../downstream/http1.ts'
 import type { EndlessStreams } from './drain.ts'
 import type { UpstreamReport } from '../upstream/report.ts'
 import type { RecordBlock } from '../request/records/recorder.ts'
@@ -96,8 +97,8 @@ export type WorkerCalls = {
   expire(isExpired: boolean): void
   /** Starts or stops records for analytics and Sinks. */
   recordBlocks(isOn: boolean): void
-  /** Resolves after the last request. Idle connections stay open for `quietMs`. */
-  drain(quietMs: number, endless: EndlessStreams): Promise<void>
+  /** Resolves after the last request. */
+  drain(times: DrainTimes, endless: EndlessStreams): Promise<void>
   /** The cluster's totals include this worker's usage up to a batch. */
   learnUsage(totals: readonly UsageColumn[], through: number): void
   /** Counts of shared limits at other gateways. One worker gets the counts, and the others only the seed. */

@@ -29,7 +29,7 @@ import type { LimitStore } from '../callers/limits/limit-store.ts'
 import { readCounters } from '../request/limits/readings.ts'
 import { ruleOf, SharedCounts } from '../callers/limits/shared-counts.ts'
 import { Shedding } from '../callers/limits/shedding.ts'
-import { Http1Listener, type ListenerDependencies } from '../downstream/http1.ts'
+import { Http1Listener, type DrainTimes, type ListenerDependencies } from '../downstream/http1.ts'
 import { http2DependenciesOf } from '../downstream/http2-dependencies.ts'
 import { ClientCount } from '../base/metrics/client-count.ts'
 import { alignedInterval } from '../base/metrics/aligned-interval.ts'
@@ -121,7 +121,8 @@ export async function startWorker(start: WorkerStart, port: MessagePort): Promis
   Object.assign(calls, own)
   loaded.resolve()
   // Nobody is left to hear of a failure.
-  return () => void own.drain(0, 'drain').catch(() => {})
+  return () =>
+    void own.drain({ quietMs: 0, drainMs: start.settings.drainMs }, 'drain').catch(() => {})
 }
 
 /** Creates the components of a worker. */
@@ -277,7 +278,7 @@ function runWorker(parts: Parts, code: Optional['pluginCode']): WorkerCalls {
     hold: (isHeld) => void changed.then(() => parts.hold.set(isHeld)),
     expire: (isExpired) => void changed.then(() => (parts.current.isExpired = isExpired)),
     recordBlocks: (isOn) => void (parts.records.sendsBlocks = isOn),
-    drain: (quietMs, endless) => (drained ??= drain(parts, quietMs, endless).finally(stopLooking)),
+    drain: (times, endless) => (drained ??= drain(parts, times, endless).finally(stopLooking)),
     learnUsage: (totals, through) => parts.usage.learn(totalsOf(totals), through),
     learnCounts: (response) => learnCounts(parts, response),
     measure: (step) => changed.then(() => parts.traffic.measure(step, now())),
@@ -325,10 +326,9 @@ function change(parts: Parts, message: Change, puts: readonly string[]): void {
   if (!message.isPartial) ports.applied(message.to, quarantined)
 }
 
-async function drain(parts: Parts, quietMs: number, endless: EndlessStreams): Promise<void> {
+async function drain(parts: Parts, times: DrainTimes, endless: EndlessStreams): Promise<void> {
   const { connections, limitStore, listeners, records, services } = parts
   const { ports, tracer, tunnels, upstreams } = parts
-  const times = { quietMs, drainMs: parts.start.settings.drainMs }
   if (endless === 'close') parts.routeDrain.closeEndless()
   await drainTraffic({ ...listeners, ports, tunnels }, times)
   await services.close()

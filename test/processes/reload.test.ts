@@ -5,7 +5,7 @@ import { existsSync } from 'node:fs'
 import { mkdir, readdir, readFile, writeFile } from 'node:fs/promises'
 import { createServer, get, type ServerResponse } from 'node:http'
 import { get as getSecurely } from 'node:https'
-import type { AddressInfo } from 'node:net'
+import { connect, type AddressInfo } from 'node:net'
 import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
 import { request } from 'undici'
@@ -170,7 +170,7 @@ test.for([1, 2])(
     const ports = urls.map((url) => Number(new URL(url).port))
     const sockets = await listeningSockets(ports)
     const clients = connectOften(urls)
-    const events = await request(`${gateway.traffic}/events`)
+    const events = await request(`${gateway.traffic}/events`, { reset: true })
     await clients.more()
 
     const second = await reload(gateway)
@@ -337,4 +337,33 @@ test('on SIGINT, which a restart sends, endless streams do not keep the port clo
   target.endStreams()
   expect(await completion.body.text()).toBe('data: first\n\ndata: last\n\n')
   expect(await stopped).toBe(0)
+})
+
+test('an idle connection gets a response from the old process, and is told to close', async () => {
+  const gateway = await standalone([shop()], ['--drain-ms', '3600000'])
+  const { port } = new URL(gateway.traffic)
+  const socket = connect(Number(port), '127.0.0.1').setEncoding('utf8')
+  const exchange = async (): Promise<string> => {
+    socket.write('GET / HTTP/1.1\r\nHost: a\r\n\r\n')
+    const [answer] = await Promise.race([once(socket, 'data'), once(socket, 'close')])
+    return String(answer)
+  }
+  expect(await exchange()).not.toMatch(/connection: close/i)
+  await reload(gateway)
+  const reloadedMs = Date.now()
+  await until('a stop would have closed it', () => Date.now() > reloadedMs + 2_000)
+  expect(await exchange()).toMatch(/^HTTP\/1.1 200[^]*connection: close/i)
+  await until('the first process ends', () => !gateway.isRunning)
+})
+
+test('a reload is not a restart for --stored-config-max-age', async () => {
+  await fleet.form(1)
+  await admin('apply -f -', yaml([shop()]))
+  const gateway = await started(await fleet.gateway(['--stored-config-max-age', '1s']))
+  await fleet.nodes[0]?.kill('SIGKILL')
+  const cutOffMs = Date.now()
+  await until('the config is older than the limit', () => Date.now() > cutOffMs + 1_000)
+  await reload(gateway)
+  await reload(gateway)
+  expect((await request(gateway.traffic, { reset: true })).statusCode).toBe(200)
 })

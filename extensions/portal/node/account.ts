@@ -15,7 +15,7 @@ import { MANAGED_BY_LABEL } from '../../../shared/definitions/managed-by.ts'
 import { METADATA_CHARS_MAX } from '../../../shared/limits.ts'
 import type { Account } from '../contracts.ts'
 import { KEY_DEFAULTS, offersOf, type Offer } from '../settings.ts'
-import { PENDING_LABEL, PORTAL_LABEL, Refusal, type Portal } from './portals.ts'
+import { PENDING_LABEL, PORTAL_LABEL, Refusal, SITE_LABEL, type Portal } from './portals.ts'
 import { isValid, keysOf, withRestrictionsKept } from './restrictions.ts'
 
 /** The parts of a Consumer that a portal changes. */
@@ -41,7 +41,11 @@ const DELETED = 'portal.deleted'
 
 /** An account without a Plan. It must not get a key: a Consumer without Plans may call every API. */
 export function newDeveloper(portal: Portal, email: string, nowMs: number): Developer {
-  const labels = { [MANAGED_BY_LABEL]: 'portal', [PORTAL_LABEL]: portal.name }
+  const labels = {
+    [MANAGED_BY_LABEL]: 'portal',
+    [PORTAL_LABEL]: portal.name,
+    [SITE_LABEL]: portal.site,
+  }
   const metadata = { [METADATA.email]: email, [METADATA.createdAt]: momentText(nowMs) }
   return { labels, spec: { description: email, emailVerified: true, metadata } }
 }
@@ -70,8 +74,12 @@ export function remainsOf(portal: Portal, developer: Developer, nowMs: number): 
   const metadata = Object.fromEntries(Object.entries(all).filter(([name]) => !PERSONAL.has(name)))
   const { labels = {} } = withDecision(developer, null)
   const spec = { ...settings, ...(!accountOf(portal, developer, nowMs).mayChoosePlan && { plans }) }
-  const fresh = [newDeveloper(portal, '', nowMs).labels, { emailVerified: true }, {}]
-  if (isDeepStrictEqual([{ ...labels }, spec, metadata], fresh)) return null
+  // The values differ after a rename of the portal.
+  const own = newDeveloper(portal, '', nowMs).labels
+  if (
+    isDeepStrictEqual([{ ...labels, ...own }, spec, metadata], [own, { emailVerified: true }, {}])
+  )
+    return null
   const deleted = hash('sha256', emailOf(developer))
   return { labels, spec: { ...spec, metadata: { ...metadata, [DELETED]: deleted } } }
 }

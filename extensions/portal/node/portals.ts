@@ -11,6 +11,8 @@ import type { Mailbox } from './mailbox.ts'
 
 /** The API that serves the portal of a developer. */
 export const PORTAL_LABEL = 'portal/api'
+/** `site` of that portal, as of the last change of the account. */
+export const SITE_LABEL = 'portal/site'
 /** The Plan that waits for approval. */
 export const PENDING_LABEL = 'portal/pending'
 const NAME_PREFIX = 'dev-'
@@ -21,6 +23,8 @@ export type Consumer = Extract<Definition, { kind: 'Consumer' }>
 export type Portal = {
   readonly name: string
   readonly options: PortalOptions
+  /** A digest of where visitors reach it: its groups, hosts and path. It stays the same when the API is renamed. */
+  readonly site: string
   /** `groups` of its API. */
   readonly groups?: readonly string[] | undefined
 }
@@ -42,7 +46,14 @@ export function findPortal(state: Pick<StateReader, 'get'>, name: string): Porta
   const options = [api.spec, ...api.spec.routes]
     .map(({ plugins }) => optionsOf(plugins, 'portal'))
     .find(Boolean)
-  return options ? { name, options: options as PortalOptions, groups: api.spec.groups } : null // The schema of the API has checked them.
+  if (!options) return null
+  const { groups, hosts, plugins, routes } = api.spec
+  const route = routes.find((each) => optionsOf({ ...plugins, ...each.plugins }, 'portal'))
+  const site = hash(
+    'sha256',
+    JSON.stringify([groups?.toSorted(), hosts?.toSorted(), route?.path]),
+  ).slice(0, 16)
+  return { name, options: options as PortalOptions, site, groups } // The schema of the API has checked them.
 }
 
 /** The options of `oidc` on each route `openid` of a portal. */

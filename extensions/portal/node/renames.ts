@@ -11,6 +11,7 @@ import {
   findPortal,
   PENDING_LABEL,
   PORTAL_LABEL,
+  SITE_LABEL,
   type Consumer,
   type Portal,
 } from './portals.ts'
@@ -18,7 +19,7 @@ import {
 type State = Pick<StateReader, 'get' | 'view'>
 
 /** The accounts of a portal that no longer exists. */
-type Orphans = { readonly plans: Set<string>; firstRevision: number }
+type Orphans = { readonly plans: Set<string>; readonly sites: Set<string> }
 
 type Renames = {
   /** The portals that existed when the accounts were read. Only a change of these can orphan accounts. */
@@ -31,19 +32,17 @@ type Renames = {
 const RENAMES = new WeakMap<State, Renames>()
 
 /**
- * Returns the current name for each former name of a portal, and remembers the result for `portalOf`. The successor is the
- * oldest portal that was created after the first account, and that offers a Plan of the accounts. So a portal that ran beside
- * a deleted one from the start never gets its accounts.
+ * Returns the current name for each former name of a portal, and remembers the result for `portalOf`. The successor is served
+ * where the former portal was, and offers a Plan of its accounts.
  */
 export async function loadRenames(state: State): Promise<ReadonlyMap<string, string>> {
-  const portals: { readonly portal: Portal; readonly createdRevision: number }[] = []
-  for await (const { name, createdRevision } of sliced(state.view('Api'))) {
+  const portals: Portal[] = []
+  for await (const { name } of sliced(state.view('Api'))) {
     const portal = findPortal(state, name)
-    if (portal !== null) portals.push({ portal, createdRevision })
+    if (portal !== null) portals.push(portal)
   }
   if (portals.length === 0) return new Map()
-  portals.sort((a, b) => a.createdRevision - b.createdRevision)
-  const names = portals.map(({ portal }) => portal.name)
+  const names = portals.map(({ name }) => name)
   const known = RENAMES.get(state)
   const renames =
     known?.portals === names.join()
@@ -51,13 +50,12 @@ export async function loadRenames(state: State): Promise<ReadonlyMap<string, str
       : { portals: names.join(), orphans: findOrphans(state, names), successors: new Map() }
   RENAMES.set(state, renames)
   const successors = new Map<string, string>()
-  for (const [former, { plans, firstRevision }] of await renames.orphans) {
+  for (const [former, { plans, sites }] of await renames.orphans) {
     const found = portals.find(
-      ({ portal, createdRevision }) =>
-        createdRevision > firstRevision &&
-        offersOf(portal.options).some(({ name }) => plans.has(name)),
+      ({ site, options }) =>
+        sites.has(site) && offersOf(options).some(({ name }) => plans.has(name)),
     )
-    if (found !== undefined) successors.set(former, found.portal.name)
+    if (found !== undefined) successors.set(former, found.name)
   }
   renames.successors = successors
   return successors
@@ -91,14 +89,14 @@ async function findOrphans(
   portals: readonly string[],
 ): Promise<Map<string, Orphans>> {
   const found = new Map<string, Orphans>()
-  for await (const { labels = {}, spec, createdRevision } of developersIn(state)) {
+  for await (const { labels = {}, spec } of developersIn(state)) {
     const former = labels[PORTAL_LABEL] ?? ''
     if (portals.includes(former)) continue
     const orphans = getOrCreate(found, former, () => ({
       plans: new Set<string>(),
-      firstRevision: Infinity,
+      sites: new Set<string>(),
     }))
-    orphans.firstRevision = Math.min(orphans.firstRevision, createdRevision)
+    orphans.sites.add(labels[SITE_LABEL] ?? '')
     for (const plan of [...(spec.plans ?? []), labels[PENDING_LABEL] ?? '']) orphans.plans.add(plan)
   }
   return found

@@ -27,7 +27,7 @@ import { Codes } from './codes.ts'
 import { IdTokens } from './id-tokens.ts'
 import { mailOf, type Mailer } from './mail.ts'
 import { readMailbox, type Mailbox } from './mailbox.ts'
-import { isDeveloper, Refusal, type Consumer, type Portal } from './portals.ts'
+import { isDeveloper, Refusal, SITE_LABEL, type Consumer, type Portal } from './portals.ts'
 import { findAccountName, portalOf } from './renames.ts'
 import { Sessions } from './sessions.ts'
 import { editOf, writeAsPortal } from './writes.ts'
@@ -250,7 +250,10 @@ export class Visits {
     const action = editOf(name, 'portal', (current) => {
       if (current?.revision !== consumer?.revision)
         throw new RaftwayError('REVISION_CONFLICT', 'The Consumer has changed.')
-      return withPortalGroups(portal, next)
+      return withPortalGroups(portal, {
+        ...next,
+        labels: { ...next.labels, [SITE_LABEL]: portal.site },
+      })
     })
     await writeAsPortal(this.#api, portal, { action, message, client }).catch(asRefusal)
     this.#changes.add(name, this.#api.clock.monotonic())

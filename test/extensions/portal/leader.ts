@@ -34,10 +34,10 @@ export class TestPortal {
     this.url = url
   }
 
-  /** `options` replace those of the plugin. `mail` is merged. `oidc` is for the route `openid`. */
+  /** `options` replace those of the plugin. `mail` is merged. `oidc` is for the route `openid`, and `host` for the API. */
   static async open(
     url: string,
-    { mail = {}, oidc, ...options }: Record<string, object | string | undefined> = {},
+    { mail = {}, oidc, host, ...options }: Record<string, object | string | undefined> = {},
   ): Promise<TestPortal> {
     const portal = new TestPortal(url)
     const server = createServer((request, response) => {
@@ -65,7 +65,7 @@ export class TestPortal {
       ...options,
     }
     const spec = {
-      hosts: [`${portal.name}.test`],
+      hosts: [host ?? `${portal.name}.test`],
       routes: [
         { path: '/portal/' },
         ...('openid' in options ? [{ path: '/portal/openid', plugins: { oidc } }] : []),

@@ -147,12 +147,14 @@ test('a developer stays in the groups of the portal until they have a Plan, and 
 test('developers keep their accounts when the API of their portal is renamed, twice', async () => {
   const own = await CommandBench.open()
   onTestFinished(() => own.close())
-  const [older, first] = [await TestPortal.open(own.url), await TestPortal.open(own.url)]
+  const first = await TestPortal.open(own.url)
   const ann = await first.signUp('ann@example.com')
   await first.signUp('bob@example.com', 'business')
+  const other = await TestPortal.open(own.url)
   const rename = async (portal: TestPortal): Promise<TestPortal> => {
     expect(await own.run(`delete api ${portal.name}`)).toMatchObject({ exit: 0 })
-    return TestPortal.open(own.url)
+    expect((await other.logIn('ann@example.com')).account.plans).toEqual([])
+    return TestPortal.open(own.url, { host: `${first.name}.test` })
   }
   const second = await rename(first)
   expect((await second.logIn('ann@example.com')).account).toEqual(ann.account)
@@ -166,5 +168,6 @@ test('developers keep their accounts when the API of their portal is renamed, tw
   const again = await third.logIn('ann@example.com')
   expect(await again.change({ type: 'create-key', key: '' })).toMatchObject({ type: 'account' })
   expect(await first.consumers()).toHaveLength(2)
-  expect((await older.logIn('ann@example.com')).account.plans).toEqual([])
+  expect(await again.change({ type: 'delete-account' })).toMatchObject({ type: 'ended' })
+  expect(await first.consumers()).toHaveLength(1)
 })

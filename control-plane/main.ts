@@ -385,8 +385,13 @@ class ServerProcess {
 
   /** A member keeps its cluster, whatever its options say. This reports the options that describe another cluster. */
   #checkJoinOptions(node: Node, transport: TcpTransport): void {
-    const { join: entries, joinToken, expect } = this.#options
-    const count = node.status().members.length
+    const { join: entries, joinToken, expect, learner } = this.#options
+    const { members } = node.status()
+    if (learner && members.some(({ id, role }) => id === this.#self.id && role === 'voter')) {
+      const remedy = 'remove it from the cluster, and let it join again'
+      this.#logger.warn({ remedy }, '--learner has no effect: this node is a voter')
+    }
+    const count = members.length
     if (count > 0 && count < (expect ?? 0)) {
       const text = '--expect has no effect: this node already belongs to a cluster'
       this.#logger.warn({ expect, members: count }, text)

@@ -337,7 +337,7 @@ export function checkServerOptions(
 }
 
 function clusterRules(options: SettingsOf<typeof OWN_OPTIONS>): readonly OptionRule[] {
-  const { tickMs, heartbeatMs, electionMs, expect, join, rejoin } = options
+  const { tickMs, heartbeatMs, electionMs, expect, join, rejoin, learner } = options
   const { api, peer, advertiseApi, advertisePeer } = options
   const listed = new Set(join).size
   return [
@@ -348,6 +348,7 @@ function clusterRules(options: SettingsOf<typeof OWN_OPTIONS>): readonly OptionR
       'must be at least three heartbeats, or one late packet starts an election',
     ],
     ['join', (expect ?? 0) <= 1 || listed > 0, 'must list the peers when --expect is above 1'],
+    ['learner', !learner || listed > 0, 'requires --join, with the peer addresses of the voters'],
     ['rejoin', !rejoin || listed > 0, 'requires --join, with the peer addresses of the cluster'],
     [
       'expect',

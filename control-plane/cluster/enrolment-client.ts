@@ -8,6 +8,7 @@ import type { Lookup, Transport } from '../ports.ts'
 import { AUTHORITY_SEED_BYTES, openAuthority } from './authority.ts'
 import { Credentials, type CredentialsOptions, type Subject } from './credentials.ts'
 import { enrolmentResponseSchema, type EnrolmentResponse } from './enrolment.ts'
+import { MERGE_REMEDY } from './join-check.ts'
 import { expandJoin } from './join-list.ts'
 import { ENROL_CALL_MS_MAX, referralSchema } from './peer-enrolment.ts'
 import { sleep } from '../clock.ts'
@@ -50,7 +51,12 @@ export type EnrolmentClientOptions = {
 export async function openCredentials(options: EnrolmentClientOptions): Promise<Credentials> {
   const { credentialsOptions, subject, token, join, isFresh } = options
   const { files } = credentialsOptions
-  const seed = await files.readSeed()
+  const isFounding = isFresh && token?.letter === 'f'
+  const seed = await files.readSeed().catch((error: unknown) => {
+    // A founder that was started with the wrong seal key derives the seed from its token again.
+    if (isFounding && isRaftwayError(error, 'SEAL_KEY_MISSING')) return null
+    throw error
+  })
   if (seed !== null) {
     const authority = await openAuthority(seed)
     if (isFresh) assertSame(token, authority.fingerprint)
@@ -58,13 +64,17 @@ export async function openCredentials(options: EnrolmentClientOptions): Promise<
   }
   const known = readCertificate((await files.readAuthority()) ?? '')
   const pair = await files.readPair()
-  if (known !== null && pair !== null) {
+  if (known !== null && pair !== null && !isFounding) {
     const lent = Credentials.lent(known, pair, subject, credentialsOptions)
     if (lent !== null) return lent
   }
   if (known !== null) assertSame(token, fingerprintOf(known.raw))
   if (token?.letter === 'f') return foundWith(token, options)
-  if (token !== null) return enrol(token, options)
+  if (token !== null)
+    return enrol(token, options).catch((error: unknown) => {
+      if (isFresh || !isRaftwayError(error, 'PEER_REFUSED')) throw error
+      throw new RaftwayError('PEER_REFUSED', `${error.message}. ${MERGE_REMEDY}`, { cause: error })
+    })
   if (known !== null) {
     const detail = `the certificate of this node is no longer valid, or not valid for the name ${subject.name}: start it with a new token: ${HOW_TO_JOIN}`
     throw new RaftwayError('CERTIFICATE_MISSING', detail)

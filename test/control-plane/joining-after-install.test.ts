@@ -13,7 +13,7 @@ import { until } from '../kit/until.ts'
 import type { Cluster } from '../nodes/cluster.ts'
 import { ready, type NodeOptions, type TestNode } from '../nodes/node.ts'
 import { clusterForTest, configOf, putUpstream } from '../nodes/support.ts'
-import { addToken } from '../nodes/tokens.ts'
+import { addToken, callAs } from '../nodes/tokens.ts'
 
 /** Starts nodes that each found a cluster of one. */
 function install(
@@ -160,4 +160,47 @@ test('a node with data reports a join token and peers of another certificate aut
   await ready(first.server)
   expect((await alarmOf(first, 'join-token')).reason).toContain('another cluster')
   expect((await alarmOf(first, 'join')).reason).toContain(second.peer)
+})
+
+test('a founder with another seal key forms the cluster once it has the right one', async (context) => {
+  const cluster = clusterForTest(context)
+  const [first, second] = [await cluster.prepare('n1'), await cluster.prepare('n2')]
+  const options = {
+    join: [first.peer, second.peer],
+    expect: 2,
+    joinToken: await makeFoundingToken(),
+  }
+  const keys = (at: number) => ({ sealKeys: [sealKeyOf(Buffer.alloc(32, at))] })
+  await Promise.all([
+    first.start({ ...options, ...keys(1) }),
+    second.start({ ...options, ...keys(2) }),
+  ])
+  await until('the remedy', () => second.log.has('copy one seal key file'))
+  await second.stop()
+  await ready(await second.start({ ...options, ...keys(1) }))
+  expect(second.plane.status().members).toHaveLength(2)
+})
+
+test('a node with data and without TLS is told why the token of another cluster does not help', async (context) => {
+  const cluster = clusterForTest(context)
+  await cluster.found(1, { auth: 'on' })
+  const made = await callAs(cluster.adminToken, cluster.url(0), 'POST /v1/tokens/n2/issue', {
+    json: { spec: { role: 'node' } },
+  })
+  const node = await cluster.start('n2')
+  await ready(node.server)
+  await putUpstream(node.url, 'kept', 9)
+  await node.stop()
+  const options = { auth: 'on' as const, join: [cluster.node(0).peer], joinToken: made.body.token }
+  await expect(node.start(options)).rejects.toThrow('Choose the cluster to keep')
+})
+
+test('--learner is refused without --join, and reported on a voter', async (context) => {
+  const cluster = clusterForTest(context)
+  await cluster.found(2)
+  const node = cluster.node(1)
+  await node.stop()
+  await expect(node.start({ learner: true })).rejects.toThrow('requires --join')
+  await ready(await node.start({ learner: true, join: [cluster.node(0).peer] }))
+  expect(node.log.has('--learner has no effect')).toBe(true)
 })

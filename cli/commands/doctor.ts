@@ -39,7 +39,7 @@ function reportNoAccess(failure: unknown): Problem[] {
   if (!(failure instanceof ApiProblem)) throw failure
   const remedy = [401, 403].includes(failure.status)
     ? 'Use the token of an admin: set RAFTWAY_TOKEN, or run `raftway login`.'
-    : 'Check that the nodes are running, and read their logs. `raftway health --ready URL` shows what one is waiting for.'
+    : 'Check that the nodes are running, and read their logs.'
   return [error('NO_ACCESS', failure.message, remedy)]
 }
 

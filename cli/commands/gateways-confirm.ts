@@ -3,7 +3,7 @@ import { CONFIRMATION } from '../../shared/api/confirmation.ts'
 import { GATEWAYS, type Gateway } from '../../shared/api/gateways.ts'
 import { defineCommand, type ArgumentsOf, type Terminal } from '../../shared/command/command.ts'
 import { EXIT, type ExitCode } from '../../shared/command/exit-codes.ts'
-import { UsageError } from '../../shared/command/failures.ts'
+import { CommandFailure, UsageError } from '../../shared/command/failures.ts'
 import { OUTPUT_OPTION, printJson } from '../../shared/command/output.ts'
 import { CONTROL_OPTION, withClient } from '../client-options.ts'
 import type { ControlClient } from '../client.ts'
@@ -58,16 +58,26 @@ export const GATEWAYS_CONFIRM = defineCommand({
 })
 
 async function run(client: ControlClient, args: Arguments, terminal: Terminal): Promise<ExitCode> {
-  const unconfirmed = (await listGateways(client)).filter(isUnconfirmed)
+  const gateways = await listGateways(client)
+  const unconfirmed = gateways.filter(isUnconfirmed)
   const names = args.name === undefined ? unconfirmed.map(({ name }) => name) : [args.name]
   if (names.length === 0) terminal.say('no gateway needs a confirmation')
-  // A gateway that does not respond must not keep the others from switching.
   const comparison = await compareGateways(client, names)
   const { differences, revocations, compared, unreachable } = comparison
   const isJson = args.output === 'json'
   const isDryRun = args['dry-run'] === true
   if (isDryRun && !isJson) terminal.out(renderComparison(comparison))
   if (!isDryRun && differences.length > 0) terminal.say(renderComparison(comparison))
+  const missing = findMissingAhead(gateways, comparison)
+  for (const { name } of missing)
+    terminal.say(
+      `${name} is not connected, and may know later revocations than the others. Start it, or run: raftway gateways forget ${name}`,
+    )
+  if (missing.length > 0 && args.all === true && !isDryRun)
+    throw new CommandFailure(
+      EXIT.unavailable,
+      'nothing was changed. You can also confirm gateways by name',
+    )
   if (!isDryRun && !(await isApproved(comparison, args, terminal))) {
     terminal.say('not confirmed: nothing was changed')
     return EXIT.error
@@ -87,6 +97,19 @@ async function run(client: ControlClient, args: Arguments, terminal: Terminal): 
       `${name} has not ${late.includes(name) ? 'switched' : 'responded'}: check that it is connected and has a token of this cluster, then confirm it again`,
     )
   return pending.length === 0 ? EXIT.ok : EXIT.unavailable
+}
+
+/** After a restore: the waiting gateways that could not be compared, and have a newer config than all that were. */
+function findMissingAhead(
+  gateways: readonly Gateway[],
+  { isRestored, compared }: FleetComparison,
+): readonly Gateway[] {
+  const waiting = gateways.filter(({ otherCluster }) => isRestored && otherCluster !== null)
+  const revisions = waiting.map(({ name, revision }) =>
+    compared.includes(name) ? (revision ?? 0) : 0,
+  )
+  const newest = Math.max(...revisions)
+  return waiting.filter(({ revision }) => (revision ?? 0) > newest)
 }
 
 /** Asks only if a restore would undo something. In a new cluster, the operator has written every definition. */

@@ -33,6 +33,7 @@ export function findProblems(installation: Installation): Problem[] {
   const { members, fleet, certificates, secrets, definitions, nowMs } = installation
   const problems = [
     ...checkQuorum(installation),
+    ...checkRole(installation),
     ...checkEndpoints(installation),
     ...checkMembers(installation),
     ...checkClocks(installation),
@@ -44,6 +45,7 @@ export function findProblems(installation: Installation): Problem[] {
     ...ifRead('Secrets', secrets, checkSecrets),
     ...ifRead('definitions', definitions, function* (all) {
       yield* checkDefinitions(all, fleet)
+      yield* checkPlans(all)
       yield* checkTokens(all, nowMs)
     }),
   ]
@@ -72,6 +74,12 @@ function ifRead<T>(
       ? 'Use the token of an admin.'
       : 'Restore the quorum, and run the command again.'
   return [warning('NOT_CHECKED', `The ${what} were not checked: ${reason}`, remedy)]
+}
+
+function* checkRole({ role }: Installation): Generator<Problem> {
+  if (role === 'admin') return
+  const message = 'Only the definitions that this token may see were checked.'
+  yield warning('NOT_CHECKED', message, 'Use the token of an admin to check all.')
 }
 
 function* checkQuorum({ cluster, members }: Installation): Generator<Problem> {
@@ -229,7 +237,25 @@ function* checkGateways(fleet: Exclude<Installation['fleet'], ApiProblem>): Gene
       'No gateway is connected.',
       'Start one with `raftway gateway start`.',
     )
-  for (const { name, alarms, isLagging, behind, node, quarantined, connected } of fleet) {
+  for (const {
+    name,
+    alarms,
+    isLagging,
+    behind,
+    node,
+    quarantined,
+    connected,
+    otherCluster,
+    status,
+  } of fleet) {
+    if (otherCluster !== null && status === 'stopped') {
+      const message = `Gateway ${name} has stopped while it was waiting for a confirmation.`
+      yield warning(
+        'GATEWAY_UNCONFIRMED',
+        message,
+        'Start it and run `raftway gateways confirm`, or forget it.',
+      )
+    }
     yield* reportAlarms(`Gateway ${name}`, alarms)
     if (isLagging) {
       const message = `Gateway ${name} is ${counted(behind ?? 0, 'change')} behind, and is not catching up.`
@@ -293,6 +319,19 @@ function* checkDefinitions(
     ? []
     : findUnserved(definitions, fleet))
     yield warning('NOT_SERVED', `${problem}.`, `${remedy}.`)
+}
+
+function* checkPlans(definitions: readonly DefinitionInput[]): Generator<Problem> {
+  const plans = new Set(definitions.flatMap(({ kind, name }) => (kind === 'Plan' ? name : [])))
+  const dangling = definitions.flatMap(({ kind, name, spec }) =>
+    kind === 'Consumer'
+      ? (spec.plans ?? []).filter((plan) => !plans.has(plan)).map((plan) => ({ name, plan }))
+      : [],
+  )
+  for (const [plan, consumers] of Map.groupBy(dangling, (each) => each.plan)) {
+    const message = `The Plan ${plan} does not exist, but Consumers have it: ${listNames(consumers)}.`
+    yield warning('PLAN_MISSING', message, 'Create the Plan, or give them another one.')
+  }
 }
 
 function* checkTokens(definitions: readonly DefinitionInput[], nowMs: number): Generator<Problem> {

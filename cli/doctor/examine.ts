@@ -4,7 +4,7 @@ import {
   type CertificateStatus,
   type SecretStatus,
 } from '../../shared/api/certificates.ts'
-import { CLUSTER, type Cluster } from '../../shared/api/cluster.ts'
+import { CLUSTER, NODE, type Cluster } from '../../shared/api/cluster.ts'
 import { CONFIG } from '../../shared/api/config.ts'
 import { GATEWAYS, type Gateway } from '../../shared/api/gateways.ts'
 import { ApiProblem } from '../../shared/command/failures.ts'
@@ -22,6 +22,8 @@ export type Outcome<T> = T | ApiProblem
 export type Installation = InspectedCluster & {
   /** The time of the responding node, in milliseconds since 1970. */
   readonly nowMs: number
+  /** The role of the token. */
+  readonly role: string | undefined
   /** What each URL of `--control` responds. */
   readonly endpoints: readonly { readonly url: string; readonly cluster: Outcome<Cluster> }[]
   /** `isLagging`: it is behind, and has applied nothing for LAG_MS. */
@@ -44,6 +46,7 @@ export async function examine(client: ControlClient): Promise<Installation> {
   return {
     ...inspected,
     nowMs: Date.parse(cluster.time),
+    role: (await client.call(NODE.getSession)).caller?.role,
     endpoints: await Promise.all(endpoints),
     fleet: await attempt(readFleet(client)),
     certificates: await read(

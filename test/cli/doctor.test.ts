@@ -79,6 +79,7 @@ test('risks are warnings, and do not change the exit code', async (context) => {
   const plugins = { headers: { request: { set: { 'X-Key': '{{secret.key}}' } } } }
   const api = { groups: ['shop'], routes: [{ path: '/' }], upstream: 'http://127.0.0.1:9', plugins }
   await put(url, 'apis/shop', api, { token })
+  await put(url, 'consumers/ada', { plans: ['gold'] }, { token })
   await addToken(cluster, 'ci', {
     role: 'editor',
     expiresAt: new Date(Date.now() + 3_600_000).toISOString(),
@@ -92,8 +93,11 @@ test('risks are warnings, and do not change the exit code', async (context) => {
     'CERTIFICATE_EXPIRING',
     'CREDENTIAL_LENT',
     'NOT_SERVED',
+    'PLAN_MISSING',
     'TOKEN_EXPIRING',
   ])
+  const team = await addToken(cluster, 'team', { role: 'viewer', scope: { labels: { team: 'a' } } })
+  expect((await doctor(url, team)).codes).toContain('warning NOT_CHECKED')
 })
 
 test('a failing backup, and a gateway of another version that lags and has an alarm', async (context) => {

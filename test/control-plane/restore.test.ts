@@ -11,7 +11,7 @@ import { sealKeyOf } from '../../shared/definitions/secrets/seal.ts'
 import { SILENT } from '../../shared/logger.ts'
 import { COMPARED_PER_PAGE_MAX } from '../../shared/protocols/comparison-protocol.ts'
 import { raftway, type Ran } from '../cli/terminal.ts'
-import { call } from '../conformance/api-client.ts'
+import { call, TestWatch } from '../conformance/api-client.ts'
 import { temporaryFolder } from '../kit/folders.ts'
 import { put } from '../kit/put.ts'
 import { Cluster } from '../nodes/cluster.ts'
@@ -147,6 +147,29 @@ describe.each(WAYS)('%s', (way) => {
     expect(await Promise.all(keys.map(served))).toEqual(['old', 401, 403, 401, 'old', 'old'])
     expect(await site.listed()).toMatchObject({ otherCluster: null, alarms: [] })
   })
+})
+
+test('a stopped gateway that knows later revocations blocks --all until it is forgotten', async () => {
+  const site = await startInstallation('snapshot restore')
+  const { url, run } = site
+  const key = await site.createKey('alice', 'phone')
+  await site.save()
+  await put(url, 'apis/a?wait=applied', replyWith('new'))
+  await site.goBack()
+  await expect.poll(site.listed).toMatchObject(WAITING)
+  const { revision, hash, otherCluster } = await site.listed()
+  const watch = await TestWatch.open(url, '?gateway=gw2')
+  const json = { revision: revision + 1, hash, otherCluster, version: '1', quarantined: [] }
+  await call(url, 'POST /v1/gateways/gw2/report', { json: { ...json, status: 'stopped' } })
+  watch.close()
+
+  const line = 'gateways confirm --all --repeat-revocations --yes'
+  expect(await run(line)).toMatchObject({ exit: 6, said: expect.stringContaining('forget gw2') })
+  expect(await site.served(key)).toBe('new')
+  expect((await run('doctor')).out).toContain('Gateway gw2 has stopped')
+  await expect.poll(() => run('gateways forget gw2')).toMatchObject({ exit: 0 })
+  expect(await run(line)).toMatchObject({ exit: 0 })
+  expect(await site.served(key)).toBe('old')
 })
 
 test('a gateway follows at once if only other groups have changed, but not after a second restore', async () => {

@@ -4,13 +4,15 @@ import { isRaftwayError, RaftwayError } from '../../../shared/errors.ts'
 import { sendResponse } from '../response.ts'
 import { type Call, type Handler, rawCall, runOnLeader, localCall } from '../calls.ts'
 import type { BackupReport } from '../../ports.ts'
+import { alarmsSeenBy } from '../definitions/shown.ts'
 
 /** Calls for members and leadership. */
 export const CLUSTER_CALLS: readonly Call[] = [
-  localCall(CLUSTER.getCluster, ({ api }) => {
+  localCall(CLUSTER.getCluster, ({ api, request }) => {
     const { members, ...status } = api.plane.status()
     const shown = members.map((member) => ({
       ...member,
+      alarms: alarmsSeenBy(api, request, member.alarms),
       backup: member.backup && shownBackup(member.backup),
     }))
     return { ...status, time: new Date(api.clock.now()).toISOString(), members: shown }

@@ -1,4 +1,5 @@
-import type { Definition, Kind } from '../../../shared/definitions/kinds.ts'
+import type { Alarm } from '../../../shared/alarms.ts'
+import { kindOf, type Definition, type Kind } from '../../../shared/definitions/kinds.ts'
 import { redact } from '../../access/redact.ts'
 import { isInScope } from '../../../shared/definitions/token-scope.ts'
 import { RaftwayError } from '../../../shared/errors.ts'
@@ -27,6 +28,21 @@ export function seenByName(
 ): (kind: Kind, name: string) => boolean {
   const sees = seenBy(api, request)
   return (kind, name) => sees(api.plane.state.get(kind, name) ?? { kind })
+}
+
+/** Omits the alarms of definitions that the caller may not see. Such an alarm is named `KIND/NAME`. */
+export function alarmsSeenBy(
+  api: Pick<ApiContext, 'authenticator' | 'plane'>,
+  request: RequestHead,
+  alarms: readonly Alarm[],
+): Alarm[] {
+  const sees = seenByName(api, request)
+  const isGateway = api.authenticator.admitted(request).caller.role === 'gateway'
+  return alarms.filter((alarm) => {
+    const [prefix = '', name] = alarm.name.split('/')
+    const kind = kindOf(prefix)
+    return name === undefined || kind === null || (!isGateway && sees(kind, name))
+  })
 }
 
 /**

@@ -1,6 +1,5 @@
 import { GATEWAYS, type Gateway } from '../../../shared/api/gateways.ts'
 import type { Alarm } from '../../../shared/alarms.ts'
-import { kindOf } from '../../../shared/definitions/kinds.ts'
 import { RaftwayError } from '../../../shared/errors.ts'
 import { callerName } from '../../access/caller.ts'
 import { transfersOfName } from '../../access/gateway-names.ts'
@@ -8,7 +7,7 @@ import type { GatewayStatus } from '../../ports.ts'
 import { sendResponse } from '../response.ts'
 import { type Call, type Incoming, rawCall, runOnLeader, localCall } from '../calls.ts'
 import type { ApiContext } from '../context.ts'
-import { seenByName } from '../definitions/shown.ts'
+import { alarmsSeenBy, seenByName } from '../definitions/shown.ts'
 import { DEFAULT_GROUP } from '../../../shared/groups.ts'
 import type { GroupFeeds } from '../watch/group-feeds.ts'
 import { TARGETS_CALL } from './targets.ts'
@@ -31,11 +30,7 @@ function listGateways({ api, request }: Incoming): { readonly items: readonly Ga
       const [kind, name = ''] = upstream.split('/')
       return kind === 'Upstream' || kind === 'Api' ? sees(kind, name) : false
     }),
-    alarms: alarmsOf(status, api.clock.now()).filter((alarm) => {
-      const [prefix = '', name] = alarm.name.split('/')
-      const kind = kindOf(prefix)
-      return name === undefined || kind === null || sees(kind, name)
-    }),
+    alarms: alarmsSeenBy(api, request, alarmsOf(status, api.clock.now())),
     labels,
   }))
   return { items }

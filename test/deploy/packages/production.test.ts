@@ -91,7 +91,7 @@ describe('going to production', needs(...MACHINE_NEEDS, 'ssh-keygen'), () => {
   }
 
   /** Types the next shell block, which must contain these words, on each of its machines in turn. Checks the output that the page shows. */
-  async function type(words: string): Promise<void> {
+  async function type(words: string, input = ''): Promise<void> {
     if (blocks[0]?.language === 'yaml') {
       await writeFile(join(home('n1'), blocks[0].mark), blocks[0].text)
       blocks.shift()
@@ -100,7 +100,8 @@ describe('going to production', needs(...MACHINE_NEEDS, 'ssh-keygen'), () => {
     expect(text).toContain(words)
     const where = mark.replace('production ', '')
     let printed = ''
-    for (const name of GROUPS[where] ?? [where]) printed = await machine(name).type(text)
+    for (const name of GROUPS[where] ?? [where])
+      printed = await machine(name).type(`exec <<<'${input}'\n${text}`)
     const output = blocks[0]?.language === 'text' ? blocks.shift() : undefined
     expect(printed).toMatch(shown(output?.text ?? ''))
     expect(traffic.text).not.toContain('failure')
@@ -175,8 +176,7 @@ describe('going to production', needs(...MACHINE_NEEDS, 'ssh-keygen'), () => {
     await type('cluster.id')
     await type('snapshot restore')
     await untilShown('raftway cluster status', /voters: 3 of 3 up[^]*gateways: 2 connected/)
-    await type('--dry-run')
-    await type('--repeat-revocations')
+    await type('--repeat-revocations', 'confirm')
     await untilShown('raftway doctor', /no problems found/)
     await type('raftway doctor')
     expect(blocks).toEqual([])

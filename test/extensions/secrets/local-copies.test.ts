@@ -1,6 +1,6 @@
 // Goal: a value from a file never goes back because a rotation missed a node. Method: three nodes, each with its own folder.
 import { mkdirSync, writeFileSync } from 'node:fs'
-import { rename, writeFile } from 'node:fs/promises'
+import { rename, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, test, type TestContext } from 'vitest'
 import { withOpenSecrets } from '../../../control-plane/access/seal-definition.ts'
@@ -9,7 +9,9 @@ import { put } from '../../kit/put.ts'
 import { until } from '../../kit/until.ts'
 import { ready, type TestNode } from '../../nodes/node.ts'
 import { clusterForTest } from '../../nodes/support.ts'
+import { addToken, callAs } from '../../nodes/tokens.ts'
 import { SEAL_KEYS } from '../../nodes/watched-node.ts'
+import { openStores } from './support.ts'
 
 /** The Secret `token` starts as `v1` on all nodes. */
 async function openCluster(context: TestContext) {
@@ -83,4 +85,21 @@ test('an earlier value returns only when all nodes have it', async (context) => 
   await write(2, 'v1')
   await becomes('v1')
   await until('no alarms', () => [0, 1, 2].every((at) => reasonOf(at) === undefined))
+})
+
+test('the alarm of a Secret is shown only to tokens that may see the Secret', async (context) => {
+  const stores = { folder: '.', allow: [{ files: ['token'] }] }
+  const { cluster, admin, failure } = await openStores(context, stores, { token: 'v1' })
+  await admin('PUT /v1/secrets/token', { spec: { from: { file: 'token' } } })
+  await rm(join(cluster.dir, 'token'))
+  await failure('token')
+  await until('the alarm', async () =>
+    (await admin('GET /v1/cluster')).text.includes('Secret/token'),
+  )
+  const specs = [{ role: 'viewer', scope: { labels: { team: 'a' } } }, { role: 'gateway' }] as const
+  for (const spec of specs) {
+    const token = await addToken(cluster, spec.role, spec)
+    const { status, text } = await callAs(token, cluster.url(0), 'GET /v1/cluster')
+    expect([status, text.includes('Secret/token')]).toEqual([200, false])
+  }
 })

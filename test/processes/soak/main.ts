@@ -65,6 +65,7 @@ async function soak(): Promise<boolean> {
     const endMs = performance.now() + minutes * 60_000
     const [samples] = await Promise.all([
       sampleMemory(fleet),
+      repeat(0.1, endMs, () => keepLeader(node(0))),
       repeat(changes, endMs, () =>
         makeChange(node(counts.changes >> 2), target.url, counts.changes++),
       ),
@@ -81,6 +82,13 @@ async function soak(): Promise<boolean> {
     await stop(fleet)
     target.server.close()
   }
+}
+
+/** A leader needs more memory than a follower, so an election on a busy machine would look like growth. */
+async function keepLeader(url: string): Promise<void> {
+  const { node, leader } = (await call(`${url}/v1/cluster`)).body
+  if (leader !== null && leader !== node)
+    await call(`${url}/v1/cluster/leader`, 'POST', { name: node })
 }
 
 /** The store of a killed node would still write to its folder while that is deleted. */
@@ -141,7 +149,9 @@ function report(samples: ReadonlyMap<string, readonly number[]>): boolean {
     'ratio',
     ratios.map((ratio) => ratio.toFixed(2)),
   )
-  console.log(`${counts.requests} requests and ${counts.changes} changes. gw2 has two workers.`)
+  console.log(
+    `${counts.requests} requests and ${counts.changes} changes. n1 leads, and gw2 has two workers.`,
+  )
   for (const [reason, count] of failures) console.error(`${count} calls failed: ${reason}`)
   const grown = [...samples.keys()].filter((_, at) => !((ratios[at] ?? 0) <= GROWTH_MAX))
   if (grown.length > 0)

@@ -3,8 +3,6 @@ import { basename, join } from 'node:path'
 import type { Logger } from '../shared/logger.ts'
 import { ifExists, syncDirectory } from '../shared/process/files.ts'
 import { CARD } from './cluster/member-card.ts'
-import { decodeCommand } from './state-machine/command.ts'
-import type { NodeStore } from './storage/node-store.ts'
 
 /** Copies of each kind that a data directory keeps. */
 const COPIES_MAX = 3
@@ -55,23 +53,6 @@ export async function setAside(dataDir: string, reason: Reason, logger: Logger):
 /** Whether this node was once removed from a cluster. That cluster may still exist, so the node must not found another. */
 export async function wasRemoved(dataDir: string): Promise<boolean> {
   return (await copyNumbers(dataDir, 'removed')).length > 0
-}
-
-/**
- * Whether the store holds a cluster that has never had another member or a definition, as after the installation of a
- * package. Call it before anything is applied.
- */
-export function isEmptyClusterOfOne({ restored, nodeId, log }: NodeStore): boolean {
-  const { members, removed = [], revision, appliedIndex } = restored
-  if (members.length !== 1 || members[0]?.id !== nodeId) return false
-  if (revision > 0 || removed.length > 0) return false
-  // After a crash, acknowledged changes may be in the log only.
-  const unapplied = log.entries(appliedIndex + 1, log.lastIndex() + 1, Infinity)
-  if (typeof unapplied === 'string') return false
-  return unapplied.every(
-    ({ type, data }) =>
-      type === 'normal' && (data.length === 0 || decodeCommand(data).type !== 'write'),
-  )
 }
 
 /** In ascending order. */

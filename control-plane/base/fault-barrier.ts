@@ -2,7 +2,7 @@ import { AsyncLocalStorage } from 'node:async_hooks'
 import type { Alarms } from '../../shared/alarms.ts'
 import { describeError } from '../../shared/errors.ts'
 import type { Logger } from '../../shared/logger.ts'
-import { withPrecondition } from '../../shared/net/http-client.ts'
+import { withPrecondition } from '../../shared/process/precondition.ts'
 import { interceptStrayErrors } from '../../shared/process/stray-errors.ts'
 import type { Clock } from '../clock.ts'
 

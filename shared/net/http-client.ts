@@ -1,8 +1,8 @@
-import { AsyncLocalStorage } from 'node:async_hooks'
 import { addAbortListener } from 'node:events'
 import type { ConnectionOptions } from 'node:tls'
 import type * as Undici from 'undici'
 import { HEAD_BYTES_MAX } from '../limits.ts'
+import { assertPrecondition } from '../process/precondition.ts'
 import { RELAY_MARK } from './relay-mark.ts'
 import type { TargetGuard } from './target-guard.ts'
 
@@ -57,15 +57,6 @@ export type HttpResponse = {
 }
 
 const POOLS = new WeakMap<object, Undici.Agent>()
-const PRECONDITION = new AsyncLocalStorage<(() => void) | null>()
-
-/**
- * Runs `work` and everything that it schedules with a check that precedes each of its requests. If the check throws, the
- * request fails with that error, and nothing is sent. Null removes an inherited check.
- */
-export function withPrecondition<T>(check: (() => void) | null, work: () => T): T {
-  return PRECONDITION.run(check, work)
-}
 
 /**
  * Sends a request and reads the response, whatever its status. Rejects if the connection is denied or fails, or if the response
@@ -98,7 +89,7 @@ async function attempt(
 ): Promise<HttpResponse> {
   const { signal } = call
   signal.throwIfAborted()
-  PRECONDITION.getStore()?.()
+  assertPrecondition()
   const agent =
     (pool && POOLS.get(pool)) ??
     new undici.Agent({

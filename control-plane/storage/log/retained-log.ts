@@ -114,7 +114,8 @@ export class RetainedLog implements LogStorage {
       const { term, type, data } = entry
       const known = { term, type, place: places[i] ?? place }
       this.#places.push({ ...known, bytes: data.length, checksum: crc32(data) })
-      this.#recent.push({ ...entry, data: detachBytes(data) })
+      const isSlice = data.length < data.buffer.byteLength
+      this.#recent.push(isSlice ? { ...entry, data: detachBytes(data) } : entry)
     }
     // Removing old entries costs O(rest), so many are removed at once.
     const { recentMax } = this.#options

@@ -33,7 +33,7 @@ export async function restored(cluster: Cluster, file: string) {
   const node = await cluster.prepare('restored')
   const args = ['--data-dir', node.dataDir, '--name', node.name]
   const { exit, said } = await raftway(['snapshot', 'restore', file, ...args])
-  expect(said).toContain('repeat any revocations')
+  expect(said).toContain('are undone, including revocations')
   expect(exit).toBe(0)
   const server = await node.start()
   await ready(server)

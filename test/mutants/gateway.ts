@@ -12,8 +12,8 @@ export const GATEWAY_MUTANTS: readonly Mutant[] = [
     name: 'script-keeps-memory',
     fatal: 'a script sees what it has kept of the request of another consumer',
     file: 'plugins/script/sandbox/sandbox.ts',
-    text: `memory.set(bytes, STACK_BYTES)`,
-    replacement: `if (usedBytes === 0) memory.set(bytes, STACK_BYTES)`,
+    text: `loadImage(this.buffer, image, usedBytes)`,
+    replacement: `if (usedBytes === 0) loadImage(this.buffer, image, usedBytes)`,
     suites: ['test/plugins/script/script-attacks.test.ts'],
   },
   {

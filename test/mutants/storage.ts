@@ -88,8 +88,8 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
     name: 'idempotency-forgotten-in-a-restart',
     fatal: 'a retry after a restart happens twice, or on one node and not on another',
     file: 'control-plane/storage/state-records.ts',
-    text: `    fleet,\n    idempotency,\n`,
-    replacement: `    fleet,\n    idempotency: [],\n`,
+    text: `    idempotency,\n    definitions,\n`,
+    replacement: `    idempotency: [],\n    definitions,\n`,
     suites: [STATE],
   },
   {

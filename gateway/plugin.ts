@@ -32,8 +32,10 @@ export {
   type Forwarder,
   type HeadEdits,
   type Metering,
+  type ResponseError,
   type TargetCredential,
 } from './request/context.ts'
+export { reportResponseError } from './request/outcome.ts'
 export type { FetchHandler, FetchedHead } from './request/fetch-handler.ts'
 export type {
   BodyFilter,

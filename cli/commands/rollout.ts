@@ -1,3 +1,4 @@
+import { COMPARED_STATUSES } from '../../shared/protocols/rollout-protocol.ts'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { ROLLOUTS, type RolloutStatus } from '../../shared/api/rollouts.ts'
 import type { Rollout } from '../../shared/api/common.ts'
@@ -34,7 +35,7 @@ export const ROLLOUT_OPTIONS = {
   expect: {
     type: 'string',
     describe:
-      'with --rollout: statuses that the change is meant to cause, of 400,401,403,404,429,499',
+      'with --rollout: statuses that the change is meant to cause, such as 401, 308 or the gRPC status NOT_FOUND',
   },
   'if-unknown': {
     type: 'string',
@@ -49,7 +50,7 @@ export type RolloutArguments = ArgumentsOf<typeof ROLLOUT_OPTIONS>
 const FLAGS: Readonly<Record<string, string>> = {
   steps: '--rollout must list 1 to 10 increasing percentages, such as 10,50',
   bakeMs: '--bake must be at most 24h',
-  expect: '--expect must list some of 400,401,403,404,429,499',
+  expect: `--expect must list some of ${COMPARED_STATUSES.join()}`,
 }
 
 /** Returns null without `--rollout`. Throws UsageError. */
@@ -63,7 +64,7 @@ export function readRolloutOptions(args: RolloutArguments): RolloutOptions | nul
   const { data, error } = rolloutOptionsSchema.safeParse({
     steps: rollout.split(',').map(Number),
     bakeMs: bake === undefined ? undefined : readDuration('--bake', bake),
-    expect: expect?.split(',').map(Number),
+    expect: expect?.split(',').map((each) => Number(each) || each.trim().toUpperCase()),
     ifUnknown,
   })
   if (data !== undefined) return data

@@ -71,6 +71,7 @@ function gatewayText(): string {
   worker.requestEnded({
     route: 'api/0',
     status: 200,
+    grpcStatus: 0,
     durationMs: 1,
     requestBytes: 1,
     responseBytes: 1,

@@ -264,7 +264,7 @@ export const EXAMPLES: Readonly<Partial<Record<Kind, Example>>> = {
     name: 'events',
     spec: {
       kafka: { brokers: ['kafka-1:9093', 'kafka-2:9093'], topic: 'access' },
-      only: { statuses: ['5xx'] },
+      only: { outcomes: ['failed'] },
       without: ['client', 'userAgent'],
     },
   },

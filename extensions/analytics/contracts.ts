@@ -64,7 +64,7 @@ const rowSchema = z.strictObject({
   time: timeSchema.optional().describe('Start of the step, with `every`.'),
   ...Object.fromEntries(GROUP_FIELDS.map((field) => [field, value.optional()])),
   requests: z.int(),
-  errors: z.int().describe('Status 5xx, or an aborted response.'),
+  errors: z.int().describe('Requests with the outcome `failed`.'),
   requestBytes: z.int(),
   responseBytes: z.int(),
   p50Ms: z.number().describe('Half of the requests took at most this long, within 5 %.'),

@@ -97,7 +97,7 @@ export type ErrorFacts = {
   readonly grpcStatus?: number
 }
 
-/** A gRPC status code, 1 to 16, with its text. */
+/** A gRPC status code with its text. */
 export type GrpcError = { readonly status: number; readonly message: string }
 
 /** An error of the gateway in the terms of gRPC. It may have the code of a plugin. */

@@ -1,5 +1,6 @@
 import type { ErrorCode } from '../../shared/errors.ts'
 import { envelope } from '../../shared/net/grpc-envelope.ts'
+import { CONNECT_CODES } from '../../shared/records/grpc-status.ts'
 import type { Exchange } from './exchange.ts'
 import {
   grpcErrorOf,
@@ -39,11 +40,6 @@ const CONNECT_QUERY = /(?:^|&)connect=v1(?:&|$)/
 
 /** The flag of the last envelope of a Connect stream. */
 const END_OF_STREAM = 2
-/** Connect's names for the gRPC status codes, by number. */
-const CONNECT_CODES =
-  `ok canceled unknown invalid_argument deadline_exceeded not_found already_exists permission_denied
-  resource_exhausted failed_precondition aborted out_of_range unimplemented internal unavailable data_loss
-  unauthenticated`.split(/\s+/)
 
 const ABOUT_BODY = ['content-type', 'content-encoding']
 const EXPOSE_LINE = 'Access-Control-Expose-Headers: grpc-status, grpc-message\r\n'

@@ -9,7 +9,8 @@ import type { Exchange, ExchangeHandler, ResponseWriter } from '../http/exchange
 import type { BodyFilter } from './phases/body-filter.ts'
 import type { TunnelFilter, TunnelWriter } from './phases/tunnel-filter.ts'
 import { PLUGIN_SCOPE, type PluginScope } from './phases/plugin-scope.ts'
-import { isGrpc } from '../http/grpc.ts'
+import { grpcErrorOf, isGrpc } from '../http/grpc.ts'
+import { isRpc } from '../http/rpc-clients.ts'
 import type { Reply, ResponseHandler, StageResult } from '../http/reply.ts'
 import { setPluginFields } from './records/plugin-fields.ts'
 import type { Trace } from './tracing/trace-parent.ts'
@@ -77,6 +78,10 @@ export class RequestContext {
     isOver: false,
     revision: 0,
     reason: null,
+    codeStatus: 502,
+    grpcStatus: null,
+    responseError: null,
+    forwarding: null,
     plugins: null,
     states: null,
     fields: null,
@@ -239,6 +244,16 @@ type OutgoingResponse = {
   isLive: boolean
 }
 
+/** An error that a target has reported in its own protocol, usually with HTTP status 200. */
+export type ResponseError = {
+  /** The HTTP status with the same meaning, 400 to 599. */
+  readonly status: number
+  /** For the access record. It must not contain a credential or a user's data. */
+  readonly reason: string
+  /** The client may have caused the failure, so it does not count against the target's health or the circuit breaker. */
+  readonly mayBeClients?: boolean
+}
+
 /** Notified when a request has ended. */
 type RequestWatcher = { requestOver(): void }
 
@@ -248,6 +263,13 @@ type Internal = {
   revision: number
   /** The cause of `code`. Null: the access record gets the usual message of the code. */
   reason: string | null
+  /** The status of the reply that `code` is from. */
+  codeStatus: number
+  /** The status that a client of gRPC, gRPC-Web or Connect gets. Null: none. */
+  grpcStatus: number | null
+  responseError: ResponseError | null
+  /** Passes on the response of a target. `onResponseError` returns whether it has sent the request to another upstream. */
+  forwarding: { onResponseError(error: ResponseError): boolean } | null
   /** The phases of the route's plugins. Null: it has none. */
   plugins: RoutePhases | null
   states: Map<object, unknown> | null
@@ -268,7 +290,11 @@ type Internal = {
   /** Checks with `enforce: false` that may outlast the request. Never rejects. */
   pendingChecks: Promise<unknown> | null
   /** The response while plugins work on it. */
-  filteredResponse: { refuse(reply: Reply): void } | null
+  filteredResponse: {
+    readonly isStarted: boolean
+    refuse(reply: Reply): void
+    discard(): void
+  } | null
   trace: Trace | null
   /** Set for a request that the gateway originates, which is not counted or recorded. */
   fetch: {
@@ -300,9 +326,13 @@ export class RequestState<T> {
 }
 
 /** Notes the code and the reason of the reply that ends a request, or that aborts its response. */
-export function noteError(context: RequestContext, { code, message, reason }: Reply): void {
-  const { internal } = context
+export function noteError(context: RequestContext, reply: Reply): void {
+  const { code, message, reason } = reply
+  const { exchange, internal } = context
   context.code = code
+  internal.codeStatus = reply.status
+  internal.responseError = null
+  internal.grpcStatus = code !== null && isRpc(exchange) ? grpcErrorOf(code, reply).status : null
   // After an exception in a plugin, the reason already identifies the plugin.
   internal.reason = reason ?? (code === 'INTERNAL' ? internal.reason : null) ?? message ?? null
 }
@@ -310,6 +340,7 @@ export function noteError(context: RequestContext, { code, message, reason }: Re
 /** Gives a request the code and the reason of a fetch that was made for it. */
 export function copyError(context: RequestContext, from: RequestContext): void {
   context.code = from.code
+  context.internal.codeStatus = from.internal.codeStatus
   context.internal.reason = from.internal.reason
 }
 
@@ -466,8 +497,9 @@ export type PluginPhases = {
     context: RequestContext,
   ) => Reply | undefined
   /**
-   * The upstream has failed, after its own retries: with 429 or 5xx, with an `UPSTREAM_…` error, or because a Secret may not go to
-   * its target. Returns another upstream to send the request to, or null. Not called once a streamed body has been sent.
+   * The upstream has failed, after its own retries: with 429 or 5xx or their equivalent in its protocol, with an `UPSTREAM_…` error, or
+   * because a Secret may not go to its target. Returns another upstream to send the request to, or null. Not called once a
+   * streamed body has been sent.
    */
   readonly attemptFailed?: (
     context: RequestContext,

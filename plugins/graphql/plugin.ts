@@ -2,6 +2,7 @@ import {
   bodyTooLarge,
   chargeQueryCost,
   noteError,
+  reportResponseError,
   RequestState,
   type CompilePlugin,
   type PluginServices,
@@ -85,6 +86,8 @@ export const compile: CompilePlugin<typeof declaration> = (options, services) =>
       const graphqlOperation = call.operations.length > 1 ? 'batch' : labelOf(first)
       const graphqlErrors = call.errors?.finish() ?? 0
       if (graphqlErrors > 0) services.metrics.of(manifest).errors.add(1)
+      const failure = call.errors?.failure ?? null
+      if (failure !== null) reportResponseError(context, failure)
       context.record({ graphqlOperation, graphqlCost: call.cost, graphqlErrors })
     },
   }

@@ -1,6 +1,9 @@
-import type { StreamedBody, TakeBytes } from '../../gateway/plugin.ts'
+import type { ResponseError, StreamedBody, TakeBytes } from '../../gateway/plugin.ts'
 import { unpackedSync } from '../../shared/plugins/unpack.ts'
+import { classifyErrors } from './error-classes.ts'
 
+/** The part of a response without data that decides whose fault it is. */
+const KEPT_CHARS_MAX = 16_384
 /** Size of a compressed GraphQL response, after unpacking, in which errors are counted. @limit Other plugins */
 const GRAPHQL_UNPACKED_BYTES_MAX = 1_024 * 1_024
 
@@ -12,6 +15,7 @@ const CLOSE = 0x7d
 const mix = (hash: number, byte: number): number => (Math.imul(hash, 31) + byte) | 0
 const hashOf = (name: string): number => Buffer.from(name).reduce(mix, 0)
 const ERRORS = hashOf('errors')
+const DATA = hashOf('data')
 /** Members whose objects have `errors` of their own, in the formats of `@defer` and of Apollo's multipart subscriptions. */
 const ENVELOPES = ['incremental', 'completed', 'payload'].map(hashOf)
 
@@ -27,6 +31,8 @@ export class ErrorCounter implements StreamedBody {
   readonly #packed: Buffer[] = []
   #packedBytes = 0
   #count = 0
+  /** The start of the response. Null once a result has data. */
+  #text: string | null = ''
   #depth = 0
   #isInString = false
   /** Bytes to skip at the start of the next piece. */
@@ -60,6 +66,11 @@ export class ErrorCounter implements StreamedBody {
     return this.#count
   }
 
+  /** After `finish`: the error that a response without any data stands for. Null: it has data, or no errors. */
+  get failure(): ResponseError | null {
+    return this.#count === 0 || this.#text === null ? null : classifyErrors(this.#text)
+  }
+
   #scan(bytes: Buffer, from: number, to: number): void {
     // Most responses arrive in one piece, and a native search is ten times as fast.
     if (to - from === this.#length && !bytes.toString('latin1', from, to).includes('errors"'))
@@ -83,13 +94,16 @@ export class ErrorCounter implements StreamedBody {
     this.#escaped = at - to
     this.#isInString = isInString
     this.#latest = latest
+    if (this.#text !== null && this.#text.length < KEPT_CHARS_MAX)
+      this.#text += bytes.toString('latin1', from, Math.min(to, from + KEPT_CHARS_MAX))
   }
 
   #open(name: number): void {
     const depth = ++this.#depth
     if (depth === 2) this.#outer = name
     else if (depth === 3) this.#inner = name
-    if (name === ERRORS && (depth === 2 || (depth === 3 && ENVELOPES.includes(this.#outer))))
-      this.#count++
+    if (depth !== 2 && !(depth === 3 && ENVELOPES.includes(this.#outer))) return
+    if (name === ERRORS) this.#count++
+    else if (name === DATA) this.#text = null
   }
 }

@@ -1,5 +1,5 @@
 import { z } from 'zod'
-import { REFUSALS } from '../protocols/rollout-protocol.ts'
+import { COMPARED_STATUSES } from '../protocols/rollout-protocol.ts'
 import { nameSchema } from './common.ts'
 
 const STEPS_MAX = 10
@@ -24,8 +24,8 @@ export const rolloutOptionsSchema = z.strictObject({
     .default(BAKE_MS_DEFAULT)
     .describe('The shortest duration of each step.'),
   expect: z
-    .array(z.literal(REFUSALS))
-    .max(REFUSALS.length)
+    .array(z.literal(COMPARED_STATUSES))
+    .max(COMPARED_STATUSES.length)
     .default([])
     .describe('Statuses that the change is meant to cause more often.'),
   ifUnknown: z

@@ -1,20 +1,35 @@
 // What gateways measure during a rollout. No schemas here, so that gateways can load this file.
+import { GRPC_STATUSES } from '../records/grpc-status.ts'
+import { outcomeOf } from '../records/outcome.ts'
 
 /**
- * The statuses below 500 that count as failures, unless a rollout expects them. 400 stands for every 4xx that is not listed. 499: the
- * client disconnected first.
+ * The results besides failures that a change must not cause more often, unless its rollout expects them. 400 stands for every refusal
+ * that is not listed. 499: the client disconnected first. Names are gRPC statuses of targets. Add new ones at the end.
  */
-export const REFUSALS = [400, 401, 403, 404, 429, 499] as const
+export const COMPARED_STATUSES = [
+  ...([400, 401, 403, 404, 429, 499, 301, 302, 303, 307, 308] as const),
+  ...(['INVALID_ARGUMENT', 'NOT_FOUND', 'ALREADY_EXISTS', 'PERMISSION_DENIED'] as const),
+  ...(['RESOURCE_EXHAUSTED', 'FAILED_PRECONDITION', 'ABORTED', 'OUT_OF_RANGE'] as const),
+  ...(['UNIMPLEMENTED', 'UNAUTHENTICATED'] as const),
+] as const
+
+/** What a request counts as in a rollout. */
+export type ResultKind = (typeof COMPARED_STATUSES)[number] | 'ok' | 'failed'
 
 /** Upper bounds of the latency buckets, in milliseconds. One more bucket holds the rest. */
 export const LATENCY_BUCKETS_MS = [
   5, 10, 25, 50, 100, 200, 400, 800, 1_600, 3_200, 6_400, 12_800,
 ] as const
 
-/** The positions in a list of counts. `refusals` has one for each of REFUSALS, and `latency` one for each bucket. */
-export const COUNT = { requests: 0, errors: 1, refusals: 2, latency: 2 + REFUSALS.length } as const
+/** The positions in a list of counts. `latency` has one for each bucket, and `statuses` one for each of COMPARED_STATUSES. */
+export const COUNT = {
+  requests: 0,
+  errors: 1,
+  latency: 2,
+  statuses: 3 + LATENCY_BUCKETS_MS.length,
+} as const
 
-export const COUNTS_LENGTH = COUNT.latency + LATENCY_BUCKETS_MS.length + 1
+export const COUNTS_LENGTH = COUNT.statuses + COMPARED_STATUSES.length
 
 /** The requests of a period. `all` includes unmatched ones. `affected` has those of the APIs that the rollout affects. */
 export type Traffic = {
@@ -25,6 +40,16 @@ export type Traffic = {
 
 /** The traffic of a gateway since the current step began, and in the last minute or two before the rollout. */
 export type Measured = { readonly now: Traffic; readonly past: Traffic }
+
+/** Classifies a request by its effective status, and by the gRPC status that its target has sent, if any. */
+export function resultKind(status: number, grpcStatus: number | null): ResultKind {
+  if (status < 300) return 'ok'
+  const outcome = outcomeOf(status)
+  if (outcome === 'failed') return outcome
+  const name = GRPC_STATUSES[grpcStatus ?? 0]?.name
+  const listed = (value: unknown) => COMPARED_STATUSES.find((each) => each === value)
+  return listed(name) ?? listed(status) ?? (outcome === 'ok' ? outcome : 400)
+}
 
 /** Adds counts to a sum, and returns it. */
 export function addCounts(sum: number[], counts: ArrayLike<number>): number[] {

@@ -55,7 +55,8 @@ export const alarmsSchema = z
   .array(z.strictObject({ name: alarmText, reason: alarmText, since: alarmText }))
   .max(ALARMS_MAX)
 
-const countsSchema = z.array(z.int().min(0)).length(COUNTS_LENGTH)
+/** A gateway of another release may count more or fewer statuses. */
+const countsSchema = z.array(z.int().min(0)).max(2 * COUNTS_LENGTH)
 const trafficSchema = z.strictObject({
   ms: z.int().min(0),
   all: countsSchema,

@@ -11,6 +11,8 @@ type FieldSpec = Omit<PluginField, 'type'> & {
   readonly type: FieldType
   /** The value is never null. */
   readonly isRequired?: true
+  /** A count that may be null. */
+  readonly isNullable?: true
   /** Whether analytics can group by the field. Default: true for text fields that are not unique. */
   readonly isGroup?: boolean
 }
@@ -85,6 +87,21 @@ const CORE_FIELDS = {
     title: 'Status',
     otlp: 'http.response.status_code',
     description: 'status of the response; 499: the client disconnected first',
+  },
+  grpcStatus: {
+    type: 'count',
+    isNullable: true,
+    isGroup: true,
+    title: 'gRPC status',
+    otlp: 'rpc.grpc.status_code',
+    description: 'the status that ended a call of gRPC, gRPC-Web or Connect, 0 to 16; else null',
+  },
+  outcome: {
+    type: 'text',
+    isRequired: true,
+    title: 'Outcome',
+    description:
+      "`ok`, `refused` (the caller's fault), `failed` (the gateway's or the target's) or `cancelled`, by the [request's own protocol](../guides/outcomes.md)",
   },
   code: {
     type: 'text',
@@ -173,7 +190,7 @@ const STREAM_FIELD = {
 } as const satisfies Readonly<Record<string, FieldSpec>>
 
 type ValueOf<Spec> = Spec extends { type: 'count' | 'amount' }
-  ? number
+  ? number | (Spec extends { isNullable: true } ? null : never)
   :
       | (Spec extends { type: 'text' } ? string : number)
       | (Spec extends { isRequired: true } ? never : null)
@@ -225,7 +242,7 @@ export const FIELDS_BY_NAME: ReadonlyMap<string, RecordField> = new Map(
 
 function fieldOf(name: string, spec: FieldSpec, plugin: string | null): RecordField {
   const { type, isRequired = false } = spec
-  const isNullable = (type === 'text' || type === 'millis') && !isRequired
+  const isNullable = spec.isNullable ?? ((type === 'text' || type === 'millis') && !isRequired)
   return { ...spec, name, plugin, unset: isNullable ? null : type === 'text' ? '' : 0 }
 }
 

@@ -98,7 +98,11 @@ function readerOf(wireKind: number, unset: FieldValue): FieldReader['read'] {
     case WIRE_KINDS.text:
       return textReader(unset)
     case WIRE_KINDS.count:
-      return (bytes) => bytes.whole()
+      return (bytes) => {
+        const count = bytes.whole()
+        if (unset !== null) return count
+        return count === 0 ? null : count - 1
+      }
     case WIRE_KINDS.millis:
       return (bytes) => {
         const micros = bytes.whole()

@@ -58,9 +58,11 @@ export class RecordWriter {
   #at = 0
   #rows = 0
   #lastTime = 0
-  readonly #columns = RECORD_FIELDS.map(({ name, type, cardinality }) => ({
+  readonly #columns = RECORD_FIELDS.map(({ name, type, cardinality, unset }) => ({
     name,
     type,
+    /** Added to a count, so that 0 is free for null. */
+    offset: unset === null ? 1 : 0,
     known: type === 'text' && cardinality !== 'unique' ? new KnownTexts() : null,
   }))
   /** Returned memory for reuse. */
@@ -101,12 +103,12 @@ export class RecordWriter {
       this.#bytes.set(FIELD_TABLE, BLOCK_HEAD_BYTES)
       this.#at = BLOCK_HEAD_BYTES + FIELD_TABLE.length
     }
-    for (const { name, type, known } of this.#columns) {
+    for (const { name, type, offset, known } of this.#columns) {
       const value = record[name] ?? null
       // In every type, 0 encodes the value of an unset field.
       if (value === null) this.#whole(0)
       else if (typeof value === 'string') this.#text(known, value)
-      else if (type === 'count') this.#whole(value)
+      else if (type === 'count') this.#whole(value + offset)
       else if (type === 'millis') this.#whole(1 + Math.max(0, Math.round(value * 1_000)))
       else if (type === 'time') this.#time(value)
       else this.#whole(Math.min(Math.round(value * AMOUNT_PARTS), Number.MAX_SAFE_INTEGER))

@@ -1,6 +1,6 @@
 // Random traffic in the form that gateways report during a rollout.
 import { RecentTraffic } from '../../gateway/base/metrics/recent-traffic.ts'
-import type { Measured } from '../../shared/protocols/rollout-protocol.ts'
+import { resultKind, type Measured } from '../../shared/protocols/rollout-protocol.ts'
 import type { Random } from '../../shared/random.ts'
 
 /** Returns the API, the status and the duration of a request, or null if it never arrives. */
@@ -31,6 +31,7 @@ export const BAD_CHANGES: Readonly<Record<string, Behaviour>> = {
   'another API that matches everything': () => ['other', 200, 3],
   'a target that rejects everything': onOrders(() => ['orders', 422, 3]),
   'clients that give up': onOrders((random) => ['orders', random.fraction() < 0.3 ? 0 : 200, 3]),
+  'a redirect loop': onOrders(() => ['orders', 301, 1]),
   'a slow target': onOrders(() => ['orders', 200, 300]),
 }
 
@@ -52,7 +53,9 @@ export class ModelGateway {
     this.#nowMs += ms
     for (let left = (this.#perSecond * ms) / 1_000; left > 0; left--) {
       const request = behaviour(this.#random)
-      if (request !== null) this.#traffic.add(...request, this.#nowMs)
+      if (request === null) continue
+      const [api, status, durationMs] = request
+      this.#traffic.add(api, resultKind(status || 499, null), durationMs, this.#nowMs)
     }
   }
 

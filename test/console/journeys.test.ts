@@ -111,7 +111,7 @@ describe('the demo', needs('chromium'), () => {
   })
 
   test.each([
-    ['', /^Requests per minute.*5xx.*Revision \d+: Move payments/, 'img'],
+    ['', /^Requests per minute.*Failed.*Revision \d+: Move payments/, 'img'],
     ['upstreams', /catalog 1 of 1 up/, 'row'],
     ['upstreams/catalog', /http:\S+ up/, 'row'],
     ['certificates', /expires in 12 days Manual api.demo.example.com/, 'row'],

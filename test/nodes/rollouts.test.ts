@@ -9,6 +9,7 @@ import { hashApiKey } from '../../shared/definitions/consumers/api-key.ts'
 import { sealKeyOf } from '../../shared/definitions/secrets/seal.ts'
 import { SILENT } from '../../shared/logger.ts'
 import { raftway } from '../cli/terminal.ts'
+import { startHttp2Target } from '../gateway/support/http2-target.ts'
 import { startTarget } from '../gateway/support/target.ts'
 import { TestAuthority } from '../gateway/support/test-authority.ts'
 import { until } from '../kit/until.ts'
@@ -92,6 +93,7 @@ async function start() {
       return {
         name,
         dataDir,
+        url: `http://127.0.0.1:${gateway.httpPort}`,
         httpsPort: gateway.httpsPort ?? 0,
         async get(headers: Record<string, string> = {}) {
           const response = await fetch(`http://127.0.0.1:${gateway.httpPort}/`, { headers })
@@ -254,6 +256,36 @@ test('after a promotion, the next rollout is compared with the promoted config',
   const line = 'apply -f - --rollout 50 --bake 1s --wait'
   expect((await run(`${line} --expect 401`, [api('new', { plugins })])).exit).toBe(0)
   expect((await run(line, [api('newer', { plugins })])).exit).toBe(0)
+})
+
+test('a change halts if its target implements no gRPC method or redirects every request, unless that is expected', async () => {
+  const { api, put, gateway, run } = await start()
+  const target = await startHttp2Target((stream, { ':path': location = '' }) => {
+    const grpc = {
+      'content-type': 'application/grpc',
+      'grpc-status': location === '/old/' ? 0 : 12,
+    }
+    const head = location === '/moved/' ? { ':status': 308, location } : { ':status': 200, ...grpc }
+    stream.respond(head, { endStream: true })
+  })
+  onTestFinished(() => target.close())
+  const upstream = { targets: [{ url: target.url }], protocol: 'http2' }
+  await put(api('old', { upstream }))
+  const callers = [await gateway('a'), await gateway('b')].map(({ url }) => ({
+    async get() {
+      const headers = { 'content-type': 'application/grpc-web' }
+      const response = await fetch(url, { method: 'POST', headers, redirect: 'manual' })
+      return response.text()
+    },
+  }))
+  load(callers)
+  const line = 'apply -f - --rollout 50 --bake 1s'
+  const cases = { new: 'got the gRPC status UNIMPLEMENTED', moved: 'got 308' }
+  for (const [version, reason] of Object.entries(cases)) {
+    const { exit, out, said } = await run(line, [api(version, { upstream })])
+    expect([exit, out + said]).toEqual([1, expect.stringContaining(reason)])
+  }
+  expect((await run(`${line} --expect 308,UNIMPLEMENTED`, [api('new', { upstream })])).exit).toBe(0)
 })
 
 test('a staged Certificate is served by its canary, and its key is never shown', async () => {

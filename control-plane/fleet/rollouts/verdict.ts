@@ -1,7 +1,7 @@
 import {
+  COMPARED_STATUSES,
   COUNT,
   LATENCY_BUCKETS_MS,
-  REFUSALS,
   sumTraffic,
   type Measured,
   type Traffic,
@@ -115,8 +115,8 @@ function referenceOf({ canaries, others }: Sides, scope: Scope) {
 function failuresOf(sides: Sides, scope: Scope, { expect }: Rules): Comparison[] {
   const canary = sumOf(sides.canaries, 'now')[scope]
   const { traffic, where } = referenceOf(sides, scope)
-  return failureKinds(expect).map(([status, at]) => ({
-    what: `got ${status}`,
+  return failureKinds(expect).map(([what, at]) => ({
+    what,
     canary: shareOf(canary, canary[at] ?? 0),
     reference: shareOf(traffic[scope], traffic[scope][at] ?? 0),
     where,
@@ -124,25 +124,25 @@ function failuresOf(sides: Sides, scope: Scope, { expect }: Rules): Comparison[]
   }))
 }
 
-/** The statuses that count as failures, with their positions in the counts. */
+/** Describes each result that must not become more frequent, and gives its position in the counts. */
 function failureKinds(expect: Rules['expect']): readonly (readonly [string, number])[] {
-  const refusals = REFUSALS.flatMap((status, at) =>
+  const statuses = COMPARED_STATUSES.flatMap((status, at) =>
     expect.includes(status)
       ? []
-      : [
-          [
-            status === 400 ? '400 or a similar status' : String(status),
-            COUNT.refusals + at,
-          ] as const,
-        ],
+      : [[`got ${describeStatus(status)}`, COUNT.statuses + at] as const],
   )
-  return [['5xx', COUNT.errors], ...refusals]
+  return [['failed', COUNT.errors], ...statuses]
+}
+
+function describeStatus(status: (typeof COMPARED_STATUSES)[number]): string {
+  if (typeof status === 'string') return `the gRPC status ${status}`
+  return status === 400 ? '400 or a similar status' : String(status)
 }
 
 function latencyOf(sides: Sides, scope: Scope): Comparison {
   const { traffic, where } = referenceOf(sides, scope)
   const slowIn = (counts: readonly number[], bucket: number): Share =>
-    shareOf(counts, sum(counts.slice(COUNT.latency + bucket + 1)))
+    shareOf(counts, sum(counts.slice(COUNT.latency + bucket + 1, COUNT.statuses)))
   const usualMs =
     LATENCY_BUCKETS_MS.find((_, at) => rateOf(slowIn(traffic[scope], at)) <= 0.1) ?? Infinity
   const slowMs = Math.max(2 * usualMs, usualMs + SLOWER_MS_MIN)
@@ -161,7 +161,7 @@ function latencyOf(sides: Sides, scope: Scope): Comparison {
 function vanishedOf(sides: Sides, rules: Rules): readonly Comparison[] {
   const lostIn = ({ all, affected }: Traffic): Share => {
     const failed = sum(failureKinds(rules.expect).map(([, at]) => affected[at] ?? 0))
-    const notFound = COUNT.refusals + REFUSALS.indexOf(404)
+    const notFound = COUNT.statuses + COMPARED_STATUSES.indexOf(404)
     const unrouted = (all[notFound] ?? 0) - (affected[notFound] ?? 0)
     const served = requestsOf(affected) - failed + (rules.expect.includes(404) ? unrouted : 0)
     return shareOf(all, requestsOf(all) - served)

@@ -21,7 +21,7 @@ export const GATEWAYS: Dashboard = {
         },
       },
       {
-        title: 'Share of 5xx',
+        title: 'Share of failures',
         about: 'By gateway. One that differs from the others has a problem of its own.',
         unit: 'percentunit',
         queries: {
@@ -145,7 +145,7 @@ export const APIS: Dashboard = {
         queries: { '{{api}}': rate('raftway_gateway_route_requests_total', API, 'api') },
       },
       {
-        title: 'Share of 5xx',
+        title: 'Share of failures',
         about: 'By Api.',
         unit: 'percentunit',
         queries: { '{{api}}': errorShare('raftway_gateway_route_requests_total', API, 'api') },

@@ -58,7 +58,7 @@ export const FLEET: Dashboard = {
         queries: { '{{class}}': rate('raftway_gateway_requests_total', '', 'class') },
       },
       {
-        title: 'Share of 5xx',
+        title: 'Share of failures',
         about: 'Of all responses.',
         unit: 'percentunit',
         queries: {

@@ -18,7 +18,7 @@ export async function consumerTraffic(
   const traffic = trafficOf(api)
   const toMs = Math.max(api.clock.now(), fromMs) + 1
   const own: Filter = { field: 'consumer', isNot: false, type: 'equals', value: consumer }
-  const failed: Filter = { field: 'status', isNot: false, type: 'between', from: 400, to: null }
+  const failed: Filter = { field: 'outcome', isNot: true, type: 'equals', value: 'ok' }
   const totals = { fromMs, toMs, apis: null, filters: [own], by: [], everyMs: DAY_MS, groupsMax: 1 }
   const records = {
     fromMs,
@@ -39,7 +39,7 @@ export async function consumerTraffic(
     traffic.gather<{ readonly items: readonly ShownRecord[] }>(
       async () => ({ items: await traffic.store.ask('records', records) }),
       {
-        target: `/v1/analytics/requests?${query}&filter=status:400-999&limit=${ERRORS_MAX}`,
+        target: `/v1/analytics/requests?${query}&filter=!outcome:ok&limit=${ERRORS_MAX}`,
         caller,
       },
     ),

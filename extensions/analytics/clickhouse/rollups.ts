@@ -1,6 +1,7 @@
 import { coveredSql, IS_ERROR_SQL } from '../store/conditions.ts'
 import { bucketSql } from '../store/histogram.ts'
 import {
+  RESULT_FIELDS,
   TOTAL_FIELDS,
   type GroupValue,
   type PartialRow,
@@ -18,7 +19,7 @@ export type Rollup = {
   readonly keys: readonly string[]
 }
 
-const BY_API = ['time', 'api', 'status', 'code', 'reason']
+const BY_API = ['time', 'api', ...RESULT_FIELDS, 'reason']
 const APIS_BY_HOUR = { name: 'apis_1h', slotMs: 3_600_000, keys: BY_API }
 
 /**
@@ -26,7 +27,7 @@ const APIS_BY_HOUR = { name: 'apis_1h', slotMs: 3_600_000, keys: BY_API }
  * the rows, so they have their own rollups with long slots. The charts of the overview have steps of ten seconds.
  */
 const FAMILIES: readonly (readonly Rollup[])[] = [
-  [APIS_BY_HOUR, { name: 'statuses_10s', slotMs: 10_000, keys: ['time', 'status', 'code'] }],
+  [APIS_BY_HOUR, { name: 'statuses_10s', slotMs: 10_000, keys: ['time', ...RESULT_FIELDS] }],
   [
     APIS_BY_HOUR,
     { name: 'apis_1m', slotMs: 60_000, keys: BY_API },
@@ -36,14 +37,14 @@ const FAMILIES: readonly (readonly Rollup[])[] = [
     {
       name: 'consumers_15m',
       slotMs: 900_000,
-      keys: ['consumer', 'time', 'credential', 'api', 'status', 'code'],
+      keys: ['consumer', 'time', 'credential', 'api', ...RESULT_FIELDS],
     },
   ],
   [
     {
       name: 'routes_15m',
       slotMs: 900_000,
-      keys: ['time', 'api', 'route', 'method', 'upstream', 'target', 'status', 'code'],
+      keys: ['time', 'api', 'route', 'method', 'upstream', 'target', ...RESULT_FIELDS],
     },
   ],
 ]

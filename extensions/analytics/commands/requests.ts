@@ -1,3 +1,4 @@
+import { formatStatus } from '../format-status.ts'
 import { createWriteStream } from 'node:fs'
 import { rename, rm } from 'node:fs/promises'
 import { extname } from 'node:path'
@@ -80,7 +81,7 @@ const LIST = defineCommand({
   section: 'Traffic',
   summary: 'List individual requests, newest first',
   examples: [
-    ['raftway requests --filter status:5xx', 'Failures in the last hour'],
+    ['raftway requests --filter outcome:failed', 'Failures in the last hour'],
     ["raftway requests --filter 'wouldRefuse:*'", 'What `enforce: false` has let pass'],
     [
       'raftway requests --follow --filter api:petstore',
@@ -137,10 +138,9 @@ const HEAD = ['TIME', 'STATUS', 'METHOD', 'PATH', 'MS', 'API', 'CONSUMER', 'CODE
 
 function rowOf(item: ListedRecord, terminal: Terminal): readonly (string | number)[] {
   const { red, yellow } = colours(terminal)
-  const { time, status, method, path, durationMs, api, consumer, code, requestId, reason } = item
-  const number = Number(status)
-  const shown =
-    number >= 500 ? red(String(status)) : number >= 400 ? yellow(String(status)) : status
+  const { time, outcome, method, path, durationMs, api, consumer, code, requestId, reason } = item
+  const status = formatStatus(item)
+  const shown = outcome === 'failed' ? red(status) : outcome === 'refused' ? yellow(status) : status
   const codes = codeText(code, item['wouldRefuse'])
   const cells = [time, shown, method, path, durationMs, api, consumer, codes, requestId, reason]
   return cells.map((cell) => cell ?? '-')

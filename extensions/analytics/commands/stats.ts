@@ -16,7 +16,7 @@ export const STATS_COMMANDS = [
     examples: [
       ['raftway stats', 'The last hour, by API'],
       ['raftway stats --by consumer --since 7d --filter api:petstore', 'Who calls an API'],
-      ['raftway stats --by path,status --filter status:5xx', 'What fails'],
+      ['raftway stats --by path,status --filter outcome:failed', 'What fails'],
       ['raftway stats --by team,model --since 30d', 'Tokens and cost of calls to models'],
       ['raftway stats --by "" --every 1m --since 15m', 'One row per minute'],
     ],

@@ -19,32 +19,32 @@ const REFRESH_MS = 5_000
 /** More lines would hide the chart. */
 const MARKS_MAX = 20
 
-/** The classes of status codes, from the bottom of a stack to its top. */
-const CLASSES = [
-  { label: '2xx', colour: 'good' },
-  { label: 'Other', colour: 'muted' },
-  { label: '4xx', colour: 'warning' },
-  { label: '5xx', colour: 'bad' },
+/** From the bottom of a stack to its top. */
+const OUTCOMES = [
+  { outcome: 'ok', label: 'OK', colour: 'good' },
+  { outcome: 'cancelled', label: 'Cancelled', colour: 'muted' },
+  { outcome: 'refused', label: 'Refused', colour: 'warning' },
+  { outcome: 'failed', label: 'Failed', colour: 'bad' },
 ] as const
 
 type ChartsProps = Pick<ChartProps, 'onSelect'> & { readonly view: View }
 
-/** The totals of a view, and charts of its requests by status and of its latency. Config changes are marked. */
+/** The totals of a view, and charts of its requests by outcome and of its latency. Config changes are marked. */
 export function Charts({ view, onSelect }: ChartsProps) {
   const path = `v1/analytics?${callQuery(view)}`
   const refresh = view.to === '' ? { everyMs: REFRESH_MS } : {}
   const whole = useApi<Totals>(path, refresh)
-  const byStatus = useApi<Totals>(`${path}&every=${view.everySeconds}&by=status`, refresh)
+  const byOutcome = useApi<Totals>(`${path}&every=${view.everySeconds}&by=outcome`, refresh)
   const overTime = useApi<Totals>(`${path}&every=${view.everySeconds}`, refresh)
   const history =
     useApi<History>('v1/history?effects=true&limit=100', { on: ['*'] }).data?.items ?? []
-  const error = whole.error ?? byStatus.error ?? overTime.error
+  const error = whole.error ?? byOutcome.error ?? overTime.error
   if (error?.code === 'ANALYTICS_OFF') return <AnalyticsOff />
   // Old figures would look current.
   if (error?.code === 'OVERLOADED') return <Waiting error={error} />
-  if (whole.data === null || byStatus.data === null || overTime.data === null)
+  if (whole.data === null || byOutcome.data === null || overTime.data === null)
     return <Waiting error={error} />
-  const { from, to, missing } = byStatus.data
+  const { from, to, missing } = byOutcome.data
   const marks = history
     .filter(({ at }) => at >= from && at <= to)
     .slice(0, MARKS_MAX)
@@ -59,7 +59,7 @@ export function Charts({ view, onSelect }: ChartsProps) {
       <Missing nodes={missing} />
       <Figures totals={whole.data} />
       <div class="charts">
-        <Chart {...shared} {...statusChart(byStatus.data, view)} />
+        <Chart {...shared} {...outcomeChart(byOutcome.data, view)} />
         <Chart {...shared} {...latencyChart(overTime.data, view)} />
       </div>
     </>
@@ -71,16 +71,16 @@ function nowOf({ to }: Totals, view: View): number {
   return view.to === '' ? Date.parse(to) : Date.now()
 }
 
-function statusChart(totals: Totals, view: View): ChartProps {
+function outcomeChart(totals: Totals, view: View): ChartProps {
   const steps = stepsOf(totals, view.everySeconds, nowOf(totals, view))
-  const series = CLASSES.map(({ label, colour }) => ({
+  const series = OUTCOMES.map(({ outcome, label, colour }) => ({
     label,
     colour,
     values: steps.map(({ rows, seconds }) => {
-      const own = rows.filter(({ status }) => classOf(Number(status)) === label)
+      const own = rows.filter((row) => row['outcome'] === outcome)
       return (60 * own.reduce((sum, { requests }) => sum + requests, 0)) / seconds
     }),
-  })).filter(({ label, values }) => label !== 'Other' || values.some((value) => value > 0))
+  })).filter(({ label, values }) => label !== 'Cancelled' || values.some((value) => value > 0))
   return {
     label: 'Requests per minute',
     times: steps.map(({ time }) => time),
@@ -88,10 +88,6 @@ function statusChart(totals: Totals, view: View): ChartProps {
     format: formatShort,
     isStacked: true,
   }
-}
-
-function classOf(status: number): (typeof CLASSES)[number]['label'] {
-  return CLASSES.find(({ label }) => label === `${Math.floor(status / 100)}xx`)?.label ?? 'Other'
 }
 
 function latencyChart(totals: Totals, view: View): ChartProps {

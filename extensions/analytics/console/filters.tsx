@@ -124,6 +124,7 @@ function AddFilter({ view }: { readonly view: View }) {
 
 /** Examples for value formats that are hard to guess. */
 const EXAMPLES: Readonly<Record<string, string>> = {
+  outcome: 'ok, refused, failed or cancelled',
   status: '404, 5xx or 400-499',
   client: '10.0.0.0/8',
   path: '/v1/*',

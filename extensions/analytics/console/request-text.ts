@@ -1,7 +1,7 @@
 import { formatBytes, formatMs, formatSentence } from '../../../console/components/format.ts'
+import { GRPC_STATUSES } from '../../../shared/records/grpc-status.ts'
+import { CLIENT_GONE } from '../../../shared/records/outcome.ts'
 import type { ListedRecord } from './view.ts'
-
-const CLIENT_GONE = 499
 
 /** Says in a sentence or two what happened to a request. */
 export function whatHappened(record: ListedRecord): string {
@@ -72,6 +72,8 @@ const SECTIONS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   },
   Response: {
     status: 'Status',
+    grpcStatus: 'gRPC status',
+    outcome: 'Outcome',
     code: 'Error code',
     durationMs: 'Duration',
     upstreamMs: 'Time at the target',
@@ -107,7 +109,7 @@ export function fieldsOf(
         const value = record[name] ?? ''
         const isDefault =
           value === '' ||
-          (value === 0 && name !== 'durationMs') ||
+          (value === 0 && name !== 'durationMs' && name !== 'grpcStatus') ||
           (name === 'attempts' && value === 1)
         return isDefault ? [] : { name, title, text: textOf(name, value) }
       })
@@ -118,6 +120,7 @@ export function fieldsOf(
 
 function textOf(name: string, value: string | number): string {
   if (typeof value === 'string') return value
+  if (name === 'grpcStatus') return `${GRPC_STATUSES[value]?.name} (${value})`
   if (name.endsWith('Ms')) return formatMs(value)
   return name.endsWith('Bytes') ? formatBytes(value) : String(value)
 }

@@ -1,3 +1,4 @@
+import { formatStatus } from '../format-status.ts'
 import { useState } from 'preact/hooks'
 import type { RouteExplanation } from '../../../shared/api/config.ts'
 import '../../../console/apis/apis.css'
@@ -56,10 +57,13 @@ function useRecords(id: string, time: string | null) {
   return { records, error: near.error ?? far.error }
 }
 
-/** The status of a response, in the colour of its class. */
-export function StatusBadge({ record: { status, stream } }: { readonly record: ListedRecord }) {
-  const tone = ['', '', 'good', '', 'warning', 'bad'][Math.floor(Number(status) / 100)] ?? ''
-  return <span class={`badge ${tone}`}>{stream ? 'TCP' : status}</span>
+const TONES: Readonly<Record<string, string>> = { ok: 'good', refused: 'warning', failed: 'bad' }
+
+/** The status of a response, in the colour of its outcome. */
+export function StatusBadge({ record }: { readonly record: ListedRecord }) {
+  return (
+    <span class={`badge ${TONES[String(record['outcome'])] ?? ''}`}>{formatStatus(record)}</span>
+  )
 }
 
 function Record({ record }: { readonly record: ListedRecord }) {

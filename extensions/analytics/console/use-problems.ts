@@ -12,25 +12,23 @@ const RULES = [
   {
     severity: 'bad',
     verb: 'fails',
-    statuses: '5xx',
+    outcome: 'failed',
     requestsMin: 3,
     shareMin: 0.05,
-    counts: (status: number) => status >= 500,
   },
   {
     severity: 'warning',
     verb: 'rejects',
-    statuses: '4xx',
+    outcome: 'refused',
     requestsMin: 20,
     shareMin: 0.9,
-    counts: (status: number) => status < 500,
   },
 ] as const
 
 /** The APIs that failed in the last five minutes, with the most frequent reason. Null while they are loading. */
 export function useProblems(): readonly Problem[] | null {
   const all = useApi<Totals>(`${PATH}&by=api`, REFRESH)
-  const failed = useApi<Totals>(`${PATH}&filter=status:>=400&by=api,status,code,reason`, REFRESH)
+  const failed = useApi<Totals>(`${PATH}&filter=!outcome:ok&by=api,outcome,status,reason`, REFRESH)
   const error = all.error ?? failed.error
   if (error?.code === 'ANALYTICS_OFF' || error?.status === 403) return []
   // The store is unavailable. `OverviewTraffic` shows why.
@@ -38,8 +36,8 @@ export function useProblems(): readonly Problem[] | null {
   if (all.data === null || failed.data === null) return null
   const failures = Map.groupBy(failed.data.rows, ({ api }) => api)
   const found = all.data.rows.flatMap(({ api, requests }) =>
-    RULES.flatMap(({ severity, verb, statuses, requestsMin, shareMin, counts }) => {
-      const rows = failures.get(api)?.filter(({ status }) => counts(Number(status))) ?? []
+    RULES.flatMap(({ severity, verb, outcome, requestsMin, shareMin }) => {
+      const rows = failures.get(api)?.filter((row) => row['outcome'] === outcome) ?? []
       const count = Math.min(
         requests,
         rows.reduce((sum, row) => sum + row.requests, 0),
@@ -51,15 +49,14 @@ export function useProblems(): readonly Problem[] | null {
         severity,
         title: `API ${api} ${verb} ${formatShare(count, requests)} of its requests`,
         detail: `${formatCount(count)} of ${formatCount(requests)} in the last 5 minutes. ${reasonOf(worst)}`,
-        href: filteredHref('requests', [`api:${api}`, `status:${statuses}`]),
+        href: filteredHref('requests', [`api:${api}`, `outcome:${outcome}`]),
       }
     }),
   )
   return found.sort((a, b) => b.count - a.count)
 }
 
-function reasonOf({ status, code, reason }: TotalsRow): string {
-  return formatSentence(
-    `Status ${status}: ${reason ?? code ?? 'the target responds with this status'}`,
-  )
+function reasonOf({ status, reason }: TotalsRow): string {
+  const text = String(reason ?? 'the target responds with an error')
+  return formatSentence(Number(status) < 400 ? text : `Status ${status}: ${text}`)
 }

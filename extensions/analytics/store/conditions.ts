@@ -11,8 +11,8 @@ export type SqlCondition = {
   readonly values: SqlValues
 }
 
-/** Failed requests: status 5xx, or a response that was interrupted after its head. */
-export const IS_ERROR_SQL = `("status" >= 500 OR ("code" IS NOT NULL AND "status" < 400))`
+/** Failed requests. */
+export const IS_ERROR_SQL = `("outcome" = 'failed')`
 
 /** Where a formula begins in a cell of a CSV file. If the list separator is `;` or a tab, a cell also begins after these. */
 export const FORMULA_PATTERN = String.raw`(^|[;\t\r\n])([ "]*[=+@-])`

@@ -24,7 +24,7 @@ const TYPES: Readonly<Record<FieldType, DuckDBType>> = {
 }
 
 /** Whole numbers that fit 32 bits, which take less time than others. */
-const SMALL = ['status', 'attempts']
+const SMALL = ['status', 'grpcStatus', 'attempts']
 
 /** Columns of stored records, in order. `bucket` is that of `durationMs` in histograms. */
 const COLUMNS: readonly (readonly [name: string, type: DuckDBType])[] = [

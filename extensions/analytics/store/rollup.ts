@@ -1,5 +1,6 @@
 import type { DuckDBConnection } from '@duckdb/node-api'
-import { STORED_FIELDS, type TotalsQuery } from './traffic-query.ts'
+import { RECORD_COLUMNS } from './record-table.ts'
+import { RESULT_FIELDS, STORED_FIELDS, type TotalsQuery } from './traffic-query.ts'
 
 /** Counts of closed records by some fields, in time slots of one length. Null: one slot for a whole file. */
 type Cube = { readonly slotMs: number | null; readonly fields: readonly string[] }
@@ -16,8 +17,8 @@ const OF_PLUGINS = STORED_FIELDS.filter(
  * that has all of its fields.
  */
 const CUBES: readonly Cube[] = [
-  { slotMs: MINUTE_MS, fields: ['status', 'code'] },
-  { slotMs: MINUTE_MS, fields: ['api', 'status', 'code'] },
+  { slotMs: MINUTE_MS, fields: [...RESULT_FIELDS] },
+  { slotMs: MINUTE_MS, fields: ['api', ...RESULT_FIELDS] },
   {
     slotMs: QUARTER_MS,
     fields: [
@@ -25,20 +26,19 @@ const CUBES: readonly Cube[] = [
       'api',
       'route',
       'method',
-      'status',
-      'code',
+      ...RESULT_FIELDS,
       ...OF_PLUGINS,
       'country',
       'stream',
     ],
   },
-  { slotMs: QUARTER_MS, fields: ['consumer', 'credential', 'status', 'code'] },
-  { slotMs: QUARTER_MS, fields: ['host', 'target', 'status', 'code'] },
-  { slotMs: QUARTER_MS, fields: ['userAgent', 'status', 'code'] },
-  { slotMs: null, fields: ['api', 'path', 'status', 'code'] },
-  { slotMs: null, fields: ['client', 'status', 'code'] },
+  { slotMs: QUARTER_MS, fields: ['consumer', 'credential', ...RESULT_FIELDS] },
+  { slotMs: QUARTER_MS, fields: ['host', 'target', ...RESULT_FIELDS] },
+  { slotMs: QUARTER_MS, fields: ['userAgent', ...RESULT_FIELDS] },
+  { slotMs: null, fields: ['api', 'path', ...RESULT_FIELDS] },
+  { slotMs: null, fields: ['client', ...RESULT_FIELDS] },
   // Not part of the cube of gateways, which grows too large if pods come and go.
-  { slotMs: QUARTER_MS, fields: ['group', 'api', 'status', 'code'] },
+  { slotMs: QUARTER_MS, fields: ['group', 'api', ...RESULT_FIELDS] },
 ]
 
 /** The table of a cube. Its name describes its contents, because a later release may have other cubes. */
@@ -60,9 +60,7 @@ function columnsOf({ fields }: Cube): Readonly<Record<string, string>> {
   return {
     file: 'INTEGER',
     time: 'BIGINT',
-    ...Object.fromEntries(
-      fields.map((field) => [field, field === 'status' ? 'INTEGER' : 'VARCHAR']),
-    ),
+    ...Object.fromEntries(fields.map((field) => [field, RECORD_COLUMNS[field] ?? 'VARCHAR'])),
     requests: 'BIGINT',
     requestBytes: 'BIGINT',
     responseBytes: 'BIGINT',

@@ -29,6 +29,9 @@ export const GROUP_FIELDS: readonly string[] = STORED_FIELDS.filter(
   ({ type, cardinality, isGroup }) => isGroup ?? (type === 'text' && cardinality !== 'unique'),
 ).map(({ name }) => name)
 
+/** How a request ended. Every rollup has these fields: they depend on each other, so together they add few rows. */
+export const RESULT_FIELDS = ['status', 'grpcStatus', 'outcome', 'code'] as const
+
 /** The numbers of plugins. Rows of totals contain the sum of a count or an amount, and percentiles of a duration. */
 export const TOTAL_FIELDS = RECORD_FIELDS.filter(
   ({ plugin, type }) => plugin !== null && type !== 'text',

@@ -1,3 +1,4 @@
+import { GRPC_STATUSES } from '../../../shared/records/grpc-status.ts'
 import { COUNTER_NAMES, COUNTERS, type Counter } from './counters.ts'
 import { Lines, routeLabels } from './lines.ts'
 import { pluginLines } from './plugin-metrics.ts'
@@ -35,7 +36,11 @@ export function prometheusText(memory: MetricsMemory, gauges: GatewayGauges): st
   const slots = sumSlots(memory)
   const at = (slot: number): number => slots[slot] ?? 0
   const lines = new Lines('raftway_gateway_')
-  lines.family('requests_total', 'counter', 'Requests by the class of their response.')
+  lines.family(
+    'requests_total',
+    'counter',
+    'Requests by their outcome in their own protocol: 4xx is refused, 5xx is failed.',
+  )
   lines.classes('requests_total', slots, SLOT.statusClass)
   lines.family('upstream_errors_total', 'counter', 'Failed attempts by code.')
   UPSTREAM_ERRORS.forEach((code, i) => {
@@ -93,9 +98,18 @@ function levelLines(
 /** Adds the metrics by route and by upstream. Omits series that have counted nothing. */
 function seriesLines(memory: MetricsMemory, lines: Lines): void {
   const routes = [...sumSeries(memory.routes, ROUTE_SERIES)].filter(hasCounted)
-  lines.family('route_requests_total', 'counter', 'Requests by route and class of their response.')
+  lines.family('route_requests_total', 'counter', 'Requests by route and outcome.')
   for (const [route, values] of routes) {
     lines.classes('route_requests_total', values, ROUTE_SLOT.statusClass, routeLabels(route))
+  }
+  lines.family('route_grpc_calls_total', 'counter', 'Calls by route and gRPC status.')
+  for (const [route, values] of routes) {
+    for (const status of GRPC_STATUSES.keys()) {
+      const count = values[ROUTE_SLOT.grpcStatus + status] ?? 0
+      if (count === 0) continue
+      const labels = { ...routeLabels(route), grpc_status: String(status) }
+      lines.value('route_grpc_calls_total', labels, count)
+    }
   }
   lines.family('route_request_bytes_total', 'counter', 'Body bytes from clients, by route.')
   for (const [route, values] of routes) {

@@ -1,16 +1,16 @@
 import {
   addCounts,
+  COMPARED_STATUSES,
   COUNT,
   COUNTS_LENGTH,
   LATENCY_BUCKETS_MS,
-  REFUSALS,
   type Measured,
+  type ResultKind,
   type Traffic,
 } from '../../../shared/protocols/rollout-protocol.ts'
 
 /** The past consists of the last complete period and the current one. */
 const PERIOD_MS = 60_000
-const CLIENT_GONE = 499
 
 /** The step of a rollout that is measured, and the APIs that it affects. Null: all APIs. */
 export type MeasuredStep = {
@@ -41,8 +41,8 @@ export class RecentTraffic {
     this.#current = { fromMs: nowMs, counts: new Map() }
   }
 
-  /** Counts a finished request. `status` is 0 if the client disconnected first. */
-  add(api: string | null, status: number, durationMs: number, nowMs: number): void {
+  /** Counts a finished request. */
+  add(api: string | null, kind: ResultKind, durationMs: number, nowMs: number): void {
     if (this.#step === null && nowMs - this.#current.fromMs > PERIOD_MS)
       this.#close([this.#current], nowMs)
     let counts = this.#current.counts.get(api)
@@ -52,9 +52,11 @@ export class RecentTraffic {
     while (durationMs > (LATENCY_BUCKETS_MS[bucket] ?? Infinity)) bucket++
     increment(counts, COUNT.requests)
     increment(counts, COUNT.latency + bucket)
-    if (status > 0 && status < 400) return
-    const refusal = REFUSALS.findIndex((each) => each === (status || CLIENT_GONE))
-    increment(counts, status >= 500 ? COUNT.errors : COUNT.refusals + Math.max(0, refusal))
+    if (kind === 'ok') return
+    increment(
+      counts,
+      kind === 'failed' ? COUNT.errors : COUNT.statuses + COMPARED_STATUSES.indexOf(kind),
+    )
   }
 
   /** The routes have changed, so earlier requests no longer show how the stable side behaves. */

@@ -1,4 +1,6 @@
 import type { ErrorCode } from '../../../shared/errors.ts'
+import { GRPC_STATUSES } from '../../../shared/records/grpc-status.ts'
+import { outcomeOf } from '../../../shared/records/outcome.ts'
 import { COUNTER_NAMES, type Counter } from './counters.ts'
 import type { SeriesShape } from './series.ts'
 
@@ -42,7 +44,7 @@ const COUNTER_SLOTS = Object.fromEntries(
 
 /** Offset of each counter in a worker's slots. */
 export const SLOT = {
-  /** Responses by the first digit of the status, 1 to 5. 0 is for requests whose client disconnected first. */
+  /** Requests by `classOf` their effective status. */
   statusClass: 0,
   upstreamErrors: 6,
   /** Requests in progress. */
@@ -63,7 +65,9 @@ export const ROUTE_SLOT = {
   requestBytes: 6,
   responseBytes: 7,
   ambiguousPaths: 8,
-  duration: 9,
+  /** One for each gRPC status. */
+  grpcStatus: 9,
+  duration: 9 + GRPC_STATUSES.length,
 } as const
 
 /** Offset of each counter in an upstream's series: target responses and failed attempts. */
@@ -147,6 +151,13 @@ export function sumSlots({ slots }: MetricsMemory): Float64Array {
 export function add(slots: Float64Array, slot: number, amount: number): void {
   slots[slot] = (slots[slot] ?? 0) + amount
 }
+
+/** Returns the class of a status, 1 to 5, so that 4 has all refusals and 5 all failures. 0: the client has cancelled the request. */
+export function classOf(status: number): number {
+  return status < 400 ? Math.trunc(status / 100) : CLASSES[outcomeOf(status)]
+}
+
+const CLASSES = { cancelled: 0, ok: 2, refused: 4, failed: 5 } as const
 
 /** Returns the offset from a histogram's sum to the bucket of a duration. */
 export function bucketOf(ms: number): number {

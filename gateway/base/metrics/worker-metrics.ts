@@ -8,6 +8,7 @@ import {
   COUNTER_TABLES,
   add,
   bucketOf,
+  classOf,
   SLOTS_PER_WORKER,
   STREAM_SERIES,
   type MetricsLevel,
@@ -29,8 +30,9 @@ const NO_ROUTE = 'none'
 export type RequestEnd = {
   /** Id of the route. Null if none matched. */
   readonly route: string | null
-  /** 0 if the client disconnected before the response. */
+  /** The effective status. */
   readonly status: number
+  readonly grpcStatus?: number | null
   readonly durationMs: number
   readonly requestBytes: number
   readonly responseBytes: number
@@ -74,9 +76,9 @@ export class WorkerMetrics {
 
   requestEnded(end: RequestEnd): void {
     if (!this.#isCounting) return
-    const { status, durationMs, requestBytes, responseBytes } = end
+    const { status, grpcStatus = null, durationMs, requestBytes, responseBytes } = end
     const slots = this.#slots
-    const statusClass = Math.min(5, Math.trunc(status / 100))
+    const statusClass = classOf(status)
     const bucket = bucketOf(durationMs)
     add(slots, SLOT.active, -1)
     add(slots, SLOT.statusClass + statusClass, 1)
@@ -88,6 +90,7 @@ export class WorkerMetrics {
     const place = this.#routes.place(end.route ?? NO_ROUTE)
     const { values } = this.#routes
     add(values, place + ROUTE_SLOT.statusClass + statusClass, 1)
+    if (grpcStatus !== null) add(values, place + ROUTE_SLOT.grpcStatus + grpcStatus, 1)
     add(values, place + ROUTE_SLOT.requestBytes, requestBytes)
     add(values, place + ROUTE_SLOT.responseBytes, responseBytes)
     add(values, place + ROUTE_SLOT.duration, durationMs)
@@ -118,7 +121,7 @@ export class WorkerMetrics {
     if (this.#upstreams === null) return
     const place = this.#upstreams.place(key)
     const { values } = this.#upstreams
-    add(values, place + UPSTREAM_SLOT.statusClass + Math.min(5, Math.trunc(status / 100)), 1)
+    add(values, place + UPSTREAM_SLOT.statusClass + classOf(status), 1)
     add(values, place + UPSTREAM_SLOT.firstByte, firstByteMs)
     add(values, place + UPSTREAM_SLOT.firstByte + bucket, 1)
   }

@@ -61,13 +61,12 @@ export function openOtlp(
 /** Collectors refuse nulls, so fields without a value are omitted. */
 function logRecordOf({ time, traceId, ...fields }: Fields): object {
   const nanos = `${Date.parse(String(time))}000000`
-  const { method, path, status, stream } = fields
-  const isFailed = typeof status === 'number' && status >= 500
+  const { method, path, status, outcome, stream } = fields
   const what = stream ? `TCP ${stream}` : `${method ?? ''} ${path ?? ''} ${status ?? ''}`.trim()
   return {
     timeUnixNano: nanos,
     observedTimeUnixNano: nanos,
-    ...(isFailed ? ERROR : INFO),
+    ...(outcome === 'failed' ? ERROR : INFO),
     body: { stringValue: what },
     attributes: Object.entries(fields).flatMap(([name, value]) => {
       const { otlp = `raftway.${name}`, plugin = null } = FIELDS_BY_NAME.get(name) ?? {}

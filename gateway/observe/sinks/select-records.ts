@@ -44,7 +44,7 @@ export function narrowBatch(batch: Batch, only: SinkSelection, labelsOf: LabelsO
 function isSelected(
   columns: RecordColumns['columns'],
   row: number,
-  { apis, labels, statuses }: SinkSelection,
+  { apis, labels, outcomes, statuses }: SinkSelection,
   labelsOf: LabelsOf,
 ): boolean {
   const api = columns.api[row] ?? null
@@ -52,6 +52,7 @@ function isSelected(
   const status = columns.status[row] ?? 0
   const ofClass = `${Math.floor(status / 100)}xx`
   if (statuses?.some((each) => each === status || each === ofClass) === false) return false
+  if (outcomes?.some((each) => each === columns.outcome[row]) === false) return false
   if (labels === undefined) return true
   const found = (api === null ? undefined : labelsOf(api)) ?? {}
   return Object.entries(labels).every(

@@ -10,6 +10,7 @@ import {
 } from '../../upstream/retry-policy.ts'
 import { callEnded } from '../../upstream/target-state.ts'
 import type { RequestContext } from '../context.ts'
+import { targetVerdict } from '../outcome.ts'
 import type { Reply } from '../../http/reply.ts'
 import type { RequestServices } from '../services.ts'
 import { keyOf } from '../../../shared/routing/match/request-key.ts'
@@ -40,6 +41,8 @@ export class Attempts {
   /** Null: the upstream has no circuit breaker. */
   #pass: BreakerPass | null = null
   #hasAwaitedRefresh = false
+  /** A response has begun well, and its end decides about the target. */
+  #isUndecided = false
 
   constructor(context: RequestContext, compiled: CompiledUpstream, services: RequestServices) {
     this.#context = context
@@ -141,14 +144,51 @@ export class Attempts {
     this.#services.upstreams.noteFailure(this.#live, this.target, failure)
   }
 
-  /** Notes a response with status 5xx as the last failure of its target. */
-  noteStatus(status: number): void {
-    const detail = `the target responded with ${status}`
-    this.#services.upstreams.noteFailure(this.#live, this.target, { detail })
+  /** Like `judge`, for a response with this effective status. */
+  judgeStatus(status: number): void {
+    const verdict = targetVerdict(status, this.#context)
+    if (verdict === 'bad') {
+      const { responseError } = this.#context.internal
+      const detail = responseError?.reason ?? `the target responded with ${status}`
+      this.#services.upstreams.noteFailure(this.#live, this.target, { detail })
+    }
+    if (verdict === 'none') this.cancel()
+    else this.judge(verdict === 'good')
+  }
+
+  /**
+   * Leaves the verdict on a response to `conclude`, because it may still fail. Returns whether the circuit breaker or the target's
+   * health waits for that verdict.
+   */
+  deferVerdict(): boolean {
+    this.cancel()
+    this.#isUndecided = true
+    return this.#pass !== null || (this.target?.state.failuresInRow ?? 0) > 0
+  }
+
+  /** Counts a response that is still streaming as a success. If it fails later, that counts against the target too. */
+  presumeSuccess(): void {
+    if (!this.#isUndecided || this.#context.internal.responseError !== null)
+      return this.conclude(false)
+    this.judge(true)
+    this.#isUndecided = true
+    this.settle()
+  }
+
+  /** Gives a deferred verdict. A response that is neither complete nor an error says nothing about its target. */
+  conclude(isComplete: boolean): void {
+    if (this.#isUndecided) {
+      const { responseError } = this.#context.internal
+      if (responseError !== null) this.judgeStatus(responseError.status)
+      else if (isComplete) this.judge(true)
+      this.#isUndecided = false
+    }
+    this.settle()
   }
 
   /** Reports the result of an attempt to the target's health and to the circuit breaker, which counts only the last one. */
   judge(isGood: boolean): void {
+    this.#isUndecided = false
     this.#pass?.judge(isGood ? 'good' : 'bad')
     const { target } = this
     if (target === null) return
@@ -161,7 +201,7 @@ export class Attempts {
     this.#pass?.judge('none')
   }
 
-  /** Reports the result to the circuit breaker now. Call it when a response begins, which may stream for hours. */
+  /** Reports the result to the circuit breaker. Later results do not reach it. */
   settle(): void {
     this.#pass?.settle(this.#services.now())
   }
@@ -214,11 +254,15 @@ export class Attempts {
     this.target = null
   }
 
-  /** Ends all attempts. Call it once, when the request has ended. */
+  /** Ends all attempts. Call it once, when the target is no longer needed. `conclude` must follow. */
   end(): void {
     if (this.target !== null) callEnded(this.target.state)
-    this.#pass?.settle(this.#services.now())
     this.#services.upstreams.release(this.#live)
+  }
+
+  /** The circuit breaker refuses other requests until it has the result of this one. */
+  get isProbe(): boolean {
+    return this.#live.breaker?.stateAt(this.#services.now()) === 'half-open'
   }
 
   /** Whether the request may reach a target twice. */

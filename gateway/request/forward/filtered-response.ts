@@ -94,6 +94,17 @@ class LastWriter implements ResponseWriter, ResponseHandler {
     else this.#record = record
   }
 
+  /** The client has the head. */
+  get isStarted(): boolean {
+    return this.#isStarted
+  }
+
+  /** Drops all further output, and records nothing. The request continues with another response. */
+  discard(): void {
+    this.#isOver = true
+    this.#record = null
+  }
+
   /** Sends the reply instead of the response, or aborts the response if the client has its head. */
   refuse(reply: Reply): void {
     this.onRefused(reply, this.#isStarted)

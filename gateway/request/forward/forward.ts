@@ -9,6 +9,7 @@ import { sendReply, type Reply } from '../../http/reply.ts'
 import {
   noteError,
   type RequestContext,
+  type ResponseError,
   type RoutePhases,
   type TargetCredential,
 } from '../context.ts'
@@ -17,6 +18,8 @@ import type {
   UpstreamCall,
   UpstreamFailure,
 } from '../../upstream/connections/upstream-connection.ts'
+import { noteGrpcStatus, readGrpcStatus } from '../outcome.ts'
+import { RpcEndReader } from '../../http/rpc-end.ts'
 import { record } from '../record.ts'
 import { httpDate } from '../../http/http-date.ts'
 import { Attempts } from './attempts.ts'
@@ -36,6 +39,8 @@ import { rewriteResponse } from './rewrite-response.ts'
 
 /** Upstreams that plugins may choose for one request after a failure. @limit Upstreams */
 const FAILOVERS_MAX = 16
+/** A response that streams for this long without an error counts as a success of its target. It may stream for hours. */
+const STREAMING_MS = 1_000
 const TRY_TIMEOUT: UpstreamFailure = {
   code: 'UPSTREAM_TIMEOUT',
   detail: 'the attempt took longer than perTryMs',
@@ -79,6 +84,9 @@ export class Forwarding implements ExchangeHandler, HedgeOwner, BodyOwner, Route
   /** The request takes longer than one read, so `RouteDrain` watches it. */
   #isHeld = false
   #isEndless = false
+  #isClientGone = false
+  /** Null: the body of the response contains no gRPC status. */
+  #rpcEnd: RpcEndReader | null = null
   /** Null: no option needs a timer. */
   #timers: RequestTimers | null = null
 
@@ -132,26 +140,28 @@ export class Forwarding implements ExchangeHandler, HedgeOwner, BodyOwner, Route
     const { metrics, now } = this.#services
     const firstByteMs = now() - this.#context.attempt.startedAtMs
     this.#context.attempt.upstreamMs = firstByteMs
-    metrics.upstreamResponded(this.#compiled.key, status, firstByteMs)
-    if (status >= 500) this.#attempts.noteStatus(status)
-    if (status >= 400 && this.#mayRetryStatus(status)) {
+    const effective = this.#readStatus(status, fields)
+    metrics.upstreamResponded(this.#compiled.key, effective, firstByteMs)
+    if (effective >= 400 && this.#mayRetryStatus(effective)) {
       this.#call?.abort()
-      this.#attempts.judge(status < 500)
+      this.#attempts.judgeStatus(effective)
       this.#retry()
       return
     }
     if (this.#credential?.shouldReplay?.(status, fields) === true && this.#replay()) return
     const { plugins } = this.#context.internal
-    if (plugins !== null && this.#isDeclined(plugins, status, fields)) return
+    if (plugins !== null && this.#isDeclined(plugins, { status, effective }, fields)) return
     if (this.#context.isGrpc && !isGrpcType(fields.get('content-type'))) {
       this.#call?.abort()
-      this.#attempts.judge(status < 500)
+      this.#attempts.judgeStatus(effective)
       this.#fail(notGrpcReply(status))
       return
     }
     if (this.#timers !== null) this.#stopWaiting()
     this.#phase = 'responding'
     this.#context.status = status
+    this.#context.internal.forwarding = this
+    this.#judgeHead(effective)
     const lines = responseHead(this.#context, fields, this.#compiled.sticky, this.#attempts.target)
     // Event streams have no length.
     this.#isEndless = length === null && isEventSource(this.#context, fields)
@@ -168,12 +178,11 @@ export class Forwarding implements ExchangeHandler, HedgeOwner, BodyOwner, Route
       lines,
       length: status === 304 ? null : length,
     })
-    this.#attempts.judge(status < 500)
-    if (this.#compiled.breaker !== null) this.#attempts.settle()
   }
 
   onData(bytes: Buffer, from: number, to: number): boolean {
     this.#context.response.bytes += to - from
+    this.#rpcEnd?.read(bytes, from, to)
     return this.#response.write(bytes, from, to)
   }
 
@@ -183,6 +192,7 @@ export class Forwarding implements ExchangeHandler, HedgeOwner, BodyOwner, Route
   }
 
   onEnd(trailers: Fields | null): void {
+    if (this.#context.isGrpc || this.#rpcEnd !== null) this.#readLastStatus(trailers)
     const lines = trailers === null ? '' : responseTrailers(this.#context, trailers)
     if (this.#body?.mustContinue === true) {
       this.#phase = 'uploading'
@@ -202,6 +212,21 @@ export class Forwarding implements ExchangeHandler, HedgeOwner, BodyOwner, Route
     openTunnel(this.#context, this.#services.tunnels, { fields, target: stream }, () =>
       this.#finish(),
     )
+  }
+
+  onResponseError({ status }: ResponseError): boolean {
+    const { internal, response } = this.#context
+    const held = internal.filteredResponse
+    if (held?.isStarted !== false || internal.isOver || this.#isClientGone) return false
+    const next = warrantsFailover(status) ? this.#nextUpstream({ status, code: null }) : null
+    if (next === null) return false
+    held.discard()
+    internal.filteredResponse = null
+    this.#context.status = 0
+    response.bytes = 0
+    this.#call?.abort()
+    this.#failOver(next)
+    return true
   }
 
   closeIfEndless(): void {
@@ -268,11 +293,44 @@ export class Forwarding implements ExchangeHandler, HedgeOwner, BodyOwner, Route
   }
 
   onAbort(): void {
+    this.#isClientGone = true
     if (this.#phase === 'over') return
     this.#call?.abort()
     if (this.#phase !== 'uploading') this.#context.status = 0
     this.#attempts.cancel()
     this.#finish()
+  }
+
+  /** Returns the effective status of a response, as far as its head shows it. */
+  #readStatus(status: number, fields: Fields): number {
+    const { internal, outgoing } = this.#context
+    if (outgoing.method !== 'POST') return status
+    const type = fields.get('content-type') ?? ''
+    const given = type.startsWith('application/grpc') ? readGrpcStatus(fields) : null
+    this.#rpcEnd = given === null && status === 200 ? RpcEndReader.for(type) : null
+    if (given === null) return status
+    noteGrpcStatus(this.#context, given)
+    return internal.responseError?.status ?? status
+  }
+
+  #readLastStatus(trailers: Fields | null): void {
+    const { internal, isGrpc, status } = this.#context
+    const given = this.#rpcEnd?.status ?? readGrpcStatus(trailers)
+    const isMissing = isGrpc && status === 200 && internal.grpcStatus === null
+    if (given !== null || isMissing) noteGrpcStatus(this.#context, given)
+  }
+
+  #judgeHead(status: number): void {
+    const attempts = this.#attempts
+    if (status >= 400) {
+      attempts.judgeStatus(status)
+      attempts.settle()
+    } else if (attempts.deferVerdict()) {
+      const { internal, isGrpc } = this.#context
+      const mayHideError = isGrpc || this.#rpcEnd !== null || internal.plugins?.changesResponse
+      if (!mayHideError && attempts.isProbe) attempts.presumeSuccess()
+      else this.#after('attempt', STREAMING_MS, () => attempts.presumeSuccess())
+    }
   }
 
   #hold(): void {
@@ -294,9 +352,15 @@ export class Forwarding implements ExchangeHandler, HedgeOwner, BodyOwner, Route
   /** The target's response is complete. */
   #complete(trailers?: string): void {
     this.#close()
-    if (this.#response === this.#context.exchange) record(this.#context, this.#services)
-    else whenDecided(this.#response, () => record(this.#context, this.#services))
+    if (this.#response === this.#context.exchange) this.#recordComplete()
+    else whenDecided(this.#response, () => this.#recordComplete())
     this.#response.end(trailers)
+  }
+
+  #recordComplete(): void {
+    // Plugins may still report an error in their phase `done`.
+    record(this.#context, this.#services)
+    this.#attempts.conclude(this.#context.code === null)
   }
 
   #attempt(): void {
@@ -333,6 +397,8 @@ export class Forwarding implements ExchangeHandler, HedgeOwner, BodyOwner, Route
     this.#attempts.target = target
     this.#credential = credential
     this.#isSent = false
+    this.#context.internal.grpcStatus = null
+    this.#context.internal.responseError = null
     if (retry.perTryMs > 0) this.#after('attempt', retry.perTryMs, () => this.#onTryTimeout())
     if (retry.hedgeMs > 0 && mayHedge(this.#context)) {
       this.#after('hedge', retry.hedgeMs, () => this.#startHedge())
@@ -403,18 +469,18 @@ export class Forwarding implements ExchangeHandler, HedgeOwner, BodyOwner, Route
   /** Whether a plugin withholds this response from the client. The request has then ended, or has gone to another upstream. */
   #isDeclined(
     { attemptFailed, upstreamHead }: RoutePhases,
-    status: number,
+    { status, effective }: { readonly status: number; readonly effective: number },
     fields: Fields,
   ): boolean {
     if (upstreamHead === null && attemptFailed === null) return false
     let refusal: Reply | null = null
     for (const inspect of upstreamHead ?? [])
       refusal ??= inspect(status, fields, this.#context) ?? null
-    const isFailure = refusal === null && (status === 429 || status >= 500)
-    const next = isFailure ? this.#nextUpstream({ status, code: null }) : null
+    const isFailure = refusal === null && warrantsFailover(effective)
+    const next = isFailure ? this.#nextUpstream({ status: effective, code: null }) : null
     if (refusal === null && next === null) return false
     this.#call?.abort()
-    this.#attempts.judge(status < 500)
+    this.#attempts.judgeStatus(effective)
     if (next !== null) this.#failOver(next)
     else if (refusal !== null) this.#fail(refusal)
     return true
@@ -433,7 +499,9 @@ export class Forwarding implements ExchangeHandler, HedgeOwner, BodyOwner, Route
 
   #failOver(upstream: CompiledUpstream): void {
     const { internal } = this.#context
-    this.#close()
+    if (this.#phase !== 'over') this.#close()
+    this.#attempts.conclude(false)
+    internal.forwarding = null
     this.#context.upstream = upstream
     this.#context.record({ upstream: upstream.key })
     internal.failovers += 1
@@ -553,6 +621,7 @@ export class Forwarding implements ExchangeHandler, HedgeOwner, BodyOwner, Route
   #finish(): void {
     this.#close()
     record(this.#context, this.#services)
+    this.#attempts.conclude(false)
   }
 
   #close(): void {
@@ -565,6 +634,10 @@ export class Forwarding implements ExchangeHandler, HedgeOwner, BodyOwner, Route
     this.#call = null
     this.#attempts.end()
   }
+}
+
+function warrantsFailover(status: number): boolean {
+  return status === 429 || status >= 500
 }
 
 /**

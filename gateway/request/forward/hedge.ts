@@ -1,3 +1,4 @@
+import { outcomeOf } from '../../../shared/records/outcome.ts'
 import type { ByteStream } from '../../http/exchange.ts'
 import type { Fields } from '../../../shared/http1/fields.ts'
 import type { RequestContext } from '../context.ts'
@@ -57,7 +58,7 @@ export class Hedge implements UpstreamHandler {
   }
 
   onStart(status: number, fields: Fields, length: number | null): void {
-    if (status >= 500) {
+    if (outcomeOf(status) === 'failed') {
       this.#call?.abort()
       this.#owner.onHedgeLost(this, {
         code: 'UPSTREAM_BAD_RESPONSE',

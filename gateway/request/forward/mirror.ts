@@ -1,3 +1,4 @@
+import { outcomeOf } from '../../../shared/records/outcome.ts'
 import type { CompiledUpstream } from '../../../shared/routing/types.ts'
 import { callWithSecrets } from './call-with-secrets.ts'
 import type { ByteStream } from '../../http/exchange.ts'
@@ -105,7 +106,7 @@ export class Mirror implements UpstreamHandler {
   onStart(status: number): void {
     const { selector } = this.#live
     if (this.#target === null) return
-    if (status < 500) selector.succeeded(this.#target)
+    if (outcomeOf(status) !== 'failed') selector.succeeded(this.#target)
     else selector.failed(this.#target, this.#services.now())
   }
 

@@ -1,3 +1,4 @@
+import { outcomeOf } from '../../../shared/records/outcome.ts'
 import type { ByteStream } from '../../http/exchange.ts'
 import type { CompiledUpstream } from '../../../shared/routing/types.ts'
 import type { Fields } from '../../../shared/http1/fields.ts'
@@ -129,7 +130,7 @@ class Call implements UpstreamHandler {
 
   onEnd(): void {
     assert(this.#head !== null, 'a response has a head before it ends')
-    this.#judge(this.#head.status < 500)
+    this.#judge(outcomeOf(this.#head.status) !== 'failed')
     this.#end({ ...this.#head, body: Buffer.concat(this.#pieces) })
   }
 

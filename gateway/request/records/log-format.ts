@@ -6,7 +6,13 @@ import {
 } from '../../../shared/records/access-record.ts'
 import { suggest } from '../../../shared/text/suggest.ts'
 import { partOf, type Part, type RecordLines } from './record-lines.ts'
-import type { ConnectionRecord, NewRecord, Recorded, Timing } from './request-record.ts'
+import {
+  connectionOutcome,
+  type ConnectionRecord,
+  type NewRecord,
+  type Recorded,
+  type Timing,
+} from './request-record.ts'
 import type { RecordOrigin } from './settings.ts'
 
 const COMMON = '{client} - {consumer} [{clfTime}] "{requestLine}" {status} {responseBytes}'
@@ -91,8 +97,8 @@ export class LogFormat {
     const { attempts, reason, revision, receivedBytes, sentBytes } = connection
     const time = new Date(startedAtMs)
     const head = { time, gateway, group, client, protocol: 'TCP', stream, port }
-    const outcome = { serverName, code, reason, revision }
-    const rest = { ...outcome, upstream, target, attempts, receivedBytes, sentBytes }
+    const result = { serverName, outcome: connectionOutcome(code), code, reason, revision }
+    const rest = { ...result, upstream, target, attempts, receivedBytes, sentBytes }
     lines.text(`${JSON.stringify({ ...head, ...rest }).slice(0, -1)},"durationMs":`)
     lines.millis(durationMs)
     lines.plain('}\n')

@@ -2,12 +2,11 @@ import type { CoreRecord, FieldValues } from '../../../shared/records/access-rec
 import { usualReason } from '../../../shared/traffic-messages.ts'
 import type { Exchange, RefusedRequest } from '../../http/exchange.ts'
 import type { RequestContext } from '../context.ts'
+import { effectiveStatus, statusOfCode } from '../outcome.ts'
+import { CLIENT_GONE, outcomeOf, type Outcome } from '../../../shared/records/outcome.ts'
 import { readTraceParent } from '../tracing/trace-parent.ts'
 import { RECORD_TEXT_CHARS_MAX } from '../../../shared/limits.ts'
 import type { BlockSettings, QueryForm, RecordOrigin } from './settings.ts'
-
-/** The logged status of a request whose client disconnected before the response. */
-const CLIENT_GONE = 499
 
 /** A record as a worker creates it. It contains only those fields of plugins that are set. */
 export type NewRecord = CoreRecord & FieldValues
@@ -21,7 +20,10 @@ export type Recorded = Pick<RequestContext, 'requestId' | 'status' | 'code' | 'r
   readonly attempt: Pick<RequestContext['attempt'], 'target' | 'count' | 'upstreamMs'>
   readonly outgoing: { readonly bytes: number }
   readonly response: { readonly bytes: number }
-  readonly internal: Pick<RequestContext['internal'], 'fields' | 'reason' | 'revision' | 'trace'> &
+  readonly internal: Pick<
+    RequestContext['internal'],
+    'fields' | 'reason' | 'revision' | 'trace' | 'codeStatus' | 'grpcStatus' | 'responseError'
+  > &
     Partial<Pick<RequestContext['internal'], 'pendingChecks'>>
   readonly exchange: Pick<
     Exchange,
@@ -58,6 +60,7 @@ export function requestRecord(
   const { fields, revision, trace } = context.internal
   const { presented: shown } = context.access
   const referer = exchange.header('referer')
+  const outcome = outcomeOf(effectiveStatus(context))
   const record: CoreRecord = {
     time: startedAtMs,
     gateway,
@@ -74,8 +77,10 @@ export function requestRecord(
     query: recordedQuery(exchange.query, query),
     protocol: exchange.protocol,
     status: status === 0 ? CLIENT_GONE : status,
+    grpcStatus: context.internal.grpcStatus,
+    outcome,
     code: context.code,
-    reason: context.code === null && status > 0 && status < 400 ? null : reasonOf(context),
+    reason: context.code === null && outcome === 'ok' ? null : reasonOf(context),
     revision,
     api: route?.api ?? null,
     route: route?.name ?? null,
@@ -95,8 +100,10 @@ export function requestRecord(
   return fields === null ? record : Object.assign(record, fields)
 }
 
-function reasonOf({ attempt, code, internal: { reason }, status }: Recorded): string {
+function reasonOf({ attempt, code, internal, status }: Recorded): string {
+  const { reason, responseError } = internal
   if (code !== null) return reason ?? usualReason(code)
+  if (responseError !== null) return responseError.reason
   if (status === 0) return 'the client disconnected before the response was complete'
   if (attempt.upstreamMs !== null) return `the target responded with ${status}`
   return reason ?? `a plugin of the route responded with ${status}`
@@ -120,7 +127,15 @@ export function recordedRefusal(refused: RefusedRequest, revision: number): Reco
     attempt: { target: null, count: 0, upstreamMs: null },
     outgoing: { bytes: 0 },
     response: { bytes: responseBytes },
-    internal: { trace: null, fields: null, reason, revision },
+    internal: {
+      trace: null,
+      fields: null,
+      reason,
+      revision,
+      codeStatus: status,
+      grpcStatus: null,
+      responseError: null,
+    },
   }
 }
 
@@ -136,12 +151,18 @@ export function connectionRecord(
     gateway,
     group,
     protocol: 'TCP',
+    outcome: connectionOutcome(same.code),
     route: `${same.stream}/${port}`,
     host: serverName ?? '',
     requestBytes: receivedBytes,
     responseBytes: sentBytes,
     durationMs,
   }
+}
+
+/** Returns the outcome of a connection that has ended with this code. */
+export function connectionOutcome(code: string | null): Outcome {
+  return code === null ? 'ok' : outcomeOf(statusOfCode(code) ?? 502)
 }
 
 /**

@@ -1,7 +1,9 @@
 import { randomBytes } from 'node:crypto'
 import { closePool, httpRequest } from '../../../shared/net/http-client.ts'
 import type { CounterSink } from '../../base/metrics/counters.ts'
+import { outcomeOf } from '../../../shared/records/outcome.ts'
 import type { RequestContext } from '../context.ts'
+import { effectiveStatus } from '../outcome.ts'
 import { without } from '../../http/hop-by-hop.ts'
 import { VERSION } from '../../../shared/version.ts'
 import type { TraceSettings } from './settings.ts'
@@ -167,12 +169,16 @@ function spansOf(context: RequestContext, trace: Trace, times: SpanTimes): reado
   const { target, count: attempts } = context.attempt
   const { traceId, parentId, serverId, clientId, state } = trace
   const method = exchange.method
-  const isFailed = status === 0 || status >= 500
+  const { grpcStatus, responseError } = context.internal
+  const outcome = outcomeOf(effectiveStatus(context))
+  const isFailed = outcome === 'failed' || outcome === 'cancelled'
   const shared = {
     traceId,
     ...(state === '' ? {} : { traceState: state }),
     endTimeUnixNano: nanos(times.endedAtMs),
-    status: isFailed ? { code: 2 as const, message: code ?? `status ${status}` } : {},
+    status: isFailed
+      ? { code: 2 as const, message: code ?? responseError?.reason ?? `status ${status}` }
+      : {},
   }
   const server: OtlpSpan = {
     ...shared,
@@ -189,6 +195,7 @@ function spansOf(context: RequestContext, trace: Trace, times: SpanTimes): reado
       int('server.port', exchange.localPort),
       text('client.address', exchange.clientAddress),
       int('http.response.status_code', status),
+      ...(grpcStatus === null ? [] : [int('rpc.grpc.status_code', grpcStatus)]),
       ...(route === null ? [] : [text('http.route', route.path), text('raftway.route', route.id)]),
       ...(context.requestId === null ? [] : [text('raftway.request_id', context.requestId)]),
       ...(code === null ? [] : [text('error.type', code)]),

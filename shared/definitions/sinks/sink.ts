@@ -1,4 +1,5 @@
 import { z } from 'zod'
+import { OUTCOMES } from '../../records/outcome.ts'
 import { DESCRIPTION_CHARS_MAX } from '../../limits.ts'
 import { labelsSchema, nameSchema } from '../common.ts'
 import { RECORD_FIELD_NAMES, SINK_DESTINATIONS } from './destination-schemas.ts'
@@ -29,6 +30,14 @@ const selectionSchema = z.strictObject({
     .max(SINK_STATUSES_MAX)
     .optional()
     .describe('Requests that ended with one of these: 5xx, 404.'),
+  outcomes: z
+    .array(z.enum(OUTCOMES))
+    .min(1)
+    .max(OUTCOMES.length)
+    .optional()
+    .describe(
+      'Requests with one of these outcomes. `failed` includes errors sent with status 200.',
+    ),
 })
 
 const batchSchema = z.strictObject({

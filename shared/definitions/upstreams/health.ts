@@ -92,7 +92,7 @@ const passiveSchema = z.strictObject({
     .max(FAILURES_IN_ROW_MAX)
     .optional()
     .describe(
-      'Eject a target after this many failures in a row: no response, a malformed one, or 5xx. Default 5.',
+      'Eject a target after this many failures in a row: no response, a malformed one, or 5xx or its equivalent, such as the gRPC status UNAVAILABLE. Default 5.',
     ),
   ejectMs: millisecondsSchema
     .optional()

@@ -72,7 +72,7 @@ export const breakerSchema = z.strictObject({
     .max(100)
     .optional()
     .describe(
-      'Open the breaker when this share of requests fails: no response, or 5xx. Default 50.',
+      'Open the breaker when this share of requests fails: no response, or 5xx or its equivalent, such as the gRPC status UNAVAILABLE. Default 50.',
     ),
   requestsMin: z
     .int()

@@ -72,7 +72,15 @@ function endedRequest(at: number): RequestContext {
     attempt: { target: 'http://10.0.0.7:9001', count: 1, upstreamMs: (at % 50) / 10 },
     outgoing: { bytes: 0 },
     response: { bytes: 100 },
-    internal: { trace: null, fields: null, reason: null, revision: 7 },
+    internal: {
+      trace: null,
+      fields: null,
+      reason: null,
+      revision: 7,
+      codeStatus: 0,
+      grpcStatus: null,
+      responseError: null,
+    },
   }
   return context as RequestContext
 }

@@ -28,7 +28,7 @@ import { gatewayTo, JSON_TYPE, upload } from './support.ts'
 
 const typeDefs = `
   scalar File
-  type Query { me: User, broken: String, late: String }
+  type Query { me: User, broken: String, required: String!, late: String }
   type User { name: String, email: String, friend: User }
   type Mutation { read(file: File): String }
   type Subscription { count: Int, secret: Int }`
@@ -47,6 +47,7 @@ function startResolvers() {
     Query: {
       late: () => promise.then(() => 'here'),
       me: () => ({ name: 'Ada' }),
+      required: () => Promise.reject(new Error('broken')),
       broken: () => Promise.reject(new Error('broken')),
     },
     Mutation: { read: (_: unknown, { file }: { file: File }) => file.text() },
@@ -242,4 +243,19 @@ test('graphql-ws gets an error for a refused subscription, and its other one con
   ])
   proceed()
   expect((await counts.next()).value).toEqual({ data: { count: 2 } })
+})
+
+test.for([
+  ['Yoga', startYoga],
+  ['Apollo Server', startApollo],
+] as const)('the records of %s show whose fault a response without data is', async ([, start]) => {
+  const { uri, worker } = await through(start, {})
+  const queries = [ME, '{ broken }', '{ required }', '{ unknown }', 'query ($a: Int!) { late }']
+  for (const query of queries) {
+    const body = JSON.stringify({ query })
+    await (await fetch(uri, { method: 'POST', headers: JSON_TYPE, body })).text()
+  }
+  await expect
+    .poll(() => worker.allRecords().map(({ outcome }) => outcome))
+    .toEqual(['ok', 'ok', 'failed', 'refused', 'refused'])
 })

@@ -1,4 +1,5 @@
 import type { AccessRecord } from '../../../shared/records/access-record.ts'
+import { outcomeOf } from '../../../shared/records/outcome.ts'
 
 /** Some fields of a record. Those of a plugin need no type, so that tests compile without the plugin. */
 export type WithFields<Fields> = Partial<Fields> & Readonly<Record<string, unknown>>
@@ -21,6 +22,8 @@ export function accessRecord(fields: WithFields<AccessRecord>): AccessRecord {
     query: 'page=*',
     protocol: 'HTTP/1.1',
     status: 200,
+    grpcStatus: null,
+    outcome: outcomeOf(fields.code && (fields.status ?? 200) < 400 ? 502 : (fields.status ?? 200)),
     code: null,
     reason: null,
     revision: 1,

@@ -78,6 +78,12 @@ test.each(['none', 'gzip', 'zstd'] as const)(
   },
 )
 
+test('a Sink of failures gets those with status 200 too', async () => {
+  const sender = await open({ only: { outcomes: ['failed'] } }, {})
+  await sender.deliver(batchOf({ grpcStatus: 14, outcome: 'failed' }, { status: 404 }, {}))
+  expect(calls[0]?.records).toMatchObject([{ status: 200, grpcStatus: 14 }])
+})
+
 test('only selected records are sent, without the omitted fields', async () => {
   const only = { labels: { team: 'a' }, statuses: ['5xx' as const, 404] }
   const sender = await open({ only, without: ['client', 'userAgent'] }, { a: { team: 'a' }, b: {} })

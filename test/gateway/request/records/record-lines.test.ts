@@ -97,6 +97,9 @@ function requestOf(random: Random): RequestContext {
       fields: orNull(random, ofPlugins),
       reason: orNull(random, textOf(random)),
       revision: numberOf(random),
+      codeStatus: 504,
+      grpcStatus: orNull(random, random.below(17)),
+      responseError: null,
     },
   }
   return context as RequestContext

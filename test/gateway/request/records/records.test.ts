@@ -83,6 +83,8 @@ test('a record has exactly the fields that the reference lists', async () => {
     responseBytes: 5,
     durationMs: expect.any(Number),
     upstreamMs: expect.any(Number),
+    grpcStatus: null,
+    outcome: 'ok',
     wouldRefuse: null,
     rollout: null,
     referer: 'https://a.test/x?token=*',

@@ -35,6 +35,8 @@ export function referenceJson(
     ['query', value(recordedQuery(exchange.query, query))],
     ['protocol', value(exchange.protocol)],
     ['status', String(context.status === 0 ? 499 : context.status)],
+    ['grpcStatus', String(context.internal.grpcStatus)],
+    ['outcome', value(outcomeOf(context))],
     ['code', value(context.code)],
     ['reason', value(reasonOf(context))],
     ['revision', String(context.internal.revision)],
@@ -70,6 +72,14 @@ export function referenceJson(
     ['cost', JSON.stringify(fields?.cost ?? 0)],
   ]
   return `{${members.map(([name, text]) => `"${name}":${text}`).join(',')}}\n`
+}
+
+/** The only code in these tests is UPSTREAM_TIMEOUT. */
+function outcomeOf({ code, status }: RequestContext): string {
+  if (code !== null) return 'failed'
+  if (status === 0 || status === 499) return 'cancelled'
+  if (status < 400) return 'ok'
+  return status < 500 || [501, 505].includes(status) ? 'refused' : 'failed'
 }
 
 function reasonOf({ attempt, code, internal: { reason }, status }: RequestContext): string | null {

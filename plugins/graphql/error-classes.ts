@@ -1,0 +1,35 @@
+import type { ResponseError } from '../../gateway/plugin.ts'
+
+/** Servers put the class of an error into `extensions.code`, or into one of the other two. */
+const CODE = /"(?:code|classification|errorType)"\s*:\s*"([\w-]+)"/g
+
+/** The codes for errors of the caller, with their HTTP statuses. */
+const CALLERS_CODES = [
+  [/UNAUTHENTICATED|UNAUTHORIZED|NOT_AUTHENTICATED|JWT/i, 401],
+  [/FORBIDDEN|DENIED|NOT_AUTHORIZED|permission/i, 403],
+  [/RATE.?LIMIT|THROTTLED|TOO_MANY/i, 429],
+  [/BAD.?(USER|REQUEST)|VALIDATION|PARSE|SYNTAX|INVALID|PERSISTED|OPERATION|constraint/i, 400],
+  [/NOT.?FOUND/i, 404],
+] as const
+const SERVERS_CODE = /INTERNAL|UNAVAILABLE|DOWNSTREAM|SUBREQUEST|unexpected/i
+/** Only an error that occurs while a field is resolved has a path (GraphQL 7.1.2). */
+const PATH = /"path"\s*:\s*\[\s*"/
+const INVALID_QUERY =
+  /"locations"\s*:\s*\[\s*\{|"message"\s*:\s*"(?:Syntax|Cannot query|Unknown (?:op|arg|type|frag)|Variable |Must provide|Validation|PersistedQuery)/i
+
+const NO_DATA = 'the GraphQL response has errors and no data'
+
+/**
+ * Decides whose fault a response with errors and no data is. `data: null` does not tell: some servers send it for an invalid query too.
+ * `text` may be truncated, and may contain several results.
+ */
+export function classifyErrors(text: string): ResponseError {
+  const codes = Array.from(text.matchAll(CODE), ([, code = '']) => code)
+  const status = CALLERS_CODES.find(([pattern]) => codes.some((code) => pattern.test(code)))?.[1]
+  if (status !== undefined) return { status, reason: `${NO_DATA}: the target refused the request` }
+  const hasPath = PATH.test(text)
+  if (!hasPath && INVALID_QUERY.test(text))
+    return { status: 400, reason: `${NO_DATA}: the query is invalid` }
+  const isServers = hasPath || codes.some((code) => SERVERS_CODE.test(code))
+  return { status: 500, reason: NO_DATA, mayBeClients: !isServers }
+}

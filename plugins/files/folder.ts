@@ -1,4 +1,3 @@
-import { hash } from 'node:crypto'
 import { constants, type Stats } from 'node:fs'
 import { open, readlink, realpath, stat, type FileHandle } from 'node:fs/promises'
 import { extname } from 'node:path'
@@ -6,6 +5,7 @@ import { contentType } from 'mime-types'
 import type { Coding } from '../../shared/http1/accept-encoding.ts'
 import { describeError } from '../../shared/errors.ts'
 import { isHidden } from './names.ts'
+import { lastModified, versionOf } from './versions.ts'
 
 /** `files` reads files up to this size into memory, and streams larger ones. @limit Other plugins */
 const SMALL_FILE_BYTES_MAX = 64 * 1_024
@@ -62,6 +62,9 @@ type Source = {
   readonly hasOthers: boolean
 }
 
+/** `body` is null for a large file. */
+type Content = { readonly stats: Stats; readonly version: string; readonly body: Buffer | null }
+
 /** A regular file below the root. The receiver must close it. */
 export type OpenFile = { readonly handle: FileHandle; readonly stats: Stats }
 
@@ -84,9 +87,15 @@ export async function reopen(
   source: Source,
 ): Promise<{ readonly file: OpenFile; readonly variant: Variant } | null> {
   const file = await openBelow(await realRoot(dir), source.path)
-  return file === null || file === 'folder'
-    ? null
-    : { file, variant: variantOf(source, file.stats, null) }
+  if (file === null || file === 'folder') return null
+  const { handle, stats } = file
+  try {
+    const version = await versionOf(handle, stats)
+    return { file, variant: variantOf(source, { stats, version, body: null }) }
+  } catch (error) {
+    await handle.close()
+    throw error
+  }
 }
 
 /** The code of a system error. */
@@ -130,23 +139,21 @@ async function readVariants(root: string, folder: Folder, path: string): Promise
       const other = await read(root, path + suffix).catch(() => null)
       if (other === null || other === 'folder') return []
       const source = { path: path + suffix, coding, type, hasOthers: true }
-      return [variantOf(source, other.stats, other.body)]
+      return [variantOf(source, other)]
     }),
   ).then((lists) => lists.flat())
   const source = { path, coding: null, type, hasOthers: others.length > 0 }
-  const plain = variantOf(source, file.stats, file.body)
+  const plain = variantOf(source, file)
   return { isFolder: false, plain, variants: [...others, plain] }
 }
 
-async function read(
-  root: string,
-  path: string,
-): Promise<{ readonly stats: Stats; readonly body: Buffer | null } | 'folder' | null> {
+async function read(root: string, path: string): Promise<Content | 'folder' | null> {
   const file = await openBelow(root, path)
   if (file === null || file === 'folder') return file
   const { handle, stats } = file
   try {
-    if (stats.size > SMALL_FILE_BYTES_MAX) return { stats, body: null }
+    if (stats.size > SMALL_FILE_BYTES_MAX)
+      return { stats, version: await versionOf(handle, stats), body: null }
     const buffer = Buffer.allocUnsafeSlow(stats.size)
     let length = 0
     while (length < buffer.length) {
@@ -154,7 +161,8 @@ async function read(
       if (bytesRead === 0) break
       length += bytesRead
     }
-    return { stats, body: buffer.subarray(0, length) }
+    const body = buffer.subarray(0, length)
+    return { stats, version: await versionOf(body, stats), body }
   } finally {
     await handle.close()
   }
@@ -201,19 +209,13 @@ function nullIfMissing(error: unknown): null {
 
 function variantOf(
   { path, coding, type, hasOthers }: Source,
-  stats: Stats,
-  body: Buffer | null,
+  { stats, version, body }: Content,
 ): Variant {
   const size = body?.length ?? stats.size
-  // A hash is the same on every gateway, and changes even if a build gives all files the same time.
-  const version =
-    body === null
-      ? `${Math.round(stats.mtimeMs * 1_000).toString(16)}-${size.toString(16)}`
-      : hash('sha256', body, 'hex').slice(0, 24)
-  // RFC 9110 8.8.2.1: never later than Date.
-  const modified = new Date(Math.min(stats.mtimeMs, Date.now())).toUTCString()
+  const modified = lastModified(stats)
   const validatorLines =
-    `ETag: "${version}${coding === null ? '' : `-${coding}`}"\r\nLast-Modified: ${modified}\r\n` +
+    `ETag: "${version}${coding === null ? '' : `-${coding}`}"\r\n` +
+    (modified === null ? '' : `Last-Modified: ${modified}\r\n`) +
     (hasOthers ? 'Vary: Accept-Encoding\r\n' : '')
   const encoding = coding === null ? '' : `Content-Encoding: ${coding}\r\n`
   const lines = `Content-Type: ${type}\r\n${encoding}${validatorLines}Accept-Ranges: bytes\r\n`

@@ -14,6 +14,7 @@ import {
 import { describeError } from '../../shared/errors.ts'
 import { meetsPreconditions, selectAnswer } from '../../shared/http1/conditions.ts'
 import { readerOf } from '../../shared/http1/field-lines.ts'
+import { parseDate } from '../../shared/http1/parse-date.ts'
 import type { OpenFile, Variant } from './folder.ts'
 import { manifest } from './manifest.ts'
 
@@ -172,7 +173,13 @@ function partFor(
   const response = readerOf(`${validatorLines}Date: ${httpDate()}\r\n`)
   const empty = { lines: validatorLines, from: 0, to: 0 }
   if (!meetsPreconditions(request, response)) return { ...empty, status: 412 }
-  const answer = selectAnswer(outgoing.method, request, response, size)
+  // A rollback brings back an older time, so only the file's own date shows that the client has this content.
+  const isCurrent =
+    parseDate(request('if-modified-since') ?? '') ===
+    (parseDate(response('last-modified') ?? '') ?? NaN)
+  const conditions: typeof request = (name) =>
+    name === 'if-modified-since' && !isCurrent ? undefined : request(name)
+  const answer = selectAnswer(outgoing.method, conditions, response, size)
   if (answer.type === 'whole') return whole
   if (answer.type === 'not-modified') return { ...empty, status: 304 }
   if (answer.type === 'no-such-part')

@@ -5,6 +5,7 @@ import {
   type TargetCredential,
 } from '../../gateway/plugin.ts'
 import { maySendTo } from '../../shared/definitions/secrets/secret-hosts.ts'
+import { convertChunks } from './aws-chunked.ts'
 import { failure, targetRefusal, unlistedTarget, mapAwaitable, type Login } from './login.ts'
 import type { AwsOptions } from './options.ts'
 import { service } from './service.ts'
@@ -22,6 +23,7 @@ export function awsLogin(options: AwsOptions, services: PluginServices): Login {
   })
   return {
     ...(!isS3(options.service) && { bodyBytesMax: options.bodyBytesMax ?? BODY_BYTES_DEFAULT }),
+    convertBody: (head) => convertChunks(head, { isS3: isS3(options.service) }),
     credential(target) {
       if (options.secretAccessKey !== undefined) {
         const given = givenCredentials(options, target, services)

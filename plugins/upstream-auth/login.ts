@@ -4,6 +4,8 @@ import {
   withReason,
   type AttemptTarget,
   type Awaitable,
+  type BodyFilter,
+  type HeadEdits,
   type PluginServices,
   type Reply,
   type RequestContext,
@@ -22,6 +24,8 @@ export type Login = {
   ) => Awaitable<TargetCredential | Reply>
   /** The whole request body is needed, up to this size. */
   readonly bodyBytesMax?: number
+  /** Edits the headers of a request whose body must be converted for this login, and returns the filter. A reply refuses it. */
+  readonly convertBody?: (head: HeadEdits) => BodyFilter | Reply | null
   /** A rejected request is sent again, if the gateway still has its body. */
   readonly replays?: true
   /** The public keys that verify the credential, as JWKs. */

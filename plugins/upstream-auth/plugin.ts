@@ -2,8 +2,9 @@ import {
   JSON_LINE,
   markAsPersonal,
   RequestState,
-  type AttemptTarget,
+  type BodyFilter,
   type CompilePlugin,
+  type HeadEdits,
   type PluginServices,
   type PluginSite,
   type Reply,
@@ -27,6 +28,7 @@ type State = {
   /** The key of the route's own upstream. */
   readonly ownKey: string | undefined
   subjects: ReadonlyMap<Login, string> | null
+  conversion?: BodyFilter
 }
 
 const STATES = new RequestState<State>()
@@ -52,10 +54,11 @@ export const compile: CompilePlugin<typeof declaration> = (options, services, si
   const personal = logins.filter(({ subjectOf }) => subjectOf !== undefined)
   const publishes = jwksPath !== false && logins.some(({ publicKeys }) => publicKeys !== undefined)
   const onlyKey = onlyUpstreamOf(site)
-  const loginFor = ({ upstream: { key } }: AttemptTarget, state?: State): Login | Reply | null => {
-    const login = named.get(key) ?? (key === state?.ownKey ? own : null)
+  const loginFor = (key: string | undefined, state?: State): Login | Reply | null => {
+    const login = named.get(key ?? '') ?? (key === state?.ownKey ? own : null)
     return login === null && own !== null && state?.ownKey === undefined ? NO_OWN_UPSTREAM : login
   }
+  const buffering = compileBuffering(logins)
   const counted = (reply: Reply): Reply => {
     services.metrics.of(manifest).failures.add(1)
     return reply
@@ -74,7 +77,11 @@ export const compile: CompilePlugin<typeof declaration> = (options, services, si
       STATES.set(context, { ownKey: context.upstream?.key ?? onlyKey, subjects: null })
       return undefined
     },
-    requestBody: compileBuffering(logins),
+    ...(logins.some(({ convertBody }) => convertBody) && {
+      requestHead: (head, context) =>
+        prepareBody(loginFor(context.upstream?.key ?? onlyKey, STATES.get(context)), head, context),
+    }),
+    requestBody: (context) => STATES.get(context)?.conversion ?? buffering(context),
     respond(context) {
       const state = STATES.get(context)
       if (state === undefined || personal.length === 0) return undefined
@@ -84,7 +91,7 @@ export const compile: CompilePlugin<typeof declaration> = (options, services, si
     },
     credential(target, context) {
       const state = STATES.get(context)
-      const login = loginFor(target, state)
+      const login = loginFor(target.upstream.key, state)
       if (login === null) return null
       if ('status' in login) return counted(login)
       if (target.url.startsWith('api:')) return counted(TO_API)
@@ -108,6 +115,19 @@ function onlyUpstreamOf({ plugins }: PluginSite): string | undefined {
   )
   const [only, second] = new Set(called.map(({ upstream }) => upstream))
   return only === undefined || second !== undefined ? undefined : definitionKey('Upstream', only)
+}
+
+function prepareBody(
+  login: Login | Reply | null,
+  head: HeadEdits,
+  context: RequestContext,
+): Reply | undefined {
+  const state = STATES.get(context)
+  if (login === null || 'status' in login || state === undefined) return undefined
+  const result = context.exchange.bodyLength === 0 ? null : login.convertBody?.(head)
+  if (result && 'status' in result) return result
+  if (result) state.conversion = result
+  return undefined
 }
 
 function compileBuffering(logins: readonly Login[]): (context: RequestContext) => WholeBody | null {

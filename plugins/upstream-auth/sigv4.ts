@@ -15,15 +15,16 @@ const SIGNED_LINE = /^(content-type|x-amz-[^:]*):([^\r]*)/gim
 /** AWS rejects a request with a second signature. */
 const PRESIGNED =
   /^X-Amz-(?:Algorithm|Credential|Date|Expires|Security-Token|Signature|SignedHeaders)$/i
-/** The body has the SDKs' `aws-chunked` framing, which S3 must know. */
-const CHUNKED_PAYLOAD = /^x-amz-content-sha256:[ \t]*(STREAMING-UNSIGNED-PAYLOAD-TRAILER)/im
+/** The body has the SDKs' `aws-chunked` framing without signatures, which S3 must know. */
+export const UNSIGNED_CHUNKS = 'STREAMING-UNSIGNED-PAYLOAD-TRAILER'
+const CLIENTS_PAYLOAD = /^x-amz-content-sha256:[ \t]*(\S*)/im
 
 /** Whether a service follows the rules of S3: paths are not normalized, and the body need not be signed. */
 export function isS3(service: string): boolean {
   return service === 's3' || service.startsWith('s3-')
 }
 
-/** Returns the path and the header lines of the signed request. The query is sent in the form that was signed. */
+/** Returns the path and the header lines of the signed request. The query keeps its order and its encoding. */
 export function signV4(
   request: FinalRequest,
   { region, service }: { readonly region: string; readonly service: string },
@@ -32,7 +33,7 @@ export function signV4(
 ): Pick<FinalRequest, 'path' | 'lines'> {
   const [givenPath, givenQuery] = splitAt(request.path, '?')
   const path = isS3(service) ? givenPath.split('/').map(reencoded).join('/') : givenPath
-  const query = canonicalQuery(givenQuery)
+  const query = unambiguousQuery(givenQuery)
   const time = new Date(nowMs).toISOString().replaceAll(/[-:]|\.\d+/g, '')
   const payload = payloadOf(request, service)
   const lines =
@@ -43,7 +44,7 @@ export function signV4(
   const canonical = [
     request.method,
     isS3(service) ? path : normalized(path).split('/').map(encoded).join('/'),
-    query,
+    canonicalQuery(query),
     headers.map(([name, value]) => `${name}:${value}\n`).join(''),
     names,
     payload,
@@ -68,9 +69,11 @@ export function signV4(
 }
 
 function payloadOf({ body, bodyLength, lines }: FinalRequest, service: string): string {
-  const chunked = isS3(service) ? CHUNKED_PAYLOAD.exec(lines)?.[1] : undefined
-  if (chunked !== undefined) return chunked
-  return body === null && bodyLength !== 0 ? 'UNSIGNED-PAYLOAD' : hash('sha256', body ?? '')
+  const given = isS3(service) ? (CLIENTS_PAYLOAD.exec(lines)?.[1] ?? '') : ''
+  if (given === UNSIGNED_CHUNKS) return given
+  if (body !== null || bodyLength === 0) return hash('sha256', body ?? '')
+  // With the client's hash, S3 rejects an upload that was damaged on its way.
+  return /^[\da-f]{64}$/.test(given) ? given : 'UNSIGNED-PAYLOAD'
 }
 
 function signedHeaders(host: string, lines: string): [string, string][] {
@@ -83,13 +86,20 @@ function signedHeaders(host: string, lines: string): [string, string][] {
   return [...headers].toSorted(byNameAndValue)
 }
 
-/** A `+` is a space, as in a form. */
-function canonicalQuery(query: string): string {
+/** Servers differ on `+` and `;`, so both are encoded. A `+` is a space, as in a form. */
+function unambiguousQuery(query: string): string {
   return query
+    .replaceAll('+', '%20')
+    .replaceAll(';', '%3B')
     .split('&')
-    .map((pair) => splitAt(pair.replaceAll('+', ' '), '='))
+    .filter((pair) => pair !== '' && !PRESIGNED.test(reencoded(splitAt(pair, '=')[0])))
+    .join('&')
+}
+
+function canonicalQuery(query: string): string {
+  return (query === '' ? [] : query.split('&'))
+    .map((pair) => splitAt(pair, '='))
     .map(([name, value]): [string, string] => [reencoded(name), reencoded(value)])
-    .filter(([name]) => name !== '' && !PRESIGNED.test(name))
     .toSorted(byNameAndValue)
     .map((pair) => pair.join('='))
     .join('&')

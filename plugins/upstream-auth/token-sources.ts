@@ -155,9 +155,11 @@ function tokenIn(
 ): Issued {
   const { access_token: value, token_type: type, expires_in: seconds } = body
   if (!isToken(value)) return tokenFailure(`${endpoint} returned no usable \`access_token\``)
-  if (typeof type === 'string' && !/^(?:bearer|n_a|)$/i.test(type)) {
-    return tokenFailure(`${endpoint} returned a \`token_type\` other than Bearer`)
-  }
+  // Issuers have many names for a bearer token, such as `BearerToken` of Apigee.
+  if (typeof type === 'string' && /^(?:d?pop|mac)$/i.test(type))
+    return tokenFailure(
+      `${endpoint} returned a ${type} token, which needs a proof: configure it for bearer tokens`,
+    )
   const givenMs = Number.parseFloat(String(seconds)) * 1_000
   const ownMs = Number.isNaN(givenMs) ? (leftMsOf(value) ?? LIFETIME_MS_DEFAULT) : givenMs
   // An expired token of a caller must not go on working from the cache.

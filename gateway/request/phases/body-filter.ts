@@ -10,6 +10,8 @@ export type BodyFilter = StreamedBody | WholeBody
 export type StreamedBody = {
   /** The filter does not change the length of the body, so Content-Length stays. */
   readonly keepsLength?: true
+  /** For a request body: the number of bytes that the filter passes, if that is known before. It becomes the Content-Length. */
+  readonly length?: number
   /** Gets a piece, and forwards bytes with `pass`. Returns what `pass` returned, or a reply to refuse the message. */
   readonly data: (bytes: Buffer, from: number, to: number, pass: TakeBytes) => boolean | Reply
   /** The body has ended. May forward more bytes. A reply refuses the message, so keep the last bytes back until here. */

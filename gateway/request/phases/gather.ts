@@ -1,6 +1,6 @@
-import { isWhole, type BodyFilter } from './body-filter.ts'
+import { isStreamed, isWhole, type BodyFilter } from './body-filter.ts'
 import type { RequestContext } from '../context.ts'
-import { keepLength, requestFilters } from './body-filters.ts'
+import { requestFilters } from './body-filters.ts'
 import { GatheredBody } from './gathered-body.ts'
 import { BODY_TOO_LARGE, type Reply, type StageResult } from '../../http/reply.ts'
 
@@ -11,7 +11,8 @@ export function gatherStage(context: RequestContext): Gathering | undefined {
   if (filters === null) return undefined
   if (filters.some(isWhole)) return new Gathering(context, filters)
   context.internal.bodyFilters = filters
-  if (!keepLength(filters)) context.outgoing.bodyLength = null
+  for (const { keepsLength, length = null } of filters.filter(isStreamed))
+    if (keepsLength !== true) context.outgoing.bodyLength = length
   return undefined
 }
 

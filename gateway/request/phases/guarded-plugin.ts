@@ -342,6 +342,7 @@ function guardedFilters(
     }
     return {
       ...(filter.keepsLength === true && { keepsLength: true }),
+      ...(Number.isSafeInteger(filter.length) && { length: Number(filter.length) }),
       data: (bytes, from, to, pass) =>
         scope.expect(() => filter.data(bytes, from, to, pass), isBoolean),
       end: (pass) => scope.expect(() => filter.end?.(pass), isUndefined),

@@ -99,6 +99,32 @@ test('conditions and ranges follow RFC 9110, for small and large files', async (
   }
 })
 
+test('other content has other validators, whatever its size and time', async () => {
+  const site = await startSite({})
+  const deploy = async (byte: string, seconds: number, size = 100_000) => {
+    const path = join(site.dir, 'www', 'a')
+    await mkdir(join(path, '..'), { recursive: true })
+    await writeFile(`${path}.new`, Buffer.alloc(size, byte))
+    await utimes(`${path}.new`, seconds, seconds)
+    await rename(`${path}.new`, path)
+    site.expire()
+    return (await site.get('/a', {}, 'HEAD')).headers
+  }
+  const statusWith = async (name: string, value = '') =>
+    (await site.get('/a', { [name]: value }, 'HEAD')).status
+  for (const size of [100_000, 17 * 1_024 * 1_024]) {
+    const { etag } = await deploy('a', 1, size)
+    await deploy('b', 1, size)
+    expect(await statusWith('if-none-match', etag)).toBe(200)
+  }
+  expect((await deploy('a', 1)).etag).toBe((await deploy('a', 1_700_000_000)).etag)
+  const newer = await deploy('b', 1_700_000_100)
+  await deploy('a', 1_700_000_000)
+  expect(await statusWith('if-modified-since', newer['last-modified'])).toBe(200)
+  expect(await deploy('a', 1)).not.toHaveProperty('last-modified')
+  expect(await statusWith('if-modified-since', new Date(1_000).toUTCString())).toBe(200)
+})
+
 test('a precompressed variant has its own ETag, and every variant has Vary', async () => {
   const files = { 'a.css': 'plain', 'a.css.br': 'br', 'a.css.zst': 'zstd', 'a.css.gz': 'gzip' }
   const off = {

@@ -65,10 +65,90 @@ test.each(['execute-api', 's3'])(
       `PUT /a HTTP/1.1\r\n${head}Content-Type: text/plain\r\nContent-Length: 2\r\n\r\nhi`,
     )
     await expectSigned(target, service, paths.length + 1)
-    expect(target.seen.at(-2)?.url).toBe('/?q=a%20b%2B%3A%2C%2F%3D~%3A')
+    expect(target.seen.at(-3)?.url).toBe('/?b=2&a=1&a-b=3&a=0&c')
+    expect(target.seen.at(-2)?.url).toBe('/?q=a%20b%2B:,/=%7E%3a&=x')
     expect(target.seen.at(-1)?.headers['x-amz-content-sha256']).toMatch(
       service === 's3' ? /^UNSIGNED-PAYLOAD$/ : /^[\da-f]{64}$/,
     )
+  },
+)
+
+const SIGNATURE = `;chunk-signature=${'0'.repeat(64)}`
+const SIGNED_CHUNKS = 'STREAMING-AWS4-HMAC-SHA256-PAYLOAD'
+const chunks = (...parts: string[]): string =>
+  parts.map((part) => `${part.length.toString(16)}${SIGNATURE}\r\n${part}\r\n`).join('')
+
+async function startUploads(service = 's3') {
+  const target = await startServer()
+  const plugins = { 'upstream-auth': awsFor(service) }
+  const gateway = await startGateway(...SECRETS, api('aws', '/', targets(target.url), { plugins }))
+  const put = (form: string, length: number, body: string, more: object = {}) =>
+    gateway.send('/bucket/key', {
+      method: 'PUT',
+      body,
+      headers: {
+        'x-amz-content-sha256': form,
+        'x-amz-decoded-content-length': `${length}`,
+        ...more,
+      },
+    })
+  return { ...gateway, target, put }
+}
+
+test('an upload in signed chunks reaches S3 without its framing', async () => {
+  const { target, put } = await startUploads()
+  const large = 'x\r\n'.repeat(100_000)
+  await put(SIGNED_CHUNKS, 5, chunks('hel', 'lo', ''), { 'content-encoding': 'aws-chunked, gzip' })
+  await put('STREAMING-AWS4-ECDSA-P256-SHA256-PAYLOAD', 0, chunks(''))
+  await put(SIGNED_CHUNKS, large.length, chunks(large, ''), { 'content-encoding': 'aws-chunked' })
+  expect(
+    target.seen.map(({ body, headers }) => [
+      body,
+      headers['content-length'],
+      headers['content-encoding'],
+    ]),
+  ).toEqual([
+    ['hello', '5', 'gzip'],
+    ['', '0', undefined],
+    [large, '300000', undefined],
+  ])
+  expect(target.seen[0]?.headers).not.toHaveProperty('x-amz-decoded-content-length')
+  await expectSigned(target, 's3', 3)
+})
+
+test('the checksum after signed chunks reaches S3, and so does the hash of a plain upload', async () => {
+  const { target, put } = await startUploads()
+  const trailers = `x-amz-checksum-crc32:NhCmhg==\n\r\nx-amz-trailer-signature:00\r\n\r\n`
+  await put(`${SIGNED_CHUNKS}-TRAILER`, 5, `${chunks('hello')}0${SIGNATURE}\r\n${trailers}`)
+  await put('a'.repeat(64), 5, 'hello')
+  expect(target.seen.map(({ body, headers }) => [headers['x-amz-content-sha256'], body])).toEqual([
+    [
+      'STREAMING-UNSIGNED-PAYLOAD-TRAILER',
+      '5\r\nhello\r\n0\r\nx-amz-checksum-crc32:NhCmhg==\r\n\r\n',
+    ],
+    ['a'.repeat(64), 'hello'],
+  ])
+})
+
+test.each([
+  ['s3', SIGNED_CHUNKS, 5, chunks('hello'), 'ends before'],
+  ['s3', SIGNED_CHUNKS, 5, chunks('hello', '!', ''), 'X-Amz-Decoded-Content-Length'],
+  ['s3', SIGNED_CHUNKS, 6, chunks('hello', ''), 'X-Amz-Decoded-Content-Length'],
+  ['s3', SIGNED_CHUNKS, 0, chunks('hello', ''), 'X-Amz-Decoded-Content-Length'],
+  ['s3', SIGNED_CHUNKS, NaN, chunks('hello', ''), 'X-Amz-Decoded-Content-Length'],
+  ['s3', SIGNED_CHUNKS, 5, 'hello\r\n', 'size of a chunk'],
+  ['s3', 'STREAMING-FUTURE', 5, 'hello', 'cannot be signed again'],
+  ['transcribe', 'STREAMING-AWS4-HMAC-SHA256-EVENTS', 5, 'hello', 'cannot be signed again'],
+  ['lambda', 'STREAMING-UNSIGNED-PAYLOAD-TRAILER', 5, 'hello', 'cannot be signed again'],
+])(
+  '%s never gets a whole body that cannot be converted (%#)',
+  async (service, form, length, body, text) => {
+    const { target, put } = await startUploads(service)
+    expect(await put(form, length, body)).toEqual({
+      status: 400,
+      body: expect.stringContaining(text),
+    })
+    expect(target.seen).toEqual([])
   },
 )
 

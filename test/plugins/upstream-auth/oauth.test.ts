@@ -115,6 +115,17 @@ test.each([
   expect([(await send()).status, target.seen]).toEqual([502, []])
 })
 
+test.each(['BearerToken', 'JWT', 'access_token'])(
+  'a token of the type %s is sent as Bearer',
+  async (type) => {
+    const { send, issuer, target } = await start()
+    issuer.respond = (_request, response) =>
+      response.end(`{"access_token":"a","token_type":"${type}"}`)
+    await send()
+    expect(authorizations(target)).toEqual(['Bearer a'])
+  },
+)
+
 test('after a 401, one new token is fetched, and each request is sent again with its body', async () => {
   const { send, issuer, target, mirror } = await start()
   target.respond = rejecting(/token-1/)

@@ -14,7 +14,13 @@ const ERROR_PREFIX = 'urn:ietf:params:acme:error:'
 
 // Plain HTTP would expose the account and allow false certificates (RFC 8555 6.1).
 const url = z.url({ protocol: /^https$/ })
-const problemSchema = z.object({ type: z.string().optional(), detail: z.string().optional() })
+const problemSchema = z.object({
+  type: z.string().optional(),
+  detail: z.string().optional(),
+  subproblems: z
+    .array(z.object({ identifier: z.object({ value: z.string() }).optional() }))
+    .optional(),
+})
 const directorySchema = z.object({
   newNonce: url,
   newAccount: url,
@@ -63,15 +69,18 @@ export class AcmeError extends Error {
   readonly isTemporary: boolean
   /** The time from Retry-After in milliseconds since 1970, or 0. */
   readonly retryAtMs: number
+  /** The hosts that the authority has refused. Empty: the error is not about certain hosts. */
+  readonly hosts: readonly string[]
 
   constructor(
     message: string,
-    facts: Partial<Pick<AcmeError, 'type' | 'isTemporary' | 'retryAtMs'>> = {},
+    facts: Partial<Pick<AcmeError, 'type' | 'isTemporary' | 'retryAtMs' | 'hosts'>> = {},
   ) {
     super(message)
     this.type = facts.type ?? ''
     this.isTemporary = facts.isTemporary ?? false
     this.retryAtMs = facts.retryAtMs ?? 0
+    this.hosts = facts.hosts ?? []
   }
 }
 
@@ -244,6 +253,8 @@ async function send(
       type,
       isTemporary: status >= 500 || status === 429 || type === 'badNonce',
       retryAtMs: retryAtOf(response, options),
+      // RFC 8555 6.7.1
+      hosts: problem?.subproblems?.flatMap(({ identifier }) => identifier?.value ?? []) ?? [],
     },
   )
 }

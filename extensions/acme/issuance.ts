@@ -10,7 +10,11 @@ import {
 } from '../../shared/definitions/certificate-hosts.ts'
 import { inputOf, type Definition, secretPathsOf } from '../../shared/definitions/kinds.ts'
 import { managedFieldsOf, withManaged } from '../../shared/definitions/managed.ts'
-import type { Challenge, ManagedError } from '../../shared/definitions/managed-status.ts'
+import type {
+  Challenge,
+  ManagedError,
+  ManagedStatus,
+} from '../../shared/definitions/managed-status.ts'
 import { isSealed } from '../../shared/definitions/secrets/secret-values.ts'
 import { sameJson } from '../../shared/routing/same-json.ts'
 import {
@@ -83,8 +87,30 @@ export class Issuance {
 
   /** The newest issued certificate that fits the spec, even if it has expired. */
   get current(): Issued | undefined {
+    return this.issuedFor(this.hosts)
+  }
+
+  /** The certificate for gateways: `current`, or a newer one that lacks refused hosts. */
+  get served(): Issued | undefined {
+    const { current, hosts, product } = this
     return this.record.issued.find(
-      ({ product, certificate }) => product === this.product && coversAll(certificate, this.hosts),
+      (each) =>
+        each === current ||
+        (each.isPartial &&
+          each.product === product &&
+          hosts.some((host) => coversAll(each.certificate, [host]))),
+    )
+  }
+
+  /** The hosts of the pending or the next order. */
+  get orderedHosts(): readonly string[] {
+    return this.hosts.filter((host) => this.failure?.skippedHosts?.includes(host) !== true)
+  }
+
+  /** Returns the newest certificate of the spec's product that covers these hosts. */
+  issuedFor(hosts: readonly string[]): Issued | undefined {
+    return this.record.issued.find(
+      ({ product, certificate }) => product === this.product && coversAll(certificate, hosts),
     )
   }
 
@@ -115,8 +141,9 @@ export class Issuance {
     const { name, certificate } = this
     const before = this.record
     this.record = { ...before, ...change }
-    const { current } = this
+    const { served: current } = this
     const status = {
+      previous: current?.isPartial && this.#previousOf(current),
       challenges: this.record.order && challenges.length > 0 ? challenges : undefined,
       error: this.#errorOf(waiting),
       renewsAt:
@@ -169,6 +196,21 @@ export class Issuance {
       if (kind === 'AcmeOrder') this.#recordRevision = revision
       else this.certificate = { ...withManaged(certificate, fields), revision }
     }
+  }
+
+  /** A host may be refused for a passing reason, so it keeps its last certificate until that expires. */
+  #previousOf(served: Issued): ManagedStatus['previous'] {
+    const missing = this.hosts.filter((host) => !coversAll(served.certificate, [host]))
+    for (const { certificate, key } of this.record.issued) {
+      const hosts = missing.filter((host) => coversAll(certificate, [host]))
+      if (hosts.length > 0 && validityOf(certificate).toMs > this.#api.clock.now())
+        return {
+          hosts,
+          certificate,
+          key: this.seal('Certificate', 'spec.status.previous.key', key),
+        }
+    }
+    return undefined
   }
 
   get #isKeyLost(): boolean {

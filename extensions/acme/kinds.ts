@@ -15,6 +15,7 @@ const issuedSchema = z.strictObject({
   product: productSchema,
   certificate: z.string().describe('The chain, as PEM.'),
   key: secretSchema,
+  isPartial: z.literal(true).optional().describe('It lacks hosts that the authority has refused.'),
   renewsAtMs: z.number().describe('The planned renewal, in milliseconds since 1970.'),
   keptUntilMs: z
     .number()
@@ -47,6 +48,10 @@ export const recordSchema = z.strictObject({
       message: z.string(),
       sinceMs: z.number(),
       retryAtMs: z.number(),
+      skippedHosts: z
+        .array(z.string())
+        .optional()
+        .describe('Refused hosts, which the next order leaves out.'),
       notBeforeMs: z.number().describe('From Retry-After. 0 without it.'),
     })
     .optional()

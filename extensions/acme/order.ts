@@ -72,7 +72,7 @@ export async function runOrder(attempt: Attempt): Promise<Outcome> {
       { isTemporary: order.status !== 'invalid' },
     )
   const certificate = await client.download(order.certificate)
-  const fault = faultOf(certificate, pending.key, issuance.hosts)
+  const fault = faultOf(certificate, pending.key, issuance.orderedHosts)
   if (fault !== null) throw new AcmeError(`the authority sent an unusable certificate: ${fault}`)
   return { certificate, key: pending.key }
 }
@@ -117,7 +117,7 @@ async function findOrder(
   { issuance }: Attempt,
   client: AcmeClient,
 ): Promise<readonly [PendingOrder, Order]> {
-  const { record, acme, hosts, request, current } = issuance
+  const { record, acme, orderedHosts: hosts, request, current } = issuance
   if (record.order !== undefined)
     return [record.order, (await client.post(record.order.url, null, ORDER)).body]
   const { newOrder, renewalInfo, meta } = client.directory
@@ -173,7 +173,7 @@ async function finalize(
   pending: PendingOrder,
   order: Order,
 ): Promise<void> {
-  const csr = await createRequest(pending.key, issuance.hosts)
+  const csr = await createRequest(pending.key, issuance.orderedHosts)
   // A leader that was cut off must not finalize at the same time as its successor.
   await api.plane.readBarrier(api.bounds.catchUpMs)
   await client.post(order.finalize, { csr }, ORDER).catch((error: unknown) => {

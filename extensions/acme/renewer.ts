@@ -229,10 +229,16 @@ async function advance(attempt: Attempt, task: Task): Promise<number> {
     await deleteRecords(attempt)
     await issuance.save('the order is outdated', { record: { order: undefined } })
   }
-  const { current, record } = issuance
-  if (current !== undefined && issuance.certificate.spec.certificate !== current.certificate)
+  const { current, served, record } = issuance
+  if (served !== undefined && issuance.certificate.spec.certificate !== served.certificate)
     await issuance.save('restored')
-  if (current !== undefined && record.order === undefined && record.renew === undefined) {
+  const isComplete = current === served && issuance.failure?.skippedHosts === undefined
+  if (
+    current !== undefined &&
+    isComplete &&
+    record.order === undefined &&
+    record.renew === undefined
+  ) {
     const checked =
       task.windowDueAtMs <= clock.now() ? await withWindow(attempt, task, current) : current
     const renewsAtMs = Math.max(checked.renewsAtMs, checked.keptUntilMs)
@@ -265,20 +271,30 @@ async function order(attempt: Attempt, task: Task): Promise<number> {
     return api.clock.now() + WAITING_MS
   }
   await deleteRecords(attempt)
-  const { current, product, record } = issuance
+  const { product, record, failure, orderedHosts } = issuance
+  const isPartial = failure?.skippedHosts !== undefined
+  const current = issuance.issuedFor(orderedHosts)
   const nowMs = api.clock.now()
   const validity = remainingValidity(outcome.certificate, nowMs)
   const keptUntilMs = current === undefined ? 0 : nowMs + minimumAgeMs(validity)
   const added = await withWindow(attempt, task, {
     ...outcome,
     product,
+    ...(isPartial && { isPartial }),
     keptUntilMs,
     renewsAtMs: renewalByLifetime(validity),
   })
-  const issued = withIssued(record.issued, added, current, nowMs)
+  const issued = withIssued(record.issued, added, isPartial ? undefined : current, nowMs)
+  const remaining = isPartial
+    ? {
+        ...failure,
+        skippedHosts: undefined,
+        retryAtMs: retryAfterRefusal(failure.refusals, nowMs, added),
+      }
+    : undefined
   const expiresAt = new Date(validity.toMs).toISOString()
   await issuance.save(`issued, valid until ${expiresAt}`, {
-    record: { issued, order: undefined, failure: undefined, renew: undefined },
+    record: { issued, order: undefined, failure: remaining, renew: undefined },
   })
   api.logger.info({ certificate: issuance.name, expiresAt }, 'a certificate was issued')
   await deleteUnusedAccounts(api)
@@ -292,9 +308,13 @@ async function fail(attempt: Attempt, error: AcmeError): Promise<number> {
   const isCheap = error.isTemporary && error.type !== 'rateLimited'
   const outages = isCheap ? (last?.outages ?? 0) + 1 : 0
   const refusals = (last?.refusals ?? 0) + (isCheap ? 0 : 1)
+  const { skippedHosts, others } = planWithout(attempt, error)
+  const pausedUntilMs = isCheap
+    ? nowMs + pauseAfterOutageMs(outages)
+    : retryAfterRefusal(refusals, nowMs, others)
   const retryAtMs = Math.max(
     error.retryAtMs,
-    nowMs + (isCheap ? pauseAfterOutageMs(outages) : pauseAfterRefusalMs(refusals)),
+    skippedHosts && !error.isTemporary ? nowMs : pausedUntilMs,
   )
   const message = error.message.replaceAll(/\p{Cc}+/gu, ' ').slice(0, MESSAGE_CHARS_MAX)
   const failure = {
@@ -304,6 +324,7 @@ async function fail(attempt: Attempt, error: AcmeError): Promise<number> {
     message,
     sinceMs: last?.sinceMs ?? nowMs,
     retryAtMs,
+    skippedHosts,
     notBeforeMs: error.retryAtMs,
   }
   if (!error.isTemporary) await deleteRecords(attempt)
@@ -315,6 +336,35 @@ async function fail(attempt: Attempt, error: AcmeError): Promise<number> {
     'a certificate could not be issued',
   )
   return retryAtMs
+}
+
+/**
+ * One refused host must not let the others expire. `skippedHosts`: the next order leaves these out, because the others are due.
+ * `others`: the certificate that they have.
+ */
+function planWithout(
+  { api, issuance }: Attempt,
+  { hosts: refused, isTemporary }: AcmeError,
+): { readonly skippedHosts?: string[] | undefined; readonly others?: Issued | undefined } {
+  const { failure, hosts, record } = issuance
+  // A temporary error keeps the pending order. After any other, an order that has left hosts out is followed by a complete one.
+  if (isTemporary) return { skippedHosts: failure?.skippedHosts }
+  // The authorization for a wildcard names its domain.
+  const { skipped = [], rest = [] } = Object.groupBy(hosts, (host) =>
+    refused.some((each) => host === each || host === `*.${each}`) ? 'skipped' : 'rest',
+  )
+  if (failure?.skippedHosts || skipped.length === 0 || rest.length === 0) return {}
+  const others = issuance.issuedFor(rest)
+  const dueAtMs =
+    others === undefined || record.renew ? 0 : Math.max(others.renewsAtMs, others.keptUntilMs)
+  return dueAtMs <= api.clock.now() ? { skippedHosts: skipped } : { others }
+}
+
+/** When the pause after a refusal ends. It never outlasts the renewal of the hosts that were not refused. */
+function retryAfterRefusal(refusals: number, nowMs: number, others?: Issued): number {
+  const renewsAtMs =
+    others === undefined ? Infinity : Math.max(others.renewsAtMs, others.keptUntilMs)
+  return Math.min(nowMs + pauseAfterRefusalMs(refusals), Math.max(renewsAtMs, nowMs + WAITING_MS))
 }
 
 /** A leftover TXT record is harmless, so a failure is only logged. */

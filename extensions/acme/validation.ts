@@ -48,7 +48,7 @@ export async function readOffers(
   for (const authorizationUrl of urls) {
     const { body } = await client.post(authorizationUrl, null, AUTHORIZATION)
     if (body.status === 'valid') continue
-    if (body.status !== 'pending') throw refusalOf(body)
+    if (body.status !== 'pending') throw refusalOf([body])
     const host = body.identifier.value
     // The DNS webhook must not be asked for other names, whatever the authority says.
     if (!attempt.issuance.hosts.some((each) => each === host || each === `*.${host}`))
@@ -197,6 +197,7 @@ export async function validate(
       if (!(error instanceof AcmeError) || error.type !== 'malformed') throw error
     })
   for (const offer of offers) await start(offer)
+  const refused: Authorization[] = []
   for (const offer of offers) {
     let validations = 1
     await poll(attempt, `the validation of ${offer.host}`, async () => {
@@ -206,16 +207,23 @@ export async function validate(
       if (status === 'valid') return null
       const challenge = challenges.find(({ url }) => url === offer.url)
       const hasFailed = challenge?.status === 'pending' && !!challenge.error
-      if (status !== 'pending' || (hasFailed && validations++ === VALIDATIONS_MAX))
-        throw refusalOf(fetched.body)
+      if (status !== 'pending' || (hasFailed && validations++ === VALIDATIONS_MAX)) {
+        refused.push(fetched.body)
+        return null
+      }
       if (hasFailed) await start(offer)
       return fetched.retryAtMs
     })
   }
+  if (refused.length > 0) throw refusalOf(refused)
 }
 
-function refusalOf({ status, identifier, challenges }: z.infer<typeof AUTHORIZATION>): AcmeError {
-  const error = challenges.find((each) => each.error)?.error
-  const reason = error ? problemText(error) : `its authorization is ${status}`
-  return new AcmeError(`the authority could not validate ${identifier.value}: ${reason}`)
+type Authorization = z.infer<typeof AUTHORIZATION>
+
+/** Names all hosts, with the reason of the first. */
+function refusalOf(refused: readonly Authorization[]): AcmeError {
+  const hosts = refused.map(({ identifier }) => identifier.value)
+  const error = refused[0]?.challenges.find((each) => each.error)?.error
+  const reason = error ? problemText(error) : `its authorization is ${refused[0]?.status}`
+  return new AcmeError(`the authority could not validate ${hosts.join(', ')}: ${reason}`, { hosts })
 }

@@ -115,7 +115,7 @@ export const KINDS = {
     plural: 'certificates',
     summary:
       'A TLS certificate for the https port of gateways, and its client certificate requirements.',
-    secrets: [['key'], ['status', 'challenges', '*', 'key']],
+    secrets: [['key'], ['status', 'challenges', '*', 'key'], ['status', 'previous', 'key']],
   },
   Webhook: {
     plural: 'webhooks',
@@ -155,6 +155,7 @@ export const KINDS = {
     secrets: [
       ['definition', 'spec', 'key'],
       ['definition', 'spec', 'status', 'challenges', '*', 'key'],
+      ['definition', 'spec', 'status', 'previous', 'key'],
     ],
   },
   ...(Object.fromEntries<KindSpec>(EXTENSION_KINDS) as Record<ExtensionKind, KindSpec>),

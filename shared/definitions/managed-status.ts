@@ -24,6 +24,10 @@ export type ManagedStatus = {
   readonly error?: ManagedError | undefined
   /** The contents are not from the source in `from`, so the leader must read it now. */
   readonly isUnread?: true | undefined
+  /** The certificate for the hosts that the latest one lacks, because the authority has refused them. */
+  readonly previous?:
+    | { readonly hosts: readonly string[]; readonly certificate: string; readonly key: Sealed }
+    | undefined
   /** ISO 8601. */
   readonly renewsAt?: string | undefined
 }

@@ -54,6 +54,8 @@ type Entry = {
   /** The chain and the decrypted private key. Both are empty until a managed Certificate has them. */
   readonly cert: string
   readonly key: string
+  /** Serves the hosts that the latest certificate lacks. */
+  readonly previous?: Entry
   /** The servers for pending TLS-ALPN-01 challenges, by server name. */
   readonly challenges: ReadonlyMap<string, Server>
   readonly keyType: string | undefined
@@ -224,7 +226,7 @@ export class Certificates {
     // The schemas have validated this text, here or in a node with the same schemas.
     const { name, spec } = JSON.parse(text) as { name: string; spec: CertificateSpec }
     try {
-      this.#entries.set(name, this.#entryOf(name, spec))
+      this.#entries.set(name, this.#entryWithPrevious(name, spec))
       this.#unusable.delete(name)
     } catch (error) {
       // The previous version stays in use.
@@ -251,8 +253,22 @@ export class Certificates {
     }
   }
 
-  #entryOf(name: string, spec: CertificateSpec): Entry {
-    const place = { kind: 'Certificate', name, path: 'spec.key' }
+  #entryWithPrevious(name: string, spec: CertificateSpec): Entry {
+    const { status, ...rest } = spec
+    if (status?.previous === undefined) return this.#entryOf(name, spec)
+    const { hosts: left, certificate, key } = status.previous
+    const { own = [], hosts = [] } = Object.groupBy(hostsOfCertificate(spec), (host) =>
+      left.includes(host) ? 'hosts' : 'own',
+    )
+    const previous = { ...rest, default: false, hosts, certificate, key }
+    return {
+      ...this.#entryOf(name, { ...spec, hosts: own }),
+      previous: this.#entryOf(name, previous, 'spec.status.previous.key'),
+    }
+  }
+
+  #entryOf(name: string, spec: CertificateSpec, keyPath = 'spec.key'): Entry {
+    const place = { kind: 'Certificate', name, path: keyPath }
     const { certificate: cert = '', clients } = spec
     const key = cert === '' ? '' : openedText(this.#keys, place, spec.key)
     // Servers are created at the first handshake, which is too late to keep the previous version.
@@ -362,7 +378,10 @@ export class Certificates {
 
   /** Nodes refuse Certificates with different `clients` for one host. If some arrive anyway, the strictest one counts. */
   #index(): void {
-    const entries = Array.from(this.#entries.values()).toSorted(
+    const all = [...this.#entries.values()].flatMap((each) =>
+      each.previous ? [each, each.previous] : each,
+    )
+    const entries = all.toSorted(
       (a, b) =>
         MODES.indexOf(b.mode) - MODES.indexOf(a.mode) ||
         Number(a.spec.ports === undefined) - Number(b.spec.ports === undefined) ||

@@ -304,6 +304,44 @@ test('a wrong host pauses the orders, and shows in the table, the metrics and We
   })
 })
 
+test('hosts that have moved away keep their certificate, and the others are renewed', async (context) => {
+  const { info, url, relay, putCertificate, served, failure, run, gateways, cluster } =
+    await open(context)
+  const moved = ['moved.example.com', 'gone.example.com']
+  const dns = async (action: string) => {
+    for (const host of moved) {
+      const body = JSON.stringify({ host: `${host}.`, addresses: ['127.0.0.2'] })
+      await callInsecurely(`${info['dnsUrl']}/${action}`, { method: 'POST', body })
+    }
+  }
+  const leafOf = (host: string) => presented(gateways[0]?.httpsPort ?? 0, host)
+  await putCertificate(['stays.example.com', ...moved])
+  await served('stays.example.com')
+  const first = await leafOf('stays.example.com')
+  await dns('add-a')
+  // Another account has no valid authorizations.
+  await putCertificate(['stays.example.com', ...moved], { email: 'ops@example.com' })
+  await run('certificate renew shop')
+  await until(
+    'the renewal',
+    async () => (await leafOf('stays.example.com'))?.subjectAltName === 'DNS:stays.example.com',
+  )
+  expect((await leafOf('moved.example.com'))?.fingerprint256).toBe(first?.fingerprint256)
+  const { message } = await failure()
+  for (const host of moved) expect(message).toContain(host)
+  expect(message).not.toContain('stays.example.com')
+  expect(relay.calls('new-order')).toHaveLength(3)
+  expect((await call(url, 'GET /v1/certificates/shop')).text).not.toMatch(/sealed|previous/)
+  expect(cluster.node(0).raftLogText()).not.toContain('PRIVATE KEY')
+
+  await dns('clear-a')
+  await run('certificate renew shop')
+  await served('moved.example.com')
+  expect(cluster.node(0).state.get('Certificate', 'shop')?.spec).not.toHaveProperty(
+    'status.previous',
+  )
+})
+
 test('Retry-After holds, even against a manual renewal', async (context) => {
   const { relay, putCertificate, failure, run, status } = await open(context)
   const retryAt = new Date(Math.ceil(Date.now() / 1_000 + 86_400) * 1_000)

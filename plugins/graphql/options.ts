@@ -3,12 +3,14 @@ import { nameSchema, roleSchema } from '../../shared/definitions/common.ts'
 import { describeError } from '../../shared/errors.ts'
 import { ROLES_MAX } from '../../shared/limits.ts'
 import { declarePlugin } from '../../shared/plugins/declare.ts'
-import { hasField, readSchema, type Schema } from './schema.ts'
+import { hasField, readSchema, reduceSchema, type Schema } from './schema.ts'
 
 /** Entries in one list of `graphql`, such as `rules` or `persistedQueries`. @limit Other plugins */
 const GRAPHQL_LIST_MAX = 10_000
 /** Characters in `schema` of `graphql`. @limit Other plugins */
 const GRAPHQL_SCHEMA_CHARS_MAX = 512 * 1_024
+/** A larger schema is reduced, so that several routes can have one. */
+const SCHEMA_CHARS_KEPT_MAX = 128 * 1_024
 const MIB = 1_024 * 1_024
 
 const listOf = <Item extends z.ZodType>(item: Item) => z.array(item).min(1).max(GRAPHQL_LIST_MAX)
@@ -108,7 +110,7 @@ const graphqlSchema = z.strictObject({
   bodyBytesMax: z
     .int()
     .min(1)
-    .max(MIB)
+    .max(32 * MIB)
     .optional()
     .describe('Size of a request body or a WebSocket message, without files. Default 1 MiB.'),
   uploadBytesMax: z
@@ -153,6 +155,19 @@ export const declaration = declarePlugin({
     rules: [{ roles: ['developer'], introspection: true }],
   },
   codes: ['BODY_TOO_LARGE'],
+  documentOption: 'schema',
+  selectFromDocument(text) {
+    if (text.length <= SCHEMA_CHARS_KEPT_MAX) return null
+    try {
+      return {
+        text: reduceSchema(text),
+        kept: 'the types and their fields, without descriptions and arguments',
+      }
+    } catch {
+      // Validation reports the line.
+      return null
+    }
+  },
   options: graphqlSchema.superRefine((options, context) =>
     checkPolicies(options, (path, message) => context.addIssue({ code: 'custom', path, message })),
   ),

@@ -37,6 +37,30 @@ export function readSchema(text: string): Schema {
   return { roots, fields, related }
 }
 
+/** Removes from a schema in SDL everything that `readSchema` ignores. Throws like it. */
+export function reduceSchema(text: string): string {
+  const block = (head: string, members: readonly string[]): string =>
+    members.length === 0 ? `${head}\n` : `${head} { ${members.join(' ')} }\n`
+  const parts = definitionsOf(text).map((definition) => {
+    if ('operationTypes' in definition) {
+      const roots =
+        definition.operationTypes?.map(
+          ({ operation, type }) => `${operation}:${type.name.value}`,
+        ) ?? []
+      return roots.length === 0 ? '' : block('schema', roots)
+    }
+    if (!('interfaces' in definition)) return ''
+    const { kind, name, interfaces = [], fields = [] } = definition
+    const parents = interfaces.map((each) => each.name.value).join('&')
+    const head = `${kind.startsWith('Interface') ? 'interface' : 'type'} ${name.value}${parents && ` implements ${parents}`}`
+    return block(
+      head,
+      fields.map((field) => `${field.name.value}:${namedType(field.type)}`),
+    )
+  })
+  return parts.join('')
+}
+
 /** Whether a schema has `Type.field`, or the type of `Type.*`. */
 export function hasField({ fields, related }: Schema, field: string): boolean {
   return field.endsWith('.*') ? related.has(field.slice(0, -2)) : fields.has(field)

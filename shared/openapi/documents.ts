@@ -18,9 +18,7 @@ export function documentsIn(
   spec: unknown,
   path: readonly string[] = ['spec'],
 ): readonly GivenDocument[] {
-  const ofPlugins = [{ value: spec, path }, ...partsOf(spec, 'routes', path)].flatMap((holder) =>
-    partsOf(holder.value, 'plugins', holder.path).flatMap(documentsOf),
-  )
+  const ofPlugins = pluginsIn(spec, path).flatMap(documentsOf)
   const value = memberOf(spec, 'openapi')
   if (value === undefined) return ofPlugins
   return [
@@ -30,6 +28,13 @@ export function documentsIn(
 }
 
 type Part = { readonly value: unknown; readonly path: readonly string[] }
+
+/** Finds the options of all plugins in a `spec`. Each path ends with the name of its plugin. */
+export function pluginsIn(spec: unknown, path: readonly string[] = ['spec']): readonly Part[] {
+  return [{ value: spec, path }, ...partsOf(spec, 'routes', path)].flatMap((holder) =>
+    partsOf(holder.value, 'plugins', holder.path),
+  )
+}
 
 function documentsOf({ value, path }: Part): readonly GivenDocument[] {
   const plugin = path.at(-1) ?? ''

@@ -2,7 +2,7 @@ import { LineCounter, parseDocument } from 'yaml'
 import { describeError, type Issue } from '../errors.ts'
 import { BODY_DEPTH_MAX, DEFINITION_BYTES_MAX } from '../limits.ts'
 import { boundsIssue } from '../definitions/bounds.ts'
-import { documentsIn } from './documents.ts'
+import { documentsIn, pluginsIn } from './documents.ts'
 import { memberOf } from '../text/json.ts'
 import { declarationOf } from '../plugins/declared.ts'
 import { foreignDocumentsIn, withPart } from './foreign-documents.ts'
@@ -42,8 +42,10 @@ type Reduced = { readonly value: unknown; readonly notes: readonly Issue[] }
 function withSelections(definition: unknown): Reduced {
   let value = definition
   const notes: Issue[] = []
-  for (const { plugin, path, value: text, options } of documentsIn(memberOf(definition, 'spec'))) {
-    const select = plugin === '' ? undefined : declarationOf(plugin)?.selectFromDocument
+  for (const { path: at, value: options } of pluginsIn(memberOf(definition, 'spec'))) {
+    const { selectFromDocument: select, documentOption = 'openapi' } =
+      declarationOf(at.at(-1) ?? '') ?? {}
+    const [path, text] = [[...at, documentOption], memberOf(options, documentOption)]
     if (select === undefined || typeof text !== 'string') continue
     const selection = select(text, options)
     if (selection === null || selection.text === text) continue

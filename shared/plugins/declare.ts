@@ -35,6 +35,8 @@ export type PluginDeclaration<Options extends z.ZodType = z.ZodType> = {
   readonly createDocumentCheck?: () => DocumentCheck
   /** Removes what the plugin does not need from the JSON text of `openapi`. Called if the definition is too large. May throw. */
   readonly shrinkDocument?: (text: string) => string
+  /** The option whose text `selectFromDocument` gets. Default: `openapi`. */
+  readonly documentOption?: string
   /**
    * Like `shrinkDocument`, but always called, with the options as they were written. Returns the new text and a description of what
    * it keeps, or null to leave the text as it is. It must not change its own result.

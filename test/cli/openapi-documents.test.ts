@@ -2,6 +2,7 @@ import { mkdir, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { request } from 'undici'
 import { afterAll, beforeAll, expect, test } from 'vitest'
+import { readSchema } from '../../plugins/graphql/schema.ts'
 import { temporaryFolder } from '../kit/folders.ts'
 import { tryPut } from '../kit/put.ts'
 import { CommandBench } from './command-bench.ts'
@@ -262,4 +263,26 @@ test.each([
   const applied = await node.run(`apply -f ${file}`)
   expect(applied.said).toContain(message)
   expect(applied.exit).not.toBe(0)
+})
+
+test('a large GraphQL schema is stored without its descriptions', async () => {
+  const types = Array.from(
+    { length: 2_000 },
+    (_, at) => `"""${'Lorem ipsum. '.repeat(40)}""" type T${at} implements N { id(a: Int): [ID!] }`,
+  )
+  const schema = `schema { query: T0 } interface N { id: ID } ${types.join('\n')} extend type T1 { more: T0 }`
+  const folder = await folderWith(
+    {},
+    { graphql: { schema: { file: 'schema.graphql' }, deniedFields: ['T1.more', 'N.id'] } },
+  )
+  await writeFile(join(folder, 'schema.graphql'), schema)
+  const applied = await node.run(`apply -f ${folder}/api.json`)
+  expect(applied).toMatchObject({
+    exit: 0,
+    said: expect.stringContaining('schema: keeps only the types'),
+  })
+  const stored = JSON.parse((await node.run('get api big -o json')).out).spec.plugins.graphql.schema
+  expect(stored).not.toContain('Lorem')
+  expect(readSchema(stored)).toEqual(readSchema(schema))
+  expect((await node.run(`diff -f ${folder}/api.json`)).exit).toBe(0)
 })

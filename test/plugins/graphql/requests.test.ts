@@ -2,6 +2,7 @@ import { hash } from 'node:crypto'
 import type { ServerResponse } from 'node:http'
 import { gzipSync } from 'node:zlib'
 import { expect, onTestFinished, test } from 'vitest'
+import { declaration } from '../../../plugins/graphql/options.ts'
 import { ErrorCounter } from '../../../plugins/graphql/response-errors.ts'
 import { connectHttp2, fetchHttp2 } from '../../gateway/support/http2-client.ts'
 import { pluginMetrics } from '../../gateway/support/metric-values.ts'
@@ -98,6 +99,16 @@ test.each([
   const { worker } = await graphqlBench({}, { headers })
   const request = `GET / HTTP/1.1\r\nHost: ${host}\r\nConnection: close\r\n\r\n`
   expect(await sendRaw(worker.port, request)).toContain(BAD)
+})
+
+test('the operator can allow variables of several megabytes', async () => {
+  const { options } = declaration
+  const bench = await graphqlBench(options.parse({ bodyBytesMax: 10_000_000 }))
+  const request = {
+    query: 'mutation ($a: String) { save(a: $a) }',
+    variables: { a: 'x'.repeat(2_000_000) },
+  }
+  expect((await bench.post(request)).outcome).toBe('ok')
 })
 
 test('uploads are refused by default, and bodies are bounded', async () => {

@@ -92,6 +92,13 @@ export const TRAFFIC_MESSAGES = {
   'BAD_REQUEST.long-extension': 'a chunk extension is too long',
   'BAD_REQUEST.chunk-line': 'a chunk line does not end in CRLF, or its extension is malformed',
   'BAD_REQUEST.chunk-end': 'a chunk is not followed by CRLF',
+  'BAD_REQUEST.signed-payload':
+    'a body with this X-Amz-Content-Sha256 cannot be signed again: turn off chunked encoding in the client',
+  'BAD_REQUEST.decoded-length':
+    'X-Amz-Decoded-Content-Length must be the sum of the sizes of all chunks',
+  'BAD_REQUEST.signed-chunk':
+    'the body is not aws-chunked: the size of a chunk is malformed or wrong',
+  'BAD_REQUEST.last-chunk': 'the aws-chunked body ends before its last chunk',
   'BAD_REQUEST.address': 'the request lacks a value that the target URL needs',
   'BAD_REQUEST.base64': 'the body is not padded base64, which its Content-Type requires',
   'BAD_REQUEST.unsendable': 'the request cannot be forwarded',

@@ -1,4 +1,7 @@
 import { z } from 'zod'
+import { headerNameSchema } from '../../shared/definitions/key-source.ts'
+import { isEditable } from '../../shared/http1/gateway-fields.ts'
+import { EDITED_HEADERS_MAX } from '../../shared/limits.ts'
 import { declarePlugin } from '../../shared/plugins/declare.ts'
 import { isHidden, ROOT_NAME } from './names.ts'
 
@@ -46,6 +49,22 @@ const filesSchema = z
       .optional()
       .describe(
         'Forward a request to the upstream if no file matches, or if its method is not GET or HEAD. Default false.',
+      ),
+    headers: z
+      .record(
+        headerNameSchema.refine(isEditable, 'is a header that only the gateway sets'),
+        z
+          .string()
+          .max(8_192)
+          .regex(/^\P{Cc}*$/u, 'must be one line of text'),
+      )
+      .refine(
+        (all) => Object.keys(all).length <= EDITED_HEADERS_MAX,
+        `at most ${EDITED_HEADERS_MAX} headers (EDITED_HEADERS_MAX)`,
+      )
+      .optional()
+      .describe(
+        'Headers for files only, such as Cache-Control. With `fallthrough`, the plugin `headers` would also add them to responses of the upstream.',
       ),
     precompressed: z
       .boolean()

@@ -6,6 +6,7 @@ import {
   withReason,
   type Awaitable,
   type CompilePlugin,
+  type HeadEdits,
   type PluginServices,
   type Reply,
   type RequestContext,
@@ -39,6 +40,10 @@ export const compile: CompilePlugin<typeof declaration> = (options, services, { 
   const { root, fallthrough } = options
   const dir = services.service(service).roots.get(root)
   const site = dir === undefined ? null : new Site(dir, options, services)
+  const headers = Object.entries(options.headers ?? {})
+  const editHead = (status: number, head: HeadEdits): void => {
+    if (status < 400) for (const [name, value] of headers) head.set(name, value)
+  }
   return {
     respond(context) {
       const { method, upgrade } = context.outgoing
@@ -53,6 +58,7 @@ export const compile: CompilePlugin<typeof declaration> = (options, services, { 
     serve(context, forwarder) {
       const chosen = CHOSEN.get(context)
       if (chosen === undefined) return false
+      if (headers.length > 0) forwarder.editResponseHead(context, editHead)
       new FileResponse(context, forwarder).send(chosen)
       return true
     },

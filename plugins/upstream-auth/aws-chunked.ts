@@ -1,7 +1,7 @@
 // S3 clients may frame a body in chunks that each have a signature, which derives from the signature of the request. After the gateway
 // has signed the request anew, these are worthless, so they are removed. Source: "Transferring Payload in Multiple Chunks", S3 API.
 import {
-  messageReply,
+  errorReply,
   type BodyFilter,
   type HeadEdits,
   type Reply,
@@ -16,15 +16,10 @@ const LINE_CHARS_MAX = 1_024
 const TRAILERS_MAX = 8
 const LF = 10
 
-const refusal = (message: string): Reply => messageReply({ code: 'BAD_REQUEST', message })
-const UNKNOWN_FORM = refusal(
-  'a body with this X-Amz-Content-Sha256 cannot be signed again: turn off chunked encoding in the client',
-)
-const WRONG_LENGTH = refusal(
-  'X-Amz-Decoded-Content-Length must be the sum of the sizes of all chunks',
-)
-const MALFORMED = refusal('the body is not aws-chunked: the size of a chunk is malformed or wrong')
-const INCOMPLETE = refusal('the aws-chunked body ends before its last chunk')
+const UNKNOWN_FORM = errorReply('BAD_REQUEST.signed-payload')
+const WRONG_LENGTH = errorReply('BAD_REQUEST.decoded-length')
+const MALFORMED = errorReply('BAD_REQUEST.signed-chunk')
+const INCOMPLETE = errorReply('BAD_REQUEST.last-chunk')
 
 /**
  * Edits the headers of a request whose body has signed chunks, and returns the filter that converts the body. Null: the body can pass as

@@ -210,7 +210,7 @@ export const declaration = declarePlugin({
       scopes: ['orders:read'],
     },
   },
-  codes: ['TOKEN_INVALID', 'TOKEN_MISSING'],
+  codes: ['BAD_REQUEST', 'TOKEN_INVALID', 'TOKEN_MISSING'],
   options: upstreamAuthSchema,
 })
 

@@ -159,7 +159,7 @@ const routeSchema = z
       })
       .optional()
       .describe(
-        'All of these query parameters must match. If one is repeated, any of its values may match.',
+        'All of these query parameters must match. If one is repeated, any of its values may match. `*` stands for the whole query.',
       ),
     priority: z
       .int()

@@ -10,6 +10,10 @@ export function withoutSource(message: string): string {
 
 type Fault = { readonly at: number; readonly message: string }
 
+/** The advice for a text that must be one YAML document. */
+export const SEVERAL_DOCUMENTS =
+  'has several YAML documents: put the one that is meant into a file of its own'
+
 /** What the user did wrong, by the parser's error code. */
 const CAUSES: Readonly<Record<string, string>> = {
   TAB_AS_INDENT: 'is indented with a tab: use spaces',
@@ -17,6 +21,7 @@ const CAUSES: Readonly<Record<string, string>> = {
   BLOCK_AS_IMPLICIT_KEY:
     'has a second ": " in one value: put the text in quotation marks, or check how the next line is indented',
   MULTILINE_IMPLICIT_KEY: 'has no ": " after its name: add a colon and a space',
+  MULTIPLE_DOCS: SEVERAL_DOCUMENTS,
   BAD_SCALAR_START: 'must be in quotation marks: unquoted text cannot begin with this character',
 }
 

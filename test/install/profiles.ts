@@ -39,6 +39,7 @@ export const PROFILES: Readonly<Record<string, readonly string[]>> = {
     'kubernetes-node',
     'llama',
     'mcp-go',
+    'minio-go',
     'mmdebstrap',
     'oauth2-proxy',
     'old-node',

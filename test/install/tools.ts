@@ -86,10 +86,30 @@ export const TOOLS: readonly Tool[] = [
       {
         using: 'go',
         // The sources are part of the script, so that editing them causes a new build.
-        script: [...['go.mod', 'go.sum', 'main.go'].map(copyOfGoFile), 'go build .'].join('\n'),
+        script: [
+          ...['go.mod', 'go.sum', 'main.go'].map((name) => copyOfGoFile(name)),
+          'go build .',
+        ].join('\n'),
       },
     ],
     programs: { 'mcp-go': 'mcp-go' },
+  },
+  {
+    name: 'minio-go',
+    version: '7.4.1',
+    steps: [
+      {
+        using: 'go',
+        script: [
+          copyOfGoFile('main.go', 's3'),
+          'go mod init upload',
+          'go get github.com/minio/minio-go/v7@v7.4.1',
+          'go mod tidy',
+          'go build -o upload .',
+        ].join('\n'),
+      },
+    ],
+    programs: { 'minio-go': 'upload' },
   },
   {
     name: 'h2spec',
@@ -138,6 +158,6 @@ function clientFile(path: string): string {
   return readFileSync(join(CLIENTS, path), 'utf8')
 }
 
-function copyOfGoFile(name: string): string {
-  return `cat > ${name} <<'END_OF_FILE'\n${clientFile(`mcp/go/${name}`)}END_OF_FILE`
+function copyOfGoFile(name: string, folder = 'mcp'): string {
+  return `cat > ${name} <<'END_OF_FILE'\n${clientFile(`${folder}/go/${name}`)}END_OF_FILE`
 }

@@ -1,4 +1,5 @@
-import { parse } from 'yaml'
+import { parse, YAMLError } from 'yaml'
+import { SEVERAL_DOCUMENTS } from '../../../shared/text/yaml-message.ts'
 import { z } from 'zod'
 import { check } from '../../../shared/definitions/issues.ts'
 import { describeError } from '../../../shared/errors.ts'
@@ -157,6 +158,8 @@ function parsed(name: string, text: string): unknown {
   try {
     return text.trimStart().startsWith('{') ? JSON.parse(text) : parse(text)
   } catch (error) {
+    if (error instanceof YAMLError && error.code === 'MULTIPLE_DOCS')
+      throw new ImportFault(name, SEVERAL_DOCUMENTS)
     throw new ImportFault(name, `is neither JSON nor YAML: ${describeError(error)}`)
   }
 }

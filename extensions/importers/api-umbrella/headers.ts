@@ -11,6 +11,8 @@ type Edit = {
   readonly type: 'set' | 'default' | 'remove'
   readonly name: string
   readonly value: string
+  /** For `set`: the value if the variables of `value` are empty. */
+  readonly fallback?: string
 }
 
 /** The header lists in settings, and how to convert an entry. Null: it cannot be expressed. */
@@ -63,13 +65,17 @@ function editsOf(edits: readonly Edit[]): HeaderEdits {
       last.flatMap(({ type, name, value }) => (type === wanted ? [[name, value]] : [])),
     )
   const remove = last.flatMap(({ type, name }) => (type === 'remove' ? name : []))
-  return withoutEmpty({ set: valuesOf('set'), default: valuesOf('default'), remove })
+  const fallbacks = last.flatMap(({ name, fallback }) =>
+    fallback ? [[name, fallback] as const] : [],
+  )
+  const defaults = { ...valuesOf('default'), ...Object.fromEntries(fallbacks) }
+  return withoutEmpty({ set: valuesOf('set'), default: defaults, remove })
 }
 
 const VARIABLE = /\{\{\{\s*headers\.([\w-]+)\s*\}\}\}|\{\{&?\s*headers\.([\w-]+)\s*\}\}/g
-/** `{{^headers.x}}text{{/headers.x}}`: for requests without the header. The header's own value may appear next to it. */
-const FALLBACK =
-  /^(?:\{\{\{?&?\s*headers\.([\w-]+)\s*\}?\}\})?\{\{\^\s*headers\.([\w-]+)\s*\}\}([^{}]*)\{\{\/\s*headers\.\2\s*\}\}(?:\{\{\{?&?\s*headers\.([\w-]+)\s*\}?\}\})?$/
+/** A Mustache section. `{{#headers.x}}` is for requests with the header, and `{{^headers.x}}` for those without it. */
+const SECTION = /\{\{([#^])\s*headers\.([\w-]+)\s*\}\}(.*?)\{\{\/\s*headers\.\2\s*\}\}/g
+const OWN_VALUE = /\{\{\{\s*\.\s*\}\}\}|\{\{&?\s*\.\s*\}\}/g
 
 /** Whether the plugin may edit this header. Some are set only by the gateway. */
 function isTaken(name: string, value: string): boolean {
@@ -79,22 +85,40 @@ function isTaken(name: string, value: string): boolean {
 function requestEdit({ key: name, value }: Header): Edit | null {
   const text = value ?? ''
   if (!isTaken(name, '')) return null
-  const fallback = FALLBACK.exec(text)
-  if (fallback !== null) {
-    const [, before, missing = '', given = '', after] = fallback
-    const isSame = [before, missing, after].every(
-      (each) => (each ?? name).toLowerCase() === name.toLowerCase(),
-    )
-    return isSame && given !== '' ? { type: 'default', name, value: given } : null
-  }
-  const template = text.replaceAll(
-    VARIABLE,
-    (_, plain?: string, escaped?: string) => `{{header.${(plain ?? escaped ?? '').toLowerCase()}}}`,
+  const [section, ...others] = Array.from(text.matchAll(SECTION), ([, , header = '']) =>
+    header.toLowerCase(),
   )
+  if (section !== undefined)
+    return others.every((each) => each === section) ? sectionEdit(name, text, section) : null
+  const template = templateOf(text)
   if (!isTaken(name, template)) return null
   return template === ''
     ? { type: 'remove', name, value: '' }
     : { type: 'set', name, value: template }
+}
+
+function templateOf(text: string): string {
+  return text.replaceAll(
+    VARIABLE,
+    (_, plain?: string, escaped?: string) => `{{header.${(plain ?? escaped ?? '').toLowerCase()}}}`,
+  )
+}
+
+/** Converts a text whose sections all depend on one header. A template has no value without its variables, so the fallback applies. */
+function sectionEdit(name: string, text: string, header: string): Edit | null {
+  const variable = `{{header.${header}}}`
+  const rendered = (kept: '#' | '^'): string =>
+    templateOf(
+      text.replaceAll(SECTION, (_, type: string, __, body: string) =>
+        type === kept ? body.replaceAll(OWN_VALUE, `{{headers.${header}}}`) : '',
+      ),
+    )
+  const [value, fallback] = [rendered('#'), rendered('^').replaceAll(variable, '')]
+  if (!isTaken(name, value) || !isTaken(name, fallback)) return null
+  if (header === name.toLowerCase() && [variable, ''].includes(value) && fallback !== '')
+    return { type: 'default', name, value: fallback }
+  const isOnlyVariable = value.includes(variable) && !value.replaceAll(variable, '').includes('{{')
+  return isOnlyVariable ? { type: 'set', name, value, fallback } : null
 }
 
 function plainEdit(type: 'set' | 'default', { key: name, value }: Header): Edit | null {

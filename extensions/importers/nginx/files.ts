@@ -12,6 +12,7 @@ import type { Directive } from './read/parse.ts'
 import { closest, ofLocation, setting, type Scope } from './read/scope.ts'
 import type { Decision, Region } from './script.ts'
 import { expand, textOf, type Run } from './values.ts'
+import type { HeadersOptions } from '../../../plugins/headers/options.ts'
 
 /** A location without a content handler, or with `try_files` before its handler. */
 type Serving = Extract<Decision, { type: 'serve' }> & {
@@ -76,10 +77,22 @@ function existing(serving: Serving, base: Directive, names: readonly string[]): 
   const { protection, run, scope, server } = serving
   const { remarks } = server
   const place = triedFiles(scope)?.place ?? base.place
-  const { fixed, ...tried } = readNames(names, scope, place)
+  // `/public$uri` is `$uri` below the folder `public`.
+  const folder =
+    base.name === 'root' ? (/^(?:\/\w[\w.-]*)+(?=\$\{?uri\b)/.exec(names[0] ?? '')?.[0] ?? '') : ''
+  const isBelow = names.every(
+    (name) => /^[/$]/.test(name.slice(folder.length)) && name.startsWith(folder),
+  )
+  const { fixed, ...tried } = readNames(
+    isBelow ? names.map((name) => name.slice(folder.length)) : names,
+    scope,
+    place,
+  )
   if (fixed !== undefined && base.name === 'alias')
     throw new Unsupported(place, `looks for ${fixed} below an alias. Use root`)
-  const { dir, rewrite } = base.name === 'root' ? rootOf(serving, base) : aliasOf(serving, base)
+  const { dir: top, rewrite } =
+    base.name === 'root' ? rootOf(serving, base) : aliasOf(serving, base)
+  const dir = folder === '' ? top : posix.join(top, folder)
   const root = nameOf(dir)
   remarks.note(
     `start gateways with --files ${root}=${dir.replace(/(?<=.)\/$/, '')}; files whose names begin with a dot are not served`,
@@ -218,23 +231,21 @@ function followedBy(own: FilesPiece | null, next: Piece, serving: Serving, place
   const plugins = { ...bothProtections(protection, inner, place), ...sizeLimit(scope) }
   if (own === null) return { ...next, plugins }
   if (own.plugins.files.fallback !== undefined) return own
-  const files = { ...own.plugins.files, fallthrough: true }
-  const isOneRoute =
+  const isSameRoute =
     next.upstream !== undefined && same(next.rewrite, own.rewrite) && !addsChecks(next, own)
-  if (!isOneRoute && own.rewrite !== undefined) {
+  if (!isSameRoute && own.rewrite !== undefined) {
     sayForwarded(serving, place, 'the next location')
     return { ...next, plugins }
   }
-  // The headers of files, such as `expires 1y`, must not reach the responses of the application.
-  const { headers, ...rest } = own.plugins
-  const { request: __, ...kept } = (isOneRoute && inner.headers) || {}
-  if (!same(headers ?? {}, kept))
-    server.remarks.changed(
-      place,
-      isOneRoute
-        ? 'files get the response headers of the next location'
-        : 'files lose the response headers of this location',
-    )
+  // The headers of files, such as `expires 1y`, must not reach the responses of the application, nor the other way round.
+  const { headers = {}, ...rest } = own.plugins
+  const { request: __, ...ofNext } = inner.headers || {}
+  const isShared = same(headers, ofNext)
+  const isOneRoute = isSameRoute && (isShared || same(ofNext, {}) || own.rewrite !== undefined)
+  const fixed = isOneRoute && isShared ? {} : fixedHeaders(headers || {}, serving, place)
+  const files = { ...own.plugins.files, fallthrough: true, ...withoutEmpty({ headers: fixed }) }
+  if (isOneRoute && !isShared && !same(ofNext, {}))
+    server.remarks.changed(place, 'files also get the response headers of the next location')
   if (isOneRoute)
     return { ...next, plugins: { ...withoutEmpty({ compress: rest.compress }), ...plugins, files } }
   // Requests have passed the checks that both locations share.
@@ -242,6 +253,22 @@ function followedBy(own: FilesPiece | null, next: Piece, serving: Serving, place
   const left = Object.entries(inner).filter(([name, options]) => !same(options, known[name]))
   const value = { ...next, plugins: Object.fromEntries(left) }
   return { plugins: { ...rest, files }, nested: [{ spot: { path: '/' }, value }] }
+}
+
+/** Returns the added headers that do not depend on the request, and reports the others. */
+function fixedHeaders(
+  { response, success }: HeadersOptions,
+  { server }: Serving,
+  place: string,
+): Record<string, string> {
+  const fixed: Record<string, string> = {}
+  for (const [name, value] of [success?.set, success?.add, response?.add].flatMap((each) =>
+    Object.entries(each ?? {}),
+  )) {
+    if (value.includes('{{')) server.remarks.changed(place, `files lose the header ${name}`)
+    else fixed[name] = name in fixed ? `${fixed[name]}, ${value}` : value
+  }
+  return fixed
 }
 
 function sayForwarded({ server }: Serving, place: string, to: string): void {

@@ -20,6 +20,7 @@ import { closest, holding, partOf, setting, type Scope } from './read/scope.ts'
 import { forgetGroups, runScript, type Decision, type Region } from './script.ts'
 import { textOf, type Known, type MapBlock, type Run } from './values.ts'
 import { same } from '../parts/values.ts'
+import { reportTargetRedirects } from './read/internal-locations.ts'
 
 /** What all servers of a configuration share. */
 export type Shared = Context & {
@@ -49,6 +50,7 @@ export class ServerRoutes {
     this.#known = known
     this.#shared = shared
     this.#locations = locationsOf(scope, shared.remarks)
+    reportTargetRedirects(scope.directives, shared.remarks)
     this.#pages = new Set(errorPagesIn(scope.directives))
   }
 

@@ -4,6 +4,7 @@ import { asRegExp, parseExpression, type Expression } from '../parts/expression.
 import { wordsOf } from '../parts/regex-language.ts'
 import type { Directive } from './read/parse.ts'
 import type { Remarks } from '../parts/remarks.ts'
+import { splitKey } from './read/joined-test.ts'
 
 /** A string with variables that are known only at request time. */
 export type Value = readonly (string | { readonly variable: string })[]
@@ -178,16 +179,15 @@ function knownText(
 /** How a value is compared: with a text, or with an expression. */
 export type Test =
   | { readonly type: 'is'; readonly text: string; readonly ignoresCase: boolean }
-  | { readonly type: 'matches'; readonly expression: Expression }
+  /** `written`: the expression as the configuration has it, if RE2 may lack an equivalent. */
+  | { readonly type: 'matches'; readonly expression: Expression; readonly written?: string }
   /** Neither empty nor `0`. */
   | { readonly type: 'true' }
 
 function keyTest(key: string): Test {
   if (!key.startsWith('~')) return { type: 'is', text: key, ignoresCase: true }
-  return {
-    type: 'matches',
-    expression: parseExpression(key.replace(/^~\*?/, ''), key.startsWith('~*')),
-  }
+  const written = key.replace(/^~\*?/, '')
+  return { type: 'matches', expression: parseExpression(written, key.startsWith('~*')), written }
 }
 
 /** Whether a value passes a test. Asks `run.choose` if that depends on the request. */
@@ -195,9 +195,8 @@ export function isEqual(value: Value, test: Test, run: Run, place: string): bool
   const text = textOf(value, run.known)
   if (text !== null) return passes(text, test, place)
   const [part, ...others] = value
-  if (part === undefined || typeof part === 'string' || others.length > 0) {
-    throw new Unsupported(place, `compares a text with several variables`)
-  }
+  if (part === undefined || typeof part === 'string' || others.length > 0)
+    return isJoinedEqual(value, test, run, place)
   const isHost = part.variable === 'host' || part.variable === 'http_host'
   if (isHost && test.type === 'is' && run.known.otherHosts.includes(test.text.toLowerCase()))
     return false
@@ -216,6 +215,29 @@ export function isEqual(value: Value, test: Test, run: Run, place: string): bool
   const before: readonly Conditions[] = isGetOnly ? [{ methods: ['HEAD'] }] : []
   const answer = run.choose(question, [...before, ...fitting, {}])
   return answer >= before.length && answer < before.length + fitting.length
+}
+
+/** Compares a text with several variables, one at a time. */
+function isJoinedEqual(value: Value, test: Test, run: Run, place: string): boolean {
+  const unsupported = new Unsupported(place, 'compares a text with several variables')
+  if (test.type === 'true') throw unsupported
+  const isText = test.type === 'is'
+  const { ignoresCase } = isText ? test : test.expression
+  const key = isText
+    ? test.text
+    : (test.written ?? (test.expression.isExact ? test.expression.source : null))
+  const alternatives =
+    key === null
+      ? null
+      : splitKey(value, isText ? key : key.replace(/^\(\?i\)/, ''), isText ? 'text' : 'expression')
+  if (alternatives === null) throw unsupported
+  const testOf = (text: string): Test =>
+    isText
+      ? { type: 'is', text, ignoresCase }
+      : { type: 'matches', expression: parseExpression(text, ignoresCase) }
+  return alternatives.some((all) =>
+    all.every((each) => isEqual([each.part], testOf(each.key), run, place)),
+  )
 }
 
 function passes(text: string, test: Test, place: string): boolean {

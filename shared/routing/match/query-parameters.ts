@@ -7,12 +7,14 @@ let lastQuery = ''
 let lastParameters = EMPTY
 
 /**
- * Returns all values of a query parameter, in order. `+` is a space, and malformed escapes stay unchanged.
+ * Returns all values of a query parameter, in order. `+` is a space, and malformed escapes stay unchanged. The name `*` gives the
+ * whole query, if there is one.
  *
  * The last query is cached. So a request is parsed once, even if its candidates need several parameters, and not at all
  * if they need none.
  */
 export function queryValues(query: string, name: string): readonly string[] {
+  if (name === '*') return query === '' ? NONE : [query]
   if (query !== lastQuery) {
     lastParameters = parseQuery(query)
     lastQuery = query

@@ -1,5 +1,5 @@
-import { isObject, type JsonObject } from '../../../../shared/text/json.ts'
-import { parse } from 'yaml'
+import { isObject, memberOf, membersOf, type JsonObject } from '../../../../shared/text/json.ts'
+import { parseAllDocuments } from 'yaml'
 import { describeError } from '../../../../shared/errors.ts'
 import { ImportFault, type ImportInput } from '../../source.ts'
 import { textAt, words, type Item } from './fields.ts'
@@ -68,15 +68,15 @@ const DECK_MARKS = ['_info', '_plugin_configs', '_konnect', '_workspace']
 /** Reads Kong's declarative configuration, as Kong and decK do. Throws ImportFault if a file cannot be read. */
 export function readKong({ files, isFolder, env }: ImportInput, remarks: Remarks): KongConfig {
   const documents = files.flatMap(({ name, text }): (Item & { readonly isDeck: boolean })[] => {
-    const { text: safe, expressions } = protectDeck(text)
-    const value = fillPlaceholders(parseFile(name, safe), expressions, env)
-    if (!isOfKong(value)) {
-      if (files.length === 1) throw new ImportFault(name, NOT_OF_KONG)
-      remarks.note(`${name} is left out: it ${NOT_OF_KONG}`)
-      return []
-    }
-    const isDeck = expressions.length > 0 || DECK_MARKS.some((mark) => Object.hasOwn(value, mark))
-    return [{ place: isFolder === true ? `${name}#` : '', value, isDeck }]
+    const found = kongDocumentsIn(name, text, env)
+    if (found.length === 0 && files.length === 1) throw new ImportFault(name, NOT_OF_KONG)
+    if (found.length === 0) remarks.note(`${name} is left out: it ${NOT_OF_KONG}`)
+    if (found.length > 1)
+      throw new ImportFault(
+        name,
+        'contains several Kong configurations: put each into a file of its own',
+      )
+    return found.map((each) => ({ ...each, place: isFolder === true ? `${name}#` : '' }))
   })
   if (documents.length === 0) throw new ImportFault(files[0]?.name ?? '', NOT_OF_KONG)
   return new Reader(documents, remarks).read()
@@ -90,9 +90,34 @@ function isOfKong(value: unknown): value is JsonObject {
   return Object.hasOwn(value, '_format_version') || [...ENTITIES, ...CREDENTIALS].some(isEntities)
 }
 
-function parseFile(name: string, text: string): unknown {
+/** Finds the configurations among the YAML documents of a text, and in the files of its ConfigMaps and Secrets. */
+function kongDocumentsIn(
+  name: string,
+  text: string,
+  env: ImportInput['env'],
+): readonly { readonly value: JsonObject; readonly isDeck: boolean }[] {
+  const { text: safe, expressions } = protectDeck(text)
+  return parseDocuments(name, safe).flatMap((given) => {
+    const value = fillPlaceholders(given, expressions, env)
+    if (isOfKong(value)) {
+      const isDeck = expressions.length > 0 || DECK_MARKS.some((mark) => Object.hasOwn(value, mark))
+      return { value, isDeck }
+    }
+    const files = { ConfigMap: 'data', Secret: 'stringData' }[String(memberOf(value, 'kind'))]
+    return Object.entries(membersOf(files && memberOf(value, files))).flatMap(([key, file]) =>
+      typeof file === 'string' && /^\W*(?:_format_version|services)"?\s*:/m.test(file)
+        ? kongDocumentsIn(`${name}#${key}`, file, env)
+        : [],
+    )
+  })
+}
+
+function parseDocuments(name: string, text: string): readonly unknown[] {
   try {
-    return parse(text, { merge: true, uniqueKeys: false, maxAliasCount: 10_000 })
+    return parseAllDocuments(text, { merge: true, uniqueKeys: false }).map((document): unknown => {
+      if (document.errors[0] !== undefined) throw document.errors[0]
+      return document.toJS({ maxAliasCount: 10_000 })
+    })
   } catch (error) {
     throw new ImportFault(name, describeError(error))
   }

@@ -81,6 +81,8 @@ function oneRewrite(
   to: Field,
   { place, context }: { readonly place: RewriteContext; readonly context: Context },
 ): UrlRewrite | null {
+  const whole = WHOLE_QUERY.exec(pattern)
+  if (whole !== null) return wholeQueryRewrite(whole, to, { place, context })
   const [path = '', query] = pattern.split(/\\\?/, 2)
   // The new address replaces all of the old one, so the expression must match all of it.
   const isEnded = /(?:\$|\.[*+]|\.[*+]\))$/.test(path)
@@ -108,6 +110,48 @@ function oneRewrite(
       ...(remove.length > 0 && { query: { remove } }),
     },
     when: parameters.length === 0 ? {} : { query: when },
+    upstream: address.upstream,
+  }
+}
+
+/** A pattern whose last group captures the whole query: `\?(.*)`, `\??(.*)`, `(\?.*)?`, `(?:\?(.*))?` or `(\?(.*))?`. */
+const WHOLE_QUERY =
+  /^(?<path>.*?)(?:\\\?(?<a>\??)\(\.[*+]\)|\((?:\?:)?\\\?(?:\.[*+]|\(\.[*+]\))\)(?<b>\??))(?<end>\$?)$/
+
+/** Routes keep the query by themselves, so its group is removed from both the pattern and the address. */
+function wholeQueryRewrite(
+  { input, groups: { path = '', a, b, end } = {} }: RegExpExecArray,
+  to: Field,
+  { place, context }: { readonly place: RewriteContext; readonly context: Context },
+): UrlRewrite | null {
+  const isOptional = (a ?? b) === '?'
+  const isOpen = a === '?' || (isOptional && end === '')
+  const regex = `${path}${isOpen ? '.*' : '$'}`
+  const [compiled, given] = [compileRegex(regex), valueTemplate(to.text, context)]
+  if (!compiled.ok || !compileRegex(input).ok || !given) return null
+  const isQuery = (number: string): boolean => Number(number) > compiled.regex.groupCount
+  const text = given
+    .replaceAll(/([?&]?)\$(\d+)(?=&|$)/g, (all, mark: string, number: string) =>
+      isQuery(number) ? mark : all,
+    )
+    .replace(/([?&])&/, '$1')
+    .replace(/[?&]$/, '')
+  // No route can put the whole query into the path, or into the value of a parameter.
+  const isLeft = [...text.matchAll(/\$(\d+)/g)].some(([, number = '']) => isQuery(number))
+  const address =
+    isLeft || text.endsWith('=') ? null : (loopOf(text, place, context) ?? addressOf(text, place))
+  if (address === null) return null
+  // A greedy group before an optional query captures the query too.
+  const keepsQuery =
+    text !== given || (isOptional && droppedParameters(path, to.text, []).length === 0)
+  return {
+    rewrite: {
+      regex,
+      to: address.path,
+      ...(address.method !== undefined && { method: address.method }),
+      ...(!keepsQuery && { query: { remove: ['*'] } }),
+    },
+    when: isOptional ? {} : { query: { '*': { present: true } } },
     upstream: address.upstream,
   }
 }

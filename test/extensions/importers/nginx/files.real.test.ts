@@ -23,6 +23,7 @@ const PATHS =
   /app/orders/7 /private/key.txt /blog/ /blog/index.php /none /none?q=1 /s /s/ /s/a.css /s/b.png /s/docs /s/docs/ /s/none
   /s/private/key.txt /sprivate/key.txt /s../outside.txt /robots.txt /old/a.css`.split(/\s+/)
 const HEADERS = ['', 'Range: bytes=1-3\r\n', 'Accept-Encoding: gzip\r\n', 'If-None-Match: *\r\n']
+const GETS = PATHS.map((path): readonly [string, string[]] => [`GET ${path}`, HEADERS])
 const APP = 'location @app { proxy_pass http://TARGET; }'
 
 /** Each has the root WWW. */
@@ -36,6 +37,11 @@ const SERVERS = [
   'error_page 404 =200 /index.html; location /docs { error_page 500 /x; }',
   `location / { try_files $uri @app; } ${APP}`,
   `location / { try_files $uri $uri/ @app; } ${APP}`,
+  `location /s/ { add_header Cache-Control "max-age=31536000"; try_files $uri @app; } ${APP}`,
+  'location / { expires 1h; try_files $uri @app; } location @app { add_header Cache-Control private; proxy_pass http://TARGET; }',
+  'location / { try_files $uri @app; } location @app { expires 1m; proxy_pass http://TARGET; }',
+  `location / { try_files /docs$uri @app; } ${APP}`,
+  'location / { try_files /s$uri /s$uri.html /s/a.css =404; }',
   `location / { error_page 404 = @app; } ${APP}`,
   'location / { try_files $uri @app; } location @app { allow 10.0.0.1; deny all; proxy_pass http://TARGET; }',
   'location / { try_files $uri @app; } location @app { rewrite ^/(.*)$ /v2/$1 break; proxy_pass http://TARGET; }',
@@ -51,11 +57,14 @@ const SERVERS = [
 ]
 
 /** Returns the losses, and the requests whose responses differ. */
-async function compare(server: string): Promise<{ lost: string[]; differences: string[] }> {
+async function compare(
+  server: string,
+  { http = '', requests = GETS } = {},
+): Promise<{ lost: string[]; differences: string[] }> {
   const target = await startTarget((request, response) => response.end(`target ${request.url}`))
   const dir = await writeSite(Object.fromEntries(NAMES.map((name) => [name, `file ${name}`])))
   const config = (listen: string): string =>
-    `server { listen ${listen}; root WWW;\n${server}\n}`
+    `${http}\nserver { listen ${listen}; root WWW;\n${server}\n}`
       .replaceAll('WWW', join(dir, 'www'))
       .replaceAll('TARGET', target.authority)
   await writeFile(join(dir, 'site.conf'), config('80'))
@@ -77,15 +86,15 @@ async function compare(server: string): Promise<{ lost: string[]; differences: s
     async () => void (await Promise.all([nginx.close(), gateway.stop(), target.close()])),
   )
   const differences: string[] = []
-  for (const path of PATHS) {
-    for (const header of HEADERS) {
-      const request = `GET ${path} HTTP/1.0\r\nHost: a.example\r\n${header}\r\n`
+  for (const [start, headers] of requests) {
+    for (const header of headers) {
+      const request = `${start} HTTP/1.0\r\nHost: a.example\r\n${header}\r\n`
       const ports = [Number(new URL(nginx.url).port), gateway.port]
       const [there, here] = await Promise.all(
         ports.map(async (port) => described(await sendRaw(port, request))),
       )
       if (there === here) continue
-      differences.push(`${path} ${header.trim()}: ${there}, here ${here}`)
+      differences.push(`${start} ${header.trim()}: ${there}, here ${here}`)
       break
     }
   }
@@ -114,7 +123,7 @@ test(
     expect(await compare(php)).toEqual({
       lost: expect.arrayContaining([expect.stringContaining('the index index.php')]),
       // nginx fails, because PHP does not run.
-      differences: ['/blog/ : refused, here 200 file blog/index.html'],
+      differences: ['GET /blog/ : refused, here 200 file blog/index.html'],
     })
   },
 )
@@ -124,4 +133,21 @@ test('headers that a fallback loses are reported', needs('nginx'), async () => {
     'location / { try_files $uri /index.html; } location = /index.html { expires -1; }',
   )
   expect(lost).toEqual([expect.stringContaining('/index.html gets the headers of this location')])
+})
+
+test.each([
+  '"$request_method:$http_accept" $to { default a; "~^POST:" b; }',
+  '"$request_method:$http_accept" $to { default a; "~^(?:GET|HEAD):.*?application/ld\\+json" b; "~^(?!(GET|HEAD)).*:" c; }',
+  '"$scheme|$request_method|$arg_v" $to { default a; "http|PUT|2" b; "https|GET|2" c; "~^http\\|(GET|POST)\\|[12]$" c; }',
+  '$request_method:$uri $to { default a; ~^DELETE b; "~^GET:/x|^PUT:/$" c; }',
+])('a map of several variables chooses as in nginx: %s', needs('nginx'), async (map) => {
+  const headers = ['', 'Accept: text/html, application/ld+json\r\n']
+  const requests = ['GET', 'POST', 'PUT', 'DELETE'].flatMap((method) =>
+    ['/', '/x', '/?v=2'].map((path): readonly [string, string[]] => [`${method} ${path}`, headers]),
+  )
+  const server = 'location / { proxy_pass http://TARGET/$to; }'
+  expect(await compare(server, { http: `map ${map}`, requests })).toEqual({
+    lost: [],
+    differences: [],
+  })
 })

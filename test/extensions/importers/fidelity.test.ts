@@ -125,7 +125,7 @@ test.each([
   ['error_page 404 /inner/404.html;', []],
   ['location /a { rewrite ^/a/(.*) /inner/$1 last; }', []],
 ])('an internal location that only a target can name is a loss (%#)', (more, expected) => {
-  const text = `server { listen 80; location / { proxy_pass http://shop:80; } location /inner/ { internal; alias /srv/p/; } ${more} }`
+  const text = `server { listen 80; location / { proxy_pass http://shop:80; } location /inner/ { internal; alias /srv/p/; }\n${more} }`
   const { losses } = run(importNginx, text)
   expect(losses.flatMap(({ text: said }) => said.match(/X-Accel-Redirect/) ?? [])).toEqual(expected)
 })

@@ -222,7 +222,8 @@ describe.each(CASES)('%s', (_name, rig, [outcome, grpcStatus, blame]) => {
       expect(record).toMatchObject({ outcome, grpcStatus })
       expect(record.reason === null).toBe(outcome === 'ok')
     }
-    const count = outcome === 'ok' ? CALLS : records.length
+    // A short deadline may also pass at the target that works.
+    const count = worker.allRecords().filter((record) => record.outcome === outcome).length
     const metrics = metricsOf(worker)
     expect(metrics).toContain(`_gateway_requests_total{class="${CLASSES[outcome]}"} ${count}\n`)
     if (grpcStatus) expect(metrics).toContain(`route="a/0",grpc_status="${grpcStatus}"} ${count}\n`)

@@ -235,10 +235,18 @@ export class Http1Listener {
     socket.once('close', () => {
       if (this.#handshakes.delete(socket)) this.#leave(client.address)
     })
-    acceptor.accept(socket, (secure, tls) => {
-      carriedBy(secure, socket)
-      this.#handshakes.delete(socket)
-      this.#serve(secure, { ...client, tls })
+    acceptor.accept(socket, {
+      address: client.address,
+      onSecure: (secure, tls) => {
+        carriedBy(secure, socket)
+        this.#handshakes.delete(socket)
+        this.#serve(secure, { ...client, tls })
+      },
+      // It still counts for its address, but its Stream decides when it ends.
+      onPassedThrough: () => {
+        this.#handshakes.delete(socket)
+        socket.once('close', () => this.#leave(client.address))
+      },
     })
   }
 

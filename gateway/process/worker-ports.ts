@@ -9,7 +9,7 @@ import { trustedProxiesOf } from '../downstream/network-options.ts'
 import type { Recorder } from '../request/records/recorder.ts'
 import type { LiveUpstreams } from '../upstream/live-upstreams.ts'
 import type { Applied, Ports, WorkerStart, SupervisorCalls } from './worker-protocol.ts'
-import { StreamPorts } from '../downstream/streams/stream-ports.ts'
+import { splitStreams, StreamPorts } from '../downstream/streams/stream-ports.ts'
 import type { DrainTimes } from '../downstream/http1.ts'
 import { ListenerPorts, type ListenerPortsDependencies } from '../downstream/listener-ports.ts'
 import { drainTimesOf } from './drain.ts'
@@ -70,6 +70,8 @@ export class WorkerPorts {
         this.#onPortsTried()
       },
     })
+    if (dependencies.tls !== null)
+      dependencies.tls.passThrough = (...connection) => this.#streams.takeOver(...connection)
     this.#listeners = new ListenerPorts({
       host: network.streamHost,
       rules: { flag: '--listener-ports', allowed: network.listenerPorts, own: this.#own },
@@ -99,10 +101,10 @@ export class WorkerPorts {
   /** The routing table was swapped. */
   adopt(): void {
     const { listeners, streams } = this.#dependencies.current.table
-    this.#streamPorts = new Set(streams.values().map(({ port }) => port))
+    this.#streamPorts = new Set(splitStreams(streams, listeners).own.map(({ port }) => port))
     // Ports move in both directions: Listeners first release those that Streams need, then take those that Streams released.
     this.#listeners.adopt(listeners)
-    this.#streams.adopt(streams)
+    this.#streams.adopt(streams, listeners)
     this.#listeners.adopt(listeners)
     this.#metrics.configChanged(this.#dependencies.deadlines.now(), (name) => streams.has(name))
   }

@@ -38,7 +38,7 @@ export const streamSpecSchema = z
   .strictObject({
     groups: servingGroupsSchema,
     port: portSchema.describe(
-      'The TCP port that gateways open. Their option --stream-ports must allow it.',
+      'The TCP port that gateways open. Their option --stream-ports must allow it. With `sni`, it may be the port of an https Listener.',
     ),
     sni: z
       .array(hostSchema)

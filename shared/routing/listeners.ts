@@ -1,4 +1,5 @@
 import type { Definition } from '../definitions/kinds.ts'
+import type { StreamSpec } from '../definitions/stream.ts'
 import { shareGroup } from '../groups.ts'
 import { ISSUES_MAX } from '../limits.ts'
 import type { CompiledStream } from './streams.ts'
@@ -8,7 +9,7 @@ export type ListenerDefinition = Extract<Definition, { kind: 'Listener' }>
 
 /**
  * Reports written Listeners and Streams whose port is used by a Listener of the same group, and Listeners whose port is used by a
- * Stream.
+ * Stream, unless they can share it.
  */
 export function portConflicts(
   {
@@ -31,13 +32,25 @@ export function portConflicts(
       ?.find(
         (each) =>
           (each.kind !== kind || (kind === 'Listener' && each.name !== name)) &&
-          shareGroup(each.spec.groups, spec.groups),
+          shareGroup(each.spec.groups, spec.groups) &&
+          !canShare(each.spec, spec) &&
+          !canShare(spec, each.spec),
       )
     if (other === undefined) continue
-    const message = `is already used by ${other.kind} "${other.name}" in the same group: choose another port, or delete one of them`
+    const message = `is already used by ${other.kind} "${other.name}" in the same group: choose another port, or delete one of them. Only an https Listener and Streams with \`sni\` and without \`acceptProxyProtocol\` can share a port`
     issues.push({ kind, name, path: 'spec.port', message })
   }
   return issues
+}
+
+type PortUser = ListenerDefinition['spec'] | StreamSpec
+
+/** Whether the first is a Listener that can hand the connections for the server names of the second, a Stream, over to it. */
+export function canShare(listener: PortUser, stream: PortUser): boolean {
+  if (!('protocol' in listener) || 'protocol' in stream) return false
+  return (
+    listener.protocol === 'https' && stream.sni !== undefined && stream.acceptProxyProtocol !== true
+  )
 }
 
 /** Whether two `ports` fields have a port in common. Null means all ports. */

@@ -166,7 +166,8 @@ export class StreamListener {
   }
 }
 
-function endpointsOf(socket: Socket): ProxyEndpoints {
+/** The two ends of a connection. */
+export function endpointsOf(socket: Socket): ProxyEndpoints {
   const { remoteAddress = '', remotePort = 0, localAddress = '', localPort = 0 } = socket
   return {
     source: { address: bare(remoteAddress), port: remotePort },

@@ -1,13 +1,20 @@
 import type { Socket } from 'node:net'
 import { describeError } from '../../../shared/errors.ts'
 import { STREAM_CONNECTIONS_MAX } from '../../../shared/limits.ts'
-import { streamPort, upstreamKeyAt, type CompiledStream } from '../../../shared/routing/streams.ts'
+import { canShare, type ListenerDefinition } from '../../../shared/routing/listeners.ts'
+import {
+  matchStream,
+  streamPort,
+  upstreamKeyAt,
+  type CompiledStream,
+  type StreamPort,
+} from '../../../shared/routing/streams.ts'
 import type { CompiledUpstream, Quarantined } from '../../../shared/routing/types.ts'
 import type { Networks } from '../../../shared/addresses/networks.ts'
 import { queueOnPort } from '../listening-port.ts'
 import { PORT_RETRY_MS, whyNotOpen, type PortRules } from './port-rules.ts'
 import { StreamConnection, type StreamConnectionDependencies } from './stream-connection.ts'
-import { StreamListener, type Arrival } from './stream-listener.ts'
+import { endpointsOf, StreamListener, type Arrival } from './stream-listener.ts'
 
 export type StreamPortsDependencies = StreamConnectionDependencies & {
   readonly host: string
@@ -24,6 +31,9 @@ export type StreamPortsDependencies = StreamConnectionDependencies & {
 }
 
 type Streams = ReadonlyMap<string, CompiledStream>
+type Listeners = ReadonlyMap<string, ListenerDefinition>
+
+const NO_LISTENERS: Listeners = new Map()
 
 /**
  * The ports of all Streams in one worker. Opens and closes them as the config changes, without touching open
@@ -32,7 +42,11 @@ type Streams = ReadonlyMap<string, CompiledStream>
  */
 export class StreamPorts {
   readonly #dependencies: StreamPortsDependencies
+  #adopted: { readonly streams: Streams; readonly listeners: Listeners } | null = null
+  /** The Streams that need a port of their own. */
   #streams: Streams = new Map()
+  /** The other Streams, by the port of the https Listener that accepts their connections. */
+  #onListeners: ReadonlyMap<number, StreamPort> = new Map()
   /** By name: the version of each Stream that accepts connections now. */
   readonly #serving = new Map<string, CompiledStream>()
   readonly #listeners = new Map<number, StreamListener>()
@@ -57,15 +71,37 @@ export class StreamPorts {
   }
 
   /** Adopts the Streams of a new routing table. */
-  adopt(streams: Streams): void {
-    if (streams === this.#streams) return
-    this.#streams = streams
+  adopt(streams: Streams, listeners: Listeners = NO_LISTENERS): void {
+    if (streams === this.#adopted?.streams && listeners === this.#adopted.listeners) return
+    this.#adopted = { streams, listeners }
+    const { own, shared } = splitStreams(streams, listeners)
+    this.#streams = new Map(own.map((stream) => [stream.name, stream]))
+    this.#onListeners = new Map(
+      Map.groupBy(shared, ({ port }) => port)
+        .entries()
+        .filter(([port]) => whyNotOpen(port, this.#dependencies.rules) === null)
+        .map(([port, here]) => [port, streamPort(port, here)]),
+    )
     for (const [name, connections] of this.#connections) {
       if (streams.has(name)) continue
       for (const connection of connections)
         connection.drain(this.#dependencies.drainMs, 'ROUTE_REMOVED')
     }
     this.#reconcile()
+  }
+
+  /**
+   * Takes a connection that an https Listener has accepted, if a Stream on that port lists its server name. The socket must be paused,
+   * and return the ClientHello first. `address` is that of the client.
+   */
+  takeOver(socket: Socket, serverName: string, address: string): boolean {
+    const port = this.#onListeners.get(socket.localPort ?? 0)
+    const stream = port === undefined ? null : matchStream(port, serverName.replace(/\.$/, ''))
+    if (stream === null) return false
+    const { source, destination } = endpointsOf(socket)
+    const endpoints = { source: { ...source, address }, destination }
+    this.#take({ socket, stream, endpoints, serverName })
+    return true
   }
 
   /** Whether a Stream has this port open, or is opening it. */
@@ -81,7 +117,7 @@ export class StreamPorts {
   /** Streams whose port is not open, with the reason. */
   get quarantined(): readonly Quarantined[] {
     const { rules } = this.#dependencies
-    return [...this.#streams.values()].flatMap(({ name, port }) => {
+    return [...(this.#adopted?.streams.values() ?? [])].flatMap(({ name, port }) => {
       const reason = whyNotOpen(port, rules) ?? this.#failures.get(port)
       return reason === undefined ? [] : [{ kind: 'Stream', name, reason }]
     })
@@ -231,4 +267,14 @@ export class StreamPorts {
     this.#count -= 1
     if (this.#count === 0) this.#whenEmpty?.()
   }
+}
+
+/** Separates the Streams that need a port of their `own` from those whose port is `shared` with a Listener. */
+export function splitStreams(streams: Streams, listeners: Listeners) {
+  const byPort = new Map(listeners.values().map(({ spec }) => [spec.port, spec]))
+  const { own = [], shared = [] } = Object.groupBy(streams.values(), ({ port, definition }) => {
+    const listener = byPort.get(port)
+    return listener !== undefined && canShare(listener, definition.spec) ? 'shared' : 'own'
+  })
+  return { own, shared }
 }

@@ -16,6 +16,15 @@ import { TicketKeys, type TicketMemory } from './ticket-keys.ts'
 /** Called when the TLS handshake of a connection is complete. */
 type OnSecure = (socket: TLSSocket, facts: TlsFacts) => void
 
+/** The listener's part in a handshake. */
+type Arrival = {
+  /** The client's address, which a PROXY header may have reported. */
+  readonly address: string
+  readonly onSecure: OnSecure
+  /** Called instead of `onSecure` if a Stream has taken the connection. */
+  readonly onPassedThrough: () => void
+}
+
 type Waiting = {
   readonly shown: ShownCertificate
   readonly serverName: string | null
@@ -49,6 +58,8 @@ export class TlsAcceptor {
   port: number | null = null
   /** The open ports of https Listeners, each with its `serverNames` in lower case. */
   listeners: ReadonlyMap<number, ReadonlySet<string>> = new Map()
+  /** Offers a paused connection to the Streams of its port. True: one of them has taken it. */
+  passThrough: (socket: Socket, serverName: string, address: string) => boolean = () => false
   readonly #counts: CounterSink
   readonly #epochMs: () => number
   readonly #warn: AcceptorHost['warn']
@@ -98,7 +109,7 @@ export class TlsAcceptor {
   }
 
   /** Waits for the ClientHello, then starts the handshake. Closes the connection if either fails. */
-  accept(socket: Socket, onSecure: OnSecure): void {
+  accept(socket: Socket, { address, onSecure, onPassedThrough }: Arrival): void {
     let held: Buffer = Buffer.alloc(0)
     const timer = setTimeout(() => socket.destroy(), TLS_HANDSHAKE_MS_MAX)
     const id = idOf(socket)
@@ -127,11 +138,15 @@ export class TlsAcceptor {
         socket.destroy()
         return
       }
+      socket.pause().unshift(held)
+      held = Buffer.alloc(0)
       const challenge = hello.isChallenge && this.certificates.challengeFor(hello.serverName)
       if (challenge) {
-        socket.pause().unshift(held)
-        held = Buffer.alloc(0)
         challenge.emit('connection', socket)
+        return
+      }
+      if (hello.serverName !== null && this.passThrough(socket, hello.serverName, address)) {
+        onPassedThrough()
         return
       }
       const found =
@@ -143,12 +158,10 @@ export class TlsAcceptor {
           { client, serverName: hello.serverName },
           'no Certificate serves this server name',
         )
+        this.#counts.count('handshakesFailed')
         socket.end(UNRECOGNIZED_NAME, () => socket.destroy())
         return
       }
-      socket.pause()
-      socket.unshift(held)
-      held = Buffer.alloc(0)
       this.#waiting.set(id, { shown: found, serverName: hello.serverName, onSecure })
       this.#handshake(socket, found, hello.ticket)
     }

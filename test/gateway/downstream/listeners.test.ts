@@ -160,6 +160,27 @@ test('a port changes from http to https, to a Stream, and back', async () => {
   for (let round = 0; round < 4; round++) expect(await readToEnd(await openRaw(port))).toBe('db')
 })
 
+test('a Stream takes its server names from an https Listener, and keeps the port without it', async () => {
+  const port = await freePort()
+  const { certificate: cert, key } = await authority.issue(['pod.test'])
+  const pod = closed(await startSecureTarget({ cert, key }))
+  const passed = stream('passed', port, [pod.port], { sni: ['pod.test'] })
+  const https = listener('shared', port, { protocol: 'https' })
+  await apply(
+    passed,
+    named('shared', { hosts: ['shared.test'] }),
+    await certificate('shared', ['shared.test']),
+  )
+  expect(await apply(https)).toEqual([])
+  for (let round = 0; round < 4; round++) {
+    expect(await get(port, 'pod.test', {})).toMatch(/hello$/)
+    expect(await get(port, 'shared.test', {})).toMatch(/shared$/)
+  }
+  await node.delete('Listener', 'shared')
+  await expect.poll(() => get(port, 'pod.test', {}).catch(String)).toMatch(/hello$/)
+  await node.delete('Stream', 'passed')
+})
+
 test('a port that cannot be opened quarantines only its Listener, which keeps its previous port', async () => {
   const [old, taken] = [await freePort(), await freePort()]
   const squatter = createServer().listen(taken, '127.0.0.1')

@@ -39,6 +39,21 @@ test.for([
     [listener('a', { groups: ['*'] }), stream()],
     ['a spec.port', 's spec.port'],
   ],
+  [
+    'an https Listener and a Stream with sni',
+    [listener('a', { protocol: 'https' }), stream({ sni: ['a'] })],
+    [],
+  ],
+  [
+    'an https Listener and a Stream without sni',
+    [listener('a', { protocol: 'https' }), stream()],
+    ['a spec.port', 's spec.port'],
+  ],
+  [
+    'an http Listener and a Stream with sni',
+    [listener('a'), stream({ sni: ['a'] })],
+    ['a spec.port', 's spec.port'],
+  ],
   ['equal APIs on different ports', [api('a', { ports: [1] }), api('b', { ports: [2] })], []],
   [
     'equal APIs that share a port',

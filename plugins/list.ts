@@ -207,6 +207,7 @@ export const PLUGINS = {
   buffer: {
     declared: () => import('./buffer/options.ts'),
     code: () => import('./buffer/plugin.ts'),
+    refuses: (options) => (options as { readonly larger?: string }).larger !== 'stream',
   },
   reply: {
     declared: () => import('./reply/options.ts'),

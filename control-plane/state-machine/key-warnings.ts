@@ -144,6 +144,8 @@ function admitsOnlyConsumers(api: DefinitionInput | undefined, config: ProposedC
     ...api.spec.plugins,
   }
   return [...new Set(api.spec.routes.map(({ plugins }) => plugins))].some((own) =>
-    withRules({ ...inherited, ...own }).some(({ rules }) => rules.admitsOnlyConsumers),
+    withRules({ ...inherited, ...own }).some(({ rules, options }) =>
+      rules.admitsOnlyConsumers?.(options),
+    ),
   )
 }

@@ -2,7 +2,7 @@ import { z } from 'zod'
 import { declarePlugin } from '../../shared/plugins/declare.ts'
 
 /** Size of a body that `buffer` collects. Each request in flight may use this much memory. @limit Other plugins */
-const BUFFERED_BYTES_MAX = 64 * 1_024 * 1_024
+export const BUFFERED_BYTES_MAX = 64 * 1_024 * 1_024
 
 const bufferSchema = z.strictObject({
   bytesMax: z
@@ -10,6 +10,12 @@ const bufferSchema = z.strictObject({
     .min(1)
     .max(BUFFERED_BYTES_MAX)
     .describe('A larger body gets 413 BODY_TOO_LARGE, and the request never reaches the target.'),
+  larger: z
+    .enum(['refuse', 'stream'])
+    .optional()
+    .describe(
+      'stream: a body that is larger, or that has no Content-Length, is forwarded as it arrives. So are all bodies while a worker holds 64 MiB of them. Default refuse.',
+    ),
 })
 
 export const declaration = declarePlugin({

@@ -43,8 +43,8 @@ export type DefinitionRules = {
    * secrets. Plugins that authenticate clients get the Consumers anyway.
    */
   readonly consumers?: 'without-secrets' | 'with-secrets'
-  /** It admits only Consumers, so writes warn about an API in a group that has none. */
-  readonly admitsOnlyConsumers?: true
+  /** Whether it admits only Consumers, so writes warn about an API in a group that has none. */
+  readonly admitsOnlyConsumers?: (options: never) => boolean
   /** The gateways of its APIs receive all definitions of these kinds: the Plans that allow their group, or kinds of extensions. */
   readonly kinds?: readonly string[]
   /** The Plans that it may add to those of a Consumer. Nodes accept the usage of their quotas from the gateways of its APIs. */

@@ -4,7 +4,7 @@ import type { BasicAuthOptions } from './options.ts'
 /** The definition rules of the plugin `basic-auth`. */
 export const manifest = {
   definition: {
-    admitsOnlyConsumers: true,
+    admitsOnlyConsumers: ({ htpasswd }: BasicAuthOptions) => htpasswd === undefined,
     identityHeaders: ({ keep }: BasicAuthOptions) => ({ schemes: keep === true ? ['basic'] : [] }),
   },
 } as const satisfies PluginManifest

@@ -1,9 +1,10 @@
 import { z } from 'zod'
+import { secretNameSchema } from '../../../shared/definitions/common.ts'
 import { declarePlugin } from '../../../shared/plugins/declare.ts'
 
 const REALM_CHARS_MAX = 128
 
-/** Authenticates clients by user name and password (RFC 7617), the `basic` credentials of Consumers. */
+/** Authenticates clients by user name and password (RFC 7617), the `basic` credentials of Consumers or an htpasswd file. */
 const basicAuthSchema = z.strictObject({
   realm: z
     .string()
@@ -12,6 +13,12 @@ const basicAuthSchema = z.strictObject({
     .regex(/^[\x20\x21\x23-\x5b\x5d-\x7e]+$/, 'must be ASCII without quotes')
     .optional()
     .describe('The name that browsers show when they ask for the password. Default "api".'),
+  htpasswd: secretNameSchema
+    .optional()
+    .describe(
+      'A Secret with an htpasswd file. Only its users are accepted, and no Consumers. The target gets the user name as X-Consumer-Credential. Formats: ' +
+        '`$apr1$`, `$1$`, bcrypt up to cost 14, `$5$` and `$6$` below a million rounds, `{SHA}`, `{SSHA}` and `{PLAIN}`.',
+    ),
   keep: z.boolean().optional().describe('Forward the password to the target. Default false.'),
 })
 

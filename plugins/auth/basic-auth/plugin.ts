@@ -13,17 +13,15 @@ import {
   type RequestContext,
 } from '../../../gateway/plugin.ts'
 import { createHmac, randomBytes } from 'node:crypto'
-import { readArgon2Hash } from '../../../shared/callers/argon2-hash.ts'
 import { basicCredentials } from './basic-credentials.ts'
 import { keepCredential, unverifiedRemover } from '../authentication/unverified.ts'
-import { Passwords } from './passwords.ts'
+import { htpasswdUsers } from './htpasswd-users.ts'
+import { consumerUsers } from './users.ts'
 
 /** Correct passwords that a plugin caches. It clears the cache when there are more. */
 const KNOWN_PASSWORDS_MAX = 10_000
 
 const AUTHORIZATION = ['authorization']
-/** One for each worker thread. */
-const passwords = new Passwords()
 const BUSY = errorReply('OVERLOADED.passwords')
 
 export const compile: CompilePlugin<typeof declaration> = (options, services) => ({
@@ -36,13 +34,16 @@ export const compile: CompilePlugin<typeof declaration> = (options, services) =>
  */
 export function basicAuth(
   options: BasicAuthOptions,
-  { consumers }: Pick<PluginServices, 'consumers'>,
+  { consumers, secrets }: Pick<PluginServices, 'consumers' | 'secrets'>,
 ): Authenticator {
+  const { htpasswd } = options
+  const users =
+    htpasswd === undefined ? consumerUsers(consumers) : htpasswdUsers(htpasswd.secret, secrets)
   const challenge = `WWW-Authenticate: Basic realm="${options.realm ?? 'api'}", charset="UTF-8"\r\n`
   const missing = withChallenge(errorReply('CREDENTIALS_MISSING.password'), challenge)
   const invalid = withChallenge(errorReply('CREDENTIALS_INVALID.password'), challenge)
   const wrong = withReason(invalid, 'the password is wrong')
-  const unknown = withReason(invalid, 'no Consumer has this user name')
+  const unknown = withReason(invalid, users.unknown)
   const malformed = withReason(
     invalid,
     'the Authorization header is not valid basic authentication',
@@ -50,15 +51,13 @@ export function basicAuth(
   const known = new Remembered()
 
   async function compare(code: string, username: string, password: string): Promise<Authenticated> {
-    const hash = consumers.byUsername(username)?.hash ?? null
-    const parsed = hash === null ? null : readArgon2Hash(hash)
-    const compared =
-      parsed === null ? passwords.compareWithNone(password) : passwords.compare(parsed, password)
+    const hash = users.find(username)?.hash ?? null
+    const compared = users.compare(hash, password)
     if (compared === null) return BUSY
     if (!(await compared) || hash === null) return hash === null ? unknown : wrong
     known.put(code, hash)
-    // The Consumer and its password may have changed during the comparison.
-    const login = consumers.byUsername(username)
+    // The user and their password may have changed during the comparison.
+    const login = users.find(username)
     return login?.hash === hash ? login.identity : wrong
   }
 
@@ -75,7 +74,7 @@ export function basicAuth(
     if (given === null) return malformed
     const { username, password } = given
     const code = codeOf(username, password)
-    const login = consumers.byUsername(username)
+    const login = users.find(username)
     if (login !== null && known.has(code, login.hash)) return login.identity
     const refusal = lockout(context)
     if (refusal !== null) return refusal

@@ -36,6 +36,9 @@ export type Permission = {
 
 export type Decision = Permission | { readonly type: 'refuse'; readonly reply: Reply }
 
+/** A request to the service. */
+type Call = { readonly url: string; readonly headers: readonly Header[] }
+
 type Cached = { readonly permission: Permission; readonly untilMs: number }
 
 /** Calls the service of one plugin, and caches its permissions. */
@@ -54,16 +57,16 @@ export class AuthService {
     this.#services = services
   }
 
-  /** Returns the decision for a request with these headers. Never rejects: a failure is a refusal. */
-  decide(headers: readonly Header[]): Decision | Promise<Decision> {
-    if (!this.#options.cacheSeconds) return this.#ask(headers)
-    const key = hash('sha256', JSON.stringify(headers), 'base64')
+  /** Returns the decision of the service. Never rejects: a failure is a refusal. */
+  decide(call: Call): Decision | Promise<Decision> {
+    if (!this.#options.cacheSeconds) return this.#ask(call)
+    const key = hash('sha256', JSON.stringify(call), 'base64')
     const known = this.#known(key)
     if (known !== null) return known
     // Only what is cached is shared. A refusal may contain a cookie or a login link for one client.
     const pending = this.#pending.get(key)
-    if (pending !== undefined) return pending.then(() => this.#known(key) ?? this.#ask(headers))
-    const decision = this.#askAndCache(key, headers)
+    if (pending !== undefined) return pending.then(() => this.#known(key) ?? this.#ask(call))
+    const decision = this.#askAndCache(key, call)
     this.#pending.set(key, decision)
     return decision
   }
@@ -74,8 +77,8 @@ export class AuthService {
     return isFresh ? cached.permission : null
   }
 
-  async #askAndCache(key: string, headers: readonly Header[]): Promise<Decision> {
-    const decision = await this.#ask(headers)
+  async #askAndCache(key: string, call: Call): Promise<Decision> {
+    const decision = await this.#ask(call)
     this.#pending.delete(key)
     const untilMs = this.#services.steadyMs() + (this.#options.cacheSeconds ?? 0) * 1_000
     if (decision.type === 'allow')
@@ -83,11 +86,11 @@ export class AuthService {
     return decision
   }
 
-  async #ask(headers: readonly Header[]): Promise<Decision> {
+  async #ask(call: Call): Promise<Decision> {
     if (this.#calls >= FORWARD_AUTH_CALLS_MAX) return this.#failed('too many calls are in flight')
     this.#calls += 1
     try {
-      const response = await this.#send(headers)
+      const response = await this.#send(call)
       return response.status < 300 ? permissionOf(response, this.#options) : refusalOf(response)
     } catch (error) {
       return this.#failed(describeConnectionFailure(error))
@@ -97,10 +100,11 @@ export class AuthService {
   }
 
   /** A client that disconnects does not cancel the call: the service may be renewing its session. */
-  #send(headers: readonly Header[]): Promise<HttpResponse> {
-    const { url, ca, timeoutMs = 5_000 } = this.#options
+  #send({ url, headers }: Call): Promise<HttpResponse> {
+    const { method = 'GET', ca, timeoutMs = 5_000 } = this.#options
     return httpRequest({
       url,
+      method,
       guard: this.#services.guard,
       headers: headers.flat(),
       timeoutMs,

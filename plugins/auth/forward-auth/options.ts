@@ -1,5 +1,5 @@
 import { z } from 'zod'
-import { remoteUrlSchema } from '../../../shared/definitions/common.ts'
+import { methodSchema, remoteUrlSchema } from '../../../shared/definitions/common.ts'
 import { headerNameSchema } from '../../../shared/definitions/key-source.ts'
 import { isEditable } from '../../../shared/http1/gateway-fields.ts'
 import { URL_CHARS_MAX } from '../../../shared/limits.ts'
@@ -33,12 +33,12 @@ const templateSchema = z
   .refine((text) => {
     const parsed = parseValueTemplate(text)
     const isKnown = (name: string): boolean =>
-      /^(?:header|query|client\..*|request\..*)$/.test(name)
+      /^(?:header|query|claims|client\..*|request\..*)$/.test(name)
     return parsed.ok && parsed.template.every((p) => typeof p === 'string' || isKnown(p.name))
-  }, 'may contain only the variables {{request.…}}, {{client.address}}, {{header.NAME}} and {{query.NAME}}')
+  }, 'may contain only the variables {{request.…}}, {{client.address}}, {{claims.NAME}}, {{header.NAME}} and {{query.NAME}}')
 
 const loginUrlSchema = templateSchema.regex(
-  /^(?:https?:\/\/|\/|\{\{request\.origin\}\})[\x21-\x7e]*$/,
+  /^(?:(?:https?|\{\{request\.scheme\}\}):\/\/|\/|\{\{request\.origin\}\})[\x21-\x7e]*$/,
   'must be a URL or a path, without spaces, such as /oauth2/start?rd={{request.uri}}',
 )
 
@@ -49,8 +49,19 @@ const setNameSchema = headerNameSchema.refine(
 
 const fieldsSchema = z.strictObject({
   url: remoteUrlSchema.describe(
-    'The service. It gets a GET request for exactly this URL, with X-Forwarded-Method, -Proto, -Host, -Uri and -For.',
+    'The service. It gets a request without a body for this URL, with X-Forwarded-Method, -Proto, -Host, -Uri and -For.',
   ),
+  urlSuffix: templateSchema
+    .regex(/^[!"$-~]+$/, 'must be ASCII, without spaces and "#"')
+    .optional()
+    .describe(
+      'A template that is appended to the path or query of `url`, such as `?host={{request.host}}`. Values are percent-encoded, ' +
+        'except for {{request.uri}} and {{request.path}} before the query.',
+    ),
+  method: methodSchema
+    .refine((method) => method !== 'CONNECT', 'must not be CONNECT')
+    .optional()
+    .describe('The method for the service. Default GET.'),
   copyHeaders: z
     .array(copiedSchema)
     .max(FORWARD_AUTH_HEADERS_MAX)

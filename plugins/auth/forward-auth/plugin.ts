@@ -45,6 +45,10 @@ type Allowed = {
 
 const ALLOWED = new RequestState<Allowed>()
 const NO_CREDENTIALS = errorReply('CREDENTIALS_MISSING')
+const DOT_SEGMENT = withReason(
+  errorReply('BAD_REQUEST'),
+  'urlSuffix of forward-auth would contain a dot segment, and lead to another path of the service',
+)
 const LOOP = withReason(
   errorReply('BAD_REQUEST.loop'),
   'the url of forward-auth may lead to a route that has forward-auth',
@@ -84,6 +88,7 @@ function forwardAuth(options: ForwardAuthOptions, services: PluginServices): Che
   }))
   const replaced = set.map(({ name }) => normalHeaderName(name))
   const refuse = compileRefusal(options)
+  const urlOf = compileUrl(options)
 
   function apply(context: RequestContext, decision: Decision, sent: readonly Header[]) {
     // The connection may have reused the fields for another request.
@@ -114,7 +119,9 @@ function forwardAuth(options: ForwardAuthOptions, services: PluginServices): Che
       const value = template.map((part) => textOf(part, context)).join('')
       if (value !== '') headers.push([name, fieldText(value)])
     }
-    const decision = service.decide(headers)
+    const url = urlOf(context)
+    if (url === null) return DOT_SEGMENT
+    const decision = service.decide({ url, headers })
     if (decision instanceof Promise) return decision.then((later) => apply(context, later, sent))
     return apply(context, decision, sent)
   }
@@ -222,6 +229,28 @@ function compileRefusal({
   }
 }
 
+/** Returns the function that builds the URL of the service. Null: a value would leave the path of `url`. */
+function compileUrl({
+  url,
+  urlSuffix,
+}: ForwardAuthOptions): (context: RequestContext) => string | null {
+  if (urlSuffix === undefined) return () => url
+  // It has a path, so no suffix can change the host.
+  const { href } = new URL(url)
+  const parts = templateOf(urlSuffix)
+  return (context) => {
+    let address = href
+    for (const part of parts) {
+      const text = textOf(part, context)
+      if (typeof part === 'string') address += text
+      else if (!/^request\.(?:uri|path)$/.test(part.name) || address.includes('?'))
+        address += encoded(text.toWellFormed())
+      else address = address.replace(/\/$/, '') + text.replace(/^\/?/, '/').replaceAll('\\', '%5C')
+    }
+    return /^[^?]*\/(?:\.|%2e){1,2}(?:[/?]|$)/i.test(address) ? null : address
+  }
+}
+
 /** Keeps colons, so that a host keeps its port. */
 function encoded(value: string): string {
   return encodeURIComponent(value).replaceAll('%3A', ':')
@@ -232,9 +261,12 @@ function templateOf(text: string): readonly (string | Variable)[] {
   return parsed.ok ? parsed.template : []
 }
 
-/** Only the headers are those of the current API: a client's headers are gone when the cache revalidates in the background. */
+/** Only headers and claims are those of the current API: a client's headers are gone when the cache revalidates in the background. */
 function textOf(part: string | Variable, context: RequestContext): string {
   if (typeof part === 'string') return part
   if (part.name === 'request.id') return assignRequestId(context)
-  return variableValue(part, part.name === 'header' ? context : clientOf(context)) ?? ''
+  return (
+    variableValue(part, ['header', 'claims'].includes(part.name) ? context : clientOf(context)) ??
+    ''
+  )
 }

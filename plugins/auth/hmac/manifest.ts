@@ -5,7 +5,7 @@ import type { HmacOptions } from './options.ts'
 export const manifest = {
   definition: {
     consumers: 'with-secrets',
-    admitsOnlyConsumers: true,
+    admitsOnlyConsumers: () => true,
     identityHeaders: ({ keep }: HmacOptions) =>
       keep === true ? { verified: ['signature', 'signature-input'], schemes: ['signature'] } : {},
   },

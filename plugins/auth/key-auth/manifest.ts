@@ -17,7 +17,7 @@ export const manifest = {
     },
   },
   definition: {
-    admitsOnlyConsumers: true,
+    admitsOnlyConsumers: () => true,
     identityHeaders(options: KeyAuthOptions) {
       const { verified, schemes } = keptHeaders(options, 'X-Api-Key')
       const keepsBasic = options.keep === true && options.basic === true

@@ -7,10 +7,12 @@ export const manifest = {
     identityHeaders: ({ proxies }: MtlsOptions) => ({
       verified: proxies === undefined ? [] : [proxyHeaderName(proxies)],
     }),
-    regexes: ({ rules = [] }: MtlsOptions) =>
-      rules.flatMap(({ value }, at) =>
+    regexes: ({ rules = [], subjects }: MtlsOptions) => [
+      ...(subjects === undefined ? [] : [{ path: 'subjects.regex', regex: subjects.regex }]),
+      ...rules.flatMap(({ value }, at) =>
         typeof value === 'string' ? [] : [{ path: `rules.${at}.value.regex`, regex: value.regex }],
       ),
+    ],
   },
 } as const satisfies PluginManifest
 

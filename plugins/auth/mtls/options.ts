@@ -43,6 +43,14 @@ const mtlsSchema = z
         'Find the Consumer by a field of the certificate, if no Consumer lists its fingerprint. The first rule that ' +
           'matches counts.',
       ),
+    subjects: z
+      .strictObject({ regex: z.string().min(1).max(REGEX_CHARS_MAX) })
+      .optional()
+      .describe(
+        'Also accept certificates of `authorities` that belong to no Consumer, if this expression matches a part of their subject. ' +
+          'The subject is written as in RFC 4514 and nginx, last part first: `CN=a,O=b`. Such a caller has the claims `sub`, `iss`, ' +
+          '`certificate` (PEM with % escapes) and `verify` (always SUCCESS).',
+      ),
     proxies: z
       .strictObject({
         networks: networksSchema.describe('Proxies that may report the certificate of a client.'),
@@ -78,6 +86,10 @@ const mtlsSchema = z
         'is required for `rules`, because any authority can issue a certificate with any name: add the PEM of those that you trust',
     },
   )
+  .refine(({ authorities, subjects }) => subjects === undefined || authorities !== undefined, {
+    path: ['authorities'],
+    message: 'is required for `subjects`: add the PEM of those that you trust',
+  })
 
 export const declaration = declarePlugin({
   name: 'mtls',

@@ -52,6 +52,7 @@ function mtls(options: MtlsOptions, { consumers, epochMs, tls }: PluginServices)
     options.authorities === undefined ? null : new Authorities(options.authorities)
   const told = options.proxies === undefined ? null : proxyHeader(options.proxies)
   const ruled = compileRules(options.rules ?? [])
+  const subjects = options.subjects && compileRegex(options.subjects.regex)
   const belongings = new WeakMap<ClientCertificate, CertificateOwner>()
   const ofConnections = new WeakMap<object, ClientCertificate>()
 
@@ -85,10 +86,18 @@ function mtls(options: MtlsOptions, { consumers, epochMs, tls }: PluginServices)
     const isFromProxy = (certificate.facts?.verifiedBy ?? null) === null
     const name = authorities !== null || isFromProxy ? ruled(certificate) : null
     const consumer = name === null ? null : consumers.byName(name)
-    if (consumer === null) return null
+    if (consumer === null) return withoutConsumer(certificate)
     const { fingerprint } = certificate
     const validity: Validity = (identity) => validityFor(identity, owner(certificate)?.consumer)
     return new Identity({ consumer, credential: null, key: `certificate ${fingerprint}`, validity })
+  }
+
+  function withoutConsumer({ facts, fingerprint }: ClientCertificate): Identity | null {
+    if (subjects?.ok !== true || facts === undefined) return null
+    const claims = claimsOf(facts)
+    if (!subjects.regex.test(claims.sub)) return null
+    const key = `certificate ${fingerprint}`
+    return new Identity({ consumer: null, credential: null, key, claims, validity: () => Infinity })
   }
 
   function authenticate(context: RequestContext): Authenticated {
@@ -115,6 +124,17 @@ function mtls(options: MtlsOptions, { consumers, epochMs, tls }: PluginServices)
     }),
     missing: MISSING,
     isElsewhere: ({ exchange }) => tls?.certificates.needsOwnHandshake(exchange) === true,
+  }
+}
+
+function claimsOf({ certificate, subject }: ClientCertificateFacts) {
+  // Node writes one escaped part in each line.
+  const formatName = (lines = ''): string => lines.split('\n').toReversed().join(',')
+  return {
+    sub: formatName(subject),
+    iss: formatName(certificate.issuer),
+    certificate: encodeURIComponent(certificate.toString()),
+    verify: 'SUCCESS',
   }
 }
 

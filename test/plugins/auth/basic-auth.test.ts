@@ -9,6 +9,7 @@ import type { DefinitionInput } from '../../../shared/definitions/kinds.ts'
 import { withRevision } from '../../../shared/definitions/parse.ts'
 import { consumerSpecSchema } from '../../../shared/definitions/consumers/consumer.ts'
 import type { Consumers } from '../../../gateway/callers/consumers/consumers.ts'
+import { Secrets } from '../../../gateway/callers/secrets/secrets.ts'
 import { basicAuth } from '../../../plugins/auth/basic-auth/plugin.ts'
 import {
   PASSWORDS_AT_ONCE_MAX,
@@ -112,7 +113,7 @@ describe('a comparison', () => {
 
   /** Calls the plugin directly: a promise shows that a password was verified. */
   function asking(consumers: Consumers) {
-    const { authenticate } = basicAuth({}, { consumers })
+    const { authenticate } = basicAuth({}, { consumers, secrets: new Secrets([]) })
     return (password: string, lockout: Lockout = () => null) => {
       const exchange = { header: () => basic('ada', password).slice('Authorization: '.length) }
       return authenticate(new RequestContext(exchange as unknown as Exchange, 0), lockout)

@@ -87,6 +87,8 @@ controller:
   addressPool: []
   # Also serves each new Ingress that has no class.
   defaultIngressClass: false
+  # NAMESPACE/NAME of a TLS Secret, for the hosts of Ingresses that have no certificate.
+  defaultCertificate: ''
   # More options of `raftway controller`.
   options: []
   env: []

@@ -9,6 +9,7 @@ import { describeError } from '../../../shared/errors.ts'
 import type { KubernetesClient } from '../../../shared/kubernetes/client.ts'
 import { Informer, type KubeObject } from '../../../shared/kubernetes/informer.ts'
 import type { Logger } from '../../../shared/logger.ts'
+import { areHeaders } from '../ingress/references.ts'
 import { pathOf, RESOURCES, type DataObject, type Objects } from '../objects.ts'
 import { idOf, type Output } from '../translate/output.ts'
 import { Translator } from '../translate/translator.ts'
@@ -216,7 +217,7 @@ export class Controller {
   }
 }
 
-/** Releases of Helm are large, and of ConfigMaps only the CA certificates are read. */
+/** Releases of Helm are large, and of ConfigMaps only CA certificates and headers are read. */
 const SELECTIONS: Readonly<
   Record<
     string,
@@ -236,9 +237,9 @@ const SELECTIONS: Readonly<
     }),
   },
   ConfigMap: {
-    trim: ({ metadata, data }) => ({
+    trim: ({ metadata, data = {} }) => ({
       metadata: { ...metadata, annotations: {} },
-      data: { 'ca.crt': data?.['ca.crt'] ?? '' },
+      data: areHeaders(data) ? data : { 'ca.crt': data['ca.crt'] ?? '' },
     }),
   },
 }

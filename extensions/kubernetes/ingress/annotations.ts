@@ -1,28 +1,70 @@
-// Source: the ingress-nginx user guide, "Annotations".
+// Source: the user guide and the annotation parsers of ingress-nginx 1.15.
 import type { Ingress } from '../objects.ts'
+import { Fault } from '../translate/output.ts'
+import { expand, type Variables } from './variables.ts'
 
-const PREFIX = 'nginx.ingress.kubernetes.io/'
+/** Of all annotations of ingress-nginx. */
+export const PREFIX = 'nginx.ingress.kubernetes.io/'
 
-/** Unsupported annotations that cannot restrict access. Any other unsupported one closes the paths of its Ingress. */
-const HARMLESS = new RegExp(
-  `^(?:${[
-    'affinity-(?:mode|canary-behavior)',
-    'client-body-buffer-size',
-    'connection-proxy-header',
-    'enable-(?:access-log|rewrite-log|opentelemetry|opentracing)',
-    'from-to-www-redirect',
-    'http2-push-preload',
-    'load-balance',
-    'open(?:telemetry|tracing)-(?:trust-incoming-span|operation-name)',
-    'preserve-trailing-slash',
-    'proxy-(?:buffering|buffer-size|buffers-number|busy-buffers-size|max-temp-file-size|request-buffering)',
-    'proxy-(?:http-version|next-upstream(?:-timeout|-tries)?|redirect-(?:from|to))',
-    'service-upstream',
-    'session-cookie-(?:change-on-failure|conditional-samesite-none|domain|secure)',
-    'upstream-hash-by(?:-subset(?:-size)?)?',
-    'use-port-in-redirects',
-  ].join('|')})$`,
+const anyOf = (...names: readonly string[]): RegExp => new RegExp(`^(?:${names.join('|')})$`)
+
+/** If one of these cannot be translated, its paths are closed. A redirect or a rewrite may hide a part of the backend. */
+const PROTECTING = anyOf(
+  '(?:allow|white|deny)list-source-range',
+  'auth-(?:type|secret|secret-type|url|method|proxy-set-headers|request-redirect|tls-secret|tls-match-cn)',
+  '(?:auth|configuration|server|modsecurity)-snippet',
+  'backend-protocol',
+  'canary(?:-.+)?',
+  'custom-headers',
+  'enable-(?:global-auth|modsecurity|owasp-core-rules)',
+  '(?:permanent|temporal)-redirect',
+  'proxy-ssl-secret',
+  'rewrite-target',
+  'ssl-passthrough',
+  'upstream-vhost',
 )
+
+/** An empty value of these is probably a mistake in a chart. For all others it means the default. */
+const NEVER_EMPTY = anyOf('(?:allow|white|deny)list-source-range', 'auth-(?:type|url|tls-secret)')
+
+/** Annotations of ingress-nginx that do not control access, and that Raftway does not support. */
+const UNSUPPORTED = anyOf(
+  'affinity-(?:mode|canary-behavior)',
+  'auth-(?:always-set-cookie|cache-(?:key|duration)|keepalive(?:-requests|-share-vars|-timeout)?)',
+  'auth-tls-(?:error-page|verify-depth)',
+  'client-body-buffer-size',
+  'connection-proxy-header',
+  'custom-http-errors',
+  'default-backend',
+  'disable-proxy-intercept-errors',
+  'enable-(?:access-log|rewrite-log|opentelemetry)',
+  'fastcgi-(?:index|params-configmap)',
+  'http2-push-preload',
+  'limit-(?:connections|rate|rate-after)',
+  'mirror-(?:target|host|request-body)',
+  'modsecurity-transaction-id',
+  'opentelemetry-(?:trust-incoming-span|operation-name)',
+  'preserve-trailing-slash',
+  'proxy-(?:buffering|buffer-size|buffers-number|busy-buffers-size|max-temp-file-size)',
+  'proxy-(?:cookie-(?:domain|path)|http-version|next-upstream(?:-timeout|-tries)?|redirect-(?:from|to))',
+  'proxy-ssl-(?:ciphers|protocols|server-name|verify-depth)',
+  'relative-redirects',
+  'service-upstream',
+  'session-cookie-(?:change-on-failure|conditional-samesite-none|domain|secure)',
+  'ssl-(?:ciphers|prefer-server-ciphers)',
+  'stream-snippet',
+  'upstream-hash-by-subset(?:-size)?',
+  'use-port-in-redirects',
+)
+
+/** Annotations that are read only together with another one, as in ingress-nginx. */
+const DEPENDENT: Readonly<Record<string, RegExp>> = {
+  'auth-type': anyOf('auth-(?:secret|secret-type|realm)'),
+  'auth-tls-secret': anyOf('auth-tls-(?:verify-client|match-cn|pass-certificate-to-upstream)'),
+  'auth-url': anyOf(
+    'auth-(?:method|signin|signin-redirect-param|snippet|response-headers|proxy-set-headers|request-redirect)',
+  ),
+}
 
 /** Something that the owner of an Ingress should know. */
 export type Problem = {
@@ -30,17 +72,23 @@ export type Problem = {
   readonly message: string
   /** The paths respond with 503, because serving them could expose something. */
   readonly closes: boolean
+  /** The annotation that causes it, without the prefix. */
+  readonly annotation?: string
 }
 
 /** Reads the ingress-nginx annotations of one Ingress, by their names without the prefix. An invalid value is undefined, and a problem. */
 export class Annotations {
   readonly #values: ReadonlyMap<string, string>
+  readonly #namespace: string
   readonly #read = new Set<string>()
   readonly #problems: Problem[] = []
 
-  constructor({ metadata: { annotations = {} } }: Ingress) {
-    const own = Object.entries(annotations).filter(([key]) => key.startsWith(PREFIX))
-    this.#values = new Map(own.map(([key, value]) => [key.slice(PREFIX.length), value.trim()]))
+  constructor({ metadata: { annotations = {}, namespace = '' } }: Ingress) {
+    const own = Object.entries(annotations)
+      .filter(([key]) => key.startsWith(PREFIX))
+      .map(([key, value]) => [key.slice(PREFIX.length), value.trim()] as const)
+    this.#values = new Map(own.filter(([name, value]) => value !== '' || NEVER_EMPTY.test(name)))
+    this.#namespace = namespace
   }
 
   text(name: string): string | undefined {
@@ -73,38 +121,65 @@ export class Annotations {
       .filter((item) => item !== '')
   }
 
-  /**
-   * Reads a value that goes into a template, and replaces the nginx variables in it. Braces are refused, so that an annotation can
-   * never name a variable such as a Secret.
-   */
-  template(name: string, variables: Readonly<Record<string, string>>): string | undefined {
-    const value = this.text(name)?.replaceAll(/\$\{([a-z_]+)\}(?!\w)/g, '$$$1')
-    if (value === undefined) return undefined
-    if (/[{}]/.test(value)) return this.reject(name, 'must not contain braces')
-    const variable = /\$([A-Za-z_]\w*)/g
-    const unknown = value.matchAll(variable).find(([, key = '']) => !Object.hasOwn(variables, key))
-    if (unknown !== undefined) return this.reject(name, `cannot use ${unknown[0]} here`)
-    return value.replaceAll(variable, (_all, key: string) => variables[key] ?? '')
-  }
-
-  reject(name: string, fault: string): undefined {
-    // A wrong timeout or cookie only loses that setting.
-    const closes = !/^(?:proxy-\w+-timeout|affinity|session-cookie-.*)$/.test(name)
-    const message = `the annotation ${PREFIX}${name} ${fault}`
-    this.#problems.push({ reason: 'InvalidAnnotation', message, closes })
-  }
-
-  /** Call it last: an annotation that nothing has read is unsupported. */
-  problems(): readonly Problem[] {
-    const unread = [...this.#values.keys()].filter((name) => !this.#read.has(name)).sort()
-    const unsupported = unread.map((name) => {
-      const closes = !HARMLESS.test(name)
-      const effect = closes
-        ? 'and may restrict access: remove it, or replace it with raftway.dev/plugins'
-        : 'and has no effect'
-      const message = `the annotation ${PREFIX}${name} is not supported, ${effect}`
-      return { reason: 'UnsupportedAnnotation', message, closes }
+  /** Like `list`, without the items that do not match. `what` completes "is not". */
+  listOf(name: string, pattern: RegExp, what: string): readonly string[] | undefined {
+    return this.list(name)?.filter((item) => {
+      if (!pattern.test(item))
+        this.note(name, `contains "${item}", which is not ${what}, and is ignored`)
+      return pattern.test(item)
     })
-    return [...this.#problems, ...unsupported]
+  }
+
+  /** Reads a value with nginx variables, as a template. */
+  template(name: string, variables: Variables): string | undefined {
+    return this.translated(name, (value) => expand(value, variables))
+  }
+
+  translated<T>(name: string, translate: (value: string) => T | Fault): T | undefined {
+    const value = this.text(name)
+    const result = value === undefined ? undefined : translate(value)
+    return result instanceof Fault ? this.reject(name, result.message) : result
+  }
+
+  /** Reads `NAME` or `NAMESPACE/NAME` of a Secret or ConfigMap, and returns the latter. Other namespaces are refused. */
+  reference(name: string): string | undefined {
+    const value = this.matching(name, /^(?:[\w-]+\/)?[\w.-]+$/, 'NAME or NAMESPACE/NAME')
+    const key = value === undefined || value.includes('/') ? value : `${this.#namespace}/${value}`
+    if (key === undefined || key.startsWith(`${this.#namespace}/`)) return key
+    return this.reject(name, `refers to another namespace: copy ${key} to ${this.#namespace}`)
+  }
+
+  /** Reports a value that cannot be used. */
+  reject(name: string, fault: string): undefined {
+    const closes = PROTECTING.test(name)
+    this.#add('InvalidAnnotation', name, closes ? fault : `${fault}. It is ignored`, closes)
+  }
+
+  /** Reports a difference from ingress-nginx that exposes nothing. */
+  note(name: string, difference: string): void {
+    this.#add('UnsupportedAnnotation', name, difference, false)
+  }
+
+  /** Call it last: an annotation that nothing has read has no effect. */
+  problems(): readonly Problem[] {
+    for (const name of [...this.#values.keys()].sort()) {
+      if (this.#read.has(name)) continue
+      const [needed] = Object.entries(DEPENDENT).find(([, names]) => names.test(name)) ?? []
+      if (needed !== undefined) this.note(name, `has no effect without a valid ${needed}`)
+      else if (UNSUPPORTED.test(name)) this.note(name, 'is not supported, and has no effect')
+      else
+        this.#add(
+          'UnknownAnnotation',
+          name,
+          'is ignored, as in ingress-nginx 1.15: check its spelling',
+          false,
+        )
+    }
+    return this.#problems
+  }
+
+  #add(reason: string, annotation: string, text: string, closes: boolean): void {
+    const message = `the annotation ${PREFIX}${annotation} ${text}`
+    this.#problems.push({ reason, message, closes, annotation })
   }
 }

@@ -5,6 +5,7 @@ import { INGRESS_CONTROLLER, type Ingress, type IngressClass, type Objects } fro
 import {
   type Candidate,
   byAge,
+  Fault,
   idOf,
   nameOf,
   type Output,
@@ -12,9 +13,12 @@ import {
 } from '../translate/output.ts'
 import { addApis } from '../translate/precedence.ts'
 import { isHostname } from '../translate/references.ts'
+import { addUpstream } from '../translate/upstreams.ts'
+import { ALL_PATHS } from './addresses.ts'
 import { addCertificates } from './certificates.ts'
-import { ALL_PATHS, pathsOf, rankPaths, type IngressPath } from './paths.ts'
-import { actionOf, errorAction, type Surroundings, type Warn } from './routes.ts'
+import { hostsOf } from './hosts.ts'
+import { isRoot, pathsOf, rankPaths, type IngressPath } from './paths.ts'
+import { actionOf, errorAction, findBackend, type Surroundings, type Warn } from './routes.ts'
 
 const DEFAULT_CLASS = 'ingressclass.kubernetes.io/is-default-class'
 const LEGACY_CLASS = 'kubernetes.io/ingress.class'
@@ -44,8 +48,14 @@ export function translateIngresses(objects: Objects, output: Output): void {
       .map((ingress): Source<Ingress> => ({ kind: 'Ingress', object: ingress }))
     const group = addPlane(object, sources, output)
     for (const source of sources) output.setStatus(source, { addressesOf: group })
-    const hasTls = addCertificates(sources, group, { objects, output, warn })
-    const paths = sources.flatMap((source) => pathsOf(source.object))
+    const hosts = hostsOf(
+      sources.flatMap((source) => pathsOf(source.object)),
+      warn,
+    )
+    const hasTls = addCertificates({ object, group, sources, hosts }, { objects, output, warn })
+    for (const { passthrough } of hosts.values())
+      if (passthrough !== undefined) addStream(passthrough, group, { objects, output })
+    const paths = [...hosts.values()].flatMap((host) => host.paths)
     addApis(output, group, candidatesOf(paths, { objects, output, warn, hasTls }))
   }
 }
@@ -69,7 +79,25 @@ function addPlane(object: IngressClass, ingresses: readonly Source[], output: Ou
   return group
 }
 
-/** `all` are ordered by age. */
+/** A missing Service is reported with the route of the path. */
+function addStream(
+  path: IngressPath,
+  group: string,
+  { objects, output }: Pick<Surroundings, 'objects' | 'output'>,
+): void {
+  const { source, host } = path
+  const found = findBackend(path, objects)
+  if (found instanceof Fault || !isHostname(host)) return
+  const { namespace, name } = source.object.metadata
+  const upstream = addUpstream(output, found.service, found.port)
+  output.addOwned(source, group, {
+    kind: 'Stream',
+    name: nameOf(`${namespace}.${name}`, [source.kind, group, host]),
+    spec: { port: PORTS.https, sni: [host], upstream },
+  })
+}
+
+/** The paths of each host are ordered by age. */
 function candidatesOf(all: readonly IngressPath[], around: Surroundings): readonly Candidate[] {
   const { warn } = around
   for (const { source, settings } of all)
@@ -87,7 +115,7 @@ function candidatesOf(all: readonly IngressPath[], around: Surroundings): readon
   )
   const hasCatchAll = anyHost.some((path) => path !== common)
   return Array.from(byHost).flatMap(([host, own]) => {
-    const hasRoot = own.some((path) => path.role === 'rule' && isRoot(path))
+    const hasRoot = own.some((path) => path.role !== 'default' && isRoot(path))
     const served = own.filter(({ role }) => role !== 'default' || !hasRoot)
     const candidates = rankPaths(served).flatMap(([path, match, priority]) => {
       const action = actionOf(path, canaries.get(path), around)
@@ -102,10 +130,6 @@ function candidatesOf(all: readonly IngressPath[], around: Surroundings): readon
     const action = common && actionOf(common, canaries.get(common), around)
     return [...candidates, candidateOf({ ...owner, host }, ALL_PATHS, action ?? NOT_FOUND)]
   })
-}
-
-function isRoot({ match }: IngressPath): boolean {
-  return match.match === 'prefix' && match.path === '/'
 }
 
 function candidateOf(

@@ -2,20 +2,17 @@ import { BoundedMap } from '../../../shared/bounded-map.ts'
 import { parseDefinition, withRevision } from '../../../shared/definitions/parse.ts'
 import { compileApi } from '../../../shared/routing/compile/compile-api.ts'
 import { runToEnd } from '../../../shared/steps.ts'
-import type { Ingress, Objects } from '../objects.ts'
+import type { Objects, Service, ServicePort } from '../objects.ts'
 import { Fault, nameOf, Output, type Source } from '../translate/output.ts'
-import { resolvePlugins, type Plugins } from '../translate/plugins.ts'
 import { addUpstream } from '../translate/upstreams.ts'
 import type { IngressPath } from './paths.ts'
+import { pluginsOf } from './plugins.ts'
+import { addBackendTls } from './references.ts'
 
-/** Names the RoutePlugins of an Ingress. */
-export const PLUGINS_ANNOTATION = 'raftway.dev/plugins'
-/** Authorities validate a host over plain HTTP, before it has a certificate. */
-const ACME_PATH = '/.well-known/acme-challenge/'
 const CHECKED_MAX = 100_000
 
 /** Raises an Event. */
-export type Warn = (source: Source<Ingress>, reason: string, message: string) => void
+export type Warn = (source: Source, reason: string, message: string) => void
 
 /** What the translation of a path needs to know about the other objects. */
 export type Surroundings = {
@@ -74,18 +71,20 @@ function openAction(
   canary: IngressPath | undefined,
   around: Surroundings,
 ): object | Fault {
-  const { settings, rewrite, role } = path
+  const { settings, rewrite, reply, role } = path
   const closing = [path, ...(canary ? [canary] : [])]
-    .flatMap((each) => [each.problem, ...each.settings.problems])
+    .flatMap((each) => [each.problem, ...each.settings.problems, ...(each.ofHost?.problems ?? [])])
     .filter((problem) => problem?.closes)
   if (closing[0])
-    return new Fault(closing[0].reason, closing.map((each) => each?.message).join('; '))
-  if (role === 'root') return { plugins: { reply: { status: 302, redirect: settings.appRoot } } }
+    return new Fault(
+      closing[0].reason,
+      [...new Set(closing.map((each) => each?.message))].join('; '),
+    )
+  if (role === 'reply') return { rewrite, plugins: { reply } }
   const plugins = pluginsOf(path, around)
   if (plugins instanceof Fault) return plugins
   const common = {
-    // A redirect refers to the path that the client sent.
-    rewrite: settings.plugins['reply'] ? undefined : rewrite,
+    rewrite,
     bodyBytesMax: settings.bodyBytesMax,
     plugins: Object.keys(plugins).length > 0 ? plugins : undefined,
   }
@@ -105,34 +104,30 @@ function openAction(
   return { ...common, split: { branches, on: settings.cookie && { client: true } } }
 }
 
-function pluginsOf(path: IngressPath, { objects, output, hasTls }: Surroundings): Plugins | Fault {
-  const { settings, redirectOrigin } = path
-  const { namespace = '', annotations } = path.source.object.metadata
-  const name = annotations?.[PLUGINS_ANNOTATION]
-  const added = name === undefined ? {} : resolvePlugins(objects, output, namespace, name.trim())
-  if (added instanceof Fault) return new Fault('InvalidPlugins', added.message)
-  const twice = Object.keys(added).find((plugin) => Object.hasOwn(settings.plugins, plugin))
-  if (twice !== undefined)
-    return new Fault(
-      'InvalidPlugins',
-      `both the RoutePlugins ${name} and an annotation configure the plugin ${twice}: remove one`,
-    )
-  const needsHttps = settings.redirectsAlways || (settings.redirectsWithTls && hasTls(path))
-  const isChallenge = `${path.path}/`.startsWith(ACME_PATH)
-  return {
-    ...(needsHttps && !isChallenge && { 'require-https': { action: 'redirect' } }),
-    ...(redirectOrigin && { reply: { status: 302, redirect: `${redirectOrigin}{{request.uri}}` } }),
-    ...settings.plugins,
-    ...added,
-  }
+/** A canary has its own Service and cookie, and the other settings of `main`. */
+function upstreamOf(path: IngressPath, main: IngressPath, around: Surroundings): string | Fault {
+  const {
+    settings: { cookie },
+    match,
+  } = path
+  const found = findBackend(path, around.objects)
+  if (found instanceof Fault) return found
+  const tls = addBackendTls(main, around)
+  if (tls instanceof Fault) return tls
+  const usualPath = match.match === 'prefix' ? match.path.replace(/;.*/, '') : '/'
+  const sticky = cookie && { cookie: { ...cookie, path: cookie.path ?? usualPath } }
+  return addUpstream(around.output, found.service, found.port, {
+    tls,
+    ...main.settings.upstream,
+    sticky,
+  })
 }
 
-/** A canary has its own Service and cookie, and the other settings of `main`. */
-function upstreamOf(
-  { source, backend, settings, match }: IngressPath,
-  main: IngressPath,
-  { objects, output }: Surroundings,
-): string | Fault {
+/** Finds the Service and the port of a path. */
+export function findBackend(
+  { source, backend }: IngressPath,
+  objects: Objects,
+): { readonly service: Service; readonly port: ServicePort } | Fault {
   const missing = (message: string) => new Fault('BackendNotFound', message)
   if (backend.service === undefined) return missing('a backend must be a Service')
   const { name, port: wanted = {} } = backend.service
@@ -148,10 +143,7 @@ function upstreamOf(
   )
   if (port === undefined)
     return missing(`the Service ${key} has no TCP port ${wanted.name ?? wanted.number}`)
-  const { cookie } = settings
-  const path = cookie?.path ?? (match.match === 'prefix' ? match.path.replace(/;.*/, '') : '/')
-  const sticky = cookie && { cookie: { ...cookie, path } }
-  return addUpstream(output, service, port, { ...main.settings.upstream, sticky })
+  return { service, port }
 }
 
 type Unchecked = { readonly kind: string; readonly name: string; readonly spec: object }

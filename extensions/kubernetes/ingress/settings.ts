@@ -1,26 +1,42 @@
+import { isNetwork } from '../../../shared/addresses/networks.ts'
 import { STICKY_SECONDS_MAX } from '../../../shared/definitions/upstreams/sticky.ts'
-import { CORS_AGE_SECONDS_MAX, TARGET_WEIGHT_MAX, TIMEOUT_MS_MAX } from '../../../shared/limits.ts'
+import {
+  BODY_BYTES_BOUND_MAX,
+  CORS_AGE_SECONDS_MAX,
+  TARGET_WEIGHT_MAX,
+  TIMEOUT_MS_MAX,
+} from '../../../shared/limits.ts'
+import { BUFFERED_BYTES_MAX } from '../../../plugins/buffer/options.ts'
 import { quoteRegex } from '../../../shared/routing/compile/regex.ts'
-import type { Ingress } from '../objects.ts'
-import { nameOf } from '../translate/output.ts'
-import type { Plugins } from '../translate/plugins.ts'
+import { Fault, nameOf } from '../translate/output.ts'
+import { CLIENT_VARIABLES, readAccess, readNetworks } from './access.ts'
+import { readRouting } from './addresses.ts'
 import { Annotations, type Problem } from './annotations.ts'
+import { requestHeader } from './headers.ts'
+import { readSnippet } from './snippets.ts'
+import {
+  expand,
+  fixedVariables,
+  headerOf,
+  invalid,
+  requestVariables,
+  variablesIn,
+  type Location,
+  type Variables,
+} from './variables.ts'
 
 // The defaults of ingress-nginx.
 const READ_SECONDS = 60
+const BODY_BYTES = 1_024 * 1_024
 const BURST_MULTIPLIER = 5
 const CORS_METHODS = ['GET', 'PUT', 'POST', 'DELETE', 'PATCH', 'OPTIONS']
 const CORS_HEADERS =
   'DNT,Keep-Alive,User-Agent,X-Requested-With,If-Modified-Since,Cache-Control,Content-Type,Range,Authorization'
 
-const PROTOCOLS: Readonly<Record<string, object>> = {
-  // Like ingress-nginx, we do not verify the certificates of pods.
-  HTTPS: { tls: { verify: false } },
-  GRPC: { protocol: 'http2' },
-  GRPCS: { protocol: 'http2', tls: { verify: false } },
-}
+const TOKEN = /^[\w*.-]+$/
+const SIZE = /^\d{1,12}[kmg]?$/i
 
-/** What the annotations of an Ingress mean for one of its hosts. */
+/** What the annotations of an Ingress mean for one of its paths. */
 export type Settings = Readonly<ReturnType<typeof readKnown>> & {
   readonly problems: readonly Problem[]
 }
@@ -33,67 +49,101 @@ type Canary = {
   readonly total: number
 }
 
-/** Reads the annotations. `host` is a name, a wildcard, or empty. The schemas of the definitions validate the result further. */
-export function readSettings(ingress: Ingress, host: string): Settings {
-  const annotations = new Annotations(ingress)
-  return { ...readKnown(annotations, ingress, host), problems: annotations.problems() }
+/** Reads the annotations. The schemas of the definitions validate the result further. */
+export function readSettings(location: Location): Settings {
+  const annotations = new Annotations(location.ingress)
+  const known = readKnown(annotations, location)
+  // A canary has the settings of its main Ingress.
+  const problems = annotations
+    .problems()
+    .filter(
+      ({ closes, annotation }) => !known.canary || !closes || annotation?.startsWith('canary'),
+    )
+  return { ...known, problems }
 }
 
-function readKnown(read: Annotations, { metadata }: Ingress, host: string) {
-  const hostVariables = (value: string) => ({
-    host: value,
-    http_host: value,
-    best_http_host: value,
-  })
-  const fixed = /^[^*]/.test(host) ? hostVariables(host) : {}
-  const variables = {
-    ...hostVariables('{{request.host}}'),
-    ...fixed,
-    scheme: '{{request.scheme}}',
-    request_uri: '{{request.uri}}',
-    escaped_request_uri: '{{request.uri}}',
-  }
-  const allowed = [read.list('allowlist-source-range'), read.list('whitelist-source-range')]
-  const networksOf = (networks?: readonly string[]) => networks && { networks }
-  const plugins: Plugins = {
-    cors: readCors(read),
-    'ip-allow': networksOf(allowed[0] ?? allowed[1]),
-    'ip-deny': networksOf(read.list('denylist-source-range')),
-    'forward-auth': readAuth(read, fixed, variables),
-    'rate-limit': readLimits(read, nameOf(`${metadata.namespace}.${metadata.name}`, 'Ingress')),
-    reply: readRedirect(read, variables),
-  }
-  const appRoot = read.template('app-root', {})
+function readKnown(read: Annotations, location: Location) {
+  const { namespace, name: ingressName } = location.ingress.metadata
+  const fixed = fixedVariables(location)
+  const variables = requestVariables(fixed)
+  const hasClients = read.text('auth-tls-secret') !== undefined
+  const forHeaders: Variables = (name) =>
+    variables(name) ??
+    literalGroup(location.path, name) ??
+    (hasClients ? CLIENT_VARIABLES.get(name) : undefined)
+  const snippet = readSnippet(read, 'configuration-snippet', forHeaders)
+  const server = readSnippet(read, 'server-snippet', variables)
+  if (server?.authHeaders.length) read.reject('server-snippet', 'must not contain auth_request_set')
+  const prefix = read.template('x-forwarded-prefix', forHeaders)
+  const edits = [
+    ...(prefix ? [requestHeader('X-Forwarded-Prefix', prefix)] : []),
+    ...(snippet?.edits ?? []),
+  ]
+  const protocol = readProtocol(read)
+  const bodyBytesMax = readBodySize(read, snippet?.bodySize ?? server?.bodySize)
+  const appRoot = read.translated('app-root', (path) =>
+    /^(?:\/|https?:\/\/)/.test(path) ? expand(path, variables) : invalid('must begin with "/"'),
+  )
+  const hostEdit = edits.findLast(({ of, name }) => of === 'request' && /^host$/i.test(name))
   return {
-    plugins: Object.fromEntries(Object.entries(plugins).filter(([, options]) => options)),
-    usesRegex: read.flag('use-regex') === true,
-    rewriteTarget: read.template('rewrite-target', fixed) || undefined,
+    routing: readRouting(read, location, variables),
+    variables,
+    access: readAccess(read, { fixed, variables: forHeaders, snippet }),
+    cors: readCors(read),
+    limits: readLimits(read, nameOf(`${namespace}.${ingressName}`, 'Ingress')),
+    edits,
+    userHeader: snippet?.userHeader,
+    headerMap: read.reference('custom-headers'),
+    server,
+    aliases: read
+      .text('server-alias')
+      ?.toLowerCase()
+      .split(/[\s,]+/)
+      .filter(Boolean),
+    redirectsWww: read.flag('from-to-www-redirect') === true,
+    passesThrough: read.flag('ssl-passthrough') === true,
     appRoot: appRoot === '/' ? undefined : appRoot,
     redirectsWithTls: read.flag('ssl-redirect') !== false,
     redirectsAlways: read.flag('force-ssl-redirect') === true,
-    bodyBytesMax: readBodySize(read),
-    upstream: readUpstream(read),
+    bodyBytesMax,
+    buffer: readBuffering(read, protocol, bodyBytesMax),
+    backendTls: readBackendTls(read, protocol, fixed),
+    upstream: {
+      protocol: protocol.startsWith('GRPC') ? 'http2' : undefined,
+      timeouts: readTimeouts(read),
+      hostHeader: readHostHeader(read, variables, hostEdit?.value),
+      ...readBalance(read, fixed),
+    },
     cookie: readCookie(read),
     canary: readCanary(read),
   }
 }
 
+/** The value of `$1` if that group of the path is plain text, as in `/(shop)(/|$)(.*)`. */
+function literalGroup(path: string, name: string): string | undefined {
+  if (!/^[1-9]$/.test(name) || /[\\[]|\(\?/.test(path)) return undefined
+  const group = `(${path.split('(')[Number(name)] ?? ''}`
+  return /^\(([\w/-]+)\)(?![*+?{])/.exec(group)?.[1]
+}
+
 function readCors(read: Annotations): object | undefined {
-  const origins = read.list('cors-allow-origin') ?? ['*']
+  const origin = /^(?:\*|null|[a-z][\w+.-]*:\/\/[^/\s]+)$/i
+  const origins = read.listOf('cors-allow-origin', origin, 'an origin without a path') ?? ['*']
   const isAny = origins.includes('*')
+  const namesOf = (name: string) => read.listOf(name, TOKEN, 'a name')
   const unlessAny = (names: readonly string[] = []) =>
     names.length === 0 || names.includes('*') ? undefined : names
-  const methods = unlessAny(read.list('cors-allow-methods')) ?? CORS_METHODS
+  const methods = unlessAny(namesOf('cors-allow-methods')) ?? CORS_METHODS
   const cors = {
     origins: isAny ? ['*'] : origins.map(originOf),
-    methods: methods.map((method) => method.toUpperCase()),
-    headers: unlessAny(read.list('cors-allow-headers') ?? CORS_HEADERS.split(',')),
-    exposed: unlessAny(read.list('cors-expose-headers')),
+    methods: [...new Set(methods.map((method) => method.toUpperCase()))],
+    headers: unlessAny(namesOf('cors-allow-headers') ?? CORS_HEADERS.split(',')),
+    exposed: unlessAny(namesOf('cors-expose-headers')),
     // Browsers never send credentials to `*`.
     credentials: read.flag('cors-allow-credentials') !== false && !isAny,
     maxAgeSeconds: Math.min(read.number('cors-max-age') ?? Infinity, CORS_AGE_SECONDS_MAX),
   }
-  return read.flag('enable-cors') === true ? cors : undefined
+  return read.flag('enable-cors') === true && origins.length > 0 ? cors : undefined
 }
 
 /** In ingress-nginx, a wildcard matches one label. */
@@ -102,49 +152,13 @@ function originOf(origin: string): string | object {
   return { regex: origin.toLowerCase().split('*').map(quoteRegex).join('[a-z0-9-]+') }
 }
 
-type Variables = Readonly<Record<string, string>>
-
-/** The URL of the service has only `fixed` variables: a client must not choose who authenticates it. */
-function readAuth(read: Annotations, fixed: Variables, variables: Variables): object | undefined {
-  // Without a URL, the other annotations stay unread, and so close the paths.
-  if (read.text('auth-url') === undefined) return undefined
-  read.matching('auth-method', /^GET$/, 'GET')
-  const signIn = read.template('auth-signin', variables)
-  const parameter = read.matching('auth-signin-redirect-param', /^[\w-]+$/, 'a name') ?? 'rd'
-  const original = '{{request.origin}}{{request.uri}}'
-  const back = new RegExp(`[?&]${parameter}=`).test(signIn ?? '')
-    ? ''
-    : `${signIn?.includes('?') ? '&' : '?'}${parameter}=${original}`
-  return {
-    url: read.template('auth-url', fixed),
-    copyHeaders: read.list('auth-response-headers'),
-    setHeaders: {
-      'X-Original-URL': original,
-      'X-Original-Method': '{{request.method}}',
-      'X-Auth-Request-Redirect': '{{request.uri}}',
-    },
-    loginUrl: signIn && withOrigin(signIn) + back,
-  }
-}
-
-/** Templates accept a variable scheme only as a part of the origin. */
-function withOrigin(url: string): string {
-  return url.replace(/^\{\{request\.scheme\}\}:\/\/\{\{request\.host\}\}/, '{{request.origin}}')
-}
-
-function readRedirect(read: Annotations, variables: Variables): object | undefined {
-  const [temporal, permanent] = (['temporal', 'permanent'] as const).map((kind) => {
-    const url = read.template(`${kind}-redirect`, variables)
-    const status = read.number(`${kind}-redirect-code`) ?? (kind === 'temporal' ? 302 : 301)
-    return url ? { status, redirect: withOrigin(url) } : undefined
-  })
-  return temporal ?? permanent
-}
-
 /** All paths of an Ingress share one count for each client address. */
 function readLimits(read: Annotations, bucket: string): object | undefined {
   const multiplier = read.number('limit-burst-multiplier') || BURST_MULTIPLIER
-  const networks = read.list('limit-allowlist') ?? read.list('limit-whitelist')
+  const [listed = []] = ['limit-allowlist', 'limit-whitelist']
+    .map((name) => readNetworks(read, name)?.filter(isNetwork))
+    .filter(Boolean)
+  const networks = listed.length === 0 ? undefined : listed
   const limits = Object.entries({ 'limit-rps': 1_000, 'limit-rpm': 60_000 }).flatMap(
     ([name, windowMs]) => {
       const limit = read.number(name)
@@ -156,33 +170,107 @@ function readLimits(read: Annotations, bucket: string): object | undefined {
   return limits.length === 0 ? undefined : { limits, headers: 'none' }
 }
 
-/** Undefined: any size. */
-function readBodySize(read: Annotations): number | undefined {
-  const size = read.matching('proxy-body-size', /^\d{1,12}[kmg]?$/i, 'a size such as 8m') ?? '0'
+/** Undefined: any size. `inSnippet` is the argument of client_max_body_size. */
+function readBodySize(read: Annotations, inSnippet = ''): number | undefined {
+  const size =
+    read.matching('proxy-body-size', SIZE, 'a size such as 8m') ??
+    (SIZE.test(inSnippet) ? inSnippet : '0')
   const power = 'kmg'.indexOf(size.slice(-1).toLowerCase()) + 1
-  return Number.parseInt(size, 10) * 1_024 ** power || undefined
+  const bytes = Number.parseInt(size, 10) * 1_024 ** power
+  return bytes === 0 || bytes > BODY_BYTES_BOUND_MAX ? undefined : bytes
 }
 
-function readUpstream(read: Annotations): Readonly<Record<string, unknown>> {
+/**
+ * Returns the options of `buffer`. ingress-nginx collects every body, on disk if necessary, so that a backend never sees half an upload.
+ * Gateways collect in memory. So by default they stop at the size that ingress-nginx accepts by default, and stream larger bodies.
+ */
+function readBuffering(read: Annotations, protocol: string, limit = Infinity): object | undefined {
+  const mode = read.matching('proxy-request-buffering', /^(?:on|off)$/, '"on" or "off"')
+  if (mode === 'off' || protocol.startsWith('GRPC')) return undefined
+  if (mode === 'on' && limit <= BUFFERED_BYTES_MAX) return { bytesMax: limit }
+  if (mode === 'on')
+    read.note(
+      'proxy-request-buffering',
+      'applies only to bodies up to 1 MiB: for larger ones, set proxy-body-size to 64m or less',
+    )
+  return { bytesMax: BODY_BYTES, larger: 'stream' }
+}
+
+function readProtocol(read: Annotations): string {
+  const protocol = read.text('backend-protocol')?.toUpperCase() ?? 'HTTP'
+  if (/^(?:HTTPS?|GRPCS?)$/.test(protocol)) return protocol
+  if (protocol === 'FCGI' || protocol === 'AUTO_HTTP')
+    read.reject(
+      'backend-protocol',
+      `is not supported with ${protocol}: use HTTP, HTTPS, GRPC or GRPCS`,
+    )
+  else read.note('backend-protocol', 'must be HTTP, HTTPS, GRPC or GRPCS. HTTP is used')
+  return 'HTTP'
+}
+
+/** Undefined: the backend has no TLS. Like ingress-nginx, we verify the certificates of pods only with proxy-ssl-secret. */
+function readBackendTls(read: Annotations, protocol: string, fixed: Variables) {
+  const secret = read.reference('proxy-ssl-secret')
+  const wantsVerify = read.matching('proxy-ssl-verify', /^(?:on|off)$/, '"on" or "off"') === 'on'
+  if (wantsVerify && secret === undefined)
+    read.note('proxy-ssl-verify', 'has no effect without proxy-ssl-secret')
+  const serverName = read.template('proxy-ssl-name', fixed)
+  const hasTls = protocol.endsWith('S') || read.flag('ssl-passthrough') === true
+  return hasTls ? { secret, verify: wantsVerify && secret !== undefined, serverName } : undefined
+}
+
+function readTimeouts(read: Annotations): object {
   const [connect, receive, send] = ['connect', 'read', 'send'].map(
     (name) => read.number(`proxy-${name}-timeout`) || undefined,
   )
   const msOf = (seconds = Infinity) => Math.min(seconds * 1_000, TIMEOUT_MS_MAX)
   // One timeout covers the pauses of both bodies.
   const idle = send === undefined ? receive : Math.max(send, receive ?? READ_SECONDS)
-  const timeouts = {
+  return {
     connectMs: connect && msOf(connect),
     firstByteMs: msOf(receive),
     idleMs: msOf(idle),
   }
-  const protocols = /^(?:HTTPS?|GRPCS?)$/i
-  const protocol = read.matching('backend-protocol', protocols, 'HTTP, HTTPS, GRPC or GRPCS')
-  const host = read.matching('upstream-vhost', /^[\w.-]+(?::\d+)?$/, 'a host name')
-  return {
-    ...PROTOCOLS[protocol?.toUpperCase() ?? ''],
-    timeouts,
-    hostHeader: host?.replace(/^(?:client|target)$/, '=$&'),
-  }
+}
+
+/** `inSnippet` is the template to which the configuration-snippet sets Host. */
+function readHostHeader(
+  read: Annotations,
+  variables: Variables,
+  inSnippet?: string,
+): string | undefined {
+  // With the client's port.
+  const isOfClient = /^\$(?:best_)?http_host$/.test(read.text('upstream-vhost') ?? '')
+  const host = inSnippet ?? (isOfClient ? undefined : read.template('upstream-vhost', variables))
+  if (host === undefined || host === '{{request.host}}') return undefined
+  if (/^[\w.-]+(?::\d+)?$/.test(host)) return host.replace(/^(?:client|target)$/, '=$&')
+  const name = inSnippet === undefined ? 'upstream-vhost' : 'configuration-snippet'
+  return read.reject(name, 'must set a host name that is the same for all requests')
+}
+
+function readBalance(read: Annotations, fixed: Variables): object {
+  const balance = read.matching('load-balance', /^(?:round_robin|ewma)$/, '"round_robin" or "ewma"')
+  const hashOn = read.translated('upstream-hash-by', (text) => {
+    // Equal values have equal parts, so any part keeps them on one pod.
+    const names = variablesIn(text).filter((name) => fixed(name) === undefined)
+    const name = names.find((each) => !(keySourceOf(each) instanceof Fault)) ?? names[0] ?? 'host'
+    if (names.length > 1)
+      read.note('upstream-hash-by', `has several variables, of which only $${name} is used`)
+    return keySourceOf(name)
+  })
+  if (hashOn !== undefined) return { balance: 'hash', hashOn }
+  return balance === 'ewma' ? { balance: 'least-connections' } : {}
+}
+
+function keySourceOf(variable: string): object | Fault {
+  const [, kind, name = ''] = /^(arg|cookie|http)_(\w{1,128})$/.exec(variable) ?? []
+  if (kind === 'arg') return { query: name }
+  if (kind === 'cookie') return { cookie: name }
+  if (kind === 'http' || variable === 'host') return { header: headerOf(name || variable) }
+  if (/^(?:request_|document_)?uri$/.test(variable)) return { path: true }
+  if (/^(?:(?:binary_)?remote_addr|the_real_ip|proxy_add_x_forwarded_for)$/.test(variable))
+    return { client: true }
+  return invalid(`cannot use $${variable} here`)
 }
 
 function readCookie(read: Annotations) {

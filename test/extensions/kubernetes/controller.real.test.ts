@@ -1,6 +1,7 @@
 // Goal: objects become traffic and true statuses, and faults stay where they are. Method: a real API server, a node, two controllers
 // and a gateway. The tests share them, and run in order.
 import { BlockList } from 'node:net'
+import { request } from 'undici'
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest'
 import { ControlClient } from '../../../cli/client.ts'
 import { Controller } from '../../../extensions/kubernetes/controller/controller.ts'
@@ -192,11 +193,64 @@ test('an Ingress becomes definitions, and an unsupported annotation an Event', a
 {kind: IngressClass, metadata: {name: own}, spec: {controller: raftway.dev/ingress}}
 ---
 kind: Ingress
-metadata: {name: shop, namespace: default, annotations: {nginx.ingress.kubernetes.io/satisfy: any}}
+metadata: {name: shop, namespace: default, annotations: {nginx.ingress.kubernetes.io/enable-modsecurity: 'true'}}
 spec: {ingressClassName: own, defaultBackend: {service: {name: web, port: {number: 80}}}}`)
   const events = () => api.client.call('GET', '/api/v1/namespaces/default/events')
   await expect.poll(async () => JSON.stringify(await events())).toContain('Requests get 503')
   expect(await (await fetch(`${cluster.url(0)}/v1/apis`)).text()).toContain('ingress-own')
+})
+
+test('an Ingress reads its Secret and its ConfigMap, and passthrough shares the port of the Listener', async () => {
+  const rules = (host: string) =>
+    `[{host: ${host}, http: {paths: [{path: /, pathType: Prefix, backend: {service: {name: web, port: {number: 80}}}}]}}]`
+  await api.apply(`
+{kind: ConfigMap, metadata: {name: headers, namespace: default}, data: {X-Frame-Options: DENY}}
+---
+{kind: Secret, metadata: {name: users, namespace: default}, stringData: {auth: 'ann:{PLAIN}one'}}
+---
+kind: Ingress
+metadata:
+  name: login
+  namespace: default
+  annotations:
+    nginx.ingress.kubernetes.io/auth-type: basic
+    nginx.ingress.kubernetes.io/auth-secret: users
+    nginx.ingress.kubernetes.io/custom-headers: default/headers
+spec: {ingressClassName: own, rules: ${rules('login.test')}}
+---
+kind: Ingress
+metadata: {name: passed, namespace: default, annotations: {nginx.ingress.kubernetes.io/ssl-passthrough: 'true'}}
+spec: {ingressClassName: own, rules: ${rules('pod.test')}}`)
+  const listed = async (kind: string) => (await fetch(`${cluster.url(0)}/v1/${kind}`)).text()
+  await expect.poll(() => listed('streams')).toContain('pod.test')
+  await expect.poll(() => listed('apis')).toMatch(/htpasswd.*X-Frame-Options/)
+  // The ports of the class are 80 and 443, which this gateway may not open.
+  const own = {
+    name: 'ingress',
+    group: 'ingress-own',
+    dataDir: temporaryFolder(),
+    workers: 1,
+    drainMs: 0,
+  }
+  const addresses = {
+    http: `127.0.0.1:${await freePort()}`,
+    status: '127.0.0.1:0',
+    controlUrls: [cluster.url(0)],
+  }
+  const kubeconfig = server.info()?.['kubeconfig']
+  const served = await startGateway(
+    { ...own, ...addresses, kubeconfig, sealKeys: SEAL_KEYS },
+    SILENT,
+  )
+  stack.defer(() => served.stop())
+  const statusFor = async (pair: string) => {
+    const headers = { host: 'login.test', authorization: `Basic ${btoa(pair)}` }
+    const response = await request(`http://${addresses.http}/`, { headers })
+    await response.body.dump()
+    return response.statusCode
+  }
+  await expect.poll(() => statusFor('ann:one')).toBe(200)
+  expect(await statusFor('ann:two')).toBe(401)
 })
 
 test('plugins protect a route, and it fails while they are missing', async () => {

@@ -168,7 +168,8 @@ export async function startImpatientWorker(
   } = patience
   const now = (): number => performance.now()
   const deadlines = new Deadlines(now)
-  const connections = new Connections(deadlines, guard)
+  const secrets = new Secrets(sealKeys)
+  const connections = new Connections(deadlines, guard, secrets)
   const random = new Random(1)
   const watchTargets = activeChecks({ probe: targetProbe(guard), now, random })
   const discover: Discover = (options, onChange) =>
@@ -215,7 +216,6 @@ export async function startImpatientWorker(
   const tracer = traces === undefined ? null : new Tracer(traces, metrics)
   const consumerStore = new OneConsumerStore()
   const { consumers } = consumerStore
-  const secrets = new Secrets(sealKeys)
   const counters = new Counters(makeCounterMemory(limitCounters, 1, [1, 2]), 0)
   const usage = new UsageBook(counters.seed)
   const sharedCounts = new SharedCounts(counters.seed)

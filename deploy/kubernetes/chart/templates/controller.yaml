@@ -164,8 +164,14 @@ kind: IngressClass
 metadata:
   name: raftway
   labels: {{- $labels | nindent 4 }}
-  {{- if $values.defaultIngressClass }}
-  annotations: { ingressclass.kubernetes.io/is-default-class: 'true' }
+  {{- if or $values.defaultIngressClass $values.defaultCertificate }}
+  annotations:
+    {{- if $values.defaultIngressClass }}
+    ingressclass.kubernetes.io/is-default-class: 'true'
+    {{- end }}
+    {{- with $values.defaultCertificate }}
+    raftway.dev/default-certificate: {{ quote . }}
+    {{- end }}
   {{- end }}
 spec:
   controller: raftway.dev/ingress

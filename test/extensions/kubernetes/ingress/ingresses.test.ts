@@ -3,175 +3,20 @@
  * Goal: Ingresses behave as they do with ingress-nginx. Method: every translation is validated and compiled. A real worker serves it, with
  * one echo server in place of the pods, and a golden file records the definitions of a typical cluster.
  */
-import { request, type IncomingHttpHeaders } from 'node:http'
-import { text } from 'node:stream/consumers'
-import { afterAll, describe, expect, onTestFinished, test } from 'vitest'
+import { describe, expect, test } from 'vitest'
 import { stringify } from 'yaml'
-import { translateIngresses } from '../../../../extensions/kubernetes/ingress/ingresses.ts'
 import {
-  INGRESS_CONTROLLER,
-  RESOURCES,
-  type Objects,
-} from '../../../../extensions/kubernetes/objects.ts'
-import { Output } from '../../../../extensions/kubernetes/translate/output.ts'
-import type { DefinitionInput } from '../../../../shared/definitions/kinds.ts'
-import { parseDefinition, withRevision } from '../../../../shared/definitions/parse.ts'
-import { keyOf, type KubeObject } from '../../../../shared/kubernetes/informer.ts'
-import { compileTable } from '../../../../shared/routing/table.ts'
-import { startOneWorker } from '../../../gateway/support/one-worker.ts'
-import { startTarget } from '../../../gateway/support/target.ts'
-import { TestAuthority } from '../../../gateway/support/test-authority.ts'
+  backend,
+  ingress,
+  ingressClass,
+  serve,
+  startPods,
+  tlsSecret,
+  translate,
+  type Given,
+} from './cluster.ts'
 
-type Given = KubeObject & { readonly kind: string; readonly [member: string]: unknown }
-type Texts = Readonly<Record<string, string>>
-
-const NGINX = 'nginx.ingress.kubernetes.io/'
-const SERVICES = ['a', 'b', 'c']
-const authority = await TestAuthority.make('ingress')
-const pods = await Promise.all(
-  SERVICES.map((name) =>
-    startTarget(({ url, headers }, response) => {
-      if (url === '/auth')
-        response.writeHead(headers['cookie'] ? 200 : 401, {
-          'X-User': String(headers['x-original-url']),
-        })
-      response.end([name, url, headers['x-user'] ?? []].flat().join(' '))
-    }),
-  ),
-)
-afterAll(() => Promise.all(pods.map((pod) => pod.close())))
-
-let created = 0
-
-/** Each one is newer than the one before. A path is `HOST PATH TYPE SERVICE`, with `-` for any host. */
-function ingress(
-  id: string,
-  paths: readonly string[],
-  annotations: Texts = {},
-  spec: object = {},
-): Given {
-  const [name = '', namespace = 'shop'] = id.split('@')
-  const rules = paths.map((line) => {
-    const [host, path, pathType = 'Prefix', service = 'a'] = line.split(' ')
-    return {
-      host: host === '-' ? undefined : host,
-      http: { paths: [{ path, pathType, backend: backend(service) }] },
-    }
-  })
-  const full = Object.entries(annotations).map(([key, value]) => [
-    key.includes('/') ? key : NGINX + key,
-    value,
-  ])
-  const creationTimestamp = new Date(1_000 * created++).toISOString()
-  return {
-    kind: 'Ingress',
-    metadata: { name, namespace, creationTimestamp, annotations: Object.fromEntries(full) },
-    spec: { rules, ...spec },
-  }
-}
-
-function backend(service: string): object {
-  const [name, port = '80'] = service.split(':')
-  return { service: { name, port: /^\d/.test(port) ? { number: Number(port) } : { name: port } } }
-}
-
-function ingressClass(
-  name: string,
-  annotations: Texts = {},
-  controller = INGRESS_CONTROLLER,
-): Given {
-  return { kind: 'IngressClass', metadata: { name, annotations }, spec: { controller } }
-}
-
-async function tlsSecret(name: string, ...hosts: readonly string[]): Promise<Given> {
-  const { certificate, key } = await authority.issue(hosts)
-  return {
-    kind: 'Secret',
-    metadata: { name, namespace: 'shop' },
-    data: { 'tls.crt': btoa(certificate), 'tls.key': btoa(key) },
-  }
-}
-
-const CLUSTER: readonly Given[] = [
-  ingressClass('raftway', { 'ingressclass.kubernetes.io/is-default-class': 'true' }),
-  ...['shop', 'other'].flatMap((namespace) =>
-    SERVICES.map((name) => ({
-      kind: 'Service',
-      metadata: { name, namespace },
-      spec: { ports: [{ name: 'web', port: 80 }] },
-    })),
-  ),
-]
-
-function translate(...given: readonly Given[]) {
-  const all = [...CLUSTER, ...given].toReversed()
-  const maps = Object.keys(RESOURCES).map((kind) => [
-    kind,
-    new Map(all.filter((each) => each.kind === kind).map((each) => [keyOf(each), each])),
-  ])
-  const output = new Output()
-  translateIngresses(Object.fromEntries(maps) as Objects, output)
-  const definitions = Array.from(output.definitions.values(), ({ kind, name, labels, spec }) => {
-    const parsed = parseDefinition(JSON.parse(JSON.stringify({ kind, name, labels, spec })))
-    if (!parsed.ok) throw new Error(JSON.stringify(parsed.issues))
-    return parsed.value
-  })
-  const compiled = compileTable(
-    definitions.map((each) => withRevision(each, { revision: 1, createdRevision: 1 })),
-  )
-  expect(compiled.ok ? [] : compiled.issues).toEqual([])
-  const events = output.events.map(({ object, reason }) => `${object.metadata.name} ${reason}`)
-  return { output, definitions, events }
-}
-
-function withTargets(definition: DefinitionInput): DefinitionInput {
-  if (definition.kind !== 'Upstream') return definition
-  const { discover, ...spec } = definition.spec
-  const url = pods[SERVICES.indexOf(discover?.kubernetes?.service ?? '')]?.url ?? ''
-  return { ...definition, spec: { ...spec, targets: [{ url }] } }
-}
-
-async function serve(...given: readonly Given[]) {
-  const { definitions, events } = translate(...given)
-  const served = definitions.filter(({ kind }) => kind === 'Api' || kind === 'Upstream')
-  const { port, stop } = await startOneWorker(...served.map(withTargets)).then((worker) => ({
-    port: worker.port,
-    stop: () => worker.stop(),
-  }))
-  onTestFinished(stop)
-  const send = (address: string, headers: Texts = {}, body?: string) =>
-    new Promise<{ readonly summary: string; readonly headers: IncomingHttpHeaders }>(
-      (resolve, reject) => {
-        const [, host, path] = /^([^/]+)(.*)$/.exec(address) ?? []
-        const options = {
-          host: '127.0.0.1',
-          port,
-          path,
-          agent: false,
-          method: body ? 'POST' : 'GET',
-          headers: { host, ...headers },
-        }
-        request(options, (response) => {
-          const { statusCode, headers: got } = response
-          const other = [statusCode, got.location ?? []].flat().join(' ')
-          text(response).then(
-            (echo) => resolve({ summary: statusCode === 200 ? echo : other, headers: got }),
-            reject,
-          )
-        })
-          .on('error', reject)
-          .end(body)
-      },
-    )
-  const get = async (...args: Parameters<typeof send>) => (await send(...args)).summary
-  /** Expects `SERVICE PATH`, or a status and a location, for each address. */
-  const expectResponses = async (expected: Texts) => {
-    const got: Record<string, string> = {}
-    for (const address of Object.keys(expected)) got[address] = await get(address)
-    expect(got).toEqual(expected)
-  }
-  return { events, send, get, expectResponses }
-}
+const pods = await startPods()
 
 test('a typical cluster is translated as in the golden file', async () => {
   const { definitions, output } = translate(
@@ -488,46 +333,6 @@ describe('annotations', () => {
       ingress('twice', ['twice /'], { ...deny, 'denylist-source-range': '10.0.0.1' }),
     )
     await expectResponses({ 'own/': '403', 'foreign/': '503', 'twice/': '503' })
-  })
-
-  test('an annotation that is unsupported or invalid closes only its own paths, unless it is harmless', async () => {
-    const closing: readonly Texts[] = [
-      ...[
-        'auth-type',
-        'auth-tls-secret',
-        'auth-signin',
-        'configuration-snippet',
-        'enable-modsecurity',
-        'satisfy',
-        'unknown',
-      ].map((name) => ({ [name]: 'x' })),
-      ...['', '10.0.0.0/33'].map((value) => ({ 'whitelist-source-range': value })),
-      ...['', 'http://$http_x/auth', 'ftp://x'].map((value) => ({ 'auth-url': value })),
-      ...['rewrite-target', 'app-root', 'permanent-redirect', 'upstream-vhost'].map((name) => ({
-        [name]: '/{{secret.x}}',
-      })),
-      { 'auth-url': 'http://x', 'auth-signin': '/{{header.cookie}}' },
-      { 'rewrite-target': '/{$5{header.x}$5}' },
-      { 'proxy-body-size': '1mb' },
-      { 'limit-rps': 'ten' },
-      { 'backend-protocol': 'FCGI' },
-      { 'force-ssl-redirect': 'yes' },
-    ]
-    const harmless = [{ 'proxy-buffering': 'on' }, { 'proxy-read-timeout': '60s' }]
-    const all = [...closing, ...harmless]
-    const { expectResponses, events } = await serve(
-      ingress('open', ['x /']),
-      ...all.map((each, at) => ingress(`i${at}`, [`x /p${at}/`], each)),
-    )
-    await expectResponses({
-      'x/': 'a /',
-      ...Object.fromEntries(
-        all.map((_, at) => [`x/p${at}`, at < closing.length ? '503' : `a /p${at}`]),
-      ),
-    })
-    expect(events.map((event) => event.split(' ')[0] ?? '').sort()).toEqual(
-      all.map((_, at) => `i${at}`).sort(),
-    )
   })
 })
 

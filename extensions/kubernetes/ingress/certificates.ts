@@ -77,10 +77,12 @@ export function addCertificates(served: ServedClass, around: Around): Surroundin
     add(provided, host, { hosts: [host], clients: { mode: 'ask', authorities } })
     asking.add(host)
   }
-  const plain = owners.keys().filter((host) => !asking.has(host))
-  for (const [provided, own] of Map.groupBy(plain, (host) => owners.get(host)))
-    for (let from = 0; provided !== undefined && from < own.length; from += HOSTS_PER_API_MAX)
+  const plain = owners.entries().filter(([host]) => !asking.has(host))
+  for (const [provided, entries] of Map.groupBy(plain, ([, each]) => each)) {
+    const own = entries.map(([host]) => host)
+    for (let from = 0; from < own.length; from += HOSTS_PER_API_MAX)
       add(provided, from, { hosts: own.slice(from, from + HOSTS_PER_API_MAX) })
+  }
   for (const source of sources) {
     const unnamed = (source.object.spec.tls ?? []).filter(({ secretName }) => !secretName)
     for (const host of unnamed.flatMap((entry) => hostsOf(source.object, entry)))

@@ -47,7 +47,7 @@ const mtlsSchema = z
       .strictObject({ regex: z.string().min(1).max(REGEX_CHARS_MAX) })
       .optional()
       .describe(
-        'Also accept certificates of `authorities` that belong to no Consumer, if this expression matches a part of their subject. ' +
+        'In place of Consumers: accept every certificate of `authorities` if this expression matches a part of its subject. ' +
           'The subject is written as in RFC 4514 and nginx, last part first: `CN=a,O=b`. Such a caller has the claims `sub`, `iss`, ' +
           '`certificate` (PEM with % escapes) and `verify` (always SUCCESS).',
       ),
@@ -89,6 +89,10 @@ const mtlsSchema = z
   .refine(({ authorities, subjects }) => subjects === undefined || authorities !== undefined, {
     path: ['authorities'],
     message: 'is required for `subjects`: add the PEM of those that you trust',
+  })
+  .refine(({ rules, subjects }) => subjects === undefined || rules === undefined, {
+    path: ['rules'],
+    message: 'cannot be combined with `subjects`, which uses no Consumers: remove one of them',
   })
 
 export const declaration = declarePlugin({

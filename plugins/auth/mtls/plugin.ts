@@ -54,7 +54,6 @@ function mtls(options: MtlsOptions, { consumers, epochMs, tls }: PluginServices)
   const ruled = compileRules(options.rules ?? [])
   const subjects = options.subjects && compileRegex(options.subjects.regex)
   const belongings = new WeakMap<ClientCertificate, CertificateOwner>()
-  const ofConnections = new WeakMap<object, ClientCertificate>()
 
   function shown(context: RequestContext): ClientCertificate | 'none' | 'malformed' {
     const { exchange } = context
@@ -69,35 +68,18 @@ function mtls(options: MtlsOptions, { consumers, epochMs, tls }: PluginServices)
     return client === null ? 'none' : certificateOf(client)
   }
 
-  /** Parses the certificate once per connection. */
-  function certificateOf(client: ClientCertificateFacts): ClientCertificate {
-    let certificate = ofConnections.get(client)
-    if (certificate === undefined) {
-      certificate = { ...clientCertificateOf(client), facts: client }
-      ofConnections.set(client, certificate)
-    }
-    return certificate
-  }
-
   function owner(certificate: ClientCertificate): Identity | null {
+    if (subjects !== undefined) return identityBySubject(certificate, subjects)
     const known = consumers.byFingerprint(certificate.fingerprint)
     if (known !== null) return known
     // A name means something only if a trusted authority or proxy vouches for it.
     const isFromProxy = (certificate.facts?.verifiedBy ?? null) === null
     const name = authorities !== null || isFromProxy ? ruled(certificate) : null
     const consumer = name === null ? null : consumers.byName(name)
-    if (consumer === null) return withoutConsumer(certificate)
+    if (consumer === null) return null
     const { fingerprint } = certificate
     const validity: Validity = (identity) => validityFor(identity, owner(certificate)?.consumer)
     return new Identity({ consumer, credential: null, key: `certificate ${fingerprint}`, validity })
-  }
-
-  function withoutConsumer({ facts, fingerprint }: ClientCertificate): Identity | null {
-    if (subjects?.ok !== true || facts === undefined) return null
-    const claims = claimsOf(facts)
-    if (!subjects.regex.test(claims.sub)) return null
-    const key = `certificate ${fingerprint}`
-    return new Identity({ consumer: null, credential: null, key, claims, validity: () => Infinity })
   }
 
   function authenticate(context: RequestContext): Authenticated {
@@ -110,10 +92,11 @@ function mtls(options: MtlsOptions, { consumers, epochMs, tls }: PluginServices)
     if (authorities !== null && (facts === undefined || !authorities.trust(facts)))
       return refusal(UNTRUSTED, certificate, 'is not from the authorities of mtls')
     const belonging = belongings.get(certificate)
-    if (belonging?.version === consumers.version) return belonging.identity ?? unknown(certificate)
+    if (belonging?.version === consumers.version)
+      return belonging.identity ?? unknown(certificate, options)
     const identity = owner(certificate)
     belongings.set(certificate, { version: consumers.version, identity })
-    return identity ?? unknown(certificate)
+    return identity ?? unknown(certificate, options)
   }
 
   return {
@@ -127,6 +110,30 @@ function mtls(options: MtlsOptions, { consumers, epochMs, tls }: PluginServices)
   }
 }
 
+const OF_CONNECTIONS = new WeakMap<object, ClientCertificate>()
+
+/** Parses the certificate once per connection. */
+function certificateOf(client: ClientCertificateFacts): ClientCertificate {
+  let certificate = OF_CONNECTIONS.get(client)
+  if (certificate === undefined) {
+    certificate = { ...clientCertificateOf(client), facts: client }
+    OF_CONNECTIONS.set(client, certificate)
+  }
+  return certificate
+}
+
+/** The identity of a certificate whose subject matches. It has no Consumer. */
+function identityBySubject(
+  { facts, fingerprint }: ClientCertificate,
+  subjects: ReturnType<typeof compileRegex>,
+): Identity | null {
+  if (!subjects.ok || facts === undefined) return null
+  const claims = claimsOf(facts)
+  if (!subjects.regex.test(claims.sub)) return null
+  const key = `certificate ${fingerprint}`
+  return new Identity({ consumer: null, credential: null, key, claims, validity: () => Infinity })
+}
+
 function claimsOf({ certificate, subject }: ClientCertificateFacts) {
   // Node writes one escaped part in each line.
   const formatName = (lines = ''): string => lines.split('\n').toReversed().join(',')
@@ -138,7 +145,8 @@ function claimsOf({ certificate, subject }: ClientCertificateFacts) {
   }
 }
 
-function unknown(certificate: ClientCertificate): Reply {
+function unknown(certificate: ClientCertificate, { subjects }: MtlsOptions): Reply {
+  if (subjects !== undefined) return refusal(UNKNOWN, certificate, 'does not match `subjects`')
   return refusal(UNKNOWN, certificate, 'matches no Consumer, by fingerprint or by rule')
 }
 

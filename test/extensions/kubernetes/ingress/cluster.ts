@@ -2,7 +2,7 @@
 import { request, type IncomingHttpHeaders } from 'node:http'
 import { request as secureRequest } from 'node:https'
 import { text } from 'node:stream/consumers'
-import { afterAll, expect, onTestFinished, test } from 'vitest'
+import { afterAll, expect, onTestFinished } from 'vitest'
 import { translateIngresses } from '../../../../extensions/kubernetes/ingress/ingresses.ts'
 import {
   INGRESS_CONTROLLER,
@@ -16,7 +16,7 @@ import { parseDefinition, withRevision } from '../../../../shared/definitions/pa
 import { keyOf, type KubeObject } from '../../../../shared/kubernetes/informer.ts'
 import { compileTable } from '../../../../shared/routing/table.ts'
 import { startImpatientWorker } from '../../../gateway/support/one-worker.ts'
-import { startTarget, type Target } from '../../../gateway/support/target.ts'
+import { startTarget } from '../../../gateway/support/target.ts'
 import { TestAuthority, type Pair } from '../../../gateway/support/test-authority.ts'
 
 export type Given = KubeObject & { readonly kind: string; readonly [member: string]: unknown }
@@ -25,10 +25,10 @@ export type Texts = Readonly<Record<string, string>>
 const NGINX = 'nginx.ingress.kubernetes.io/'
 const SERVICES = ['a', 'b', 'c']
 export const authority = await TestAuthority.make('ingress')
-let pods: readonly Target[] = []
+let pods: readonly { readonly url: string }[] = []
 
 /** Starts one server for each Service, until the end of the test file. `X-Seen` of a response has the headers of the request. */
-export async function startPods(): Promise<readonly Target[]> {
+export async function startPods(): Promise<typeof pods> {
   const started = await Promise.all(
     SERVICES.map((name) =>
       startTarget(({ method, url = '', headers }, response) => {

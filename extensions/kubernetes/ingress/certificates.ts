@@ -10,7 +10,7 @@ import { isHostname, resolvePair, type Pair } from '../translate/references.ts'
 import type { Host } from './hosts.ts'
 import type { IngressPath } from './paths.ts'
 import { authoritiesAt } from './references.ts'
-import type { Surroundings } from './routes.ts'
+import type { Surroundings } from './surroundings.ts'
 
 /** On an IngressClass: `NAMESPACE/NAME` of the Secret for hosts without a certificate. */
 const DEFAULT_ANNOTATION = 'raftway.dev/default-certificate'

@@ -7,7 +7,7 @@ import { ALL_PATHS } from './addresses.ts'
 import { PREFIX, type Problem } from './annotations.ts'
 import { isRoot, pathsOn, type IngressPath } from './paths.ts'
 import { PLUGINS_ANNOTATION } from './plugins.ts'
-import type { Warn } from './routes.ts'
+import type { Warn } from './surroundings.ts'
 
 /** Paths that the aliases of one Ingress may add. */
 const ALIAS_PATHS_MAX = 2_000

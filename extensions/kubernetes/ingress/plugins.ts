@@ -6,7 +6,7 @@ import { clientHeaders, type ExternalLogin } from './access.ts'
 import { headersOptions, requestHeader, valuesOf, type HeaderEdit } from './headers.ts'
 import type { IngressPath } from './paths.ts'
 import { addHtpasswd, authoritiesAt, headersAt } from './references.ts'
-import type { Surroundings } from './routes.ts'
+import type { Surroundings } from './surroundings.ts'
 import { expand, invalid } from './variables.ts'
 
 /** Names the RoutePlugins of an Ingress. */

@@ -7,7 +7,7 @@ import { Fault, nameOf } from '../translate/output.ts'
 import { resolvePair, valueOf } from '../translate/references.ts'
 import type { BasicLogin } from './access.ts'
 import type { IngressPath } from './paths.ts'
-import type { Surroundings } from './routes.ts'
+import type { Surroundings } from './surroundings.ts'
 
 /** Of a ConfigMap with headers. */
 const HEADER_CHARS_MAX = 16 * 1_024

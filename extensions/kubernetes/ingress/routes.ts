@@ -3,24 +3,14 @@ import { parseDefinition, withRevision } from '../../../shared/definitions/parse
 import { compileApi } from '../../../shared/routing/compile/compile-api.ts'
 import { runToEnd } from '../../../shared/steps.ts'
 import type { Objects, Service, ServicePort } from '../objects.ts'
-import { Fault, nameOf, Output, type Source } from '../translate/output.ts'
+import { Fault, nameOf, Output } from '../translate/output.ts'
 import { addUpstream } from '../translate/upstreams.ts'
 import type { IngressPath } from './paths.ts'
 import { pluginsOf } from './plugins.ts'
 import { addBackendTls } from './references.ts'
+import type { Surroundings } from './surroundings.ts'
 
 const CHECKED_MAX = 100_000
-
-/** Raises an Event. */
-export type Warn = (source: Source, reason: string, message: string) => void
-
-/** What the translation of a path needs to know about the other objects. */
-export type Surroundings = {
-  readonly objects: Objects
-  readonly output: Output
-  readonly warn: Warn
-  readonly hasTls: (path: IngressPath) => boolean
-}
 
 /** The members of a route that responds with an error. */
 export function errorAction(status: number, code: string, message: string): object {

@@ -3,6 +3,5 @@ import { parentPort } from 'node:worker_threads'
 import { matchesHash } from './crypt.ts'
 
 parentPort?.on('message', ([stored, password]: readonly [string, string]) =>
-  // oxlint-disable-next-line unicorn/require-post-message-target-origin
   parentPort?.postMessage(matchesHash(stored, password)),
 )

@@ -77,7 +77,6 @@ function compareInThread(stored: string, password: string): Promise<boolean> {
   const result = Promise.withResolvers<boolean>()
   thread ??= startThread()
   thread.pending.push(result)
-  // oxlint-disable-next-line unicorn/require-post-message-target-origin
   thread.worker.postMessage([stored, password])
   return result.promise
 }

@@ -3,5 +3,5 @@ import { parentPort } from 'node:worker_threads'
 import { matchesHash } from './crypt.ts'
 
 parentPort?.on('message', ([stored, password]: readonly [string, string]) =>
-  parentPort?.postMessage(matchesHash(stored, password)),
+  parentPort?.postMessage(matchesHash(stored, password), []),
 )

@@ -77,7 +77,7 @@ function compareInThread(stored: string, password: string): Promise<boolean> {
   const result = Promise.withResolvers<boolean>()
   thread ??= startThread()
   thread.pending.push(result)
-  thread.worker.postMessage([stored, password])
+  thread.worker.postMessage([stored, password], [])
   return result.promise
 }
 

@@ -22,8 +22,8 @@ export type Exposed = Operation & {
 /** The methods that change nothing (RFC 9110 9.2.1). */
 export const READING = ['GET', 'HEAD', 'QUERY']
 
-/** Model APIs accept no longer names of tools. */
-const NAME_CHARS_MAX = 64
+/** Model APIs accept no longer names of tools or arguments. */
+export const NAME_CHARS_MAX = 64
 /** Parameters and media types of all tools of `mcp-from-openapi`. Operations may share them, and each counts. @limit Other plugins */
 const TOOL_INPUTS_MAX = 50_000
 /** The syntax of a method, and of the name of a header (RFC 9110 5.6.2). */
@@ -96,7 +96,8 @@ function toolName(text: string): string {
   return name.length > NAME_CHARS_MAX ? withHash(name, name) : name
 }
 
-function withHash(name: string, unique: string): string {
+/** Shortens a name, and ends it with a hash of `unique`. */
+export function withHash(name: string, unique: string): string {
   return `${name.slice(0, NAME_CHARS_MAX - 9)}_${hash('sha256', unique).slice(0, 8)}`
 }
 
@@ -105,13 +106,17 @@ function parametersOf(root: JsonObject, { item, path, value }: Operation): reado
   const names = Array.from(path.matchAll(/\{([^{}]*)\}/g), ([, name]) => name)
   const implied = names.map((name) => ({ name, in: 'path', schema: { type: 'string' } }))
   const found = new Map<string, JsonObject>()
+  // The path already has these query parameters.
+  const fixed = new URLSearchParams(splitPath(path).query)
   for (const each of [implied, item['parameters'], value['parameters']].flat()) {
     const parameter = deref(root, each) ?? {}
     const { name, in: place } = parameter
     if (typeof name !== 'string') continue
-    if (place === 'query' || place === 'header') found.set(`${place} ${name}`, parameter)
-    else if (place === 'path' && names.includes(name))
-      found.set(`path ${name}`, { ...parameter, required: true })
+    const isFixed = place === 'query' && fixed.has(name)
+    if ((place === 'path' || isFixed) && names.includes(name))
+      found.set(`path ${name}`, { ...parameter, in: 'path', required: true })
+    else if ((place === 'query' && !isFixed) || place === 'header')
+      found.set(`${place} ${name}`, parameter)
   }
   return [...found.values()]
 }
@@ -126,6 +131,12 @@ function bodyOf(root: JsonObject, { method, value }: Operation): Exposed['body']
   if (type === undefined || method === 'GET' || method === 'HEAD') return null
   const { schema, encoding } = membersOf(memberOf(content, type))
   return { type, schema, encoding, required: required === true }
+}
+
+/** Some documents tell operations apart by a query in their path, which is sent, or by a fragment, which is not. */
+export function splitPath(template: string): { readonly path: string; readonly query: string } {
+  const [, path = '', query = ''] = /^([^?#]*)\??([^#]*)/.exec(template) ?? []
+  return { path, query }
 }
 
 /** Returns a media type in lower case, without parameters. */

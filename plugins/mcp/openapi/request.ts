@@ -5,7 +5,7 @@ import { deref } from '../../../shared/openapi/document.ts'
 import { isJsonType } from '../../../shared/openapi/media-types.ts'
 import { matchPath } from '../../../shared/openapi/path-template.ts'
 import { isObject, memberOf, membersOf, type JsonObject } from '../../../shared/text/json.ts'
-import { bareType, FORMS, textIn } from './operations.ts'
+import { bareType, FORMS, splitPath, textIn } from './operations.ts'
 import { LONG_INTEGER, withAlternatives, withLongIntegers } from './schemas.ts'
 import { normalParameterName } from '../../../shared/text/name-spellings.ts'
 import type { Catalog, Tool } from './tools.ts'
@@ -44,8 +44,13 @@ export function requestOf(tool: Tool, given: JsonObject, catalog: Catalog): Tool
     const pairs = at('query')
       .values()
       .flatMap(([parameter, value]) => queryPairs(parameter, value, catalog.root))
-    const isReserved = (name: string): boolean => catalog.isReserved('query', name)
-    const query = encodePairs(pairs, TARGET_LINE_BYTES_MAX, isReserved)
+    const fixed = fixedQuery(tool, at('path'))
+    const fixedNames = [...new URLSearchParams(fixed).keys()].map(normalParameterName)
+    const isReserved = (name: string): boolean =>
+      catalog.isReserved('query', name) || fixedNames.includes(normalParameterName(name))
+    const query = [fixed, encodePairs(pairs, TARGET_LINE_BYTES_MAX, isReserved)]
+      .filter(Boolean)
+      .join('&')
     const headers = at('header').map(([parameter, value]) =>
       fieldLine(textIn(parameter, 'name'), partsOf(value, parameter['explode'] === true).join()),
     )
@@ -110,16 +115,27 @@ function pathOf(
     const start = explode === true && isRecord(value) ? ';' : `;${encode(name)}=`
     return start + parts.join(explode === true ? start : ',')
   }
-  // Some documents tell operations apart by a fragment, which is not sent.
-  const template = operation.path.replace(/#.*/s, '')
-  const path = template
-    .split(/\{([^{}]*)\}/)
+  const path = splitPath(operation.path)
+    .path.split(/\{([^{}]*)\}/)
     .map((part, at) => (at % 2 === 1 ? fill(part) : literal(part)))
     .join('')
   if (path.length > TARGET_LINE_BYTES_MAX) throw tooLong()
   if (values.length > 0 && isOtherOperation(path, operation.path, paths.get(operation.method)))
     throw new BadArguments(`The path ${path} belongs to another operation. Use other values.`)
   return literal(base) + path
+}
+
+/** The query in the path of an operation, with its `{name}` filled in. */
+function fixedQuery(
+  { operation }: Tool,
+  values: readonly (readonly [JsonObject, unknown])[],
+): string {
+  const fill = (name: string): string =>
+    partsOf(values.find(([each]) => each['name'] === name)?.[1] ?? '', false, encode).join()
+  return splitPath(operation.path)
+    .query.split(/\{([^{}]*)\}/)
+    .map((part, at) => (at % 2 === 1 ? fill(part) : literal(part)))
+    .join('')
 }
 
 function literal(text: string): string {
@@ -210,12 +226,14 @@ function encodePairs(
 }
 
 function bodyOf(
-  { bodyArgument, operation, parameters }: Tool,
+  { bodyArgument, members: names, operation, parameters }: Tool,
   values: ReadonlyMap<string, unknown>,
   root: JsonObject,
 ): { readonly type: string; readonly body: string } {
   const { type = '', schema, required, encoding } = operation.body ?? {}
-  const members = [...values].filter(([name]) => !parameters.has(name))
+  const members = [...values]
+    .filter(([name]) => !parameters.has(name))
+    .map(([name, each]) => [names.get(name) ?? name, each] as const)
   if (members.length === 0 && required !== true) return { type, body: '' }
   const value = bodyArgument === null ? Object.fromEntries(members) : values.get(bodyArgument)
   if (Object.keys(membersOf(value)).some(isMethodOverride))

@@ -53,6 +53,11 @@ export class Schemas {
     if (target !== undefined) schema['$ref'] = this.#prefix + this.#nameOf(target, String($ref))
     if (Array.isArray(required)) schema['required'] = required.filter((name) => !isReadOnly(name))
     else delete schema['required']
+    // OpenAI's API refuses a list without `items`.
+    if ([type].flat().includes('array') && !isObject(schema['items'])) {
+      if (Array.isArray(schema['items'])) schema['prefixItems'] = schema['items']
+      schema['items'] = {}
+    }
     // OpenAPI 3.0 has its own forms of these.
     if (given['nullable'] === true && typeof type === 'string') schema['type'] = [type, 'null']
     for (const [flag, bound] of BOUNDS) {

@@ -8,11 +8,14 @@ import { mapInSteps } from '../../../shared/steps.ts'
 import { isObject, memberOf, membersOf, type JsonObject } from '../../../shared/text/json.ts'
 import {
   allOperations,
+  NAME_CHARS_MAX,
   READING,
   selectOperations,
   serverPath,
+  splitPath,
   textIn,
   TOKEN,
+  withHash,
   type Exposed,
 } from './operations.ts'
 import { Schemas } from './schemas.ts'
@@ -26,6 +29,8 @@ export type Tool = {
   readonly base: string
   /** By the name of the argument. */
   readonly parameters: ReadonlyMap<string, JsonObject>
+  /** The members of the body that are arguments, by the name of the argument. */
+  readonly members: ReadonlyMap<string, string>
   /** The argument that is the whole body. Null: the other arguments are its members, or there is no body. */
   readonly bodyArgument: string | null
   readonly names: ReadonlySet<string>
@@ -85,7 +90,15 @@ export function* readTools(
   }
   const known = yield* mapInSteps(allOperations(read.openApi), (line): KnownPath => {
     const [method = '', path = ''] = line.split(/ (.*)/s)
-    return { method, path, template: compilePath(path.toLowerCase().replace(/(.)\/$/, '$1')) }
+    return {
+      method,
+      path,
+      template: compilePath(
+        splitPath(path)
+          .path.toLowerCase()
+          .replace(/(.)\/$/, '$1'),
+      ),
+    }
   })
   return { ok: true, root, tools, isReserved, paths: Map.groupBy(known, ({ method }) => method) }
 }
@@ -114,10 +127,16 @@ function* toolOf(
   const schemas = new Schemas(root, '#/$defs/')
   const properties = new Map<string, JsonObject>()
   const parameters = new Map<string, JsonObject>()
+  const bodyMembers = new Map<string, string>()
   const required: string[] = []
+  // A name that is valid as it is keeps precedence over one that was changed.
+  const valid = new Set(operation.parameters.map((each) => textIn(each, 'name')))
   const add = (wanted: string, place: string, schema: JsonObject, isRequired: boolean): string => {
-    let name = wanted
-    while (properties.has(name)) name += `__${place}`
+    const name = argumentName(
+      wanted,
+      place,
+      (each) => properties.has(each) || (each !== wanted && valid.has(each)),
+    )
     properties.set(name, schema)
     if (isRequired) required.push(name)
     return name
@@ -134,25 +153,23 @@ function* toolOf(
     }
     parameters.set(add(name, place, schema, parameter['required'] === true), parameter)
   }
-  const { body, method, name, path, value } = operation
+  const { body, method, name } = operation
   let bodyArgument: string | null = null
   const object = deref(root, body?.schema)
   if (body !== null && isFlat(object, properties)) {
     const { properties: members, required: needed } = schemas.convert(object)
-    for (const [member, schema] of Object.entries(membersOf(members)))
-      add(member, 'body', membersOf(schema), body.required && [needed].flat().includes(member))
+    for (const member of Object.keys(membersOf(members))) valid.add(member)
+    for (const [member, schema] of Object.entries(membersOf(members))) {
+      const isRequired = body.required && [needed].flat().includes(member)
+      bodyMembers.set(add(member, 'body', membersOf(schema), isRequired), member)
+    }
   } else if (body !== null) {
     bodyArgument = add('body', 'body', schemas.convert(body.schema), body.required)
   }
   const $defs = yield* schemas.definitions()
-  const [summary, description] = ['summary', 'description'].map((each) =>
-    textIn(value, each).trim(),
-  )
   const json = JSON.stringify({
     name,
-    title: summary || undefined,
-    description:
-      [...new Set([summary, description])].filter(Boolean).join('\n\n') || `${method} ${path}`,
+    ...textsOf(operation),
     inputSchema: {
       type: 'object',
       properties: Object.fromEntries(properties),
@@ -166,10 +183,38 @@ function* toolOf(
     operation,
     base,
     parameters,
+    members: bodyMembers,
     bodyArgument,
     names: new Set(properties.keys()),
     required,
     json,
+  }
+}
+
+/**
+ * Returns a free name within `[a-zA-Z0-9_.-]{1,64}`: `page[size]` becomes `page_size`. Anthropic's API refuses a whole request if one
+ * argument of one tool has another name.
+ */
+function argumentName(wanted: string, place: string, isTaken: (name: string) => boolean): string {
+  const plain =
+    wanted
+      .split(/[^\w.-]+/)
+      .filter(Boolean)
+      .join('_') || place
+  let name = plain
+  for (let tries = 0; name.length > NAME_CHARS_MAX || isTaken(name); tries++)
+    name = tries === 0 ? `${plain}__${place}` : withHash(plain, `${wanted} ${place} ${tries}`)
+  return name
+}
+
+function textsOf({ method, path, value }: Exposed): object {
+  const [summary, description] = ['summary', 'description'].map((each) =>
+    textIn(value, each).trim(),
+  )
+  return {
+    title: summary || undefined,
+    description:
+      [...new Set([summary, description])].filter(Boolean).join('\n\n') || `${method} ${path}`,
   }
 }
 

@@ -299,3 +299,50 @@ test('each kind of response becomes a result that a model can use', async () => 
     { type: 'image', mimeType: 'image/png', data: btoa('png') },
   ])
 })
+
+test('arguments have names that model APIs accept, and the target gets those of the document', async () => {
+  const names = ['page[size]', 'page_size', '$filter', '名前', 'x'.repeat(70), `${'x'.repeat(70)}y`]
+  const schema = { properties: { '@type': { type: 'string' }, type: { type: 'string' } } }
+  const post = {
+    operationId: 'find',
+    parameters: names.map((name) => ({ name, in: 'query', schema: { type: 'string' } })),
+    requestBody: { content: { 'application/json': { schema } } },
+  }
+  const openapi = JSON.stringify({ ...PETS, paths: { '/r': { post } } })
+  const given = Object.keys(listOf(openapi, ['*'])[0]?.inputSchema.properties ?? {})
+  expect(given.filter((name) => /^[\w.-]{1,64}$/.test(name))).toHaveLength(8)
+  expect(given.slice(0, 3)).toEqual(['page_size__query', 'page_size', 'filter'])
+  const { call } = await toolBench({ options: { openapi } })
+  const query = names.map((name, at) => `${encodeURIComponent(name)}=${at}`).join('&')
+  expect(await call('find', Object.fromEntries(given.map((name, at) => [name, String(at)])))).toBe(
+    `POST /r?${query} {"@type":"6","type":"7"}`,
+  )
+})
+
+test('every list in a schema has items', () => {
+  const schema = {
+    anyOf: [{ type: 'array' }, { type: ['array', 'null'], items: [{ type: 'string' }] }],
+  }
+  const get = { parameters: [{ name: 'a', in: 'query', schema }] }
+  expect(listOf({ ...PETS, paths: { '/r': { get } } })[0]?.inputSchema.properties).toEqual({
+    a: {
+      anyOf: [
+        { type: 'array', items: {} },
+        { type: ['array', 'null'], prefixItems: [{ type: 'string' }], items: {} },
+      ],
+    },
+  })
+})
+
+test.each([
+  ['/r?beta=true', { a: '1' }, 'GET /r?beta=true&a=1'],
+  ['/r?beta=true#other', {}, 'GET /r?beta=true'],
+  ['/r?beta=true', { a: { beta: 'false' } }, 'error: "beta" cannot be set by a tool. Omit it.'],
+  ['/r/{id}?acl&a={a}', { id: '7', a: 'x&y' }, 'GET /r/7?acl&a=x%26y'],
+])('the path %s in a document, called with %j, is %s', async (path, values, expected) => {
+  const get = { operationId: 'read', parameters: [{ name: 'a', in: 'query' }] }
+  const { call } = await toolBench({
+    options: { openapi: JSON.stringify({ ...PETS, paths: { [path]: { get } } }) },
+  })
+  expect(await call('read', values)).toBe(expected)
+})

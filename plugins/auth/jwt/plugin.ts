@@ -12,6 +12,7 @@ import { TOKEN_REPLIES, tokenLocations } from '../tokens/bearer.ts'
 import type { Claims } from '../../../shared/callers/claims.ts'
 import { secondsOf } from '../tokens/claim-values.ts'
 import { KnownTokens, tokenHash } from '../tokens/known-tokens.ts'
+import { isForRequest, listedAudiences } from '../tokens/resource-urls.ts'
 import { identifier, type TokenDependencies } from '../tokens/token-identity.ts'
 import { isAccessToken, mayPresent } from '../tokens/token-purpose.ts'
 import { keySources } from '../tokens/token-sources.ts'
@@ -29,18 +30,21 @@ const NOT_COMPACT = withReason(
 type TokenFilter = {
   /** Leave tokens that are not JWTs to another plugin. */
   readonly leavesOpaque: boolean
+  /** With `oauth-resource`: the audiences, below which tokens may name a URL. */
+  readonly resources?: readonly string[] | undefined
 }
 
 export const compile: CompilePlugin<typeof declaration> = (options, services, { plugins }) => {
   const leavesOpaque = plugins['oauth2-introspection'] !== undefined
-  return { authenticator: jwt(options, services, { leavesOpaque }) }
+  const resources = plugins['oauth-resource'] && listedAudiences({ jwt: options })
+  return { authenticator: jwt(options, services, { leavesOpaque, resources }) }
 }
 
 /** Authenticates clients by a token that an issuer has signed. */
 export function jwt(
   options: JwtOptions,
   dependencies: TokenDependencies,
-  { leavesOpaque }: TokenFilter,
+  { leavesOpaque, resources }: TokenFilter,
 ): Authenticator {
   const { consumers, secrets, epochMs } = dependencies
   const places = tokenLocations(options)
@@ -50,7 +54,7 @@ export function jwt(
   const revoked = new Set(options.revoked)
   const isRevoked = (claims: Claims | null): boolean =>
     typeof claims?.['jti'] === 'string' && revoked.has(claims['jti'])
-  const rules = rulesOf(options)
+  const rules = { ...rulesOf(options), allowsUrlsBelow: resources !== undefined }
   let stamp = -1
 
   /**
@@ -73,10 +77,8 @@ export function jwt(
     if (token === null) return null
     if (!isCompact(token)) return leavesOpaque ? null : NOT_COMPACT
     const now = currentStamp()
-    if (now !== stamp) {
-      known.clear()
-      stamp = now
-    }
+    if (now !== stamp) known.clear()
+    stamp = now
     const hashed = tokenHash(token)
     const found = known.find(hashed, epochMs())
     return found === null ? verify(context, token, hashed) : admitted(context, found)
@@ -93,10 +95,10 @@ export function jwt(
     const nowMs = epochMs()
     const verified = await verifyToken(token, sources, { rules, nowMs })
     if (verified.type !== 'good') return withReason(TOKEN_REPLIES[verified.type], verified.reason)
-    const { claims } = verified
+    const { claims, headerType } = verified
     // The option `type` has already decided about the header.
-    const headerType = options.type === undefined ? verified.headerType : undefined
-    if (!isAccessToken(claims, options, headerType)) return TOKEN_REPLIES.otherType
+    if (!isAccessToken(claims, options, options.type === undefined ? headerType : undefined))
+      return TOKEN_REPLIES.otherType
     if (isRevoked(claims)) return TOKEN_REPLIES.revoked
     // If keys changed during the verification, do not cache the result: it may depend on an old key.
     const untilMs = before === currentStamp() ? goodUntilMs(claims, rules, nowMs) : nowMs
@@ -106,6 +108,7 @@ export function jwt(
   function admitted(context: RequestContext, result: Identity | Reply): Identity | Reply {
     if (!(result instanceof Identity)) return result
     if (!mayPresent(result.claims, context, options, dependencies.tls)) return TOKEN_REPLIES.bound
+    if (!isForRequest(result.claims, resources, context.exchange)) return TOKEN_REPLIES.otherUrl
     places.accept(context)
     return result
   }

@@ -31,8 +31,9 @@ export const declaration = declarePlugin({
   group: 'Authentication',
   summary:
     'Tells clients without a token where to log in (RFC 9728), as MCP clients require. `jwt` or `oauth2-introspection` checks the tokens. ' +
-    'The API needs a route for /.well-known/oauth-protected-resource.',
+    'One API of the host needs a route for /.well-known/oauth-protected-resource.',
   example: { authorizationServers: ['https://login.example.com'], scopes: ['tools'] },
+  codes: ['NOT_FOUND'],
   options: oauthResourceSchema,
 })
 

@@ -17,6 +17,7 @@ import type { Claims } from '../../../shared/callers/claims.ts'
 import { fitsClaim, otherClaim, secondsOf, timeText } from '../tokens/claim-values.ts'
 import { KnownTokens, tokenHash } from '../tokens/known-tokens.ts'
 import { describeConnectionFailure } from '../../../shared/net/connection-failure.ts'
+import { isForRequest, withUrlsBelow } from '../tokens/resource-urls.ts'
 import { withoutSecrets } from '../tokens/remote-document.ts'
 import { identifier, type TokenDependencies } from '../tokens/token-identity.ts'
 import { isAccessToken, mayPresent } from '../tokens/token-purpose.ts'
@@ -34,8 +35,12 @@ const INACTIVE = withReason(
   'the authorization server reports that the token is not active',
 )
 
-export const compile: CompilePlugin<typeof declaration> = (options, services) => ({
-  authenticator: oauth2Introspection(options, services),
+export const compile: CompilePlugin<typeof declaration> = (options, services, { plugins }) => ({
+  authenticator: oauth2Introspection(
+    options,
+    services,
+    plugins['oauth-resource'] && options.audiences,
+  ),
 })
 
 /**
@@ -45,8 +50,9 @@ export const compile: CompilePlugin<typeof declaration> = (options, services) =>
 function oauth2Introspection(
   options: Oauth2IntrospectionOptions,
   dependencies: TokenDependencies,
+  resources: readonly string[] | undefined,
 ): Authenticator {
-  const introspection = new Introspection(options, dependencies)
+  const introspection = new Introspection(options, dependencies, resources)
   return {
     authenticate: (context) => introspection.authenticate(context),
     fields: introspection.fields,
@@ -65,6 +71,8 @@ class Introspection {
   readonly #options: Oauth2IntrospectionOptions
   readonly #dependencies: TokenDependencies
   readonly #places: TokenLocations
+  /** With `oauth-resource`: the audiences, below which tokens may name a URL. */
+  readonly #resources: readonly string[] | undefined
   /** See Authenticator. */
   readonly fields: readonly string[]
   readonly removeUnverified: TokenLocations['removeUnverified']
@@ -80,8 +88,13 @@ class Introspection {
   #version = -1
   #lastMs = 0
 
-  constructor(options: Oauth2IntrospectionOptions, dependencies: TokenDependencies) {
+  constructor(
+    options: Oauth2IntrospectionOptions,
+    dependencies: TokenDependencies,
+    resources: readonly string[] | undefined,
+  ) {
     this.#options = options
+    this.#resources = resources
     this.#dependencies = dependencies
     this.#places = tokenLocations(options)
     this.fields = this.#places.fields
@@ -182,7 +195,8 @@ class Introspection {
     const { issuers, audiences } = this.#options
     if (issuers !== undefined && !fitsClaim(claims['iss'], issuers))
       return withReason(TOKEN_REPLIES.invalid, otherClaim('issuer', claims['iss'], issuers))
-    if (audiences !== undefined && !fitsClaim(claims['aud'], audiences))
+    const accepted = this.#resources ? withUrlsBelow(this.#resources, claims['aud']) : audiences
+    if (audiences !== undefined && !fitsClaim(claims['aud'], accepted))
       return withReason(TOKEN_REPLIES.invalid, otherClaim('audience', claims['aud'], audiences))
     return null
   }
@@ -191,6 +205,8 @@ class Introspection {
     if (!(result instanceof Identity)) return result
     if (!mayPresent(result.claims, context, this.#options, this.#dependencies.tls))
       return TOKEN_REPLIES.bound
+    if (!isForRequest(result.claims, this.#resources, context.exchange))
+      return TOKEN_REPLIES.otherUrl
     this.#places.accept(context)
     return result
   }

@@ -22,6 +22,10 @@ const BEARER_CHARS_MAX = 16 * 1024
 export const TOKEN_REPLIES = {
   missing: challenged(errorReply('TOKEN_MISSING'), ''),
   invalid: invalid(errorMessage('TOKEN_INVALID')),
+  otherUrl: {
+    ...invalid(errorMessage('TOKEN_INVALID')),
+    reason: 'the audience of the token is another URL of this API',
+  },
   otherType: invalid(errorMessage('TOKEN_INVALID.type')),
   bound: invalid(errorMessage('TOKEN_INVALID.bound')),
   revoked: invalid(errorMessage('TOKEN_INVALID.revoked')),

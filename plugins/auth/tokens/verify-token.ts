@@ -1,6 +1,7 @@
 import { decodeJwt, decodeProtectedHeader, errors, jwtVerify, type JWTVerifyOptions } from 'jose'
 import { KEY_OWNER, type Claims } from '../../../shared/callers/claims.ts'
 import { otherClaim, quotedClaim, secondsOf, timeText } from './claim-values.ts'
+import { withUrlsBelow } from './resource-urls.ts'
 import { isKeyFor, type TokenKey } from './token-keys.ts'
 import type { FoundKeys, KeySource } from './token-sources.ts'
 
@@ -12,6 +13,8 @@ export type TokenRules = {
   /** Null: every algorithm that fits the type of key. */
   readonly algorithms: ReadonlySet<string> | null
   readonly audiences: readonly string[] | null
+  /** A URL below an audience counts too: see `withUrlsBelow`. */
+  readonly allowsUrlsBelow?: boolean
   readonly skewSeconds: number
   readonly maxAgeSeconds: number | null
   /** Tokens must expire within this time from now. */
@@ -42,12 +45,17 @@ type Wanted = { readonly alg: string; readonly kid: string | null }
  */
 export async function verifyToken(
   token: string,
-  sources: readonly KeySource[],
-  { rules, nowMs }: { readonly rules: TokenRules; readonly nowMs: number },
+  listed: readonly KeySource[],
+  { rules: given, nowMs }: { readonly rules: TokenRules; readonly nowMs: number },
 ): Promise<Verified> {
   const read = readUnverified(token)
   if (read === null) return invalid('the token is not a well-formed JWT')
   const { alg } = read
+  const widen = <T extends Pick<TokenRules, 'audiences'>>(holder: T): T =>
+    given.allowsUrlsBelow === true && holder.audiences !== null
+      ? { ...holder, audiences: withUrlsBelow(holder.audiences, read.audiences) }
+      : holder
+  const [rules, sources] = [widen(given), listed.map(widen)]
   if (alg === 'none' || rules.algorithms?.has(alg) === false)
     return invalid(`the algorithm ${quotedClaim(alg)} is not allowed`)
   let failure: Verified | null = null

@@ -6,11 +6,13 @@ import {
   discoverOAuthProtectedResourceMetadata,
   extractWWWAuthenticateParams,
 } from '@modelcontextprotocol/client'
+import { text } from 'node:stream/consumers'
 import { afterEach, expect, test } from 'vitest'
 import type { PluginSet } from '../../../shared/plugins/schema.ts'
-import { targets } from '../../gateway/support/definitions.ts'
+import { api, targets } from '../../gateway/support/definitions.ts'
 import { startOneWorker, type OneWorker } from '../../gateway/support/one-worker.ts'
 import { mcpClient, startNewMcpServer } from '../../gateway/support/real-mcp.ts'
+import { startTarget } from '../../gateway/support/target.ts'
 import { newSigner, token } from '../../gateway/support/tokens.ts'
 
 const closing: (() => Promise<void>)[] = []
@@ -64,5 +66,110 @@ test('other challenges of the gateway are kept, after the token challenge', asyn
   const refused = await fetch(`${url}/mcp`)
   expect(refused.headers.get('www-authenticate')).toBe(
     `Bearer resource_metadata="${url}/.well-known/oauth-protected-resource/mcp", scope="tools files", ApiKey`,
+  )
+})
+
+const METADATA = '/.well-known/oauth-protected-resource'
+
+async function resourceAt(url: string): Promise<unknown> {
+  return ((await (await fetch(url)).json()) as { resource: unknown }).resource
+}
+
+test.each(['jwt', 'key of jwt', 'oauth2-introspection'])(
+  '%s accepts a token for every advertised resource, and only there',
+  async (checker) => {
+    // It also introspects: a token is its own audience.
+    const target = await startTarget((request, response) => {
+      void text(request).then((form) => {
+        const aud = Buffer.from(
+          new URLSearchParams(form).get('token') ?? '',
+          'base64url',
+        ).toString()
+        return response
+          .writeHead(200, { 'Content-Type': 'application/json' })
+          .end(JSON.stringify({ active: true, sub: 'ada', aud }))
+      })
+    })
+    const worker = await startOneWorker({
+      kind: 'Secret',
+      name: 'client',
+      spec: { value: 'secret', hosts: [target.url] },
+    })
+    closing.push(
+      () => target.close(),
+      () => worker.stop(),
+    )
+    const { url } = worker
+    const audiences = [`${url}/mcp`]
+    const isJwt = checker !== 'oauth2-introspection'
+    const checks: PluginSet = isJwt
+      ? {
+          jwt:
+            checker === 'jwt'
+              ? { keys: [{ pem: PEM }], audiences }
+              : { keys: [{ pem: PEM, audiences }] },
+        }
+      : {
+          'oauth2-introspection': {
+            url: target.url,
+            clientId: 'a',
+            clientSecret: { secret: 'client' },
+            audiences,
+          },
+        }
+    worker.adopt(
+      api('a', '/', targets(target.url), { plugins: { 'oauth-resource': RESOURCE, ...checks } }),
+    )
+    const statusAt = async (path: string, aud: unknown): Promise<number> => {
+      const bearer = isJwt
+        ? token(SIGNER, { sub: 'ada', exp: 4_102_444_800, aud })
+        : Buffer.from(String(aud)).toString('base64url')
+      return (await fetch(url + path, { headers: { Authorization: `Bearer ${bearer}` } })).status
+    }
+    for (const path of ['/mcp/', '/mcp?toolset=a', '/mcp/a']) {
+      const { resourceMetadataUrl } = extractWWWAuthenticateParams(await fetch(url + path))
+      expect(await resourceAt(String(resourceMetadataUrl))).toBe(`${url}/mcp`)
+      expect(await resourceAt(url + METADATA + path)).toBe(url + path)
+      expect([await statusAt(path, `${url}/mcp`), await statusAt(path, url + path)]).toEqual([
+        200, 200,
+      ])
+      expect(await statusAt('/mcp?toolset=b', url + path)).toBe(401)
+    }
+    expect(await resourceAt(`${url}${METADATA}/mcp-2`)).toBe(`${url}/mcp`)
+    expect(await statusAt('/mcp-2', `${url}/mcp-2`)).toBe(401)
+  },
+)
+
+test('the metadata is that of the API which serves the path', async () => {
+  const worker = await gateway({ 'oauth-resource': RESOURCE })
+  const plugins = { 'oauth-resource': { authorizationServers: ['https://other.example'] } }
+  worker.adopt(
+    api('other', '/other', targets(worker.url), { plugins }),
+    api('open', '/open', targets(worker.url)),
+  )
+  expect(await (await fetch(`${worker.url}${METADATA}/other`)).json()).toEqual({
+    resource: `${worker.url}/other`,
+    authorization_servers: ['https://other.example'],
+    bearer_methods_supported: ['header'],
+  })
+  expect((await fetch(`${worker.url}${METADATA}/open`)).status).toBe(404)
+})
+
+test.each([
+  ['Bearer resource_metadata="http://own/a"', ''],
+  ['Bearer resource_metadata="http://own/a", error="invalid_token"', ', error="invalid_token"'],
+  ['Bearer error="invalid_token", resource_metadata="http://own/a"', ', error="invalid_token"'],
+])('the address in the challenge %s of a target is replaced', async (challenge, rest) => {
+  const target = await startTarget((_request, response) =>
+    response.writeHead(401, { 'WWW-Authenticate': challenge }).end(),
+  )
+  const plugins = { 'oauth-resource': { authorizationServers: [LOGIN] } }
+  const worker = await startOneWorker(api('a', '/', targets(target.url), { plugins }))
+  closing.push(
+    () => target.close(),
+    () => worker.stop(),
+  )
+  expect((await fetch(`${worker.url}/a`)).headers.get('www-authenticate')).toBe(
+    `Bearer resource_metadata="${worker.url}${METADATA}/a"${rest}`,
   )
 })

@@ -1,0 +1,47 @@
+// With `oauth-resource`, clients ask for a token for the URL that they call (RFC 8707). Some accept no other spelling of it than their
+// own, such as `/mcp/` or `/mcp?toolset=a`. A token for such a URL below an audience is valid, but only at that URL.
+import type { Exchange, PluginSite } from '../../../gateway/plugin.ts'
+import type { Claims } from '../../../shared/callers/claims.ts'
+
+/** The audiences that the token plugins of a route list. */
+export function listedAudiences(plugins: PluginSite['plugins']): readonly string[] {
+  const { jwt, 'oauth2-introspection': introspection } = plugins
+  return [...(jwt?.keys ?? []), jwt, introspection].flatMap((each) => each?.audiences ?? [])
+}
+
+/** The scheme and the host that the client used. */
+export function originOf({ authority, isTls }: Exchange): string {
+  return `${isTls ? 'https' : 'http'}://${authority}`
+}
+
+/** Whether a URL is the audience, or has its origin and a path at or below it. A final slash and a query make no difference. */
+export function isBelow(url: string, audience: string): boolean {
+  const [own, base] = [URL.parse(url), URL.parse(audience)]
+  if (own === null || base === null || !/^https?:$/.test(base.protocol)) return false
+  if (base.search !== '') return own.href === base.href
+  return (
+    own.origin === base.origin && `${own.pathname}/`.startsWith(base.pathname.replace(/\/?$/, '/'))
+  )
+}
+
+/** Adds those audiences of a token that are below a listed one. `isForRequest` must check each request with such a token. */
+export function withUrlsBelow(listed: readonly string[], ofToken: unknown): readonly string[] {
+  const urls = [ofToken].flat().filter((each) => typeof each === 'string')
+  return [...listed, ...urls.filter((url) => listed.some((audience) => isBelow(url, audience)))]
+}
+
+/** False if a token has no listed audience, and was issued for a URL below one that is not the request's. */
+export function isForRequest(
+  claims: Claims | null,
+  listed: readonly string[] | undefined,
+  exchange: Exchange,
+): boolean {
+  if (listed === undefined) return true
+  const ofToken = [claims?.['aud']].flat().filter((each) => typeof each === 'string')
+  if (ofToken.some((each) => listed.includes(each))) return true
+  const below = withUrlsBelow(listed, ofToken).slice(listed.length)
+  const called = `${originOf(exchange)}${exchange.path}${exchange.hasQuery ? `?${exchange.query}` : ''}`
+  // Clients also normalize `https://a.example` to `https://a.example/`.
+  const valid = [called, ...listed].map((each) => URL.parse(each)?.href)
+  return below.length === 0 || below.some((each) => valid.includes(URL.parse(each)?.href))
+}

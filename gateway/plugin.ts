@@ -35,7 +35,7 @@ export {
   type ResponseError,
   type TargetCredential,
 } from './request/context.ts'
-export { reportResponseError } from './request/outcome.ts'
+export { effectiveStatus, reportResponseError } from './request/outcome.ts'
 export type { FetchHandler, FetchedHead } from './request/fetch-handler.ts'
 export type {
   BodyFilter,

@@ -8,7 +8,7 @@ import {
   type RequestContext,
   type WholeBody,
 } from '../../gateway/plugin.ts'
-import { readOperations, readStrictly } from './messages.ts'
+import { readOperations, readStrictly, STATELESS_SINCE } from './messages.ts'
 import type { McpSession, McpSessions } from './sessions.ts'
 
 /** Size of an MCP message that the gateway reads to decide whether it can be retried. @limit Other plugins */
@@ -22,8 +22,6 @@ export const MCP_NAME_CHARS_MAX = 256
 const EVENTS_IDLE_MS = 2 ** 31 - 1
 
 const SESSION = 'mcp-session-id'
-/** Since this version, servers refuse a message whose `Mcp-Method` or `Mcp-Name` differs from its body. */
-const HEADERS_SINCE = '2026-07-28'
 const UNKNOWN: McpOperation = { method: null, name: null }
 
 /** No target has the session, or the one that had it was removed. MCP clients start a new one after a 404. */
@@ -72,7 +70,7 @@ export class McpCall {
   /** Buffers the body, to read its method and to send it again. Null: that is not needed, or the body is too large. */
   reader(): WholeBody | null {
     if (!this.#hasBodyUpTo(MCP_READ_BYTES_MAX)) return null
-    const isNew = (this.#exchange.header('mcp-protocol-version') ?? '') >= HEADERS_SINCE
+    const isNew = (this.#exchange.header('mcp-protocol-version') ?? '') >= STATELESS_SINCE
     const isKnown = isNew && this.session === null && this.method !== null
     if (isKnown && !isRepeatableMethod(this.method)) return null
     this.#isBuffered = true

@@ -1,5 +1,6 @@
 import type { McpOperation } from './operation.ts'
-import type { Reply } from '../../gateway/plugin.ts'
+import { JSON_LINE, without, type Exchange, type Reply } from '../../gateway/plugin.ts'
+import { readLines } from '../../shared/http1/read-lines.ts'
 
 /** Returns a header by its lower-case name. */
 export type Header = (name: string) => string | undefined
@@ -15,6 +16,9 @@ type StrictBody = {
   /** The id of the request, as parsed. Undefined for a batch or a notification. */
   readonly id: unknown
 }
+
+/** Since this version, results have `resultType`, and servers compare `Mcp-Method` and `Mcp-Name` with the body. */
+export const STATELESS_SINCE = '2026-07-28'
 
 /** Members that decide what a server does. Some servers match them case-insensitively. */
 const DECIDING = new Set(['method', 'params', 'name'])
@@ -41,6 +45,24 @@ export function asResponseTo(id: unknown, reply: Reply): Reply {
   const error = { code: status, message: `${code}: ${message}`, data: { code } }
   const body = Buffer.from(JSON.stringify({ jsonrpc: '2.0', id, error }))
   return { ...reply, body, isFormatted: true }
+}
+
+/**
+ * Returns a refusal as the result of the tool call with this id. Agent frameworks hide a JSON-RPC error from the model, or tell it to
+ * try again. They pass on a result with `isError`.
+ */
+export function asToolResult(id: unknown, reply: Reply, exchange: Exchange): Reply {
+  const { code, lines, message = '' } = reply
+  const wait = readLines(lines).get('retry-after')
+  const advice =
+    code === 'ACCESS_DENIED'
+      ? 'Do not call this tool again.'
+      : `A limit is exceeded. Wait before the next call.${wait === undefined ? '' : `\nRetry-After: ${wait}`}`
+  const content = [{ type: 'text', text: `${code}: ${message}\n${advice}` }]
+  const isModern = (exchange.header('mcp-protocol-version') ?? '') >= STATELESS_SINCE
+  const result = { content, isError: true, ...(isModern && { resultType: 'complete' }) }
+  const body = Buffer.from(JSON.stringify({ jsonrpc: '2.0', id, result }))
+  return { ...reply, status: 200, lines: JSON_LINE + without(lines, ['content-type']), body }
 }
 
 /** Reads the operations in a body, for logging and retries. Empty: it is not JSON. */

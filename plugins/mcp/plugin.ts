@@ -6,6 +6,7 @@ import {
   type RequestContext,
 } from '../../gateway/plugin.ts'
 import { recordCall } from './record.ts'
+import { errorReader } from './response-errors.ts'
 import { McpSessions } from './sessions.ts'
 import { hasAllowedOrigin } from './origin.ts'
 
@@ -32,6 +33,8 @@ export function compile(_options: unknown, services: PluginServices): CompiledPl
       if (id !== undefined && token !== null)
         head.set('Mcp-Session-Id', sessions.tagged({ id, token }))
     },
+    responseBody: (context) =>
+      context.status === 200 && context.exchange.method === 'POST' ? errorReader(context) : null,
     done: (context) => recordCall(context, callOf(context), context.attempt.count > 0, services),
   }
 }

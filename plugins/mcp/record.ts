@@ -1,4 +1,4 @@
-import type { PluginServices, RequestContext } from '../../gateway/plugin.ts'
+import { effectiveStatus, type PluginServices, type RequestContext } from '../../gateway/plugin.ts'
 import { manifest } from './manifest.ts'
 import type { McpOperation } from './operation.ts'
 
@@ -9,7 +9,8 @@ export function recordCall(
   isServed: boolean,
   { metrics, now }: PluginServices,
 ): void {
-  const { identity, route, status } = context
+  const { identity, route } = context
+  const status = context.status === 0 ? 0 : effectiveStatus(context)
   if (method === null) return
   context.record({ operation: name === null ? method : `${method} ${name}` })
   // Rejected anonymous clients get no series: they could fill the table with arbitrary names.

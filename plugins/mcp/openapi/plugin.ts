@@ -3,6 +3,7 @@ import {
   errorReply,
   Preparation,
   rateLimit,
+  reportResponseError,
   RequestState,
   whenReady,
   type CompilePlugin,
@@ -102,6 +103,12 @@ export const compile: CompilePlugin<typeof declaration> = (options, services, si
   }
 }
 
+/** Returns a JSON-RPC error, and records it as the client's fault, although its status may be 200. */
+function refused(context: RequestContext, reply: Reply, status: number): Reply {
+  reportResponseError(context, { status, reason: reply.reason ?? '' })
+  return reply
+}
+
 type ServerDependencies = {
   readonly options: McpFromOpenapiOptions
   readonly services: PluginServices
@@ -146,7 +153,7 @@ class Server {
     const given = params['arguments'] ?? {}
     if (tool === undefined || !isObject(given) || !this.#mayCall(name, context)) {
       const text = tool ? 'arguments must be an object' : 'there is no such tool: see tools/list'
-      return () => rpcError(id, 200, { code: CODES.params, message: text })
+      return () => refused(context, rpcError(id, 200, { code: CODES.params, message: text }), 400)
     }
     const request = requestOf(tool, given, this.#catalog)
     if (typeof request === 'string') return () => this.#reply(message, toolError(request))
@@ -179,7 +186,7 @@ class Server {
       code: CODES.method,
       message: 'the method is not supported: this server has only tools',
     }
-    return rpcError(id, isModern ? 404 : 200, error)
+    return refused(context, rpcError(id, isModern ? 404 : 200, error), 404)
   }
 
   #info(): object {

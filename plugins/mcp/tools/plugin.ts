@@ -16,6 +16,7 @@ import {
 } from '../../../gateway/plugin.ts'
 import {
   asResponseTo,
+  asToolResult,
   isEncoded,
   isObject,
   isPlainJson,
@@ -23,6 +24,7 @@ import {
   readStrictly,
   type Header,
 } from '../messages.ts'
+import type { ErrorCode } from '../../../shared/errors.ts'
 import { readLines } from '../../../shared/http1/read-lines.ts'
 import { toolMatcher } from '../operation.ts'
 import { CALLS } from '../call.ts'
@@ -41,12 +43,17 @@ type Allowed = {
 
 const UNREADABLE = errorReply('BAD_REQUEST.mcp-message')
 const NOT_THIS_TOOL = errorReply('ACCESS_DENIED.tool')
+/** Refusals that the model can act on. Others are for the client, which logs in again after 401. */
+const REFUSALS: ReadonlySet<ErrorCode> = new Set(['ACCESS_DENIED', 'OVER_RATE_LIMIT', 'OVER_QUOTA'])
 const BAD_RESPONSE = withReason(
   errorReply('UPSTREAM_BAD_RESPONSE'),
   'the MCP server compressed its response, so mcp-tools cannot filter it',
 )
 /** For a response that is compressed, although the gateway has asked for none. It may hold a list of tools. */
 const REFUSE: BodyFilter = { bytesMax: 0, tooLarge: BAD_RESPONSE, whole: () => BAD_RESPONSE }
+
+/** The id of a request that is one call of a tool. */
+const CALL_IDS = new RequestState<unknown>()
 
 /** Refuses calls of tools that a caller may not call, and removes them from lists. */
 export const compile: CompilePlugin<typeof declaration> = (options, services, { bucket }) => {
@@ -71,7 +78,9 @@ export const compile: CompilePlugin<typeof declaration> = (options, services, { 
     const uncounted = tools.filter((tool, at) => counted?.[at] !== tool)
     const isAllowed = tools.every((tool) => mayCall(tool, context))
     const refusal = isAllowed ? await limited(uncounted, context, limits) : NOT_THIS_TOOL
-    if (refusal !== undefined) return asResponseTo(read.id, refusal)
+    const isCall = read.id !== undefined && calls.length === 1
+    if (isCall) CALL_IDS.set(context, read.id)
+    if (refusal !== undefined) return isCall ? refusal : asResponseTo(read.id, refusal)
     // In a session, a server may send the response to one request on the stream of another.
     const isAlone = exchange.method === 'POST' && exchange.header('mcp-session-id') === undefined
     const isListless = isAlone && calls.length === read.operations.length
@@ -97,6 +106,8 @@ export const compile: CompilePlugin<typeof declaration> = (options, services, { 
         whole: (body) => check(context, body, (name) => context.exchange.header(name)),
       }
     },
+    // The route's limits and quotas wait for the body, because their refusal needs its id.
+    beforeLimits: () => undefined,
     // Later plugins may have changed the body or its type.
     async respond(context) {
       const { body: gathered, lines } = context.outgoing
@@ -117,7 +128,15 @@ export const compile: CompilePlugin<typeof declaration> = (options, services, { 
       if (filter !== null) filters.set(context, filter)
     },
     responseBody: (context) => filters.get(context) ?? null,
+    ownError: forModel,
   }
+}
+
+/** Turns the refusal of a tool call into its result. */
+function forModel(context: RequestContext, reply: Reply): Reply {
+  const id = CALL_IDS.get(context)
+  const isRefusal = reply.code !== null && REFUSALS.has(reply.code)
+  return id === undefined || !isRefusal ? reply : asToolResult(id, reply, context.exchange)
 }
 
 /** A request that a tool of `mcp-from-openapi` makes is not an MCP message, unless it goes to an MCP server. */

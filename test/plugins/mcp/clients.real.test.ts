@@ -98,7 +98,7 @@ test.for(PAIRS)(
     const ask = sdks.client(sdk, context)
     expect(await ask('connect', worker.mcpUrl, version, 'anna')).toBe(version)
     expect((await ask('list')).split(' ').toSorted()).toEqual(['read_page', 'search'])
-    expect(await ask('call', 'delete_page')).toMatch(/^error: .*may not call this tool/)
+    expect(await ask('call', 'delete_page')).toMatch(/^ACCESS_DENIED: .*may not call this tool/)
     const results = new Set<string>()
     for (let i = 0; i < 4; i++) results.add(await ask('call', 'search'))
     // A session stays with one server. Calls without one go to both.
@@ -106,7 +106,7 @@ test.for(PAIRS)(
       Array.from({ length: version === OLD ? 1 : 2 }, () => expect.stringMatching(/^[ab] search$/)),
     )
     expect(worker.allRecords()).toContainEqual(
-      expect.objectContaining({ operation: 'tools/call delete_page', status: 403 }),
+      expect.objectContaining({ operation: 'tools/call delete_page', outcome: 'refused' }),
     )
   },
 )
@@ -264,6 +264,60 @@ describe.for(SDKS)('a %s client', (sdk) => {
     expect(worker.allRecords()[0]?.status).toBe(401)
     expect((isOwn ? requests : login.requests).map((request) => request.url)).toContain('/token')
   })
+
+  test.for(['/mcp/', '/mcp?toolset=a'])(
+    'logs in at %s, beside another API',
+    async (path, context) => {
+      const login = await startTarget(
+        (request, response) => void serveLogin(request, response, login.url, SIGNER),
+      )
+      context.onTestFinished(() => login.close())
+      const { url } = await server(context, NEW)
+      const worker = await gateway(context)
+      const plugins = {
+        'oauth-resource': { authorizationServers: [login.url] },
+        jwt: { keys: [{ pem: PEM }], audiences: [worker.mcpUrl] },
+      }
+      const other = { 'oauth-resource': { authorizationServers: ['https://other.example'] } }
+      worker.adopt(
+        api('x', '/mcp', mcp(url), { plugins }),
+        api('other', '/', mcp(url), { plugins: other }),
+      )
+      const ask = sdks.client(sdk, context)
+      expect(await ask('connect', `${worker.url}${path}`, NEW, 'oauth')).toBe(NEW)
+      expect(await ask('call', 'search')).toBe('s search')
+    },
+  )
+
+  test('logs in below a prefix, at a server that checks tokens itself', async (context) => {
+    const login = await startTarget(
+      (request, response) => void serveLogin(request, response, login.url, SIGNER),
+    )
+    context.onTestFinished(() => login.close())
+    const { url } = await server(context, NEW, ({ headers }, response) => {
+      if (headers.authorization !== undefined) return false
+      const own = `http://${headers.host}/.well-known/oauth-protected-resource/mcp`
+      response
+        .writeHead(401, {
+          'WWW-Authenticate': `Bearer error="invalid_token", resource_metadata="${own}"`,
+        })
+        .end()
+      return true
+    })
+    const routes = [
+      { path: '/billing', rewrite: { prefix: '/' } },
+      { path: '/.well-known/oauth-protected-resource/billing' },
+    ]
+    const plugins = { 'oauth-resource': { authorizationServers: [login.url] } }
+    const worker = await gateway(context, {
+      kind: 'Api',
+      name: 'x',
+      spec: { routes, upstream: mcp(url), plugins },
+    })
+    const ask = sdks.client(sdk, context)
+    expect(await ask('connect', `${worker.url}/billing/mcp`, NEW, 'oauth')).toBe(NEW)
+    expect(await ask('call', 'search')).toBe('s search')
+  })
 })
 
 test('all clients are notified of new tools after 65 s of silence', async (context) => {
@@ -305,3 +359,43 @@ test('all clients get a result whose first byte comes after 35 s', async (contex
     SDKS.map(() => 's search'),
   )
 })
+
+test.for(SDKS.flatMap((sdk) => VERSIONS.map((version) => [sdk, version] as const)))(
+  'no invalid message counts as a failure of a %s server in version %s',
+  async ([sdk, version], context) => {
+    const worker = await gateway(
+      context,
+      api('x', '/', mcp(await sdks.server(sdk, 'a', version, context))),
+    )
+    const headers = new Headers({
+      'Content-Type': 'application/json',
+      Accept: 'application/json, text/event-stream',
+    })
+    const post = async (method: string, params: object, id: object = { id: 1 }): Promise<void> => {
+      const body = JSON.stringify({ jsonrpc: '2.0', ...id, method, params })
+      const response = await fetch(worker.mcpUrl, { method: 'POST', headers, body })
+      await response.text()
+      const session = response.headers.get('mcp-session-id')
+      if (session !== null) headers.set('Mcp-Session-Id', session)
+    }
+    const hello = {
+      protocolVersion: OLD,
+      capabilities: {},
+      clientInfo: { name: 'a', version: '1' },
+    }
+    await post('initialize', hello)
+    await post('notifications/initialized', {}, {})
+    await post('tools/list', { cursor: 5 })
+    await post('tools/list', { cursor: 'none' })
+    await post('tools/call', { name: 5 })
+    await post('tools/call', { name: 'none' })
+    await post('tools/call', { name: 'search', arguments: 5 })
+    await post('resources/read', { uri: 'none' })
+    await post('prompts/get', { name: 'none' })
+    await post('logging/setLevel', { level: 'none' })
+    await post('none', {})
+    await post('initialize', hello)
+    expect(worker.allRecords().filter(({ outcome }) => outcome === 'failed')).toEqual([])
+    expect(worker.allRecords().map(({ outcome }) => outcome)).toContain('refused')
+  },
+)

@@ -88,8 +88,9 @@ describe.each([
     expect(listed.tools.map((tool) => tool.name)).toEqual(tools)
     const outcomes: string[] = []
     for (const name of ['read_page', 'delete_page']) {
-      const called = client.callTool({ name, arguments: { id: 7 } })
-      outcomes.push(await called.then(({ content }) => JSON.stringify(content), String))
+      const { content, isError = false } = await client.callTool({ name, arguments: { id: 7 } })
+      expect(isError).toBe(!tools.includes(name))
+      outcomes.push(JSON.stringify(content))
     }
     const expected = ['read_page', 'delete_page'].map((tool) =>
       expect.stringContaining(tools.includes(tool) ? `s ${tool} 7` : 'may not call this tool'),
@@ -107,11 +108,35 @@ describe.each([
     const search = { name: 'search', arguments: {} }
     await client.callTool(search)
     await client.callTool(search)
-    await expect(client.callTool(search)).rejects.toThrow(/OVER_RATE_LIMIT/)
-    const operations = worker.allRecords().map(({ operation, status }) => `${operation} ${status}`)
-    expect(operations.slice(-3)).toEqual([200, 200, 429].map((code) => `tools/call search ${code}`))
+    expect(await client.callTool(search)).toMatchObject({
+      isError: true,
+      content: [{ text: expect.stringMatching(/^OVER_RATE_LIMIT: .*\nRetry-After: \d+$/s) }],
+    })
+    expect(worker.allRecords().slice(-2)).toMatchObject([
+      { operation: 'tools/call search', outcome: 'ok' },
+      { operation: 'tools/call search', outcome: 'refused', code: 'OVER_RATE_LIMIT' },
+    ])
     await client.close()
   })
+})
+
+test('a limit of the route reaches the model too, and a missing key reaches the client', async () => {
+  const server = await startNewMcpServer('s')
+  closing.push(() => server.close())
+  const worker = await gateway(server.url)
+  const quota = { quotas: [{ name: 'all', limit: 1, period: 'forever' as const }] }
+  worker.adopt(
+    api('tools', '/', { ...targets(server.url), mcp: true }, { plugins: { ...PLUGINS, quota } }),
+  )
+  const body = '{"id":1,"method":"tools/call","params":{"name":"search"}}'
+  const send = (headers: Record<string, string>) =>
+    fetch(worker.url, { method: 'POST', headers, body })
+  await (await send(CARL)).text()
+  expect(await (await send(CARL)).json()).toMatchObject({
+    id: 1,
+    result: { isError: true, content: [{ text: expect.stringContaining('OVER_QUOTA') }] },
+  })
+  expect((await send({ 'Content-Type': 'application/json' })).status).toBe(401)
 })
 
 describe('a call cannot hide', () => {

@@ -340,3 +340,28 @@ test.for(['GET', 'POST'])(
     expect(await response.text()).toContain('data: late')
   },
 )
+
+test.each([
+  [{ error: { code: -32_603, message: 'the database is down' } }, 'failed'],
+  [{ error: { code: -32_602, message: 'no such tool' } }, 'refused'],
+  [{ error: { code: -32_601, message: 'no such method' } }, 'refused'],
+  [{ result: { isError: true, error: { code: -32_603 } } }, 'ok'],
+])('the response %j with status 200 has the outcome %s', async (message, outcome) => {
+  const json = JSON.stringify({ jsonrpc: '2.0', id: 1, ...message })
+  const target = await startTarget(({ url }, response) => {
+    const isStream = url === '/events'
+    response.writeHead(200, { 'Content-Type': isStream ? 'text/event-stream' : 'application/json' })
+    response.end(
+      isStream
+        ? `data: {"method":"notifications/progress"}\n\nid: 2\r\ndata: ${json}\r\n\r\n`
+        : json,
+    )
+  })
+  closing.push(() => target.close())
+  const worker = await gateway(api('a', '/', { ...targets(target.url), mcp: true }))
+  for (const path of ['/json', '/events'])
+    await (
+      await fetch(worker.url + path, { method: 'POST', body: '{"id":1,"method":"tools/call"}' })
+    ).text()
+  expect(worker.allRecords()).toMatchObject([{ outcome }, { outcome }])
+})

@@ -44,7 +44,7 @@ test('mcp-tools hides tools and refuses their calls, also when the whole API has
   const names = async (name: string) =>
     (await rpc('tools/list', {}, as(name))).result.tools.map((each) => each.name)
   expect([await names('ada'), await names('bob')]).toEqual([['getPet', 'sendForm'], ['getPet']])
-  expect((await rpc('tools/call', { name: 'sendForm' }, as('bob'))).error?.code).toBe(403)
+  expect(await call('sendForm', {}, as('bob'))).toMatch(/^error: ACCESS_DENIED/)
   expect(await call('sendForm', { body: { a: 1 } }, as('ada'))).toBe('POST /forms a=1')
 })
 

@@ -26,6 +26,8 @@ export const TRAFFIC_MESSAGES = {
   'NOT_FOUND.model': 'no such model is served here in this format: GET /v1/models lists the names',
   'NOT_FOUND.model-others':
     'the call also names other models, and no provider here serves all of them: GET /v1/models lists the names',
+  'NOT_FOUND.model-prompt':
+    'this stored prompt is not served here without a model: add "model" to the call',
   'NOT_FOUND.model-call':
     'the supported endpoints are chat/completions, completions, responses, embeddings, messages and models, directly below the route or its /v1',
   METHOD_NOT_ALLOWED: 'TRACE is not supported',
@@ -52,6 +54,10 @@ export const TRAFFIC_MESSAGES = {
   'BAD_REQUEST.model-others': ({ name }: Values<'name'>) =>
     `"${name}" is malformed or nested too deeply, or the body names too many models (OTHER_MODELS_MAX)`,
   'BAD_REQUEST.model-method': 'the method of a call cannot be overridden: omit "_method"',
+  'BAD_REQUEST.model-state':
+    'the call contains ids or reasoning from a provider that does not serve this model, or from several providers: use the earlier model, or start a new conversation',
+  'BAD_REQUEST.model-websocket':
+    'the WebSocket mode is not supported, because its tokens cannot be counted: send POST requests with "stream": true',
   'BAD_REQUEST.model-background':
     'the tokens of a background call cannot be counted: omit "background"',
   AMBIGUOUS_PATH:

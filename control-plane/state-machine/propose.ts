@@ -36,6 +36,7 @@ import {
   widenedPlanIssues,
 } from './inheritance-rules.ts'
 import { findKeyWarnings } from './key-warnings.ts'
+import { findPluginWarnings } from './plugin-warnings.ts'
 import { proposeChanges, type ProposedConfig } from './proposed-config.ts'
 import {
   assertNotStaged,
@@ -341,7 +342,7 @@ export class WritePlanner {
     const invalid = [...issues, ...usedPlanIssues(config, this.#overlay)]
     if (invalid.length > 0) throw compileError(invalid, expanded)
     const ofKeys = yield* findKeyWarnings(config, this.#overlay, receiving(CONSUMERS))
-    return listWarnings([...warnings, ...ofKeys], scope)
+    return listWarnings([...warnings, ...ofKeys, ...(yield* findPluginWarnings(config))], scope)
   }
 
   readonly #find = (kind: Kind, name: string): Definition | undefined =>
@@ -482,7 +483,7 @@ function listWarnings(
   const visible = warnings.filter(({ subject }) => scope === undefined || isInScope(scope, subject))
   const texts = [...new Set(visible.map(({ text }) => text))].slice(0, WARNINGS_MAX)
   const more = new Set(warnings.map(({ text }) => text)).size - texts.length
-  return more === 0 ? texts : [...texts, `${more} more warnings about groups are not shown`]
+  return more === 0 ? texts : [...texts, `${more} more warnings are not shown`]
 }
 
 function refusalError({ code, detail, at, currentRevision }: Refusal): RaftwayError {

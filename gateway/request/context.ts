@@ -169,6 +169,8 @@ export type Metering = {
   readonly name: string | null
   /** Other models that the call may use. Limits with `models` select it by these too. */
   readonly otherNames?: readonly string[]
+  /** The provider chooses a model, so all limits with `models` select the call. */
+  readonly mayUseAnyModel?: boolean
   readonly inputTokens: number
   readonly outputTokens: number
 }

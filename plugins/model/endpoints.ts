@@ -7,14 +7,17 @@ export type Format = 'openai' | 'anthropic'
 export type Endpoint = {
   /** The path suffix. */
   readonly path: string
-  /** `chat`, `responses`, `messages`: it may stream. `free`: it uses no tokens. `list`: it has no body. */
+  /** `chat`, `responses`, `messages`: it may stream. `free`: it uses no tokens. `list`: it reads one model or all, and has no body. */
   readonly type: 'chat' | 'responses' | 'messages' | 'embeddings' | 'free' | 'list'
+  /** The model that a `list` reads. Omitted: all. */
+  readonly model?: string
 }
 
 const POSTED: readonly Endpoint[] = [
   { path: '/chat/completions', type: 'chat' },
   { path: '/completions', type: 'chat' },
   { path: '/responses', type: 'responses' },
+  { path: '/responses/compact', type: 'responses' },
   { path: '/responses/input_tokens', type: 'free' },
   { path: '/embeddings', type: 'embeddings' },
   { path: '/messages', type: 'messages' },
@@ -22,6 +25,9 @@ const POSTED: readonly Endpoint[] = [
 ]
 
 const READ: readonly Endpoint[] = [{ path: '/models', type: 'list' }]
+
+/** Clients encode the slash in a name such as `org/model`. No part may begin with a dot, which could be a step up. */
+const ONE_MODEL = /\/models\/(\w(?:[\w.:@+-]|%3[Aa]|%40|%2[Ff](?=\w)){0,255})$/
 
 type CallHead = {
   readonly method: string
@@ -32,7 +38,10 @@ type CallHead = {
 /** Finds the endpoint by the end of the path. Null: the plugin cannot count such a call. */
 export function endpointOf({ method, path }: CallHead): Endpoint | null {
   const endpoints = method === 'POST' ? POSTED : method === 'GET' ? READ : []
-  return endpoints.find((endpoint) => path.endsWith(endpoint.path)) ?? null
+  const found = endpoints.find((endpoint) => path.endsWith(endpoint.path))
+  const [suffix, name] = (method === 'GET' ? ONE_MODEL.exec(path) : null) ?? []
+  if (found !== undefined || suffix === undefined || name === undefined) return found ?? null
+  return { path: suffix, type: 'list', model: decodeURIComponent(name) }
 }
 
 /** The format that the client expects. Both APIs have `/models`: for that path, the header that Anthropic's clients send decides. */

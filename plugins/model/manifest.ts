@@ -50,8 +50,19 @@ export const manifest = {
       totalWhere: 'model',
       description: 'the cost of the tokens, by the `prices` of the plugin `model`; else 0',
     },
+    missingPrice: {
+      type: 'text',
+      title: 'Missing price',
+      description:
+        'the entry that `prices` lacks, so that `cost` is too low: a model, `MODEL tiers.NAME` or `MODEL webSearch`; else null',
+    },
   },
   metrics: {
+    unpriced: {
+      type: 'counter',
+      name: 'model_unpriced_calls_total',
+      help: 'Calls to models whose cost is too low, because a price is missing.',
+    },
     inputTokens: {
       type: 'counter',
       name: 'model_input_tokens_total',
@@ -87,8 +98,22 @@ export const manifest = {
         sentTo: { path: `providers.${name}.upstream`, upstream },
       })),
     ],
+    warnings: aliasWarnings,
     countsTokens: true,
     notInDefaults:
       'is for APIs and routes: in Defaults, it would reject the requests of all other APIs',
   },
 } as const satisfies PluginManifest
+
+/** The start of a model's name by which clients decide whether it reasons, and how many tokens it may write. */
+const FAMILY = /^(?:gpt-[5-9]|o[1-9](?=-|$)|claude-[a-z]+-\d)/
+
+/** Vercel AI SDK 7.1, LangChain 1.6 and pydantic-ai 2.84 silently drop options for a name that they do not know. */
+function aliasWarnings({ models = {} }: ModelOptions) {
+  return Object.entries(models).flatMap(([alias, choices]) => {
+    const model = choices.map((choice) => choice.model ?? alias).find((name) => FAMILY.test(name))
+    if (model === undefined || FAMILY.test(alias)) return []
+    const message = `clients choose options by the name of a model, and some drop the reasoning effort or lower the output limit for "${alias}": use a name that begins with the real one, such as "${model}-${alias}"`
+    return { path: `models.${alias}`, message }
+  })
+}

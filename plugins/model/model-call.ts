@@ -6,6 +6,7 @@ import {
   type RequestContext,
 } from '../../gateway/plugin.ts'
 import type { Fields } from '../../shared/http1/fields.ts'
+import { MODEL_NAME_CHARS_MAX } from '../../shared/limits.ts'
 import type { CompiledUpstream } from '../../shared/routing/types.ts'
 import { codingOf } from '../../shared/plugins/unpack.ts'
 import {
@@ -17,19 +18,15 @@ import {
   type Endpoint,
   type Format,
 } from './endpoints.ts'
+import { priceCall, undated } from './cost.ts'
 import type { Price } from './options.ts'
-import { modelList, type ModelRefusal } from './own-responses.ts'
+import { modelEntry, modelList, type ModelRefusal } from './own-responses.ts'
 import { NO_PROVIDER, providerUpstream, withKey, type Choice, type Providers } from './providers.ts'
 import { readBody, type CallBody } from './request-body.ts'
 import { manifest } from './manifest.ts'
-import {
-  choicesReader,
-  codedReader,
-  jsonReader,
-  streamReader,
-  type ResponseReader,
-} from './response-reader.ts'
-import { costOf, estimateInput, NO_USAGE } from './usage.ts'
+import { ProviderResponse } from './provider-response.ts'
+import { readState, tagOf, type CallState } from './provider-state.ts'
+import { estimateInput, NO_USAGE, type Usage } from './usage.ts'
 
 /** Settings shared by all calls of one plugin. */
 export type CallSettings = {
@@ -46,24 +43,31 @@ const NO_OTHER_MODEL: ModelRefusal = {
   ...errorReply('NOT_FOUND.model-others'),
   openaiCode: 'model_not_found',
 }
+const NO_PROMPT: ModelRefusal = {
+  ...errorReply('NOT_FOUND.model-prompt'),
+  openaiCode: 'model_not_found',
+}
+const FOREIGN_STATE = errorReply('BAD_REQUEST.model-state')
+const NO_WEBSOCKET = errorReply('BAD_REQUEST.model-websocket')
 const NO_BODY = Buffer.alloc(0)
 const KEY_REFUSED = errorReply('UPSTREAM_BAD_RESPONSE.provider-key')
 const NO_EVENTS = errorReply('UPSTREAM_BAD_RESPONSE.no-events')
+
+/** A choice with the key of its upstream, and the tag of its account. */
+type Candidate = Choice & { readonly upstreamKey: string; readonly tag: string }
 
 /** One call to a model: its request, its current provider, and the tokens that it used. */
 export class ModelCall implements Metering {
   name: string | null = null
   otherNames: readonly string[] = []
+  mayUseAnyModel = false
   providerModel: string | null = null
   readonly team: string | null
   inputTokens = 0
   outputTokens = 0
-  firstTokenMs: number | null = null
-  cost = 0
-  #isStream = false
   readonly endpoint: Endpoint | null
-  /** Reads the response of a provider that accepted the call. Null: there is none. */
-  reader: ResponseReader | null = null
+  /** The response of the provider that accepted the call. Null: there is none. */
+  response: ProviderResponse | null = null
   readonly #context: RequestContext
   readonly #settings: CallSettings
   readonly #format: Format
@@ -72,8 +76,10 @@ export class ModelCall implements Metering {
   #body: CallBody | null = null
   #refusal: Reply | null = null
   /** Providers not tried yet. */
-  #choices: Choice[] = []
-  #current: Choice | null = null
+  #choices: Candidate[] = []
+  #current: Candidate | null = null
+  /** Null: the route has only its upstream, so the call's state is not read. */
+  #state: CallState | null = null
   /** The request as the route has prepared it, before a provider's key and path. */
   #prepared = { lines: '', path: '' }
   /** The current provider has refused the call, which costs nothing. */
@@ -98,31 +104,49 @@ export class ModelCall implements Metering {
     const { exchange } = this.#context
     const { body: gathered, path: targetPath } = this.#context.outgoing
     const deployment = deploymentOf(pathOf(targetPath)) ?? deploymentOf(exchange.path)
-    const body = readBody(gathered ?? NO_BODY, endpoint, deployment)
+    const { named } = this.#settings.providers
+    if (named.length > 0 || this.#isSplit) this.#state = readState(gathered ?? NO_BODY)
+    const body = readBody(this.#state?.body ?? gathered ?? NO_BODY, endpoint, deployment)
     if ('status' in body) {
       this.#refusal = body
       return
     }
     this.#body = body
     // Clients must not fill records and counters with names that no provider serves.
-    if (this.#choicesFor(body.model).length === 0) this.#refusal = NO_MODEL
+    if (this.#choicesFor(body.model).length === 0)
+      this.#refusal = body.isStoredPrompt ? NO_PROMPT : NO_MODEL
     else if (this.#choicesForAll(body.model).length === 0) this.#refusal = NO_OTHER_MODEL
-    else [this.name, this.otherNames] = [body.model, body.otherModels]
+    else this.#nameModels(body)
+  }
+
+  /** Sets the names by which limits select the call. */
+  #nameModels({ isStoredPrompt, model, otherModels }: CallBody): void {
+    const isUnlisted = this.#settings.providers.choices === null
+    this.name = model
+    this.otherNames = [...otherModels, ...[model, ...otherModels].map(undated)]
+    // With `"fallbacks": "default"`, Anthropic chooses.
+    this.mayUseAnyModel = isUnlisted && (isStoredPrompt || otherModels.includes('default'))
   }
 
   /** Addresses the request to the first provider. Returns a reply if the gateway responds itself. */
   start(): Reply | undefined {
     const context = this.#context
     const { choices } = this.#settings.providers
-    if (this.endpoint === null) return NO_ENDPOINT
+    if (this.endpoint === null)
+      return context.exchange.wantsUpgrade && context.exchange.path.endsWith('/responses')
+        ? NO_WEBSOCKET
+        : NO_ENDPOINT
     if (this.#refusal !== null) return this.#refusal
     if (this.endpoint.type === 'list' && choices !== null) {
       const names = [...choices.keys()].filter((name) => this.#choicesFor(name).length > 0)
-      return modelList(names, this.#format)
+      const { model } = this.endpoint
+      if (model === undefined) return modelList(names, this.#format)
+      return names.includes(model) ? modelEntry(model, this.#format) : NO_MODEL
     }
     context.outgoing.upgrade = null
     this.#prepared = { lines: context.outgoing.lines, path: context.outgoing.path }
-    this.#choices = this.#choicesForAll(this.name ?? '')
+    this.#choices = this.#candidates()
+    if (this.#choices.length === 0) return FOREIGN_STATE
     const paths = { client: context.exchange.path, target: pathOf(context.outgoing.path) }
     const isFixed = context.route !== null && hasFixedBase(context.route, this.endpoint, paths)
     // Only the route's upstream gets the client's path.
@@ -137,8 +161,7 @@ export class ModelCall implements Metering {
     const { api, services } = this.#settings
     const before = context.upstream
     for (let choice = this.#choices.shift(); choice !== undefined; choice = this.#choices.shift()) {
-      const { provider } = choice
-      const key = provider.named?.upstreamKey ?? this.#routeKey ?? ''
+      const { provider, upstreamKey: key } = choice
       context.upstream = providerUpstream(key, services)
       if (context.upstream === null) continue
       const lines = withKey(
@@ -163,68 +186,50 @@ export class ModelCall implements Metering {
 
   /** Inspects the head of a provider's response. Returns a reply if the client must not get the response. */
   accept(status: number, fields: Fields): Reply | undefined {
-    const { now } = this.#settings.services
+    const { providers, services } = this.#settings
     const context = this.#context
     const body = this.#body
     this.#isDeclined = true
     // The client would assume that its own key was rejected, and the message may reveal part of ours.
     const isOurs = this.#current?.provider.secret !== null || context.attempt.hasCredential
     if (status === 401 && isOurs) return KEY_REFUSED
-    if (status >= 300 || body === null || this.endpoint?.type === 'free') return undefined
+    const type = this.endpoint?.type ?? 'free'
+    if (status >= 300 || body === null || type === 'free') return undefined
     const isStream = /^text\/event-stream\b/i.test(fields.get('content-type') ?? '')
     // Clients read such a response as a stream without events, and report no error.
     if (body.isStreamed && !isStream) return NO_EVENTS
     this.#isDeclined = false
-    this.#isStream = isStream
     context.response.isLive ||= isStream
+    const tag = this.#current?.tag ?? ''
+    const isTagged = type !== 'embeddings' && (providers.hasSeveralAccounts || this.#isSplit)
+    const account = isTagged ? { tag, isOfFirst: tag === this.#firstTag() } : null
     const coding = codingOf(fields.get('content-encoding'))
-    const plain = isStream
-      ? streamReader({
-          hidesUsage: body.hidesUsage,
-          flush: () => context.exchange.flush(),
-          onFirstToken: () => {
-            if (coding === null) this.firstTokenMs = now() - context.startedAtMs
-          },
-        })
-      : (body.hasSeveralChoices ? choicesReader : jsonReader)()
-    this.reader = coding === null ? plain : codedReader(coding, plain)
+    const accepted = { body, type, isStream, coding, account, hasOurKey: isOurs }
+    this.response = new ProviderResponse(accepted, context, services)
     return undefined
   }
 
   /** Counts the tokens, even of a call that was aborted, and sets the record fields. Call it once. */
   settle(): void {
-    try {
-      this.#countTokens()
-    } finally {
-      const {
-        name: model,
-        providerModel,
-        team,
-        inputTokens,
-        outputTokens,
-        firstTokenMs,
-        cost,
-      } = this
-      this.#context.record({
-        model,
-        providerModel,
-        team,
-        inputTokens,
-        outputTokens,
-        firstTokenMs,
-        cost,
-      })
-    }
+    const { name: model, providerModel, team, response } = this
+    this.#context.record({
+      model,
+      providerModel,
+      team,
+      firstTokenMs: response?.firstTokenMs ?? null,
+    })
+    response?.close()
+    this.#countTokens()
   }
 
   #countTokens(): void {
     const context = this.#context
     const body = this.#body
-    const reading = this.reader?.reading()
+    const reading = this.response?.reader.reading()
     // The client disconnected after the provider received the request.
     const isLeft = context.status === 0 && context.attempt.count > 0 && !this.#isDeclined
-    if (body === null || this.endpoint?.type === 'free' || (reading === undefined && !isLeft))
-      return
+    const isFree = this.endpoint?.type === 'free' || this.response?.isRefusal === true
+    if (body === null || isFree || (reading === undefined && !isLeft)) return
     if (reading?.isCut === true && context.status !== 0) context.code ??= 'UPSTREAM_BAD_RESPONSE'
     const usage = reading?.usage ?? NO_USAGE
     const estimate = this.endpoint?.type === 'embeddings' ? 0 : (reading?.estimate ?? 0)
@@ -233,7 +238,7 @@ export class ModelCall implements Metering {
     const input = isTooLow || usage.input === null ? estimateInput(body.bytes) : 0
     const isOutputKnown =
       usage.output !== null &&
-      (usage.output > 0 || !this.#isStream) &&
+      (usage.output > 0 || this.response?.isStream !== true) &&
       !isTooLow &&
       reading?.isCut !== true
     this.inputTokens = Math.max(usage.input ?? 0, input)
@@ -241,22 +246,64 @@ export class ModelCall implements Metering {
     const metrics = this.#settings.services.metrics.of(manifest)
     metrics.inputTokens.add(this.inputTokens)
     metrics.outputTokens.add(this.outputTokens)
+    context.record({ inputTokens: this.inputTokens, outputTokens: this.outputTokens })
     const used = { ...usage, input: this.inputTokens, output: this.outputTokens }
-    const prices = this.#pricesOf(body, reading?.model ?? null)
-    this.cost = Math.max(0, ...prices.map((price) => costOf(used, price)))
+    this.#recordCost(body, used, reading?.model ?? null)
   }
 
-  /** The price of the model that served the call. If that is unknown, the prices of all that the call names. */
-  #pricesOf({ model, otherModels }: CallBody, served: string | null): readonly Price[] {
-    const { prices } = this.#settings
+  /** `served` is the model that the response names. */
+  #recordCost({ model, otherModels, tiers }: CallBody, usage: Usage, served: string | null): void {
+    const { api, prices, services } = this.#settings
     const named = [
       { name: model, sent: this.providerModel ?? model },
       ...otherModels.map((name) => ({ name, sent: this.#providerName(name) })),
     ]
-    const serving = named.filter(({ sent }) => sent === served)
-    return (serving.length > 0 ? serving : named).flatMap(
-      ({ name, sent }) => prices.get(sent) ?? prices.get(name) ?? [],
+    // A provider may serve a call in a lower tier than it asked for, so the response decides.
+    const billed = {
+      ...usage,
+      serviceTier: usage.serviceTier ?? tiers.serviceTier,
+      speed: usage.speed ?? tiers.speed,
+    }
+    const { amount: cost, missingPrice } = priceCall(billed, { named, served }, prices)
+    this.#context.record({
+      cost,
+      missingPrice: missingPrice?.slice(0, MODEL_NAME_CHARS_MAX) ?? null,
+    })
+    if (missingPrice === null) return
+    services.metrics.of(manifest).unpriced.add(1)
+    if (prices.size > 0) services.warn({ plugin: 'model', api }, UNPRICED)
+  }
+
+  get #isSplit(): boolean {
+    return (this.#context.route?.traits.split ?? null) !== null
+  }
+
+  /** The providers that may get the call, in order. State is valid only at the account that issued it. */
+  #candidates(): Candidate[] {
+    const choices = this.#choicesForAll(this.name ?? '')
+    const { tags, hasUntagged } = this.#state ?? { tags: new Set<string>(), hasUntagged: false }
+    const [tag = hasUntagged ? this.#firstTag() : null, other] = tags
+    if (tag === null) return choices.map((choice) => candidateOf(choice, this.#routeKey))
+    if (other !== undefined) return []
+    const keys = new Set([this.#routeKey, ...this.#branchKeys()])
+    return choices.flatMap(
+      (choice) =>
+        [...keys].map((key) => candidateOf(choice, key)).find((each) => each.tag === tag) ?? [],
     )
+  }
+
+  /** The account that has all state without a tag. */
+  #firstTag(): string | null {
+    const [first] = this.#choicesFor(this.name ?? '')
+    return first === undefined
+      ? null
+      : candidateOf(first, this.#branchKeys()[0] ?? this.#routeKey).tag
+  }
+
+  /** The upstreams of a split that any client may reach. */
+  #branchKeys(): readonly string[] {
+    const branches = this.#context.route?.traits.split?.branches ?? []
+    return branches.filter(({ weight }) => weight > 0).map(({ upstreamKey }) => upstreamKey)
   }
 
   /** The current provider's name for a model. */
@@ -280,7 +327,7 @@ export class ModelCall implements Metering {
     return all.filter(({ provider }) => (provider.format ?? this.#format) === this.#format)
   }
 
-  #address(choice: Choice): void {
+  #address(choice: Candidate): void {
     const context = this.#context
     const { named } = choice.provider
     const given = pathOf(this.#prepared.path)
@@ -288,6 +335,7 @@ export class ModelCall implements Metering {
     const path = named === null ? own : `${named.path}${this.endpoint?.path}`
     context.outgoing.path = path + this.#prepared.path.slice(given.length)
     this.#current = choice
+    this.response = null
     this.#isDeclined = false
     if (this.#body === null) return
     this.providerModel = choice.model ?? deploymentOf(path) ?? this.#body.model
@@ -298,9 +346,16 @@ export class ModelCall implements Metering {
   }
 }
 
+function candidateOf(choice: Choice, routeKey: string | null): Candidate {
+  const upstreamKey = choice.provider.named?.upstreamKey ?? routeKey ?? ''
+  return { ...choice, upstreamKey, tag: choice.provider.tag ?? tagOf(upstreamKey) }
+}
+
 function pathOf(target: string): string {
   return target.split('?', 1)[0] ?? ''
 }
 
+const UNPRICED =
+  'the cost of some calls is too low: add what `missingPrice` of their access records names to `prices`'
 const SKIPPED =
   'a provider gets no calls: the Secret with its key is missing, or cannot be decrypted'

@@ -15,6 +15,8 @@ const MODEL_PROVIDERS_MAX = 64
 const MODEL_CHOICES_MAX = 8
 /** Entries in `forwardHeaders` of `model`. @limit Other plugins */
 const MODEL_HEADERS_MAX = 64
+/** Entries in `tiers` of one price of `model`. @limit Other plugins */
+const MODEL_TIERS_MAX = 16
 /** The highest price of a million tokens. */
 const MODEL_PRICE_MAX = 1_000_000
 /** Highest `bodyBytesMax` of `model`. @limit Other plugins */
@@ -48,6 +50,12 @@ const providerSchema = z.strictObject({
   key: secretNameSchema.optional().describe('The provider’s API key. Omitted: it gets none.'),
   keyHeader: keyHeaderSchema,
   streamOptions: streamOptionsSchema,
+  account: nameSchema
+    .optional()
+    .describe(
+      'Providers with the same account accept each other’s response ids, reasoning and files, so a conversation can fail over between them. ' +
+        'Default: the name of the provider.',
+    ),
   format: z
     .enum(['openai', 'anthropic'])
     .optional()
@@ -65,7 +73,7 @@ const choiceSchema = z.strictObject({
 
 const amountSchema = z.number().min(0).max(MODEL_PRICE_MAX)
 
-const priceSchema = z.strictObject({
+const ratesSchema = z.strictObject({
   input: amountSchema.describe('The price of a million input tokens.'),
   output: amountSchema.optional().describe('The price of a million output tokens. Default 0.'),
   cacheRead: amountSchema
@@ -74,6 +82,20 @@ const priceSchema = z.strictObject({
   cacheWrite: amountSchema
     .optional()
     .describe('For input tokens that the provider wrote to its cache. Default `input`.'),
+  cacheWriteHour: amountSchema
+    .optional()
+    .describe('For input tokens that Anthropic caches for an hour. Default `cacheWrite`.'),
+})
+
+const priceSchema = ratesSchema.extend({
+  webSearch: amountSchema.optional().describe('The price of a thousand web searches.'),
+  tiers: z
+    .record(z.string().regex(/^\w{1,32}$/, 'must be a name such as priority'), ratesSchema)
+    .check(atMost(MODEL_TIERS_MAX, 'MODEL_TIERS_MAX'))
+    .optional()
+    .describe(
+      'The prices of tokens by `service_tier` or `speed` of a call, such as priority, flex or fast.',
+    ),
 })
 
 /** A check for the size of a record. */
@@ -108,7 +130,7 @@ const modelSchema = z
       .check(atMost(MODELS_MAX, 'MODELS_MAX'))
       .optional()
       .describe(
-        'Prices for `cost` in access records, all in one currency. The provider’s name of the model is looked up first, then the client’s.',
+        'Prices for `cost` in access records, all in one currency. The provider’s name of the model is looked up first, then the client’s, then both without a date.',
       ),
     forwardHeaders: z
       .array(
@@ -157,7 +179,7 @@ export const declaration = declarePlugin({
     'Serves model APIs in the formats of OpenAI and Anthropic: counts tokens, adds the provider’s key, and fails over.',
   example: {
     key: { secret: 'openai-key' },
-    models: { fast: [{ model: 'gpt-5-mini' }, { model: 'gpt-5-nano' }] },
+    models: { 'gpt-5-fast': [{ model: 'gpt-5-mini' }, { model: 'gpt-5-nano' }] },
     prices: { 'gpt-5-mini': { input: 0.25, output: 2 } },
   },
   codes: ['BAD_REQUEST', 'NOT_FOUND', 'PLUGIN_UNUSABLE', 'UPSTREAM_BAD_RESPONSE'],
@@ -165,4 +187,5 @@ export const declaration = declarePlugin({
 })
 
 export type ModelOptions = z.infer<typeof modelSchema>
+export type Rates = z.infer<typeof ratesSchema>
 export type Price = z.infer<typeof priceSchema>

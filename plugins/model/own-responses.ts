@@ -49,22 +49,34 @@ function retryLine({ code, lines, status }: Reply): string {
   return isCallers || isFinal ? NO_RETRY_LINE : ''
 }
 
-/** The response to `GET /models`. The gateway does not know when a model was created. */
+/** The response to `GET /models`. */
 export function modelList(names: readonly string[], format: Format): Reply {
-  const list =
+  const data = names.map((name) => describeModel(name, format))
+  const [first = null, last = null] = [names[0], names.at(-1)]
+  return jsonReply(
     format === 'openai'
-      ? {
-          object: 'list',
-          data: names.map((id) => ({ id, object: 'model', created: 0, owned_by: 'raftway' })),
-        }
-      : {
-          data: names.map((id) => {
-            return { type: 'model', id, display_name: id, created_at: '1970-01-01T00:00:00Z' }
-          }),
-          has_more: false,
-          first_id: names[0] ?? null,
-          last_id: names.at(-1) ?? null,
-        }
-  const body = Buffer.from(`${JSON.stringify(list)}\n`)
-  return { status: 200, lines: JSON_LINE, body, code: null }
+      ? { object: 'list', data }
+      : { data, has_more: false, first_id: first, last_id: last },
+  )
+}
+
+/** The response to `GET /models/NAME`. */
+export function modelEntry(name: string, format: Format): Reply {
+  return jsonReply(describeModel(name, format))
+}
+
+/** The gateway does not know when a model was created. */
+function describeModel(id: string, format: Format): object {
+  return format === 'openai'
+    ? { id, object: 'model', created: 0, owned_by: 'raftway' }
+    : { type: 'model', id, display_name: id, created_at: '1970-01-01T00:00:00Z' }
+}
+
+function jsonReply(value: object): Reply {
+  return {
+    status: 200,
+    lines: JSON_LINE,
+    body: Buffer.from(`${JSON.stringify(value)}\n`),
+    code: null,
+  }
 }

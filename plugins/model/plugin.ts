@@ -44,10 +44,15 @@ export const compile: CompilePlugin<typeof declaration> = (options, services, { 
     upstreamHead: (status, fields, context) => CALLS.get(context)?.accept(status, fields),
     attemptFailed: (context) => CALLS.get(context)?.next() ?? null,
     responseHead(status, head, context) {
+      const response = CALLS.get(context)?.response ?? null
+      if (status >= 300 || response === null) return
       // Clients retry a call whose response was aborted, and the model would run again.
-      if (status < 300 && CALLS.get(context)?.reader) head.set('X-Should-Retry', 'false')
+      head.set('X-Should-Retry', 'false')
+      if (response.isDecoded) head.remove('Content-Encoding')
     },
-    responseBody: (context) => CALLS.get(context)?.reader ?? null,
+    responseBody: (context) => CALLS.get(context)?.response?.reader ?? null,
+    responseWriter: (context, _owner, out) =>
+      CALLS.get(context)?.response?.held.writeTo(out) ?? out,
     ownError: ({ exchange, requestId }, reply) =>
       providerError(reply, formatOf(exchange), requestId ?? ''),
     done: (context) => CALLS.get(context)?.settle(),

@@ -13,6 +13,7 @@ import { upstreamOf } from '../../shared/routing/table.ts'
 import type { CompiledUpstream } from '../../shared/routing/types.ts'
 import type { Format } from './endpoints.ts'
 import type { ModelOptions } from './options.ts'
+import { tagOf } from './provider-state.ts'
 
 /** How long a provider may be silent, unless its upstream has `timeouts`. The providers' own clients wait as long. */
 const MODEL_SILENCE_MS_DEFAULT = 600_000
@@ -27,6 +28,8 @@ export type Provider = {
   readonly acceptsStreamOptions: boolean
   /** Null: it supports both. */
   readonly format: Format | null
+  /** Identifies the account whose state it accepts. Null: the route's upstream, whose key does. */
+  readonly tag: string | null
 }
 
 /** A provider, and its name for the model. Null: the name that the client sent. */
@@ -36,6 +39,8 @@ export type Choice = { readonly provider: Provider; readonly model: string | nul
 export type Providers = {
   readonly ofRoute: Provider
   readonly named: readonly Provider[]
+  /** Calls can go to more than one account, even if the route has no `split`. */
+  readonly hasSeveralAccounts: boolean
   /** By the names that clients send. Null: every name goes to the route's upstream. */
   readonly choices: ReadonlyMap<string, readonly Choice[]> | null
 }
@@ -48,6 +53,7 @@ export function compileProviders(options: ModelOptions): Providers {
     secret: key?.secret ?? null,
     keyHeader,
     format: null,
+    tag: null,
     acceptsStreamOptions: options.streamOptions ?? true,
   }
   const byName = new Map<string | undefined, Provider>()
@@ -58,6 +64,7 @@ export function compileProviders(options: ModelOptions): Providers {
       secret: spec.key?.secret ?? null,
       keyHeader: spec.keyHeader ?? null,
       format: spec.format ?? null,
+      tag: tagOf(spec.account ?? name),
       acceptsStreamOptions: spec.streamOptions ?? true,
     })
   }
@@ -68,7 +75,13 @@ export function compileProviders(options: ModelOptions): Providers {
     return [name, compiled] as const
   })
   const named = [...byName.values()]
-  return { ofRoute, named, choices: models === undefined ? null : new Map(choices) }
+  const tags = new Set(choices.flatMap(([, list]) => list.map(({ provider }) => provider.tag)))
+  return {
+    ofRoute,
+    named,
+    hasSeveralAccounts: tags.size > 1,
+    choices: models === undefined ? null : new Map(choices),
+  }
 }
 
 /**

@@ -5,11 +5,16 @@ import { findModels, mayNameModels, OTHER_MODELS_MAX, type NamedModel } from './
 import type { Endpoint } from './endpoints.ts'
 import type { Provider } from './providers.ts'
 import { JsonMembers, memberOf, type Member } from './json-members.ts'
+import { readTier, type Usage } from './usage.ts'
 
 /** The parsed body of a call. */
 export type CallBody = {
   readonly bytes: Buffer
+  /** The name of the model, or else the id of the stored prompt that names it. */
   readonly model: string
+  readonly isStoredPrompt: boolean
+  /** The service tier and the speed that it asks for. */
+  readonly tiers: Pick<Usage, 'serviceTier' | 'speed'>
   /** The models that it names elsewhere, such as fallbacks and the models of tools. */
   readonly otherModels: readonly string[]
   readonly isStreamed: boolean
@@ -58,7 +63,9 @@ export function readBody(
     members.set(name, member)
   }
   const named = members.get('model')
-  const model = deployment ?? named?.value
+  const [n, prompt] = [members.get('n'), members.get('prompt')]
+  const isStoredPrompt = type === 'responses' && (deployment ?? named?.value ?? null) === null
+  const model = isStoredPrompt ? storedPromptId(bytes, prompt) : (deployment ?? named?.value)
   if (typeof model !== 'string') return NO_MODEL
   if (model === '' || model.length > MODEL_NAME_CHARS_MAX) return NO_MODEL
   if (members.get('background')?.value === true) return BACKGROUND
@@ -68,13 +75,16 @@ export function readBody(
   const isStreamed = mayStream && members.get('stream')?.value === true
   const options = members.get('stream_options')
   const needsAsking = isStreamed && type === 'chat'
-  const [n, prompt] = [members.get('n'), members.get('prompt')]
+  const tierIn = (name: string): string | null =>
+    readTier(scanned.found.findLast((member) => member.name === name)?.value)
   const isList =
     prompt !== undefined &&
     bytes.toString('latin1', prompt.from, prompt.to).trimStart().startsWith('[')
   return {
     bytes,
     model,
+    isStoredPrompt,
+    tiers: { serviceTier: tierIn('service_tier'), speed: tierIn('speed') },
     otherModels: others.map(({ name }) => name),
     isStreamed,
     hasSeveralChoices: isList || (n !== undefined && n.value !== 1 && n.value !== null),
@@ -83,9 +93,20 @@ export function readBody(
       edited(bytes, [
         ...others.map((each) => ({ ...each, text: JSON.stringify(rename(each.name)) })),
         ...(needsAsking && acceptsStreamOptions ? [askForUsage(options, scanned.endsAt)] : []),
-        ...(other === named?.value ? [] : [setMember('model', other, named, scanned.endsAt)]),
+        ...(other === (isStoredPrompt ? model : named?.value)
+          ? []
+          : [setMember('model', other, named, scanned.endsAt)]),
       ]),
   }
+}
+
+/** Undefined: the member has no id, or a provider could read another one. */
+function storedPromptId(bytes: Buffer, prompt: Member | undefined): unknown {
+  if (prompt === undefined) return undefined
+  const members = new JsonMembers((name) => foldCase(name) === 'id')
+  members.write(bytes.subarray(prompt.from, prompt.to))
+  const [id, ...others] = members.found
+  return id?.name === 'id' && others.length === 0 ? id.value : undefined
 }
 
 function otherModelsIn(bytes: Buffer, members: readonly Member[]): readonly NamedModel[] | Reply {

@@ -1,44 +1,97 @@
 import { sizeOfJson } from '../../shared/text/json-size.ts'
 import { memberOf, parseJson } from './json-members.ts'
-import type { Price } from './options.ts'
 
 /** The most tokens of one type that one call counts. */
 const MODEL_TOKENS_MAX = 1_000_000_000
 
-/** The tokens of a call. Null: the provider did not report them. `input` includes `cacheRead` and `cacheWrite`. */
-export type Usage = {
+/** Iterations that are priced by their own model. */
+const PARTS_MAX = 64
+
+/** Null: the provider did not report them. `input` includes `cacheRead` and `cacheWrite`, which includes `cacheWriteHour`. */
+export type Tokens = {
   readonly input: number | null
   readonly output: number | null
   readonly cacheRead: number
   readonly cacheWrite: number
+  readonly cacheWriteHour: number
 }
 
-export const NO_USAGE: Usage = { input: null, output: null, cacheRead: 0, cacheWrite: 0 }
+/** What a call has used, and what else decides its price. */
+export type Usage = Tokens & {
+  /** The iterations that name their model. The totals include them. */
+  readonly parts: readonly (Tokens & { readonly model: string })[]
+  readonly webSearches: number
+  readonly serviceTier: string | null
+  readonly speed: string | null
+}
+
+const NO_TOKENS: Tokens = {
+  input: null,
+  output: null,
+  cacheRead: 0,
+  cacheWrite: 0,
+  cacheWriteHour: 0,
+}
+export const NO_USAGE: Usage = {
+  ...NO_TOKENS,
+  parts: [],
+  webSearches: 0,
+  serviceTier: null,
+  speed: null,
+}
 
 /** The rule of thumb of OpenAI and Anthropic, for English text. */
 export const BYTES_PER_TOKEN = 4
 
-/** Reads a `usage` object in any of the formats. Missing values are taken from `before`. */
+/** Reads a response, or the part of an event that has `usage`, in any of the formats. Missing values are taken from `before`. */
+export function readReport(holder: unknown, before: Usage): Usage {
+  const usage = memberOf(holder, 'usage')
+  const searches =
+    countOf(memberOf(usage, 'server_tool_use'), 'web_search_requests') ??
+    countOf(memberOf(memberOf(holder, 'tool_usage'), 'web_search'), 'num_requests')
+  return {
+    ...readUsage(usage, before),
+    webSearches: searches ?? before.webSearches,
+    serviceTier:
+      readTier(memberOf(usage, 'service_tier') ?? memberOf(holder, 'service_tier')) ??
+      before.serviceTier,
+    speed: readTier(memberOf(usage, 'speed')) ?? before.speed,
+  }
+}
+
+/** Returns the name of a service tier or a speed. Null: the value is not one. */
+export function readTier(value: unknown): string | null {
+  return typeof value === 'string' && /^\w{1,32}$/.test(value) ? value : null
+}
+
+/** Reads the tokens in a `usage` object. Missing values are taken from `before`. */
 export function readUsage(usage: unknown, before: Usage): Usage {
   const own = readCounts(usage, before)
-  const iterations = memberOf(usage, 'iterations')
-  if (!Array.isArray(iterations)) return own
-  // Anthropic bills every iteration, but reports only those of the type `message` at the top level.
+  const iterations: unknown = memberOf(usage, 'iterations')
+  if (!Array.isArray(iterations)) return { ...before, ...own }
+  // Anthropic bills every iteration, but reports only messages at the top level.
   const isInput = countOf(usage, 'input_tokens') !== null
-  return iterations.reduce(
-    (sum: Usage, iteration: unknown) => {
-      const more = readCounts(iteration, NO_USAGE)
-      const isCounted = memberOf(iteration, 'type') === 'message'
-      const input = isCounted && isInput ? NO_USAGE : more
+  const total = iterations.reduce(
+    (sum: Tokens, iteration: unknown) => {
+      const more = readCounts(iteration, NO_TOKENS)
+      const type = memberOf(iteration, 'type')
+      const isCounted = type === 'message' || type === 'fallback_message'
+      const input = isCounted && isInput ? NO_TOKENS : more
       return {
         input: (sum.input ?? 0) + (input.input ?? 0),
         output: (sum.output ?? 0) + (isCounted ? 0 : (more.output ?? 0)),
         cacheRead: sum.cacheRead + input.cacheRead,
         cacheWrite: sum.cacheWrite + input.cacheWrite,
+        cacheWriteHour: sum.cacheWriteHour + input.cacheWriteHour,
       }
     },
-    isInput ? own : { ...NO_USAGE, output: own.output },
+    isInput ? own : { ...NO_TOKENS, output: own.output },
   )
+  const parts = iterations.slice(0, PARTS_MAX).flatMap((iteration: unknown) => {
+    const model = memberOf(iteration, 'model')
+    return typeof model === 'string' ? { ...readCounts(iteration, NO_TOKENS), model } : []
+  })
+  return { ...before, ...total, parts }
 }
 
 /** Returns the model that a response or an event names, or else `before`. Empty: several models may have worked on the call. */
@@ -51,7 +104,7 @@ export function servedModel(holder: unknown, before: string | null): string | nu
   return typeof model === 'string' && model !== '' ? model : before
 }
 
-function readCounts(usage: unknown, before: Usage): Usage {
+function readCounts(usage: unknown, before: Tokens): Tokens {
   const details =
     memberOf(usage, 'prompt_tokens_details') ?? memberOf(usage, 'input_tokens_details')
   const read =
@@ -75,6 +128,9 @@ function readCounts(usage: unknown, before: Usage): Usage {
     output: rest > (output ?? 0) ? rest : (output ?? before.output),
     cacheRead,
     cacheWrite,
+    cacheWriteHour:
+      countOf(memberOf(usage, 'cache_creation'), 'ephemeral_1h_input_tokens') ??
+      before.cacheWriteHour,
   }
 }
 
@@ -84,54 +140,56 @@ function countOf(holder: unknown, name: string): number | null {
   return isCount ? Math.min(Math.round(value), MODEL_TOKENS_MAX) : null
 }
 
-/** The cost of a call, in the currency of the price. */
-export function costOf({ input, output, cacheRead, cacheWrite }: Usage, price: Price): number {
-  const fresh = Math.max(0, (input ?? 0) - cacheRead - cacheWrite)
-  const perMillion =
-    fresh * price.input +
-    cacheRead * (price.cacheRead ?? price.input) +
-    cacheWrite * (price.cacheWrite ?? price.input) +
-    (output ?? 0) * (price.output ?? 0)
-  return Math.round(perMillion * 1_000) / 1e9
-}
-
 /** An image or a file in base64 counts like this many bytes of text. An image has about 1,500 tokens, whatever its size. */
-const ENCODED_BYTES_COUNTED = 6_000
+export const ENCODED_BYTES_COUNTED = 6_000
 
 /** Bodies with more lists or names take too long to parse, and count as text. */
 const PARSED_ITEMS_MAX = 20_000
 
-/** Where each type of content part has its data, in OpenAI's and Anthropic's formats. */
+/** Levels of content parts: an item, its result, a document in that, its source, and its images. */
+const PART_LEVELS_MAX = 7
+
+/** Where each type of item or content part has its encoded data, in OpenAI's and Anthropic's formats. */
 const DATA_PATHS = new Map<unknown, readonly string[]>([
   ['image_url', ['image_url', 'url']],
+  ['audio_url', ['audio_url', 'url']],
+  ['video_url', ['video_url', 'url']],
   ['input_audio', ['input_audio', 'data']],
   ['file', ['file', 'file_data']],
   ['input_image', ['image_url']],
+  ['computer_screenshot', ['image_url']],
   ['input_file', ['file_data']],
+  ['image_generation_call', ['result']],
   ['image', ['source', 'data']],
   ['document', ['source', 'data']],
+  ['reasoning', ['encrypted_content']],
+  ['compaction', ['encrypted_content']],
+  ['web_search_result', ['encrypted_content']],
+  ['thinking', ['signature']],
+  ['redacted_thinking', ['data']],
 ])
 
 const DATA_URL = /^data:(?!text\/)[\w.+/-]+;base64,/
 
-/** Estimates the input tokens of a request body. Everything counts as text, except the data of image, audio and file parts. */
+/** Estimates the input tokens of a request body. Everything counts as text, except encoded media and encrypted state. */
 export function estimateInput(body: Buffer): number {
   const { levels, lists, names } = sizeOfJson(body)
   const mayParse = body.length > ENCODED_BYTES_COUNTED && levels + lists + names <= PARSED_ITEMS_MAX
   const call = mayParse ? parseJson(body.toString()) : undefined
-  const parts = childrenOf([call], 'messages', 'input').flatMap((message) => {
-    const own = childrenOf([message], 'content', 'output')
-    // The results of tools have parts of their own.
-    return [...own, ...childrenOf(own, 'content')]
-  })
+  let level = childrenOf([call], 'messages', 'input')
+  let parts = level
+  for (let depth = 1; depth < PART_LEVELS_MAX; depth++) {
+    level = childrenOf(level, 'content', 'output', 'source')
+    parts = parts.concat(level)
+  }
   const uncounted = parts.map((part) => Math.max(0, encodedBytes(part) - ENCODED_BYTES_COUNTED))
   return Math.ceil(uncounted.reduce((left, bytes) => left - bytes, body.length) / BYTES_PER_TOKEN)
 }
 
-/** The items of the lists with these names. */
+/** The objects in the members with these names, which may be lists. */
 function childrenOf(parents: readonly unknown[], ...names: readonly string[]): readonly unknown[] {
   const members = parents.flatMap((parent) => names.map((name) => memberOf(parent, name)))
-  return members.filter((member) => Array.isArray(member)).flat()
+  return members.flat().filter((member) => typeof member === 'object')
 }
 
 /** The length of a content part's binary data in base64. 0: it has none. */
@@ -140,5 +198,5 @@ function encodedBytes(part: unknown): number {
   const mediaType = memberOf(memberOf(part, 'source'), 'media_type')
   if (typeof data !== 'string' || (typeof mediaType === 'string' && mediaType.startsWith('text/')))
     return 0
-  return /[^A-Za-z0-9+/=]/.test(data.replace(DATA_URL, '')) ? 0 : data.length
+  return /[^\w+/=-]/.test(data.replace(DATA_URL, '')) ? 0 : data.length
 }

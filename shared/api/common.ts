@@ -52,7 +52,7 @@ export const WRITE_OUTCOME = {
     .array(z.string())
     .optional()
     .describe(
-      'What the write leaves unusable, with remedies: routes without their Secret, and keys that are not valid where they are meant to be.',
+      'What the write leaves unusable, with remedies: routes without their Secret, keys that are not valid where they are meant to be, and doubtful options of plugins.',
     ),
 }
 

@@ -21,10 +21,15 @@ export function isForModels(spec: Counting): boolean {
 /** Whether a limit or quota for models applies to a call. `call` is null on routes without the plugin `model`. */
 export function isForCall(
   { models }: Counted,
-  call: { readonly name: string | null; readonly otherNames?: readonly string[] } | null,
+  call: {
+    readonly name: string | null
+    readonly otherNames?: readonly string[]
+    readonly mayUseAnyModel?: boolean
+  } | null,
 ): boolean {
   if (call === null || call.name === null) return false
-  if (models === undefined || models.includes(call.name)) return true
+  if (models === undefined || call.mayUseAnyModel === true || models.includes(call.name))
+    return true
   return call.otherNames?.some((name) => models.includes(name)) === true
 }
 

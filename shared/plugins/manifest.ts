@@ -78,6 +78,10 @@ export type DefinitionRules = {
   readonly notInDefaults?: string
   /** Checks an API that has the plugin, or whose routes have it. Paths are relative to its spec. */
   readonly checkApi?: (api: ApiToCheck, report: (path: string, message: string) => void) => void
+  /** Valid options that probably do not work as intended. The response to a write lists them. */
+  readonly warnings?: (
+    options: never,
+  ) => readonly { readonly path: string; readonly message: string }[]
   /** The regular expressions in the options. RE2 must accept them. */
   readonly regexes?: (
     options: never,

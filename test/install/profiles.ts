@@ -23,6 +23,7 @@ export const PROFILES: Readonly<Record<string, readonly string[]>> = {
   ci: CI,
   full: [
     ...CI,
+    'agent-frameworks',
     'apt-ftparchive',
     'buildah',
     'caddy',

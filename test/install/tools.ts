@@ -74,6 +74,18 @@ export const TOOLS: readonly Tool[] = [
     programs: { 'web-packages': 'package.json' },
   },
   {
+    name: 'agent-frameworks',
+    version: '1',
+    steps: [
+      {
+        using: 'npm',
+        script:
+          'npm install --silent --prefix . --ignore-scripts ai@7.1.5 @ai-sdk/openai@4.0.133 @langchain/openai@1.8.5 @langchain/core@1.5.1 @openai/agents@0.20.0 @a2a-js/sdk@1.3.0 zod@4.6.7',
+      },
+    ],
+    programs: { 'agent-frameworks': 'package.json' },
+  },
+  {
     name: 'python-sdks',
     version: '1',
     steps: [pip(...(clientFile('requirements.txt').match(/^\S+==\S+$/gm) ?? []))],

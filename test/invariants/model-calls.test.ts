@@ -50,7 +50,12 @@ test('a provider gets only known headers and listed models, and no method overri
     query: fc.constantFrom(...OVERRIDES),
     header: fc.oneof(
       fc.stringMatching(/^x-[a-z_.]{1,5}$/),
-      fc.constantFrom('Anthropic-Workspace-Id', 'X-HTTP-Method-Override', 'OpenAI_Project'),
+      fc.constantFrom(
+        'Anthropic-Workspace-Id',
+        'Anthropic-User-Profile-Id',
+        'X-HTTP-Method-Override',
+        'OpenAI_Project',
+      ),
     ),
   })
   const property = fc.asyncProperty(cases, async ({ place, content, name, query, header }) => {

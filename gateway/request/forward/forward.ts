@@ -215,10 +215,15 @@ export class Forwarding implements ExchangeHandler, HedgeOwner, BodyOwner, Route
   }
 
   onResponseError({ status }: ResponseError): boolean {
+    return warrantsFailover(status) && this.#failOverHeld({ status, code: null })
+  }
+
+  /** Replaces a response that plugins still hold back with that of another upstream. False: that is not possible. */
+  #failOverHeld(failure: Pick<Reply, 'status' | 'code'>): boolean {
     const { internal, response } = this.#context
     const held = internal.filteredResponse
     if (held?.isStarted !== false || internal.isOver || this.#isClientGone) return false
-    const next = warrantsFailover(status) ? this.#nextUpstream({ status, code: null }) : null
+    const next = this.#nextUpstream(failure)
     if (next === null) return false
     held.discard()
     internal.filteredResponse = null
@@ -560,7 +565,10 @@ export class Forwarding implements ExchangeHandler, HedgeOwner, BodyOwner, Route
   /** Ends a response that has started. The client must not mistake it for a complete one. */
   #breakOff(failure: UpstreamFailure): void {
     const reply = replyFor(failure)
-    if (this.#response.withdraw?.() === true) return this.#fail(reply)
+    if (this.#response.withdraw?.() === true) {
+      if (!failure.code.startsWith('UPSTREAM_') || !this.#failOverHeld(reply)) this.#fail(reply)
+      return
+    }
     noteError(this.#context, { ...reply, code: failure.code })
     if (this.#context.isGrpc) return this.#complete(grpcLines(failure.code, reply))
     this.#finish()

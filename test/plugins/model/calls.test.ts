@@ -2,6 +2,9 @@
  * Goal: the real clients of OpenAI and Anthropic work through the plugin `model`, and their tokens are counted, however a call
  * ends. Method: their packages for Node, a worker with real sockets, and a stand-in for the provider.
  */
+import { once } from 'node:events'
+import { get, type IncomingMessage } from 'node:http'
+import { text as readText } from 'node:stream/consumers'
 import { brotliCompressSync, gzipSync, zstdCompressSync } from 'node:zlib'
 import { AuthenticationError as AnthropicAuthenticationError } from '@anthropic-ai/sdk'
 import { APIUserAbortError, AuthenticationError, type OpenAI } from 'openai'
@@ -232,4 +235,14 @@ test('calls whose tokens cannot be counted never reach the provider', async () =
     })
   }
   expect(bench.first.calls).toEqual([])
+})
+
+test('the WebSocket mode of Responses is refused with the alternative', async () => {
+  const { worker } = await modelBench({})
+  const headers = { 'X-Api-Key': 'key-of-ann', Connection: 'Upgrade', Upgrade: 'websocket' }
+  const [response] = (await once(
+    get(`${worker.url}/v1/responses`, { headers, agent: false }),
+    'response',
+  )) as [IncomingMessage]
+  expect(await readText(response)).toMatch(/WebSocket mode is not supported.*POST/)
 })

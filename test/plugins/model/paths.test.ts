@@ -71,6 +71,26 @@ test.each([
     'Responses',
     { input: [{ content: [{ type: 'input_image', image_url: IMAGE.image_url.url }] }] },
   ],
+  [
+    'the output of a computer call',
+    {
+      input: [
+        {
+          type: 'computer_call_output',
+          output: { type: 'computer_screenshot', image_url: IMAGE.image_url.url },
+        },
+      ],
+    },
+  ],
+  ['an earlier image generation', { input: [{ type: 'image_generation_call', result: BASE64 }] }],
+  [
+    'a fetched document',
+    message({
+      type: 'web_fetch_tool_result',
+      content: { content: { type: 'document', source: source('application/pdf') } },
+    }),
+  ],
+  ['encrypted form', { input: [{ type: 'reasoning', encrypted_content: `gAAAA-_${BASE64}` }] }],
   ['Messages', message({ type: 'image', source: source('image/png') })],
   [
     'a tool result',

@@ -79,7 +79,7 @@ test('no other provider gets a call that the first one rejected as invalid, or h
   await expect(ask(bench.worker)).rejects.toThrow(BadRequestError)
   bench.first.respond = (response, { type, pieces }) => {
     response.setHeader('Content-Type', type)
-    response.write(pieces[0], () => response.destroy())
+    response.write(pieces.slice(0, 2).join(''), () => response.destroy())
   }
   await expect(Array.fromAsync(STREAMS['OpenAI Chat'](bench.worker))).rejects.toThrow(
     /terminated|Connection error/,

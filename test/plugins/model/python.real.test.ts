@@ -11,6 +11,7 @@ import { skipWithout } from '../../skips/needs.ts'
 import { modelBench, type ModelBench } from './bench.ts'
 import {
   answerTo,
+  failsAfter,
   failWith,
   respondWell,
   stopsEarly,
@@ -106,3 +107,24 @@ test.each(['chat', 'messages'])(
     expect(bench.first.calls).toHaveLength(1)
   },
 )
+
+test.each([
+  [
+    'responses_stream',
+    'event: response.failed\ndata: {"type":"response.failed","response":{"error":{"code":"server_error","message":"gave up"}}}',
+  ],
+  [
+    'responses_stream',
+    'event: error\ndata: {"type":"error","code":"server_error","message":"gave up"}',
+  ],
+  [
+    'messages_stream',
+    'data: {"type":"error","error":{"type":"overloaded_error","message":"gave up"}}',
+  ],
+])('%s raises the error in %j', async (call, event) => {
+  const bench = await modelBench({})
+  for (const words of [0, 2]) {
+    bench.first.respond = failsAfter(words, `${event}\n\n`)
+    expect(await ask(call, bench)).toMatchObject({ message: expect.stringContaining('gave up') })
+  }
+})

@@ -2,6 +2,7 @@
 import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { JsonMembers } from '../../../plugins/model/json-members.ts'
+import { JsonStrings } from '../../../plugins/model/json-strings.ts'
 import { streamReader } from '../../../plugins/model/response-reader.ts'
 import { answerTo, chatEvents, messageEvents, USED } from './stand-in.ts'
 
@@ -46,7 +47,14 @@ test.each([
 })
 
 function read(text: string, pieceBytes: number, hidesUsage = false) {
-  const reader = streamReader({ hidesUsage, onFirstToken: () => {}, flush: () => {} })
+  const reader = streamReader({
+    hidesUsage,
+    hasEventNames: true,
+    onFirstToken() {},
+    onOutput() {},
+    onError: (error) => error,
+    onIncomplete: () => false,
+  })
   const passed: Buffer[] = []
   const pass = (bytes: Buffer, from: number, to: number): boolean =>
     passed.push(Buffer.from(bytes.subarray(from, to))) > 0
@@ -96,5 +104,60 @@ test('without a usage, the output is estimated from the length of the text', () 
     usage: { input: USED.input, output: null },
     estimate: 500,
     isCut: true,
+  })
+})
+
+test('an error event comes before response.failed, however the stream is split', () => {
+  const begun = answerTo('/responses', STREAMED).pieces.slice(0, 5).join('')
+  const failed = `event: response.failed\ndata: {"type":"response.failed","response":{"error":{"code":"server_error","message":"no"}}}\n\n`
+  for (const pieceBytes of [1, 7, 333, 10_000]) {
+    const { passed, refusal } = read(begun + failed, pieceBytes)
+    expect(passed.replace(/event: error\ndata: .*\n\n/, '!')).toBe(`${begun}!${failed}`)
+    expect(refusal).toBeUndefined()
+  }
+})
+
+test('a partial image in a stream is not text', () => {
+  const image = {
+    type: 'response.image_generation_call.partial_image',
+    partial_image_b64: 'A'.repeat(100_000),
+  }
+  const begun = answerTo('/responses', STREAMED).pieces.slice(0, 4).join('')
+  expect(read(`${begun}data: ${JSON.stringify(image)}\n\n`, 4_096).estimate).toBe(1)
+})
+
+test('the strings of an object are those that JSON.parse finds, wherever it is split', () => {
+  const texts = fc.string({ unit: fc.constantFrom('"', '\\', '{', '}', '[', ',', ':', '\n', 'a') })
+  const { object } = fc.letrec((tie) => ({
+    value: fc.oneof(
+      { maxDepth: 4 },
+      texts,
+      fc.nat(),
+      fc.array(tie('value'), { maxLength: 3 }),
+      tie('object'),
+    ),
+    object: fc.dictionary(fc.constantFrom('a', 'b', 'skipped'), tie('value')),
+  }))
+  const pathsIn = (value: unknown, path: string): string[] => {
+    if (path.endsWith('skipped') || !value || typeof value === 'number') return []
+    if (typeof value === 'string') return [path]
+    return Object.entries(value).flatMap(([name, each]) =>
+      pathsIn(each, Array.isArray(value) ? path : `${path}.${name}`),
+    )
+  }
+  const holds = (value: unknown, indent: number, pieceBytes: number): void => {
+    const body = Buffer.from(JSON.stringify(value, null, indent))
+    const strings = new JsonStrings({
+      isSkipped: (path) => path.endsWith('skipped'),
+      isByLine: false,
+    })
+    const paths: string[] = []
+    for (let at = 0; at < body.length; at += pieceBytes)
+      strings.write(body.subarray(at, at + pieceBytes), ({ path }) => paths.push(path))
+    expect(paths).toEqual(pathsIn(value, ''))
+  }
+  fc.assert(fc.property(object, fc.nat(2), fc.integer({ min: 1, max: 40 }), holds), {
+    seed: 1,
+    numRuns: 500,
   })
 })

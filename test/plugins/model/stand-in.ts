@@ -61,6 +61,15 @@ export function stopsEarly(then: (response: ServerResponse) => void): Respond {
   }
 }
 
+/** Sends the events before the first word, or until so many words. Then it sends `last`, and ends or drops the connection. */
+export function failsAfter(words: number, last: string, how: 'end' | 'destroy' = 'end'): Respond {
+  return (response, { type, pieces }) => {
+    const next = pieces.findIndex((piece) => piece.includes(`"${WORDS[words]}"`))
+    response.setHeader('Content-Type', type)
+    response.write(pieces.slice(0, next).join('') + last, () => response[how]())
+  }
+}
+
 /** Stays open after the third word, and sends comments. The gateway notices a disconnected client only when it writes. */
 export const thinksOn = stopsEarly((response) => {
   const timer = setInterval(() => response.write(': thinking\n\n'), 10)
@@ -101,7 +110,7 @@ export function answerTo(path: string, body: Call['body']): Answer {
     }
     return isStreamed ? chatEvents(model, hasUsage) : whole(chat(model))
   }
-  if (path.endsWith('/responses'))
+  if (/\/responses(?:\/compact)?$/.test(path))
     return isStreamed ? responseEvents(model) : whole(response(model))
   if (path.endsWith('/messages')) return isStreamed ? messageEvents(model) : whole(message(model))
   if (path.endsWith('/count_tokens')) return whole({ input_tokens: USED.input })

@@ -28,6 +28,10 @@ test.each([
     { input: 150_100, output: 3_005 },
   ],
   [
+    { input_tokens: 100, output_tokens: 5, iterations: [{ ...MESSAGE, type: 'fallback_message' }] },
+    { input: 100, output: 5 },
+  ],
+  [
     { prompt_tokens: 1_000, input_tokens: 100, cache_read_input_tokens: 900 },
     { input: 1_000, cacheRead: 900 },
   ],

@@ -53,6 +53,7 @@ export function accessRecord(fields: WithFields<AccessRecord>): AccessRecord {
     outputTokens: 0,
     firstTokenMs: null,
     cost: 0,
+    missingPrice: null,
     stream: null,
   }
   return { ...usual, ...fields }

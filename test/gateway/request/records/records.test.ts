@@ -103,6 +103,7 @@ test('a record has exactly the fields that the reference lists', async () => {
     outputTokens: 0,
     firstTokenMs: null,
     cost: 0,
+    missingPrice: null,
   })
   expect(Date.parse(String(record['time']))).toBeGreaterThanOrEqual(startedMs)
   expect(Date.parse(String(record['time']))).toBeLessThanOrEqual(Date.now())

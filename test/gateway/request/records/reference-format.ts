@@ -70,6 +70,7 @@ export function referenceJson(
     ['outputTokens', String(fields?.outputTokens ?? 0)],
     ['firstTokenMs', firstTokenMs === null ? 'null' : referenceMillis(firstTokenMs)],
     ['cost', JSON.stringify(fields?.cost ?? 0)],
+    ['missingPrice', 'null'],
   ]
   return `{${members.map(([name, text]) => `"${name}":${text}`).join(',')}}\n`
 }

@@ -40,7 +40,7 @@ const UNSUPPORTED = anyOf(
   'enable-(?:access-log|rewrite-log|opentelemetry)',
   'fastcgi-(?:index|params-configmap)',
   'http2-push-preload',
-  'limit-(?:connections|rate|rate-after)',
+  'limit-(?:rate|rate-after)',
   'mirror-(?:target|host|request-body)',
   'modsecurity-transaction-id',
   'opentelemetry-(?:trust-incoming-span|operation-name)',

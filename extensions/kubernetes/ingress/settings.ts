@@ -159,14 +159,19 @@ function readLimits(read: Annotations, bucket: string): object | undefined {
     .map((name) => readNetworks(read, name)?.filter(isNetwork))
     .filter(Boolean)
   const networks = listed.length === 0 ? undefined : listed
-  const limits = Object.entries({ 'limit-rps': 1_000, 'limit-rpm': 60_000 }).flatMap(
-    ([name, windowMs]) => {
-      const limit = read.number(name)
-      if (!limit) return []
-      const rate = { limit, windowMs, algorithm: 'token-bucket', burst: limit * multiplier }
-      return { name, ...rate, by: 'ip', bucket, exempt: networks && { networks } }
-    },
-  )
+  const limits = Object.entries({
+    'limit-rps': 1_000,
+    'limit-rpm': 60_000,
+    'limit-connections': null,
+  }).flatMap(([name, windowMs]) => {
+    const limit = read.number(name)
+    if (!limit) return []
+    const rate =
+      windowMs === null
+        ? { limit, algorithm: 'concurrency' }
+        : { limit, windowMs, algorithm: 'token-bucket', burst: limit * multiplier }
+    return { name, ...rate, by: 'ip', bucket, exempt: networks && { networks } }
+  })
   return limits.length === 0 ? undefined : { limits, headers: 'none' }
 }
 

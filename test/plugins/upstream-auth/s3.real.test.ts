@@ -26,7 +26,13 @@ test.for(UPLOADS)(
   'an upload of %i bytes arrives unchanged: %s',
   needs('minio-go'),
   async ([size, form], context) => {
-    const { accessKeyId, bucket = '', region = '', secretAccessKey = '', url } = store.of(context)
+    const {
+      accessKeyId = '',
+      bucket = '',
+      region = '',
+      secretAccessKey = '',
+      url = '',
+    } = store.of(context)
     const aws = { service: 's3', region, accessKeyId, secretAccessKey: { secret: 'key' } }
     const plugins = { 'upstream-auth': { aws } }
     const worker = await startOneWorker(

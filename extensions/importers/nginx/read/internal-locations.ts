@@ -13,18 +13,22 @@ const NOT_FOLLOWED = 'Raftway does not follow X-Accel-Redirect, so clients get a
  */
 export function reportTargetRedirects(server: readonly Directive[], remarks: Remarks): void {
   const all = flatten(server)
-  if (!all.some(({ name }) => /^(?:proxy|fastcgi|uwsgi|scgi)_pass$/.test(name))) return
+  const internal = all.filter(
+    ({ name, block }) => name === 'location' && block?.some((each) => each.name === 'internal'),
+  )
+  const hidden = new Set(flatten(internal))
+  const passes = all.filter(
+    (each) => /^(?:proxy|fastcgi|uwsgi|scgi)_pass$/.test(each.name) && !hidden.has(each),
+  )
+  if (passes.length === 0) return
   const addresses = all.flatMap(({ name, args }) =>
     JUMPS.test(name) ? args.slice(name === 'rewrite' ? 1 : 0) : [],
   )
-  for (const { args, block, name, place } of all) {
-    if (name !== 'location' || block?.some((each) => each.name === 'internal') !== true) continue
+  for (const { args, block, place } of internal) {
     if (addresses.some((address) => leadsTo(address, args))) continue
-    const own = block.find((each) => each.name === 'proxy_pass')
+    const own = flatten(block ?? []).find(({ name }) => name === 'proxy_pass')
     // Such a location more likely hides a path of the application.
-    const isSameTarget = all.some(
-      (each) => each !== own && each.name === own?.name && hostOf(each) === hostOf(own),
-    )
+    const isSameTarget = own !== undefined && passes.some((each) => hostOf(each) === hostOf(own))
     if (isSameTarget) remarks.note(`${place}: ${NOT_FOLLOWED} if a target names this location`)
     else remarks.lost(place, `${NOT_FOLLOWED}. Let the target send these files itself`)
   }

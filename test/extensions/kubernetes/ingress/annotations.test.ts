@@ -53,6 +53,7 @@ describe('an Ingress', () => {
         'denylist-source-range: 10.1.2.3/9',
       ).concat(
         { 'auth-tls-secret': 'shop/none', 'auth-tls-verify-client': 'off' },
+        { 'limit-connections': '5' },
         { 'enable-modsecurity': 'false', 'modsecurity-snippet': 'SecRuleEngine On' },
       ),
       'silent',
@@ -67,7 +68,7 @@ describe('an Ingress', () => {
         'proxy-body-size: 50Mi',
         'proxy-read-timeout: 60s',
         'limit-rps: ten',
-        'limit-connections: 5',
+        'limit-rate: 5',
         'force-ssl-redirect: yes',
         'use-regex: yes',
         'backend-protocol: h2c',

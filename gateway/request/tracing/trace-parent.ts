@@ -5,6 +5,8 @@ export type TraceParent = {
   /** 16 lower-case hex digits, not all 0. */
   readonly spanId: string
   readonly isSampled: boolean
+  /** The trace id is random, so that samplers can decide by it (Trace Context level 2). */
+  readonly isRandom: boolean
 }
 
 /** The position of a request in its trace. */
@@ -17,9 +19,13 @@ export type Trace = {
   /** The span of the target call. */
   readonly clientId: string
   readonly isSampled: boolean
+  readonly isRandom: boolean
   /** `tracestate`, forwarded unchanged. Empty if there is none. */
   readonly state: string
 }
+
+const SAMPLED = 1
+const RANDOM = 2
 
 // Later versions may add fields after the flags (W3C Trace Context 3.2.4). Version ff is invalid.
 const SHAPE =
@@ -31,10 +37,11 @@ export function readTraceParent(value: string | undefined): TraceParent | null {
   if (parts === null) return null
   const [, version = '', traceId = '', spanId = '', flags = '', rest] = parts
   if (version === '00' && rest !== undefined) return null
-  return { traceId, spanId, isSampled: (Number.parseInt(flags, 16) & 1) === 1 }
+  const bits = Number.parseInt(flags, 16)
+  return { traceId, spanId, isSampled: (bits & SAMPLED) !== 0, isRandom: (bits & RANDOM) !== 0 }
 }
 
 /** Returns the value of a `traceparent` field, version 00. */
-export function traceParentText({ traceId, spanId, isSampled }: TraceParent): string {
-  return `00-${traceId}-${spanId}-${isSampled ? '01' : '00'}`
+export function traceParentText({ traceId, spanId, isSampled, isRandom }: TraceParent): string {
+  return `00-${traceId}-${spanId}-0${(isSampled ? SAMPLED : 0) | (isRandom ? RANDOM : 0)}`
 }

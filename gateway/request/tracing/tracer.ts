@@ -55,10 +55,10 @@ export class Tracer {
   carry(context: RequestContext, lines: string): string {
     const trace = this.#begin(context)
     context.internal.trace = trace
-    const { traceId, clientId, isSampled, parentId } = trace
+    const { traceId, clientId, isSampled, isRandom, parentId } = trace
     // The client's `tracestate` does not apply to a new trace (W3C Trace Context 3.3).
     const dropped = parentId === null ? ['traceparent', 'tracestate'] : ['traceparent']
-    const own = traceParentText({ traceId, spanId: clientId, isSampled })
+    const own = traceParentText({ traceId, spanId: clientId, isSampled, isRandom })
     return `${without(lines, dropped)}traceparent: ${own}\r\n`
   }
 
@@ -100,6 +100,7 @@ export class Tracer {
       serverId: this.#hex(8),
       clientId: this.#hex(8),
       isSampled: parent?.isSampled ?? this.#isTaken(),
+      isRandom: parent?.isRandom ?? false,
       state: parent === null ? '' : (exchange.header('tracestate') ?? ''),
     }
   }

@@ -16,7 +16,8 @@ test.for([
   [`cc-${TRACE}-${SPAN}-01`, true],
   [`cc-${TRACE}-${SPAN}-01-what-the-future-brings`, true],
 ] as const)('%s is a traceparent', ([value, isSampled]) => {
-  expect(readTraceParent(value)).toEqual({ traceId: TRACE, spanId: SPAN, isSampled })
+  const isRandom = value.endsWith('-03')
+  expect(readTraceParent(value)).toEqual({ traceId: TRACE, spanId: SPAN, isSampled, isRandom })
 })
 
 test.for([
@@ -41,8 +42,9 @@ test('a written value can be read back, and nothing else is accepted', () => {
       stringMatching(/^[1-9a-f][0-9a-f]{31}$/),
       stringMatching(/^[1-9a-f][0-9a-f]{15}$/),
       boolean(),
-      (traceId, spanId, isSampled) => {
-        const parent = { traceId, spanId, isSampled }
+      boolean(),
+      (traceId, spanId, isSampled, isRandom) => {
+        const parent = { traceId, spanId, isSampled, isRandom }
         expect(readTraceParent(traceParentText(parent))).toEqual(parent)
       },
     ),

@@ -118,6 +118,7 @@ test('the spans of a request are linked: client, gateway, target', async () => {
     traceId: TRACE,
     spanId: client?.spanId,
     isSampled: true,
+    isRandom: false,
   })
   expect(seen?.['tracestate']).toBe('x=1')
   expect(attribute(server, 'http.response.status_code')).toBe('200')
@@ -172,6 +173,16 @@ test('an unsampled trace is forwarded, but not exported', async () => {
     ({ headers }) => readTraceParent(String(headers['traceparent']))?.isSampled,
   )
   expect(flags).toEqual([false, false, true])
+})
+
+test('the random flag of a trace is kept, and unknown flags are cleared', async () => {
+  const taker = await collector((response) => response.end('{}'))
+  const behind = await target()
+  const gateway = await traced(taker.url, 0, api('shop', '/', targets(behind.url)))
+  for (const flags of ['03', '02', 'fd'])
+    await fetch(gateway.url, { headers: { traceparent: PARENT.slice(0, -2) + flags } })
+  const sent = behind.requests.map(({ headers }) => headers['traceparent']?.slice(-2))
+  expect(sent).toEqual(['03', '02', '01'])
 })
 
 test('a failing collector loses its spans, but affects no request', async () => {

@@ -33,6 +33,7 @@ export const TOOLS: readonly Tool[] = [
   fromConda('actionlint', '1.7.12'),
   fromConda('caddy', '2.11.2'),
   fromConda('traefik', '3.7.1'),
+  fromConda('consul', '1.7.3'),
   fromConda('docker-compose', '5.5.1'),
   fromConda('redis-server', '8.8.0'),
   fromConda('valkey-server', '9.1.0'),
@@ -60,6 +61,30 @@ export const TOOLS: readonly Tool[] = [
     version: '2.21.3',
     steps: [pip('jupyter-server==2.21.3')],
     programs: { 'jupyter-server': 'env/bin/jupyter-server' },
+  },
+  {
+    name: 'python-servers',
+    version: '1',
+    steps: [
+      pip(
+        'uvicorn==0.58.0',
+        'starlette==1.11.2',
+        'gunicorn==27.0.1',
+        'granian==2.8.10',
+        'flask==3.1.3',
+      ),
+    ],
+    programs: {
+      uvicorn: 'env/bin/uvicorn',
+      gunicorn: 'env/bin/gunicorn',
+      granian: 'env/bin/granian',
+    },
+  },
+  {
+    name: 'bun',
+    version: '1.5.0',
+    steps: [{ using: 'npm', script: 'npm install --silent --prefix . bun@1.5.0' }],
+    programs: { bun: 'node_modules/.bin/bun' },
   },
   {
     name: 'web-packages',

@@ -3,6 +3,12 @@ import type { ListOptions } from '../../../shared/routing/types.ts'
 import type { Endpoint } from './known-endpoints.ts'
 import { tryParseJson } from '../../../shared/text/json.ts'
 
+/** Consul leaves the address of a service empty if it is that of its node. Its field → that of the node, in the health and catalog APIs. */
+const NODE_ADDRESS_FIELDS: ReadonlyMap<string, readonly string[]> = new Map([
+  ['Service.Address', ['Node', 'Address']],
+  ['ServiceAddress', ['Address']],
+])
+
 export type ReadList =
   | { readonly ok: true; readonly endpoints: readonly Endpoint[] }
   | { readonly ok: false; readonly reason: string }
@@ -32,7 +38,9 @@ export function readEndpointList(text: string, options: ListOptions): ReadList {
 
 function endpointOf(item: unknown, options: ListOptions): Endpoint | null {
   if (typeof item === 'string') return endpointOfText(item, 1, options.portDefault)
-  const host = valueAt(item, options.host)
+  const own = valueAt(item, options.host)
+  const fallback = own === '' ? NODE_ADDRESS_FIELDS.get(options.host.join('.')) : undefined
+  const host = fallback === undefined ? own : valueAt(item, fallback)
   const weight = weightOf(valueAt(item, options.weight))
   if (typeof host !== 'string' || host === '' || weight === null) return null
   const port = valueAt(item, options.port)

@@ -13,11 +13,15 @@ import {
 import type { DnsServer } from './resolv-conf.ts'
 
 const DNS_MESSAGE_BYTES_MAX = 1_232
+/** A UDP response with this many records may be incomplete. Consul 1.7 cuts lists without marking them, down to this length. */
+const MAYBE_CUT_RECORDS_MIN = 3
+/** How long to wait for TCP when a usable response is at hand. Some firewalls drop DNS over TCP. */
+const OPTIONAL_TCP_MS = 1_000
 
 type Question = { readonly name: string; readonly type: DnsType }
 
 /**
- * Queries DNS servers one after the other until one responds: over UDP, or over TCP if the response does not fit.
+ * Queries DNS servers one after the other until one responds: over UDP, or over TCP if the response may not fit.
  * Node's own client reports neither the TTL of SRV records nor that of negative results.
  */
 export class DnsClient {
@@ -57,8 +61,15 @@ async function askServer(
 ): Promise<DnsOutcome<unknown>> {
   try {
     const short = await askOverUdp(question, server, limit)
-    const message = isTruncated(short) ? await askOverTcp(question, server, limit) : short
-    return readResponse(message, question)
+    if (isTruncated(short)) return readResponse(await askOverTcp(question, server, limit), question)
+    const outcome = readResponse(short, question)
+    if (outcome.type !== 'found' || outcome.found.length < MAYBE_CUT_RECORDS_MIN) return outcome
+    const soon = AbortSignal.any([limit, AbortSignal.timeout(OPTIONAL_TCP_MS)])
+    const whole = await askOverTcp(question, server, soon).then(
+      (message) => readResponse(message, question),
+      () => null,
+    )
+    return whole?.type === 'found' ? whole : outcome
   } catch (error) {
     return { type: 'failed', reason: limit.aborted ? 'no response in time' : describeError(error) }
   }

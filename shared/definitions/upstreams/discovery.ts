@@ -17,7 +17,9 @@ const listFields = {
     ),
   hostField: jsonPathSchema
     .optional()
-    .describe('The field with the host. Default host. An item may also be text: host:port.'),
+    .describe(
+      'The field with the host. Default host. An item may also be text: host:port. For Consul, an empty Service.Address falls back to Node.Address.',
+    ),
   portField: jsonPathSchema.optional().describe('The field with the port. Default port.'),
   weightField: jsonPathSchema
     .optional()

@@ -31,13 +31,15 @@ export type TestDns = {
 }
 
 /** Null: the server does not respond. */
-export async function startDns(answer: (question: Question) => DnsReply | null): Promise<TestDns> {
+export async function startDns(
+  answer: (question: Question, way: 'udp' | 'tcp') => DnsReply | null,
+): Promise<TestDns> {
   const questions: string[] = []
   const reply = (data: Buffer, way: 'udp' | 'tcp'): Buffer | null => {
     const { id, questions: [question] = [] } = decode(data)
     if (question === undefined) return null
     questions.push(`${way} ${question.type} ${question.name}`)
-    const said = answer(question)
+    const said = answer(question, way)
     if (said === null) return null
     const isCut = way === 'udp' && said.isTruncated === true
     return encode({

@@ -37,6 +37,18 @@ describe('response formats of registries', () => {
       '10.0.0.1:8080*4',
     ],
     [
+      'Consul, for a service without its own address',
+      [{ Node: { Address: '10.0.0.2' }, Service: { Address: '', Port: 80 } }],
+      { hostField: 'Service.Address', portField: 'Service.Port' },
+      '10.0.0.2:80*1',
+    ],
+    [
+      'the catalog of Consul',
+      [{ Address: '10.0.0.2', ServiceAddress: '', ServicePort: 80 }],
+      { hostField: 'ServiceAddress', portField: 'ServicePort' },
+      '10.0.0.2:80*1',
+    ],
+    [
       'Eureka',
       { application: { instance: [{ hostName: 'a', port: { $: 80 } }] } },
       { list: 'application.instance', hostField: 'hostName', portField: 'port.$' },

@@ -49,6 +49,21 @@ describe('the client', () => {
     expect(server.questions).toEqual(['udp A big.example', 'tcp A big.example'])
   })
 
+  test.each([
+    ['responds', 40],
+    ['is silent', 19],
+    ['refuses', 19],
+  ])('asks over TCP too if a list may be cut without a mark, and TCP %s', async (what, count) => {
+    const all = Array.from({ length: 40 }, (_, i) => a('big.example', `10.0.${i}.1`, 60))
+    const server = await dns((_question, way) => {
+      if (way === 'udp') return { answers: all.slice(0, 19) }
+      if (what === 'is silent') return null
+      return what === 'refuses' ? { rcode: 5 } : { answers: all }
+    })
+    const outcome = await client(server).ask({ name: 'big.example', type: 'A' }, soon())
+    expect(outcome.type === 'found' && outcome.found).toHaveLength(count)
+  })
+
   test('tries the next server if one is silent or broken, and finally reports why', async () => {
     const silent = await dns(() => null)
     const broken = await dns(() => ({ rcode: 2 }))

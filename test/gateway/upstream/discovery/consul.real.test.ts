@@ -1,0 +1,43 @@
+// Goal: discovery finds all instances of a service in Consul, as the guide configures it. Method: an agent with 40 instances.
+import { spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { expect, onTestFinished, test } from 'vitest'
+import { sourceOf } from '../../../../gateway/upstream/discovery/sources.ts'
+import { assert } from '../../../../shared/assert.ts'
+import { compileDiscovery } from '../../../../shared/routing/compile/compile-discovery.ts'
+import { freePort } from '../../../free-port.ts'
+import { eventually } from '../../../kit/until.ts'
+import { pathOf } from '../../../programs.ts'
+import { needs } from '../../../skips/needs.ts'
+import { OPEN_GUARD } from '../../support/open-guard.ts'
+
+test('all instances are found by SRV and over HTTP', needs('consul'), async () => {
+  const [http, dns] = [await freePort(), await freePort()]
+  const ports = `http=${http} dns=${dns} server=${await freePort()} serf_lan=${await freePort()} serf_wan=-1 grpc=-1`
+  const config = `ports { ${ports} } disable_update_check=true`
+  const agent = spawn(pathOf('consul'), ['agent', '-dev', '-hcl', config], { stdio: 'ignore' })
+  onTestFinished(async () => {
+    agent.kill('SIGKILL')
+    await once(agent, 'exit')
+  })
+  const base = `http://127.0.0.1:${http}/v1`
+  for (let i = 0; i < 40; i++) {
+    const body = JSON.stringify({ ID: `cart${i}`, Name: 'cart', Port: 9_000 + i })
+    const register = () => fetch(`${base}/agent/service/register`, { method: 'PUT', body })
+    await eventually('a registration', async () => (await register()).ok)
+  }
+  const url = `${base}/health/service/cart?passing`
+  await eventually(
+    'the catalog',
+    async () => (await (await fetch(url)).text()).split('"ID": "cart').length > 40,
+  )
+  for (const discover of [
+    { dns: { name: 'cart.service.consul.', type: 'srv', server: `127.0.0.1:${dns}` } },
+    { http: { url, hostField: 'Service.Address', portField: 'Service.Port' } },
+  ] as const) {
+    const options = compileDiscovery(discover)
+    assert(options !== null && options.type !== 'kubernetes', 'it is a source')
+    const finding = await sourceOf(options, OPEN_GUARD)(AbortSignal.timeout(60_000))
+    expect.soft(finding.type === 'found' ? finding.endpoints.length : finding).toBe(40)
+  }
+})

@@ -42,14 +42,20 @@ export function clientCertificateOf(facts: {
 
 /**
  * Reads a certificate from a header: PEM with % escapes, or DER in base64, with or without colons around it (RFC 9440).
- * Null for anything else.
+ * Traefik 3.7 appends the intermediate certificates, after commas. Null for anything else.
  */
 export function readCertificateHeader(value: string): ClientCertificate | null {
   const plain = unescaped(value.trim())
   if (plain === null) return null
   if (plain.includes('-----BEGIN CERTIFICATE-----')) return parsed(plain)
-  const base64 = plain.replace(/^:(.*):$/s, '$1')
-  return /^[A-Za-z0-9+/]+={0,2}$/.test(base64) ? parsed(Buffer.from(base64, 'base64')) : null
+  const [first = null, ...issuers] = plain
+    .replace(/^:(.*):$/s, '$1')
+    .split(',')
+    .map((part) =>
+      /^[A-Za-z0-9+/]+={0,2}$/.test(part) ? parsed(Buffer.from(part, 'base64')) : null,
+    )
+  // Otherwise a proxy has appended the real certificate to one that its client made up.
+  return issuers.every((issuer) => issuer?.facts?.certificate.ca === true) ? first : null
 }
 
 /**

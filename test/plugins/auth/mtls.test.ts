@@ -357,6 +357,19 @@ describe('behind a proxy', () => {
     expect((await bench.get()).code).toBe('CREDENTIALS_MISSING')
   })
 
+  test("in Traefik's list, the first certificate counts, and only authorities may follow it", async () => {
+    const bench = await pluginBench({ mtls: { proxies: trusted } }, bearer('ada', shown))
+    const [ada, bob, issuer] = [shown.certificate, other.certificate, clients.pem].map((pem) =>
+      new X509Certificate(pem).raw.toString('base64'),
+    )
+    const codeOf = async (value: string) => (await bench.get(`X-Client-Cert: ${value}`)).status
+    expect(await codeOf(`${ada},${issuer}`)).toBe(200)
+    expect(await codeOf(encodeURIComponent(`${ada},${issuer}`))).toBe(200)
+    // A proxy has appended to the header of its client.
+    expect(await codeOf(`${ada},${issuer},${bob}`)).toBe(401)
+    expect(await codeOf(`${ada}, ${issuer}`)).toBe(401)
+  })
+
   test('the header of an untrusted peer is ignored, and no target gets it', async () => {
     const pem = encodeURIComponent(shown.certificate)
     const bench = await pluginBench(

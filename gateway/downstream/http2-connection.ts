@@ -7,6 +7,7 @@ import { CLIENT_LINGER_MS, HTTP2_HEAD_BYTES_MAX } from '../base/limits.ts'
 import { FrameSocket } from '../http/http2/frame-socket.ts'
 import { UNREAD } from '../http/http2/unread.ts'
 import type { Deadline, Deadlines } from '../base/deadlines.ts'
+import { isGrpc } from '../http/grpc.ts'
 import { messageReply, refusedRequest, replyLines } from '../http/reply.ts'
 import { rpcReply } from '../http/rpc-clients.ts'
 import type { ConnectionFacts } from './client-facts.ts'
@@ -52,6 +53,7 @@ export class Http2Connection implements EngineEvents {
   readonly #arrived: Http2Exchange[] = []
   #step: Step = 'open'
   #requests = 0
+  #carriesGrpc = false
   /** The client has sent something since the last idle check. */
   #isHeard = false
   /** An idle check has sent a PING. */
@@ -105,12 +107,14 @@ export class Http2Connection implements EngineEvents {
 
   /**
    * Closes the connection as soon as it is idle. GOAWAY is not sent earlier: some clients abort their open requests on it (httpx,
-   * Java's HttpClient, undici). A new connection stays open, because its first request may be in flight.
+   * Java's HttpClient, undici). gRPC clients get it at once: they finish their calls, and their connections may never be idle. A new
+   * connection stays open, because its first request may be in flight.
    */
   endSoon(): void {
     if (this.#step !== 'open') return
     this.#step = 'ending'
     if (this.isIdle && this.#requests > 0) this.#rest()
+    else if (this.#carriesGrpc) this.announceEnd()
   }
 
   /** Sends GOAWAY, so that the client sends further requests elsewhere. Requests already sent are still served. */
@@ -187,7 +191,9 @@ export class Http2Connection implements EngineEvents {
       this.client.hostCache,
     )
     if ('refusal' in request) return this.refuse(stream, request, head)
-    this.#arrived.push(new Http2Exchange(this, stream, request))
+    const exchange = new Http2Exchange(this, stream, request)
+    if (!this.#carriesGrpc && isGrpc(exchange)) this.#onGrpc()
+    this.#arrived.push(exchange)
     // A body may follow in this read. It is passed on without a copy if its request is served first.
     if (!isEnd) this.#serveArrived()
   }
@@ -197,6 +203,10 @@ export class Http2Connection implements EngineEvents {
   }
 
   onGoAway(): void {
+    this.close()
+  }
+
+  onClosing(): void {
     this.close()
   }
 
@@ -212,6 +222,13 @@ export class Http2Connection implements EngineEvents {
     if (this.#step === 'ended') this.destroy()
     else if (this.isIdle) this.close()
     else this.#look()
+  }
+
+  #onGrpc(): void {
+    this.#carriesGrpc = true
+    // grpc-js aborts its open calls on any other code.
+    this.#engine.closingCode = ERROR.NO_ERROR
+    if (this.#step === 'ending') this.announceEnd()
   }
 
   #onData(bytes: Buffer): void {

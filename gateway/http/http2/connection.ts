@@ -24,6 +24,10 @@ import type { UnreadBytes } from './unread-bytes.ts'
 export const HTTP2_STREAMS_MAX = 128
 /** Cost of a stream that is refused, or reset before its response is complete. A ping or settings frame costs 1. */
 export const HTTP2_RESET_COST = 5
+/** Resetting a stream of this age is free: HTTP2_STREAMS_MAX limits the rate of such streams, as it does for completed ones. */
+const RESET_FREE_AFTER_MS = 100
+/** Resetting a stream of this age costs as much as a ping. */
+const RESET_CHEAP_AFTER_MS = 10
 
 /** The options of a connection. Many connections can share one object. */
 export type EngineOptions = {
@@ -48,6 +52,8 @@ export type EngineEvents = {
   onStreamClosed(): void
   /** A bound has ended a stream or the connection. */
   onAbuse?(abuse: Abuse): void
+  /** Servers only: the client has reset too many streams. The final GOAWAY is in the output: close after the last open stream. */
+  onClosing?(): void
   /** A connection error (RFC 9113 5.4.1). GOAWAY is in the output: send it and close. All streams are closed next. */
   onError(code: number, reason: string): void
 }
@@ -69,6 +75,10 @@ export class Http2Engine implements FrameSink, StreamLink {
   readonly scheduler: SendScheduler
   readonly window: ConnectionWindow
   readonly now: () => number
+  /** HEADERS and DATA frames received so far. */
+  messageFrames = 0
+  /** The code of the GOAWAY that stops new streams after too many resets. */
+  closingCode: number = ERROR.ENHANCE_YOUR_CALM
   readonly #headBytesMax: number
   readonly #events: EngineEvents
   readonly #reader: FrameReader
@@ -87,6 +97,10 @@ export class Http2Engine implements FrameSink, StreamLink {
   #hasPeerLeft = false
   #isDead = false
   #isReading = false
+  /** Servers only: when the last read began. */
+  #readAtMs = 0
+  /** The budget was used up once, by resets. */
+  #isOnNotice = false
   readonly #afterRead: Http2Stream[] = []
   /** Priorities that came before their streams (RFC 9218 7). */
   #earlyPriorities: BoundedMap<number, Priority> | null = null
@@ -146,6 +160,7 @@ export class Http2Engine implements FrameSink, StreamLink {
   /** Processes `bytes[0, end)` from the peer. The caller may reuse them afterwards. */
   receive(bytes: Buffer, end: number): void {
     this.#isReading = true
+    if (this.role === 'server') this.#readAtMs = this.now()
     this.#reader.read(bytes, end)
     this.#isReading = false
     for (const stream of this.#afterRead) stream.onReadEnd()
@@ -197,6 +212,7 @@ export class Http2Engine implements FrameSink, StreamLink {
     this.window.open -= frame.length
     if (this.window.open < 0) return this.fail(ERROR.FLOW_CONTROL_ERROR, 'DATA exceeds the window')
     this.#receivedBytes += frame.length
+    this.messageFrames += 1
     const { streamId } = frame
     const stream = this.#streams.get(streamId)
     const isEmpty = frame.from === frame.to && (frame.flags & FLAG.END_STREAM) === 0
@@ -208,6 +224,7 @@ export class Http2Engine implements FrameSink, StreamLink {
   /** HEADERS, RFC 9113 6.2. Every block is decoded, because it may change the table (4.3). */
   onHeaders({ streamId, flags, bytes, from, to }: Frame, dependsOnItself: boolean): void {
     const fields = this.#decoder.decode(bytes, from, to)
+    this.messageFrames += 1
     const isList = Array.isArray(fields)
     if (!isList && fields.type === 'broken')
       return this.fail(ERROR.COMPRESSION_ERROR, fields.reason)
@@ -307,7 +324,8 @@ export class Http2Engine implements FrameSink, StreamLink {
     if (this.#isIdle(streamId)) {
       return code === ERROR.STREAM_CLOSED ? this.#failIdle() : this.fail(code, 'a frame is invalid')
     }
-    this.sendReset(streamId, code)
+    // RFC 9113 6.8: streams after our GOAWAY are ignored.
+    if (this.role === 'client' || streamId <= this.#lastAcceptedId) this.sendReset(streamId, code)
     this.charge('resets', HTTP2_RESET_COST)
   }
 
@@ -320,11 +338,21 @@ export class Http2Engine implements FrameSink, StreamLink {
     this.destroy()
   }
 
-  /** Charges useless work to the budget, and ends the connection when that is used up (RFC 9113 10.5). */
+  /**
+   * Charges useless work to the budget, and ends the connection when that is used up (RFC 9113 10.5). After too many resets, open
+   * streams may still finish, because they can belong to other callers. A second budget covers the frames that are in flight.
+   */
   charge(abuse: Abuse, cost: number): void {
     if (this.#isDead || this.#budget.take(cost, this.now())) return
+    const reason = `too many ${abuse}`
+    if (this.#isOnNotice) return this.fail(ERROR.ENHANCE_YOUR_CALM, reason)
     this.#events.onAbuse?.(abuse)
-    this.fail(ERROR.ENHANCE_YOUR_CALM, `too many ${abuse}`)
+    const mayFinish = abuse === 'resets' && this.role === 'server' && this.#streams.size > 0
+    if (!mayFinish) return this.fail(ERROR.ENHANCE_YOUR_CALM, reason)
+    this.#isOnNotice = true
+    this.#budget.refill(Infinity)
+    this.#goAway(Math.min(this.#lastId, this.#lastAcceptedId), this.closingCode, reason)
+    this.#events.onClosing?.()
   }
 
   refill(): void {
@@ -349,8 +377,14 @@ export class Http2Engine implements FrameSink, StreamLink {
   onStreamClosed(stream: Http2Stream, isUseful: boolean): void {
     this.#streams.remove(stream)
     if (isUseful) this.#budget.refill(HTTP2_RESET_COST)
-    else if (this.role === 'server') this.charge('resets', HTTP2_RESET_COST)
+    else if (this.role === 'server') this.charge('resets', this.#resetCost(stream))
     this.#events.onStreamClosed()
+  }
+
+  #resetCost({ openedAtMs }: Http2Stream): number {
+    const ageMs = (this.#isReading ? this.#readAtMs : this.now()) - openedAtMs
+    if (ageMs >= RESET_FREE_AFTER_MS) return 0
+    return ageMs >= RESET_CHEAP_AFTER_MS ? 1 : HTTP2_RESET_COST
   }
 
   /** Validates HEADERS on a stream that is not open (RFC 9113 5.1 and 5.1.1). Returns whether it starts a request. */
@@ -376,6 +410,7 @@ export class Http2Engine implements FrameSink, StreamLink {
     const stream = new Http2Stream(this, streamId, this.peer.windowBytes)
     stream.priority = this.#earlyPriorities?.get(streamId) ?? priorityOf(fields)
     this.#earlyPriorities?.delete(streamId)
+    stream.openedAtMs = this.#readAtMs
     stream.secrets = this.#decoder.neverIndexed
     this.#streams.add(stream)
     stream.onRequest(isEnd)

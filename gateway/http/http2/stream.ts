@@ -70,6 +70,8 @@ export class Http2Stream {
   priority: Priority = NO_PRIORITY
   /** The names that the peer's last head marked as never indexed (RFC 7541 7.1.3). */
   secrets: RawFields | null = null
+  /** Servers only: when the head of the request was read. */
+  openedAtMs = 0
   readonly #link: StreamLink
   #isClosed = false
   /** The arguments of `onClose`, once the stream is closed. */

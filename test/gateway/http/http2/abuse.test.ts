@@ -85,3 +85,26 @@ test('a client may cancel as many streams as it completes', () => {
   }
   expect(peer.errors).toBe('none')
 })
+
+test('a client may cancel any number of streams that have waited', () => {
+  const peer = new Peer()
+  for (let first = 1; first < 4_000; first += 240) {
+    const ids = Array.from({ length: 120 }, (_, i) => first + 2 * i)
+    peer.send(...ids.map((id) => headers(id, WHOLE)))
+    peer.nowMs += 100
+    peer.send(...ids.map((id) => reset(id)))
+  }
+  expect([peer.errors, peer.abuses]).toEqual(['none', []])
+})
+
+test('after too many resets, open streams finish and new ones are ignored, until the flood ends the connection', () => {
+  const peer = new Peer().send(headers(1), headers(3))
+  const flood = (from: number, to: number): void => {
+    for (let id = from; id < to; id += 2) peer.send(headers(id), reset(id))
+  }
+  flood(5, 600)
+  expect(peer.events.filter((event) => event.includes('request'))).toHaveLength(2 + 200)
+  expect(peer.respond(1, 5).sentOn(1)).toBe(5)
+  flood(601, 3_000)
+  expect([peer.engine.streamCount, peer.abuses]).toEqual([0, ['resets']])
+})

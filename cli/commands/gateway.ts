@@ -86,6 +86,7 @@ export const GATEWAY_COMMANDS = [
       'What definitions may access': [
         'deny-targets',
         'allow-files',
+        'allow-sockets',
         'files',
         'aws-hosts',
         'kubeconfig',

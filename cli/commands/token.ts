@@ -79,7 +79,7 @@ const CREATE = defineCommand({
     targets: {
       type: 'list',
       describe:
-        'the only destinations that the definitions of an editor may connect to, separated by commas: hosts, HOST:PORT, *.example.com or networks; default: any',
+        'the only destinations that the definitions of an editor may connect to, separated by commas: hosts, HOST:PORT, *.example.com, networks, unix:SOCKET or unix:FOLDER/; default: any',
     },
     names: {
       type: 'string',

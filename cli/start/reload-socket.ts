@@ -3,10 +3,9 @@ import { open, rename, rm } from 'node:fs/promises'
 import { connect, createServer } from 'node:net'
 import { join } from 'node:path'
 import { describeError } from '../../shared/errors.ts'
+import { RELOAD_SOCKET } from '../../shared/net/allowed-sockets.ts'
 import { membersOf } from '../../shared/text/json.ts'
 
-/** The Unix socket of the process that serves. The permissions of the data directory decide who may use it. */
-const SOCKET = 'reload.sock'
 /** The longest path of a Unix socket on all systems. */
 const PATH_BYTES_MAX = 103
 const REQUEST = 'reload\n'
@@ -16,7 +15,7 @@ export type ReloadResult =
   | { readonly ok: true; readonly pid: number; readonly version: string }
   | { readonly ok: false; readonly reason: string }
 
-/** A socket that accepts requests for a reload. */
+/** A socket that accepts requests for a reload. The permissions of the data directory decide who may use it. */
 export type ReloadSocket = {
   /** Stops accepting. The file stays, because it may belong to a new process by now. */
   close(): void
@@ -46,19 +45,19 @@ export async function listenForReloads(
   await rm(join(dataDir, own), { force: true })
   await withShortPath(dataDir, own, (path) => once(server.listen(path), 'listening'))
   server.on('error', () => {}).unref()
-  await rename(join(dataDir, own), join(dataDir, SOCKET))
+  await rename(join(dataDir, own), join(dataDir, RELOAD_SOCKET))
   return {
     close: () => void server.close(),
     async remove() {
       server.close()
-      await rm(join(dataDir, SOCKET), { force: true }).catch(() => {})
+      await rm(join(dataDir, RELOAD_SOCKET), { force: true }).catch(() => {})
     },
   }
 }
 
 /** Asks the gateway of a data directory to reload, and waits for the result. Rejects with the system's error if none listens. */
 export async function requestReload(dataDir: string): Promise<ReloadResult> {
-  const socket = await withShortPath(dataDir, SOCKET, async (path) => {
+  const socket = await withShortPath(dataDir, RELOAD_SOCKET, async (path) => {
     const connecting = connect(path)
     await once(connecting, 'connect')
     return connecting

@@ -37,6 +37,8 @@ export class Deadlines {
  * DEADLINE_STEP_MS late, never early.
  */
 export class Deadline {
+  /** When `set` was last called. Saves its owner a reading of the clock. */
+  setAtMs = 0
   readonly #deadlines: Deadlines
   readonly #owner: DeadlineOwner
   /** Expiry time. Infinity while it is not set. */
@@ -55,7 +57,8 @@ export class Deadline {
 
   /** Expires in `ms`, unless it is reset or cleared first. */
   set(ms: number): void {
-    this.#at = this.#deadlines.now() + ms
+    this.setAtMs = this.#deadlines.now()
+    this.#at = this.setAtMs + ms
     if (this.#at < this.#firesAt) this.#start(ms)
   }
 

@@ -67,6 +67,10 @@ export const NETWORK_OPTIONS = {
     description:
       'folders whose files definitions may reference, such as client certificates and lists of targets: DIR,…; default none',
   },
+  allowSockets: {
+    type: 'list',
+    description: 'folders whose Unix sockets definitions may use as targets: DIR,…; default none',
+  },
 } as const satisfies OptionTable
 
 /** The values of these options. */

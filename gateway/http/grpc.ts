@@ -46,6 +46,11 @@ export function grpcTimeoutMs(exchange: Exchange): number | null {
   return ms > GRPC_TIMEOUT_MS_MAX ? null : ms
 }
 
+/** Whether the deadline of a gRPC call has passed. The last percent counts too, because the clock of a target may run faster. */
+export function isPastDeadline(exchange: Exchange, elapsedMs: number): boolean {
+  return elapsedMs + 1 >= 0.99 * (grpcTimeoutMs(exchange) ?? Infinity)
+}
+
 /** gRPC status codes. */
 const UNIMPLEMENTED = 12
 const INTERNAL = 13

@@ -1,6 +1,6 @@
 import { existsSync, readFileSync } from 'node:fs'
 import { availableParallelism } from 'node:os'
-import { deniedNetworks } from '../../shared/addresses/denied-targets.ts'
+import { deniedNetworks, type DenyList } from '../../shared/addresses/denied-targets.ts'
 import type { SealKeys } from '../../shared/definitions/secrets/seal.ts'
 import { RaftwayError, type Issue, describeError } from '../../shared/errors.ts'
 import {
@@ -332,10 +332,7 @@ export type GatewaySettings = Omit<
   readonly recordsDiskBytes: number
   readonly traces: TraceSettings | null
   /** Addresses that definitions may not reach. */
-  readonly denied: {
-    readonly networks: readonly string[]
-    readonly allowedFolders: readonly string[]
-  }
+  readonly denied: Omit<DenyList, 'ownPorts'>
 }
 
 /** Validates options and adds defaults. Throws INVALID_REQUEST with all issues at once, each with the path of its option. */
@@ -362,7 +359,11 @@ export function readGatewayOptions(options: GatewayOptions): GatewaySettings {
     blocks: { gateway, group: read.group, query },
     recordsDiskBytes: read.recordsDiskMib * MIB,
     traces: otlp === null ? null : { gateway, url: otlp, sample: read.otlpSample },
-    denied: { networks: deniedNetworks(network.denyTargets), allowedFolders: network.allowFiles },
+    denied: {
+      networks: deniedNetworks(network.denyTargets),
+      allowedFolders: network.allowFiles,
+      sockets: { folders: network.allowSockets, dataDir: read.dataDir },
+    },
   }
 }
 

@@ -42,6 +42,13 @@ export type OwnPort = {
   readonly name: string
 }
 
+/** The Unix sockets that definitions may connect to. */
+export type SocketRules = {
+  readonly folders: readonly string[]
+  /** Denied even inside one of the folders. */
+  readonly dataDir: string
+}
+
 /** The destinations that calls from definitions may not reach. Plain data, so that threads can share it by message. */
 export type DenyList = {
   readonly networks: readonly string[]
@@ -49,6 +56,8 @@ export type DenyList = {
   readonly ownPorts: readonly OwnPort[]
   /** All files are denied, except those below these folders. Default none. */
   readonly allowedFolders?: readonly string[]
+  /** Default: all Unix sockets are denied. */
+  readonly sockets?: SocketRules
 }
 
 const ANY_ADDRESS = new Networks(['0.0.0.0', '::'])

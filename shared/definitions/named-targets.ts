@@ -102,6 +102,7 @@ function ofPlugins(plugins: object | undefined, at: string): readonly NamedTarge
 
 /** An operator's plugin that does not list its targets may connect to any URL in its options. */
 function urlsIn(value: unknown, path: string): readonly NamedTarget[] {
-  if (typeof value === 'string') return URL.parse(value)?.hostname ? ofUrl(value, path) : []
+  if (typeof value === 'string')
+    return URL.parse(value)?.hostname || value.startsWith('unix:') ? ofUrl(value, path) : []
   return Object.entries(value ?? {}).flatMap(([key, member]) => urlsIn(member, `${path}.${key}`))
 }

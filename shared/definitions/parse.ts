@@ -217,10 +217,10 @@ function withBranches(holder: unknown): unknown {
   )
 }
 
-/** A text with `://` is a URL, because names have no colon. */
+/** A text with `:/` is a URL, because names have no colon. */
 function withUpstream(holder: unknown): unknown {
   return changed(holder, 'upstream', (upstream) =>
-    typeof upstream === 'string' && upstream.includes('://')
+    typeof upstream === 'string' && upstream.includes(':/')
       ? { targets: [{ url: upstream }] }
       : upstream,
   )

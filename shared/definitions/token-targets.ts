@@ -1,5 +1,6 @@
 import { z } from 'zod'
 import { isNetwork, Networks } from '../addresses/networks.ts'
+import { socketPathOf } from '../addresses/socket-url.ts'
 import { readSecretHost } from './secrets/secret-hosts.ts'
 
 /** Targets of one token. Nodes forward them in a header of each call. */
@@ -11,8 +12,11 @@ export const tokenTargetsSchema = z
     z
       .string()
       .refine(
-        (text) => isNetwork(text) || readSecretHost(text) !== null,
-        'must be a host or *.example.com, optionally with a port, or a network such as 10.1.0.0/16',
+        (text) =>
+          isNetwork(text) ||
+          readSecretHost(text) !== null ||
+          socketPathOf(text.replace(/\/$/, '')) !== null,
+        'must be a host or *.example.com, optionally with a port, a socket such as unix:/run/app.sock, a folder such as unix:/run/team/, or a network such as 10.1.0.0/16',
       ),
   )
   .refine(
@@ -20,13 +24,15 @@ export const tokenTargetsSchema = z
     `is too long: at most ${TOKEN_TARGETS_BYTES_MAX} bytes (TOKEN_TARGETS_BYTES_MAX)`,
   )
 
-/** A host as `URL` writes it, without a final dot, and a port. Null: the default port of the protocol is not known. */
+/** A host as `URL` writes it, without a final dot, and a port. Null: the default port of the protocol is not known. A Unix socket has `unix:PATH` as its host, and no port. */
 export type Destination = { readonly host: string; readonly port: number | null }
 
 const DEFAULT_PORTS: Readonly<Record<string, number>> = { 'http:': 80, 'https:': 443 }
 
 /** Parses a URL of any scheme. Returns null if it is invalid. */
 export function parseDestination(text: string): Destination | null {
+  const socketPath = socketPathOf(text)
+  if (socketPath !== null) return { host: `unix:${socketPath}`, port: null }
   const url = URL.parse(text)
   // `URL` normalizes the host only for schemes that it knows.
   const host = url && URL.parse(`http://${url.hostname}`)?.hostname.replace(/\.$/, '')
@@ -43,11 +49,16 @@ export function compileTargets(targets: readonly string[]): (destination: Destin
     const port = Number(entry.port || DEFAULT_PORTS[entry.protocol])
     return { ...entry, port: /:(\/\/|\d+$)/.test(text) ? port : 'any' }
   })
+  const sockets = targets.flatMap((text) =>
+    text.startsWith('unix:/') ? text.replace(':///', ':/') : [],
+  )
   return ({ host, port }) =>
-    networks.hasText(host.replace(/^\[(.*)\]$/, '$1')) ||
-    hosts.some(
-      (each) =>
-        (each.port === 'any' || each.port === port) &&
-        (each.isBelow ? host.endsWith(`.${each.host}`) : host === each.host),
-    )
+    host.startsWith('unix:/')
+      ? sockets.some((each) => (each.endsWith('/') ? host.startsWith(each) : host === each))
+      : networks.hasText(host.replace(/^\[(.*)\]$/, '$1')) ||
+        hosts.some(
+          (each) =>
+            (each.port === 'any' || each.port === port) &&
+            (each.isBelow ? host.endsWith(`.${each.host}`) : host === each.host),
+        )
 }

@@ -30,6 +30,7 @@ export const FIELD = {
   OF_PROXIES: 22,
   /** Some servers read the path from these fields instead of the request line. They are never forwarded. */
   URL_OVERRIDE: 23,
+  ALT_SVC: 24,
 } as const
 
 /** A value of FIELD. */
@@ -58,6 +59,7 @@ const KNOWN: readonly Known[] = [
   { name: 'x-forwarded-port', id: FIELD.X_FORWARDED_PORT },
   { name: 'date', id: FIELD.DATE },
   { name: 'x-real-ip', id: FIELD.X_REAL_IP },
+  { name: 'alt-svc', id: FIELD.ALT_SVC },
   { name: 'forwarded', id: FIELD.OF_PROXIES },
   { name: 'x-original-url', id: FIELD.URL_OVERRIDE },
   { name: 'x-rewrite-url', id: FIELD.URL_OVERRIDE },

@@ -1,14 +1,15 @@
 import { lookup } from 'node:dns'
-import { isIP, type LookupFunction } from 'node:net'
+import { isIP, type LookupFunction, type Socket } from 'node:net'
 import { networkInterfaces } from 'node:os'
 import { BoundedMap } from '../bounded-map.ts'
 import { DeniedTargets, type DenyList } from '../addresses/denied-targets.ts'
 import { RaftwayError } from '../errors.ts'
 import { allowedPath } from '../process/allowed-path.ts'
+import { connectIfAllowed } from './allowed-sockets.ts'
 
 /** A target in a definition to which connections are denied. */
 export type Denial = {
-  /** `HOST:PORT` or the path of a file, as in the definition. */
+  /** `HOST:PORT` or the path of a file or socket, as in the definition. */
   readonly target: string
   readonly reason: string
 }
@@ -24,8 +25,9 @@ const TELL_AGAIN_MS = 600_000
 export class TargetGuard {
   readonly #denied: DeniedTargets
   readonly #allowedFolders: readonly string[]
+  readonly #sockets: DenyList['sockets']
   readonly #onDenied: (denial: Denial) => void
-  /** By `HOST:PORT`. */
+  /** By `Denial.target`. */
   readonly #denials = new BoundedMap<
     string,
     { readonly reason: string; readonly toldAtMs: number }
@@ -35,6 +37,7 @@ export class TargetGuard {
   constructor(places: DenyList, onDenied: (denial: Denial) => void) {
     this.#denied = new DeniedTargets(places, { networkInterfaces })
     this.#allowedFolders = places.allowedFolders ?? []
+    this.#sockets = places.sockets
     this.#onDenied = onDenied
   }
 
@@ -58,9 +61,17 @@ export class TargetGuard {
     throw this.#refusal(path, reason)
   }
 
-  /** Returns why a target was denied when it was last dialled, or null. */
-  denialOf(host: string, port: number): string | null {
-    return this.#denials.get(`${host}:${port}`)?.reason ?? null
+  /** Connects to a Unix socket: see `connectIfAllowed`. Throws UPSTREAM_DENIED for a denied one. */
+  withSocketPath(path: string, connect: (path: string) => Socket): Socket {
+    const result = connectIfAllowed(path, this.#sockets, connect)
+    if (typeof result === 'string') throw this.#refusal(path, result)
+    this.#denials.delete(path)
+    return result
+  }
+
+  /** Returns why a target was denied when it was last dialled, or null. `target`: as in `Denial`. */
+  denialOf(target: string): string | null {
+    return this.#denials.get(target)?.reason ?? null
   }
 
   #lookUp(

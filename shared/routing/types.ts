@@ -248,6 +248,8 @@ export type CompiledTarget = {
   readonly port: number
   /** The name that a TLS target must have in its certificate. It is the host, unless discovery found the target under another name. */
   readonly serverName: string
+  /** Set for a Unix socket. The host is then `localhost`, and the port 0. */
+  readonly socketPath?: string
   /** The Host header for this target. */
   readonly authority: string
   readonly weight: number

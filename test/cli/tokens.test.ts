@@ -138,6 +138,22 @@ test('a token with --targets applies only definitions that connect to them', asy
   expect([exit, said]).toEqual([7, expect.stringContaining('connects to b.test:443')])
 })
 
+test('a token with --targets may use only the Unix sockets that it lists', async () => {
+  const listed = 'localhost,0.0.0.0/0,unix:/run/a/,unix:/run/one.sock'
+  const made = await node.run(`token create --role editor --name sockets --targets ${listed}`)
+  for (const [url, exit] of [
+    ['unix:/run/a/app.sock', 0],
+    ['unix:///run/one.sock', 0],
+    ['unix:/run/ab/app.sock', 7],
+    ['unix:/run/one.sock2', 7],
+    ['unix:/run/a/../b/app.sock', 8],
+  ] as const) {
+    const stdin = JSON.stringify({ kind: 'Upstream', name: 'local', spec: { targets: [{ url }] } })
+    const applied = await node.run('apply -f -', { stdin, env: { RAFTWAY_TOKEN: made.out.trim() } })
+    expect([url, applied.exit]).toEqual([url, exit])
+  }
+})
+
 test('labels and hosts of a token are validated before it is created', async () => {
   for (const [line, exit, said] of [
     ['--role editor --hosts b.example', 2, '--only-label'],

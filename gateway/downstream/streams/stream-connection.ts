@@ -1,4 +1,4 @@
-import { connect, type Socket } from 'node:net'
+import type { Socket } from 'node:net'
 import type { TargetGuard } from '../../../shared/net/target-guard.ts'
 import type { ErrorCode } from '../../../shared/errors.ts'
 import type { CompiledStream } from '../../../shared/routing/streams.ts'
@@ -12,7 +12,7 @@ import { writeProxyHeader } from '../../http/proxy-protocol/write-proxy-header.t
 import type { ConnectionRecord } from '../../request/records/request-record.ts'
 import { Splice, type SpliceOwner } from '../../request/splice.ts'
 import { REFUSED } from '../../upstream/breaker.ts'
-import { failureOf } from '../../upstream/connections/dial.ts'
+import { connectPlain, failureOf } from '../../upstream/connections/dial.ts'
 import { TIMED_OUT, type UpstreamFailure } from '../../upstream/connections/upstream-connection.ts'
 import { usualReason } from '../../../shared/traffic-messages.ts'
 import {
@@ -184,10 +184,10 @@ export class StreamConnection implements SpliceOwner {
   }
 
   /** Connects to a target. Returns null if that is not allowed; another attempt may already have started. */
-  #dial({ host, port }: CompiledTarget): Socket | null {
+  #dial(target: CompiledTarget): Socket | null {
     try {
-      const options = { host, port, noDelay: true, keepAlive: true, allowHalfOpen: true }
-      return connect({ ...options, ...this.#dependencies.guard.dialOptions(host, port) })
+      const options = { noDelay: true, keepAlive: true, allowHalfOpen: true }
+      return connectPlain(target, this.#dependencies.guard, options)
     } catch (error) {
       this.#attemptFailed(failureOf(error))
       return null

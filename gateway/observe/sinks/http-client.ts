@@ -28,6 +28,8 @@ type Call = {
 export class SinkClient {
   readonly #tls: TlsSource
   readonly #guard: TargetGuard
+  /** Identifies the connections that have one version of the client certificate. */
+  #pool = { tlsVersion: 1 }
 
   constructor(url: string, tls: UpstreamTls | undefined, guard: TargetGuard) {
     this.#tls = tlsSourceOf(new URL(url).hostname, tls, guard)
@@ -36,12 +38,15 @@ export class SinkClient {
 
   /** Posts a body. Returns the text of the response. Throws RecordsRefused if the server rejects the body permanently. */
   async post(call: Call): Promise<string> {
+    this.#tls.refresh()
+    // The old connections close when they are idle.
+    if (this.#tls.version > this.#pool.tlsVersion) this.#pool = { tlsVersion: this.#tls.version }
     const { status, text } = await httpRequest({
       ...call,
       method: 'POST',
       guard: this.#guard,
       tls: () => this.#tls.get(),
-      pool: this,
+      pool: this.#pool,
       timeoutMs: SINK_RESPONSE_MS_MAX,
       responseBytesMax: SINK_RESPONSE_BYTES_MAX,
     })
@@ -52,7 +57,7 @@ export class SinkClient {
   }
 
   async close(): Promise<void> {
-    await closePool(this)
+    await closePool(this.#pool)
   }
 }
 

@@ -1,7 +1,7 @@
 import { assert } from '../../../shared/assert.ts'
 import type { CompiledUpstream } from '../../../shared/routing/types.ts'
 import type { ByteStream, CutOff, ExchangeHandler, ResponseWriter } from '../../http/exchange.ts'
-import { grpcLines, grpcTimeoutMs, isGrpcType } from '../../http/grpc.ts'
+import { grpcLines, grpcTimeoutMs, isGrpcType, isPastDeadline } from '../../http/grpc.ts'
 import type { RouteHolder } from '../route-drain.ts'
 import type { Fields } from '../../../shared/http1/fields.ts'
 import { finalReply } from '../final-reply.ts'
@@ -243,7 +243,11 @@ export class Forwarding implements ExchangeHandler, HedgeOwner, BodyOwner, Route
   }
 
   onError(failure: UpstreamFailure): void {
+    const { exchange, isGrpc, startedAtMs } = this.#context
     if (this.#phase === 'uploading') this.#endUpload()
+    // grpc-go resets an expired call, which can arrive before our own timer fires.
+    else if (isGrpc && isPastDeadline(exchange, this.#services.now() - startedAtMs))
+      this.#onDeadline()
     else this.#attemptFailed(failure, false)
   }
 
@@ -459,7 +463,8 @@ export class Forwarding implements ExchangeHandler, HedgeOwner, BodyOwner, Route
 
   /** Sends the request once more, with a new credential. This is not a retry: the target is healthy. False: it cannot be sent again. */
   #replay(): boolean {
-    if (this.#isReplayed || this.#isBodyGone) return false
+    const isForbidden = this.#compiled.spec.retries?.attempts === 0
+    if (isForbidden || this.#isReplayed || this.#isBodyGone) return false
     this.#isReplayed = true
     this.#call?.abort()
     this.#dropHedge()

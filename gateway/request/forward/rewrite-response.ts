@@ -7,7 +7,8 @@ const VIA_LINE = `Via: ${VIA}\r\n`
 
 /**
  * The response header lines for the client: the target's end-to-end fields, unchanged and in order, then Via. Adds Date (RFC
- * 9110 6.6.1) and X-Request-Id if the target sent none. Without Content-Length and Transfer-Encoding.
+ * 9110 6.6.1) and X-Request-Id if the target sent none. Without Content-Length and Transfer-Encoding, and without Alt-Svc,
+ * which would send clients to the target's ports on the gateway's host (RFC 7838 3).
  */
 export function rewriteResponse(
   given: Fields,
@@ -32,7 +33,7 @@ export function rewriteResponse(
     if (id === FIELD.X_REQUEST_ID) hasId = true
     if (id === FIELD.CONNECTION) named = namedByConnection(given.valueAt(i), named)
     else if (id === FIELD.VIA) via = via === '' ? given.valueAt(i) : `${via}, ${given.valueAt(i)}`
-    else if (id !== FIELD.CONTENT_LENGTH && !isHopByHop(id)) continue
+    else if (id !== FIELD.CONTENT_LENGTH && id !== FIELD.ALT_SVC && !isHopByHop(id)) continue
     lines += given.lines(run, i)
     run = i + 1
   }

@@ -6,6 +6,7 @@ import {
   signedCall,
   type SecretRefusal,
 } from './call-with-secrets.ts'
+import { grpcTimeoutMs } from '../../http/grpc.ts'
 import type { Exchange } from '../../http/exchange.ts'
 import { writeProxyHeader } from '../../http/proxy-protocol/write-proxy-header.ts'
 import type { PluginPhases, RequestContext, TargetCredential } from '../context.ts'
@@ -19,6 +20,8 @@ import type {
 } from '../../upstream/connections/upstream-connection.ts'
 
 const VIA_FIELD = ['via']
+/** Lets the deadline of a gRPC call expire before the timeouts that it replaces. Those would count against the target. */
+const AFTER_DEADLINE_MS = 1_000
 
 /**
  * Creates the call for one attempt, which the caller starts. The target counts it as in flight until `callEnded`, even if it is refused.
@@ -33,6 +36,10 @@ export function callTarget(
   const { exchange, route } = context
   const { bodyLength, method, upgrade } = context.outgoing
   const timeouts = route === null ? null : route.traits.timeouts
+  const { firstByteMs, idleMs } = callTimeouts(
+    upstream,
+    context.isGrpc ? grpcTimeoutMs(exchange) : null,
+  )
   context.attempt.target = target.origin
   context.attempt.count += 1
   context.attempt.hasCredential = credential !== null
@@ -59,8 +66,8 @@ export function callTarget(
     upgrade,
     needsHttp2: context.isGrpc,
     proxyHeader: upstream.proxyProtocol === 'none' ? null : proxyHeaderOf(exchange, upstream),
-    firstByteMs: timeouts?.firstByteMs ?? upstream.firstByteMs,
-    idleMs: timeouts?.idleMs ?? context.outgoing.idleMs ?? upstream.idleMs,
+    firstByteMs: timeouts?.firstByteMs ?? firstByteMs,
+    idleMs: timeouts?.idleMs ?? context.outgoing.idleMs ?? idleMs,
     context,
   }
   const { secrets } = context.outgoing
@@ -69,6 +76,20 @@ export function callTarget(
   return secrets === null
     ? signedCall(outgoing, handler)
     : callWithSecrets(secrets, outgoing, handler)
+}
+
+/** The timeouts of an upstream for a call with a deadline of `callMs`, or none. A longer deadline replaces those that are defaults. */
+export function callTimeouts(
+  upstream: CompiledUpstream,
+  callMs: number | null,
+): Pick<CompiledUpstream, 'firstByteMs' | 'idleMs'> {
+  if (callMs === null) return upstream
+  const { timeouts } = upstream.spec
+  const ms = callMs + AFTER_DEADLINE_MS
+  return {
+    firstByteMs: timeouts?.firstByteMs ?? Math.max(upstream.firstByteMs, ms),
+    idleMs: timeouts?.idleMs ?? Math.max(upstream.idleMs, ms),
+  }
 }
 
 /** Asks the route's plugins for the credential of an attempt. Null: there is none. A promise never rejects. */

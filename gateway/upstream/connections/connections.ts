@@ -48,13 +48,13 @@ export class Connections implements UpstreamConnections {
     const { origin, serverName } = target
     const responses = Object.values(upstream.responses).join(' ')
     const tls = upstream.tls === null ? '' : JSON.stringify(upstream.tls)
-    const key = `${protocol} ${proxyProtocol} ${origin} ${serverName} ${connectMs} ${connectionsMax} ${keepAliveMs} ${connectionAgeMs} ${responses} ${tls}`
+    const key = `${protocol} ${proxyProtocol} ${origin} ${serverName} ${connectMs} ${connectionsMax} ${keepAliveMs} ${connectionAgeMs} ${upstream.retries > 0} ${responses} ${tls}`
     const shared = this.#pools.get(key) ?? this.#makePool(key, target, upstream)
     shared.users += 1
     const guard = this.#guard
     return {
       get denied() {
-        return guard.denialOf(target.host, target.port)
+        return guard.denialOf(target.socketPath ?? `${target.host}:${target.port}`)
       },
       call: shared.pool.call.bind(shared.pool),
       release: () => this.#release(shared),

@@ -1,10 +1,15 @@
-import { connect as connectTcp, type OnReadOpts, type Socket } from 'node:net'
+import {
+  connect as connectTcp,
+  type OnReadOpts,
+  type Socket,
+  type SocketConstructorOpts,
+} from 'node:net'
 import type { ConnectionOptions } from 'node:tls'
 import { closedOnError } from '../../../shared/net/closed-on-error.ts'
 import type { TargetGuard } from '../../../shared/net/target-guard.ts'
 import { describeConnectionFailure } from '../../../shared/net/connection-failure.ts'
 import type { CompiledTarget } from '../../../shared/routing/types.ts'
-import type { TlsSource } from './target-tls.ts'
+import type { TargetTls } from './target-tls.ts'
 import type { UpstreamFailure } from './upstream-connection.ts'
 
 /** How to connect to a target. */
@@ -14,7 +19,8 @@ export type DialOptions = {
   readonly onread: OnReadOpts | null
   /** The TLS session of an earlier connection to the target, for resumption. */
   readonly session: Buffer | null
-  readonly tls: Pick<TlsSource, 'get'>
+  /** Null: the target does not use TLS. */
+  readonly tls: TargetTls | null
   /** ALPN protocols to offer, in order of preference. */
   readonly protocols: readonly ('http/1.1' | 'h2')[]
   /** PROXY protocol header, sent before TLS. Null: none. Cannot be combined with `onread`. */
@@ -24,40 +30,49 @@ export type DialOptions = {
 /**
  * Starts a connection to a target. The event `readyEvent` reports that it is open. A TLS target must present a
  * certificate for its configured name. SNI carries that name too, whatever Host the client sent. Throws like
- * `TlsSource` and `TargetGuard`.
+ * `TargetGuard`.
  */
 export function dial(
   target: CompiledTarget,
   { guard, onread, session, tls, protocols, proxyHeader }: DialOptions,
 ): Socket {
-  const { host, port } = target
   const common = {
-    host,
-    port,
-    ...guard.dialOptions(host, port),
     noDelay: true,
     keepAlive: true,
     allowHalfOpen: onread === null,
     ...(onread === null ? {} : { onread }),
   }
-  if (!target.isTls) {
-    const socket = connectTcp(common)
+  if (tls === null) {
+    const socket = connectPlain(target, guard, common)
     if (proxyHeader !== null) socket.write(proxyHeader)
     return socket
   }
+  const { host, port } = target
+  const overTcp = { ...common, host, port, ...guard.dialOptions(host, port) }
   const options: ConnectionOptions = {
-    ...common,
+    ...overTcp,
     ALPNProtocols: [...protocols],
-    ...tls.get(),
+    ...tls,
     ...(session === null ? {} : { session }),
   }
   const { connect: connectTls } = process.getBuiltinModule('node:tls')
   if (proxyHeader === null) return closedOnError(connectTls(options))
-  const socket = connectTcp(common)
+  const socket = connectTcp(overTcp)
   socket.write(proxyHeader)
   const secured = connectTls({ ...options, socket })
   socket.on('error', (error) => secured.destroy(error))
   return closedOnError(secured)
+}
+
+/** Starts a connection without TLS, over TCP or to a Unix socket. Throws like `TargetGuard`. */
+export function connectPlain(
+  { host, port, socketPath }: CompiledTarget,
+  guard: TargetGuard,
+  options: SocketConstructorOpts,
+): Socket {
+  if (socketPath === undefined)
+    return connectTcp({ ...options, host, port, ...guard.dialOptions(host, port) })
+  return guard.withSocketPath(socketPath, (path) => connectTcp({ ...options, path }))
 }
 
 /** The event that reports an open connection: after the TLS handshake if the target uses TLS. */

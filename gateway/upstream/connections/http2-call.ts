@@ -9,7 +9,7 @@ import { isRefused, readFields, readTrailers } from '../../http/http2/raw-fields
 import { acceptOf, isWebSocket, takeKey } from '../../http/http2/websocket.ts'
 import { duplexOf } from '../../http/http2/stream-duplex.ts'
 import { statusOf } from './http2-status.ts'
-import type { PoolSettings } from './pool-settings.ts'
+import { STALE_CLOSE_MS_MAX, type PoolSettings } from './pool-settings.ts'
 import { KeptBody } from './kept-body.ts'
 import { isIdempotent } from '../retry-policy.ts'
 import type { TargetSession } from './target-session.ts'
@@ -24,11 +24,14 @@ import { markRelayed } from '../../http/relayed.ts'
 
 /** The part of the pool that a call uses. */
 type CallPool = {
-  readonly settings: Pick<PoolSettings, 'target' | 'deadlines' | 'responses'>
+  readonly settings: Pick<PoolSettings, 'target' | 'deadlines' | 'responses' | 'replaysStale'>
   readonly dispatch: (call: Http2Call) => void
   readonly replay: (call: Http2Call) => boolean
   readonly forget: (call: Http2Call) => void
 }
+
+/** If a call is cancelled after its connection was silent for this long, further calls get a new connection. */
+const SILENCE_MS_MAX = 10_000
 
 const EVICTED: UpstreamFailure = {
   code: 'UPSTREAM_BUSY',
@@ -50,6 +53,11 @@ export class Http2Call implements UpstreamCall, StreamHandler {
   /** `uploading`: the response is complete, and the rest of the request body is still being sent. */
   #phase: 'waiting' | 'ready' | 'started' | 'uploading' | 'over' = 'waiting'
   #interims = 0
+  /** When the call was sent, and `messageFrames` of its connection at that time. */
+  #takenAtMs = 0
+  #framesAtStart = 0
+  /** The response has no content, whatever the target sends. */
+  #isEmpty = false
   /** Null without a body. */
   readonly #kept: KeptBody | null
   #isRequestWhole: boolean
@@ -123,6 +131,9 @@ export class Http2Call implements UpstreamCall, StreamHandler {
 
   abort(): void {
     if (this.#phase === 'over') return
+    // If all calls end by their deadline, nothing else would notice a dead connection.
+    const isSilent = this.#session?.messageFrames === this.#framesAtStart
+    if (isSilent && this.#waitedMs > SILENCE_MS_MAX) this.#session?.release()
     this.#stop()
     if (this.#stream === null) this.#pool.forget(this)
     else this.#cancel()
@@ -142,6 +153,8 @@ export class Http2Call implements UpstreamCall, StreamHandler {
     this.#session = session
     this.#stream = stream
     this.#deadline.set(this.#isContinueDue ? CONTINUE_MS : firstByteMs)
+    this.#takenAtMs = this.#deadline.setAtMs
+    this.#framesAtStart = session.messageFrames
     if (this.#phase === 'waiting') {
       this.#phase = 'ready'
       this.#handler.onReady()
@@ -181,6 +194,7 @@ export class Http2Call implements UpstreamCall, StreamHandler {
   }
 
   onData(bytes: Buffer, from: number, to: number): boolean {
+    if (this.#isEmpty) return this.#dropData()
     const isFlowing = this.#handler.onData(bytes, from, to)
     if (this.#phase !== 'started') return true
     // While we wait for the client, its connection has its own timeout.
@@ -228,6 +242,8 @@ export class Http2Call implements UpstreamCall, StreamHandler {
     // RFC 9110 9.2.2: like an idle HTTP/1.1 connection that the target closed.
     const isStale =
       cause === 'lost' &&
+      this.#pool.settings.replaysStale &&
+      this.#waitedMs <= STALE_CLOSE_MS_MAX &&
       this.#session?.isUsed === true &&
       this.request.upgrade === null &&
       isIdempotent(this.request.method)
@@ -240,6 +256,17 @@ export class Http2Call implements UpstreamCall, StreamHandler {
     const violation = this.#session?.violation ?? null
     if (violation !== null) this.#refuse(violation)
     else this.onError(isEvicted ? EVICTED : failureOfClose(code, cause))
+  }
+
+  get #waitedMs(): number {
+    return this.#pool.settings.deadlines.now() - this.#takenAtMs
+  }
+
+  /** Deno 2.9 and granian 2.8 send a body after HEAD. It may be endless, so the response ends here. */
+  #dropData(): true {
+    this.onEnd(null)
+    if (this.#stream?.isSent === true) this.#cancel()
+    return true
   }
 
   /** RFC 9110 10.1.1: a proxy may send `100 Continue` itself. */
@@ -290,7 +317,8 @@ export class Http2Call implements UpstreamCall, StreamHandler {
       this.#refuse('Content-Length does not match the length of the body')
       return
     }
-    this.#stream?.expectLength(expected ?? Infinity)
+    this.#isEmpty = isEmpty
+    if (!isEmpty) this.#stream?.expectLength(length ?? Infinity)
     this.#phase = 'started'
     this.#kept?.drop()
     this.#deadline.set(this.request.idleMs)
@@ -334,6 +362,7 @@ export class Http2Call implements UpstreamCall, StreamHandler {
 
   /** After CANCEL, a target on node:http2 sees a normal end of the request. So an incomplete request gets another code. */
   #cancel(): void {
+    if (this.#stream?.isClosed === false) this.#session?.noteReset()
     this.#stream?.reset(this.#stream.isSent ? ERROR.CANCEL : ERROR.INTERNAL_ERROR)
   }
 }

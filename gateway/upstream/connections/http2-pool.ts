@@ -56,6 +56,9 @@ export class Http2Pool {
 
   /** Sends a call on a connection with a free stream, or queues it. */
   dispatch(call: Http2Call): void {
+    this.settings.tls.refresh()
+    // Older connections come first, so they have the older certificates.
+    while (this.#ready[0]?.isOutdated === true) this.#ready[0].release()
     const free = this.#ready.find((session) => session.hasRoom)
     if (free !== undefined) {
       call.onTaken(free)
@@ -89,10 +92,10 @@ export class Http2Pool {
     if (this.#isClosing) session.release()
   }
 
-  /** A connection attempt failed. If no other connection is open, all waiting calls fail. */
+  /** A connection attempt failed. If no other connection is usable, all waiting calls fail. */
   onConnectFailed(failure: UpstreamFailure): void {
     this.#connecting = null
-    if (this.#ready.length === 0) {
+    if (this.#ready.every((session) => session.isExpiring)) {
       for (const call of this.#waiting.takeAll()) call.onError(failure)
     }
     this.#checkEmpty()
@@ -137,7 +140,10 @@ export class Http2Pool {
 
   #connect(): void {
     const isWanted = this.#waiting.length > 0 && this.#connecting === null
-    if (!isWanted || this.#ready.length >= this.#connectionsMax) return
+    if (!isWanted) return
+    // An idle connection that was skipped makes room, and its end leads back here.
+    if (this.#ready.length >= this.#connectionsMax)
+      return this.#ready.find((session) => session.isExpiring)?.release()
     try {
       this.#connecting = new TargetSession(this)
     } catch (error) {

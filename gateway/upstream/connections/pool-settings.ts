@@ -1,11 +1,16 @@
+import type { Socket } from 'node:net'
 import type { TargetGuard } from '../../../shared/net/target-guard.ts'
 import { headBounds } from '../../../shared/http1/head-bounds.ts'
 import type { ResponseRules } from '../../http/response-head.ts'
 import type { CompiledTarget, CompiledUpstream } from '../../../shared/routing/types.ts'
 import type { Deadlines } from '../../base/deadlines.ts'
+import { dial, type DialOptions } from './dial.ts'
+import { IdleTimeout } from './idle-timeout.ts'
 import { NO_SECRETS, secretPairOf, TlsSource, type TlsSecrets } from './target-tls.ts'
 
 const AGE_STEPS = 16
+/** A close that crossed a request arrives within one round trip. After this time, the target was working on the request. */
+export const STALE_CLOSE_MS_MAX = 1_000
 
 /** What every pool needs from its worker. */
 export type PoolDependencies = {
@@ -23,7 +28,10 @@ export class PoolSettings {
   readonly keepAliveMs: number
   readonly tls: TlsSource
   readonly responses: ResponseRules
-  #session: { readonly bytes: Buffer | null; readonly secretPair: string | null } | null = null
+  readonly idleTimeout: IdleTimeout
+  /** Whether a request may be sent again if its connection was found closed. The target may have seen it, so `attempts: 0` forbids that. */
+  readonly replaysStale: boolean
+  #session: { readonly bytes: Buffer; readonly tlsVersion: number } | null = null
   readonly #ageMs: number
   #turn = 0
 
@@ -38,6 +46,8 @@ export class PoolSettings {
     this.guard = guard
     this.connectMs = upstream.connectMs
     this.keepAliveMs = upstream.keepAliveMs
+    this.idleTimeout = new IdleTimeout(deadlines.now)
+    this.replaysStale = upstream.retries > 0
     this.tls = new TlsSource(upstream.tls, target.serverName, guard, {
       now: () => deadlines.now(),
       secretPair: () => secretPairOf(upstream.tls, target, secrets),
@@ -50,12 +60,19 @@ export class PoolSettings {
   }
 
   /** From the last TLS handshake, for resumption. A resumed session keeps its client certificate, so a new one discards it. */
-  get session(): Buffer | null {
-    return this.#session?.secretPair === this.tls.secretPair() ? this.#session.bytes : null
+  get #resumable(): Buffer | null {
+    return this.#session?.tlsVersion === this.tls.version ? this.#session.bytes : null
   }
 
-  set session(bytes: Buffer | null) {
-    this.#session = { bytes, secretPair: this.tls.secretPair() }
+  /** Starts a connection with the current client certificate, whose version is then `tls.version`. Throws like `dial`. */
+  dial(options: Pick<DialOptions, 'onread' | 'protocols' | 'proxyHeader'>): Socket {
+    const { guard, target } = this
+    const tls = target.isTls ? this.tls.get() : null
+    const tlsVersion = this.tls.version
+    const socket = dial(target, { ...options, guard, session: this.#resumable, tls })
+    return socket.on('session', (bytes: Buffer) => {
+      if (tlsVersion === this.tls.version) this.#session = { bytes, tlsVersion }
+    })
   }
 
   /**

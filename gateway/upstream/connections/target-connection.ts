@@ -6,8 +6,8 @@ import { BODY, BodyReader } from '../../http/body-reader.ts'
 import { NO_FIELDS } from '../../../shared/http1/fields.ts'
 import { HeadReader, MORE, REFUSED } from '../../../shared/http1/head-reader.ts'
 import { ResponseHead, type ResponseFault } from '../../http/response-head.ts'
-import { dial, failureOf, readyEvent } from './dial.ts'
-import type { PoolSettings } from './pool-settings.ts'
+import { failureOf, readyEvent } from './dial.ts'
+import { STALE_CLOSE_MS_MAX, type PoolSettings } from './pool-settings.ts'
 import type { Http1Call } from './http1-call.ts'
 import { isIdempotent } from '../retry-policy.ts'
 import { RequestWriter } from './request-writer.ts'
@@ -39,6 +39,8 @@ type ConnectionPool = {
   readonly settings: PoolSettings
   /** Whether the last response was HTTP/1.0. */
   isHttp10: boolean
+  /** Whether the target has ever responded. */
+  hasResponded: boolean
   replay(call: Http1Call): boolean
   onConnected(connection: TargetConnection, alone: Http1Call | null): void
   onConnectFailed(failure: UpstreamFailure, alone: Http1Call | null): void
@@ -48,11 +50,17 @@ type ConnectionPool = {
 
 /** One HTTP/1.1 connection to a target. Carries one call at a time. */
 export class TargetConnection {
+  /** When it last became idle, by the worker's clock. */
+  idleSinceMs = 0
   readonly #pool: ConnectionPool
   readonly #socket: Socket
   readonly #request: RequestWriter
   readonly #deadline: Deadline
   readonly #age: Deadline
+  /** The version of its client certificate. */
+  readonly #tlsVersion: number
+  /** When the current call was sent. */
+  #takenAtMs = 0
   /** Past its maximum age: accepts no further calls. */
   #isOld = false
   readonly #head: ResponseHead
@@ -86,24 +94,18 @@ export class TargetConnection {
       alone === null
         ? { buffer: READ_BUFFER, callback: (size: number) => this.#onBytes(READ_BUFFER, size) }
         : null
-    const { guard, session, tls } = pool.settings
-    const socket = dial(pool.settings.target, {
-      guard,
+    const socket = pool.settings.dial({
       onread,
-      session,
-      tls,
       protocols: ['http/1.1'],
       proxyHeader: alone?.request.proxyHeader ?? null,
     })
     this.#socket = socket
+    this.#tlsVersion = pool.settings.tls.version
     this.#request = new RequestWriter(socket)
     this.#deadline = pool.settings.deadlines.create(this)
     this.#deadline.set(pool.settings.connectMs)
     this.#age = pool.settings.deadlines.create({ onDeadline: () => this.#onOld() })
     socket.once(readyEvent(pool.settings.target), () => this.#onConnected())
-    socket.on('session', (session: Buffer) => {
-      pool.settings.session = session
-    })
     socket.on('drain', () => {
       this.#call?.onWritable()
       this.#awaitClient()
@@ -118,7 +120,11 @@ export class TargetConnection {
 
   /** Whether it is idle and can carry a call. */
   get isUsable(): boolean {
-    return this.#step === 'idle' && this.#error === null
+    return this.#step === 'idle' && this.#error === null && !this.#isOutdated
+  }
+
+  get #isOutdated(): boolean {
+    return this.#isOld || this.#tlsVersion !== this.#pool.settings.tls.version
   }
 
   /** Sends a call's request. */
@@ -134,6 +140,7 @@ export class TargetConnection {
     this.#request.begin(request, mustAsk)
     if (this.#past !== 'new' && !this.#request.isWhole) this.#keepBody(call)
     this.#deadline.set(mustAsk ? CONTINUE_MS : request.firstByteMs)
+    this.#takenAtMs = this.#deadline.setAtMs
     call.onReady()
     if (this.#isContinueDue && !mustAsk) this.#sendContinue()
   }
@@ -225,6 +232,7 @@ export class TargetConnection {
     if (this.#step !== 'connecting') return
     this.#step = 'idle'
     this.#deadline.set(this.#pool.settings.keepAliveMs)
+    this.idleSinceMs = this.#deadline.setAtMs
     this.#age.set(this.#pool.settings.nextAgeMs())
     this.#pool.onConnected(this, this.#alone)
     if (this.#call === null) this.#past = 'unused'
@@ -244,7 +252,8 @@ export class TargetConnection {
       return false
     }
     if (call === null) {
-      // Unsolicited bytes. Close, or they would be read as the next response.
+      // Unsolicited bytes, such as a 408. Close, or they would be read as the next response.
+      this.#noteIdleClose()
       this.close()
       return false
     }
@@ -298,6 +307,7 @@ export class TargetConnection {
     else this.#body.beginLength(bodyEnd === 'length' ? (head.framing.contentLength ?? 0) : 0)
     this.#step = 'body'
     this.#pool.isHttp10 = head.minor === 0
+    this.#pool.hasResponded = true
     call.onStart(head.status, head.fields, head.framing.contentLength)
   }
 
@@ -371,9 +381,9 @@ export class TargetConnection {
     const head = this.#head
     if (!this.#request.isWhole) return this.#finishEarly(call, hasSurplus)
     const mayStay =
-      head.isPersistent &&
+      isReusableAfter(head, call.request.method) &&
       !this.#request.hasFailed &&
-      !this.#isOld &&
+      !this.#isOutdated &&
       !hasSurplus &&
       this.#alone === null &&
       !this.#body.endsWithConnection
@@ -391,6 +401,7 @@ export class TargetConnection {
     this.#step = 'idle'
     this.#reader.reset()
     this.#deadline.set(idleMs)
+    this.idleSinceMs = this.#deadline.setAtMs
     // Release the connection before `onEnd`: the handler may start a call that uses it.
     this.#pool.onIdle(this)
     call.onEnd(trailers)
@@ -432,8 +443,14 @@ export class TargetConnection {
       this.#finish(call, false)
       return
     }
-    if (call === null && this.#step !== 'connecting') this.close()
-    else this.#fail('UPSTREAM_UNREACHABLE', 'the target closed the connection')
+    this.#fail('UPSTREAM_UNREACHABLE', 'the target closed the connection')
+  }
+
+  /** The target has ended the connection. That shows its idle timeout if it has not responded since the connection was idle. */
+  #noteIdleClose(): void {
+    const wasIdle = this.#step === 'head' && this.#past !== 'new' && !this.#hasResponse
+    if (wasIdle || this.#step === 'idle')
+      this.#pool.settings.idleTimeout.noteClosed(this.idleSinceMs)
   }
 
   /**
@@ -460,24 +477,39 @@ export class TargetConnection {
 
   #fail(code: ErrorCode, detail: string): void {
     const call = this.#call
-    const isConnecting = this.#step === 'connecting'
-    // Most TLS servers just close a connection that begins with plain HTTP.
-    const mayNeedTls =
-      code === 'UPSTREAM_UNREACHABLE' &&
-      this.#step === 'head' &&
-      this.#past === 'new' &&
-      !this.#pool.settings.target.isTls
+    const step = this.#step
+    if (code === 'UPSTREAM_UNREACHABLE') this.#noteIdleClose()
     this.#call = null
     this.close()
-    if (isConnecting) {
-      this.#pool.onConnectFailed({ code, detail }, this.#alone)
-      return
-    }
-    if (call === null) return
-    // RFC 9110 9.2.2, RFC 9112 9.3.1: the target closed an idle connection and has not seen the request.
-    const isStale = this.#past !== 'new' && !this.#hasResponse && code === 'UPSTREAM_UNREACHABLE'
-    const mayReplay = call.isRepeatable && isIdempotent(call.request.method)
-    if (isStale && mayReplay && this.#pool.replay(call)) return
-    call.onError({ code, detail: mayNeedTls ? `${detail} before any response${TLS_HINT}` : detail })
+    if (step === 'connecting') this.#pool.onConnectFailed({ code, detail }, this.#alone)
+    else if (call === null) return
+    else if (code === 'UPSTREAM_UNREACHABLE' && !this.#hasResponse) this.#onUnanswered(call, detail)
+    else call.onError({ code, detail })
   }
+
+  /** The connection ended before the first byte of the response. */
+  #onUnanswered(call: Http1Call, cause: string): void {
+    const { deadlines, replaysStale, target } = this.#pool.settings
+    const waitedMs = deadlines.now() - this.#takenAtMs
+    let detail = cause
+    if (waitedMs > STALE_CLOSE_MS_MAX) {
+      detail += ` ${Math.round(waitedMs / 1_000)} s after the request, without a response`
+    } else if (this.#past !== 'new') {
+      // RFC 9110 9.2.2, RFC 9112 9.3.1: the target closed an idle connection, and has probably not seen the request.
+      const mayReplay = replaysStale && call.isRepeatable && isIdempotent(call.request.method)
+      if (mayReplay && this.#pool.replay(call)) return
+    } else if (!target.isTls && !this.#pool.hasResponded && target.socketPath === undefined) {
+      // Most TLS servers just close a connection that begins with plain HTTP.
+      detail += ` before any response${TLS_HINT}`
+    }
+    call.onError({ code: 'UPSTREAM_UNREACHABLE', detail })
+  }
+}
+
+/**
+ * Whether a connection can carry another call after this response. uvicorn 0.58 closes unannounced after a 500. daphne 4.2 and
+ * waitress 3.0 send a streamed body even after HEAD, which would be read as the next response.
+ */
+function isReusableAfter({ framing, isPersistent, status }: ResponseHead, method: string): boolean {
+  return isPersistent && status !== 500 && !(framing.isChunked && method === 'HEAD')
 }

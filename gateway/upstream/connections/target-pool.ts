@@ -21,6 +21,8 @@ export class TargetPool {
   readonly settings: PoolSettings
   /** Whether the last response was HTTP/1.0. Such a target does not support `100 Continue`. */
   isHttp10 = false
+  /** Whether the target has ever responded. */
+  hasResponded = false
   readonly #connectionsMax: number
   /** With the PROXY protocol, each connection belongs to one client, so it serves one call. */
   readonly #isForOne: boolean
@@ -75,8 +77,8 @@ export class TargetPool {
       if (apart !== null) this.#apart.add(apart)
       return
     }
-    for (let free = this.#idle.pop(); free !== undefined; free = this.#idle.pop()) {
-      if (!free.isUsable) continue
+    const free = this.#takeIdle()
+    if (free !== null) {
       free.take(call)
       return
     }
@@ -157,6 +159,23 @@ export class TargetPool {
     this.#checkEmpty()
   }
 
+  /** Returns the most recently used connection that is safe to use. Those near the target's idle timeout stay in the list. */
+  #takeIdle(): TargetConnection | null {
+    const { idleTimeout, tls } = this.settings
+    tls.refresh()
+    const oldest = this.#idle[0]
+    if (oldest !== undefined) idleTimeout.noteOpen(oldest.idleSinceMs)
+    for (let free = this.#idle.pop(); free !== undefined; free = this.#idle.pop()) {
+      if (idleTimeout.isNear(free.idleSinceMs)) {
+        this.#idle.push(free)
+        return null
+      }
+      if (free.isUsable) return free
+      free.close()
+    }
+    return null
+  }
+
   #connect(): void {
     if (this.#isForOne) {
       this.#connectEach()
@@ -168,6 +187,8 @@ export class TargetPool {
       this.#connecting += 1
       this.#open.add(connection)
     }
+    // The limit is reached. An idle connection that was skipped makes room, and its end leads back here.
+    if (this.#connecting < this.#waiting.length) this.#idle.shift()?.close()
   }
 
   #connectEach(): void {

@@ -7,7 +7,7 @@ import type { Http2Stream, StreamHandler } from '../../http/http2/stream.ts'
 import { FrameSocket } from '../../http/http2/frame-socket.ts'
 import { UNREAD } from '../../http/http2/unread.ts'
 import type { Deadline } from '../../base/deadlines.ts'
-import { dial, failureOf, readyEvent } from './dial.ts'
+import { failureOf, readyEvent } from './dial.ts'
 import { outliveFailedWrites } from './failed-writes.ts'
 import type { PoolSettings } from './pool-settings.ts'
 import { READ_BUFFER } from './target-connection.ts'
@@ -15,6 +15,12 @@ import { TIMED_OUT, type UpstreamFailure, type UpstreamRequest } from './upstrea
 
 /** Concurrent requests on one HTTP/2 connection to a target, if it allows as many. */
 const HTTP2_TARGET_STREAMS_MAX = 256
+/**
+ * After this many resets within RESET_WINDOW_MS, a connection takes no further calls. Servers end a connection with too many, including
+ * the streams of other clients.
+ */
+const RESETS_PER_WINDOW_MAX = 100
+const RESET_WINDOW_MS = 30_000
 
 /** `leaving`: accepts no further calls, and closes after the last one. `closing`: waits for the target to close too. */
 type Step = 'connecting' | 'ready' | 'leaving' | 'closing' | 'gone'
@@ -43,19 +49,24 @@ export class TargetSession implements EngineEvents {
   #isUsed = false
   /** A PING is in flight. */
   #isAsked = false
+  /** `messageFrames` when the last PING was acknowledged. */
+  #framesAtPing = -1
+  /** When it last became idle, and `messageFrames` at that time. */
+  #idleSinceMs = 0
+  #framesAtIdle = 0
+  #resets = 0
+  #resetsSinceMs = -Infinity
+  /** The version of its client certificate. */
+  readonly #tlsVersion: number
   #error: Error | null = null
   #violation: string | null = null
 
   /** Throws like `dial`. */
   constructor(pool: SessionPool) {
     this.#pool = pool
-    const { guard, session, tls } = pool.settings
     const protocols = pool.onHttp1 === null ? (['h2'] as const) : (['h2', 'http/1.1'] as const)
-    const socket = dial(pool.settings.target, {
-      guard,
+    const socket = pool.settings.dial({
       onread: { buffer: READ_BUFFER, callback: (size) => this.#onBytes(size) },
-      session,
-      tls,
       protocols,
       proxyHeader: null,
     })
@@ -63,23 +74,39 @@ export class TargetSession implements EngineEvents {
     this.#deadline.set(pool.settings.connectMs)
     this.#age = pool.settings.deadlines.create({ onDeadline: () => this.release() })
     this.#socket = socket
+    this.#tlsVersion = pool.settings.tls.version
     socket.once(readyEvent(pool.settings.target), () => this.#onConnected())
-    socket.on('session', (made: Buffer) => {
-      pool.settings.session = made
-    })
     socket.on('error', (error) => {
       this.#error ??= error
     })
     // RFC 9113 has no half-closed connections.
-    socket.on('end', () => this.#destroy('the connection closed'))
-    socket.on('close', () => this.#destroy('the connection closed'))
+    socket.on('end', () => this.#onClosed())
+    socket.on('close', () => this.#onClosed())
   }
 
   /** Whether it can carry another call. */
   get hasRoom(): boolean {
     if (this.#step !== 'ready') return false
     const { streamCount, peer } = this.#engine
-    return streamCount < Math.min(peer.streamsMax, HTTP2_TARGET_STREAMS_MAX)
+    return streamCount < Math.min(peer.streamsMax, HTTP2_TARGET_STREAMS_MAX) && !this.isExpiring
+  }
+
+  /** Whether it is idle, and the target may be about to close it. */
+  get isExpiring(): boolean {
+    const { idleTimeout } = this.#pool.settings
+    if (this.#engine.streamCount > 0) return false
+    idleTimeout.noteOpen(this.#idleSinceMs)
+    return idleTimeout.isNear(this.#idleSinceMs)
+  }
+
+  /** Whether its client certificate has been replaced. */
+  get isOutdated(): boolean {
+    return this.#tlsVersion !== this.#pool.settings.tls.version
+  }
+
+  /** HEADERS and DATA frames that the target has sent. */
+  get messageFrames(): number {
+    return this.#engine.messageFrames
   }
 
   /** Whether the target accepts WebSocket on a stream (RFC 8441 3). */
@@ -114,12 +141,26 @@ export class TargetSession implements EngineEvents {
 
   /**
    * Sends a PING after a response timed out. If the target is dead, further calls must not wait for this connection.
+   * gRPC servers end a connection that pings repeatedly while they send nothing (gRPC proposal A8). So in place of a second PING,
+   * further calls get a new connection.
    */
   ask(): void {
     if (this.#isAsked || !this.#isOpen) return
+    if (this.messageFrames === this.#framesAtPing) return this.release()
     this.#isAsked = true
     this.#deadline.set(this.#pool.settings.connectMs)
     this.#engine.ping()
+  }
+
+  /** A call is about to reset its stream. */
+  noteReset(): void {
+    const nowMs = this.#pool.settings.deadlines.now()
+    if (nowMs - this.#resetsSinceMs > RESET_WINDOW_MS) {
+      this.#resetsSinceMs = nowMs
+      this.#resets = 0
+    }
+    this.#resets += 1
+    if (this.#resets >= RESETS_PER_WINDOW_MAX) this.release()
   }
 
   /** Accepts no further calls. Calls in flight may finish. */
@@ -151,6 +192,7 @@ export class TargetSession implements EngineEvents {
   }
 
   onPingAck(): void {
+    this.#framesAtPing = this.messageFrames
     this.#isAsked = false
     this.#rest()
   }
@@ -207,10 +249,20 @@ export class TargetSession implements EngineEvents {
   #rest(): void {
     if (!this.#isOpen) return
     const isIdle = this.#engine.streamCount === 0
-    if (isIdle && this.#step === 'leaving') this.#close()
-    else if (this.#isAsked) return
-    else if (isIdle) this.#deadline.set(this.#pool.settings.keepAliveMs)
+    if (isIdle && this.#step === 'leaving') return this.#close()
+    if (isIdle) {
+      this.#idleSinceMs = this.#pool.settings.deadlines.now()
+      this.#framesAtIdle = this.messageFrames
+    }
+    if (this.#isAsked) return
+    if (isIdle) this.#deadline.set(this.#pool.settings.keepAliveMs)
     else this.#deadline.clear()
+  }
+
+  #onClosed(): void {
+    if (this.#step === 'ready' && this.messageFrames === this.#framesAtIdle)
+      this.#pool.settings.idleTimeout.noteClosed(this.#idleSinceMs)
+    this.#destroy('the connection closed')
   }
 
   #close(): void {

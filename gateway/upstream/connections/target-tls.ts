@@ -9,8 +9,10 @@ import { CERTIFICATES_CHARS_MAX } from '../../../shared/limits.ts'
 import type { CompiledTarget } from '../../../shared/routing/types.ts'
 import { tryParseJson } from '../../../shared/text/json.ts'
 
-/** Age at which files of client certificates are read again, when a new connection is made. */
-const CLIENT_CERTIFICATE_MS = 60_000
+/** How often a client certificate is checked for a renewal while its connections are in use. */
+const RENEWAL_CHECK_MS = 1_000
+/** How long the last client certificate is kept while its files are unusable. A renewal writes them one after the other. */
+const RENEWAL_GRACE_MS = 60_000
 
 /** TLS options for connections to a target. */
 export type TargetTls = {
@@ -124,19 +126,23 @@ function readSmallFile(path: string): Buffer {
   throw new Error(`${path} has more than ${CERTIFICATES_CHARS_MAX} bytes (CERTIFICATES_CHARS_MAX)`)
 }
 
-/** TLS options shared by all connections of a pool. A client certificate from files is read again from time to time,
- * and one from a Secret when it changes. */
+/** TLS options shared by all connections of a pool. They follow renewals of the client certificate. */
 export class TlsSource {
-  /** See `secretPairOf`. */
-  readonly secretPair: () => string | null
+  /** Increases when the client certificate changes, or can no longer be used. */
+  version = 0
   readonly #tls: UpstreamTls | null
   readonly #serverName: string
   readonly #guard: TargetGuard
   readonly #now: () => number
+  readonly #secretPair: () => string | null
   #made: TargetTls | null = null
-  #madeAtMs = 0
-  #madeWith: string | null = null
+  /** The `#stamp` of `#made`. */
+  #madeFrom: string | null = null
+  #checkedAtMs = 0
+  /** When `#made` was last found to be current. */
+  #currentAtMs = 0
 
+  /** `secretPair`: see `secretPairOf`. */
   constructor(
     tls: UpstreamTls | null,
     serverName: string,
@@ -146,26 +152,53 @@ export class TlsSource {
       secretPair = () => null,
     }: { readonly now: () => number; readonly secretPair?: () => string | null },
   ) {
-    this.secretPair = secretPair
+    this.#secretPair = secretPair
     this.#guard = guard
     this.#tls = tls
     this.#serverName = serverName
     this.#now = now
   }
 
-  /** Throws like `targetTls`. */
+  /** The options for a new connection. Throws like `targetTls`. */
   get(): TargetTls {
-    const secretPair = this.secretPair()
-    const isOld = this.#now() - this.#madeAtMs > CLIENT_CERTIFICATE_MS
-    if (
-      this.#made === null ||
-      secretPair !== this.#madeWith ||
-      (isOld && this.#tls?.clientCertificate !== undefined)
-    ) {
-      this.#made = targetTls(this.#tls, this.#serverName, this.#guard, secretPair)
-      this.#madeWith = secretPair
-      this.#madeAtMs = this.#now()
+    if (this.#tls?.clientCertificate !== undefined) this.#check()
+    return this.#made ?? this.#make(this.#stamp())
+  }
+
+  /** Updates `version`, at most once in RENEWAL_CHECK_MS. Call it before an open connection is reused. */
+  refresh(): void {
+    if (this.#tls?.clientCertificate === undefined) return
+    if (this.#now() - this.#checkedAtMs >= RENEWAL_CHECK_MS) this.#check()
+  }
+
+  #check(): void {
+    if (this.#made === null) return
+    this.#checkedAtMs = this.#now()
+    try {
+      const stamp = this.#stamp()
+      if (stamp === this.#madeFrom) this.#currentAtMs = this.#checkedAtMs
+      else this.#make(stamp)
+    } catch {
+      const hasFiles = 'certFile' in (this.#tls?.clientCertificate ?? {})
+      if (hasFiles && this.#checkedAtMs - this.#currentAtMs < RENEWAL_GRACE_MS) return
+      // The next connection reports the reason.
+      this.#made = null
+      this.version += 1
     }
+  }
+
+  #make(stamp: string | null): TargetTls {
+    this.#made = targetTls(this.#tls, this.#serverName, this.#guard, this.#secretPair())
+    this.#madeFrom = stamp
+    this.#currentAtMs = this.#now()
+    this.version += 1
     return this.#made
+  }
+
+  /** Changes with the client certificate. */
+  #stamp(): string | null {
+    const given = this.#tls?.clientCertificate
+    if (given === undefined || !('certFile' in given)) return this.#secretPair()
+    return readSmallFile(this.#guard.filePath(given.certFile)).toString('latin1')
   }
 }

@@ -34,10 +34,9 @@ export function connect(
       guard,
       onread: null,
       session: null,
-      tls: {
-        get: () =>
-          targetTls(check.tls, target.serverName, guard, secretPairOf(check.tls, target, secrets)),
-      },
+      tls: target.isTls
+        ? targetTls(check.tls, target.serverName, guard, secretPairOf(check.tls, target, secrets))
+        : null,
       protocols,
       // The connection belongs to the gateway, not to a client.
       proxyHeader: sent === 'none' ? null : writeProxyHeader(sent, NOBODY),

@@ -1,4 +1,3 @@
-import { connect } from 'node:net'
 import type { TargetGuard } from '../../../shared/net/target-guard.ts'
 import { unreachable } from '../../../shared/assert.ts'
 import { isRaftwayError } from '../../../shared/errors.ts'
@@ -6,6 +5,7 @@ import { probeGrpc } from './grpc-probe.ts'
 import type { Probe } from './health-checks.ts'
 import { probeHttp } from './http-probe.ts'
 import type { Checked } from './probe-session.ts'
+import { connectPlain } from '../connections/dial.ts'
 import { NO_SECRETS } from '../connections/target-tls.ts'
 
 /** Returns the probe that checks targets according to their settings. */
@@ -37,9 +37,7 @@ async function probeTarget(asked: Checked): Promise<string | null> {
 
 function probeTcp({ guard, target, check, signal }: Checked): Promise<string | null> {
   const { promise, resolve, reject } = Promise.withResolvers<string | null>()
-  const { host } = target
-  const port = check.port ?? target.port
-  const socket = connect({ host, port, signal, ...guard.dialOptions(host, port) })
+  const socket = connectPlain({ ...target, port: check.port ?? target.port }, guard, { signal })
   socket.on('error', reject)
   socket.on('connect', () => {
     socket.destroy()

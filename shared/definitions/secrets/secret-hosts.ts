@@ -1,3 +1,5 @@
+import { socketPathOf } from '../../addresses/socket-url.ts'
+
 /** A parsed entry of a Secret's `hosts`: where the Secret may be sent. */
 type SecretHost = {
   readonly protocol: 'http:' | 'https:'
@@ -33,7 +35,7 @@ export function readSecretHost(text: string): SecretHost | null {
 /**
  * Whether a Secret with these `hosts` may be sent to a URL. The URL is parsed as HTTP clients do, so userinfo before the host cannot
  * bypass the check. Without `hosts` a Secret may be sent anywhere. `names` are sent in Host or SNI. They select the server behind a
- * shared address, so `hosts` must list them too, with any port.
+ * shared address, so `hosts` must list them too, with any port. A Unix socket must be listed itself, and its own name is `localhost`.
  */
 export function maySendTo(
   hosts: readonly string[] | undefined,
@@ -44,13 +46,20 @@ export function maySendTo(
   const target = URL.parse(url)
   if (target === null) return false
   const entries = hosts.flatMap((text) => readSecretHost(text) ?? [])
-  const isAllowed = entries.some(
-    (entry) =>
-      entry.protocol === target.protocol && entry.port === target.port && hasHost(entry, target),
-  )
+  const socketPath = socketPathOf(url)
+  const isAllowed =
+    socketPath === null
+      ? entries.some(
+          (entry) =>
+            entry.protocol === target.protocol &&
+            entry.port === target.port &&
+            hasHost(entry, target),
+        )
+      : hosts.some((text) => socketPathOf(text) === socketPath)
   return (
     isAllowed &&
     names.every((name) => {
+      if (socketPath !== null && name === 'localhost') return true
       const named = URL.parse(`http://${name}`) ?? URL.parse(`http://[${name}]`)
       return named?.username === '' && entries.some((entry) => hasHost(entry, named))
     })

@@ -3,6 +3,7 @@ import { DESCRIPTION_CHARS_MAX, HOST_CHARS_MAX, SECRET_CHARS_MAX } from '../../l
 import { labelsSchema, receivingGroupsSchema } from '../common.ts'
 import type { ManagedStatus } from '../managed-status.ts'
 import { secretSourceSchema } from './source.ts'
+import { socketPathOf } from '../../addresses/socket-url.ts'
 import { readSecretHost } from './secret-hosts.ts'
 
 /** The largest secret in UTF-8, sealed and encoded as base64. */
@@ -50,9 +51,9 @@ const hostsSchema = z
       .string()
       .max(HOST_CHARS_MAX)
       .refine(
-        (text) => readSecretHost(text) !== null,
+        (text) => readSecretHost(text) !== null || socketPathOf(text) !== null,
         'must be a host such as id.example.com, *.example.com for subdomains, or 10.0.0.7:8443; with "http://" before it where ' +
-          'there is no TLS',
+          'there is no TLS; or unix:/run/app.sock',
       ),
   )
   .max(SECRET_HOSTS_MAX)

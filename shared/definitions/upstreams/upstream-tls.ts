@@ -49,7 +49,7 @@ export const clientTlsSchema = z.strictObject({
   clientCertificate: pairFilesSchema
     .optional()
     .describe(
-      'The client certificate of the gateway: files on each gateway, below a folder of `--allow-files`. They are read again every minute.',
+      'The client certificate of the gateway: files on each gateway, below a folder of `--allow-files`. Renewed files are read automatically.',
     ),
 })
 
@@ -76,7 +76,7 @@ export const upstreamTlsSchema = clientTlsSchema
       .union([pairFilesSchema, secretNameSchema])
       .optional()
       .describe(
-        'The client certificate of the gateway. Either a Secret with the chain and the private key as PEM, or files on each gateway, below a folder of `--allow-files`. Files are read again every minute.',
+        'The client certificate of the gateway. Either a Secret with the chain and the private key as PEM, or files on each gateway, below a folder of `--allow-files`. After a renewal, requests use the new certificate within a second.',
       ),
   })
   .refine(({ subjectAltNames, verify }) => subjectAltNames === undefined || verify !== false, {

@@ -1,4 +1,5 @@
 import { z } from 'zod'
+import { SOCKET_URL_FORM, socketPathOf } from '../../addresses/socket-url.ts'
 import {
   HOST_CHARS_MAX,
   TARGETS_PER_UPSTREAM_MAX,
@@ -36,7 +37,7 @@ const targetSchema = z
   .strictObject({
     url: targetUrlSchema.describe(
       'Scheme, host and port, such as http://10.0.0.7:9001, or tcp://10.0.0.7:5432 for Streams. No path, query or ' +
-        'credentials.',
+        'credentials. Or a Unix socket below a folder of `--allow-sockets`, such as unix:/run/app.sock.',
     ),
     weight: z
       .int()
@@ -51,8 +52,14 @@ const timeoutsSchema = z.strictObject({
   connectMs: millisecondsSchema.optional().describe('The connection timeout. Default 3000.'),
   firstByteMs: millisecondsSchema
     .optional()
-    .describe('The timeout for the head of the response. Default 30000.'),
-  idleMs: millisecondsSchema.optional().describe('The longest pause within a body. Default 60000.'),
+    .describe(
+      'The timeout for the head of the response. Default 30000, or the deadline of a gRPC call if that is longer.',
+    ),
+  idleMs: millisecondsSchema
+    .optional()
+    .describe(
+      'The longest pause within a body. Default 60000, or the deadline of a gRPC call if that is longer.',
+    ),
   requestMs: millisecondsSchema
     .optional()
     .describe('The timeout for the response, including all retries. Default: no limit.'),
@@ -67,7 +74,9 @@ const keepAliveSchema = z.strictObject({
     .describe('The maximum number of connections from one worker to one target. Default 256.'),
   idleMs: millisecondsSchema
     .optional()
-    .describe('How long an unused connection is kept. Default 60000.'),
+    .describe(
+      'How long an unused connection is kept, unless the target is known to close it earlier. Default 60000.',
+    ),
   maxAgeMs: millisecondsSchema
     .optional()
     .describe(
@@ -237,6 +246,11 @@ export const upstreamSpecSchema = z
     path: ['hashOn'],
     message: 'applies only to `balance: hash`',
   })
+  .refine(
+    ({ health, targets = [] }) =>
+      health?.active?.port === undefined || !targets.some(({ url }) => url.startsWith('unix:')),
+    { path: ['health', 'active', 'port'], message: 'does not apply to Unix sockets: remove it' },
+  )
   .refine(({ mcp, sticky }) => mcp !== true || sticky === undefined, {
     path: ['sticky'],
     message: 'cannot be combined with `mcp: true`, which already keeps sessions with their target',
@@ -266,7 +280,7 @@ export const namedUpstreamSchema = upstreamSpecSchema.refine(hasOwnTargets, {
 })
 
 /** Also accepts a URL, for editors and clients that check definitions before a node expands them. */
-const NAME_OR_URL = new RegExp(`${NAME_PATTERN.source}|^[a-z]+://[^\\s/]+/?$`)
+const NAME_OR_URL = new RegExp(`${NAME_PATTERN.source}|^[a-z]+://[^\\s/]+/?$|^unix:/`)
 
 /** The name of an Upstream, or its spec inline. A single URL is short for the spec (`parse.ts`). */
 export const upstreamSchema = z.union([
@@ -291,6 +305,7 @@ const TARGET_FORM =
 
 /** Explains what is wrong with a target's URL. */
 function targetFault(text: string): string {
+  if (/^unix:/i.test(text)) return SOCKET_URL_FORM
   if (/[,\s]/.test(text)) return 'must be one URL: list several in `targets`'
   if (!text.includes('://')) return 'must begin with http:// or https://'
   const [, host = '', port = '', rest = ''] =
@@ -307,7 +322,7 @@ function isHost(text: string): boolean {
 }
 
 function isTargetUrl(text: string): boolean {
-  if (PLAIN_TARGET.test(text)) return true
+  if (PLAIN_TARGET.test(text) || socketPathOf(text) !== null) return true
   if (!isHost(text)) return false
   const isTcp = /^tcp:\/\//i.test(text)
   // `URL` drops the default port of a scheme, so the text itself must have one.

@@ -1,3 +1,4 @@
+import { socketPathOf } from '../../addresses/socket-url.ts'
 import type { TargetSpec, UpstreamSpec } from '../../definitions/upstreams/upstream.ts'
 import { CONNECT_MS_DEFAULT } from '../../limits.ts'
 import { internalHost } from '../match/hosts.ts'
@@ -98,10 +99,21 @@ function apiTarget(name: string): CompiledTarget {
 const PLAIN =
   /^(https?):\/\/((?:[a-z0-9-]+\.)*[a-z][a-z0-9-]*|(?:(?:0|[1-9][0-9]{0,2})\.){3}(?:0|[1-9][0-9]{0,2}))(?::([1-9][0-9]{0,4}))?\/?$/
 
+const ON_SOCKET = {
+  isTls: false,
+  host: 'localhost',
+  serverName: 'localhost',
+  port: 0,
+  authority: 'localhost',
+}
+
 function compileTarget(target: TargetSpec): CompiledTarget {
   const plain = PLAIN.exec(target.url)
   if (plain !== null) return compilePlainTarget(target, plain)
   if (/^tcp:/i.test(target.url)) return compileTcpTarget(target)
+  const socketPath = socketPathOf(target.url)
+  if (socketPath !== null)
+    return { ...ON_SOCKET, origin: `unix:${socketPath}`, socketPath, weight: target.weight ?? 1 }
   const url = new URL(target.url)
   const isTls = url.protocol === 'https:'
   // IPv6 addresses have brackets in a URL, but not in a connection.

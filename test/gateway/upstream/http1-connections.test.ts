@@ -114,7 +114,7 @@ test('a request on a connection that the target has closed is replayed on a new 
     if (connection === 1 && request === 2) socket.destroy()
     else socket.write(answer(`${connection}`))
   })
-  const gateway = await worker(api('a', '/', { ...targets(behind.url), retries: { attempts: 0 } }))
+  const gateway = await worker(api('a', '/', targets(behind.url)))
   expect(await ask(gateway)).toBe('200 1')
   expect(await ask(gateway)).toBe('200 2')
   expect(requests).toBe(3)
@@ -134,9 +134,7 @@ test.each(['small', 'in pieces'])(
       request.on('end', () => response.end(body))
     })
     closing.push(() => behind.close())
-    const gateway = await worker(
-      api('a', '/', { ...targets(behind.url), retries: { attempts: 0 } }),
-    )
+    const gateway = await worker(api('a', '/', targets(behind.url)))
     expect(await ask(gateway)).toBe('200 ')
     const socket = await openRaw(gateway.port)
     const answered = readUntil(socket, (text) => text.endsWith('}') || text.endsWith('abc'))
@@ -176,7 +174,7 @@ test('a request is not replayed if the target may have acted on it, or if its bo
     if (request === 2) socket.destroy()
     else socket.write(answer('ok'))
   })
-  const gateway = await worker(api('a', '/', { ...targets(behind.url), retries: { attempts: 0 } }))
+  const gateway = await worker(api('a', '/', targets(behind.url)))
   const large = 'x'.repeat(100_000)
   for (const init of [
     { method: 'POST' },
@@ -196,10 +194,11 @@ test('a request is not replayed on a new connection, or after a partial response
     if (request === 1 && connection === 1) socket.write(answer('ok'))
     else socket.end('HTTP/1.1 200 OK\r\nContent-')
   })
-  const gateway = await worker(api('a', '/', { ...targets(behind.url), retries: { attempts: 0 } }))
+  const gateway = await worker(api('a', '/', targets(behind.url)))
+  const put = { method: 'PUT', body: 'x' }
   expect(await ask(gateway)).toBe('200 ok')
-  expect(await ask(gateway)).toMatch(/^502 /)
-  expect(await ask(gateway)).toMatch(/^502 /)
+  expect(await ask(gateway, put)).toMatch(/^502 /)
+  expect(await ask(gateway, put)).toMatch(/^502 /)
   expect(requests).toBe(3)
 })
 

@@ -108,6 +108,20 @@ test.each([
   },
 )
 
+test.each([
+  ['HEAD', 200, END_STREAM],
+  ['HEAD', 200, 0],
+  ['GET', 204, END_STREAM],
+])('a body in the response to %s with %i is dropped (flags %i)', async (method, status, flags) => {
+  const { gateway } = await stage((id) => [
+    head(id, [':status', `${status}`], length('5')),
+    data(id, 'hello', flags),
+  ])
+  expect((await fetch(gateway.url, { method })).status).toBe(status)
+  const record = await until(() => gateway.allRecords()[0])
+  expect(record).toMatchObject({ status, reason: null, responseBytes: 0 })
+})
+
 test('after a connection error the target gets GOAWAY, and the next call a new connection', async () => {
   const { gateway, sockets, goAways } = await stage(() => [data(0, 'a')])
   const refused = await fetch(gateway.url)

@@ -78,9 +78,7 @@ function splice(one: Socket, other: Socket): void {
 
 test.each(PROTOCOLS)('an upload that is sent again arrives whole (%s)', async (protocol) => {
   const relay = await relayTo(await cutting(protocol))
-  const gateway = await startOneWorker(
-    api('a', '/', { ...targets(relay.url), protocol, retries: { attempts: 0 } }),
-  )
+  const gateway = await startOneWorker(api('a', '/', { ...targets(relay.url), protocol }))
   closing.push(() => gateway.stop())
   expect(await (await fetch(gateway.url)).text()).toBe('0 bytes')
   const socket = await openRaw(gateway.port)
@@ -99,9 +97,7 @@ test.each(PROTOCOLS)(
   'a small, fully buffered upload that is sent again arrives complete (%s)',
   async (protocol) => {
     const relay = await relayTo(await cutting(protocol))
-    const gateway = await startOneWorker(
-      api('a', '/', { ...targets(relay.url), protocol, retries: { attempts: 0 } }),
-    )
+    const gateway = await startOneWorker(api('a', '/', { ...targets(relay.url), protocol }))
     closing.push(() => gateway.stop())
     expect(await (await fetch(gateway.url)).text()).toBe('0 bytes')
     const answer = fetch(gateway.url, { method: 'PUT', body: 'ab' })

@@ -139,6 +139,13 @@ test('after a 401, one new token is fetched, and each request is sent again with
   expect(JSON.stringify(mirror.seen)).not.toContain('token-')
 })
 
+test('with attempts: 0, a request is not sent again, but the next one has a new token', async () => {
+  const { send, target, worker, plugins } = await start()
+  worker.adopt(api('shop', '/', { ...targets(target.url), retries: { attempts: 0 } }, { plugins }))
+  target.respond = rejecting(/token-1/)
+  expect([(await send()).status, (await send()).status]).toEqual([401, 200])
+})
+
 test('a streamed body is not sent again, but the next request has a new token', async () => {
   const { send, target } = await start()
   target.respond = rejecting(/token-1/)

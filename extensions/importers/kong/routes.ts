@@ -3,6 +3,7 @@ import type { PatternSpec } from '../../../shared/definitions/pattern.ts'
 import { compileRegex, quoteRegex } from '../../../shared/routing/compile/regex.ts'
 import type { Callers } from './callers.ts'
 import type { Extras } from '../parts/extras.ts'
+import { collectedBodies } from '../parts/collected-bodies.ts'
 import { redirectOf } from '../parts/redirect.ts'
 import { newDraft, queryEdits, scriptFor, type RouteDraft } from './draft.ts'
 import { readExpression } from './read/expression.ts'
@@ -96,8 +97,10 @@ export function planRoute(
     draft.closedBy ??= missing
   }
   const keepsHost = fields.flag('preserve_host') === true
-  if (fields.flag('request_buffering') === false)
-    remarks.note(`${fields.place}: bodies are always streamed to the target`)
+  const isBuffered = fields.flag('request_buffering') !== false && draft.closedBy === null
+  // Kong does not collect the bodies of gRPC calls.
+  if (isBuffered && usable !== null && usable.upstream.protocol !== 'http2')
+    Object.assign(draft.plugins, collectedBodies(draft.plugins, remarks))
   fields.reportUnknown(OTHER_FIELDS, remarks)
   // A closed path needs no target, so a single prefix is enough.
   const rule = draft.closedBy === null ? given : CLOSED

@@ -104,6 +104,8 @@ function urlOf(
   const [first, ...others] = (blocks.get(host)?.block ?? []).filter(
     ({ args, name }) => name === 'server' && !args.includes('down') && !args.includes('backup'),
   )
+  if (first?.args[0]?.startsWith('unix:') === true)
+    throw new Unsupported(place, 'asks a Unix socket, but forward-auth needs a host and a port')
   if (others.length > 0)
     remarks.changed(place, `forward-auth has one URL, so only ${first?.args[0]} is asked`)
   if (scheme === 'https')

@@ -21,7 +21,7 @@ import { authRequest } from './auth-request.ts'
 import { Unsupported } from './conditions.ts'
 import { filesPiece, triedFiles } from './files.ts'
 import { responseHeaders, savings, templateOf, type ForTarget } from './headers.ts'
-import { protectionOf, sizeLimit, type Context } from './protection.ts'
+import { protectionOf, requestBuffer, sizeLimit, type Context } from './protection.ts'
 import type { Decision, Region } from './script.ts'
 import { refuseUnset, upstreamFor, type NamedUpstream } from './upstreams.ts'
 import { expand, textOf, type Run, type Value } from './values.ts'
@@ -179,6 +179,7 @@ function servedPiece(
     plugins: {
       ...protection,
       ...sizeLimit(scope),
+      ...(handler.name === 'proxy_pass' && requestBuffer(scope, server.remarks)),
       ...withoutEmpty({ headers }),
       ...savings(scope, run, server.remarks),
     },
@@ -268,7 +269,7 @@ function targetOf(
   const whole = textOf(value, run.known)
   const start = whole ?? beginning(value)
   const [, scheme = 'http', host = '', path = ''] =
-    /^(?:(https?|grpcs?):\/\/)?(unix:[^:]*|[^/?]+)([^]*)$/.exec(start) ?? []
+    /^(?:(https?|grpcs?):\/\/)?(unix:[^:]*|[^/?]+):?([^]*)$/.exec(start) ?? []
   const [, next] = value
   const variable = typeof next === 'object' ? next.variable : ''
   // `http://b$1` has a path if the group begins with a slash, or follows the port.

@@ -214,7 +214,7 @@ function fileOf(next: Piece, own: FilesPiece, { server }: Serving, place: string
 
 /** Whether `next` checks something that `own` does not. */
 function addsChecks(next: Piece, own: FilesPiece): boolean {
-  const others = ['files', 'headers', 'compress', 'cache', 'size-limit']
+  const others = ['files', 'headers', 'compress', 'cache', 'size-limit', 'buffer']
   const known: Readonly<Record<string, unknown>> = own.plugins
   return Object.entries(next.plugins ?? {}).some(
     ([name, options]) => !others.includes(name) && !same(options, known[name]),

@@ -1,4 +1,5 @@
 import type { PluginSet } from '../../../shared/plugins/schema.ts'
+import { collectedBodies } from '../parts/collected-bodies.ts'
 import { allowedName } from '../parts/names.ts'
 import { Unsupported } from './conditions.ts'
 import { accessOf } from './read/networks.ts'
@@ -85,6 +86,12 @@ export function sizeLimit(scope: Scope): PluginSet {
   const text = setting(scope, 'client_max_body_size')
   const size = text === undefined ? BODY_BYTES_DEFAULT : bytes(text)
   return size === 0 ? {} : { 'size-limit': { bytes: size ?? BODY_BYTES_DEFAULT } }
+}
+
+/** nginx collects the body of a request before it calls the target, unless `proxy_request_buffering` is off. */
+export function requestBuffer(scope: Scope, remarks: Remarks): PluginSet {
+  if (setting(scope, 'proxy_request_buffering') === 'off') return {}
+  return collectedBodies(sizeLimit(scope), remarks)
 }
 
 function loginOf(scope: Scope, { read, remarks }: Context): PluginSet['basic-auth'] | null {

@@ -1,3 +1,5 @@
+import { basename, dirname } from 'node:path'
+import { SOCKET_URL_FORM, socketPathOf } from '../../../shared/addresses/socket-url.ts'
 import type { UpstreamSpec } from '../../../shared/definitions/upstreams/upstream.ts'
 import type { WithLocation } from '../source.ts'
 import type { Directive } from './read/parse.ts'
@@ -30,11 +32,13 @@ export function upstreamFor(
   const isTls = scheme === 'https' || scheme === 'grpcs'
   const url = isTls ? 'https' : 'http'
   const block = blocks.get(host)
-  refuseSocket(host, place)
+  const isSocket = host.startsWith('unix:')
   const { host: named, request } = requestHeaders(scope, run, remarks)
   const pool =
-    block === undefined ? { targets: [{ url: `${url}://${host}` }] } : poolOf(block, url, remarks)
-  const own = host.replace(isTls ? /:443$/ : /:80$/, '')
+    block === undefined
+      ? { targets: [{ url: isSocket ? socketUrl(host, url, place, remarks) : `${url}://${host}` }] }
+      : poolOf(block, url, remarks)
+  const own = isSocket ? 'localhost' : host.replace(isTls ? /:443$/ : /:80$/, '')
   const isTarget = block === undefined && (named === undefined || named === own)
   const hostHeader = isTarget ? 'target' : (named ?? hostNamedLike(own))
   const prefix = isGrpc ? 'grpc' : 'proxy'
@@ -46,7 +50,11 @@ export function upstreamFor(
   sayIntercepted(scope, remarks)
   return {
     // A bare address is not a useful name.
-    name: /^[\d.]+:|^\[|^localhost:/.test(host) ? host : host.replace(/:\d+$/, ''),
+    name: isSocket
+      ? basename(host, '.sock')
+      : /^[\d.]+:|^\[|^localhost:/.test(host)
+        ? host
+        : host.replace(/:\d+$/, ''),
     request,
     spec: {
       ...pool,
@@ -99,12 +107,14 @@ export function refuseUnset(address: string, place: string): void {
     throw new Unsupported(place, `needs $${name}. Set it, and add --env ${name}`)
 }
 
-function refuseSocket(address: string, place: string): void {
-  if (!address.startsWith('unix:')) return
-  throw new Unsupported(
-    place,
-    'specifies a Unix socket, which Raftway does not support as a target',
-  )
+/** Returns the URL of a target on a Unix socket. Throws Unsupported if there is none. */
+function socketUrl(address: string, scheme: string, place: string, remarks: Remarks): string {
+  const path = socketPathOf(address.replaceAll(/\/+/g, '/'))
+  if (path === null) throw new Unsupported(place, `has a socket that ${SOCKET_URL_FORM}`)
+  if (scheme === 'https')
+    throw new Unsupported(place, 'uses TLS on a Unix socket, which Raftway does not support')
+  remarks.note(`${place}: start gateways with --allow-sockets ${dirname(path)}`)
+  return `unix:${path}`
 }
 
 function tlsOf(
@@ -179,12 +189,13 @@ function poolOf(
   }
   if (used.length === 0) throw new Unsupported(place, `has no server that accepts requests`)
   const targets = used.map(({ args: [address = '', ...options], place: at }) => {
-    refuseSocket(address, at)
     refuseUnset(address, at)
     const weight = Number(parameter(options, 'weight') ?? 1)
     const hasPort = /:\d+$/.test(address)
     // Without a port nginx uses 80, whatever the scheme.
-    const url = `${scheme}://${hasPort || scheme === 'http' ? address : `${address}:80`}`
+    const url = address.startsWith('unix:')
+      ? socketUrl(address, scheme, at, remarks)
+      : `${scheme}://${hasPort || scheme === 'http' ? address : `${address}:80`}`
     return { url, ...(weight !== 1 && { weight }) }
   })
   return { targets, ...balanceOf(block ?? [], `upstream ${name}`, remarks), ...healthOf(used) }

@@ -9,6 +9,7 @@ import { parseAllDocuments } from 'yaml'
 import type { DefinitionInput } from '../../../../shared/definitions/kinds.ts'
 import { startOneWorker } from '../../../gateway/support/one-worker.ts'
 import { CommandBench } from '../../../cli/command-bench.ts'
+import { temporaryFolder } from '../../../kit/folders.ts'
 
 const service = (name: string, ...plugins: readonly object[]): object => ({
   name,
@@ -108,3 +109,23 @@ test('with --keep-errors, clients get the statuses and messages of Kong', async 
     await worker.stop()
   }
 })
+
+test.each([
+  [{ allowed_payload_size: 1 }, true, true, false],
+  [{ allowed_payload_size: 128 }, true, false, true],
+  [{ allowed_payload_size: 1 }, false, false, false],
+])(
+  'bodies are collected as in Kong, or a note says so: %j, request_buffering %s',
+  async (config, request_buffering, isCollected, isNoted) => {
+    const plugins = [{ name: 'request-size-limiting', config }]
+    const routes = [{ name: 'a', paths: ['/'], request_buffering }]
+    const services = [{ name: 'a', url: 'http://a.internal', plugins, routes }]
+    const path = join(temporaryFolder(), 'kong.json')
+    await writeFile(path, JSON.stringify({ _format_version: '3.0', services }))
+    const { out, said } = await node.run(`import kong ${path}`)
+    expect([out.includes('buffer:'), said.includes('incomplete upload')]).toEqual([
+      isCollected,
+      isNoted,
+    ])
+  },
+)

@@ -275,3 +275,32 @@ test('a check of $ssl_client_verify becomes the plugin mtls', async () => {
   socket.write('GET /x/ HTTP/1.1\r\nHost: a.example\r\nConnection: close\r\n\r\n')
   expect(await readToEnd(socket)).toMatch(/^HTTP\/1.1 204 /)
 })
+
+test.each([
+  ['', { bytesMax: 1_048_576 }, false],
+  ['client_max_body_size 8m;', { bytesMax: 8_388_608 }, false],
+  ['proxy_request_buffering off;', undefined, false],
+  ['client_max_body_size 1g;', undefined, true],
+  ['client_max_body_size 0;', undefined, true],
+])('bodies are collected as in nginx, or a note says so: %s', async (text, buffer, isNoted) => {
+  const { definitions, notes } = await imported(text)
+  const found = /"buffer":(\{.*?\})/.exec(JSON.stringify(definitions))?.[1]
+  expect(found).toBe(JSON.stringify(buffer))
+  expect(JSON.stringify(notes).includes('incomplete upload')).toBe(isNoted)
+})
+
+test('Unix sockets become targets', async () => {
+  const { definitions, losses, notes } = await imported(
+    `location /a/ { proxy_pass http://unix:/run/a.sock:/v1/; }
+     location /b/ { proxy_pass http://pool; }
+     location /c/ { grpc_pass unix:/run/c.sock; }`,
+    'upstream pool { server unix:/run/b.sock fail_timeout=0; }',
+  )
+  const text = JSON.stringify(definitions)
+  expect(losses).toEqual([])
+  expect(text.match(/unix:[^"]*/g)?.toSorted()).toEqual(
+    ['a', 'b', 'c'].map((name) => `unix:/run/${name}.sock`),
+  )
+  expect(text).toContain('"prefix":"/v1/"')
+  expect(JSON.stringify(notes)).toContain('--allow-sockets /run')
+})

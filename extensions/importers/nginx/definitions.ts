@@ -146,7 +146,7 @@ function sharedPlugins(routes: readonly DraftRoute[]): PluginSet {
   return Object.fromEntries(shared)
 }
 
-const INDIFFERENT = ['size-limit', 'compress', 'cache']
+const INDIFFERENT = ['size-limit', 'buffer', 'compress', 'cache']
 
 /** Limits of one zone share one counter. A zone that is used only once needs no bucket. */
 function nameBuckets(specs: readonly ApiSpec[]): void {

@@ -289,6 +289,13 @@ test.each([
   expect(JSON.stringify(notes).includes('incomplete upload')).toBe(isNoted)
 })
 
+test('a named location collects bodies up to the size limit of the first location', async () => {
+  const { definitions } = await imported(
+    `location /a/ { client_max_body_size 8m; root /srv; try_files $uri @app; } location @app { ${PASS} }`,
+  )
+  expect(JSON.stringify(definitions)).toContain('"buffer":{"bytesMax":8388608}')
+})
+
 test('Unix sockets become targets', async () => {
   const { definitions, losses, notes } = await imported(
     `location /a/ { proxy_pass http://unix:/run/a.sock:/v1/; }

@@ -100,7 +100,7 @@ export function planRoute(
   const isBuffered = fields.flag('request_buffering') !== false && draft.closedBy === null
   // Kong does not collect the bodies of gRPC calls.
   if (isBuffered && usable !== null && usable.upstream.protocol !== 'http2')
-    Object.assign(draft.plugins, collectedBodies(draft.plugins, remarks))
+    Object.assign(draft.plugins, collectedBodies(remarks))
   fields.reportUnknown(OTHER_FIELDS, remarks)
   // A closed path needs no target, so a single prefix is enough.
   const rule = draft.closedBy === null ? given : CLOSED

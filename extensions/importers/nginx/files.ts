@@ -2,7 +2,6 @@ import { hash } from 'node:crypto'
 import { posix } from 'node:path'
 import type { PluginSet } from '../../../shared/plugins/schema.ts'
 import { quoteRegex } from '../../../shared/routing/compile/regex.ts'
-import { collectedBodies } from '../parts/collected-bodies.ts'
 import { same, withoutEmpty } from '../parts/values.ts'
 import { addressIn, rewriteOf, writtenValue } from './address.ts'
 import { Unsupported } from './conditions.ts'
@@ -228,11 +227,7 @@ function followedBy(own: FilesPiece | null, next: Piece, serving: Serving, place
   if (next.special === 'missing') return own ?? next
   if (next.special !== undefined) return next
   // nginx checks the size in the first location only.
-  const { 'size-limit': _, buffer, ...others } = next.plugins ?? {}
-  const inner: PluginSet = {
-    ...others,
-    ...(buffer && collectedBodies(sizeLimit(scope), server.remarks)),
-  }
+  const { 'size-limit': _, ...inner } = next.plugins ?? {}
   const plugins = { ...bothProtections(protection, inner, place), ...sizeLimit(scope) }
   if (own === null) return { ...next, plugins }
   if (own.plugins.files.fallback !== undefined) return own

@@ -91,7 +91,7 @@ export function sizeLimit(scope: Scope): PluginSet {
 /** nginx collects the body of a request before it calls the target, unless `proxy_request_buffering` is off. */
 export function requestBuffer(scope: Scope, remarks: Remarks): PluginSet {
   if (setting(scope, 'proxy_request_buffering') === 'off') return {}
-  return collectedBodies(sizeLimit(scope), remarks)
+  return collectedBodies(remarks)
 }
 
 function loginOf(scope: Scope, { read, remarks }: Context): PluginSet['basic-auth'] | null {

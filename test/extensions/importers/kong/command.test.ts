@@ -111,21 +111,18 @@ test('with --keep-errors, clients get the statuses and messages of Kong', async 
 })
 
 test.each([
-  [{ allowed_payload_size: 1 }, true, true, false],
-  [{ allowed_payload_size: 128 }, true, false, true],
-  [{ allowed_payload_size: 1 }, false, false, false],
-])(
-  'bodies are collected as in Kong, or a note says so: %j, request_buffering %s',
-  async (config, request_buffering, isCollected, isNoted) => {
-    const plugins = [{ name: 'request-size-limiting', config }]
-    const routes = [{ name: 'a', paths: ['/'], request_buffering }]
-    const services = [{ name: 'a', url: 'http://a.internal', plugins, routes }]
-    const path = join(temporaryFolder(), 'kong.json')
-    await writeFile(path, JSON.stringify({ _format_version: '3.0', services }))
-    const { out, said } = await node.run(`import kong ${path}`)
-    expect([out.includes('buffer:'), said.includes('incomplete upload')]).toEqual([
-      isCollected,
-      isNoted,
-    ])
-  },
-)
+  ['http', undefined, true],
+  ['http', false, false],
+  ['grpc', undefined, false],
+])('bodies are collected as in Kong: %s, request_buffering %s', async (scheme, given, isOn) => {
+  const routes = [{ name: 'a', paths: ['/'], request_buffering: given }]
+  const services = [{ name: 'a', url: `${scheme}://a.internal:80`, routes }]
+  const path = join(temporaryFolder(), 'kong.json')
+  await writeFile(path, JSON.stringify({ _format_version: '3.0', services }))
+  const { exit, out, said } = await node.run(`import kong ${path}`)
+  expect([exit, out.includes('buffer:'), said.includes('incomplete upload')]).toEqual([
+    0,
+    isOn,
+    isOn,
+  ])
+})

@@ -277,23 +277,13 @@ test('a check of $ssl_client_verify becomes the plugin mtls', async () => {
 })
 
 test.each([
-  ['', { bytesMax: 1_048_576 }, false],
-  ['client_max_body_size 8m;', { bytesMax: 8_388_608 }, false],
-  ['proxy_request_buffering off;', undefined, false],
-  ['client_max_body_size 1g;', undefined, true],
-  ['client_max_body_size 0;', undefined, true],
-])('bodies are collected as in nginx, or a note says so: %s', async (text, buffer, isNoted) => {
+  ['', true],
+  ['client_max_body_size 0;', true],
+  ['proxy_request_buffering off;', false],
+])('bodies are collected as in nginx, and a note names the exceptions: %s', async (text, isOn) => {
   const { definitions, notes } = await imported(text)
-  const found = /"buffer":(\{.*?\})/.exec(JSON.stringify(definitions))?.[1]
-  expect(found).toBe(JSON.stringify(buffer))
-  expect(JSON.stringify(notes).includes('incomplete upload')).toBe(isNoted)
-})
-
-test('a named location collects bodies up to the size limit of the first location', async () => {
-  const { definitions } = await imported(
-    `location /a/ { client_max_body_size 8m; root /srv; try_files $uri @app; } location @app { ${PASS} }`,
-  )
-  expect(JSON.stringify(definitions)).toContain('"buffer":{"bytesMax":8388608}')
+  expect(JSON.stringify(definitions).includes('"buffer":')).toBe(isOn)
+  expect(JSON.stringify(notes).includes('incomplete upload')).toBe(isOn)
 })
 
 test('Unix sockets become targets', async () => {

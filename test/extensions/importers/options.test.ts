@@ -79,7 +79,7 @@ test('nginx: clients get its pages whatever they accept', async () => {
       location /b { deny all; }
     }`,
   )
-  expect(defaultPlugins(definitions)).toEqual(['size-limit'])
+  expect(defaultPlugins(definitions)).toEqual(['size-limit', 'buffer'])
   const body =
     '<html>\r\n<head><title>403 Forbidden</title></head>\r\n<body>\r\n<center><h1>403 Forbidden</h1></center>\r\n' +
     '<hr><center>nginx</center>\r\n</body>\r\n</html>'

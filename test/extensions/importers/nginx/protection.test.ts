@@ -229,7 +229,10 @@ test('a folder without a matching file is not a loss', async () => {
     server: inLocation('include auth.d/*.conf;'),
     status: 200,
   })
-  expect(notes).toEqual(['a.conf:3: no file matches auth.d/*.conf'])
+  expect(notes).toEqual([
+    'a.conf:3: no file matches auth.d/*.conf',
+    expect.stringMatching(/^Request bodies/),
+  ])
 })
 
 test('the cache stores the statuses of proxy_cache_valid', async () => {

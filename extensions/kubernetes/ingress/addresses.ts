@@ -58,7 +58,11 @@ export function readRouting(read: Annotations, location: Location, variables: Va
   return { ...matched, ...(temporal ?? permanent ?? rewritten) }
 }
 
-function matchOfExpression(path: string, pathType: string): Routing & { captures: Captures } {
+/** The match for a path that is an expression. An invalid one has a problem, and matches from its literal start on. */
+export function matchOfExpression(
+  path: string,
+  pathType: string,
+): Routing & { captures: Captures } {
   const source = pathType === 'Exact' ? quoteRegex(path) : path
   const compiled = compileRegex(source)
   if (compiled.ok)

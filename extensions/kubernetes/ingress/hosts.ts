@@ -3,7 +3,7 @@
 import { keyOf } from '../../../shared/kubernetes/informer.ts'
 import { hostSchema } from '../../../shared/definitions/common.ts'
 import { regexOf } from '../translate/precedence.ts'
-import { ALL_PATHS } from './addresses.ts'
+import { ALL_PATHS, matchOfExpression } from './addresses.ts'
 import { PREFIX, type Problem } from './annotations.ts'
 import { isRoot, pathsOn, type IngressPath } from './paths.ts'
 import { PLUGINS_ANNOTATION } from './plugins.ts'
@@ -40,9 +40,24 @@ export function hostsOf(all: readonly IngressPath[], warn: Warn): ReadonlyMap<st
   return new Map(
     hosts.map(([name, paths]) => [
       name,
-      { ...hostOf(paths, warn), original: sites.originals.get(name) },
+      { ...hostOf(withExpressions(paths), warn), original: sites.originals.get(name) },
     ]),
   )
+}
+
+/**
+ * In ingress-nginx, one Ingress with use-regex turns all paths of its host into expressions. Read only as text, `/v[0-9]/admin` would leave
+ * its requests to a path without its checks. The text still matches too, so a neighbor cannot remove a check.
+ */
+function withExpressions(paths: readonly IngressPath[]): readonly IngressPath[] {
+  const isOfRule = ({ role, isFirst }: IngressPath) => role === 'rule' && isFirst === undefined
+  if (!paths.some((each) => isOfRule(each) && each.match.match === 'regex')) return paths
+  return paths.flatMap((each) => {
+    const isText = isOfRule(each) && each.match.match.endsWith('prefix') && !each.problem
+    if (!isText || !/[*+?([{|$\\]/.test(each.path)) return each
+    const { match, problem } = matchOfExpression(each.path, 'ImplementationSpecific')
+    return [each, { ...each, match, problem }]
+  })
 }
 
 function firstOfEachIngress(paths: readonly IngressPath[]): readonly IngressPath[] {
@@ -53,7 +68,13 @@ function firstOfEachIngress(paths: readonly IngressPath[]): readonly IngressPath
 function addAliases(first: IngressPath, { byHost, originals }: Sites, warn: Warn): void {
   const { source, host, settings } = first
   if (settings.aliases === undefined) return
-  const own = (byHost.get(host) ?? []).filter((path) => namespaceOf(path) === namespaceOf(first))
+  const all = byHost.get(host) ?? []
+  const own = all.filter((path) => namespaceOf(path) === namespaceOf(first))
+  const mains = all.filter((path) => !path.settings.canary)
+  const owner = namespaceOf(mains[0] ?? first)
+  const skipsChecks =
+    owner !== namespaceOf(first) &&
+    mains.some((path) => namespaceOf(path) === owner && restrictsHost(path))
   for (const [at, alias] of settings.aliases.entries()) {
     if (alias === host || originals.get(alias) === host) continue
     const ignore = (fault: string): void =>
@@ -66,6 +87,8 @@ function addAliases(first: IngressPath, { byHost, originals }: Sites, warn: Warn
       return ignore(`is ignored with all that follow: aliases may add ${ALIAS_PATHS_MAX} paths`)
     if (/^[._]/.test(alias) || !hostSchema.safeParse(alias).success)
       ignore('is not a host name, and is ignored')
+    else if (skipsChecks)
+      ignore(`would bypass the checks that another namespace has for ${host}, and is ignored`)
     else if (byHost.has(alias)) ignore('is already a host of this class, and is ignored')
     else {
       byHost.set(
@@ -156,8 +179,9 @@ function hostOf(all: readonly IngressPath[], warn: Warn): Omit<Host, 'original'>
       }
     // Never those of another namespace, which could forge the headers that a backend trusts.
     const neighbors = [path, ...(affecting.get(namespaceOf(path)) ?? [])]
-    const edits = neighbors.find((each) => each.settings.server)?.settings.server?.edits ?? []
-    return { ...path, ofHost: { clients: rules, edits, problems } }
+    const { edits = [], inputEdits = [] } =
+      neighbors.find((each) => each.settings.server)?.settings.server ?? {}
+    return { ...path, ofHost: { clients: rules, edits, inputEdits, problems } }
   })
   return { paths: [...paths, ...canaries], clients, passthrough }
 }
@@ -179,6 +203,11 @@ function affectsHost({
     passesThrough ||
     problems.some(closesHost)
   )
+}
+
+/** Whether its Ingress may refuse requests for the paths of other Ingresses on the host. */
+function restrictsHost(path: IngressPath): boolean {
+  return hasClients(path) || path.isFirst !== undefined || path.settings.problems.some(closesHost)
 }
 
 function closesHost({ closes, annotation = '' }: Problem): boolean {

@@ -3,6 +3,7 @@ import { PATH_CHARS_MAX } from '../../../shared/limits.ts'
 import { quoteRegex } from '../../../shared/routing/compile/regex.ts'
 import type { Ingress, IngressBackend } from '../objects.ts'
 import type { Source } from '../translate/output.ts'
+import { regexOf } from '../translate/precedence.ts'
 import type { ClientRules } from './access.ts'
 import { regexMatch, type Routing } from './addresses.ts'
 import type { Problem } from './annotations.ts'
@@ -26,6 +27,8 @@ export type IngressPath = Routing &
     readonly ofHost?: {
       readonly clients: ClientRules | undefined
       readonly edits: readonly HeaderEdit[]
+      /** Those of `edits` that the auth-url service sees too. */
+      readonly inputEdits: readonly HeaderEdit[]
       readonly problems: readonly Problem[]
     }
   }
@@ -99,7 +102,9 @@ export function rankPaths(
     return paths.map((each) => [each, each.match])
   const lengthOf = ({ isFirst, problem, match, path }: IngressPath) =>
     isFirst ? Number.MAX_SAFE_INTEGER : (problem ? match.path : path).length
+  const rewrites = paths.filter(({ isRewrite }) => isRewrite)
   return paths
+    .filter((each) => !rewrites.some((rewrite) => hidesExactPath(rewrite, each)))
     .toSorted((a, b) => lengthOf(b) - lengthOf(a))
     .map((each, at) => {
       const { path, match } = each.match
@@ -109,4 +114,11 @@ export function rankPaths(
       // A neighbor's expression must not make a valid path too long.
       return [each, ranked.path.length > PATH_CHARS_MAX ? each.match : ranked, paths.length - at]
     })
+}
+
+/** Only within a namespace, so that no other one can take an Exact path. */
+function hidesExactPath(rewrite: IngressPath, { match, source }: IngressPath): boolean {
+  const isOwn = source.object.metadata.namespace === rewrite.source.object.metadata.namespace
+  const compiled = match.match === 'exact' && isOwn ? regexOf(rewrite.match.path) : null
+  return compiled?.ok === true && compiled.regex.test(match.path)
 }

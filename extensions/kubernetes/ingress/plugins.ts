@@ -65,13 +65,10 @@ function loginOf(path: IngressPath, added: Plugins, around: Surroundings): Plugi
   // `require: none` would make the other credentials optional too.
   const hasMtls =
     clients !== undefined && !(clients.isOptional && (basic !== undefined || hasOthers))
+  const edits = [...(path.ofHost?.inputEdits ?? []), ...(external?.edits ?? [])]
   const forwardAuth =
     external &&
-    forwardAuthOf(
-      { ...external, edits: withCertificate(path, hasMtls, external.edits) },
-      path,
-      around,
-    )
+    forwardAuthOf({ ...external, edits: withCertificate(path, hasMtls, edits) }, path, around)
   if (forwardAuth instanceof Fault) return forwardAuth
   const count = [basic, hasMtls, hasOthers].filter(Boolean).length
   const { userHeader } = path.settings

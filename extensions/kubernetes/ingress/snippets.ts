@@ -30,6 +30,8 @@ export type SnippetPath = Routing & {
   readonly path: string
   /** It wins over the prefixes and expressions of Ingresses, regardless of their length. */
   readonly isFirst: boolean
+  /** nginx applies it before it chooses a location, so it also wins over Exact paths. */
+  readonly isRewrite?: boolean
   /** The path to which a `rewrite` sends the request. */
   readonly target?: string
 }
@@ -42,7 +44,7 @@ export type Snippet = {
   readonly paths: SnippetPath[]
   /** The headers of the auth-url service that `auth_request_set` reads. */
   readonly authHeaders: string[]
-  /** The header that is set to `$remote_user`. */
+  /** The first header that is set to `$remote_user`. */
   userHeader?: string
   /** The argument of `client_max_body_size`. */
   bodySize?: string
@@ -71,6 +73,8 @@ type Reading = {
   /** The variables that the snippet has set, as templates. */
   readonly own: Map<string, string>
   readonly variables: Variables
+  /** Reports a difference from ingress-nginx. */
+  readonly note: (difference: string) => void
 }
 
 /** Translates a snippet. If any directive cannot be translated, the annotation is rejected, and the result is undefined. */
@@ -84,7 +88,12 @@ export function readSnippet(
     if (directives instanceof Fault) return directives
     const snippet: Snippet = { edits: [], inputEdits: [], paths: [], authHeaders: [] }
     const own = new Map<string, string>()
-    const reading = { snippet, own, variables: (each: string) => own.get(each) ?? outer(each) }
+    const reading: Reading = {
+      snippet,
+      own,
+      variables: (each) => own.get(each) ?? outer(each),
+      note: (difference) => read.note(name, difference),
+    }
     // nginx applies rewrites before it chooses a location.
     const rank = (each: Directive) => Number(each.name === 'location')
     for (const directive of directives.toSorted((a, b) => rank(a) - rank(b))) {
@@ -141,7 +150,11 @@ function apply(directive: Directive, place: SnippetName, reading: Reading): Faul
     second === '$remote_user' &&
     place === 'configuration-snippet'
   ) {
-    snippet.userHeader = first
+    snippet.userHeader ??= first
+    if (first.toLowerCase() === snippet.userHeader.toLowerCase()) return undefined
+    // `authentication` sets only one header. The client must not fill the others.
+    snippet.edits.push(requestHeader(first, ''))
+    reading.note(`can set only one header to $remote_user, so ${first} is removed`)
     return undefined
   }
   for (const edit of edits) {
@@ -249,6 +262,7 @@ function rewritePath(args: readonly string[], variables: Variables): SnippetPath
     path,
     match,
     isFirst: true,
+    isRewrite: true,
     ...action,
     ...(!redirects && { target: replacement.replace(/\?.*/s, '') }),
   }

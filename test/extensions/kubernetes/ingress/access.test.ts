@@ -55,6 +55,43 @@ describe('basic login', () => {
     ])
   })
 
+  test('never passes on what a client sends in a header for $remote_user', async () => {
+    const { seen, events } = await serve(
+      USERS,
+      ingress('one', ['x /', `x ${CHALLENGE} Exact`], {
+        ...basic('users'),
+        'configuration-snippet': `
+          proxy_set_header X-Login $remote_user;
+          proxy_set_header x-login $remote_user;
+          proxy_set_header X-Name $remote_user;`,
+      }),
+    )
+    const forged = { 'x-login': 'root', 'x-name': 'root' }
+    const got = await seen('x/', { ...login('ann:one'), ...forged })
+    expect([got['x-login'], got['x-name'], events]).toEqual([
+      'ann',
+      undefined,
+      ['one UnsupportedAnnotation'],
+    ])
+    expect(JSON.stringify(await seen(`x${CHALLENGE}`, forged))).toMatch(/^(?!.*root).*"url"/)
+  })
+
+  test('protects an expression if another Ingress enables expressions on the host', async () => {
+    const paths = (host: string) => [`${host} /api/v[0-9]+/admin ImplementationSpecific`]
+    const { expectResponses } = await serve(
+      USERS,
+      ingress('open', ['x /api', 'y /api']),
+      ingress('admin', [...paths('x'), ...paths('y'), 'x /api/a+b'], basic('users')),
+      ingress('neighbor', ['x /shop/(.*) ImplementationSpecific'], { 'rewrite-target': '/$1' }),
+    )
+    await expectResponses({
+      'x/api/v1/admin': '401',
+      'x/api/a+b': '401',
+      'x/api/v1/items': 'a /api/v1/items',
+      'y/api/v1/admin': 'a /api/v1/admin',
+    })
+  })
+
   test('its hashes reach only the gateways of its class, and no RoutePlugins', () => {
     const [secret] = translate(USERS, ingress('one', ['x /'], basic('users'))).definitions.filter(
       ({ kind }) => kind === 'Secret',
@@ -177,6 +214,16 @@ describe('client certificates', async () => {
     expect(await seen('https://x/', login('ann:one'), undefined, bob)).toMatchObject({
       'ssl-client-subject-dn': 'CN=bob',
     })
+  })
+
+  test('cannot be avoided through the alias of another namespace', async () => {
+    const { expectResponses, events } = await serve(
+      ...given,
+      ingress('one', ['x /'], required, tls),
+      ingress('guest@other', ['x /guest'], { 'server-alias': 'alias' }),
+    )
+    await expectResponses({ 'https://x/guest': '401', 'alias/guest': '404' })
+    expect(events).toEqual(['guest InvalidAnnotation'])
   })
 
   test('close their host if they cannot be checked, and cannot lock the host of another namespace', async () => {

@@ -330,6 +330,31 @@ describe('snippets', () => {
     expect((await send('x/c')).headers).not.toHaveProperty('x-site')
   })
 
+  test('the auth-url service does not get a header that a server-snippet clears', async () => {
+    const { seen } = await serve(
+      ingress('one', ['x /'], {
+        'server-snippet': 'more_clear_input_headers X-Role; more_set_input_headers "X-Site: x";',
+      }),
+      ingress('asking', ['x /asking'], { 'auth-url': AUTH }),
+    )
+    const got = await seen('x/asking', { 'x-role': 'root', 'x-site': 'forged' })
+    expect([got['url'], got['x-role'], got['x-site']]).toEqual(['/auth', undefined, 'x'])
+  })
+
+  test('a rewrite of a server-snippet wins over an Exact path, and a location does not', async () => {
+    const { expectResponses } = await serve(
+      ingress('foreign@other', ['x /older Exact c']),
+      ingress('one', ['x /', 'x /old Exact', 'x /logs/public Exact'], {
+        'server-snippet': 'rewrite ^/old /new permanent; location ~ ^/logs { deny all; }',
+      }),
+    )
+    await expectResponses({
+      'x/old': '301 /new',
+      'x/older': 'c /older',
+      'x/logs/public': 'a /logs/public',
+    })
+  })
+
   test('a server-snippet that cannot be translated closes its host, but not the paths of an older namespace', async () => {
     const snippet = { 'server-snippet': 'allow 10.0.0.0/8; deny all;' }
     const { expectResponses } = await serve(

@@ -108,7 +108,7 @@ export function jwt(
   function admitted(context: RequestContext, result: Identity | Reply): Identity | Reply {
     if (!(result instanceof Identity)) return result
     if (!mayPresent(result.claims, context, options, dependencies.tls)) return TOKEN_REPLIES.bound
-    if (!isForRequest(result.claims, resources, context.exchange)) return TOKEN_REPLIES.otherUrl
+    if (!isForRequest(result.claims, resources, context)) return TOKEN_REPLIES.otherUrl
     places.accept(context)
     return result
   }

@@ -205,8 +205,7 @@ class Introspection {
     if (!(result instanceof Identity)) return result
     if (!mayPresent(result.claims, context, this.#options, this.#dependencies.tls))
       return TOKEN_REPLIES.bound
-    if (!isForRequest(result.claims, this.#resources, context.exchange))
-      return TOKEN_REPLIES.otherUrl
+    if (!isForRequest(result.claims, this.#resources, context)) return TOKEN_REPLIES.otherUrl
     this.#places.accept(context)
     return result
   }

@@ -1,7 +1,10 @@
 // With `oauth-resource`, clients ask for a token for the URL that they call (RFC 8707). Some accept no other spelling of it than their
 // own, such as `/mcp/` or `/mcp?toolset=a`. A token for such a URL below an audience is valid, but only at that URL.
-import type { Exchange, PluginSite } from '../../../gateway/plugin.ts'
+import type { Exchange, PluginSite, RequestContext } from '../../../gateway/plugin.ts'
 import type { Claims } from '../../../shared/callers/claims.ts'
+
+/** A URL parser removes dot segments and white space, and reads a backslash as a slash. `/team/../mcp` must not become `/mcp`. */
+const DISGUISED = /^[^?]*(?:[\0- \\]|\/(?:\.|%2e){1,2}(?:[/?#]|$))/i
 
 /** The audiences that the token plugins of a route list. */
 export function listedAudiences(plugins: PluginSite['plugins']): readonly string[] {
@@ -26,22 +29,32 @@ export function isBelow(url: string, audience: string): boolean {
 
 /** Adds those audiences of a token that are below a listed one. `isForRequest` must check each request with such a token. */
 export function withUrlsBelow(listed: readonly string[], ofToken: unknown): readonly string[] {
-  const urls = [ofToken].flat().filter((each) => typeof each === 'string')
+  const urls = [ofToken]
+    .flat()
+    .filter((each) => typeof each === 'string')
+    .filter((url) => !DISGUISED.test(url))
   return [...listed, ...urls.filter((url) => listed.some((audience) => isBelow(url, audience)))]
 }
 
-/** False if a token has no listed audience, and was issued for a URL below one that is not the request's. */
+/** False if a token has no listed audience, and was issued for a URL below one that is not the URL which the client called. */
 export function isForRequest(
   claims: Claims | null,
   listed: readonly string[] | undefined,
-  exchange: Exchange,
+  context: RequestContext,
 ): boolean {
   if (listed === undefined) return true
   const ofToken = [claims?.['aud']].flat().filter((each) => typeof each === 'string')
   if (ofToken.some((each) => listed.includes(each))) return true
   const below = withUrlsBelow(listed, ofToken).slice(listed.length)
+  const { exchange } = firstRequest(context)
   const called = `${originOf(exchange)}${exchange.path}${exchange.hasQuery ? `?${exchange.query}` : ''}`
   // Clients also normalize `https://a.example` to `https://a.example/`.
   const valid = [called, ...listed].map((each) => URL.parse(each)?.href)
   return below.length === 0 || below.some((each) => valid.includes(URL.parse(each)?.href))
+}
+
+/** The client's own request, which an internal API continues or a tool call is made for. */
+function firstRequest(context: RequestContext): RequestContext {
+  const outer = context.calledBy ?? context.access.sentBy
+  return outer === null ? context : firstRequest(outer)
 }

@@ -14,6 +14,7 @@ import { startOneWorker, type OneWorker } from '../../gateway/support/one-worker
 import { mcpClient, startNewMcpServer } from '../../gateway/support/real-mcp.ts'
 import { startTarget } from '../../gateway/support/target.ts'
 import { newSigner, token } from '../../gateway/support/tokens.ts'
+import { PETS, toolBench } from '../mcp/openapi/support.ts'
 
 const closing: (() => Promise<void>)[] = []
 
@@ -137,8 +138,45 @@ test.each(['jwt', 'key of jwt', 'oauth2-introspection'])(
     }
     expect(await resourceAt(`${url}${METADATA}/mcp-2`)).toBe(`${url}/mcp`)
     expect(await statusAt('/mcp-2', `${url}/mcp-2`)).toBe(401)
+    // An authorization server may let another team register any name below its own path.
+    for (const path of ['/team/../mcp', '/team/%2E%2e/mcp', '/team\\..\\mcp', '/team/.\t./mcp'])
+      expect([path, await statusAt('/mcp', url + path)]).toEqual([path, 401])
   },
 )
+
+test('a token for the URL that the client called is valid in its tool calls and in internal APIs', async () => {
+  const { worker, call } = await toolBench()
+  const { url } = worker
+  const target = await startTarget((request, response) => response.end(request.url))
+  closing.push(() => target.close())
+  const plugins = {
+    'oauth-resource': RESOURCE,
+    jwt: { keys: [{ pem: PEM }], audiences: [`${url}/mcp`, `${url}/front`] },
+  }
+  const tools = { 'mcp-from-openapi': { openapi: JSON.stringify(PETS), tools: ['getPet'] } }
+  const routes = [{ path: '/' }, { path: '/mcp', plugins: tools }]
+  worker.adopt(
+    api('pets', '/', targets(target.url), { plugins, routes }),
+    api('inner', '/', targets(target.url), { plugins, internal: true }),
+    api(
+      'front',
+      '/',
+      { api: 'inner' },
+      { routes: [{ path: '/front', rewrite: { prefix: '/mcp' } }] },
+    ),
+  )
+  const withTokenFor = (path: string) => ({
+    headers: {
+      Authorization: `Bearer ${token(SIGNER, { sub: 'ada', exp: 4_102_444_800, aud: url + path })}`,
+    },
+  })
+  const query = '?toolset=a'
+  const forTools = withTokenFor(`/mcp${query}`)
+  expect(await call('getPet', { id: 1 }, { ...forTools, query })).toBe('/pets/1')
+  expect((await fetch(`${url}/pets/1`, forTools)).status).toBe(401)
+  expect((await fetch(`${url}/front/a`, withTokenFor('/front/a'))).status).toBe(200)
+  expect((await fetch(`${url}/front/a`, withTokenFor('/mcp/a'))).status).toBe(401)
+})
 
 test('the metadata is that of the API which serves the path', async () => {
   const worker = await gateway({ 'oauth-resource': RESOURCE })

@@ -30,14 +30,19 @@ export function readError(holder: unknown): ProviderError | null {
   const kind = memberOf(holder, 'object') === 'error' ? 'error' : memberOf(holder, 'type')
   const nested = memberOf(memberOf(holder, 'response') ?? holder, 'error')
   const isFailed = kind === 'response.failed' || memberOf(holder, 'status') === 'failed'
-  if (!nested && kind !== 'error' && !isFailed) return null
+  // Some servers write an empty error into every response.
+  const isEmpty = !nested || (typeof nested === 'object' && !Object.values(nested).some(Boolean))
+  if (isEmpty && kind !== 'error' && !isFailed) return null
   const error = typeof nested === 'string' ? { message: nested } : nested || holder
   const [code, given, message, param] = ['code', 'type', 'message', 'param'].map((name) => {
     const value = memberOf(error, name)
     return typeof value === 'string' || typeof value === 'number' ? String(value) : ''
   })
   const named = given === 'error' || given === 'response.failed' ? '' : given
-  const status = statusOf(code) ?? statusOf(named)
+  const ofCode = statusOf(code)
+  // A word in the code, as in `image_url_unavailable`, must not blame the provider for an invalid request.
+  const isClients = named === 'invalid_request_error' && (ofCode ?? 0) >= 500
+  const status = isClients ? 400 : (ofCode ?? statusOf(named))
   const type = named || code || 'api_error'
   return {
     status: status ?? 500,

@@ -184,3 +184,36 @@ test.each([
     expect([bench.first.calls.length, bench.second.calls.length]).toEqual([calls, 4])
   },
 )
+
+const asJson =
+  (body: object): Respond =>
+  (response) =>
+    response.setHeader('Content-Type', 'application/json').end(JSON.stringify(body))
+
+test.each([[{}], [[]], [{ code: null, message: null }], [{ code: 0, message: '' }]])(
+  'a response whose error is the empty %j is a success',
+  async (error) => {
+    const bench = await modelBench({ model: MODEL })
+    bench.first.respond = asJson({
+      error,
+      output: [],
+      usage: { input_tokens: 3, output_tokens: 2 },
+    })
+    const response = await bench.post('/v1/responses', { model: 'small', input: 'a' })
+    expect([response.status, await response.json()]).toMatchObject([200, { error }])
+    expect(await bench.records(1)).toMatchObject([{ outcome: 'ok', attempts: 1, outputTokens: 2 }])
+  },
+)
+
+test.each(['image_url_unavailable', 'timeout_downloading_file'])(
+  'an invalid request with the code %s is not a failure of the provider',
+  async (code) => {
+    const bench = await modelBench({ model: MODEL })
+    bench.first.respond = asJson({
+      error: { type: 'invalid_request_error', code, message: MESSAGE },
+    })
+    const response = await bench.post('/v1/responses', { model: 'small', input: 'a' })
+    expect([response.status, await response.json()]).toMatchObject([400, { error: { code } }])
+    expect(await bench.records(1)).toMatchObject([{ outcome: 'refused', attempts: 1 }])
+  },
+)

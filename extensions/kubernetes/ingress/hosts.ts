@@ -47,14 +47,14 @@ export function hostsOf(all: readonly IngressPath[], warn: Warn): ReadonlyMap<st
 
 /**
  * In ingress-nginx, one Ingress with use-regex turns all paths of its host into expressions. Read only as text, `/v[0-9]/admin` would leave
- * its requests to a path without its checks. The text still matches too, so a neighbor cannot remove a check.
+ * its requests to a path without its checks. The text still matches too, and paths without checks stay text, so a neighbor opens no path.
  */
 function withExpressions(paths: readonly IngressPath[]): readonly IngressPath[] {
   const isOfRule = ({ role, isFirst }: IngressPath) => role === 'rule' && isFirst === undefined
   if (!paths.some((each) => isOfRule(each) && each.match.match === 'regex')) return paths
   return paths.flatMap((each) => {
     const isText = isOfRule(each) && each.match.match.endsWith('prefix') && !each.problem
-    if (!isText || !/[*+?([{|$\\]/.test(each.path)) return each
+    if (!isText || !hasChecks(each) || !/[*+?([{|$\\]/.test(each.path)) return each
     const { match, problem } = matchOfExpression(each.path, 'ImplementationSpecific')
     return [each, { ...each, match, problem }]
   })
@@ -251,16 +251,19 @@ function rewriteProblems(
 /** ingress-nginx silently skips all checks of a host with passthrough. Null: it has none. */
 function faultOfPassthrough(root: IngressPath, all: readonly IngressPath[]): string | null {
   if (!/^[^*]/.test(root.host)) return 'needs a host without a wildcard'
-  const checked = all.find(
-    (path) =>
-      namespaceOf(path) === namespaceOf(root) &&
-      (Object.values(path.settings.access).some(Boolean) ||
-        path.settings.problems.some(({ closes }) => closes) ||
-        path.isFirst !== undefined ||
-        path.source.object.metadata.annotations?.[PLUGINS_ANNOTATION] !== undefined),
-  )
+  const checked = all.find((path) => namespaceOf(path) === namespaceOf(root) && hasChecks(path))
   if (checked === undefined) return null
   return `would bypass the access checks of the Ingress ${keyOf(checked.source.object)}: remove these, or use backend-protocol HTTPS instead`
+}
+
+/** Whether a path may refuse requests. */
+function hasChecks({ settings, isFirst, source }: IngressPath): boolean {
+  return (
+    Object.values(settings.access).some(Boolean) ||
+    settings.problems.some(({ closes }) => closes) ||
+    isFirst !== undefined ||
+    source.object.metadata.annotations?.[PLUGINS_ANNOTATION] !== undefined
+  )
 }
 
 function conflict(annotation: string, fault: string): Problem {

@@ -80,13 +80,14 @@ describe('basic login', () => {
     const paths = (host: string) => [`${host} /api/v[0-9]+/admin ImplementationSpecific`]
     const { expectResponses } = await serve(
       USERS,
-      ingress('open', ['x /api', 'y /api']),
-      ingress('admin', [...paths('x'), ...paths('y'), 'x /api/a+b'], basic('users')),
+      ingress('open', ['x /api', 'y /api', 'x /* ImplementationSpecific']),
+      ingress('admin', [...paths('x'), ...paths('y'), 'x /api/a+b', 'x /'], basic('users')),
       ingress('neighbor', ['x /shop/(.*) ImplementationSpecific'], { 'rewrite-target': '/$1' }),
     )
     await expectResponses({
       'x/api/v1/admin': '401',
       'x/api/a+b': '401',
+      'x/other': '401',
       'x/api/v1/items': 'a /api/v1/items',
       'y/api/v1/admin': 'a /api/v1/admin',
     })

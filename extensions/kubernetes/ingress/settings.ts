@@ -13,7 +13,7 @@ import { CLIENT_VARIABLES, readAccess, readNetworks } from './access.ts'
 import { readRouting } from './addresses.ts'
 import { Annotations, type Problem } from './annotations.ts'
 import { requestHeader } from './headers.ts'
-import { readSnippet } from './snippets.ts'
+import { readSnippet, type Snippet } from './snippets.ts'
 import {
   expand,
   fixedVariables,
@@ -32,6 +32,9 @@ const BURST_MULTIPLIER = 5
 const CORS_METHODS = ['GET', 'PUT', 'POST', 'DELETE', 'PATCH', 'OPTIONS']
 const CORS_HEADERS =
   'DNT,Keep-Alive,User-Agent,X-Requested-With,If-Modified-Since,Cache-Control,Content-Type,Range,Authorization'
+
+/** Paths that the server-snippet of one Ingress may add, on all its hosts. Translating them delays all other namespaces. */
+const SNIPPET_PATHS_MAX = 2_000
 
 const TOKEN = /^[\w*.-]+$/
 const SIZE = /^\d{1,12}[kmg]?$/i
@@ -72,8 +75,7 @@ function readKnown(read: Annotations, location: Location) {
     literalGroup(location.path, name) ??
     (hasClients ? CLIENT_VARIABLES.get(name) : undefined)
   const snippet = readSnippet(read, 'configuration-snippet', forHeaders)
-  const server = readSnippet(read, 'server-snippet', variables)
-  if (server?.authHeaders.length) read.reject('server-snippet', 'must not contain auth_request_set')
+  const server = readServerSnippet(read, location, variables)
   const prefix = read.template('x-forwarded-prefix', forHeaders)
   const edits = [
     ...(prefix ? [requestHeader('X-Forwarded-Prefix', prefix)] : []),
@@ -117,6 +119,21 @@ function readKnown(read: Annotations, location: Location) {
     cookie: readCookie(read),
     canary: readCanary(read),
   }
+}
+
+function readServerSnippet(
+  read: Annotations,
+  { ingress }: Location,
+  variables: Variables,
+): Snippet | undefined {
+  const server = readSnippet(read, 'server-snippet', variables)
+  if (server?.authHeaders.length) read.reject('server-snippet', 'must not contain auth_request_set')
+  const count = (server?.paths.length ?? 0) * (ingress.spec.rules?.length ?? 1)
+  if (count <= SNIPPET_PATHS_MAX) return server
+  return read.reject(
+    'server-snippet',
+    `may add at most ${SNIPPET_PATHS_MAX} locations and rewrites, counted once for each rule: split the Ingress`,
+  )
 }
 
 /** The value of `$1` if that group of the path is plain text, as in `/(shop)(/|$)(.*)`. */

@@ -1,8 +1,8 @@
 // Source: the nginx reference, and the README of headers-more-nginx-module.
 import { describeError } from '../../../shared/errors.ts'
-import { compileRegex } from '../../../shared/routing/compile/regex.ts'
 import { parseDirectives, type Directive } from '../../../shared/text/nginx-directives.ts'
 import { Fault } from '../translate/output.ts'
+import { regexOf } from '../translate/precedence.ts'
 import {
   isUrl,
   NO_CAPTURES,
@@ -273,7 +273,7 @@ function expressionOf(
   regex: string,
   modifier: string,
 ): { readonly match: Routing['match']; readonly captures: Captures } | Fault {
-  const compiled = compileRegex(regex)
+  const compiled = regexOf(regex)
   if (!compiled.ok) return invalid(`has an expression that ${compiled.reason}`)
   const source = `.*?(?${modifier === '~*' ? 'i' : ''}:${regex})`
   return {

@@ -355,6 +355,21 @@ describe('snippets', () => {
     })
   })
 
+  test('a server-snippet cannot multiply its locations by many hosts', () => {
+    const many = (line: (at: number) => string) => Array.from({ length: 50 }, (_, at) => line(at))
+    const snippet = many((at) => `location /p${at} { deny all; }`).join('\n')
+    const { definitions, events } = translate(
+      ingress(
+        'one',
+        many((at) => `h${at} /`),
+        { 'server-snippet': snippet },
+      ),
+    )
+    const routes = definitions.flatMap((each) => (each.kind === 'Api' ? each.spec.routes : []))
+    expect(routes).toMatchObject([{ path: '/', plugins: { reply: { status: 503 } } }])
+    expect(events).toEqual(['one InvalidAnnotation'])
+  })
+
   test('a server-snippet that cannot be translated closes its host, but not the paths of an older namespace', async () => {
     const snippet = { 'server-snippet': 'allow 10.0.0.0/8; deny all;' }
     const { expectResponses } = await serve(

@@ -26,12 +26,14 @@ const NO_GRPC_STATUS: ResponseError = {
  */
 const UNREADABLE_REQUEST = new RegExp(
   [
-    '(unmarshall|deserializ)ing request|cardinality violation|^(unexpected )?EOF$',
+    '(unmarshall|deserializ)ing request|unmarshal the received message|cardinality violation|^(unexpected )?EOF$',
     'decompress|compress(ed flag|ion bit)|payload format|grpc-(timeout|encoding)|malformed binary metadata',
     'invalid protobuf|half-closed without a request|^too many requests$',
   ].join('|'),
   'i',
 )
+/** Handlers often pass on the expiry of a call's deadline as INTERNAL or UNKNOWN. */
+const EXPIRED_DEADLINE = /deadline.exceeded|exceed context deadline|context canceled/i
 
 /** Returns the HTTP status that describes how a request ended, whatever its client received. 499: the client disconnected first. */
 export function effectiveStatus({ status, code, internal }: Ended): number {
@@ -55,9 +57,11 @@ export function targetVerdict(
   const outcome = outcomeOf(status)
   if (outcome !== 'failed') return outcome === 'cancelled' ? 'none' : 'good'
   if (internal.responseError?.mayBeClients === true) return 'none'
-  if (status !== 504) return 'bad'
-  const deadline = exchange.header('grpc-timeout') ?? exchange.header('connect-timeout-ms')
-  return deadline === undefined ? 'bad' : 'none'
+  return status === 504 && hasDeadline(exchange) ? 'none' : 'bad'
+}
+
+function hasDeadline(exchange: RequestContext['exchange']): boolean {
+  return (exchange.header('grpc-timeout') ?? exchange.header('connect-timeout-ms')) !== undefined
 }
 
 /**
@@ -83,7 +87,7 @@ export function readGrpcStatus(fields: Fields | null): GrpcError | null {
 }
 
 /** Notes the status with which a target has ended a gRPC call. Null: it has sent none. */
-export function noteGrpcStatus({ internal }: RequestContext, given: GrpcError | null): void {
+export function noteGrpcStatus({ exchange, internal }: RequestContext, given: GrpcError | null): void {
   if (given === null) {
     internal.responseError = NO_GRPC_STATUS
     return
@@ -94,8 +98,9 @@ export function noteGrpcStatus({ internal }: RequestContext, given: GrpcError | 
   if (number === 0) return
   const { name, http } = GRPC_STATUSES[number] ?? GRPC_STATUSES[UNKNOWN]
   const reason = `the target responded with the gRPC status ${name}`
-  const isUnreadable = http === 500 && UNREADABLE_REQUEST.test(given.message.replaceAll('%20', ' '))
-  internal.responseError = isUnreadable
+  const message = http === 500 ? given.message.replaceAll('%20', ' ') : ''
+  const mayBeClients = EXPIRED_DEADLINE.test(message) && hasDeadline(exchange)
+  internal.responseError = UNREADABLE_REQUEST.test(message)
     ? { status: 400, reason: `${reason}: it cannot read the request` }
-    : { status: http, reason }
+    : { status: http, reason, mayBeClients }
 }

@@ -16,6 +16,10 @@ const SERVERS_CODE = /INTERNAL|UNAVAILABLE|DOWNSTREAM|SUBREQUEST|unexpected/i
 const PATH = /"path"\s*:\s*\[\s*"/
 const INVALID_QUERY =
   /"locations"\s*:\s*\[\s*\{|"message"\s*:\s*"(?:Syntax|Cannot query|Unknown (?:op|arg|type|frag)|Variable |Must provide|Validation|PersistedQuery)/i
+/** graphql-js checks some arguments only during execution, such as a variable that has a default and is set to null. */
+const INVALID_ARGUMENT = /"message"\s*:\s*"Argument \\"/
+/** A resolver has returned nothing, without failing. Clients cause that with an unknown id, or with a subscription over plain HTTP. */
+const NO_VALUE = /"message"\s*:\s*"(?:Cannot return null for non-null|Subscription field must return)/
 
 const NO_DATA = 'the GraphQL response has errors and no data'
 
@@ -28,8 +32,8 @@ export function classifyErrors(text: string): ResponseError {
   const status = CALLERS_CODES.find(([pattern]) => codes.some((code) => pattern.test(code)))?.[1]
   if (status !== undefined) return { status, reason: `${NO_DATA}: the target refused the request` }
   const hasPath = PATH.test(text)
-  if (!hasPath && INVALID_QUERY.test(text))
+  if ((hasPath ? INVALID_ARGUMENT : INVALID_QUERY).test(text))
     return { status: 400, reason: `${NO_DATA}: the query is invalid` }
   const isServers = hasPath || codes.some((code) => SERVERS_CODE.test(code))
-  return { status: 500, reason: NO_DATA, mayBeClients: !isServers }
+  return { status: 500, reason: NO_DATA, mayBeClients: !isServers || NO_VALUE.test(text) }
 }

@@ -433,7 +433,7 @@ export class Forwarding implements ExchangeHandler, HedgeOwner, BodyOwner, Route
   #attemptFailed(failure: UpstreamFailure, isTryTimeout: boolean): void {
     this.#attempts.count(failure)
     const isResponding = this.#phase === 'responding'
-    const isClients = isResponding && !this.#isBodyWhole && failure.code === 'UPSTREAM_TIMEOUT'
+    const isClients = isResponding && failure.code === 'UPSTREAM_TIMEOUT' && this.#mayBeQuiet
     if (isTargetsFault(failure) && !isClients) this.#attempts.judge(false)
     if (isResponding) {
       this.#breakOff(failure)
@@ -532,6 +532,11 @@ export class Forwarding implements ExchangeHandler, HedgeOwner, BodyOwner, Route
   /** The gateway has the whole request body. If not, a timeout may be the client's fault. */
   get #isBodyWhole(): boolean {
     return this.#body?.isWhole ?? this.#context.outgoing.bodyLength === 0
+  }
+
+  /** The client is still sending, or has opened a stream in which the target may have nothing to send. */
+  get #mayBeQuiet(): boolean {
+    return !this.#isBodyWhole || this.#isEndless || this.#context.isGrpc || this.#rpcEnd !== null
   }
 
   #onTryTimeout(): void {

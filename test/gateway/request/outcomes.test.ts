@@ -108,6 +108,10 @@ const graphql = (result: object): Rig =>
   httpRig((response) => response.end(JSON.stringify(result)), {}, { graphql: {} })
 const RESOLVER_ERROR = { message: 'no database', path: ['a'] }
 const AT = { locations: [{ line: 1, column: 3 }] }
+const executionError = (message: string): object => ({
+  errors: [{ message, ...AT, path: ['a'], extensions: { code: 'INTERNAL_SERVER_ERROR' } }],
+  data: null,
+})
 
 const CASES: readonly (readonly [string, Rig, Expected])[] = [
   ['200', status(200), ['ok', null, 'spared']],
@@ -134,6 +138,21 @@ const CASES: readonly (readonly [string, Rig, Expected])[] = [
     'INTERNAL for a request that the target cannot parse',
     grpcRig(headOnly(13, 'Error%20deserializing%20request')),
     ['refused', 13, 'spared'],
+  ],
+  [
+    'INTERNAL for a streamed request that the target cannot parse',
+    grpcRig(headOnly(13, 'grpc: failed to unmarshal the received message: proto: cannot parse')),
+    ['refused', 13, 'spared'],
+  ],
+  [
+    "INTERNAL for the client's deadline",
+    grpcRig(headOnly(13, 'query: context deadline exceeded'), { 'grpc-timeout': '1H' }),
+    ['failed', 13, 'spared'],
+  ],
+  [
+    "INTERNAL for a deadline of the target's own",
+    grpcRig(headOnly(13, 'query: context deadline exceeded')),
+    ['failed', 13, 'blamed'],
   ],
   ['INVALID_ARGUMENT', grpcRig(afterMessage(3)), ['refused', 3, 'spared']],
   ['UNIMPLEMENTED', grpcRig(headOnly(12)), ['refused', 12, 'spared']],
@@ -183,6 +202,21 @@ const CASES: readonly (readonly [string, Rig, Expected])[] = [
     'a GraphQL field that needs a login',
     graphql({ errors: [{ ...RESOLVER_ERROR, extensions: { code: 'UNAUTHENTICATED' } }] }),
     ['refused', null, 'spared'],
+  ],
+  [
+    'an invalid argument that a GraphQL server finds during execution',
+    graphql(executionError('Argument "id" of non-null type "ID!" must not be null.')),
+    ['refused', null, 'spared'],
+  ],
+  [
+    'a GraphQL lookup that finds nothing for a non-null field',
+    graphql(executionError('Cannot return null for non-nullable field Query.a.')),
+    ['failed', null, 'spared'],
+  ],
+  [
+    'a GraphQL subscription that the server cannot serve',
+    graphql(executionError('Subscription field must return Async Iterable. Received: undefined.')),
+    ['failed', null, 'spared'],
   ],
   [
     'a GraphQL error of unknown origin',
@@ -255,4 +289,28 @@ test('a client that disconnects has cancelled its request', async () => {
   const worker = await gatewayTo(rig, [await rig.start('case')], {})
   const call = () => fetch(worker.url, { signal: client.signal }).catch(() => null)
   expect(await recordsAfter(1, { ...rig, call }, worker)).toMatchObject([{ outcome: 'cancelled' }])
+})
+
+describe('a pause of more than idleMs', () => {
+  const quiet = (type: string): Rig => ({
+    ...httpRig((response) => response.writeHead(200, { 'content-type': type }).write(':\n\n')),
+    call: ({ url }) =>
+      fetch(url)
+        .then((response) => response.text())
+        .catch(() => null),
+  })
+  const quietCall = grpcRig((stream) => {
+    stream.respond(GRPC)
+    stream.write(MESSAGE)
+  })
+
+  test.each([
+    ['counts against the target in a document', quiet('text/html'), 'UPSTREAM_OPEN'],
+    ['does not count in an event stream', quiet('text/event-stream'), 'UPSTREAM_TIMEOUT'],
+    ['does not count in a gRPC stream', quietCall, 'UPSTREAM_TIMEOUT'],
+  ])('%s', async (_name, rig, code) => {
+    const options = { timeouts: { idleMs: 50 }, breaker: { requestsMin: 3 } }
+    const worker = await gatewayTo(rig, [await rig.start('case')], options)
+    expect((await recordsAfter(4, rig, worker)).at(-1)?.code).toBe(code)
+  })
 })

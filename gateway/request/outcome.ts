@@ -87,7 +87,10 @@ export function readGrpcStatus(fields: Fields | null): GrpcError | null {
 }
 
 /** Notes the status with which a target has ended a gRPC call. Null: it has sent none. */
-export function noteGrpcStatus({ exchange, internal }: RequestContext, given: GrpcError | null): void {
+export function noteGrpcStatus(
+  { exchange, internal }: RequestContext,
+  given: GrpcError | null,
+): void {
   if (given === null) {
     internal.responseError = NO_GRPC_STATUS
     return

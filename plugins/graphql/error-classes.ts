@@ -19,7 +19,8 @@ const INVALID_QUERY =
 /** graphql-js checks some arguments only during execution, such as a variable that has a default and is set to null. */
 const INVALID_ARGUMENT = /"message"\s*:\s*"Argument \\"/
 /** A resolver has returned nothing, without failing. Clients cause that with an unknown id, or with a subscription over plain HTTP. */
-const NO_VALUE = /"message"\s*:\s*"(?:Cannot return null for non-null|Subscription field must return)/
+const NO_VALUE =
+  /"message"\s*:\s*"(?:Cannot return null for non-null|Subscription field must return)/
 
 const NO_DATA = 'the GraphQL response has errors and no data'
 

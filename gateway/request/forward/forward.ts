@@ -433,7 +433,8 @@ export class Forwarding implements ExchangeHandler, HedgeOwner, BodyOwner, Route
   #attemptFailed(failure: UpstreamFailure, isTryTimeout: boolean): void {
     this.#attempts.count(failure)
     const isResponding = this.#phase === 'responding'
-    const isClients = isResponding && failure.code === 'UPSTREAM_TIMEOUT' && this.#mayBeQuiet
+    const isClients =
+      failure.code === 'UPSTREAM_TIMEOUT' ? isResponding && this.#mayBeQuiet : this.#isSlowUpload
     if (isTargetsFault(failure) && !isClients) this.#attempts.judge(false)
     if (isResponding) {
       this.#breakOff(failure)
@@ -537,6 +538,12 @@ export class Forwarding implements ExchangeHandler, HedgeOwner, BodyOwner, Route
   /** The client is still sending, or has opened a stream in which the target may have nothing to send. */
   get #mayBeQuiet(): boolean {
     return !this.#isBodyWhole || this.#isEndless || this.#context.isGrpc || this.#rpcEnd !== null
+  }
+
+  /** Servers close the connection of a client that takes too long to send its body. */
+  get #isSlowUpload(): boolean {
+    if (this.#body === null || this.#isBodyWhole) return false
+    return this.#services.now() - this.#context.attempt.startedAtMs > STREAMING_MS
   }
 
   #onTryTimeout(): void {

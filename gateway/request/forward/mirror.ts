@@ -12,6 +12,7 @@ import type {
   UpstreamFailure,
   UpstreamHandler,
 } from '../../upstream/connections/upstream-connection.ts'
+import { isTargetsFault } from './upstream-replies.ts'
 import { hostFor, proxyHeaderOf, wholeBodyOf } from './upstream-request.ts'
 
 /** Mirrored requests in flight from one worker to one upstream. Further requests are not mirrored. @limit Upstreams */
@@ -140,13 +141,11 @@ export class Mirror implements UpstreamHandler {
   }
 
   onError(failure: UpstreamFailure): void {
-    const { code } = failure
     if (this.#hasResponse) {
       this.#end()
       return
     }
-    const isTargetsFault = code !== 'UPSTREAM_BUSY' && code !== 'BAD_REQUEST'
-    if (isTargetsFault && this.#target !== null) {
+    if (isTargetsFault(failure) && this.#target !== null) {
       this.#services.upstreams.noteFailure(this.#live, this.#target, failure)
       this.#live.selector.failed(this.#target, this.#services.now())
     }

@@ -2,6 +2,7 @@
 // targets that send each kind of response, beside a target that works.
 import type { ServerResponse } from 'node:http'
 import type { ServerHttp2Stream } from 'node:http2'
+import { connect } from 'node:net'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { prometheusText } from '../../../gateway/base/metrics/prometheus.ts'
 import { envelope } from '../../../shared/net/grpc-envelope.ts'
@@ -313,4 +314,44 @@ describe('a pause of more than idleMs', () => {
     const worker = await gatewayTo(rig, [await rig.start('case')], options)
     expect((await recordsAfter(4, rig, worker)).at(-1)?.code).toBe(code)
   })
+})
+
+test('a target that gives up on a stalled upload has not failed', async () => {
+  const target = await startTarget((request) => {
+    request.resume().setTimeout(1_200, () => request.socket.destroy())
+  })
+  onTestFinished(() => target.close())
+  const worker = await gatewayTo(status(200), [target.url], { breaker: { requestsMin: 3 } })
+  const upload = 'POST / HTTP/1.1\r\nHost: a\r\nContent-Length: 9\r\n\r\na'
+  const sockets = [1, 2, 3].map(() => connect(worker.port, '127.0.0.1').on('error', () => {}))
+  for (const socket of sockets) socket.write(upload)
+  await until('the uploads have ended', () => worker.allRecords().length === 3)
+  for (const socket of sockets) socket.destroy()
+  await fetch(worker.url)
+  expect(target.requests.at(-1)?.method).toBe('GET')
+})
+
+test('a gRPC call ejects no target of a mirror that speaks only HTTP/1.1', async () => {
+  const [rig, plain] = [grpcRig(afterMessage(0)), status(200)]
+  const urls = [await plain.start('working'), await plain.start('working')]
+  const worker = await startOneWorker(
+    { kind: 'Upstream', name: 'web', spec: { ...targets(...urls), health: { passive: {} } } },
+    {
+      kind: 'Api',
+      name: 'a',
+      spec: {
+        upstream: { ...targets(await rig.start('case')), protocol: 'http2' },
+        routes: [
+          { path: '/a.B', mirror: { upstream: 'web' } },
+          { path: '/', upstream: 'web' },
+        ],
+      },
+    },
+  )
+  onTestFinished(() => worker.stop({ drainMs: 0 }))
+  await recordsAfter(CALLS, rig, worker)
+  for (let sent = 0; sent < 4; sent++) await plain.call(worker)
+  await until('all requests are recorded', () => worker.allRecords().length === CALLS + 4)
+  const used = worker.allRecords().map(({ target }) => target)
+  expect(used).toEqual(expect.arrayContaining(urls))
 })

@@ -15,6 +15,21 @@ function run(source: ImportSource, text: string) {
   return source({ files, read: () => undefined, document: () => undefined, env: {}, options })
 }
 
+function importRewrite(pattern: string, to: string) {
+  const url_rewrites = [
+    { path: '/old/{id}', method: 'GET', match_pattern: pattern, rewrite_to: to },
+  ]
+  const version = { name: 'Default', use_extended_paths: true, extended_paths: { url_rewrites } }
+  const api = {
+    name: 'Shop',
+    api_id: '1',
+    use_keyless: true,
+    proxy: { listen_path: '/', target_url: 'http://shop:80' },
+    version_data: { not_versioned: true, versions: { Default: version } },
+  }
+  return run(importTyk, JSON.stringify(api))
+}
+
 test.each([
   ['/old/(.*)\\?(.*)', '/new/$1?$2', '/new/7?a=1&b=2', '/old/7'],
   ['/old/([^?]*)\\??(.*)$', '/new/$1?v=2&$2', '/new/7?v=2&a=1&b=2', '/new/7?v=2'],
@@ -25,18 +40,7 @@ test.each([
 ])(
   'the Tyk rewrite of %s to %s treats the query as Tyk does',
   async (pattern, to, withQuery, without) => {
-    const url_rewrites = [
-      { path: '/old/{id}', method: 'GET', match_pattern: pattern, rewrite_to: to },
-    ]
-    const version = { name: 'Default', use_extended_paths: true, extended_paths: { url_rewrites } }
-    const api = {
-      name: 'Shop',
-      api_id: '1',
-      use_keyless: true,
-      proxy: { listen_path: '/', target_url: 'http://shop:80' },
-      version_data: { not_versioned: true, versions: { Default: version } },
-    }
-    const { definitions, losses } = run(importTyk, JSON.stringify(api))
+    const { definitions, losses } = importRewrite(pattern, to)
     expect(losses).toEqual([])
     const calls = [
       { send: { url: 'http://gw.example/old/7?a=1&b=2' }, target: { url: withQuery, headers: {} } },
@@ -45,6 +49,14 @@ test.each([
     expect(await runCalls(definitions, { 'http://shop:80': 'shop' }, calls)).toEqual([])
   },
 )
+
+test.each([
+  [String.raw`/old/(\d+)\?(.*)`, '/new/$1/$2'],
+  [String.raw`/old/(\d+)(?:\?(.*))?`, '/new?q=id:$2'],
+  [String.raw`/old/(\d+)(\?(.*))?`, '/new/$3'],
+])('the Tyk rewrite of %s to %s is a loss, because it moves the query', (pattern, to) => {
+  expect(importRewrite(pattern, to).losses).not.toEqual([])
+})
 
 test.each([
   [

@@ -130,9 +130,11 @@ function wholeQueryRewrite(
   const [compiled, given] = [compileRegex(regex), valueTemplate(to.text, context)]
   if (!compiled.ok || !compileRegex(input).ok || !given) return null
   const isQuery = (number: string): boolean => Number(number) > compiled.regex.groupCount
+  // Only a group that has captured the `?` may follow the path directly.
+  const marked = input.startsWith('(\\?', path.length) ? compiled.regex.groupCount + 1 : null
   const text = given
     .replaceAll(/([?&]?)\$(\d+)(?=&|$)/g, (all, mark: string, number: string) =>
-      isQuery(number) ? mark : all,
+      isQuery(number) && (mark !== '' || Number(number) === marked) ? mark : all,
     )
     .replace(/([?&])&/, '$1')
     .replace(/[?&]$/, '')

@@ -261,7 +261,8 @@ describe.each(CASES)('%s', (_name, rig, [outcome, grpcStatus, blame]) => {
     const count = worker.allRecords().filter((record) => record.outcome === outcome).length
     const metrics = metricsOf(worker)
     expect(metrics).toContain(`_gateway_requests_total{class="${CLASSES[outcome]}"} ${count}\n`)
-    if (grpcStatus) expect(metrics).toContain(`route="a/0",grpc_status="${grpcStatus}"} ${count}\n`)
+    const series = `route="a/0",grpc_status="${grpcStatus}"} ${count}\n`
+    expect(metrics).toContain(grpcStatus ? series : '')
 
     const alone = await gatewayTo(rig, [url], { breaker: { requestsMin: 3 } })
     const last = (await recordsAfter(4, rig, alone)).at(-1)

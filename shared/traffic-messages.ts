@@ -14,6 +14,7 @@ export const TRAFFIC_MESSAGES = {
   TOO_MANY_ATTEMPTS: 'too many invalid credentials came from this address',
   'OVERLOADED.late': 'the gateway is overloaded',
   'OVERLOADED.requests': 'too many requests are in flight',
+  'OVERLOADED.plugins': 'this API has more work than the gateway can do',
   'OVERLOADED.passwords': 'too many passwords are being checked',
   'OVERLOADED.nonces': 'too many signatures with a nonce are being tracked',
   INTERNAL: 'internal error in the gateway',

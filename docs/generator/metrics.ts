@@ -78,6 +78,7 @@ function gatewayText(): string {
   })
   worker.upstreamResponded('Upstream/a', 200, 1)
   worker.upstreamFailed('Upstream/a', 'UPSTREAM_TIMEOUT')
+  worker.pluginRan('api validate', 1)
   worker.pathWasAmbiguous('api/0')
   const streams = new StreamMetrics(memory, 0)
   streams.began('a')

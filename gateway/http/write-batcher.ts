@@ -110,7 +110,9 @@ export function writeAtEndOfTurn(batch: Batch): void {
   if (due.length >= GATHERED_WRITES_MAX) writeDue()
 }
 
-function writeDue(): void {
+/** Writes the batches that wait for the end of this turn now. */
+export function writeDue(): void {
+  if (due.length === 0) return
   lonelyTurns = due.length === 1 ? lonelyTurns + 1 : 0
   atOnceLeft = lonelyTurns === QUIET_TURNS ? SENT_AT_ONCE_MAX : 0
   lonelyTurns %= QUIET_TURNS

@@ -552,6 +552,16 @@ export type Effects = {
   readonly compresses?: (contentType: string) => boolean
 }
 
+/** The work of a route's plugins that cannot wait, such as editing headers. New requests wait in its place. */
+export type RouteLoad = {
+  /** Since the last request was admitted. */
+  recentMs: number
+  /** The average for one request. */
+  expectedMs: number
+  /** Until then, on the clock `now`, new requests are refused, because responses that cannot be refused have waited too long. */
+  overdueUntilMs: number
+}
+
 /** The functions of a route's plugins, by phase. Null: no plugin has the phase. */
 export type RoutePhases = {
   readonly [Name in keyof PluginPhases]-?: readonly NonNullable<PluginPhases[Name]>[] | null
@@ -562,6 +572,7 @@ export type RoutePhases = {
   /** There is a `responseBody` or a `responseWriter`. */
   readonly changesResponse: boolean
   readonly effects: readonly Effects[]
+  readonly load: RouteLoad
 }
 
 /** Whether an inner request has the route of its envelope, which need not match its own path. */

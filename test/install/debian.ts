@@ -14,6 +14,7 @@ export const PACKAGES: Readonly<Record<string, string>> = {
   'dpkg-deb': 'dpkg',
   git: 'git',
   gpg: 'gnupg',
+  h2load: 'nghttp2-client',
   haproxy: 'haproxy',
   ip: 'iproute2',
   java: 'default-jdk-headless',

@@ -5,6 +5,7 @@ import { pluginLines } from './plugin-metrics.ts'
 import { streamLines } from './stream-metrics.ts'
 import {
   COUNTER_TABLES,
+  PLUGIN_TIME_SERIES,
   ROUTE_SERIES,
   ROUTE_SLOT,
   SLOT,
@@ -69,6 +70,7 @@ export function prometheusText(memory: MetricsMemory, gauges: GatewayGauges): st
   if (memory.level === 'full') {
     seriesLines(memory, lines)
     streamLines(memory, lines)
+    pluginTimeLines(memory, lines)
   }
   pluginLines(memory, lines)
   return lines.text()
@@ -135,6 +137,14 @@ function seriesLines(memory: MetricsMemory, lines: Lines): void {
     if (count > 0) lines.value('route_ambiguous_paths_total', routeLabels(route), count)
   }
   upstreamLines(memory, lines)
+}
+
+function pluginTimeLines({ pluginTimes }: MetricsMemory, lines: Lines): void {
+  lines.family('plugin_seconds_total', 'counter', 'Time that plugins have run, by API and plugin.')
+  for (const [series, [ms = 0]] of sumSeries(pluginTimes, PLUGIN_TIME_SERIES)) {
+    const [api = '', plugin = api] = series.split(' ')
+    if (ms > 0) lines.value('plugin_seconds_total', { api, plugin }, ms / 1_000)
+  }
 }
 
 function upstreamLines(memory: MetricsMemory, lines: Lines): void {

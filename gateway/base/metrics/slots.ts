@@ -8,6 +8,8 @@ import type { SeriesShape } from './series.ts'
 export const ROUTE_SERIES_MAX = 1_000
 /** Upstreams that have their own metrics in one worker. Further upstreams share one series. @limit Access records and metrics */
 const UPSTREAM_SERIES_MAX = 500
+/** Pairs of API and plugin whose time has its own metric in one worker. Further pairs share one series. @limit Access records and metrics */
+const PLUGIN_TIME_SERIES_MAX = 2_000
 /** Streams with metrics of their own in one worker. */
 const STREAM_SERIES_MAX = 200
 
@@ -89,6 +91,9 @@ export const UPSTREAM_SERIES: SeriesShape = {
   slots: UPSTREAM_SLOT.firstByte + HISTOGRAM,
 }
 
+/** Milliseconds by `API PLUGIN`. */
+export const PLUGIN_TIME_SERIES: SeriesShape = { seriesMax: PLUGIN_TIME_SERIES_MAX, slots: 1 }
+
 /** Errors of Stream connections, each with its own counter. */
 export const STREAM_ERRORS = [
   'UPSTREAM_UNREACHABLE',
@@ -126,6 +131,7 @@ export type MetricsMemory = {
   readonly routes: SharedArrayBuffer
   readonly upstreams: SharedArrayBuffer
   readonly streams: SharedArrayBuffer
+  readonly pluginTimes: SharedArrayBuffer
   /** By the name of the metric. */
   readonly plugins: Readonly<Record<string, SharedArrayBuffer>>
 }

@@ -12,6 +12,7 @@ import {
   SLOTS_PER_WORKER,
   STREAM_SERIES,
   type MetricsLevel,
+  PLUGIN_TIME_SERIES,
   ROUTE_SERIES,
   ROUTE_SLOT,
   SLOT,
@@ -52,6 +53,7 @@ export class WorkerMetrics {
   readonly #isCounting: boolean
   readonly #routes: SeriesTable | null
   readonly #upstreams: SeriesTable | null
+  readonly #pluginTimes: SeriesTable | null
   /** By the name of the metric. */
   readonly #handles: ReadonlyMap<string, MetricHandle>
   readonly #ofManifests = new WeakMap<PluginManifest, object>()
@@ -64,6 +66,9 @@ export class WorkerMetrics {
     this.#slots = slotsOf(memory, worker)
     this.#routes = isFull ? new SeriesTable(memory.routes, worker, ROUTE_SERIES) : null
     this.#upstreams = isFull ? new SeriesTable(memory.upstreams, worker, UPSTREAM_SERIES) : null
+    this.#pluginTimes = isFull
+      ? new SeriesTable(memory.pluginTimes, worker, PLUGIN_TIME_SERIES)
+      : null
     this.#handles = new Map(
       PLUGIN_METRICS.map((metric) => [metric.name, new MetricHandle(metric, memory, worker)]),
     )
@@ -110,6 +115,12 @@ export class WorkerMetrics {
       this.#ofManifests.set(manifest, handles)
     }
     return handles as MetricHandles<Manifest> // Has a handle for each key of `metrics`.
+  }
+
+  /** Adds to the time of a plugin. `series` is `API PLUGIN`. */
+  pluginRan(series: string, ms: number): void {
+    const times = this.#pluginTimes
+    if (times !== null) add(times.values, times.place(series), ms)
   }
 
   /** Counts the response head of a target, and the time it took. */
@@ -163,6 +174,9 @@ export class WorkerMetrics {
   /** Runs every SERIES_LOOK_MS. Drops series whose name was deleted some time ago. */
   look(names: Names): void {
     this.#routes?.look(isRouteOf(names))
+    this.#pluginTimes?.look(
+      (series) => series.startsWith(`${NO_ROUTE} `) || names.hasRoute(series.replace(/ .*/, '/0')),
+    )
     for (const handle of this.#handles.values()) handle.look(isRouteOf(names))
     this.#upstreams?.look((key) => names.hasUpstream(key))
   }
@@ -184,6 +198,7 @@ export function makeMetrics(workers: number, level: MetricsLevel): MetricsMemory
     plugins: Object.fromEntries(
       PLUGIN_METRICS.map(({ name, shape }) => [name, makeSeries(workers, shape)]),
     ),
+    pluginTimes: makeSeries(level === 'full' ? workers : 0, PLUGIN_TIME_SERIES),
     streams: makeSeries(level === 'full' ? workers : 0, STREAM_SERIES),
   }
 }

@@ -11,6 +11,7 @@ import { rpcReply } from '../../http/rpc-clients.ts'
 import { noteError, type RequestContext, type ServedHead } from '../context.ts'
 import { keepLength, responseFilters } from '../phases/body-filters.ts'
 import { GatheredBody } from '../phases/gathered-body.ts'
+import { isSkippedStep } from '../scheduling/scheduler.ts'
 
 const FAILED = errorReply('INTERNAL')
 
@@ -289,6 +290,8 @@ class WholeResponse implements ResponseWriter {
   async #send(trailers: string): Promise<void> {
     const { context, out } = this.#dependencies
     const body = await Promise.try(() => this.#body.filtered()).catch(() => FAILED)
+    // The client has left, and the filters have not run.
+    if (context.status === 0 && !Buffer.isBuffer(body) && isSkippedStep(body)) return out.abort()
     const sent = Buffer.isBuffer(body) ? { ...this.#head, body } : refusedResponse(context, body)
     out.start(sent.status, sent.lines, sent.body.length)
     if (sent.body.length > 0) out.write(sent.body, 0, sent.body.length)

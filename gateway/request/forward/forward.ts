@@ -303,6 +303,9 @@ export class Forwarding implements ExchangeHandler, HedgeOwner, BodyOwner, Route
 
   onAbort(): void {
     this.#isClientGone = true
+    const { internal } = this.#context
+    // Plugins may still hold the complete response.
+    if (!internal.isOver && internal.filteredResponse?.isStarted === false) this.#context.status = 0
     if (this.#phase === 'over') return
     this.#call?.abort()
     if (this.#phase !== 'uploading') this.#context.status = 0

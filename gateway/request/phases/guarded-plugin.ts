@@ -15,11 +15,24 @@ import { errorReply, withReason, type Reply } from '../../http/reply.ts'
 import { isWhole, type BodyFilter } from './body-filter.ts'
 import { PLUGIN_SCOPE, sharedScope, type PluginScope } from './plugin-scope.ts'
 import type { Authenticator, CompiledPlugin, PluginServices } from './plugin.ts'
+import { Step, type Scheduler, type StepKind } from '../scheduling/scheduler.ts'
+import type { PluginWork } from './plugin.ts'
 
 type Reporting = Pick<PluginServices, 'warn' | 'metrics'>
 
-/** Runs code of a plugin for a request. */
-type Guard = (context: RequestContext) => Scope
+/** What all calls of one phase of a plugin share. */
+type Phase = {
+  readonly report: (error: unknown) => void
+  /** Null: each request gets a scope of its own. */
+  readonly shared: AsyncResource | null
+  /** For the access record, after an exception. */
+  readonly reason: string | null
+  /** Null: the code is not timed. */
+  readonly timing: { readonly scheduler: Scheduler; readonly step: Step } | null
+}
+
+/** Runs code of a plugin for a request. With `kind`, that code is a step which can wait for its turn. */
+type Guard = (context: RequestContext, kind?: StepKind) => Scope
 
 type Wrappers = {
   readonly [Name in keyof CompiledPlugin]-?: (
@@ -52,20 +65,15 @@ const FREQUENT = new Set([
 export function guarded(
   name: string,
   compile: () => CompiledPlugin,
-  services: Reporting,
+  services: Reporting & { readonly scheduler: Scheduler },
 ): CompiledPlugin {
   try {
     const plugin = compile()
     const phases = Object.entries(WRAPPERS).flatMap(([phase, wrap]) => {
       const given = plugin[phase as keyof Wrappers]
       if (given === undefined) return []
-      const report = reporter({ plugin: name, phase }, services)
-      const shared = FREQUENT.has(phase) && !OWN_NAMES.includes(name) ? sharedScope(report) : null
-      const reason = thrownIn(name, phase)
       // Each wrapper gets the phase of its own name.
-      return [
-        [phase, wrap(given as never, (context) => new Scope(context, report, shared, reason))],
-      ]
+      return [[phase, wrap(given as never, guardOf(name, phase, services))]]
     })
     return Object.fromEntries(phases)
   } catch (error) {
@@ -79,6 +87,39 @@ export function guarded(
   }
 }
 
+function guardOf(
+  plugin: string,
+  name: string,
+  services: Reporting & { readonly scheduler: Scheduler },
+): Guard {
+  const { scheduler } = services
+  const report = reporter({ plugin, phase: name }, services)
+  const shared = FREQUENT.has(name) && !OWN_NAMES.includes(plugin) ? sharedScope(report) : null
+  const phaseOf = (kind: StepKind | null): Phase => ({
+    report,
+    shared,
+    reason: thrownIn(plugin, name),
+    timing: { scheduler, step: new Step(plugin, kind) },
+  })
+  const immediate = phaseOf(null)
+  let scheduled: Phase | null = null
+  return (context, kind) =>
+    new Scope(context, kind === undefined ? immediate : (scheduled ??= phaseOf(kind)))
+}
+
+/** Returns what a plugin needs for work that its phases do not show. */
+export function pluginWork(
+  plugin: string,
+  services: Reporting & { readonly scheduler: Scheduler },
+): PluginWork {
+  const guard = guardOf(plugin, 'schedule', services)
+  const elsewhere = new Step(plugin, null)
+  return {
+    schedule: (context, bytes, work) => guard(context, 'body').step(bytes, work, () => true),
+    addTime: (context, ms) => services.scheduler.count(elsewhere, context, ms > 0 ? ms : 0),
+  }
+}
+
 /** The message of the exception may contain a credential, so only the log gets it. */
 function thrownIn(plugin: string, phase: string): string {
   return `the plugin ${plugin} failed in the phase ${phase}: the log of the gateway has the error`
@@ -86,7 +127,8 @@ function thrownIn(plugin: string, phase: string): string {
 
 /** For plugins that take over the events of an exchange. The listener calls them, outside any phase. */
 export function attachGuarded(context: RequestContext, handler: ExchangeHandler): void {
-  const scope = new Scope(context, PLUGIN_SCOPE.getStore()?.report ?? rethrow)
+  const report = PLUGIN_SCOPE.getStore()?.report ?? rethrow
+  const scope = new Scope(context, { report, shared: null, reason: null, timing: null })
   context.exchange.attach({
     onBodyData: (bytes, from, to) =>
       scope.runOrFail(() => handler.onBodyData(bytes, from, to), false),
@@ -117,32 +159,38 @@ function reporter(
 class Scope implements PluginScope {
   readonly report: (error: unknown) => void
   readonly #context: RequestContext
-  readonly #shared: AsyncResource | null
-  readonly #reason: string | null
+  readonly #phase: Phase
   #hasFailed = false
 
-  constructor(
-    context: RequestContext,
-    report: (error: unknown) => void,
-    shared: AsyncResource | null = null,
-    reason: string | null = null,
-  ) {
-    this.#reason = reason
-    this.#shared = shared
+  constructor(context: RequestContext, phase: Phase) {
     this.#context = context
-    this.report = report
+    this.#phase = phase
+    this.report = phase.report
   }
 
   /** Returns the result of `code`, or `fallback` if it throws. */
   run<T, F>(code: () => T, fallback: F): T | F {
+    const { shared, timing } = this.#phase
+    const entered = timing === null ? 0 : timing.scheduler.enter()
     try {
-      return this.#shared === null
-        ? PLUGIN_SCOPE.run(this, code)
-        : this.#shared.runInAsyncScope(code)
+      return shared === null ? PLUGIN_SCOPE.run(this, code) : shared.runInAsyncScope(code)
     } catch (error) {
       this.#onThrown(error)
       return fallback
+    } finally {
+      timing?.scheduler.leave(entered, timing.step, this.#context)
     }
+  }
+
+  /** Like `await`, for a step over `bytes`, which first waits for its turn if it is expensive. */
+  step<T>(
+    bytes: number,
+    code: () => T | Promise<T>,
+    isValid: (result: unknown) => boolean,
+  ): T | Reply | Promise<T | Reply> {
+    const { timing } = this.#phase
+    const work = (): T | Reply | Promise<T | Reply> => this.await(code, isValid)
+    return timing === null ? work() : timing.scheduler.run(timing.step, this.#context, bytes, work)
   }
 
   /** Like `run`, for code whose result cannot refuse the request. */
@@ -179,7 +227,7 @@ class Scope implements PluginScope {
     if (this.#hasFailed) return
     this.#hasFailed = true
     const context = this.#context
-    context.internal.reason ??= this.#reason
+    context.internal.reason ??= this.#phase.reason
     queueMicrotask(() => {
       if (!context.isOver) context.internal.filteredResponse?.refuse(FAILED)
       if (!context.isOver) context.exchange.handler?.onCutOff('INTERNAL')
@@ -187,7 +235,7 @@ class Scope implements PluginScope {
   }
 
   #onThrown(error: unknown): void {
-    this.#context.internal.reason ??= this.#reason
+    this.#context.internal.reason ??= this.#phase.reason
     this.report(error)
   }
 
@@ -268,7 +316,12 @@ const WRAPPERS: Wrappers = {
 }
 
 function guardedCheck(check: Check, guard: Guard): Check {
-  return (context) => guard(context).await(() => check(context), isUndefined)
+  return (context) =>
+    guard(context, 'check').step(
+      context.outgoing.body?.length ?? 0,
+      () => check(context),
+      isUndefined,
+    )
 }
 
 function guardedChange(
@@ -283,7 +336,7 @@ function guardedAuthenticator(authenticator: Authenticator, guard: Guard): Authe
   return {
     ...authenticator,
     authenticate: (context, lockout) =>
-      guard(context).await(() => authenticate(context, lockout), isCaller),
+      guard(context, 'check').step(0, () => authenticate(context, lockout), isCaller),
     ...(isRevoked !== undefined && {
       isRevoked: (identity, context) =>
         guard(context).run(() => isRevoked(identity, context), true),
@@ -333,7 +386,8 @@ function guardedFilters(
       return { bytesMax: Infinity, whole: () => FAILED }
     }
     if (isWhole(filter)) {
-      const whole = (body: Buffer) => scope.await(() => filter.whole(body), isBuffer)
+      const whole = (body: Buffer) =>
+        guard(context, 'body').step(body.length, () => filter.whole(body), isBuffer)
       return {
         bytesMax: filter.bytesMax,
         whole,
@@ -371,7 +425,13 @@ function guardedTunnel(
     }
     return {
       fromClient: async (bytes) =>
-        abortIf(await scope.await(() => filter.fromClient(bytes), isUndefined)),
+        abortIf(
+          await guard(context, 'message').step(
+            bytes.length,
+            () => filter.fromClient(bytes),
+            isUndefined,
+          ),
+        ),
       fromTarget: (bytes) => abortIf(scope.expect(() => filter.fromTarget(bytes), isUndefined)),
     }
   }

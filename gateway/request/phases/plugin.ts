@@ -103,8 +103,23 @@ export function defineService<Shared, Own extends Calls, Part extends object & W
   return service
 }
 
+/** The gateway times each phase, and lets expensive ones take turns by API. These are for work that it cannot see. */
+export type PluginWork = {
+  /**
+   * Runs expensive work over `bytes` in the API's turn. Use it after waiting for I/O. The result is a reply if the API is overloaded, if
+   * the client has left, or if `work` throws: end the phase with it.
+   */
+  readonly schedule: <T>(
+    context: RequestContext,
+    bytes: number,
+    work: () => T,
+  ) => T | Reply | Promise<T | Reply>
+  /** Adds milliseconds that another thread has worked for a request to `raftway_gateway_plugin_seconds_total`. */
+  readonly addTime: (context: RequestContext, ms: number) => void
+}
+
 /** Where a plugin is used: the routes with the same set of plugins. */
-export type PluginSite = {
+export type PluginSite = PluginWork & {
   /** The options of all plugins of these routes. */
   readonly plugins: PluginSet
   /** Name of the API. */

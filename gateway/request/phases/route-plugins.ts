@@ -23,7 +23,7 @@ import { identityHeadersOf } from '../../../shared/routing/compile/compile-defau
 import type { CompiledRoute, OwnPlugins } from '../../../shared/routing/types.ts'
 import type { Identity } from '../../callers/consumers/identity.ts'
 import { dropForged, identityHeaderRemover } from '../identity-fields.ts'
-import { guarded } from './guarded-plugin.ts'
+import { guarded, pluginWork } from './guarded-plugin.ts'
 import type { Check, PluginPhases, RequestContext, RoutePhases } from '../context.ts'
 import type {
   Authenticator,
@@ -31,11 +31,13 @@ import type {
   CompilePlugin,
   PluginServices,
   PluginSite,
+  PluginWork,
 } from './plugin.ts'
 import { shedLoad } from './shed-load.ts'
 import { OWN_NAMES } from '../../../shared/plugins/own.ts'
 import { isEnforced } from '../../../shared/plugins/enforce.ts'
 import { unenforced } from './unenforced.ts'
+import { Scheduler } from '../scheduling/scheduler.ts'
 
 /** The compiled plugins of a route. */
 type RoutePlugins = RoutePhases & { readonly authenticators: readonly Authenticator[] }
@@ -52,6 +54,10 @@ type Compiled = {
   readonly variants: Map<string, RoutePlugins>
 }
 
+type Guards = Parameters<typeof guarded>[2]
+/** A site without what differs between its plugins. */
+type SharedSite = Omit<PluginSite, keyof PluginWork>
+
 const ORDER = [...Object.keys(UPSTREAM_PLUGINS), ...PLUGIN_NAMES]
 
 /** These plugins authenticate callers, or configure authentication. */
@@ -61,6 +67,7 @@ const OF_CALLERS: readonly string[] = [AUTHENTICATION, ...AUTHENTICATORS]
 export class Plugins {
   readonly #services: PluginServices
   readonly #code: PluginCode
+  readonly #guards: Guards
   #compiled = new WeakMap<OwnPlugins, Compiled>()
   /** The same from before the last change of Defaults. */
   #before = new WeakMap<OwnPlugins, Compiled>()
@@ -72,6 +79,8 @@ export class Plugins {
   constructor(services: PluginServices, code: PluginCode) {
     this.#services = services
     this.#code = code
+    const { metrics, warn } = services
+    this.#guards = { metrics, warn, scheduler: new Scheduler(services) }
   }
 
   /** Clears the cache. Plugins compile again on next use. */
@@ -88,9 +97,15 @@ export class Plugins {
 
   /** Returns a plugin of UPSTREAM_PLUGINS. */
   ofUpstream(name: string): CompiledPlugin {
-    const site = { plugins: {}, api: '', bucket: '', authenticators: [] }
+    const site = {
+      plugins: {},
+      api: '',
+      bucket: '',
+      authenticators: [],
+      ...pluginWork(name, this.#guards),
+    }
     const compile = (): CompiledPlugin => this.#codeOf(name)({}, this.#services, site)
-    const plugin = this.#ofUpstreams.get(name) ?? guarded(name, compile, this.#services)
+    const plugin = this.#ofUpstreams.get(name) ?? guarded(name, compile, this.#guards)
     this.#ofUpstreams.set(name, plugin)
     return plugin
   }
@@ -100,7 +115,7 @@ export class Plugins {
     const { plugins, remover, variants } = this.#compiledOf(route)
     const phases =
       variants.get(name) ??
-      byPhase(new Map([...plugins, [name, this.ofUpstream(name)]]), this.#services, remover)
+      this.#byPhase(new Map([...plugins, [name, this.ofUpstream(name)]]), remover)
     variants.set(name, phases)
     return phases
   }
@@ -128,7 +143,7 @@ export class Plugins {
     }
     const remover = identityHeaderRemover(identityHeadersOf(defaults, route), own, this.#headersOf)
     const isPlain = set === null && remover === null
-    const phases = isPlain ? null : byPhase(plugins, this.#services, remover)
+    const phases = isPlain ? null : this.#byPhase(plugins, remover)
     const compiled = { set, plugins, remover, phases, variants: new Map() }
     this.#compiled.set(ownPlugins, compiled)
     return compiled
@@ -148,7 +163,7 @@ export class Plugins {
         Object.entries(plugins ?? {}).filter(([name]) => WITHOUT_ROUTE.includes(name)),
       )
       const compiled = this.#compile({ plugins: set, api: '', bucket: '' }, undefined)
-      this.#ofNoRoute = byPhase(compiled, this.#services, null)
+      this.#ofNoRoute = this.#byPhase(compiled, null)
     }
     return this.#ofNoRoute
   }
@@ -172,7 +187,7 @@ export class Plugins {
    * keys of all issuers, and introspect each token again.
    */
   #compile(
-    place: Omit<PluginSite, 'authenticators'>,
+    place: Omit<SharedSite, 'authenticators'>,
     before: Compiled | undefined,
   ): ReadonlyMap<string, CompiledPlugin> {
     const { plugins } = place
@@ -180,7 +195,7 @@ export class Plugins {
       before !== undefined && haveSameCallers(before.set, plugins) ? before.plugins : null
     const given: Readonly<Record<string, unknown>> = plugins
     const compiled = new Map<string, CompiledPlugin>()
-    const compileAll = (isWanted: (name: string) => boolean, site: PluginSite): void => {
+    const compileAll = (isWanted: (name: string) => boolean, site: SharedSite): void => {
       for (const name of ORDER) {
         if (!isWanted(name)) continue
         const old = AUTHENTICATORS.some((each) => each === name) ? kept?.get(name) : undefined
@@ -204,16 +219,29 @@ export class Plugins {
     return compiled
   }
 
-  #compileOne(name: string, options: object, site: PluginSite): CompiledPlugin {
+  #byPhase(compiled: ReadonlyMap<string, CompiledPlugin>, remover: Check | null): RoutePlugins {
+    const services = this.#services
+    const { scheduler } = this.#guards
+    const load = { recentMs: 0, expectedMs: 0, overdueUntilMs: 0 }
+    const admit: Check = (context) => scheduler.admit(load, context)
+    const admission: readonly Check[] =
+      services.shedding === null ? [admit] : [(context) => shedLoad(context, services), admit]
+    return { ...byPhase(compiled, admission, remover), load }
+  }
+
+  #compileOne(name: string, options: object, site: SharedSite): CompiledPlugin {
     const compile = (): CompiledPlugin => {
-      const plugin = this.#codeOf(name)(options, this.#services, site)
+      const plugin = this.#codeOf(name)(options, this.#services, {
+        ...site,
+        ...pluginWork(name, this.#guards),
+      })
       if (!OWN_NAMES.includes(name)) return plugin
       return {
         ...plugin,
         effects: { requestEdits: [name, options], runsCode: true, ...plugin.effects },
       }
     }
-    const plugin = guarded(name, compile, this.#services)
+    const plugin = guarded(name, compile, this.#guards)
     if (isEnforced(options)) return plugin
     const rest = enforcedRest(name, options)
     return unenforced(plugin, rest === null ? {} : this.#compileOne(name, rest, site))
@@ -227,9 +255,9 @@ function haveSameCallers(a: PluginSet | null, b: PluginSet): boolean {
 
 function byPhase(
   compiled: ReadonlyMap<string, CompiledPlugin>,
-  services: PluginServices,
+  admission: readonly Check[],
   remover: Check | null,
-): RoutePlugins {
+): Omit<RoutePlugins, 'load'> {
   const plugins = ORDER.flatMap((name) => compiled.get(name) ?? [])
   const phase = <Name extends keyof PluginPhases>(name: Name) => {
     const all = plugins.flatMap((plugin) => plugin[name] ?? [])
@@ -243,7 +271,7 @@ function byPhase(
     checks.delete(LIMITER)
   }
   return {
-    checks: [remover ?? [], inOrder(checks, compiled, services)].flat(),
+    checks: [remover ?? [], inOrder(checks, compiled, admission)].flat(),
     lateLimits: late.length > 0 ? (limits ?? null) : null,
     serve: phase('serve'),
     requestHead: phase('requestHead'),
@@ -280,14 +308,12 @@ function checksOf(compiled: ReadonlyMap<string, CompiledPlugin>): Map<string, Ch
 function inOrder(
   checks: ReadonlyMap<string, Check>,
   compiled: ReadonlyMap<string, CompiledPlugin>,
-  services: PluginServices,
+  admission: readonly Check[],
 ): readonly Check[] {
-  const shed: readonly Check[] =
-    services.shedding === null ? [] : [(context) => shedLoad(context, services)]
   const run = ORDER.flatMap((name) => {
     const check = checks.get(name) ?? []
-    // Shed load after authentication, which determines the priority, and before limits count the request.
-    return name === FIRST_TO_COUNT ? [...shed, check].flat() : check
+    // After authentication, which determines the priority and the caller, and before limits count the request.
+    return name === FIRST_TO_COUNT ? [...admission, check].flat() : check
   }).flat()
   return compiled.has(AUTHENTICATION) ? run : [dropForged, ...run]
 }

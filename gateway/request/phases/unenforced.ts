@@ -2,6 +2,7 @@ import { BODY_TOO_LARGE, type Reply } from '../../http/reply.ts'
 import type { Check, RequestContext } from '../context.ts'
 import { isWhole, type BodyFilter, type StreamedBody, type WholeBody } from './body-filter.ts'
 import type { CompiledPlugin } from './plugin.ts'
+import { isSkippedStep } from '../scheduling/scheduler.ts'
 
 /**
  * Implements `enforce: false`. The checks of the plugin run, but a refusal only sets the record field `wouldRefuse`. Phases that could
@@ -122,6 +123,7 @@ function hasRefusal({ internal }: RequestContext): boolean {
 }
 
 function note(context: RequestContext, reply: Reply | undefined): void {
-  if (reply === undefined || reply.code === null || hasRefusal(context)) return
+  if (reply === undefined || reply.code === null || isSkippedStep(reply) || hasRefusal(context))
+    return
   Object.assign((context.internal.fields ??= {}), { wouldRefuse: reply.code })
 }

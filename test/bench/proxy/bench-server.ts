@@ -62,7 +62,7 @@ export class BenchServer {
    */
   static async start(
     name: string,
-    core: 0 | 1,
+    core: 0 | 1 | '0,1',
     path: string,
     prepare: (place: Place) => Promise<readonly string[]> | readonly string[],
   ): Promise<BenchServer> {

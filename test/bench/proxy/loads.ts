@@ -7,8 +7,6 @@ import { percentile } from '../figures.ts'
 import { temporaryFolder } from '../../kit/folders.ts'
 
 const run = promisify(execFile)
-/** Concurrent streams on one HTTP/2 connection. */
-const STREAMS = 10
 
 /** The requests for a server. */
 export type Load = {
@@ -26,6 +24,10 @@ export type Load = {
   readonly headers?: Readonly<Record<string, string>>
   /** A header whose value ends with a random number below `count`, drawn for each request. */
   readonly numbered?: { readonly name: string; readonly value: string; readonly count: number }
+  /** A header whose value is a random line of a file, drawn for each request. */
+  readonly listed?: { readonly name: string; readonly file: string }
+  /** Concurrent streams on one HTTP/2 connection. Default 10. */
+  readonly streams?: number
 }
 
 /** The result of a load. Latencies are those of completed requests, from the moment of sending. */
@@ -51,7 +53,8 @@ export function apply(load: Load, pace: Pace, door: Door): Promise<Answered> {
 async function byWrk(load: Load, pace: Pace, { port, program, seconds }: Door): Promise<Answered> {
   return inDirectory(async (dir) => {
     const script = join(dir, 'load.lua')
-    await writeFile(script, wrkScript(load, pace))
+    await writeFile(join(dir, 'body'), load.body)
+    await writeFile(script, wrkScript(load, pace, join(dir, 'body')))
     const url = `${load.protocol}://127.0.0.1:${port}`
     const args = ['-c', '1', program, '-t', '1', '-c', String(load.connections)]
     const { stdout } = await run('taskset', [...args, '-d', `${seconds}s`, '-s', script, url])
@@ -64,9 +67,9 @@ async function byWrk(load: Load, pace: Pace, { port, program, seconds }: Door): 
  * wrk sends the next request after each response. Random pauses on all connections together approximate the wanted
  * rate, at independent moments.
  */
-function wrkScript(load: Load, pace: Pace): string {
-  const { paths, body, isFresh, connections, headers = {}, numbered } = load
-  const lines = [`wrk.body = ${body === '' ? 'nil' : `string.rep("x", ${body.length})`}`]
+function wrkScript(load: Load, pace: Pace, bodyFile: string): string {
+  const { paths, body, isFresh, connections, headers = {}, numbered, listed } = load
+  const lines = [`wrk.body = ${body === '' ? 'nil' : `io.open("${bodyFile}"):read("*a")`}`]
   lines.push(`wrk.method = "${body === '' ? 'GET' : 'POST'}"`)
   for (const [name, value] of Object.entries(headers)) {
     lines.push(`wrk.headers["${name}"] = "${value}"`)
@@ -77,7 +80,15 @@ function wrkScript(load: Load, pace: Pace): string {
   lines.push(
     'function init() for i, p in ipairs(paths) do requests[i] = wrk.format(nil, p) end end',
   )
-  if (numbered === undefined) {
+  if (listed !== undefined) {
+    lines.push(`local values = {}
+for line in io.lines("${listed.file}") do values[#values + 1] = line end
+math.randomseed(${Date.now() % 1e9})
+function request()
+  wrk.headers["${listed.name}"] = values[math.random(#values)]
+  return wrk.format(nil, paths[1])
+end`)
+  } else if (numbered === undefined) {
     lines.push('function request() at = at % #requests + 1; return requests[at] end')
   } else {
     const { name, value, count } = numbered
@@ -121,7 +132,7 @@ async function byH2load(
     const log = join(dir, 'log')
     const urls = join(dir, 'urls')
     await writeFile(urls, paths.map((path) => `https://127.0.0.1:${port}${path}\n`).join(''))
-    const args = ['-c', '1', program, '-c', String(connections), '-m', String(STREAMS)]
+    const args = ['-c', '1', program, '-c', String(connections), '-m', String(load.streams ?? 10)]
     args.push('-D', `${seconds}s`, '--log-file', log, '-i', urls, '--npn-list', 'h2')
     if (body !== '') {
       await writeFile(join(dir, 'body'), body)

@@ -176,10 +176,11 @@ export async function nginx(
   program: string,
   dir: string,
   parts: string,
+  main = 'master_process off;',
 ): Promise<readonly string[]> {
   const paths = TEMPORARY.map((name) => `${name}_temp_path ${dir}/${name};`).join(' ')
   const file = join(dir, 'nginx.conf')
-  const text = `daemon off; master_process off; pid ${dir}/pid; error_log stderr error;
+  const text = `${main} daemon off; pid ${dir}/pid; error_log stderr error;
 events { worker_connections 8192; }
 http {
   access_log off; ${paths} sendfile on; tcp_nodelay on; keepalive_requests 1000000;

@@ -29,6 +29,7 @@ import {
   usesUpstream,
 } from './api-summary.ts'
 import { curlText } from './curl-text.ts'
+import { PluginTime } from '../cluster/plugin-time.tsx'
 import { Fact } from '../definitions/definition-view.tsx'
 import { useMayEdit } from '../definitions/managed.tsx'
 
@@ -40,9 +41,11 @@ export function ApiOverview({ api }: { readonly api: DefinitionResponse<ApiSpec>
   const access = accessOf(api.spec, defaults)
   const mayWrite = useMay('write')
   const isInternal = api.spec.internal === true
+  const { data } = useApi<GatewayList>('v1/gateways', { everyMs: 5_000 })
+  const connected = data?.items.filter((gateway) => gateway.connected) ?? []
   return (
     <>
-      <ApiProblems api={api} />
+      <ApiProblems api={api} gateways={connected} />
       <section class="panel">
         <div class="title">
           <h2>Call this API</h2>
@@ -88,6 +91,7 @@ export function ApiOverview({ api }: { readonly api: DefinitionResponse<ApiSpec>
       </section>
       <Panels slot="api" name={api.name} />
       <Routes api={api} />
+      <PluginTime gateways={connected} api={api.name} />
       <Panels slot="api-details" name={api.name} />
     </>
   )
@@ -224,9 +228,7 @@ function withKeys(spec: DefinitionResponse<ApiSpec>['spec']): DefinitionResponse
 }
 
 /** Warns if an API has no gateways, or if they refuse it or send no requests to some of its targets. */
-function ApiProblems({ api }: { readonly api: DefinitionResponse<ApiSpec> }) {
-  const { data } = useApi<GatewayList>('v1/gateways', { everyMs: 5_000 })
-  const connected = data?.items.filter((gateway) => gateway.connected) ?? []
+function ApiProblems({ api, gateways: connected }: TargetsProps) {
   const { groups, internal } = api.spec
   const gateways = connected.filter(({ group }) => internal === true || hasGroup(groups, group))
   const refused = gateways

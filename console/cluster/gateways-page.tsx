@@ -15,11 +15,15 @@ import { go, href } from '../shell/router.ts'
 import { useMay } from '../shell/session.tsx'
 import { AddGateway } from './add-gateway.tsx'
 import { Alarms } from './alarms.tsx'
+import { PluginTime } from './plugin-time.tsx'
 import { GatewayState } from './states.tsx'
 
 /** `#/gateways`: the gateways, and what each serves. `#/gateways/NAME`: one of them. */
 export function GatewaysPage({ path: [name], query }: PageProps) {
-  const { data, error, reload } = useApi<GatewayList>('v1/gateways', { on: ['gateways', '*'] })
+  const { data, error, reload } = useApi<GatewayList>('v1/gateways', {
+    on: ['gateways', '*'],
+    everyMs: 5_000,
+  })
   const mayOperate = useMay('operate')
   if (name === undefined) {
     return (
@@ -95,6 +99,7 @@ function List({
         total={rows.length}
         {...{ rows, search, traffic }}
       />
+      <PluginTime gateways={gateways} />
     </>
   )
 }
@@ -161,6 +166,7 @@ function Details({ gateway }: { readonly gateway: Gateway }) {
         )}
       </section>
       <Panels slot="traffic" name={`gateway:${name}`} />
+      <PluginTime gateways={[gateway]} />
     </>
   )
 }

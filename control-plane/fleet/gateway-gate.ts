@@ -178,7 +178,7 @@ export class GatewayGate {
       return own
     }
     const hasUpstream = ({ upstream }: { upstream: string }) => this.isKeyInScope(sender, upstream)
-    const { failing, targets, alarms, labels } = report
+    const { failing, targets, alarms, labels, pluginLoads } = report
     return {
       ...report,
       quarantined: keep(report.quarantined, ({ kind, name }) => this.isInScope(sender, kind, name)),
@@ -186,6 +186,10 @@ export class GatewayGate {
       ...(targets && { targets: keep(targets, hasUpstream) }),
       ...(alarms && {
         alarms: keep(alarms, ({ name }) => !name.includes('/') || this.isKeyInScope(sender, name)),
+      }),
+      // Honest gateways also report time that belongs to no API, so this is not counted.
+      ...(pluginLoads && {
+        pluginLoads: pluginLoads.filter(({ api }) => this.isInScope(sender, 'Api', api)),
       }),
       ...(labels && { labels: boundedLabels(labels) }),
     }
@@ -230,6 +234,7 @@ function truncated(report: GatewayReport, itemsMax: number): GatewayReport {
     failing = [],
     targets = [],
     alarms = [],
+    pluginLoads = [],
     labels = {},
     rollout,
     targetsOmitted = 0,
@@ -248,6 +253,7 @@ function truncated(report: GatewayReport, itemsMax: number): GatewayReport {
     targets: targets.slice(0, itemsMax),
     ...(omitted > 0 && { targetsOmitted: omitted }),
     alarms: alarms.slice(0, itemsMax),
+    pluginLoads: pluginLoads.slice(0, itemsMax),
     labels: Object.fromEntries(Object.entries(labels).slice(0, itemsMax)),
     ...(rollout && { rollout: { ...rollout, fault: rollout.fault && shorten(rollout.fault) } }),
   }

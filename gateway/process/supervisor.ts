@@ -21,6 +21,7 @@ import { LastGoodFile, type LoadedConfig } from '../config/last-good/last-good-f
 import type { Delta } from '../config/config-replica.ts'
 import { ServedConfig, type WorkerChange } from '../config/served-config.ts'
 import type { CheckText } from '../config/served-consumers.ts'
+import { PluginLoadMeter } from '../base/metrics/plugin-load.ts'
 import { processLines } from '../base/metrics/process-lines.ts'
 import { prometheusText } from '../base/metrics/prometheus.ts'
 import { targetSeries } from '../observe/target-series.ts'
@@ -107,6 +108,7 @@ export class Supervisor {
     () => this.#pool.askTargets(),
     () => this.#reportAgain(),
   )
+  readonly #pluginLoad = new PluginLoadMeter()
   readonly #ownPorts: OwnPort[] = []
   #ports: GatewayPorts | null = null
   #checks: NodeJS.Timeout | undefined
@@ -272,6 +274,7 @@ export class Supervisor {
     let disk: Promise<void> | null = null
     this.#checks = setInterval(() => {
       counters.look()
+      if (this.#pluginLoad.sample(this.#pool.metrics)) this.#reportAgain('later')
       // Neither rejects. A disk that hangs must not collect calls.
       void this.#failing.look()
       disk ??= checkDisk(this.#settings.dataDir, this.#alarms).finally(() => (disk = null))
@@ -574,8 +577,8 @@ export class Supervisor {
     this.#follower?.report(this.#report(applied))
   }
 
-  #reportAgain(): void {
-    if (this.#applied !== null) this.#follower?.report(this.#report(this.#applied))
+  #reportAgain(when?: 'later'): void {
+    if (this.#applied !== null) this.#follower?.report(this.#report(this.#applied), when)
   }
 
   #report(applied: Applied): GatewayReport {
@@ -596,6 +599,7 @@ export class Supervisor {
       ...(Object.keys(labels).length === 0 ? {} : { labels: { ...labels } }),
       http: `${http.host.includes(':') ? `[${http.host}]` : http.host}:${http.port}`,
       ...this.#failing.latest,
+      ...(this.#pluginLoad.latest.length > 0 && { pluginLoads: this.#pluginLoad.latest }),
       alarms: this.#alarms.list,
       instance: this.#canary.instance,
       ...(this.#rollout.report && { rollout: this.#rollout.report }),

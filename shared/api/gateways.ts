@@ -38,6 +38,9 @@ const gatewaysSchema = z.strictObject({
       failing: gatewayReportSchema.shape.failing
         .unwrap()
         .describe('Targets that fail its requests, or get none because they failed.'),
+      pluginLoads: gatewayReportSchema.shape.pluginLoads
+        .unwrap()
+        .describe('The plugins that took the most time in the last few seconds, by API.'),
       alarms: alarmsSchema.describe('Its ongoing faults, such as a full disk or a failing Sink.'),
       labels: z.record(z.string(), z.string()),
       http: z

@@ -63,6 +63,18 @@ const trafficSchema = z.strictObject({
   affected: countsSchema,
 })
 
+/** Pairs of API and plugin in the report of a gateway. */
+export const PLUGIN_LOADS_MAX = 20
+
+const pluginLoadSchema = z.strictObject({
+  api: z.string().max(64),
+  plugin: z.string().max(64),
+  msPerSecond: z.number().min(0).describe('Summed over all workers. 1000 is one whole worker.'),
+})
+
+/** The time that a plugin has recently taken for an API. */
+export type PluginLoad = z.infer<typeof pluginLoadSchema>
+
 /** The report of a gateway to the node that it watches: `POST /v1/gateways/{name}/report`. */
 export const gatewayReportSchema = z.strictObject({
   /** The highest revision that every worker serves. */
@@ -108,6 +120,8 @@ export const gatewayReportSchema = z.strictObject({
     .optional(),
   /** How many further targets there are. */
   targetsOmitted: z.int().min(1).optional(),
+  /** The busiest plugins of the last few seconds. */
+  pluginLoads: z.array(pluginLoadSchema).max(PLUGIN_LOADS_MAX).optional(),
   alarms: alarmsSchema.optional(),
   /** Identifies the process. Rollouts choose their canaries by it. */
   instance: z.string().max(32).optional(),

@@ -5,6 +5,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { call, Fleet } from '../processes/processes.ts'
 import { needs } from '../skips/needs.ts'
 import { put } from '../kit/put.ts'
+import { until } from '../kit/until.ts'
 import { errorsOf, expectAccessible, expectFits, shoot, useBrowser } from './support/browser.ts'
 
 const browser = useBrowser()
@@ -420,6 +421,30 @@ describe('the page of an API', needs('chromium'), () => {
     await page.getByText('A target is failing').waitFor()
     expect(await page.getByRole('alert').innerText()).toContain('http://127.0.0.1:1')
     await shoot(page, 'apis-ill')
+  })
+
+  test('shows the time in its plugins, and so does the page of the gateways', async () => {
+    const plugins = { validate: { body: { type: 'object' } } }
+    const spec = {
+      routes: [{ path: '/timed/' }],
+      upstream: { targets: [{ url: target }] },
+      plugins,
+    }
+    await call(`${api}/v1/apis/timed?wait=applied`, 'PUT', { spec })
+    for (const path of ['apis/timed', 'gateways']) {
+      const page = await open(path)
+      const row = page.getByLabel('Time in plugins').getByRole('row', { name: /validate/ })
+      await until(
+        'the plugin is listed',
+        async () => {
+          await call(`${traffic}/timed/`, 'POST', {})
+          return row.isVisible()
+        },
+        30_000,
+      )
+      expect(await row.innerText()).toMatch(/ms\s+.*%/)
+      await shoot(page, `plugin-time-${path.replace('/', '-')}`)
+    }
   })
 })
 

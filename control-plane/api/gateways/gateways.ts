@@ -30,6 +30,7 @@ function listGateways({ api, request }: Incoming): { readonly items: readonly Ga
       const [kind, name = ''] = upstream.split('/')
       return kind === 'Upstream' || kind === 'Api' ? sees(kind, name) : false
     }),
+    pluginLoads: (status.report?.pluginLoads ?? []).filter((load) => sees('Api', load.api)),
     alarms: alarmsSeenBy(api, request, alarmsOf(status, api.clock.now())),
     labels,
   }))

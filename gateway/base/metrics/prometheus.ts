@@ -1,11 +1,11 @@
 import { GRPC_STATUSES } from '../../../shared/records/grpc-status.ts'
 import { COUNTER_NAMES, COUNTERS, type Counter } from './counters.ts'
 import { Lines, routeLabels } from './lines.ts'
+import { pluginTimes } from './plugin-load.ts'
 import { pluginLines } from './plugin-metrics.ts'
 import { streamLines } from './stream-metrics.ts'
 import {
   COUNTER_TABLES,
-  PLUGIN_TIME_SERIES,
   ROUTE_SERIES,
   ROUTE_SLOT,
   SLOT,
@@ -139,12 +139,10 @@ function seriesLines(memory: MetricsMemory, lines: Lines): void {
   upstreamLines(memory, lines)
 }
 
-function pluginTimeLines({ pluginTimes }: MetricsMemory, lines: Lines): void {
+function pluginTimeLines(memory: MetricsMemory, lines: Lines): void {
   lines.family('plugin_seconds_total', 'counter', 'Time that plugins have run, by API and plugin.')
-  for (const [series, [ms = 0]] of sumSeries(pluginTimes, PLUGIN_TIME_SERIES)) {
-    const [api = '', plugin = api] = series.split(' ')
-    if (ms > 0) lines.value('plugin_seconds_total', { api, plugin }, ms / 1_000)
-  }
+  for (const { api, plugin, ms } of pluginTimes(memory))
+    lines.value('plugin_seconds_total', { api, plugin }, ms / 1_000)
 }
 
 function upstreamLines(memory: MetricsMemory, lines: Lines): void {

@@ -110,6 +110,9 @@ async function victimState() {
     targets: (await asAdmin('GET /v1/targets')).body.items.filter(
       ({ upstream }: { upstream: string }) => /shop|pets/.test(upstream),
     ),
+    pluginLoads: strangers
+      .flatMap(({ pluginLoads }) => pluginLoads)
+      .filter(({ api }) => api === 'shop'),
     claims: strangers
       .flatMap(({ failing, quarantined, alarms }) => [...failing, ...quarantined, ...alarms])
       .filter(({ upstream, kind, name }) =>

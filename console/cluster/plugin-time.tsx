@@ -29,8 +29,10 @@ export function PluginTime({ gateways, api }: Props) {
   const rows = [...sums.values()].sort((a, b) => b.msPerSecond - a.msPerSecond).slice(0, ROWS_MAX)
   return (
     <section class="panel">
-      <h2>Time in plugins</h2>
-      <p class="muted">The busiest plugins in the last few seconds.</p>
+      <div class="title">
+        <h2>Time in plugins</h2>
+        <span class="muted">Last few seconds</span>
+      </div>
       <Table
         label="Time in plugins"
         rows={rows}

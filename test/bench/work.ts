@@ -4,7 +4,7 @@
 //
 // BENCH_ONLY=PATTERN   the figures to measure, such as `validate|gzip`, `memory` or `beside`
 // BENCH_WORKERS=2      more than one worker, on both cores
-// BENCH_BEFORE=DIR     the bundle of another version, from its dist/raftway
+// BENCH_BEFORE=DIR,…   bundles of other versions, from their dist/raftway
 // BENCH_ROUNDS=5 BENCH_SECONDS=2
 import { execFileSync } from 'node:child_process'
 import { existsSync } from 'node:fs'
@@ -46,13 +46,11 @@ export async function run(): Promise<void> {
   }
   execFileSync(process.execPath, [join(ROOT, 'deploy/bundle/main.ts')])
   const site = await startSite(Number(env['BENCH_WORKERS'] ?? 1))
-  const bundles = Object.entries({
-    raftway: join(ROOT, 'dist/raftway'),
-    before: env['BENCH_BEFORE'],
+  const bundles = [join(ROOT, 'dist/raftway'), ...(env['BENCH_BEFORE']?.split(',') ?? [])]
+  const gateways = bundles.map((dir, at): Start => {
+    const name = ['raftway', 'before'][at] ?? `before${at}`
+    return () => startGateway(name, join(dir, 'bin/raftway'), site)
   })
-  const gateways = bundles.flatMap(([name, dir]): Start[] =>
-    dir ? [() => startGateway(name, join(dir, 'bin/raftway'), site)] : [],
-  )
   const peers = {
     nginx: () => startNginx({ ...site, workers: 1 }),
     haproxy: () => startHaproxy(site),

@@ -11,6 +11,8 @@ export const TRAFFIC_MESSAGES = {
   BODY_TOO_LARGE: 'the request body is larger than the route allows',
   'BODY_TOO_LARGE.option': ({ bytesMax, plugin }: Values<'bytesMax' | 'plugin'>) =>
     `the request body exceeds ${bytesMax} bytes, the bodyBytesMax of the plugin ${plugin}`,
+  'BODY_TOO_LARGE.limit': ({ plugin, reason }: Values<'plugin' | 'reason'>) =>
+    `the request body exceeds a limit of the plugin ${plugin}: it ${reason}`,
   TOO_MANY_ATTEMPTS: 'too many invalid credentials came from this address',
   'OVERLOADED.late': 'the gateway is overloaded',
   'OVERLOADED.requests': 'too many requests are in flight',
@@ -218,6 +220,8 @@ export const TRAFFIC_MESSAGES = {
   BOT_DENIED: 'this user agent is not allowed',
   ORIGIN_DENIED: 'this origin is not allowed',
   REQUEST_INVALID: ({ issue }: Values<'issue'>) => `the request is not valid: ${issue}`,
+  'REQUEST_INVALID.limit':
+    'the parameters of the request take too long to validate: send fewer or shorter ones',
   UNSUPPORTED_MEDIA_TYPE: ({ types }: Values<'types'>) =>
     `Content-Type must be one of the supported types: ${types}`,
   'UNSUPPORTED_MEDIA_TYPE.coding': 'Content-Encoding must be gzip, deflate, br or zstd, or none',

@@ -165,7 +165,7 @@ function checkJson(
 
 /** Source: GraphQL multipart request specification, version 2. */
 function checkUpload(body: Buffer, boundary: string, reading: Reading): Buffer {
-  const [operations, map, ...files] = splitMultipart(body, boundary) ?? []
+  const [operations, map, ...files] = splitMultipart(body, boundary, limitParts) ?? []
   const isPlain = [operations, map].every(
     (part) => part?.isFile === false && TEXT_TYPE.test(part.type ?? 'text/plain'),
   )
@@ -192,6 +192,13 @@ function checkUpload(body: Buffer, boundary: string, reading: Reading): Buffer {
 }
 
 const MAP_BYTES_MAX = 64 * 1_024
+/** Parts of a GraphQL upload. @limit Other plugins */
+const GRAPHQL_PARTS_MAX = 1_000
+
+function limitParts(count: number): void {
+  if (count > GRAPHQL_PARTS_MAX)
+    throw badRequest(`the upload has more than ${GRAPHQL_PARTS_MAX} parts (GRAPHQL_PARTS_MAX)`)
+}
 
 /** Servers write a file to any path, including `query`. */
 function isEmptyVariable(request: unknown, path: unknown): boolean {

@@ -1,5 +1,4 @@
 import { parseJsonBody } from '../../shared/text/json-body.ts'
-import { sizeOfJson } from '../../shared/text/json-size.ts'
 import { isObject, memberOf, type JsonObject } from '../../shared/text/json.ts'
 import { badRequest } from './refusal.ts'
 
@@ -29,15 +28,11 @@ const IN_EXTENSIONS = ['persistedQuery', ...ID_NAMES]
 /** urql adds `miss` when it sends the text for an unknown hash. */
 const IN_PERSISTED = ['version', 'sha256Hash', 'miss']
 const NO_MEMBERS: JsonObject = {}
-/** Values in the JSON of a GraphQL request, including its variables. They determine how long it blocks a worker. @limit Other plugins */
-const GRAPHQL_VALUES_MAX = 50_000
 /** A string, a bracket or a comma in JSON. */
 const STRUCTURE = /"[^"\\]*(?:\\.[^"\\]*)*"|[[\]{},]/g
 
 /** Parses JSON that all servers read the same way. Otherwise throws a Refusal that begins with `subject`. */
 export function parseStrictly(bytes: Buffer, subject: string): unknown {
-  if (bytes.length > GRAPHQL_VALUES_MAX && sizeOfJson(bytes).commas >= GRAPHQL_VALUES_MAX)
-    throw badRequest(`${subject} has more than ${GRAPHQL_VALUES_MAX} values (GRAPHQL_VALUES_MAX)`)
   const parsed = parseJsonBody(bytes)
   if ('fault' in parsed) throw badRequest(`${subject} ${parsed.fault}`)
   if (parsed.values.length > 1) throw badRequest(`${subject} has a duplicate name in an object`)

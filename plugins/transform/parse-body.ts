@@ -1,10 +1,13 @@
 import { isAscii, isUtf8 } from 'node:buffer'
 import { SaxesParser } from 'saxes'
 import { parseJsonBody } from '../../shared/text/json-body.ts'
-import { ATTRIBUTE, RawText, TEXT, type BodyData } from './values.ts'
+import { ATTRIBUTE, LimitExceeded, RawText, REMEDY, TEXT, type BodyData } from './values.ts'
 import { isJsonType, isXmlType, mediaType } from './output-format.ts'
 
 const FORM = 'application/x-www-form-urlencoded'
+
+/** Why a body cannot be transformed. `isLimit`: it may be valid, but exceeds a limit. */
+export type Fault = { readonly fault: string; readonly isLimit?: boolean }
 
 /** Whether `parseBody` can read a content type. */
 export function isReadable(contentType: string): boolean {
@@ -12,22 +15,38 @@ export function isReadable(contentType: string): boolean {
   return isJsonType(type) || isXmlType(type) || type === FORM
 }
 
-/** Parses a body by its content type, or returns why it cannot, as the end of a sentence. */
-export function parseBody(
-  bytes: Buffer,
-  contentType: string,
-): BodyData | { readonly fault: string } {
+/** Parses a body by its content type, or returns why it cannot, as the end of a sentence. `scale` is from `workScale`. */
+export function parseBody(bytes: Buffer, contentType: string, scale: number): BodyData | Fault {
   const type = mediaType(contentType)
   if (isJsonType(type)) return parseJson(bytes)
   try {
     const text = decoded(bytes, contentType)
-    return { value: type === FORM ? parseForm(text) : parseXmlBody(text), isXml: true }
+    const max = Math.round(scale * TRANSFORMED_ELEMENTS_MAX)
+    const value =
+      type === FORM
+        ? parseForm(text, counter(max, 'fields'))
+        : parseXmlBody(text, counter(max, 'elements and attributes'))
+    return { value, isXml: true }
   } catch (error) {
-    return { fault: error instanceof Error ? error.message : 'cannot be read' }
+    return {
+      fault: error instanceof Error ? error.message : 'cannot be read',
+      isLimit: error instanceof LimitExceeded,
+    }
   }
 }
 
-function parseJson(given: Buffer): BodyData | { readonly fault: string } {
+/** Returns a function that throws when it is called more than `max` times. */
+function counter(max: number, things: string): () => void {
+  let count = 0
+  return () => {
+    if (++count > max)
+      throw new LimitExceeded(
+        `has more than ${max} ${things} (TRANSFORMED_ELEMENTS_MAX). ${REMEDY}`,
+      )
+  }
+}
+
+function parseJson(given: Buffer): BodyData | Fault {
   // RFC 8259 8.1: a parser may ignore a byte order mark. Some .NET services send one.
   const bytes = given.subarray(given.toString('utf8', 0, 3) === '\ufeff' ? 3 : 0)
   const parsed = parseJsonBody(bytes)
@@ -48,12 +67,10 @@ function withLongNumbers(text: string): unknown {
 }
 
 /** Names to values. Repeated names are a list. */
-function parseForm(text: string): unknown {
+function parseForm(text: string, count: () => void): unknown {
   const members: Record<string, unknown> = Object.create(null)
-  let count = 0
   for (const [name, value] of new URLSearchParams(text)) {
-    if (++count > TRANSFORMED_ELEMENTS_MAX)
-      throw new Error(`has more than ${TRANSFORMED_ELEMENTS_MAX} fields (TRANSFORMED_ELEMENTS_MAX)`)
+    count()
     const before = members[name]
     if (Array.isArray(before)) before.push(value)
     else members[name] = before === undefined ? value : [before, value]
@@ -82,8 +99,8 @@ function decoded(bytes: Buffer, contentType: string): string {
 
 /** Nesting depth of an XML body that `transform` reads. @limit Other plugins */
 const TRANSFORMED_DEPTH_MAX = 100
-/** Elements and attributes of an XML body, or fields of a form, that `transform` reads. @limit Other plugins */
-const TRANSFORMED_ELEMENTS_MAX = 20_000
+/** Elements and attributes of an XML body, or fields of a form, that `transform` reads, for each MiB of `bodyBytesMax`. @limit Other plugins */
+const TRANSFORMED_ELEMENTS_MAX = 150_000
 
 type JsonObject = Record<string, unknown>
 
@@ -93,25 +110,20 @@ type Element = { readonly name: string; readonly members: JsonObject; text: stri
  * Parses an XML document to members by element name, as Tyk does: attributes begin with "-", and repeated elements are a list. Prefixes
  * are dropped. Throws an Error with the reason. Document types are refused, so there are no entities to expand.
  */
-function parseXmlBody(text: string): unknown {
+function parseXmlBody(text: string, count: () => void): unknown {
   const root: Element = { name: '', members: emptyMembers(), text: '' }
   const open: Element[] = [root]
-  let elements = 0
   const parser = new SaxesParser({ position: false })
   parser.on('doctype', () => {
     throw new Error('has a document type')
   })
-  const count = (): void => {
-    if (++elements > TRANSFORMED_ELEMENTS_MAX)
-      throw new Error(
-        `has more than ${TRANSFORMED_ELEMENTS_MAX} elements and attributes (TRANSFORMED_ELEMENTS_MAX)`,
-      )
-  }
   parser.on('attribute', count)
   parser.on('opentag', ({ name, attributes }) => {
     count()
     if (open.length > TRANSFORMED_DEPTH_MAX)
-      throw new Error(`has more than ${TRANSFORMED_DEPTH_MAX} levels (TRANSFORMED_DEPTH_MAX)`)
+      throw new LimitExceeded(
+        `has more than ${TRANSFORMED_DEPTH_MAX} levels (TRANSFORMED_DEPTH_MAX)`,
+      )
     const members = emptyMembers()
     for (const [attribute, value] of Object.entries(attributes)) {
       if (!/^xmlns(?::|$)/.test(attribute)) members[ATTRIBUTE + localName(attribute)] = value

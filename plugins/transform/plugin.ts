@@ -8,6 +8,7 @@ import {
   type CompilePlugin,
   type HeadEdits,
   type PluginServices,
+  type PluginSite,
   type Reply,
   type RequestContext,
   type ResponseWriter,
@@ -17,11 +18,12 @@ import {
 import { parseBodyTemplate } from './template/parse.ts'
 import { renderBodyTemplate } from './render.ts'
 import type { Variable } from '../../shared/text/value-template.ts'
-import { codingOf, isKnownCoding, unpacked } from '../../shared/plugins/unpack.ts'
+import { codingOf, isKnownCoding, unpackedOrFault } from '../../shared/plugins/unpack.ts'
+import { workScale } from '../../shared/plugins/work-scale.ts'
 import { manifest } from './manifest.ts'
 import type { BodyOptions, declaration } from './options.ts'
 import { CONTENT_TYPE_DEFAULT, outputFormat } from './output-format.ts'
-import { isReadable, parseBody } from './parse-body.ts'
+import { isReadable, parseBody, type Fault } from './parse-body.ts'
 
 const FAILED = errorOf(manifest, 'TRANSFORM_FAILED')
 
@@ -42,11 +44,12 @@ type Source = { readonly contentType: string; readonly coding: string | null }
 export const compile: CompilePlugin<typeof declaration> = (
   { request, response, ...options },
   services,
-  { api },
+  site,
 ) => ({
-  ...(request !== undefined && requestPhases(request, bodyRules('transform', options), services)),
+  ...(request !== undefined &&
+    requestPhases(request, bodyRules('transform', options), services, site)),
   ...(response !== undefined &&
-    responsePhases(response, bodyRules('transform', options), services, api)),
+    responsePhases(response, bodyRules('transform', options), services, site)),
   requestHead(head, context) {
     if (context.isGrpc || context.exchange.wantsUpgrade) return
     if (response !== undefined) {
@@ -58,14 +61,22 @@ export const compile: CompilePlugin<typeof declaration> = (
   },
 })
 
-function requestPhases(options: BodyOptions, rules: BodyRules, services: PluginServices) {
+function requestPhases(
+  options: BodyOptions,
+  rules: BodyRules,
+  services: PluginServices,
+  site: PluginSite,
+) {
   const transform = compileTransform(
     options,
     { bytesMax: rules.bytesMax, tooLarge: rules.requestTooLarge },
     services,
+    site,
   )
-  const refuse = (fault: string): Reply =>
-    errorReply('REQUEST_INVALID', { issue: `the body ${fault}` })
+  const refuse: Refuse = ({ fault, isLimit }) =>
+    isLimit === true
+      ? errorReply('BODY_TOO_LARGE.limit', { plugin: 'transform', reason: fault })
+      : errorReply('REQUEST_INVALID', { issue: `the body ${fault}` })
   return {
     requestBody(context: RequestContext): WholeBody | null {
       const source = requestSource(context)
@@ -78,15 +89,16 @@ function responsePhases(
   options: BodyOptions,
   rules: BodyRules,
   services: PluginServices,
-  api: string,
+  site: PluginSite,
 ) {
   const transform = compileTransform(
     options,
     { bytesMax: rules.bytesMax, tooLarge: rules.responseTooLarge },
     services,
+    site,
   )
-  const refuse = (fault: string): Reply => {
-    services.warn({ api, reason: `it ${fault}` }, 'a response could not be transformed')
+  const refuse: Refuse = ({ fault }) => {
+    services.warn({ api: site.api, reason: `it ${fault}` }, 'a response could not be transformed')
     return withReason(FAILED, `the response ${fault}`)
   }
   const sources = new WeakMap<RequestContext, Source>()
@@ -124,16 +136,15 @@ function adaptHead(head: HeadEdits, { contentType = CONTENT_TYPE_DEFAULT }: Body
   head.set('Content-Type', contentType)
 }
 
-type Transform = (
-  context: RequestContext,
-  source: Source,
-  refuse: (fault: string) => Reply,
-) => WholeBody
+type Refuse = (fault: Fault) => Reply
+
+type Transform = (context: RequestContext, source: Source, refuse: Refuse) => WholeBody
 
 function compileTransform(
   { template: text, contentType = CONTENT_TYPE_DEFAULT }: BodyOptions,
-  limit: Omit<WholeBody, 'whole'>,
+  limit: Required<Omit<WholeBody, 'whole'>>,
   services: PluginServices,
+  site: PluginSite,
 ): Transform {
   const parsed = parseBodyTemplate(text, outputFormat(contentType))
   const values = new Map<Variable, Value>()
@@ -147,22 +158,33 @@ function compileTransform(
     const found = value(context)
     return typeof found === 'string' ? found : null
   }
-  return (context, { contentType: given, coding }, refuse) => ({
-    ...limit,
-    async whole(body) {
-      if (body.length === 0) return body
-      if (!parsed.ok) return refuse('needs a newer gateway')
-      const plain = coding === null ? body : await unpacked(body, coding, limit.bytesMax)
-      if (plain === null) return refuse('is damaged, or too large')
-      const data = parseBody(plain, given)
-      if ('fault' in data) return refuse(data.fault)
+  return (context, { contentType: given, coding }, refuse) => {
+    const transformed = (body: Buffer): Buffer | Reply => {
+      if (!parsed.ok) return refuse({ fault: 'needs a newer gateway' })
+      const scale = workScale(body.length, limit.bytesMax)
+      const data = parseBody(body, given, scale)
+      if ('fault' in data) return refuse(data)
       const rendered = renderBodyTemplate(parsed.template, {
         data,
+        bytes: body.length,
+        scale,
         valueOf: (variable) => valueOf(variable, context),
       })
-      return rendered.ok ? Buffer.from(rendered.text) : refuse(rendered.reason)
-    },
-  })
+      return rendered.ok
+        ? Buffer.from(rendered.text)
+        : refuse({ ...rendered, fault: rendered.reason })
+    }
+    const whole: WholeBody['whole'] = (body) => {
+      if (body.length === 0) return body
+      if (coding === null) return transformed(body)
+      return unpackedOrFault(body, coding, limit.bytesMax).then((plain) => {
+        if (plain === 'too large') return limit.tooLarge
+        if (plain === 'damaged') return refuse({ fault: `cannot be decompressed as ${coding}` })
+        return site.schedule(context, plain.length, () => transformed(plain))
+      })
+    }
+    return { ...limit, whole }
+  }
 }
 
 /** For HEAD: the length is unknown without the transformed body. */

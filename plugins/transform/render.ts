@@ -13,7 +13,9 @@ import {
   fieldOf,
   isObject,
   isTrue,
+  LimitExceeded,
   RawText,
+  REMEDY,
   sizeOf,
   TemplateStop,
   TEXT,
@@ -21,14 +23,17 @@ import {
   type BodyData,
 } from './values.ts'
 
-/** Steps that rendering a `transform` template may take. @limit Other plugins */
+/** Steps that rendering a `transform` template may take, for each MiB of `bodyBytesMax`. Each byte of the body adds one. @limit Other plugins */
 const BODY_TEMPLATE_STEPS_MAX = 250_000
-/** Length of the output of a `transform` template. @limit Other plugins */
+/** Length of the output of a `transform` template, for each MiB of `bodyBytesMax`. @limit Other plugins */
 const BODY_TEMPLATE_CHARS_OUT_MAX = 4 * 1_024 * 1_024
 
 /** The input of a template. */
 export type TemplateInput = {
   readonly data: BodyData
+  /** The size of the body, and the result of `workScale`. */
+  readonly bytes: number
+  readonly scale: number
   /** Returns a value of the request. Null: there is none. */
   readonly valueOf: (variable: Variable) => string | null
 }
@@ -36,7 +41,7 @@ export type TemplateInput = {
 type Rendered =
   | { readonly ok: true; readonly text: string }
   /** The reason, as the end of a sentence about the body. */
-  | { readonly ok: false; readonly reason: string }
+  | { readonly ok: false; readonly reason: string; readonly isLimit?: true }
 
 /** Renders a template. Fails if it takes too many steps, or becomes too long. */
 export function renderBodyTemplate(
@@ -49,6 +54,7 @@ export function renderBodyTemplate(
     return { ok: true, text: renderer.text }
   } catch (error) {
     if (error instanceof TemplateStop) return { ok: false, reason: error.message }
+    if (error instanceof LimitExceeded) return { ok: false, reason: error.message, isLimit: true }
     // The call stack overflows if a body is nested too deeply.
     if (error instanceof RangeError) return { ok: false, reason: 'is nested too deeply' }
     throw error
@@ -59,12 +65,16 @@ class Renderer {
   readonly #format: OutputFormat
   readonly #input: TemplateInput
   readonly #variables = new Map<string, unknown>()
+  readonly #stepsMax: number
+  readonly #charsMax: number
   #steps = 0
   text = ''
 
   constructor(format: OutputFormat, input: TemplateInput) {
     this.#format = format
     this.#input = input
+    this.#stepsMax = Math.round(input.scale * BODY_TEMPLATE_STEPS_MAX) + input.bytes
+    this.#charsMax = Math.round(input.scale * BODY_TEMPLATE_CHARS_OUT_MAX)
     this.#variables.set('', input.data.value)
   }
 
@@ -148,18 +158,18 @@ class Renderer {
 
   #write(text: string): void {
     this.text += text
-    if (this.text.length > BODY_TEMPLATE_CHARS_OUT_MAX) {
-      throw new TemplateStop(
-        `becomes longer than ${BODY_TEMPLATE_CHARS_OUT_MAX} characters (BODY_TEMPLATE_CHARS_OUT_MAX)`,
+    if (this.text.length > this.#charsMax) {
+      throw new LimitExceeded(
+        `becomes longer than ${this.#charsMax} characters (BODY_TEMPLATE_CHARS_OUT_MAX). ${REMEDY}`,
       )
     }
   }
 
   #spend(steps: number): void {
     this.#steps += steps
-    if (this.#steps > BODY_TEMPLATE_STEPS_MAX) {
-      throw new TemplateStop(
-        `needs more than ${BODY_TEMPLATE_STEPS_MAX} steps of the template (BODY_TEMPLATE_STEPS_MAX)`,
+    if (this.#steps > this.#stepsMax) {
+      throw new LimitExceeded(
+        `needs more than ${this.#stepsMax} steps of the template (BODY_TEMPLATE_STEPS_MAX). ${REMEDY}`,
       )
     }
   }

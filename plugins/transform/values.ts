@@ -34,6 +34,14 @@ export class TemplateStop extends Error {
   override readonly name = 'TemplateStop'
 }
 
+/** The body may be valid, but exceeds a limit. The message is the end of a sentence about the body. */
+export class LimitExceeded extends Error {
+  override readonly name = 'LimitExceeded'
+}
+
+/** Ends the message of a limit that grows with the option. */
+export const REMEDY = 'Raise bodyBytesMax to allow more'
+
 /** An array, or an object with members. */
 export function isObject(value: unknown): value is object {
   return typeof value === 'object' && value !== null && !(value instanceof RawText)

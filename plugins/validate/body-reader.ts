@@ -3,18 +3,23 @@ import type { Run } from './json-schema/run.ts'
 import { typesOf } from './json-schema/text-values.ts'
 import { isJsonType, type MediaType } from '../../shared/openapi/media-types.ts'
 import type { BodyMedia } from './openapi/request-body.ts'
-import { parseJsonBody, VALIDATED_LISTS_MAX, type JsonBody } from '../../shared/text/json-body.ts'
+import { parseJsonBody, type JsonBody } from '../../shared/text/json-body.ts'
 import { splitMultipart } from '../../shared/text/multipart.ts'
 import { formValue, splitForm } from './form-values.ts'
 
-/** Size of a body that `validate` checks. @limit Request validation */
-export const VALIDATED_BYTES_MAX = 1_024 * 1_024
-/** Size of a multipart form that `validate` checks. @limit Request validation */
-const VALIDATED_FORM_BYTES_MAX = 16 * 1_024 * 1_024
+/** The default `bodyBytesMax` of `validate`. @limit Request validation */
+export const VALIDATED_BYTES_DEFAULT = 1_024 * 1_024
+/** The default `bodyBytesMax` of `validate` for multipart forms and plain text. @limit Request validation */
+const VALIDATED_FORM_BYTES_DEFAULT = 16 * 1_024 * 1_024
+/** The cost of reading a line of JSON Lines, and a part of a multipart form. */
+const [LINE_STEPS, PART_STEPS] = [10, 60]
 
 /** Turns the bytes of a body into values for the schema. */
 export type BodyReader = {
+  /** Applies unless the plugin has a `bodyBytesMax`. */
   readonly bytesMax: number
+  /** Whether the values are converted from text. */
+  readonly isForm?: true
   readonly read: (bytes: Buffer, run: Run) => JsonBody
 }
 
@@ -31,19 +36,19 @@ export function bodyReaderFor(
   if (media.schema === null && media.itemSchema === null) return 'passes'
   // A target would decode different characters than this gateway.
   if (!/^(utf-?8|us-ascii)?$/i.test(parameters.get('charset') ?? '')) return null
-  if (isJsonType(type)) return { bytesMax: VALIDATED_BYTES_MAX, read: parseJsonBody }
-  if (LINES.test(type)) return { bytesMax: VALIDATED_BYTES_MAX, read: readLines }
+  if (isJsonType(type)) return { bytesMax: VALIDATED_BYTES_DEFAULT, read: parseJsonBody }
+  if (LINES.test(type)) return { bytesMax: VALIDATED_BYTES_DEFAULT, read: readLines }
   if (type === 'application/x-www-form-urlencoded') {
     const read: BodyReader['read'] = (bytes, run) =>
       isUtf8(bytes)
         ? { values: [formValue(splitForm(bytes.toString()), media, true, run)] }
         : { fault: 'is not UTF-8' }
-    return { bytesMax: VALIDATED_BYTES_MAX, read }
+    return { bytesMax: VALIDATED_BYTES_DEFAULT, isForm: true, read }
   }
   if (type === 'multipart/form-data') {
     const boundary = parameters.get('boundary') ?? ''
     const read: BodyReader['read'] = (bytes, run) => {
-      const parts = splitMultipart(bytes, boundary)
+      const parts = splitMultipart(bytes, boundary, () => run.spend(PART_STEPS))
       if (parts === null) return { fault: 'is not well-formed multipart/form-data' }
       const texts = parts.map((part) => ({
         ...part,
@@ -51,7 +56,7 @@ export function bodyReaderFor(
       }))
       return { values: [formValue(texts, media, false, run)] }
     }
-    return { bytesMax: VALIDATED_FORM_BYTES_MAX, read }
+    return { bytesMax: VALIDATED_FORM_BYTES_DEFAULT, isForm: true, read }
   }
   // JSON Schema cannot describe binary data.
   if (media.schema === null || !mayBeText(typesOf(media.schema))) return null
@@ -59,7 +64,7 @@ export function bodyReaderFor(
 }
 
 const TEXT: BodyReader = {
-  bytesMax: VALIDATED_FORM_BYTES_MAX,
+  bytesMax: VALIDATED_FORM_BYTES_DEFAULT,
   read: (bytes) => ({ values: [bytes.toString(isUtf8(bytes) ? 'utf8' : 'latin1')] }),
 }
 
@@ -68,18 +73,16 @@ function mayBeText(types: ReadonlySet<string>): boolean {
 }
 
 /** Reads JSON Lines and JSON text sequences (RFC 7464) as a list. */
-function readLines(bytes: Buffer): JsonBody {
+function readLines(bytes: Buffer, run: Run): JsonBody {
   const items: unknown[] = []
   // oxlint-disable-next-line no-control-regex -- it begins each item of a sequence
   for (const line of bytes.toString('latin1').split(/[\n\x1e]/)) {
     if (line.trim() === '') continue
+    run.spend(LINE_STEPS)
     const parsed = parseJsonBody(Buffer.from(line, 'latin1'))
-    if ('fault' in parsed) return { fault: `has a line that ${parsed.fault}` }
+    if ('fault' in parsed) return { ...parsed, fault: `has a line that ${parsed.fault}` }
     if (parsed.values.length > 1) return { fault: 'has a line with a duplicate name' }
     items.push(parsed.values[0])
-    if (items.length > VALIDATED_LISTS_MAX) {
-      return { fault: `has more than ${VALIDATED_LISTS_MAX} lines (VALIDATED_LISTS_MAX)` }
-    }
   }
   return { values: [items] }
 }

@@ -6,7 +6,7 @@ import { deepTexts, stepsAfter } from './openapi/deep-object.ts'
 import { memberOf } from '../../shared/text/json.ts'
 import { isJsonType, parseMediaType } from '../../shared/openapi/media-types.ts'
 import { decodeText, splitValue } from './openapi/parameter-styles.ts'
-import { shapeOf } from './openapi/parameters.ts'
+import { shapeOf, styleFor } from './openapi/parameters.ts'
 import type { BodyMedia } from './openapi/request-body.ts'
 import { parseJsonBody } from '../../shared/text/json-body.ts'
 
@@ -86,19 +86,24 @@ function valueOfGroup(
   const valueOf = ({ raw, type }: FormPart): unknown => {
     const named = type ?? (typeof contentType === 'string' ? contentType : null)
     const isJson = named === null ? isNested : isJsonType(parseMediaType(named)?.type ?? '')
-    return isJson ? jsonValue(decoded(raw)) : valueOfTexts(elements, decoded(raw), run)
+    return isJson ? jsonValue(decoded(raw), run) : valueOfTexts(elements, decoded(raw), run)
   }
   const [first] = group
-  if (shape === 'list' && explode === false && first !== undefined && group.length === 1) {
+  const isDelimited = explode === undefined ? /Delimited$/.test(String(style)) : explode === false
+  if (shape === 'list' && isDelimited && first !== undefined && group.length === 1) {
     const given = { style: typeof style === 'string' ? style : 'form', isExploded: false }
-    return valueOfTexts(property, splitValue(first.raw, given, 'list', true), run)
+    // A multipart form has no escapes.
+    const raw = isEscaped ? first.raw : first.raw.replaceAll('%', '%25').replaceAll('+', '%2B')
+    return valueOfTexts(property, splitValue(raw, styleFor(given, property), 'list', true), run)
   }
   const values = group.map(valueOf)
   // An unexpectedly repeated name becomes a list, which the schema rejects.
   return shape === 'list' || values.length > 1 ? values : values[0]
 }
 
-function jsonValue(text: string): unknown {
+function jsonValue(text: string, run: Run): unknown {
+  // A multipart form may be much larger than a JSON body.
+  run.spend(10 + text.length / 2)
   const parsed = parseJsonBody(Buffer.from(text))
   return 'fault' in parsed || parsed.values.length > 1 ? undefined : parsed.values[0]
 }

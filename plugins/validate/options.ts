@@ -16,6 +16,9 @@ import { enforceOption } from '../../shared/plugins/enforce-option.ts'
  */
 const SCHEMA_PARTS_MAX = 30_000
 
+/** The highest `bodyBytesMax` of `validate`. @limit Request validation */
+const VALIDATED_BYTES_MAX = 32 * 1_024 * 1_024
+
 const TOO_MANY_PARTS: Issue = {
   path: '',
   message: `makes the JSON Schemas of the definition larger than ${SCHEMA_PARTS_MAX} lists, objects and names (SCHEMA_PARTS_MAX)`,
@@ -50,6 +53,15 @@ const validateSchema = z
       .boolean()
       .optional()
       .describe('Check `format`, such as date-time, uri or int32. Default true.'),
+    bodyBytesMax: z
+      .int()
+      .min(1)
+      .max(VALIDATED_BYTES_MAX)
+      .optional()
+      .describe(
+        'The largest body that is checked. A larger one gets 413 BODY_TOO_LARGE. The limit on the work for one body grows with it. ' +
+          'Default 1 MiB, and 16 MiB for multipart forms and plain text.',
+      ),
     ...enforceOption,
   })
   .refine(

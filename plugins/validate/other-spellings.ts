@@ -52,27 +52,39 @@ export function spellingCheck(
 
 /** Refuses members, at any depth, that differ from a described one only in case. Go and .NET read `Limit` as `limit`. */
 export function checkMemberCase(schema: SchemaNode | null, value: unknown, run: Run): boolean {
-  if (schema === null || typeof value !== 'object' || value === null) return true
-  const { exact, byFolded } = membersOf(schema)
-  const items = isObject(value) ? null : partOf(schema, 'items')
-  for (const [name, member] of Object.entries(value)) {
-    const meant = byFolded.size === 0 || exact.has(name) ? undefined : byFolded.get(foldCase(name))
-    if (meant !== undefined) return run.fail(otherSpelling(meant), name)
-    if (typeof member !== 'object') continue
-    const part = isObject(value)
-      ? propertyOf(schema, name)
-      : (partOf(schema, 'prefixItems', name) ?? items)
-    run.down(name)
-    const isGood = checkMemberCase(part, member, run)
-    run.up()
-    if (!isGood) return false
-  }
-  return true
+  const found = schema === null ? null : findOtherCase(membersOf(schema), value)
+  return found === null || run.fail(otherSpelling(found.meant), ...found.path)
 }
 
+type OtherCase = { readonly meant: string; readonly path: (string | number)[] }
+
+function findOtherCase(members: Members | null, value: unknown): OtherCase | null {
+  if (members === null) return null
+  if (Array.isArray(value)) {
+    for (let at = 0; at < value.length; at++) {
+      const element: unknown = value[at]
+      const found = typeof element === 'object' ? findOtherCase(members.element(at), element) : null
+      if (found !== null) return { ...found, path: [at, ...found.path] }
+    }
+  }
+  if (!isObject(value)) return null
+  const { exact, byFolded } = members
+  for (const name in value) {
+    const meant = byFolded.size === 0 || exact.has(name) ? undefined : byFolded.get(foldCase(name))
+    if (meant !== undefined) return { meant, path: [name] }
+    const member = value[name]
+    const found = typeof member === 'object' ? findOtherCase(members.member(name), member) : null
+    if (found !== null) return { ...found, path: [name, ...found.path] }
+  }
+  return null
+}
+
+/** The names that a schema describes, and the same for the parts of its value. Null: no schema describes that part. */
 type Members = {
   readonly exact: ReadonlySet<string>
   readonly byFolded: ReadonlyMap<string, string>
+  readonly member: (name: string) => Members | null
+  readonly element: (at: number) => Members | null
 }
 
 const MEMBERS = new WeakMap<SchemaNode, Members>()
@@ -80,7 +92,17 @@ const MEMBERS = new WeakMap<SchemaNode, Members>()
 function membersOf(schema: SchemaNode): Members {
   return getOrCreate(MEMBERS, schema, () => {
     const exact = memberNames(schema)
-    return { exact, byFolded: new Map(Array.from(exact, (name) => [foldCase(name), name])) }
+    const [additional, items] = [partOf(schema, 'additionalProperties'), partOf(schema, 'items')]
+    const named = new Map(Array.from(exact, (name) => [name, propertyOf(schema, name)]))
+    const prefix: SchemaNode[] = []
+    for (let part; (part = partOf(schema, 'prefixItems', String(prefix.length)));) prefix.push(part)
+    const within = (part: SchemaNode | null): Members | null => part && membersOf(part)
+    return {
+      exact,
+      byFolded: new Map(Array.from(exact, (name) => [foldCase(name), name])),
+      member: (name) => within(named.get(name) ?? additional),
+      element: (at) => within(prefix[at] ?? items),
+    }
   })
 }
 

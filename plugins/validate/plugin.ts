@@ -1,6 +1,7 @@
 import { setImmediate } from 'node:timers/promises'
 import { createContext, Script, type Context } from 'node:vm'
 import {
+  bodyRules,
   errorReply,
   Preparation,
   whenReady,
@@ -11,15 +12,24 @@ import {
   type PluginSite,
   type Reply,
   type RequestContext,
+  type WholeBody,
 } from '../../gateway/plugin.ts'
 import type { Issue } from '../../shared/errors.ts'
-import { NeedsDeadline, Run, TooMuchToCheck } from './json-schema/run.ts'
+import {
+  NeedsDeadline,
+  Run,
+  SCHEMA_STEPS_MAX,
+  TooMuchToCheck,
+  type Matches,
+} from './json-schema/run.ts'
 import { parseMediaType } from '../../shared/openapi/media-types.ts'
 import type { BodyMedia } from './openapi/request-body.ts'
-import { codingOf, isKnownCoding, unpacked } from '../../shared/plugins/unpack.ts'
+import { codingOf, isKnownCoding, unpackedOrFault } from '../../shared/plugins/unpack.ts'
+import { workScale } from '../../shared/plugins/work-scale.ts'
+import { getOrCreate } from '../../shared/get-or-create.ts'
 import { memberOf } from '../../shared/text/json.ts'
 import type { RequestParts } from './openapi/parameters.ts'
-import { bodyReaderFor, VALIDATED_BYTES_MAX, type BodyReader } from './body-reader.ts'
+import { bodyReaderFor, VALIDATED_BYTES_DEFAULT, type BodyReader } from './body-reader.ts'
 import type { declaration, ValidateOptions } from './options.ts'
 import { compileRules, type BodyRules, type FindRules, type RequestRules } from './request-rules.ts'
 import { normalHeaderName } from '../../shared/text/name-spellings.ts'
@@ -40,10 +50,13 @@ type ExpectedBody = {
   readonly refusal: Reply | null
 }
 
-/** Bodies of at least this size are parsed and checked in two turns of the event loop. */
-const LARGE_BYTES = 64 * 1024
-/** A check with regular expressions that could be slow is aborted after this time. */
+/** A check with regular expressions that could be slow is aborted after this time, for each MiB of `bodyBytesMax`. */
 const CHECK_MS_MAX = 30
+/** An aborted check of a body continues in another turn: once for each so many bytes, up to TURNS_MAX times. */
+const BYTES_PER_TURN = 32 * 1_024
+const TURNS_MAX = 16
+const SLOW_PARAMETERS = errorReply('REQUEST_INVALID.limit')
+const SLOW_BODY = limitReply('takes too long to validate. Raise bodyBytesMax to allow more work')
 const BODY_REQUIRED: readonly Issue[] = [{ path: 'body', message: 'is required' }]
 const ANY_MEDIA: BodyMedia = { schema: null, itemSchema: null, encoding: {} }
 const UNKNOWN_CODING = errorReply('UNSUPPORTED_MEDIA_TYPE.coding')
@@ -54,11 +67,13 @@ const RULES = new WeakMap<ValidateOptions, Preparation<FindRules>>()
 export const compile: CompilePlugin<typeof declaration> = (options, services, site) => {
   const findRules = RULES.get(options) ?? new Preparation(() => compileRules(options))
   RULES.set(options, findRules)
-  const place = { site, services, checksFormats: options.formats !== false }
+  const { bodyBytesMax, formats } = options
+  const place = { site, services, bodyBytesMax, checksFormats: formats !== false }
+  const limits = new Map<number, BodyLimit>()
   const expected = new WeakMap<RequestContext, ExpectedBody>()
   const checkHead = (context: RequestContext, rules: RequestRules): Reply | undefined => {
-    const issues = issuesOf([], place, (run) => checkParameters(context, rules, run))
-    if (issues.length > 0) return invalidReply(issues)
+    const refusal = rules.parameters.length === 0 ? undefined : judgeHead(context, rules, place)
+    if (refusal !== undefined) return refusal
     const body = bodyFor(context, rules.body)
     if (body === null || 'status' in body) return body ?? undefined
     expected.set(context, body)
@@ -77,11 +92,41 @@ export const compile: CompilePlugin<typeof declaration> = (options, services, si
     requestBody(context) {
       const body = expected.get(context)
       if (body === undefined) return null
-      const whole = async (bytes: Buffer): Promise<Buffer | Reply> =>
-        (await checkBody(bytes, body, place)) ?? bytes
-      return { bytesMax: body.reader.bytesMax, whole }
+      const limit = getOrCreate(limits, bodyBytesMax ?? body.reader.bytesMax, bodyLimit)
+      const { bytesMax, tooLarge } = limit
+      const whole: WholeBody['whole'] = (bytes) => {
+        const reply = checkBody(bytes, { context, expected: body, limit, place })
+        return reply instanceof Promise ? reply.then((later) => later ?? bytes) : (reply ?? bytes)
+      }
+      return { bytesMax, tooLarge, whole }
     },
   }
+}
+
+type BodyLimit = { readonly bytesMax: number; readonly tooLarge: Reply }
+
+function bodyLimit(bytesMax: number): BodyLimit {
+  return { bytesMax, tooLarge: bodyRules('validate', { bodyBytesMax: bytesMax }).requestTooLarge }
+}
+
+function limitReply(reason: string): Reply {
+  return errorReply('BODY_TOO_LARGE.limit', { plugin: 'validate', reason })
+}
+
+function judgeHead(
+  context: RequestContext,
+  rules: RequestRules,
+  place: RouteContext,
+): Reply | undefined {
+  const attempt = (matches: Matches | null): Outcome => {
+    const run = new Run([], REQUEST_ISSUES_MAX, { matches })
+    run.checksFormats = place.checksFormats
+    run.isFromText = true
+    return outcomeOf(run, matches && CHECK_MS_MAX, () => checkParameters(context, rules, run))
+  }
+  const first = attempt(null)
+  const outcome = first === 'needs time' ? attempt(new Map()) : first
+  return typeof outcome === 'string' ? tooSlow(SLOW_PARAMETERS, place) : outcome
 }
 
 /** Reports the issues of the path interpretation that has the fewest. */
@@ -111,7 +156,7 @@ function bodyFor({ exchange }: RequestContext, rules: BodyRules): ExpectedBody |
   const expected = expectedBody(exchange, rules)
   if (expected === null || !('status' in expected) || exchange.bodyLength !== null) return expected
   // Only its end shows whether there is a body at all.
-  const reader = { bytesMax: VALIDATED_BYTES_MAX, read: () => ({ values: [null] }) as const }
+  const reader = { bytesMax: VALIDATED_BYTES_DEFAULT, read: () => ({ values: [null] }) as const }
   return { reader, refusal: expected, media: ANY_MEDIA, coding: null, isRequired }
 }
 
@@ -136,36 +181,83 @@ type RouteContext = {
   readonly site: PluginSite
   readonly services: PluginServices
   readonly checksFormats: boolean
+  readonly bodyBytesMax: number | undefined
 }
 
-/** Returns the reply for a body that is not valid. */
-async function checkBody(
-  bytes: Buffer,
-  { reader, refusal, media, coding, isRequired }: ExpectedBody,
-  place: RouteContext,
-): Promise<Reply | undefined> {
+type BodyCheck = {
+  readonly context: RequestContext
+  readonly expected: ExpectedBody
+  readonly limit: BodyLimit
+  readonly place: RouteContext
+}
+
+/** A refusal, or undefined for a valid request. `needs time`: another attempt, with a deadline, may get further. */
+type Outcome = Reply | undefined | 'needs time' | 'too many steps'
+
+/** Returns the reply for a body that is refused. */
+function checkBody(bytes: Buffer, check: BodyCheck): Awaitable<Reply | undefined> {
+  const { refusal, coding, isRequired } = check.expected
   if (bytes.length === 0) return isRequired ? invalidReply(BODY_REQUIRED) : undefined
   if (refusal !== null) return refusal
-  const body = coding === null ? bytes : await unpacked(bytes, coding, reader.bytesMax)
-  if (body === null) {
-    return invalidReply([{ path: 'body', message: `cannot be decompressed as ${coding}` }])
-  }
-  let values: readonly unknown[] = []
-  const faults = issuesOf(['body'], place, (run) => {
-    const read = reader.read(body, run)
-    if ('fault' in read) run.fail(read.fault)
-    else values = read.values
+  if (coding === null) return conclude(judgeBody(bytes, check, null), bytes, check)
+  const { context, limit, place } = check
+  return unpackedOrFault(bytes, coding, limit.bytesMax).then(async (body) => {
+    if (body === 'too large') return limit.tooLarge
+    if (body === 'damaged')
+      return invalidReply([{ path: 'body', message: `cannot be decompressed as ${coding}` }])
+    const first = () => judgeBody(body, check, null)
+    return conclude(await place.site.schedule(context, body.length, first), body, check)
   })
-  if (faults.length > 0) return invalidReply(faults)
-  for (const value of values) {
-    if (body.length >= LARGE_BYTES) await setImmediate()
-    const issues = issuesOf(['body'], place, (run) => {
-      run.readNumbers(body)
-      checkValue(value, media, run)
-    })
-    if (issues.length > 0) return invalidReply(issues)
+}
+
+function conclude(first: Outcome, body: Buffer, check: BodyCheck): Awaitable<Reply | undefined> {
+  if (first === 'needs time') return judgeInTurns(body, check)
+  return first === 'too many steps' ? tooSlow(SLOW_BODY, check.place) : first
+}
+
+/** Each turn parses the body again, so that a waiting request holds little more than its bytes. */
+async function judgeInTurns(body: Buffer, check: BodyCheck): Promise<Reply | undefined> {
+  const { context, place } = check
+  const matches: Matches = new Map()
+  for (let turn = 0; turn < Math.min(TURNS_MAX, body.length / BYTES_PER_TURN); turn++) {
+    await setImmediate()
+    const next = () => judgeBody(body, check, matches)
+    const outcome = await place.site.schedule(context, body.length, next)
+    if (outcome !== 'needs time') return conclude(outcome, body, check)
   }
-  return undefined
+  return tooSlow(SLOW_BODY, place)
+}
+
+/** With `matches`, the check has a deadline. */
+function judgeBody(body: Buffer, { expected, place }: BodyCheck, matches: Matches | null): Outcome {
+  const { reader, media } = expected
+  const scale = workScale(body.length, place.bodyBytesMax)
+  const attempt = (extraSteps: number, deadlineMs: number | null, work: (run: Run) => void) => {
+    const stepsMax = scale * SCHEMA_STEPS_MAX + extraSteps
+    const run = new Run(['body'], REQUEST_ISSUES_MAX, { stepsMax, matches })
+    run.checksFormats = place.checksFormats
+    run.isFromText = reader.isForm === true
+    run.readNumbers(body)
+    return outcomeOf(run, deadlineMs, () => work(run))
+  }
+  const deadlineMs = matches && Math.ceil(scale * CHECK_MS_MAX)
+  // Reading a form takes up to a step for each byte, besides its files. It may run patterns too.
+  const readingSteps = Math.min(body.length, scale * VALIDATED_BYTES_DEFAULT)
+  const readingMs =
+    deadlineMs && reader.isForm
+      ? Math.ceil(deadlineMs * (1 + readingSteps / SCHEMA_STEPS_MAX / scale))
+      : null
+  let values: readonly unknown[] = []
+  let limit: Reply | undefined
+  let outcome = attempt(readingSteps, readingMs, (run) => {
+    const read = reader.read(body, run)
+    if (!('fault' in read)) values = read.values
+    else if (read.isLimit) limit = limitReply(read.fault)
+    else run.fail(read.fault)
+  })
+  for (const value of values)
+    outcome ??= attempt(0, deadlineMs, (run) => checkValue(value, media, run))
+  return limit ?? outcome
 }
 
 function checkValue(value: unknown, { schema, itemSchema }: BodyMedia, run: Run): void {
@@ -178,43 +270,23 @@ function checkValue(value: unknown, { schema, itemSchema }: BodyMedia, run: Run)
   }
 }
 
-/** Runs a check, and returns its issues. One that takes too long is an issue, too. */
-function issuesOf(
-  path: readonly string[],
-  { site, services, checksFormats }: RouteContext,
-  check: (run: Run) => void,
-): readonly Issue[] {
-  const attempt = (hasDeadline: boolean): readonly Issue[] => {
-    const run = new Run(path, REQUEST_ISSUES_MAX, hasDeadline)
-    run.checksFormats = checksFormats
-    check(run)
-    return run.issues
-  }
+/** Runs a check that records its issues in `run`. */
+function outcomeOf(run: Run, deadlineMs: number | null, check: () => void): Outcome {
   try {
-    return attempt(false)
+    if (deadlineMs === null) check()
+    else if (withDeadline(deadlineMs, check) === null) return 'needs time'
   } catch (error) {
-    const issues = error instanceof NeedsDeadline ? inTime(() => attempt(true)) : null
-    if (issues !== null) return issues
-    if (!(error instanceof NeedsDeadline) && !(error instanceof TooMuchToCheck)) throw error
+    if (error instanceof NeedsDeadline) return 'needs time'
+    if (!(error instanceof TooMuchToCheck)) throw error
+    if (run.issues.length === 0) return 'too many steps'
   }
-  const { api } = site
-  services.warn(
-    { plugin: 'validate', api },
-    'a request counts as invalid because validating it takes too long',
-  )
-  return [
-    { path: path.join('.') || 'query', message: 'takes too long to validate: send less data' },
-  ]
+  return run.issues.length === 0 ? undefined : invalidReply(run.issues)
 }
 
-/** Null: the check takes too long. */
-function inTime(check: () => readonly Issue[]): readonly Issue[] | null {
-  try {
-    return withDeadline(CHECK_MS_MAX, check)?.result ?? null
-  } catch (error) {
-    if (error instanceof TooMuchToCheck) return null
-    throw error
-  }
+function tooSlow(reply: Reply, { site, services }: RouteContext): Reply {
+  const fields = { plugin: 'validate', api: site.api }
+  services.warn(fields, 'a request was refused because validating it takes too long')
+  return reply
 }
 
 /** Returns 400 REQUEST_INVALID with at least one issue. The message has the first one, for forms without a list. */

@@ -12,6 +12,7 @@ import {
   type ZlibOptions,
   type ZstdOptions,
 } from 'node:zlib'
+import { memberOf } from '../text/json.ts'
 
 type Unpack = (bytes: Buffer, options: { readonly maxOutputLength: number }) => Promise<Buffer>
 
@@ -47,15 +48,25 @@ export async function unpacked(
   coding: string,
   bytesMax: number,
 ): Promise<Buffer | null> {
-  if (coding === 'zstd' && lengthOfZstdFrame(bytes) !== bytes.length) return null
+  const body = await unpackedOrFault(bytes, coding, bytesMax)
+  return typeof body === 'string' ? null : body
+}
+
+/** Like `unpacked`, but returns the reason of a failure. */
+export async function unpackedOrFault(
+  bytes: Buffer,
+  coding: string,
+  bytesMax: number,
+): Promise<Buffer | 'damaged' | 'too large'> {
+  if (coding === 'zstd' && lengthOfZstdFrame(bytes) !== bytes.length) return 'damaged'
   try {
     const body = await UNPACK[coding]?.(bytes, { maxOutputLength: bytesMax })
-    if (body === undefined) return null
+    if (body === undefined) return 'damaged'
     // The last 4 bytes of each gzip member contain its length (RFC 1952 2.3.1).
     const isGzip = coding.endsWith('gzip')
-    return isGzip && bytes.readUInt32LE(bytes.length - 4) !== body.length ? null : body
-  } catch {
-    return null
+    return isGzip && bytes.readUInt32LE(bytes.length - 4) !== body.length ? 'damaged' : body
+  } catch (error) {
+    return memberOf(error, 'code') === 'ERR_BUFFER_TOO_LARGE' ? 'too large' : 'damaged'
   }
 }
 

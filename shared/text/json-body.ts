@@ -1,15 +1,9 @@
 import { isUtf8 } from 'node:buffer'
-import { sizeOfJson, type JsonSize } from './json-size.ts'
+import { sizeOfJson } from './json-size.ts'
 import { setOwn } from './canonical-json.ts'
 
 /** Nesting depth of a JSON body. @limit Request validation */
 const VALIDATED_DEPTH_MAX = 100
-/** Arrays and objects in a JSON body. @limit Request validation */
-export const VALIDATED_LISTS_MAX = 10_000
-/** Properties of one object in a JSON body. @limit Request validation */
-const VALIDATED_NAMES_MAX = 10_000
-/** Properties of all objects in a JSON body. @limit Request validation */
-const VALIDATED_NAMES_IN_ALL_MAX = 50_000
 
 /** A JSON text as targets may interpret it, or why it is invalid. */
 export type JsonBody =
@@ -17,17 +11,20 @@ export type JsonBody =
       /** One value. Two, if some object has a name twice: parsers take either the last value or the first. */
       readonly values: readonly [unknown, ...unknown[]]
     }
-  | { readonly fault: string }
+  /** `isLimit`: the text may be valid, but exceeds a limit. */
+  | { readonly fault: string; readonly isLimit?: true }
 
 /** The second reading takes twenty times as long. Hardly any client repeats a name. */
 const REPEATING_BYTES_MAX = 128 * 1024
 
-/** Parses a body. Its levels, lists and names are counted first, because they determine how long the rest takes. */
+/** Parses a body, in time that is linear in its size. */
 export function parseJsonBody(bytes: Buffer): JsonBody {
-  const size = sizeOfJson(bytes)
-  const { names } = size
-  const fault = tooMuchOf(size)
-  if (fault !== null) return { fault }
+  const { levels, names } = sizeOfJson(bytes)
+  if (levels > VALIDATED_DEPTH_MAX)
+    return {
+      fault: `has more than ${VALIDATED_DEPTH_MAX} levels (VALIDATED_DEPTH_MAX)`,
+      isLimit: true,
+    }
   if (!isUtf8(bytes)) return { fault: 'is not UTF-8' }
   const text = bytes.toString('utf8')
   try {
@@ -41,18 +38,6 @@ export function parseJsonBody(bytes: Buffer): JsonBody {
   } catch {
     return { fault: 'is not well-formed JSON' }
   }
-}
-
-function tooMuchOf({ levels, lists, names, namesInOne }: JsonSize): string | null {
-  if (levels > VALIDATED_DEPTH_MAX)
-    return `has more than ${VALIDATED_DEPTH_MAX} levels (VALIDATED_DEPTH_MAX)`
-  if (lists > VALIDATED_LISTS_MAX)
-    return `has more than ${VALIDATED_LISTS_MAX} lists and objects (VALIDATED_LISTS_MAX)`
-  if (names > VALIDATED_NAMES_IN_ALL_MAX)
-    return `has more than ${VALIDATED_NAMES_IN_ALL_MAX} names (VALIDATED_NAMES_IN_ALL_MAX)`
-  return namesInOne > VALIDATED_NAMES_MAX
-    ? `has an object with more than ${VALIDATED_NAMES_MAX} names (VALIDATED_NAMES_MAX)`
-    : null
 }
 
 /** Counts the names in a value. Infinity if a number in it is infinite. */

@@ -5,8 +5,6 @@ export type JsonSize = {
   readonly names: number
   /** Outside of strings. Each value after the first of its list or object has one. */
   readonly commas: number
-  /** In the object that has most. */
-  readonly namesInOne: number
 }
 
 /** Texts that are nested more deeply are not counted to their end. */
@@ -19,32 +17,25 @@ const COLON = 0x3a
 const BRACE = 0x7b
 const BRACKET = 0x5b
 
-/** Names by level, in the object that is open there. Shared by all calls, because allocating it takes longer than a small text. */
-const open = new Int32Array(LEVELS_MAX + 2)
 /** Beyond this length, a native search finds the end of a text faster than a loop. */
 const SHORT_TEXT_BYTES = 48
 
 /** Counts in one pass over the bytes of a JSON text, and stops at too many levels. A million bytes take 2 ms. */
 export function sizeOfJson(bytes: Uint8Array): JsonSize {
-  open[0] = 0
-  let [level, levels, lists, names, namesInOne, commas] = [0, 0, 0, 0, 0, 0]
+  let [level, levels, lists, names, commas] = [0, 0, 0, 0, 0]
   const { length } = bytes
   for (let at = 0; at < length && level <= LEVELS_MAX; at++) {
     const byte = bytes[at] ?? 0
     if (byte === QUOTE) at = endOfText(bytes, at)
     else if (byte === COMMA) commas++
-    else if (byte === COLON) {
-      const count = (open[level] ?? 0) + 1
-      open[level] = count
-      names++
-      if (count > namesInOne) namesInOne = count
-    } else if (byte === BRACE || byte === BRACKET) {
+    else if (byte === COLON) names++
+    else if (byte === BRACE || byte === BRACKET) {
       lists++
-      open[++level] = 0
+      level++
       if (level > levels) levels = level
     } else if (byte === BRACE + 2 || byte === BRACKET + 2) level--
   }
-  return { levels, lists, names, namesInOne, commas }
+  return { levels, lists, names, commas }
 }
 
 /** Returns the position of the quotation mark that ends a text. */

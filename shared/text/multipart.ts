@@ -11,9 +11,6 @@ export type MultipartPart = {
   readonly type: string | null
 }
 
-/** Parts of a multipart form that a plugin checks. @limit Request validation */
-const VALIDATED_PARTS_MAX = 1_000
-
 /** Names and file names are quoted. Only `filename*` (RFC 8187) is not. */
 const DISPOSITION =
   /^form-data((?:; *(?:(?:file)?name="[^"\\]*"|filename\*=[\w!#$&+.^`|~%'-]+))+)$/i
@@ -23,19 +20,25 @@ const HEAD_END = Buffer.from('\r\n\r\n')
 
 /**
  * Splits a body of `multipart/form-data` (RFC 7578) into its parts. Null if anything in it could be read in two ways, such
- * as text before the first part, or a name that is escaped.
+ * as text before the first part, or a name that is escaped. `onPart` gets the number of each part before it is read,
+ * and throws if there are too many.
  */
-export function splitMultipart(body: Buffer, boundary: string): readonly MultipartPart[] | null {
+export function splitMultipart(
+  body: Buffer,
+  boundary: string,
+  onPart: (count: number) => void,
+): readonly MultipartPart[] | null {
   if (!/^[\w'()+,./:=? -]{1,70}$/.test(boundary)) return null
   const delimiter = Buffer.from(`\r\n--${boundary}`)
   const first = delimiter.subarray(2)
   if (!body.subarray(0, first.length).equals(first)) return null
   const parts: MultipartPart[] = []
   let at = first.length
-  while (parts.length <= VALIDATED_PARTS_MAX) {
+  while (at < body.length) {
     const behind = body.toString('latin1', at, at + 4)
     if (behind === '--' || behind === '--\r\n') return parts
     if (!behind.startsWith('\r\n')) return null
+    onPart(parts.length + 1)
     const end = body.indexOf(delimiter, at)
     const part = end < 0 ? null : partOf(body.subarray(at, end))
     if (part === null) return null

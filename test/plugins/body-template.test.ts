@@ -16,7 +16,7 @@ function fill(
   if (!parsed.ok) return parsed.reason
   const data: BodyData = { value, isXml }
   const valueOf = ({ name, of }: { name: string; of: string }): string => `<${name} ${of}>`
-  const rendered = renderBodyTemplate(parsed.template, { data, valueOf })
+  const rendered = renderBodyTemplate(parsed.template, { data, valueOf, bytes: 0, scale: 1 })
   return rendered.ok ? rendered.text : rendered.reason
 }
 
@@ -134,7 +134,9 @@ test.each([
   const a = Array.from({ length: 5_000 }, (_, at) => at)
   const names = Object.fromEntries(a.map((at) => [`name${at}`, at]))
   const body = { a, names, empty: a.map(() => ''), text: 'a'.repeat(500_000) }
-  const ms = await processorMs(() => expect(fill(template, body, 'text')).toMatch(/_MAX\)$/))
+  const ms = await processorMs(() =>
+    expect(fill(template, body, 'text')).toMatch(/_MAX\)\. Raise bodyBytesMax/),
+  )
   // The bound is about 20 ms. The rest is for compiling and collecting garbage.
   expect(normalizedMs(ms)).toBeLessThan(200)
 })

@@ -138,15 +138,6 @@ test.each([
     '<!DOCTYPE a [<!ENTITY b "cccc"><!ENTITY d "&b;&b;&b;">]><a>&d;&d;</a>',
     'has a document type',
   ],
-  ['deep XML', 'text/xml', '<a>'.repeat(1_000), 'TRANSFORMED_DEPTH_MAX'],
-  ['much XML', 'text/xml', `<a>${'<b/>'.repeat(50_000)}</a>`, 'TRANSFORMED_ELEMENTS_MAX'],
-  [
-    'many fields',
-    'application/x-www-form-urlencoded',
-    'a&'.repeat(50_000),
-    'TRANSFORMED_ELEMENTS_MAX',
-  ],
-  ['deep JSON', 'application/json', '['.repeat(100_000), 'levels'],
   ['no UTF-8', 'application/json', Buffer.from([0x22, 0xff, 0x22]), 'is not UTF-8'],
 ])('a request with %s that cannot be read is refused', async (_what, type, body, reason) => {
   const bench = await bodyBench({ transform: CONSTANT }, (response) => response.end())
@@ -161,6 +152,20 @@ test.each([
   expect(bench.bodies).toEqual([])
 })
 
+test.each([
+  ['deep XML', 'text/xml', '<a>'.repeat(1_000), 'TRANSFORMED_DEPTH_MAX'],
+  ['much XML', 'text/xml', `<a>${'<b/>'.repeat(160_000)}</a>`, 'Raise bodyBytesMax'],
+  ['many fields', 'application/x-www-form-urlencoded', 'a&'.repeat(160_000), 'Raise bodyBytesMax'],
+  ['deep JSON', 'application/json', '['.repeat(100_000), 'levels'],
+])('a request with %s exceeds a limit', async (_what, type, body, reason) => {
+  const bench = await bodyBench({ transform: CONSTANT }, (response) => response.end())
+  const headers = { 'content-type': type }
+  const answer = await bench.ask('HTTP/1.1', { method: 'POST', headers, body })
+  expect(answer.status).toBe(413)
+  expect(answer.body.toString()).toContain(reason)
+  expect(bench.bodies).toEqual([])
+})
+
 test('compressed requests are read, within the same limit', async () => {
   const bench = await bodyBench({ transform: { request: { template: '{{.a}}' } } }, (response) =>
     response.end(),
@@ -170,7 +175,7 @@ test('compressed requests are read, within the same limit', async () => {
   expect(bench.bodies).toEqual(['1'])
   expect(bench.requests[0]?.headers['content-encoding']).toBeUndefined()
   const bomb = gzipSync(`"${' '.repeat(20_000_000)}"`)
-  expect((await bench.ask('HTTP/1.1', { method: 'POST', headers, body: bomb })).status).toBe(400)
+  expect((await bench.ask('HTTP/1.1', { method: 'POST', headers, body: bomb })).status).toBe(413)
 })
 
 test('an unreadable response is 502, and the reason is logged', async () => {

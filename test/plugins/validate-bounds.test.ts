@@ -49,7 +49,7 @@ async function holdOf({ worker }: PluginBench, body: string): Promise<number> {
   return longestTurnMs(async () => {
     const answer = readToEnd(socket)
     socket.write(bytes.subarray(-1))
-    expect(await answer).toMatch(/^HTTP\/1.1 (200|400) /)
+    expect(await answer).toMatch(/^HTTP\/1.1 (200|400|413) /)
   })
 }
 

@@ -49,9 +49,15 @@ test.each([
   ['{"a":1', 'is not well-formed JSON'],
   ['\ufeff{}', 'is not well-formed JSON'],
   ['[1e999]', 'has a number that is too large'],
-  ['['.repeat(101) + ']'.repeat(101), 'has more than 100 levels (VALIDATED_DEPTH_MAX)'],
 ])('%s is refused', (text, fault) => {
   expect(parseJsonBody(Buffer.from(text))).toEqual({ fault })
+})
+
+test('a text with too many levels exceeds a limit', () => {
+  expect(parseJsonBody(Buffer.from('['.repeat(101) + ']'.repeat(101)))).toEqual({
+    fault: 'has more than 100 levels (VALIDATED_DEPTH_MAX)',
+    isLimit: true,
+  })
 })
 
 test('a text that is not UTF-8 is refused', () => {

@@ -233,5 +233,5 @@ test('a body in zstd is checked, if it is one frame that needs little memory', a
   const first = zstdCompressSync('{"a":1}')
   expect(await send(Buffer.concat([first, zstdCompressSync(' ')]))).toBe(400)
   expect(await send(Buffer.concat([first, Buffer.from('more')]))).toBe(400)
-  expect(await send(zstdCompressSync(Buffer.alloc(2_000_000, ' ')))).toBe(400)
+  expect(await send(zstdCompressSync(Buffer.alloc(2_000_000, ' ')))).toBe(413)
 })

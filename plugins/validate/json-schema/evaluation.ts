@@ -1,5 +1,5 @@
-// Compiles and evaluates schemas with @hyperjump/json-schema. The library gets one parsed schema at a time, in which references are
-// already resolved. So it never loads a document, and its global registry stays empty.
+// Compiles and evaluates schemas. `verdict.ts` decides, and @hyperjump/json-schema finds the reasons why a value is invalid. The library
+// gets one parsed schema at a time, with resolved references. So it never loads a document, and its global registry stays empty.
 import {
   registerSchema,
   setShouldValidateSchema,
@@ -18,6 +18,7 @@ import { FailureCollector } from './failures.ts'
 import { Instance } from './instance.ts'
 import type { Run } from './run.ts'
 import { reachableSchemas, SchemaNode, type SchemaSet } from './schema.ts'
+import { verdictOf } from './verdict.ts'
 import { DIALECT, isReplaced, Program } from './vocabulary.ts'
 
 const PROGRAMS = new WeakMap<SchemaSet, Program>()
@@ -47,6 +48,7 @@ async function compileInto(program: Program, roots: readonly SchemaNode[]): Prom
   const { ast, links, schemas } = program
   for await (const schema of sliced(reachableSchemas(roots))) {
     if (schemas.has(schema.uri)) continue
+    verdictOf(schema).compile()
     const entry = { schema, steps: stepsOf(schema) }
     schemas.set(schema.uri, entry)
     if (schema.parse().isNullable) schemas.set(`${schema.uri}/nullable`, entry)
@@ -96,7 +98,8 @@ function stepsOf(schema: SchemaNode): number {
 
 function stepCounter({ ast, schemas }: Program): EvaluationPlugin {
   return {
-    beforeSchema(uri, { run, stack, loadedCount }: Instance) {
+    beforeSchema(uri, { run, loadedCount }: Instance) {
+      const { stack } = run
       const entry = schemas.get(uri)
       assert(entry !== undefined, 'every subschema is compiled')
       stack.push(entry.schema)
@@ -105,16 +108,20 @@ function stepCounter({ ast, schemas }: Program): EvaluationPlugin {
       // A step takes longer on a deep stack.
       run.spend(entry.steps + copies + (stack.length >> 5), stack.length)
     },
-    afterSchema: (_, { stack }: Instance) => void stack.pop(),
+    afterSchema: (_, { run }: Instance) => void run.stack.pop(),
   }
 }
 
 function evaluate({ ast }: Program, schema: SchemaNode, value: unknown, run: Run): boolean {
+  if (verdictOf(schema).accepts(value, run, 0)) return true
+  if (run.issues.length >= run.issuesMax) return false
   const collector = new FailureCollector(run.issuesMax)
   const instance = new Instance(value, run, null, '')
-  const failures = collector.collect(
-    () => interpret({ ast, schemaUri: schema.uri }, instance, { plugins: [collector] }).valid,
+  const failures = collector.collect(() =>
+    interpret({ ast, schemaUri: schema.uri }, instance, { plugins: [collector] }),
   )
+  // An evaluation that ended early has left its schemas there.
+  run.stack.length = 0
   for (const { path, message } of failures) run.fail(message, ...path)
-  return failures.length === 0
+  return false
 }

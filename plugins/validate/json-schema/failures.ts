@@ -1,8 +1,9 @@
 import type { EvaluationPlugin, ValidationContext } from '@hyperjump/json-schema/experimental'
+import { identityOf } from './assertions.ts'
 import { formatWords } from './formats.ts'
 import type { Instance } from './instance.ts'
 import type { Pattern } from './pattern.ts'
-import { identityOf } from './vocabulary.ts'
+import { TooMuchToCheck } from './run.ts'
 
 /** One reason why a value is invalid. `path` begins at the value. */
 type Failure = { readonly path: readonly (string | number)[]; readonly message: string }
@@ -44,16 +45,16 @@ export class FailureCollector implements EvaluationPlugin<Context> {
     this.#max = max
   }
 
-  /** Runs an evaluation that uses this plugin. The result is empty only if the value is valid. */
-  collect(isValid: () => boolean): readonly Failure[] {
+  /** Runs the evaluation of an invalid value with this plugin. Returns at least one failure, also if the steps run out. */
+  collect(evaluate: () => unknown): readonly Failure[] {
     try {
-      if (isValid()) return []
+      evaluate()
     } catch (error) {
-      if (error !== ENOUGH) throw error
+      if (error !== ENOUGH && !(error instanceof TooMuchToCheck)) throw error
     }
     return this.#findings.length > 0
       ? this.#findings.map(failureOf)
-      : [{ path: [], message: 'is not permitted' }]
+      : [{ path: [], message: 'does not match its schema' }]
   }
 
   beforeSchema(_uri: string, _instance: Instance, context: Context): void {
@@ -140,7 +141,7 @@ const MESSAGES: Readonly<Record<string, (value: never) => string>> = {
 
 /** Yields the findings for a keyword of the innermost schema, which has failed. */
 function* explain(name: string, instance: Instance, attempts: Finding[][]): Generator<Finding> {
-  const keywords = instance.stack.at(-1)?.parse().keywords
+  const keywords = instance.run.stack.at(-1)?.parse().keywords
   const value = keywords?.get(name) as never
   const matches = attempts.flatMap(({ length }, at) => (length === 0 ? at + 1 : []))
   const isMissing = (member: string): boolean => !Object.hasOwn(instance.value ?? {}, member)

@@ -70,7 +70,8 @@ const INTEGER_BITS: ReadonlyMap<string, number> = new Map([
 export function hasFormat(value: unknown, name: string, run: Run): boolean {
   if (typeof value === 'number') {
     const bits = INTEGER_BITS.get(name)
-    if (bits === undefined || (bits === 64 && value === 2 ** 63 && run.hasRoundedInt64)) return true
+    if (bits === undefined || (bits === 64 && value === 2 ** 63 && run.hasRoundedInt64()))
+      return true
     return Number.isInteger(value) && value >= -(2 ** (bits - 1)) && value < 2 ** (bits - 1)
   }
   if (typeof value !== 'string') return true
@@ -79,8 +80,11 @@ export function hasFormat(value: unknown, name: string, run: Run): boolean {
     return value.length % 4 === 0 && /^[A-Za-z0-9+/]*={0,2}$/.test(value)
   }
   if (!Object.hasOwn(TEXTS, name)) return true
-  run.spend(2 + (value.length >> 5))
-  return value.length <= TEXT_CHARS_MAX && TEXTS[name]?.test(value) === true
+  run.spend((name === 'regex' ? 8 : 2) + (value.length >> 5))
+  // RFC 3339 5.6 permits a space, and Python's `str` writes one. openapi-python-client 0.29 sends that in a path.
+  const hasSpace = name === 'date-time' && run.isFromText && value[10] === ' '
+  const text = hasSpace ? value.replace(' ', 'T') : value
+  return text.length <= TEXT_CHARS_MAX && TEXTS[name]?.test(text) === true
 }
 
 /** Describes a known format, after "must be". */
@@ -94,15 +98,24 @@ function inAscii(text: string): string {
   return text.replaceAll(/[^\0-\x7f]/g, 'a')
 }
 
+const DAYS = [31, 28, 31, 30, 31, 30, 31, 31, 30, 31, 30, 31]
+
 function isDate(text: string): boolean {
-  const [, year, month, day] = /^(\d{4})-(\d\d)-(\d\d)$/.exec(text)?.map(Number) ?? []
-  if (year === undefined || month === undefined || day === undefined) return false
+  if (!/^\d{4}-\d\d-\d\d$/.test(text)) return false
+  const [year, month, day] = [Number(text.slice(0, 4)), twoDigits(text, 5), twoDigits(text, 8)]
   const isLeap = year % 4 === 0 && (year % 100 !== 0 || year % 400 === 0)
-  const days = [31, isLeap ? 29 : 28, 31, 30, 31, 30, 31, 31, 30, 31, 30, 31][month - 1] ?? 0
-  return day >= 1 && day <= days
+  return day >= 1 && day <= (month === 2 && isLeap ? 29 : (DAYS[month - 1] ?? 0))
 }
 
+function twoDigits(text: string, at: number): number {
+  return (text.charCodeAt(at) - 0x30) * 10 + text.charCodeAt(at + 1) - 0x30
+}
+
+/** Most times, without capturing their parts. */
+const USUAL_TIME = /^(?:[01]\d|2[0-3]):[0-5]\d:[0-5]\d(?:\.\d+)?(?:Z|[+-][01]\d:[0-5]\d)$/
+
 function isTime(text: string): boolean {
+  if (USUAL_TIME.test(text)) return true
   const match = /^(\d\d):(\d\d):(\d\d)(?:\.\d+)?(?:z|([+-])(\d\d):(\d\d))$/i.exec(text)
   if (match === null) return false
   const [hour = 0, minute = 0, second = 0, , zoneHour = 0, zoneMinute = 0] = match
@@ -119,9 +132,9 @@ function isDateTime(text: string): boolean {
   return /^t$/i.test(text[10] ?? '') && isDate(text.slice(0, 10)) && isTime(text.slice(11))
 }
 
+/** RFC 3339 has no sign and no fraction. ISO 8601 has both, and Pydantic 2 sends them. */
 function isDuration(text: string): boolean {
-  if (/^P\d+W$/.test(text)) return true
-  return /^P(?=\d|T\d)(?:\d+Y)?(?:\d+M)?(?:\d+D)?(?:T(?=\d)(?:\d+H)?(?:\d+M)?(?:\d+S)?)?$/.test(
+  return /^-?P(?:\d+W|(?=\d|T\d)(?:\d+Y)?(?:\d+M)?(?:\d+D)?(?:T(?=\d)(?:\d+H)?(?:\d+M)?(?:\d+(?:\.\d+)?S)?)?)$/.test(
     text,
   )
 }

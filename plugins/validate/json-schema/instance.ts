@@ -1,13 +1,10 @@
 import type { JsonNode } from '@hyperjump/json-schema/instance/experimental'
 import type { Run } from './run.ts'
-import type { SchemaNode } from './schema.ts'
 
 /** A value as the library sees it. Unlike the nodes of the library, it creates its children on demand, and charges for loops. */
 export class Instance implements JsonNode {
   readonly value: unknown
   readonly run: Run
-  /** The schemas that are being evaluated, outermost first. All instances of one evaluation share it. */
-  readonly stack: SchemaNode[]
   /** The object or array that contains the value under `key`. */
   readonly owner: Instance | null
   readonly key: string | number
@@ -24,7 +21,6 @@ export class Instance implements JsonNode {
   constructor(value: unknown, run: Run, owner: Instance | null, key: string | number) {
     this.value = value
     this.run = run
-    this.stack = owner?.stack ?? []
     this.owner = owner
     this.key = key
     const type = value === null ? 'null' : Array.isArray(value) ? 'array' : typeof value

@@ -2,12 +2,17 @@ import { RE2JS } from 're2js'
 import { compileRegex, type Regex } from '../../../shared/routing/compile/regex.ts'
 import { sizeOfRegex } from '../../../shared/routing/compile/regex-size.ts'
 import { parseRegex, sourceOf, tokenize, type Term } from '../../../shared/text/regex-syntax.ts'
-import type { Run } from './run.ts'
+import { nativePattern, type NativePattern } from './native-pattern.ts'
+import { LIGHT_STEP, type Run } from './run.ts'
 
 /** Total size of the regular expressions in the schemas of one plugin. @limit Request validation */
 const SCHEMA_REGEX_SIZE_MAX = 20_000
 /** The minimum that a pattern counts, because even a short one takes time to compile. */
 const SIZE_MIN = 20
+/** Analyzing and compiling a pattern for the native engine takes as long as this many short matches on RE2. */
+const NATIVE_AFTER_USES = 200
+/** The native engine keeps a stack entry for each repetition, and its stack is limited. */
+const NATIVE_WORK_MAX = 4_000_000
 
 /** A pattern of a schema. Matching takes linear time for every text. */
 export type Pattern = {
@@ -15,6 +20,8 @@ export type Pattern = {
   /** With repetitions written out. */
   readonly size: number
   readonly test: (text: string, run: Run) => boolean
+  /** Whether it is certain that no matching text contains a comma. */
+  readonly excludesComma: () => boolean
 }
 
 type CompiledPattern =
@@ -52,19 +59,32 @@ export function compilePattern(source: string): CompiledPattern {
     size += sizeOfRegex(part)
     parts.push({ matches: renewing(compiled.regex), isWanted })
   }
+  const matchesParts = (text: string): boolean =>
+    parts.every(({ matches, isWanted }) => matches(text) === isWanted)
+  let uses = 0
+  let analysis: NativePattern | null | undefined
+  const analyzed = (): NativePattern | null =>
+    analysis === undefined ? (analysis = nativePattern(source)) : analysis
   const test = (text: string, run: Run): boolean => {
-    run.spendOnMatch(size, text.length)
-    if (charsMin > 0 && !hasChars(text, charsMin)) return false
-    if (hasChars(text, charsMax + 1)) return false
-    return parts.every(({ matches, isWanted }) => matches(text) === isWanted)
+    const native =
+      analysis ?? ((uses += 1 + (text.length >> 4)) < NATIVE_AFTER_USES ? null : analyzed())
+    const work = text.length * (native?.width ?? 0)
+    if (native !== null && work <= NATIVE_WORK_MAX) {
+      run.spend(2 * LIGHT_STEP + work / 64)
+      return native.regex.test(text)
+    }
+    if (!hasChars(text, charsMin, run) || hasChars(text, charsMax + 1, run)) return false
+    return run.match(matchesParts, size, text)
   }
-  return { ok: true, pattern: { source, size, test } }
+  const excludesComma = (): boolean => analyzed()?.excludesComma === true
+  return { ok: true, pattern: { source, size, test, excludesComma } }
 }
 
 /** Whether a text has at least `count` code points. */
-export function hasChars(text: string, count: number): boolean {
+export function hasChars(text: string, count: number, run: Run): boolean {
   if (text.length < count) return false
   if (text.length >= 2 * count) return true
+  run.spend(text.length >> 4)
   let chars = 0
   for (let at = 0; at < text.length; chars++) at += (text.codePointAt(at) ?? 0) > 0xffff ? 2 : 1
   return chars >= count

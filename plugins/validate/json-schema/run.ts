@@ -1,11 +1,19 @@
 import type { Issue } from '../../../shared/errors.ts'
+import { getOrCreate } from '../../../shared/get-or-create.ts'
+import type { SchemaNode } from './schema.ts'
 
-/** Steps that the validation of one value may take. @limit Request validation */
-const SCHEMA_STEPS_MAX = 300_000
+/** Steps that the validation of one value may take, for each MiB of `bodyBytesMax`. Most keywords take a fraction of a step. @limit Request validation */
+export const SCHEMA_STEPS_MAX = 300_000
+/** A step takes about 100 ns. This is the cost of a comparison or a lookup. */
+export const LIGHT_STEP = 1 / 8
 /** Nesting depth of schemas during one validation. @limit Request validation */
 const SCHEMA_DEPTH_MAX = 1_000
 /** Characters multiplied by the size of the expression. The slowest expression takes 11 ns for each. */
 const MATCHING_MAX = 1_000_000
+/** What a match costs besides its characters, in the unit of MATCHING_MAX. */
+const MATCH_OVERHEAD = 50
+/** V8 stores larger objects as dictionaries, whose names it must sort to list them. */
+const FAST_NAMES_MAX = 127
 /** Names come from clients, and a response must not repeat a long one for each issue. */
 const NAME_CHARS_MAX = 100
 
@@ -19,6 +27,15 @@ export class NeedsDeadline extends Error {
   override readonly name = 'NeedsDeadline'
 }
 
+/** The results of RE2's matches, by pattern and text. With them, a validation that was aborted continues where it stopped. */
+export type Matches = Map<object, Map<string, boolean>>
+
+type RunOptions = {
+  readonly stepsMax?: number
+  /** Given if the caller aborts a validation that takes too long. */
+  readonly matches?: Matches | null
+}
+
 /**
  * The validation of one part of a request: its current path, its issues, and its remaining steps. Every loop spends steps,
  * so no schema and no value can block the thread.
@@ -26,18 +43,26 @@ export class NeedsDeadline extends Error {
 export class Run {
   /** Whether `format` is checked. */
   checksFormats = true
+  /** Whether the values were sent as text: in a URL, a header or a form. */
+  isFromText = false
   readonly issuesMax: number
+  /** The schemas that are being evaluated, outermost first. Verdicts add only those that `$dynamicRef` may need. */
+  readonly stack: SchemaNode[] = []
   readonly #path: (string | number)[]
-  readonly #hasDeadline: boolean
+  readonly #matches: Matches | null
   #issues: Issue[] = []
-  #steps = SCHEMA_STEPS_MAX
+  // Not a small integer at first, so that V8 stores the field as a double.
+  #steps = 0.5
   #matching = 0
+  #names: Map<object, readonly string[]> | null = null
+  readonly #numberTexts: (string | Buffer)[] = []
   /** Whether the literals that were rounded to 2^63 fit into an int64. Null if there were none. */
   #isInt64: boolean | null = null
 
-  /** `path` is the location of the value, such as `body`. With `hasDeadline`, the caller ends a validation that takes too long. */
-  constructor(path: readonly string[], issuesMax: number, hasDeadline = false) {
-    this.#hasDeadline = hasDeadline
+  /** `path` is the location of the value, such as `body`. */
+  constructor(path: readonly string[], issuesMax: number, options: RunOptions = {}) {
+    this.#steps = options.stepsMax ?? SCHEMA_STEPS_MAX
+    this.#matches = options.matches ?? null
     this.#path = [...path]
     this.issuesMax = issuesMax
   }
@@ -47,7 +72,11 @@ export class Run {
   }
 
   /** Whether the number 2^63 represents a smaller one in this run. */
-  get hasRoundedInt64(): boolean {
+  hasRoundedInt64(): boolean {
+    for (const text of this.#numberTexts.splice(0)) {
+      for (const [digits] of text.toString().matchAll(/(?<![\d-])922337203685477\d{4}(?![\d.eE])/g))
+        this.#isInt64 = this.#isInt64 !== false && BigInt(digits) < 2n ** 63n
+    }
     return this.#isInt64 === true
   }
 
@@ -58,13 +87,34 @@ export class Run {
   }
 
   /**
-   * Accounts for a match of a regular expression. Most take a fraction of the worst case, which is the product of both sizes.
-   * So a large product does not end the run, but throws NeedsDeadline.
+   * Runs a match on RE2. Most take a fraction of the worst case, which is the product of both sizes. So a large product does not
+   * end the run, but throws NeedsDeadline.
    */
-  spendOnMatch(size: number, chars: number): void {
-    this.spend(5 + (chars >> 4))
-    this.#matching += size * chars
-    if (this.#matching > MATCHING_MAX && !this.#hasDeadline) throw new NeedsDeadline()
+  match(matches: (text: string) => boolean, size: number, text: string): boolean {
+    this.spend(1 + (text.length >> 7))
+    if (this.#matches === null) {
+      this.#matching += MATCH_OVERHEAD + size * text.length
+      if (this.#matching > MATCHING_MAX) throw new NeedsDeadline()
+      return matches(text)
+    }
+    const known = getOrCreate(this.#matches, matches, () => new Map<string, boolean>())
+    const isMatch = known.get(text) ?? matches(text)
+    known.set(text, isMatch)
+    return isMatch
+  }
+
+  /** Returns the names of an object's members, and spends the steps for one loop over them. */
+  namesOf(object: object): readonly string[] {
+    const known = this.#names?.get(object)
+    const names = known ?? Object.keys(object)
+    // Names that are numbers come first, and are converted to text each time.
+    const isSlow = names.length > FAST_NAMES_MAX || (names[0]?.charCodeAt(0) ?? 0x40) < 0x3a
+    if (isSlow && known === undefined) {
+      this.spend(1 + names.length)
+      ;(this.#names ??= new Map()).set(object, names)
+    }
+    this.spend(names.length * (isSlow ? 2 * LIGHT_STEP : LIGHT_STEP))
+    return names
   }
 
   /** Descends to a member or an element, until `up` is called. */
@@ -101,9 +151,7 @@ export class Run {
 
   /** Call this with the text that a value was parsed from: the largest 512 values of an int64 are rounded to 2^63. */
   readNumbers(text: string | Buffer): void {
-    if (!text.includes('922337203685477')) return
-    for (const [digits] of text.toString().matchAll(/(?<![\d-])922337203685477\d{4}(?![\d.eE])/g))
-      this.#isInt64 = this.#isInt64 !== false && BigInt(digits) < 2n ** 63n
+    this.#numberTexts.push(text)
   }
 }
 

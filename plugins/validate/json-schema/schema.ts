@@ -90,6 +90,8 @@ export class SchemaSet {
   readonly options: SchemaSetOptions
   /** Set by `compileSchemas`. Nodes only parse schemas, and do not load the library that evaluates them. */
   evaluate: ((schema: SchemaNode, value: unknown, run: Run) => boolean) | null = null
+  /** Whether a schema in it has a `$dynamicAnchor`. */
+  hasDynamicAnchors = false
   readonly #root: unknown
   readonly #nodes = new Map<unknown, SchemaNode>()
   /** URL, with an anchor if there is one → schema. */
@@ -165,6 +167,7 @@ export class SchemaSet {
 
   #indexOne(schema: JsonObject, outer: unknown): unknown {
     const { $id: id, $anchor: anchor, $dynamicAnchor: dynamic } = schema
+    if (typeof dynamic === 'string') this.hasDynamicAnchors = true
     let resource = outer
     if (typeof id === 'string' && !id.startsWith('#')) {
       const url = absolute(id, this.#urlOf(outer)).replace(/#$/, '')

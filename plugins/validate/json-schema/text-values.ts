@@ -1,11 +1,21 @@
+import { getOrCreate } from '../../../shared/get-or-create.ts'
 import { isObject, memberOf } from '../../../shared/text/json.ts'
+import type { Pattern } from './pattern.ts'
 import type { Run } from './run.ts'
-import type { SchemaNode } from './schema.ts'
+import { SchemaNode } from './schema.ts'
+import { verdictOf } from './verdict.ts'
 
 /** A client's input where all values are strings: in a query, a header, a path or a form. */
 export type Texts = string | readonly Texts[] | ReadonlyMap<string, Texts>
 
 const NUMBER = /^-?\d+(\.\d+)?([eE][+-]?\d+)?$/
+/** Python's `str` writes capitals. openapi-python-client 0.29 sends them in paths and multipart forms. */
+const BOOLEANS: ReadonlyMap<string, boolean> = new Map([
+  ['true', true],
+  ['True', true],
+  ['false', false],
+  ['False', false],
+])
 
 /**
  * Converts a string to the value that it represents. `7` is a number if the schema expects one, and a string otherwise. A string that
@@ -33,13 +43,13 @@ function valueOfText(schema: SchemaNode | null, text: string, run: Run): unknown
   const types = typesOf(schema)
   const values: unknown[] = []
   if ((types.has('integer') || types.has('number')) && NUMBER.test(text)) values.push(Number(text))
-  if (types.has('boolean') && (text === 'true' || text === 'false')) values.push(text === 'true')
+  if (types.has('boolean') && BOOLEANS.has(text)) values.push(BOOLEANS.get(text))
   if (types.has('null') && text === 'null') values.push(null)
   if (values.length === 0) return text
   if (types.has('string')) values.push(text)
   const [first] = values
   if (values.length === 1) return first
-  return values.find((value) => run.attempt(() => schema.check(value, run)) === null) ?? first
+  return values.find((value) => verdictOf(schema).accepts(value, run, 0)) ?? first
 }
 
 const TYPES = new WeakMap<SchemaNode, ReadonlySet<string>>()
@@ -61,6 +71,27 @@ export function typesOf(schema: SchemaNode): ReadonlySet<string> {
   }
   TYPES.set(schema, types)
   return types
+}
+
+const FORMATS_WITHOUT_COMMA = /^(?:date|time|date-time|duration|uuid|ipv[46]|hostname|byte)$/
+const EXCLUDES_COMMA = new WeakMap<SchemaNode, boolean>()
+
+/** Whether it is certain that no valid text contains a comma, as with numbers, UUIDs and most enums. */
+export function excludesComma(schema: SchemaNode | null): boolean {
+  if (schema === null) return false
+  return getOrCreate(EXCLUDES_COMMA, schema, () =>
+    [...schema.parse().keywords].some(([name, value]) => {
+      const list: readonly unknown[] = [value].flat()
+      const schemas = list.filter((each) => each instanceof SchemaNode)
+      if (name === 'type') return list.every((type) => !/string|array|object/.test(String(type)))
+      if (name === 'enum' || name === 'const')
+        return list.every((each) => !JSON.stringify(each).includes(','))
+      if (name === 'format') return FORMATS_WITHOUT_COMMA.test(String(value))
+      if (name === 'pattern') return (value as Pattern).excludesComma()
+      if (name === '$ref' || name === 'allOf') return schemas.some(excludesComma)
+      return (name === 'anyOf' || name === 'oneOf') && schemas.every(excludesComma)
+    }),
+  )
 }
 
 /** Returns the schema for a member. Null: there is none. */

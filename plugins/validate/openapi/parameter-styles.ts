@@ -5,6 +5,8 @@ export type Style = {
   readonly style: string
   /** Each value is sent separately, for example as its own query parameter. */
   readonly isExploded: boolean
+  /** No element of the list can contain a comma, so an escaped one is a separator too. orval 8 sends `1%2C2`. */
+  readonly splitsEscapedCommas?: boolean
 }
 
 /** The shape that a parameter's schema expects. */
@@ -27,16 +29,19 @@ export function decodeText(text: string, hasPlus: boolean): string {
   }
 }
 
-/** Splits a value at the separator of its style, and decodes the parts: an escaped comma is not a separator. */
+/** Splits a value at the separator of its style, and decodes the parts: an escaped comma is usually not a separator. */
 export function splitValue(
   raw: string,
-  { style, isExploded }: Style,
+  { style, isExploded, splitsEscapedCommas }: Style,
   shape: Shape,
   hasPlus = false,
 ): Texts {
   const decoded = (text: string): string => decodeText(text, hasPlus)
   if (shape === 'text') return decoded(raw)
-  const parts = raw === '' ? [] : raw.split(SEPARATORS.get(style) ?? /,/)
+  // An object needs at least one separator.
+  const isEscaped =
+    shape === 'list' ? splitsEscapedCommas === true : !isExploded && !raw.includes(',')
+  const parts = raw === '' ? [] : raw.split(SEPARATORS.get(style) ?? (isEscaped ? /,|%2C/i : /,/))
   if (shape === 'list') return parts.map(decoded)
   const members = isExploded ? parts.map(pairOf) : pairsOf(parts)
   return new Map(members.map(([name, value]) => [decoded(name), decoded(value)]))
@@ -68,7 +73,7 @@ export function readPathValue(raw: string, name: string, style: Style, shape: Sh
   }
   if (pairs.some(([key]) => key !== name)) return null
   const values = pairs.map(([, value]) => value).join()
-  return splitValue(values, { style: 'simple', isExploded: false }, shape)
+  return splitValue(values, { ...style, style: 'simple', isExploded: false }, shape)
 }
 
 function joined(raw: string, separator: string, shape: Shape): string {

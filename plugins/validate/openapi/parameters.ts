@@ -1,7 +1,14 @@
 import type { Run } from '../json-schema/run.ts'
 import type { SchemaNode, SchemaSet } from '../json-schema/schema.ts'
 import { checkMemberCase, spellingCheck, type SpellingCheck } from '../other-spellings.ts'
-import { memberNames, typesOf, valueOfTexts, type Texts } from '../json-schema/text-values.ts'
+import {
+  excludesComma,
+  memberNames,
+  partOf,
+  typesOf,
+  valueOfTexts,
+  type Texts,
+} from '../json-schema/text-values.ts'
 import { deepTexts, stepsAfter } from './deep-object.ts'
 import { deref, type OpenApi, type Operation } from '../../../shared/openapi/document.ts'
 import { tryParseJson, isObject, memberOf, type JsonObject } from '../../../shared/text/json.ts'
@@ -119,7 +126,12 @@ function compileParameter(given: JsonObject, place: string, schemas: SchemaSet):
   const isDeep = style.style === 'deepObject'
   const isSpread = room === 'querystring' || (style.isExploded && !isDeep)
   const read = (request: RequestParts): Read => {
-    reader ??= readerOf(String(room), { name, style, shape: shape(), schema })
+    reader ??= readerOf(String(room), {
+      name,
+      style: styleFor(style, schema),
+      shape: shape(),
+      schema,
+    })
     return reader(request)
   }
   const isRequired = given['required'] === true
@@ -160,6 +172,12 @@ function styleOf({ style, explode }: JsonObject, room: string): Style {
   const usual = room === 'query' || room === 'cookie' ? 'form' : 'simple'
   const name = typeof style === 'string' ? style : usual
   return { style: name, isExploded: typeof explode === 'boolean' ? explode : name === 'form' }
+}
+
+/** Completes a style with what the schema of its value permits. */
+export function styleFor(style: Style, schema: SchemaNode | null): Style {
+  const isTuple = partOf(schema, 'prefixItems', '0') !== null
+  return { ...style, splitsEscapedCommas: !isTuple && excludesComma(partOf(schema, 'items')) }
 }
 
 /** Returns the shape that a schema expects in a location where all values are strings. */
@@ -212,6 +230,9 @@ function readNamed(
   const raw = given.get(name)
   if (raw === undefined) return undefined
   if (shape === 'list' && style.isExploded) return raw.map((text) => decodeText(text, true))
+  // Several generated clients repeat the name whatever the style is.
+  if (shape === 'list' && raw.length > 1)
+    return raw.flatMap((text) => (text === '' ? text : splitValue(text, style, shape, true)))
   // A target could read the first or the last one.
   return raw.length > 1 ? MALFORMED : splitValue(raw[0] ?? '', style, shape, true)
 }

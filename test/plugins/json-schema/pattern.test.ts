@@ -7,7 +7,7 @@ import { processorMs } from '../../processor-time.ts'
 function matcherOf(source: string): (text: string) => boolean {
   const compiled = compilePattern(source)
   if (!compiled.ok) throw new Error(compiled.reason)
-  return (text) => compiled.pattern.test(text, new Run([], 1, true))
+  return (text) => compiled.pattern.test(text, new Run([], 1, { matches: new Map() }))
 }
 
 test('an aborted match leaves its pattern usable, and does not slow down other patterns', async () => {

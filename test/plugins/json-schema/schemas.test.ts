@@ -236,7 +236,9 @@ test('a check that takes too many steps ends', async () => {
 })
 
 test('conditions count towards the steps', async () => {
-  const branches = Object.fromEntries(['then', 'else'].map((name) => [name, true]))
+  const branches = Object.fromEntries(
+    ['then', 'else'].map((name) => [name, { items: { $ref: '#' } }]),
+  )
   const schema = { if: { items: { $ref: '#' } }, ...branches }
   const value: unknown = JSON.parse(`${'['.repeat(50)}1${']'.repeat(50)}`)
   await expect(issuesOf(schema, value)).rejects.toThrow(TooMuchToCheck)

@@ -1,0 +1,322 @@
+// Decides whether a value is valid. Each schema is compiled to closures that return only true or false, so a valid value costs no
+// messages or paths. No code is generated.
+import { getOrCreate } from '../../../shared/get-or-create.ts'
+import { isObject, memberOf } from '../../../shared/text/json.ts'
+import { ASSERTIONS } from './assertions.ts'
+import type { Pattern } from './pattern.ts'
+import { LIGHT_STEP, type Run } from './run.ts'
+import type { SchemaNode } from './schema.ts'
+
+/** Stands for all members or elements of a value. */
+const ALL = -1
+
+/** The names and indexes in a value that keywords have evaluated so far. Null: no `unevaluated…` keyword needs them. */
+type Evaluated = (string | number)[] | null
+type Test = (value: unknown, run: Run, depth: number, evaluated: Evaluated) => boolean
+
+/** One bit for each type. `number` includes `integer`. */
+const TYPE_BITS = { null: 1, boolean: 2, string: 4, integer: 8, number: 24, array: 32, object: 64 }
+/** A malformed part of a form is undefined, which passes only without `type`. */
+const UNDEFINED_BIT = 128
+
+/** A compiled schema. It exists before its keywords are compiled, because schemas may refer to each other. */
+export class Verdict {
+  readonly #schema: SchemaNode
+  #types = 0
+  #steps = LIGHT_STEP
+  #isNullable = false
+  /** Whether it takes part in `$dynamicRef`, or has an `unevaluated…` keyword. */
+  #needsContext = false
+  #tests: readonly Test[] = []
+  #otherMembers: Verdict | null = null
+  #otherElements: Verdict | null = null
+
+  constructor(schema: SchemaNode) {
+    this.#schema = schema
+  }
+
+  /** Until this is called, no value is valid. */
+  compile(): void {
+    const schema = this.#schema
+    const { keywords, isNullable } = schema.parse()
+    const types = keywords.get('type') as readonly (keyof typeof TYPE_BITS)[] | undefined
+    const tests = [...keywords].flatMap(
+      ([name, value]) => (ASSERTIONS[name] ?? APPLICATORS[name])?.(value as never, schema) ?? [],
+    )
+    const members = membersTest(schema)
+    this.#tests = members === null ? tests : [...tests, members]
+    this.#types = types?.reduce((bits, name) => bits | TYPE_BITS[name], 0) ?? -1
+    if (schema.schema === false) this.#types = 0
+    this.#steps = LIGHT_STEP * (1 + this.#tests.length / 2)
+    this.#isNullable = isNullable
+    this.#otherMembers = subschema(schema, 'unevaluatedProperties')
+    this.#otherElements = subschema(schema, 'unevaluatedItems')
+    this.#needsContext =
+      schema.set.hasDynamicAnchors || (this.#otherMembers ?? this.#otherElements) !== null
+  }
+
+  /** `depth` counts the enclosing schemas. Throws TooMuchToCheck and NeedsDeadline. */
+  accepts(value: unknown, run: Run, depth: number, evaluated: Evaluated = null): boolean {
+    run.spend(this.#steps, depth)
+    if (value === null && this.#isNullable) return true
+    if ((this.#types & typeBit(value)) === 0) return false
+    if (this.#needsContext || evaluated !== null)
+      return this.#acceptsInContext(value, run, depth, evaluated)
+    const tests = this.#tests
+    for (let at = 0; at < tests.length; at++)
+      if (tests[at]?.(value, run, depth + 1, null) !== true) return false
+    return true
+  }
+
+  #acceptsInContext(value: unknown, run: Run, depth: number, outer: Evaluated): boolean {
+    const others = isObject(value)
+      ? this.#otherMembers
+      : Array.isArray(value)
+        ? this.#otherElements
+        : null
+    const evaluated = outer ?? (others === null ? null : [])
+    const start = evaluated?.length ?? 0
+    run.spend(LIGHT_STEP)
+    run.stack.push(this.#schema)
+    let isValid = this.#tests.every((test) => test(value, run, depth + 1, evaluated))
+    if (isValid && others !== null && evaluated !== null) {
+      const own = evaluated.splice(start)
+      evaluated.push(ALL)
+      isValid = own.includes(ALL) || others.#acceptsRest(value as object, own, run, depth + 1)
+    }
+    run.stack.pop()
+    // JSON Schema 2020-12, Core 7.7.1.2: a schema that fails has evaluated nothing.
+    if (!isValid && evaluated !== null) evaluated.length = start
+    return isValid
+  }
+
+  #acceptsRest(value: object, done: NonNullable<Evaluated>, run: Run, depth: number): boolean {
+    run.spend(1 + done.length / 2)
+    const skipped = new Set(done)
+    const keys: Iterable<string | number> = Array.isArray(value) ? value.keys() : run.namesOf(value)
+    for (const key of keys)
+      if (!skipped.has(key) && !this.accepts(Reflect.get(value, key), run, depth)) return false
+    return true
+  }
+}
+
+const VERDICTS = new WeakMap<SchemaNode, Verdict>()
+
+/** Returns the one verdict of a schema, which may not be compiled yet. */
+export function verdictOf(schema: SchemaNode): Verdict {
+  return getOrCreate(VERDICTS, schema, () => new Verdict(schema))
+}
+
+function subschema(schema: SchemaNode, keyword: string): Verdict | null {
+  const part = schema.partAt(keyword)
+  return part === null ? null : verdictOf(part)
+}
+
+function typeBit(value: unknown): number {
+  if (typeof value === 'string') return TYPE_BITS.string
+  if (typeof value === 'number')
+    return Number.isInteger(value) ? TYPE_BITS.integer : TYPE_BITS.number - TYPE_BITS.integer
+  if (typeof value === 'boolean') return TYPE_BITS.boolean
+  if (typeof value !== 'object') return UNDEFINED_BIT
+  if (value === null) return TYPE_BITS.null
+  return Array.isArray(value) ? TYPE_BITS.array : TYPE_BITS.object
+}
+
+/** By keyword. Each gets the parsed value of its keyword, and the schema that has it. */
+const APPLICATORS: Readonly<Record<string, (given: never, owner: SchemaNode) => Test>> = {
+  propertyNames(schema: SchemaNode) {
+    const verdict = verdictOf(schema)
+    return (value, run, depth) =>
+      !isObject(value) || run.namesOf(value).every((name) => verdict.accepts(name, run, depth))
+  },
+  dependentSchemas,
+  dependencies: dependentSchemas,
+  prefixItems(schemas: readonly SchemaNode[]) {
+    const verdicts = schemas.map(verdictOf)
+    return (value, run, depth, evaluated) => {
+      if (!Array.isArray(value)) return true
+      for (let at = 0; at < value.length && at < verdicts.length; at++) {
+        if (verdicts[at]?.accepts(value[at], run, depth) !== true) return false
+        evaluated?.push(at)
+      }
+      return true
+    }
+  },
+  items(schema: SchemaNode, owner) {
+    const [verdict, start] = [verdictOf(schema), prefixLength(owner)]
+    return (value, run, depth, evaluated) => {
+      if (!Array.isArray(value)) return true
+      for (let at = start; at < value.length; at++)
+        if (!verdict.accepts(value[at], run, depth)) return false
+      evaluated?.push(ALL)
+      return true
+    }
+  },
+  contains(schema: SchemaNode, owner) {
+    const { keywords } = owner.parse()
+    const verdict = verdictOf(schema)
+    const min = Number(keywords.get('minContains') ?? 1)
+    const max = Number(keywords.get('maxContains') ?? Infinity)
+    return (value, run, depth, evaluated) => {
+      if (!Array.isArray(value)) return true
+      let count = 0
+      for (let at = 0; at < value.length; at++) {
+        if (!verdict.accepts(value[at], run, depth)) continue
+        count++
+        evaluated?.push(at)
+      }
+      return count >= min && count <= max
+    }
+  },
+  $ref: applying,
+  $recursiveRef: applying,
+  $dynamicRef(target: SchemaNode, owner) {
+    const resolve = dynamicTarget(target, owner)
+    return (value, run, depth, evaluated) =>
+      verdictOf(resolve(run)).accepts(value, run, depth, evaluated)
+  },
+  allOf(schemas: readonly SchemaNode[]) {
+    const verdicts = schemas.map(verdictOf)
+    return (value, run, depth, evaluated) =>
+      verdicts.every((verdict) => verdict.accepts(value, run, depth, evaluated))
+  },
+  anyOf: (schemas: readonly SchemaNode[], owner) => alternatives(schemas, owner, Infinity),
+  oneOf: (schemas: readonly SchemaNode[], owner) => alternatives(schemas, owner, 1),
+  not(schema: SchemaNode) {
+    const verdict = verdictOf(schema)
+    return (value, run, depth) => !verdict.accepts(value, run, depth)
+  },
+  if(schema: SchemaNode, owner) {
+    const condition = verdictOf(schema)
+    const [ifSo, ifNot] = [subschema(owner, 'then'), subschema(owner, 'else')]
+    return (value, run, depth, evaluated) => {
+      const branch = condition.accepts(value, run, depth, evaluated) ? ifSo : ifNot
+      return branch === null || branch.accepts(value, run, depth, evaluated)
+    }
+  },
+}
+
+function applying(schema: SchemaNode): Test {
+  const verdict = verdictOf(schema)
+  return (value, run, depth, evaluated) => verdict.accepts(value, run, depth, evaluated)
+}
+
+/** Returns the number of elements that `items` does not apply to. */
+export function prefixLength(schema: SchemaNode): number {
+  const prefix = schema.parse().keywords.get('prefixItems')
+  return Array.isArray(prefix) ? prefix.length : 0
+}
+
+/** The parsed value of `patternProperties`. */
+export type PatternSchemas = readonly (readonly [Pattern, SchemaNode])[]
+
+/** Tests `properties`, `patternProperties` and `additionalProperties` in one pass. Null: the schema has none of them. */
+function membersTest(schema: SchemaNode): Test | null {
+  const { keywords } = schema.parse()
+  const properties = (keywords.get('properties') ?? []) as Iterable<readonly [string, SchemaNode]>
+  const byName = new Map(Array.from(properties, ([name, each]) => [name, verdictOf(each)]))
+  const byPattern = ((keywords.get('patternProperties') ?? []) as PatternSchemas).map(
+    ([pattern, each]) => ({ pattern, verdict: verdictOf(each) }),
+  )
+  const additional = subschema(schema, 'additionalProperties')
+  if (byName.size + byPattern.length === 0 && additional === null) return null
+  return (value, run, depth, evaluated) => {
+    if (!isObject(value)) return true
+    for (const name of run.namesOf(value)) {
+      const named = byName.get(name)
+      if (named !== undefined && !named.accepts(value[name], run, depth)) return false
+      let isDescribed = named !== undefined
+      for (let at = 0; at < byPattern.length; at++) {
+        const entry = byPattern[at]
+        if (entry?.pattern.test(name, run) !== true) continue
+        if (!entry.verdict.accepts(value[name], run, depth)) return false
+        isDescribed = true
+      }
+      if (isDescribed) evaluated?.push(name)
+      else if (additional?.accepts(value[name], run, depth) === false) return false
+    }
+    if (additional !== null) evaluated?.push(ALL)
+    return true
+  }
+}
+
+function dependentSchemas(schemas: ReadonlyMap<string, SchemaNode>): Test {
+  const entries = Array.from(schemas, ([name, each]) => ({ name, verdict: verdictOf(each) }))
+  return (value, run, depth, evaluated) => {
+    if (!isObject(value)) return true
+    run.spend(entries.length * LIGHT_STEP)
+    return entries.every(
+      ({ name, verdict }) =>
+        !Object.hasOwn(value, name) || verdict.accepts(value, run, depth, evaluated),
+    )
+  }
+}
+
+/** At least one of the schemas must match, and at most `max`. */
+function alternatives(schemas: readonly SchemaNode[], owner: SchemaNode, max: number): Test {
+  const verdicts = schemas.map(verdictOf)
+  const select = discriminator(schemas, owner, verdicts)
+  return (value, run, depth, evaluated) => {
+    const selected = select?.(value)
+    if (selected !== undefined) return selected.accepts(value, run, depth, evaluated)
+    let count = 0
+    for (const verdict of verdicts) {
+      if (!verdict.accepts(value, run, depth, evaluated)) continue
+      if (++count > max) return false
+      if (max > 1 && evaluated === null) return true
+    }
+    return count > 0
+  }
+}
+
+/**
+ * With the `discriminator` of OpenAPI, a property of the value selects the only alternative that is evaluated. Returns the function
+ * that picks from `choices`, which has an entry for each alternative. Null: there is no discriminator.
+ */
+export function discriminator<T>(
+  schemas: readonly SchemaNode[],
+  owner: SchemaNode,
+  choices: readonly T[],
+): ((value: unknown) => T | undefined) | null {
+  const given = memberOf(owner.schema, 'discriminator')
+  const [property, mapping] = ['propertyName', 'mapping'].map((name) => memberOf(given, name))
+  if (typeof property !== 'string') return null
+  const byName = new Map<string, T | undefined>()
+  for (const [at, each] of schemas.entries()) {
+    const reference = memberOf(each.schema, '$ref')
+    if (typeof reference === 'string') byName.set(lastSegment(reference), choices[at])
+  }
+  const byValue = new Map(byName)
+  for (const [value, reference] of Object.entries(isObject(mapping) ? mapping : {}))
+    byValue.set(value, byName.get(lastSegment(String(reference))) ?? byName.get(value))
+  return (value) => {
+    const tag = memberOf(value, property)
+    return isObject(tag) || Array.isArray(tag) ? undefined : byValue.get(String(tag))
+  }
+}
+
+function lastSegment(reference: string): string {
+  return reference.slice(reference.lastIndexOf('/') + 1)
+}
+
+/** Resolves a `$dynamicRef`. JSON Schema 2020-12, Core 8.2.3.2: the outermost resource that has the dynamic anchor wins. */
+export function dynamicTarget(
+  target: SchemaNode,
+  { schema, set }: SchemaNode,
+): (run: Run) => SchemaNode {
+  const name = String(memberOf(schema, '$dynamicRef')).replace(/^[^#]*#/, '')
+  const isAnchored = (node: SchemaNode | null): boolean =>
+    memberOf(node?.schema, '$dynamicAnchor') === name
+  if (!isAnchored(target)) return () => target
+  const anchors = new Map<unknown, SchemaNode | null>()
+  return (run) => {
+    run.spend(1 + run.stack.length / 4)
+    for (const { location } of run.stack) {
+      const { resource } = location
+      if (!anchors.has(resource)) anchors.set(resource, set.resolve(`#${name}`, resource))
+      const anchor = anchors.get(resource) ?? null
+      if (anchor !== null && isAnchored(anchor)) return anchor
+    }
+    return target
+  }
+}

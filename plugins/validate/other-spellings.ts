@@ -68,10 +68,16 @@ function findOtherCase(members: Members | null, value: unknown): OtherCase | nul
     }
   }
   if (!isObject(value)) return null
-  const { exact, byFolded } = members
+  const { exact, byFolded, recent } = members
+  let at = 0
   for (const name in value) {
-    const meant = byFolded.size === 0 || exact.has(name) ? undefined : byFolded.get(foldCase(name))
-    if (meant !== undefined) return { meant, path: [name] }
+    if (recent[at] !== name && byFolded.size > 0) {
+      const isExact = exact.has(name)
+      const meant = isExact ? undefined : byFolded.get(foldCase(name))
+      if (meant !== undefined) return { meant, path: [name] }
+      if (at < recent.length && isExact) recent[at] = name
+    }
+    at++
     const member = value[name]
     const found = typeof member === 'object' ? findOtherCase(members.member(name), member) : null
     if (found !== null) return { ...found, path: [name, ...found.path] }
@@ -83,6 +89,8 @@ function findOtherCase(members: Members | null, value: unknown): OtherCase | nul
 type Members = {
   readonly exact: ReadonlySet<string>
   readonly byFolded: ReadonlyMap<string, string>
+  /** Described names by their position in the latest object. The next one usually has the same, which saves the lookups. */
+  readonly recent: (string | null)[]
   readonly member: (name: string) => Members | null
   readonly element: (at: number) => Members | null
 }
@@ -99,6 +107,7 @@ function membersOf(schema: SchemaNode): Members {
     const within = (part: SchemaNode | null): Members | null => part && membersOf(part)
     return {
       exact,
+      recent: Array.from(exact, () => null),
       byFolded: new Map(Array.from(exact, (name) => [foldCase(name), name])),
       member: (name) => within(named.get(name) ?? additional),
       element: (at) => within(prefix[at] ?? items),

@@ -55,6 +55,8 @@ const CHECK_MS_MAX = 30
 /** An aborted check of a body continues in another turn: once for each so many bytes, up to TURNS_MAX times. */
 const BYTES_PER_TURN = 32 * 1_024
 const TURNS_MAX = 16
+/** Deadlines count elapsed time. On a busy machine, they grow by the share of it that went to other processes, up to this factor. */
+const STRETCH_MAX = 8
 const SLOW_PARAMETERS = errorReply('REQUEST_INVALID.limit')
 const SLOW_BODY = limitReply('takes too long to validate. Raise bodyBytesMax to allow more work')
 const BODY_REQUIRED: readonly Issue[] = [{ path: 'body', message: 'is required' }]
@@ -219,17 +221,28 @@ function conclude(first: Outcome, body: Buffer, check: BodyCheck): Awaitable<Rep
 async function judgeInTurns(body: Buffer, check: BodyCheck): Promise<Reply | undefined> {
   const { context, place } = check
   const matches: Matches = new Map()
+  let stretch = 1
+  const next = (): Outcome => {
+    const [startMs, before] = [performance.now(), process.threadCpuUsage()]
+    const outcome = judgeBody(body, check, { matches, stretch })
+    const { user, system } = process.threadCpuUsage(before)
+    const usedMs = Math.max(1, (user + system) / 1_000)
+    stretch = Math.min(STRETCH_MAX, Math.max(1, (performance.now() - startMs) / usedMs))
+    return outcome
+  }
   for (let turn = 0; turn < Math.min(TURNS_MAX, body.length / BYTES_PER_TURN); turn++) {
     await setImmediate()
-    const next = () => judgeBody(body, check, matches)
     const outcome = await place.site.schedule(context, body.length, next)
     if (outcome !== 'needs time') return conclude(outcome, body, check)
   }
   return tooSlow(SLOW_BODY, place)
 }
 
-/** With `matches`, the check has a deadline. */
-function judgeBody(body: Buffer, { expected, place }: BodyCheck, matches: Matches | null): Outcome {
+/** A later attempt, which has a deadline. `stretch` is its factor. */
+type Turn = { readonly matches: Matches; readonly stretch: number }
+
+function judgeBody(body: Buffer, { expected, place }: BodyCheck, turn: Turn | null): Outcome {
+  const matches = turn?.matches ?? null
   const { reader, media } = expected
   const scale = workScale(body.length, place.bodyBytesMax)
   const attempt = (extraSteps: number, deadlineMs: number | null, work: (run: Run) => void) => {
@@ -240,7 +253,7 @@ function judgeBody(body: Buffer, { expected, place }: BodyCheck, matches: Matche
     run.readNumbers(body)
     return outcomeOf(run, deadlineMs, () => work(run))
   }
-  const deadlineMs = matches && Math.ceil(scale * CHECK_MS_MAX)
+  const deadlineMs = turn && Math.ceil(turn.stretch * scale * CHECK_MS_MAX)
   // Reading a form takes up to a step for each byte, besides its files. It may run patterns too.
   const readingSteps = Math.min(body.length, scale * VALIDATED_BYTES_DEFAULT)
   const readingMs =

@@ -46,15 +46,22 @@ function countNames(value: unknown): number {
   if (value === null || typeof value !== 'object') return 0
   let count = 0
   if (!Array.isArray(value)) {
-    for (const name in value) count += 1 + countNames((value as Record<string, unknown>)[name])
+    for (const name in value) {
+      const member = (value as Record<string, unknown>)[name]
+      count += isPlain(member) ? 1 : 1 + countNames(member)
+    }
     return count
   }
   for (let at = 0; at < value.length; at++) {
     const element: unknown = value[at]
-    // A body may have half a million numbers, and a call for each takes time.
-    if (typeof element !== 'number' || !Number.isFinite(element)) count += countNames(element)
+    if (!isPlain(element)) count += countNames(element)
   }
   return count
+}
+
+/** Saves the recursive call for most values. */
+function isPlain(value: unknown): boolean {
+  return typeof value === 'number' ? Number.isFinite(value) : typeof value !== 'object'
 }
 
 /** A bracket, comma or colon, or a text, number or word. */

@@ -98,9 +98,7 @@ export class Run {
       return matches(text)
     }
     const known = getOrCreate(this.#matches, matches, () => new Map<string, boolean>())
-    const isMatch = known.get(text) ?? matches(text)
-    known.set(text, isMatch)
-    return isMatch
+    return getOrCreate(known, text, matches)
   }
 
   /** Returns the names of an object's members, and spends the steps for one loop over them. */

@@ -18,12 +18,16 @@ type Test = (value: unknown, run: Run, depth: number, evaluated: Evaluated) => b
 const TYPE_BITS = { null: 1, boolean: 2, string: 4, integer: 8, number: 24, array: 32, object: 64 }
 /** A malformed part of a form is undefined, which passes only without `type`. */
 const UNDEFINED_BIT = 128
+/** Frequent keywords that take less time than the call of a closure. */
+const INLINED = /^(?:minimum|maximum)$/
 
 /** A compiled schema. It exists before its keywords are compiled, because schemas may refer to each other. */
 export class Verdict {
   readonly #schema: SchemaNode
   #types = 0
   #steps = LIGHT_STEP
+  #min = -Infinity
+  #max = Infinity
   #isNullable = false
   /** Whether it takes part in `$dynamicRef`, or has an `unevaluated…` keyword. */
   #needsContext = false
@@ -40,10 +44,14 @@ export class Verdict {
     const schema = this.#schema
     const { keywords, isNullable } = schema.parse()
     const types = keywords.get('type') as readonly (keyof typeof TYPE_BITS)[] | undefined
-    const tests = [...keywords].flatMap(
-      ([name, value]) => (ASSERTIONS[name] ?? APPLICATORS[name])?.(value as never, schema) ?? [],
-    )
     const members = membersTest(schema)
+    const tests = [...keywords]
+      .filter(([name]) => !INLINED.test(name) && (name !== 'required' || members === null))
+      .flatMap(
+        ([name, value]) => (ASSERTIONS[name] ?? APPLICATORS[name])?.(value as never, schema) ?? [],
+      )
+    this.#min = Number(keywords.get('minimum') ?? -Infinity)
+    this.#max = Number(keywords.get('maximum') ?? Infinity)
     this.#tests = members === null ? tests : [...tests, members]
     this.#types = types?.reduce((bits, name) => bits | TYPE_BITS[name], 0) ?? -1
     if (schema.schema === false) this.#types = 0
@@ -60,6 +68,7 @@ export class Verdict {
     run.spend(this.#steps, depth)
     if (value === null && this.#isNullable) return true
     if ((this.#types & typeBit(value)) === 0) return false
+    if (typeof value === 'number' && !(value >= this.#min && value <= this.#max)) return false
     if (this.#needsContext || evaluated !== null)
       return this.#acceptsInContext(value, run, depth, evaluated)
     const tests = this.#tests
@@ -210,33 +219,61 @@ export function prefixLength(schema: SchemaNode): number {
 /** The parsed value of `patternProperties`. */
 export type PatternSchemas = readonly (readonly [Pattern, SchemaNode])[]
 
-/** Tests `properties`, `patternProperties` and `additionalProperties` in one pass. Null: the schema has none of them. */
+/** A name that `properties` or `required` mentions. */
+type Named = {
+  readonly name: string
+  readonly verdict: Verdict | null
+  readonly isRequired: boolean
+}
+
+/** Tests `properties`, `patternProperties`, `additionalProperties` and `required` in one pass. Null: it has none of the first three. */
 function membersTest(schema: SchemaNode): Test | null {
   const { keywords } = schema.parse()
-  const properties = (keywords.get('properties') ?? []) as Iterable<readonly [string, SchemaNode]>
-  const byName = new Map(Array.from(properties, ([name, each]) => [name, verdictOf(each)]))
+  const properties = (keywords.get('properties') ?? new Map()) as ReadonlyMap<string, SchemaNode>
   const byPattern = ((keywords.get('patternProperties') ?? []) as PatternSchemas).map(
     ([pattern, each]) => ({ pattern, verdict: verdictOf(each) }),
   )
   const additional = subschema(schema, 'additionalProperties')
-  if (byName.size + byPattern.length === 0 && additional === null) return null
+  if (properties.size + byPattern.length === 0 && additional === null) return null
+  const required = new Set(keywords.get('required') as readonly string[] | undefined)
+  const byName = new Map<string, Named>()
+  for (const name of [...required, ...properties.keys()]) {
+    const part = properties.get(name)
+    byName.set(name, {
+      name,
+      verdict: part ? verdictOf(part) : null,
+      isRequired: required.has(name),
+    })
+  }
+  // By position in the latest object. The next one usually has the same names, which saves the lookups.
+  const recent = [...byName.values()]
   return (value, run, depth, evaluated) => {
     if (!isObject(value)) return true
-    for (const name of run.namesOf(value)) {
-      const named = byName.get(name)
-      if (named !== undefined && !named.accepts(value[name], run, depth)) return false
-      let isDescribed = named !== undefined
-      for (let at = 0; at < byPattern.length; at++) {
-        const entry = byPattern[at]
+    const names = run.namesOf(value)
+    let missing = required.size
+    for (let at = 0; at < names.length; at++) {
+      const name = names[at] ?? ''
+      let named = at < recent.length ? recent[at] : undefined
+      if (named?.name !== name) {
+        named = byName.get(name)
+        if (named !== undefined && at < recent.length) recent[at] = named
+      }
+      if (named?.isRequired === true) missing--
+      const verdict = named?.verdict ?? null
+      const member = value[name]
+      if (verdict !== null && !verdict.accepts(member, run, depth)) return false
+      let isDescribed = verdict !== null
+      for (let index = 0; index < byPattern.length; index++) {
+        const entry = byPattern[index]
         if (entry?.pattern.test(name, run) !== true) continue
-        if (!entry.verdict.accepts(value[name], run, depth)) return false
+        if (!entry.verdict.accepts(member, run, depth)) return false
         isDescribed = true
       }
       if (isDescribed) evaluated?.push(name)
-      else if (additional?.accepts(value[name], run, depth) === false) return false
+      else if (additional?.accepts(member, run, depth) === false) return false
     }
     if (additional !== null) evaluated?.push(ALL)
-    return true
+    return missing === 0
   }
 }
 

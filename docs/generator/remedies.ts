@@ -7,7 +7,8 @@ export const REMEDIES: Readonly<Record<ErrorCode, string>> = {
   INVALID_REQUEST: 'Check `issues`: a query parameter, header or body member is invalid.',
   INVALID_DEFINITION:
     'Check `issues`, which lists every problem with its path. Nothing was changed.',
-  BODY_TOO_LARGE: 'Send a smaller body; the limit is in `detail`.',
+  BODY_TOO_LARGE:
+    'Send a smaller body; the limit is in `detail`. If the message names `bodyBytesMax`, an operator can raise that option.',
   UNSUPPORTED_MEDIA_TYPE:
     'Nodes accept `application/json` and `application/yaml`. Gateways list the types that the route accepts.',
   UNKNOWN_CALL: 'Compare the path with the API reference.',

@@ -1,5 +1,6 @@
 import { isUtf8 } from 'node:buffer'
 import { sizeOfJson } from './json-size.ts'
+import { tryParseJson } from './json.ts'
 import { setOwn } from './canonical-json.ts'
 
 /** Nesting depth of a JSON body. @limit Request validation */
@@ -16,45 +17,57 @@ export type JsonBody =
 
 /** The second reading takes twenty times as long. Hardly any client repeats a name. */
 const REPEATING_BYTES_MAX = 128 * 1024
+/** Larger bodies are scanned before they are parsed, because deep nesting makes the parser slow. */
+const UNSCANNED_BYTES_MAX = 128 * 1024
+const TOO_DEEP: JsonBody = {
+  fault: `has more than ${VALIDATED_DEPTH_MAX} levels (VALIDATED_DEPTH_MAX)`,
+  isLimit: true,
+}
 
 /** Parses a body, in time that is linear in its size. */
 export function parseJsonBody(bytes: Buffer): JsonBody {
-  const { levels, names } = sizeOfJson(bytes)
-  if (levels > VALIDATED_DEPTH_MAX)
-    return {
-      fault: `has more than ${VALIDATED_DEPTH_MAX} levels (VALIDATED_DEPTH_MAX)`,
-      isLimit: true,
-    }
+  const scanned = bytes.length > UNSCANNED_BYTES_MAX ? sizeOfJson(bytes) : null
+  if (scanned !== null && scanned.levels > VALIDATED_DEPTH_MAX) return TOO_DEEP
   if (!isUtf8(bytes)) return { fault: 'is not UTF-8' }
   const text = bytes.toString('utf8')
-  try {
-    const value: unknown = JSON.parse(text)
-    const known = countNames(value)
-    // `1e999` would pass as a number, but be a different value for the target.
-    if (!Number.isFinite(known)) return { fault: 'has a number that is too large' }
-    if (known === names) return { values: [value] }
-    if (bytes.length > REPEATING_BYTES_MAX) return { fault: 'has a duplicate name in an object' }
-    return { values: [value, new FirstWins(text).value()] }
-  } catch {
-    return { fault: 'is not well-formed JSON' }
-  }
+  const value = tryParseJson(text)
+  const known = value === undefined ? Infinity : countNames(value, 1)
+  // The scan takes a third as long as parsing, and most bodies need none.
+  if (scanned === null && known === countNamesAtMost(text)) return { values: [value] }
+  const { levels, names } = scanned ?? sizeOfJson(bytes)
+  if (levels > VALIDATED_DEPTH_MAX) return TOO_DEEP
+  if (value === undefined) return { fault: 'is not well-formed JSON' }
+  // `1e999` would pass as a number, but be a different value for the target.
+  if (!Number.isFinite(known)) return { fault: 'has a number that is too large' }
+  if (known === names) return { values: [value] }
+  if (bytes.length > REPEATING_BYTES_MAX) return { fault: 'has a duplicate name in an object' }
+  return { values: [value, new FirstWins(text).value()] }
 }
 
-/** Counts the names in a value. Infinity if a number in it is infinite. */
-function countNames(value: unknown): number {
+/** Counts the colons after a quotation mark or white space. Each name has one, and a string may contain more. */
+function countNamesAtMost(text: string): number {
+  let count = 0
+  for (let at = text.indexOf(':'); at > 0; at = text.indexOf(':', at + 1))
+    if (text.charCodeAt(at - 1) <= 0x22) count++
+  return count
+}
+
+/** Counts the names in a value. Infinity if a number in it is infinite, or if it has too many levels. */
+function countNames(value: unknown, level: number): number {
   if (typeof value === 'number') return Number.isFinite(value) ? 0 : Infinity
   if (value === null || typeof value !== 'object') return 0
+  if (level > VALIDATED_DEPTH_MAX) return Infinity
   let count = 0
   if (!Array.isArray(value)) {
     for (const name in value) {
       const member = (value as Record<string, unknown>)[name]
-      count += isPlain(member) ? 1 : 1 + countNames(member)
+      count += isPlain(member) ? 1 : 1 + countNames(member, level + 1)
     }
     return count
   }
   for (let at = 0; at < value.length; at++) {
     const element: unknown = value[at]
-    if (!isPlain(element)) count += countNames(element)
+    if (!isPlain(element)) count += countNames(element, level + 1)
   }
   return count
 }

@@ -53,8 +53,14 @@ test.each([
   expect(parseJsonBody(Buffer.from(text))).toEqual({ fault })
 })
 
-test('a text with too many levels exceeds a limit', () => {
-  expect(parseJsonBody(Buffer.from('['.repeat(101) + ']'.repeat(101)))).toEqual({
+const DEEP = '['.repeat(101) + ']'.repeat(101)
+
+test.each([
+  ['short', DEEP],
+  ['long', DEEP.padEnd(200_000)],
+  ['hidden by a duplicate name', `{"a":${DEEP},"a":1}`],
+])('a text with too many levels exceeds a limit: %s', (_, text) => {
+  expect(parseJsonBody(Buffer.from(text))).toEqual({
     fault: 'has more than 100 levels (VALIDATED_DEPTH_MAX)',
     isLimit: true,
   })

@@ -1,5 +1,4 @@
 import { setImmediate } from 'node:timers/promises'
-import { createContext, Script, type Context } from 'node:vm'
 import {
   bodyRules,
   errorReply,
@@ -15,19 +14,13 @@ import {
   type WholeBody,
 } from '../../gateway/plugin.ts'
 import type { Issue } from '../../shared/errors.ts'
-import {
-  NeedsDeadline,
-  Run,
-  SCHEMA_STEPS_MAX,
-  TooMuchToCheck,
-  type Matches,
-} from './json-schema/run.ts'
+import { Matching, OutOfTime } from './json-schema/matching.ts'
+import { Run, SCHEMA_STEPS_MAX, TooMuchToCheck } from './json-schema/run.ts'
 import { parseMediaType } from '../../shared/openapi/media-types.ts'
 import type { BodyMedia } from './openapi/request-body.ts'
 import { codingOf, isKnownCoding, unpackedOrFault } from '../../shared/plugins/unpack.ts'
 import { workScale } from '../../shared/plugins/work-scale.ts'
 import { getOrCreate } from '../../shared/get-or-create.ts'
-import { memberOf } from '../../shared/text/json.ts'
 import type { RequestParts } from './openapi/parameters.ts'
 import { bodyReaderFor, VALIDATED_BYTES_DEFAULT, type BodyReader } from './body-reader.ts'
 import type { declaration, ValidateOptions } from './options.ts'
@@ -50,13 +43,9 @@ type ExpectedBody = {
   readonly refusal: Reply | null
 }
 
-/** A check with regular expressions that could be slow is aborted after this time, for each MiB of `bodyBytesMax`. */
-const CHECK_MS_MAX = 30
-/** An aborted check of a body continues in another turn: once for each so many bytes, up to TURNS_MAX times. */
+/** A check whose patterns have used up their time continues in another turn: once for each so many bytes, up to TURNS_MAX times. */
 const BYTES_PER_TURN = 32 * 1_024
 const TURNS_MAX = 16
-/** Deadlines count elapsed time. On a busy machine, they grow by the share of it that went to other processes, up to this factor. */
-const STRETCH_MAX = 8
 const SLOW_PARAMETERS = errorReply('REQUEST_INVALID.limit')
 const SLOW_BODY = limitReply('takes too long to validate. Raise bodyBytesMax to allow more work')
 const BODY_REQUIRED: readonly Issue[] = [{ path: 'body', message: 'is required' }]
@@ -120,14 +109,10 @@ function judgeHead(
   rules: RequestRules,
   place: RouteContext,
 ): Reply | undefined {
-  const attempt = (matches: Matches | null): Outcome => {
-    const run = new Run([], REQUEST_ISSUES_MAX, { matches })
-    run.checksFormats = place.checksFormats
-    run.isFromText = true
-    return outcomeOf(run, matches && CHECK_MS_MAX, () => checkParameters(context, rules, run))
-  }
-  const first = attempt(null)
-  const outcome = first === 'needs time' ? attempt(new Map()) : first
+  const run = new Run([], REQUEST_ISSUES_MAX)
+  run.checksFormats = place.checksFormats
+  run.isFromText = true
+  const outcome = outcomeOf(run, () => checkParameters(context, rules, run))
   return typeof outcome === 'string' ? tooSlow(SLOW_PARAMETERS, place) : outcome
 }
 
@@ -193,7 +178,7 @@ type BodyCheck = {
   readonly place: RouteContext
 }
 
-/** A refusal, or undefined for a valid request. `needs time`: another attempt, with a deadline, may get further. */
+/** A refusal, or undefined for a valid request. `needs time`: another turn may get further. */
 type Outcome = Reply | undefined | 'needs time' | 'too many steps'
 
 /** Returns the reply for a body that is refused. */
@@ -201,75 +186,58 @@ function checkBody(bytes: Buffer, check: BodyCheck): Awaitable<Reply | undefined
   const { refusal, coding, isRequired } = check.expected
   if (bytes.length === 0) return isRequired ? invalidReply(BODY_REQUIRED) : undefined
   if (refusal !== null) return refusal
-  if (coding === null) return conclude(judgeBody(bytes, check, null), bytes, check)
+  if (coding === null) return judgeInTurns(bytes, check)
   const { context, limit, place } = check
-  return unpackedOrFault(bytes, coding, limit.bytesMax).then(async (body) => {
+  return unpackedOrFault(bytes, coding, limit.bytesMax).then((body) => {
     if (body === 'too large') return limit.tooLarge
     if (body === 'damaged')
       return invalidReply([{ path: 'body', message: `cannot be decompressed as ${coding}` }])
-    const first = () => judgeBody(body, check, null)
-    return conclude(await place.site.schedule(context, body.length, first), body, check)
+    return place.site.schedule(context, body.length, () => judgeInTurns(body, check))
   })
 }
 
-function conclude(first: Outcome, body: Buffer, check: BodyCheck): Awaitable<Reply | undefined> {
-  if (first === 'needs time') return judgeInTurns(body, check)
-  return first === 'too many steps' ? tooSlow(SLOW_BODY, check.place) : first
-}
-
 /** Each turn parses the body again, so that a waiting request holds little more than its bytes. */
-async function judgeInTurns(body: Buffer, check: BodyCheck): Promise<Reply | undefined> {
+function judgeInTurns(body: Buffer, check: BodyCheck): Awaitable<Reply | undefined> {
   const { context, place } = check
-  const matches: Matches = new Map()
-  let stretch = 1
-  const next = (): Outcome => {
-    const [startMs, before] = [performance.now(), process.threadCpuUsage()]
-    const outcome = judgeBody(body, check, { matches, stretch })
-    const { user, system } = process.threadCpuUsage(before)
-    const usedMs = Math.max(1, (user + system) / 1_000)
-    stretch = Math.min(STRETCH_MAX, Math.max(1, (performance.now() - startMs) / usedMs))
-    return outcome
+  const matching = new Matching(workScale(body.length, place.bodyBytesMax))
+  let turns = Math.min(TURNS_MAX, Math.floor(body.length / BYTES_PER_TURN))
+  const judge = (): Outcome => judgeBody(body, check, matching)
+  const conclude = (outcome: Outcome): Awaitable<Reply | undefined> => {
+    if (typeof outcome !== 'string') return outcome
+    if (outcome === 'too many steps' || turns-- === 0) return tooSlow(SLOW_BODY, place)
+    matching.nextTurn()
+    return setImmediate()
+      .then(() => place.site.schedule(context, body.length, judge))
+      .then(conclude)
   }
-  for (let turn = 0; turn < Math.min(TURNS_MAX, body.length / BYTES_PER_TURN); turn++) {
-    await setImmediate()
-    const outcome = await place.site.schedule(context, body.length, next)
-    if (outcome !== 'needs time') return conclude(outcome, body, check)
-  }
-  return tooSlow(SLOW_BODY, place)
+  return conclude(judge())
 }
 
-/** A later attempt, which has a deadline. `stretch` is its factor. */
-type Turn = { readonly matches: Matches; readonly stretch: number }
-
-function judgeBody(body: Buffer, { expected, place }: BodyCheck, turn: Turn | null): Outcome {
-  const matches = turn?.matches ?? null
+function judgeBody(body: Buffer, { expected, place }: BodyCheck, matching: Matching): Outcome {
   const { reader, media } = expected
   const scale = workScale(body.length, place.bodyBytesMax)
-  const attempt = (extraSteps: number, deadlineMs: number | null, work: (run: Run) => void) => {
-    const stepsMax = scale * SCHEMA_STEPS_MAX + extraSteps
-    const run = new Run(['body'], REQUEST_ISSUES_MAX, { stepsMax, matches })
+  const attempt = (extraSteps: number, work: (run: Run) => void): Outcome => {
+    const run = new Run(
+      ['body'],
+      REQUEST_ISSUES_MAX,
+      scale * SCHEMA_STEPS_MAX + extraSteps,
+      matching,
+    )
     run.checksFormats = place.checksFormats
     run.isFromText = reader.isForm === true
     run.readNumbers(body)
-    return outcomeOf(run, deadlineMs, () => work(run))
+    return outcomeOf(run, () => work(run))
   }
-  const deadlineMs = turn && Math.ceil(turn.stretch * scale * CHECK_MS_MAX)
-  // Reading a form takes up to a step for each byte, besides its files. It may run patterns too.
-  const readingSteps = Math.min(body.length, scale * VALIDATED_BYTES_DEFAULT)
-  const readingMs =
-    deadlineMs && reader.isForm
-      ? Math.ceil(deadlineMs * (1 + readingSteps / SCHEMA_STEPS_MAX / scale))
-      : null
   let values: readonly unknown[] = []
   let limit: Reply | undefined
-  let outcome = attempt(readingSteps, readingMs, (run) => {
+  // Reading a form takes up to a step for each byte, besides its files.
+  let outcome = attempt(Math.min(body.length, scale * VALIDATED_BYTES_DEFAULT), (run) => {
     const read = reader.read(body, run)
     if (!('fault' in read)) values = read.values
     else if (read.isLimit) limit = limitReply(read.fault)
     else run.fail(read.fault)
   })
-  for (const value of values)
-    outcome ??= attempt(0, deadlineMs, (run) => checkValue(value, media, run))
+  for (const value of values) outcome ??= attempt(0, (run) => checkValue(value, media, run))
   return limit ?? outcome
 }
 
@@ -284,12 +252,11 @@ function checkValue(value: unknown, { schema, itemSchema }: BodyMedia, run: Run)
 }
 
 /** Runs a check that records its issues in `run`. */
-function outcomeOf(run: Run, deadlineMs: number | null, check: () => void): Outcome {
+function outcomeOf(run: Run, check: () => void): Outcome {
   try {
-    if (deadlineMs === null) check()
-    else if (withDeadline(deadlineMs, check) === null) return 'needs time'
+    check()
   } catch (error) {
-    if (error instanceof NeedsDeadline) return 'needs time'
+    if (error instanceof OutOfTime) return 'needs time'
     if (!(error instanceof TooMuchToCheck)) throw error
     if (run.issues.length === 0) return 'too many steps'
   }
@@ -308,33 +275,6 @@ function invalidReply(issues: readonly Issue[]): Reply {
   const more = issues.length > 1 ? ` (and ${issues.length - 1} more)` : ''
   const reply = errorReply('REQUEST_INVALID', { issue: `${path} ${message}${more}` })
   return withIssues(reply, issues)
-}
-
-/** Calls the function that the context holds. */
-const CALL = new Script('work()')
-
-let context: Context | null = null
-
-/**
- * Runs work with a timeout of `ms` milliseconds, and returns null if it is aborted. Node can only interrupt scripts in a separate
- * context, so such a script calls the work. That costs 0.2 ms.
- */
-export function withDeadline<T>(ms: number, work: () => T): { readonly result: T } | null {
-  context ??= createContext({})
-  context['work'] = work
-  try {
-    return { result: CALL.runInContext(context, { timeout: ms }) as T } // It returns what `work` returns.
-  } catch (error) {
-    if (!isTimeout(error)) throw error
-    return null
-  } finally {
-    context['work'] = null
-  }
-}
-
-/** The error belongs to the other context, so it is not an instance of this context's `Error`. */
-function isTimeout(error: unknown): boolean {
-  return memberOf(error, 'code') === 'ERR_SCRIPT_EXECUTION_TIMEOUT'
 }
 
 /** Returns the parts of a request as its target gets them: without what earlier plugins have removed. */

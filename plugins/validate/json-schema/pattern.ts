@@ -74,7 +74,8 @@ export function compilePattern(source: string): CompiledPattern {
       return native.regex.test(text)
     }
     if (!hasChars(text, charsMin, run) || hasChars(text, charsMax + 1, run)) return false
-    return run.match(matchesParts, size, text)
+    run.spend(2 + (text.length >> 7))
+    return run.matching.test(matchesParts, size, text)
   }
   const excludesComma = (): boolean => analyzed()?.excludesComma === true
   return { ok: true, pattern: { source, size, test, excludesComma } }

@@ -1,5 +1,5 @@
 import type { Issue } from '../../../shared/errors.ts'
-import { getOrCreate } from '../../../shared/get-or-create.ts'
+import { Matching } from './matching.ts'
 import type { SchemaNode } from './schema.ts'
 
 /** Steps that the validation of one value may take, for each MiB of `bodyBytesMax`. Most keywords take a fraction of a step. @limit Request validation */
@@ -8,10 +8,6 @@ export const SCHEMA_STEPS_MAX = 300_000
 export const LIGHT_STEP = 1 / 8
 /** Nesting depth of schemas during one validation. @limit Request validation */
 const SCHEMA_DEPTH_MAX = 1_000
-/** Characters multiplied by the size of the expression. The slowest expression takes 11 ns for each. */
-const MATCHING_MAX = 1_000_000
-/** What a match costs besides its characters, in the unit of MATCHING_MAX. */
-const MATCH_OVERHEAD = 50
 /** V8 stores larger objects as dictionaries, whose names it must sort to list them. */
 const FAST_NAMES_MAX = 127
 /** Names come from clients, and a response must not repeat a long one for each issue. */
@@ -20,20 +16,6 @@ const NAME_CHARS_MAX = 100
 /** The validation exceeds SCHEMA_STEPS_MAX or SCHEMA_DEPTH_MAX. */
 export class TooMuchToCheck extends Error {
   override readonly name = 'TooMuchToCheck'
-}
-
-/** The matches of regular expressions could take long. Repeat the validation with a deadline. */
-export class NeedsDeadline extends Error {
-  override readonly name = 'NeedsDeadline'
-}
-
-/** The results of RE2's matches, by pattern and text. With them, a validation that was aborted continues where it stopped. */
-export type Matches = Map<object, Map<string, boolean>>
-
-type RunOptions = {
-  readonly stepsMax?: number
-  /** Given if the caller aborts a validation that takes too long. */
-  readonly matches?: Matches | null
 }
 
 /**
@@ -48,21 +30,25 @@ export class Run {
   readonly issuesMax: number
   /** The schemas that are being evaluated, outermost first. Verdicts add only those that `$dynamicRef` may need. */
   readonly stack: SchemaNode[] = []
+  readonly matching: Matching
   readonly #path: (string | number)[]
-  readonly #matches: Matches | null
   #issues: Issue[] = []
   // Not a small integer at first, so that V8 stores the field as a double.
   #steps = 0.5
-  #matching = 0
   #names: Map<object, readonly string[]> | null = null
   readonly #numberTexts: (string | Buffer)[] = []
   /** Whether the literals that were rounded to 2^63 fit into an int64. Null if there were none. */
   #isInt64: boolean | null = null
 
   /** `path` is the location of the value, such as `body`. */
-  constructor(path: readonly string[], issuesMax: number, options: RunOptions = {}) {
-    this.#steps = options.stepsMax ?? SCHEMA_STEPS_MAX
-    this.#matches = options.matches ?? null
+  constructor(
+    path: readonly string[],
+    issuesMax: number,
+    stepsMax = SCHEMA_STEPS_MAX,
+    matching = new Matching(),
+  ) {
+    this.#steps = stepsMax
+    this.matching = matching
     this.#path = [...path]
     this.issuesMax = issuesMax
   }
@@ -84,21 +70,6 @@ export class Run {
   spend(steps: number, depth = 0): void {
     this.#steps -= steps
     if (this.#steps < 0 || depth > SCHEMA_DEPTH_MAX) throw new TooMuchToCheck()
-  }
-
-  /**
-   * Runs a match on RE2. Most take a fraction of the worst case, which is the product of both sizes. So a large product does not
-   * end the run, but throws NeedsDeadline.
-   */
-  match(matches: (text: string) => boolean, size: number, text: string): boolean {
-    this.spend(1 + (text.length >> 7))
-    if (this.#matches === null) {
-      this.#matching += MATCH_OVERHEAD + size * text.length
-      if (this.#matching > MATCHING_MAX) throw new NeedsDeadline()
-      return matches(text)
-    }
-    const known = getOrCreate(this.#matches, matches, () => new Map<string, boolean>())
-    return getOrCreate(known, text, matches)
   }
 
   /** Returns the names of an object's members, and spends the steps for one loop over them. */

@@ -55,7 +55,7 @@ export class SchemaNode {
     return (this.#parsed ??= parseSchema(this))
   }
 
-  /** Validates a value, and records its issues in `run`. Requires `compileSchemas`. Throws TooMuchToCheck and NeedsDeadline. */
+  /** Validates a value, and records its issues in `run`. Requires `compileSchemas`. Throws TooMuchToCheck and OutOfTime. */
   check(value: unknown, run: Run): boolean {
     assert(this.set.evaluate !== null, 'a schema is compiled before it is used')
     return this.set.evaluate(this, value, run)

@@ -20,6 +20,8 @@ const TYPE_BITS = { null: 1, boolean: 2, string: 4, integer: 8, number: 24, arra
 const UNDEFINED_BIT = 128
 /** Frequent keywords that take less time than the call of a closure. */
 const INLINED = /^(?:minimum|maximum)$/
+/** Changing between more expressions than this is slower than repeating one. */
+const FEW_PATTERNS = 8
 
 /** A compiled schema. It exists before its keywords are compiled, because schemas may refer to each other. */
 export class Verdict {
@@ -63,7 +65,7 @@ export class Verdict {
       schema.set.hasDynamicAnchors || (this.#otherMembers ?? this.#otherElements) !== null
   }
 
-  /** `depth` counts the enclosing schemas. Throws TooMuchToCheck and NeedsDeadline. */
+  /** `depth` counts the enclosing schemas. Throws TooMuchToCheck and OutOfTime. */
   accepts(value: unknown, run: Run, depth: number, evaluated: Evaluated = null): boolean {
     run.spend(this.#steps, depth)
     if (value === null && this.#isNullable) return true
@@ -250,6 +252,7 @@ function membersTest(schema: SchemaNode): Test | null {
   return (value, run, depth, evaluated) => {
     if (!isObject(value)) return true
     const names = run.namesOf(value)
+    if (byPattern.length > FEW_PATTERNS) run.spend(4 * byPattern.length * names.length)
     let missing = required.size
     for (let at = 0; at < names.length; at++) {
       const name = names[at] ?? ''

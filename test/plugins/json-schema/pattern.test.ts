@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { withDeadline } from '../../../plugins/validate/plugin.ts'
+import { OutOfTime } from '../../../plugins/validate/json-schema/matching.ts'
 import { compilePattern } from '../../../plugins/validate/json-schema/pattern.ts'
 import { Run } from '../../../plugins/validate/json-schema/run.ts'
 import { processorMs } from '../../processor-time.ts'
@@ -7,7 +7,7 @@ import { processorMs } from '../../processor-time.ts'
 function matcherOf(source: string): (text: string) => boolean {
   const compiled = compilePattern(source)
   if (!compiled.ok) throw new Error(compiled.reason)
-  return (text) => compiled.pattern.test(text, new Run([], 1, { matches: new Map() }))
+  return (text) => compiled.pattern.test(text, new Run([], 1))
 }
 
 test('an aborted match leaves its pattern usable, and does not slow down other patterns', async () => {
@@ -19,7 +19,7 @@ test('an aborted match leaves its pattern usable, and does not slow down other p
     matchOthers()
   })
   const text = 'abbabaa'.repeat(100_000)
-  expect(withDeadline(1, () => slow(text))).toBeNull()
+  expect(() => slow(text)).toThrow(OutOfTime)
   expect(await processorMs(matchOthers)).toBeLessThan(compileMs / 5)
   expect([slow(`a${'b'.repeat(500)}`), slow('b'.repeat(501))]).toEqual([true, false])
 })

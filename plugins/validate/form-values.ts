@@ -89,7 +89,8 @@ function valueOfGroup(
     return isJson ? jsonValue(decoded(raw), run) : valueOfTexts(elements, decoded(raw), run)
   }
   const [first] = group
-  const isDelimited = explode === undefined ? /Delimited$/.test(String(style)) : explode === false
+  const isDelimited =
+    explode === undefined ? String(style).endsWith('Delimited') : explode === false
   if (shape === 'list' && isDelimited && first !== undefined && group.length === 1) {
     const given = { style: typeof style === 'string' ? style : 'form', isExploded: false }
     // A multipart form has no escapes.

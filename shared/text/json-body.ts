@@ -23,11 +23,18 @@ const TOO_DEEP: JsonBody = {
   fault: `has more than ${VALIDATED_DEPTH_MAX} levels (VALIDATED_DEPTH_MAX)`,
   isLimit: true,
 }
+/** Lists and objects are slow to parse. Only a text of nothing but brackets has fewer bytes for each. */
+const BYTES_PER_LIST_MIN = 3
+const TOO_DENSE: JsonBody = {
+  fault: `has more than one list or object for every ${BYTES_PER_LIST_MIN} bytes`,
+  isLimit: true,
+}
 
 /** Parses a body, in time that is linear in its size. */
 export function parseJsonBody(bytes: Buffer): JsonBody {
   const scanned = bytes.length > UNSCANNED_BYTES_MAX ? sizeOfJson(bytes) : null
   if (scanned !== null && scanned.levels > VALIDATED_DEPTH_MAX) return TOO_DEEP
+  if (scanned !== null && scanned.lists > bytes.length / BYTES_PER_LIST_MIN) return TOO_DENSE
   if (!isUtf8(bytes)) return { fault: 'is not UTF-8' }
   const text = bytes.toString('utf8')
   const value = tryParseJson(text)

@@ -149,7 +149,7 @@ function forMembers(schemasOf: (name: string, run: Run) => readonly SchemaNode[]
       const name = String(member.key)
       for (const schema of schemasOf(name, instance.run)) {
         context.evaluatedProperties?.add(name)
-        if (isAccepted(schema, (member as Instance).value, instance.run)) continue
+        if (isAccepted(schema, member.value, instance.run)) continue
         Validation.interpret(schema.uri, member, context)
         isValid = false
       }

@@ -63,10 +63,7 @@ test('hyperjump returns the same verdict, and an invalid value has an issue', as
       for (const each of all) {
         const run = new Run([], 20)
         const { valid } = theirs(each as never)
-        expect([ours.check(each, run), run.issues.length === 0], JSON.stringify(each)).toEqual([
-          valid,
-          valid,
-        ])
+        expect([each, ours.check(each, run), run.issues.length === 0]).toEqual([each, valid, valid])
       }
     },
   )

@@ -11,7 +11,7 @@ const CHARACTERS =
   String.raw`a b 1 - , . \. \- \\ \/ \_ \d \D \w \W \s \S \n \t [ab] [^a] [^,] [a-c-] [-a] [+-.] [a-b-1] [--1] [\w-] [\w-.]
   [\s-] [^\s] [^\S] [^\W1] [\D] [\^a] [a^] [\]] [\--1] [.$|] [^] [[a] é \b $ ^ {`.split(/\s+/)
 const REPEATS = ['', '', '', '?', '*', '+', '*?', '{2}', '{0,2}', '{1,}', '{1,3}?', '{0}', '{01}']
-const LETTERS = [...'aaabb11c-,._\\/^] \t\n\r\v\0é\u00a0\u2028\ufeff\u017f👍', '\ud800']
+const LETTERS = Array.from('\ud800aaabb11c-,._\\/^] \t\n\r\v\0é\u00a0\u2028\ufeff\u017f👍')
 
 function expressions(characters: readonly string[]) {
   const { sequence } = letrec<{ sequence: string; atom: string }>((tie) => ({

@@ -75,7 +75,7 @@ test.each<[Schema, string[], string[]]>([
   const bench = await benchFor(path, { parameters: [{ name: 'v', ...parameter }] })
   for (const target of [...good, ...bad]) {
     const { status } = await bench.ask(`POST /${target} HTTP/1.1\r\nContent-Length: 0\r\n`)
-    expect(status, target).toBe(good.includes(target) ? 200 : 400)
+    expect([target, status]).toEqual([target, good.includes(target) ? 200 : 400])
   }
 })
 
@@ -108,6 +108,7 @@ test.each<[string, string[], string[]]>([
   const bench = await benchFor('/', { requestBody: { content } })
   for (const body of [...good, ...bad]) {
     const head = `POST / HTTP/1.1\r\nContent-Type: ${type}\r\nContent-Length: ${body.length}\r\n`
-    expect((await bench.ask(head, body)).status, body).toBe(good.includes(body) ? 200 : 400)
+    const { status } = await bench.ask(head, body)
+    expect([body, status]).toEqual([body, good.includes(body) ? 200 : 400])
   }
 })

@@ -76,8 +76,7 @@ export class Run {
   namesOf(object: object): readonly string[] {
     const known = this.#names?.get(object)
     const names = known ?? Object.keys(object)
-    // Names that are numbers come first, and are converted to text each time.
-    const isSlow = names.length > FAST_NAMES_MAX || (names[0]?.charCodeAt(0) ?? 0x40) < 0x3a
+    const isSlow = isSlowToList(names.length, names[0] ?? '')
     if (isSlow && known === undefined) {
       this.spend(1 + names.length)
       ;(this.#names ??= new Map()).set(object, names)
@@ -122,6 +121,12 @@ export class Run {
   readNumbers(text: string | Buffer): void {
     this.#numberTexts.push(text)
   }
+}
+
+/** Whether V8 takes long to list the names of an object. Names that are numbers come first, and are converted to text each time. */
+export function isSlowToList(count: number, firstName: string): boolean {
+  const code = firstName === '' ? 0 : firstName.charCodeAt(0)
+  return count > FAST_NAMES_MAX || (code >= 0x30 && code <= 0x39)
 }
 
 function truncated(name: string): string {

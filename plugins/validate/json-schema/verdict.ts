@@ -4,7 +4,7 @@ import { getOrCreate } from '../../../shared/get-or-create.ts'
 import { isObject, memberOf } from '../../../shared/text/json.ts'
 import { ASSERTIONS } from './assertions.ts'
 import type { Pattern } from './pattern.ts'
-import { LIGHT_STEP, type Run } from './run.ts'
+import { isSlowToList, LIGHT_STEP, type Run } from './run.ts'
 import type { SchemaNode } from './schema.ts'
 
 /** Stands for all members or elements of a value. */
@@ -251,11 +251,15 @@ function membersTest(schema: SchemaNode): Test | null {
   const recent = [...byName.values()]
   return (value, run, depth, evaluated) => {
     if (!isObject(value)) return true
-    const names = run.namesOf(value)
-    if (byPattern.length > FEW_PATTERNS) run.spend(4 * byPattern.length * names.length)
     let missing = required.size
-    for (let at = 0; at < names.length; at++) {
-      const name = names[at] ?? ''
+    let isValid = true
+    let count = 0
+    let first = ''
+    // `for in` reads the members fastest. It goes on after a failure, because the steps depend on the number of names.
+    for (const name in value) {
+      const at = count++
+      if (at === 0) first = name
+      if (!isValid) continue
       let named = at < recent.length ? recent[at] : undefined
       if (named?.name !== name) {
         named = byName.get(name)
@@ -264,20 +268,32 @@ function membersTest(schema: SchemaNode): Test | null {
       if (named?.isRequired === true) missing--
       const verdict = named?.verdict ?? null
       const member = value[name]
-      if (verdict !== null && !verdict.accepts(member, run, depth)) return false
-      let isDescribed = verdict !== null
-      for (let index = 0; index < byPattern.length; index++) {
-        const entry = byPattern[index]
-        if (entry?.pattern.test(name, run) !== true) continue
-        if (!entry.verdict.accepts(member, run, depth)) return false
-        isDescribed = true
-      }
-      if (isDescribed) evaluated?.push(name)
-      else if (additional?.accepts(member, run, depth) === false) return false
+      const isMatched =
+        byPattern.length > 0 ? testPatterns(byPattern, [name, member], run, depth) : null
+      const applied = verdict ?? (isMatched === null ? additional : null)
+      isValid = isMatched !== false && (applied === null || applied.accepts(member, run, depth))
+      if (applied !== null || isMatched !== null) evaluated?.push(name)
     }
-    if (additional !== null) evaluated?.push(ALL)
-    return missing === 0
+    run.spend(count * (isSlowToList(count, first) ? 1 : LIGHT_STEP))
+    return isValid && missing === 0
   }
+}
+
+/** Whether a member satisfies the schemas of all patterns that match its name. Null: none matches. */
+function testPatterns(
+  patterns: readonly { readonly pattern: Pattern; readonly verdict: Verdict }[],
+  [name, member]: readonly [string, unknown],
+  run: Run,
+  depth: number,
+): boolean | null {
+  if (patterns.length > FEW_PATTERNS) run.spend(4 * patterns.length)
+  let isMatched = false
+  for (const { pattern, verdict } of patterns) {
+    if (!pattern.test(name, run)) continue
+    if (!verdict.accepts(member, run, depth)) return false
+    isMatched = true
+  }
+  return isMatched || null
 }
 
 function dependentSchemas(schemas: ReadonlyMap<string, SchemaNode>): Test {

@@ -52,7 +52,7 @@ export const declaration = declarePlugin({
       contentType: 'application/json',
     },
   },
-  codes: ['REQUEST_INVALID'],
+  codes: ['BODY_TOO_LARGE', 'REQUEST_INVALID'],
   options: transformSchema,
 })
 

@@ -86,7 +86,7 @@ export const declaration = declarePlugin({
       },
     },
   },
-  codes: ['REQUEST_INVALID', 'UNSUPPORTED_MEDIA_TYPE'],
+  codes: ['BODY_TOO_LARGE', 'REQUEST_INVALID', 'UNSUPPORTED_MEDIA_TYPE'],
   options: validateSchema,
   createDocumentCheck,
   shrinkDocument: requestDocument,

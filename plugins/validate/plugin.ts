@@ -188,12 +188,14 @@ function checkBody(bytes: Buffer, check: BodyCheck): Awaitable<Reply | undefined
   if (refusal !== null) return refusal
   if (coding === null) return judgeInTurns(bytes, check)
   const { context, limit, place } = check
-  return unpackedOrFault(bytes, coding, limit.bytesMax).then((body) => {
-    if (body === 'too large') return limit.tooLarge
-    if (body === 'damaged')
-      return invalidReply([{ path: 'body', message: `cannot be decompressed as ${coding}` }])
-    return place.site.schedule(context, body.length, () => judgeInTurns(body, check))
-  })
+  return unpackedOrFault(bytes, coding, limit.bytesMax).then(
+    async (body): Promise<Reply | undefined> => {
+      if (body === 'too large') return limit.tooLarge
+      if (body === 'damaged')
+        return invalidReply([{ path: 'body', message: `cannot be decompressed as ${coding}` }])
+      return await place.site.schedule(context, body.length, () => judgeInTurns(body, check))
+    },
+  )
 }
 
 /** Each turn parses the body again, so that a waiting request holds little more than its bytes. */

@@ -1,6 +1,5 @@
 import type { Issue } from '../../../shared/errors.ts'
 import { Matching } from './matching.ts'
-import type { SchemaNode } from './schema.ts'
 
 /** Steps that the validation of one value may take, for each MiB of `bodyBytesMax`. Most keywords take a fraction of a step. @limit Request validation */
 export const SCHEMA_STEPS_MAX = 300_000
@@ -12,6 +11,12 @@ const SCHEMA_DEPTH_MAX = 1_000
 const FAST_NAMES_MAX = 127
 /** Names come from clients, and a response must not repeat a long one for each issue. */
 const NAME_CHARS_MAX = 100
+
+/** What keywords need to know about an enclosing `SchemaNode`. */
+type OpenSchema = {
+  readonly location: { readonly resource: unknown }
+  parse(): { readonly keywords: ReadonlyMap<string, unknown> }
+}
 
 /** The validation exceeds SCHEMA_STEPS_MAX or SCHEMA_DEPTH_MAX. */
 export class TooMuchToCheck extends Error {
@@ -29,7 +34,7 @@ export class Run {
   isFromText = false
   readonly issuesMax: number
   /** The schemas that are being evaluated, outermost first. Verdicts add only those that `$dynamicRef` may need. */
-  readonly stack: SchemaNode[] = []
+  readonly stack: OpenSchema[] = []
   readonly matching: Matching
   readonly #path: (string | number)[]
   #issues: Issue[] = []

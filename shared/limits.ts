@@ -131,6 +131,8 @@ export const REPORT_MS = 5_000
 export const QUARANTINED_MAX = 1_000
 /** Targets that a gateway reports to the nodes. Failing ones come first. */
 export const FAILING_TARGETS_MAX = 100
+/** Pairs of API and plugin whose time a gateway reports to the nodes. The busiest come first. */
+export const PLUGIN_LOADS_MAX = 20
 /**
  * Gateways that a node remembers. Disconnected gateways are evicted first, starting with the longest silent.
  * @limit Cluster and admin API

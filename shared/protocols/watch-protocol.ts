@@ -2,7 +2,7 @@ import { z } from 'zod'
 import { ALARM_CHARS_MAX, ALARMS_MAX } from '../alarms.ts'
 import type { DefinitionChange } from '../changes.ts'
 import { KIND_NAMES, type Definition, type Kind } from '../definitions/kinds.ts'
-import { FAILING_TARGETS_MAX, QUARANTINED_MAX } from '../limits.ts'
+import { FAILING_TARGETS_MAX, PLUGIN_LOADS_MAX, QUARANTINED_MAX } from '../limits.ts'
 import { TARGET_STANDINGS } from '../target-standings.ts'
 import type { ComparisonRequest } from './comparison-protocol.ts'
 import type { ReadingRequest } from './reading-protocol.ts'
@@ -62,9 +62,6 @@ const trafficSchema = z.strictObject({
   all: countsSchema,
   affected: countsSchema,
 })
-
-/** Pairs of API and plugin in the report of a gateway. */
-export const PLUGIN_LOADS_MAX = 20
 
 const pluginLoadSchema = z.strictObject({
   api: z.string().max(64),

@@ -3,7 +3,7 @@ import type { PluginSet } from '../../../shared/plugins/schema.ts'
 import type { Load } from '../proxy/loads.ts'
 
 /** Returns an order as JSON. 110 items take 10 KB. */
-export function orderOf(items: number): string {
+function orderOf(items: number): string {
   const item = (_: unknown, at: number) => ({
     sku: `SKU-${10_000 + at}`,
     name: `Article ${at}`,

@@ -23,15 +23,16 @@ const OTHER: Required<GatewayReport> = {
   failing: [{ upstream: 'Api/pets', url: 'http://pets', reason: 'down' }],
   targets: [{ upstream: 'Api/pets', url: 'http://pets', state: 'down' }],
   targetsOmitted: 1,
+  pluginLoads: [{ api: 'pets', plugin: 'validate', msPerSecond: 1 }],
   alarms: [{ name: 'disk', reason: 'full', since: '2026-01-01T00:00:00.000Z' }],
   quarantined: [{ kind: 'Api', name: 'pets', reason: 'no key' }],
 }
 
-test('only revision, hash and routes are progress, and every other change needs a whole report', () => {
+test('every change needs a whole report, except progress and figures that can wait for the regular one', () => {
   const progress = Object.entries(OTHER).filter(([key, value]) =>
     isSameButProgress(REPORT, { ...REPORT, [key]: value }),
   )
-  expect(progress.map(([key]) => key)).toEqual(['revision', 'hash', 'routes'])
+  expect(progress.map(([key]) => key)).toEqual(['revision', 'hash', 'routes', 'pluginLoads'])
   expect(isSameButProgress(OTHER, structuredClone(OTHER))).toBe(true)
   expect(isSameButProgress(null, REPORT)).toBe(false)
 })

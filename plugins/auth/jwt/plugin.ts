@@ -5,6 +5,7 @@ import {
   withReason,
   type Authenticator,
   type CompilePlugin,
+  type PluginSite,
   type Reply,
   type RequestContext,
 } from '../../../gateway/plugin.ts'
@@ -16,46 +17,61 @@ import { isForRequest, listedAudiences } from '../tokens/resource-urls.ts'
 import { identifier, type TokenDependencies } from '../tokens/token-identity.ts'
 import { isAccessToken, mayPresent } from '../tokens/token-purpose.ts'
 import { keySources } from '../tokens/token-sources.ts'
-import type { TokenRules } from '../tokens/verify-token.ts'
+import { verifyToken, type TokenRules, type Verified } from '../tokens/verify-token.ts'
 
 /** How long a valid token without expiry is cached. */
 const KNOWN_TOKEN_MS_MAX = 300_000
+/** Tokens whose claims stay in memory. Others are parsed and checked again, but their signatures are remembered too. */
+const PARSED_TOKENS_MAX = 1_000
+/** A full cache accepts one of this many tokens. Frequent ones soon get in, and the others do not become garbage of the old generation. */
+const ADMIT_EVERY = 32
 
 const NOT_COMPACT = withReason(
   TOKEN_REPLIES.invalid,
   'the token is not a signed JWT, or is too long',
 )
 
-/** Which tokens this plugin handles. */
-type TokenFilter = {
+/** Where the plugin is used. */
+type JwtSite = Partial<Pick<PluginSite, 'schedule'>> & {
   /** Leave tokens that are not JWTs to another plugin. */
   readonly leavesOpaque: boolean
   /** With `oauth-resource`: the audiences, below which tokens may name a URL. */
   readonly resources?: readonly string[] | undefined
 }
 
-export const compile: CompilePlugin<typeof declaration> = (options, services, { plugins }) => {
+/** A token, with the stamp of the keys and the time at the start of its verification. */
+type Verifying = {
+  readonly token: string
+  readonly hashed: string
+  readonly before: number
+  readonly nowMs: number
+}
+
+export const compile: CompilePlugin<typeof declaration> = (options, services, { plugins, schedule }) => {
   const leavesOpaque = plugins['oauth2-introspection'] !== undefined
   const resources = plugins['oauth-resource'] && listedAudiences({ jwt: options })
-  return { authenticator: jwt(options, services, { leavesOpaque, resources }) }
+  return { authenticator: jwt(options, services, { leavesOpaque, resources, schedule }) }
 }
 
 /** Authenticates clients by a token that an issuer has signed. */
 export function jwt(
   options: JwtOptions,
   dependencies: TokenDependencies,
-  { leavesOpaque, resources }: TokenFilter,
+  { leavesOpaque, resources, schedule }: JwtSite,
 ): Authenticator {
   const { consumers, secrets, epochMs } = dependencies
   const places = tokenLocations(options)
   const sources = keySources(options, dependencies)
   const documents = sources.flatMap(({ document }) => (document === null ? [] : [document]))
-  const known = new KnownTokens(identifier(options, consumers), consumers)
+  const identify = identifier(options, consumers)
+  const known = new KnownTokens(identify, consumers, PARSED_TOKENS_MAX)
   const revoked = new Set(options.revoked)
   const isRevoked = (claims: Claims | null): boolean =>
     typeof claims?.['jti'] === 'string' && revoked.has(claims['jti'])
   const rules = { ...rulesOf(options), allowsUrlsBelow: resources !== undefined }
   let stamp = -1
+  /** Valid tokens that were not in the cache, since it was empty. */
+  let misses = 0
 
   /**
    * Changes whenever keys or Secrets change, so that cached tokens are dropped. Also reloads old keys in the
@@ -77,32 +93,42 @@ export function jwt(
     if (token === null) return null
     if (!isCompact(token)) return leavesOpaque ? null : NOT_COMPACT
     const now = currentStamp()
-    if (now !== stamp) known.clear()
+    if (now !== stamp) {
+      known.clear()
+      misses = 0
+    }
     stamp = now
     const hashed = tokenHash(token)
     const found = known.find(hashed, epochMs())
     return found === null ? verify(context, token, hashed) : admitted(context, found)
   }
 
-  async function verify(
+  function verify(
     context: RequestContext,
     token: string,
     hashed: string,
-  ): Promise<Identity | Reply> {
-    const before = currentStamp()
-    // The library is loaded with the first token.
-    const { verifyToken } = await import('../tokens/verify-token.ts')
-    const nowMs = epochMs()
-    const verified = await verifyToken(token, sources, { rules, nowMs })
+  ): Identity | Reply | Promise<Identity | Reply> {
+    const given = { token, hashed, before: stamp, nowMs: epochMs() }
+    const inTurn = schedule && (<T>(work: () => T) => schedule(context, 0, work))
+    const verified = verifyToken<Reply>(token, sources, { rules, nowMs: given.nowMs }, inTurn)
+    if (!(verified instanceof Promise)) return admitted(context, accept(verified, given))
+    return verified.then((later) =>
+      'status' in later ? later : admitted(context, accept(later, given)),
+    )
+  }
+
+  function accept(verified: Verified, { token, hashed, before, nowMs }: Verifying): Identity | Reply {
     if (verified.type !== 'good') return withReason(TOKEN_REPLIES[verified.type], verified.reason)
     const { claims, headerType } = verified
     // The option `type` has already decided about the header.
     if (!isAccessToken(claims, options, options.type === undefined ? headerType : undefined))
       return TOKEN_REPLIES.otherType
     if (isRevoked(claims)) return TOKEN_REPLIES.revoked
+    misses += 1
+    if (misses > PARSED_TOKENS_MAX && misses % ADMIT_EVERY !== 0) return identify(claims)
     // If keys changed during the verification, do not cache the result: it may depend on an old key.
     const untilMs = before === currentStamp() ? goodUntilMs(claims, rules, nowMs) : nowMs
-    return admitted(context, known.keep(hashed, { claims, untilMs, chars: token.length }))
+    return known.keep(hashed, { claims, untilMs, chars: token.length })
   }
 
   function admitted(context: RequestContext, result: Identity | Reply): Identity | Reply {

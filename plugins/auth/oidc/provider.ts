@@ -21,6 +21,7 @@ import {
 } from '../tokens/discovery.ts'
 import { RemoteDocument } from '../tokens/remote-document.ts'
 import { remoteSource } from '../tokens/token-sources.ts'
+import { verifyToken } from '../tokens/verify-token.ts'
 import type { TokenDependencies } from '../tokens/token-identity.ts'
 
 export const PROVIDER_CACHE_MS = 3_600_000
@@ -202,7 +203,6 @@ export class ProviderClient {
       issuers: [issuer],
       audiences: null,
     })
-    const { verifyToken } = await import('../tokens/verify-token.ts')
     const verified = await verifyToken(token, [source], {
       nowMs: this.#dependencies.epochMs(),
       rules: {

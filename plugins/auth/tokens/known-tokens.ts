@@ -29,12 +29,13 @@ export function tokenHash(token: string): string {
 export class KnownTokens {
   readonly #identify: Identify
   readonly #consumers: Consumers
-  readonly #known = new BoundedMap<string, Known>(KNOWN_TOKENS_MAX, {
-    sizeMax: KNOWN_TOKENS_CHARS_MAX,
-    sizeOf: ({ chars }) => chars,
-  })
+  readonly #known: BoundedMap<string, Known>
 
-  constructor(identify: Identify, consumers: Consumers) {
+  constructor(identify: Identify, consumers: Consumers, tokensMax = KNOWN_TOKENS_MAX) {
+    this.#known = new BoundedMap(tokensMax, {
+      sizeMax: KNOWN_TOKENS_CHARS_MAX,
+      sizeOf: ({ chars }) => chars,
+    })
     this.#identify = identify
     this.#consumers = consumers
   }

@@ -63,6 +63,11 @@ export class RemoteDocument<T> {
     return this.#usable()
   }
 
+  /** The document, unless `get` would have to load it first. */
+  get fresh(): T | null {
+    return this.#isFresh() ? this.#value : null
+  }
+
   /** Why the last load failed, with the URL. Null if it succeeded. */
   get failure(): string | null {
     return this.#failure

@@ -17,10 +17,7 @@ export function keyOfPem(pem: string, kid: string | undefined): TokenKey {
   return { kid: kid ?? null, algorithm: null, key: createPublicKey(pem) }
 }
 
-/**
- * Creates the key for a shared secret. Null if it is empty. A short one is padded with zero bytes, as HMAC does (RFC
- * 2104 2), because the library does not accept it.
- */
+/** Creates the key for a shared secret. Null if it is empty. */
 export function keyOfSecret(
   text: string,
   encoding: 'utf8' | 'base64' | 'hex',
@@ -29,8 +26,7 @@ export function keyOfSecret(
   const bytes = Buffer.from(text, encoding)
   if (bytes.length === 0) return null
   const isShort = bytes.length < SHARED_KEY_BYTES_MIN
-  const whole = isShort ? Buffer.concat([bytes], SHARED_KEY_BYTES_MIN) : bytes
-  return { key: { kid: kid ?? null, algorithm: null, key: createSecretKey(whole) }, isShort }
+  return { key: { kid: kid ?? null, algorithm: null, key: createSecretKey(bytes) }, isShort }
 }
 
 /**
@@ -104,7 +100,7 @@ const CURVES: Readonly<Record<string, string>> = {
  */
 export function isKeyFor({ key, algorithm }: TokenKey, wanted: string): boolean {
   if (algorithm !== null && algorithm !== wanted) return false
-  if (key.type === 'secret') return wanted.startsWith('HS')
+  if (key.type === 'secret') return /^HS(256|384|512)$/.test(wanted)
   const { asymmetricKeyType: type, asymmetricKeyDetails: details } = key
   if (type === 'rsa') return /^[RP]S(256|384|512)$/.test(wanted)
   if (type === 'ec') return CURVES[wanted] !== undefined && CURVES[wanted] === details?.namedCurve

@@ -72,7 +72,7 @@ export function remoteSource(
   return {
     ...of,
     isShared: false,
-    find: async () => (await document.get()) ?? 'unavailable',
+    find: () => document.fresh ?? document.get().then((keys) => keys ?? 'unavailable'),
     findNewer: async (loads) => (await document.getNewer(loads)) ?? 'unavailable',
     document,
   }

@@ -1,7 +1,8 @@
-import { decodeJwt, decodeProtectedHeader, errors, jwtVerify, type JWTVerifyOptions } from 'jose'
 import { KEY_OWNER, type Claims } from '../../../shared/callers/claims.ts'
 import { otherClaim, quotedClaim, secondsOf, timeText } from './claim-values.ts'
+import { needsExtension, readToken, type UnverifiedToken } from './read-token.ts'
 import { withUrlsBelow } from './resource-urls.ts'
+import { verifySignature } from './signature.ts'
 import { isKeyFor, type TokenKey } from './token-keys.ts'
 import type { FoundKeys, KeySource } from './token-sources.ts'
 
@@ -37,18 +38,35 @@ function invalid(reason: string): Verified {
   return { type: 'invalid', reason }
 }
 
-type Wanted = { readonly alg: string; readonly kid: string | null }
+type Given = { readonly rules: TokenRules; readonly nowMs: number }
+
+/** Steps that yield while keys are loaded, and resume with those keys. */
+type Steps<Result> = Generator<Promise<FoundKeys>, Result, FoundKeys>
 
 /**
- * Verifies the signature of a token with the keys of its issuer, then its claims (RFC 7519 7.2, RFC 8725). Never
- * rejects because of a token.
+ * Verifies the signature of a token with the keys of its issuer, then its claims (RFC 7519 7.2, RFC 8725). Returns a promise only if
+ * keys must be loaded. `schedule` runs the work that follows, or returns something else instead. Never throws because of a token.
  */
-export async function verifyToken(
+export function verifyToken<Other = never>(
+  token: string,
+  sources: readonly KeySource[],
+  given: Given,
+  schedule: <T>(work: () => T) => T | Other | Promise<T | Other> = (work) => work(),
+): Verified | Promise<Verified | Other> {
+  const steps = verifyInSteps(token, sources, given)
+  const proceed = (step: ReturnType<typeof steps.next>): Verified | Promise<Verified | Other> =>
+    step.done === true
+      ? step.value
+      : step.value.then(async (keys) => await schedule(() => proceed(steps.next(keys))))
+  return proceed(steps.next())
+}
+
+function* verifyInSteps(
   token: string,
   listed: readonly KeySource[],
-  { rules: given, nowMs }: { readonly rules: TokenRules; readonly nowMs: number },
-): Promise<Verified> {
-  const read = readUnverified(token)
+  { rules: given, nowMs }: Given,
+): Steps<Verified> {
+  const read = readToken(token)
   if (read === null) return invalid('the token is not a well-formed JWT')
   const { alg } = read
   const widen = <T extends Pick<TokenRules, 'audiences'>>(holder: T): T =>
@@ -58,42 +76,44 @@ export async function verifyToken(
   const [rules, sources] = [widen(given), listed.map(widen)]
   if (alg === 'none' || rules.algorithms?.has(alg) === false)
     return invalid(`the algorithm ${quotedClaim(alg)} is not allowed`)
+  if (needsExtension(read.header))
+    return invalid('the header crit of the token requires an unsupported extension')
   let failure: Verified | null = null
-  let refusal: string | null = null
+  let refusal: 'key' | 'signature' | null = null
   for (const source of sources) {
     if (!isSourceFor(source, read)) continue
-    refusal ??= `the issuer has no key with the id ${quotedClaim(read.kid)} for the algorithm ${quotedClaim(alg)}`
-    const keys = await keysFor(source, read)
+    refusal ??= 'key'
+    const keys = yield* keysFor(source, read)
     if (keys === 'unknown') {
       // The issuer may have published the key since the last load, unless it is another issuer's.
       const others = sources.filter((other) => other !== source && !isSourceFor(other, read))
-      if (!(await isSignedBy(others, token, read)))
-        failure = withoutKeys(source, 'unavailable', read)
+      if (!(yield* isSignedBy(others, read))) failure = withoutKeys(source, 'unavailable', read)
       continue
     }
     if (typeof keys === 'string') {
       failure = withoutKeys(source, keys, read)
       continue
     }
-    if (keys.length > 0) refusal = 'the signature does not match any key of the issuer'
-    const options = verifyOptions(source, rules, { alg, nowMs })
     for (const { key } of keys) {
-      const verified = await tryKey(token, key, options)
-      if (verified === null) continue
-      if (verified.type !== 'good') return verified
-      const untimely = faultOfTimes(verified.claims, rules, nowMs)
-      if (untimely !== null) return invalid(untimely)
-      if (source.consumer === undefined) return verified
-      return { ...verified, claims: { ...verified.claims, [KEY_OWNER]: source.consumer } }
+      refusal = 'signature'
+      const isSigned = verifySignature(read, key)
+      if (isSigned === 'weak') return invalid('the RSA key of the issuer has fewer than 2048 bits')
+      if (isSigned) return verifyClaims(read, source, { rules, nowMs })
     }
   }
-  return failure ?? invalid(refusal ?? whyNoSource(sources, read))
+  if (failure !== null) return failure
+  if (refusal === null) return invalid(whyNoSource(sources, read))
+  return invalid(
+    refusal === 'signature'
+      ? 'the signature does not match any key of the issuer'
+      : `the issuer has no key with the id ${quotedClaim(read.kid)} for the algorithm ${quotedClaim(alg)}`,
+  )
 }
 
 function withoutKeys(
   { document }: KeySource,
   type: 'unavailable' | 'unusable',
-  { kid }: Wanted,
+  { kid }: UnverifiedToken,
 ): Verified {
   if (type === 'unusable') return { type, reason: 'the Secret with the key is missing or empty' }
   const failure = document?.failure ?? null
@@ -106,7 +126,7 @@ function withoutKeys(
 }
 
 /** Returns the first condition that no source meets. */
-function whyNoSource(sources: readonly KeySource[], token: Wanted & Addressed): string {
+function whyNoSource(sources: readonly KeySource[], token: UnverifiedToken): string {
   const ofIssuer = sources.filter((source) => hasIssuer(source, token))
   if (ofIssuer.length === 0)
     return otherClaim(
@@ -126,15 +146,7 @@ function whyNoSource(sources: readonly KeySource[], token: Wanted & Addressed): 
     : `no key is configured for the algorithm ${quotedClaim(token.alg)}`
 }
 
-/** The issuer and audiences of a token. */
-type Addressed = {
-  readonly issuer: string | null
-  readonly audiences: readonly unknown[]
-  readonly header: Claims
-  readonly claims: Claims
-}
-
-function isSourceFor(source: KeySource, token: Wanted & Addressed): boolean {
+function isSourceFor(source: KeySource, token: UnverifiedToken): boolean {
   const { alg, claims, header } = token
   if (source.isShared !== alg.startsWith('HS')) return false
   // Another source may have keys of the same issuer for other audiences.
@@ -143,121 +155,93 @@ function isSourceFor(source: KeySource, token: Wanted & Addressed): boolean {
   return wanted.every(([name, value]) => (claims[name] ?? header[name]) === value)
 }
 
-function hasIssuer({ issuers }: KeySource, { issuer }: Addressed): boolean {
+function hasIssuer({ issuers }: KeySource, { issuer }: UnverifiedToken): boolean {
   return issuers === null || (issuer !== null && issuers.includes(issuer))
 }
 
-function hasAudience(source: KeySource, { audiences }: Addressed): boolean {
+function hasAudience(source: KeySource, { audiences }: UnverifiedToken): boolean {
   return source.audiences?.some((each) => audiences.includes(each)) ?? true
 }
 
-/** Reads the unverified parts that are needed to find the key. */
-function readUnverified(token: string): (Wanted & Addressed) | null {
-  try {
-    const header = decodeProtectedHeader(token)
-    const { alg, kid } = header
-    if (typeof alg !== 'string') return null
-    const claims = decodeJwt(token)
-    const { aud, iss } = claims
-    return {
-      alg,
-      header,
-      claims,
-      kid: typeof kid === 'string' ? kid : null,
-      issuer: typeof iss === 'string' ? iss : null,
-      audiences: Array.isArray(aud) ? aud : aud === undefined ? [] : [aud],
-    }
-  } catch {
-    return null
-  }
-}
-
 /** `unknown`: the source has no such key, and cannot be loaded again now. */
-async function keysFor(source: KeySource, wanted: Wanted): Promise<FoundKeys | 'unknown'> {
+function* keysFor(source: KeySource, token: UnverifiedToken): Steps<FoundKeys | 'unknown'> {
   const loads = source.document?.loads ?? 0
-  const found = select(await source.find(), wanted)
+  const all = source.find()
+  const found = select(all instanceof Promise ? yield all : all, token)
   if (source.findNewer === null || typeof found === 'string' || found.length > 0) return found
-  const newer = select(await source.findNewer(loads), wanted)
+  const newer = select(yield source.findNewer(loads), token)
   return typeof newer === 'string' ? 'unknown' : newer
 }
 
-async function isSignedBy(
-  sources: readonly KeySource[],
-  token: string,
-  wanted: Wanted,
-): Promise<boolean> {
+function* isSignedBy(sources: readonly KeySource[], token: UnverifiedToken): Steps<boolean> {
   for (const source of sources) {
-    const keys = select(await source.find(), wanted)
-    for (const { key } of typeof keys === 'string' ? [] : keys) {
-      if ((await tryKey(token, key, { algorithms: [wanted.alg] })) !== null) return true
-    }
+    const all = source.find()
+    const keys = select(all instanceof Promise ? yield all : all, token)
+    if (typeof keys !== 'string' && keys.some(({ key }) => verifySignature(token, key) !== false))
+      return true
   }
   return false
 }
 
-function select(found: FoundKeys, { alg, kid }: Wanted): FoundKeys {
+function select(found: FoundKeys, { alg, kid }: UnverifiedToken): FoundKeys {
   if (typeof found === 'string') return found
   const isCandidate = (key: TokenKey): boolean =>
     isKeyFor(key, alg) && (kid === null || key.kid === null || key.kid === kid)
   return found.filter(isCandidate).slice(0, TOKEN_KEYS_TRIED_MAX)
 }
 
-function verifyOptions(
-  { audiences: ofSource, issuers }: KeySource,
-  { audiences: ofAll, skewSeconds, maxAgeSeconds, needsExpiry, type }: TokenRules,
-  { alg, nowMs }: { readonly alg: string; readonly nowMs: number },
-): JWTVerifyOptions {
-  const audiences = ofSource ?? ofAll
-  return {
-    algorithms: [alg],
-    currentDate: new Date(nowMs),
-    clockTolerance: skewSeconds,
-    requiredClaims: needsExpiry ? ['exp'] : [],
-    ...(issuers === null ? {} : { issuer: [...issuers] }),
-    ...(audiences === null ? {} : { audience: [...audiences] }),
-    ...(maxAgeSeconds === null ? {} : { maxTokenAge: maxAgeSeconds }),
-    ...(type === null ? {} : { typ: type }),
-  }
+/** `isSourceFor` has already checked the issuer, and the audiences of the source. */
+function verifyClaims(token: UnverifiedToken, source: KeySource, given: Given): Verified {
+  const { claims, header } = token
+  const { rules, nowMs } = given
+  const fault = faultOfClaims(token, source.audiences ?? rules.audiences, rules)
+  if (fault !== null) return invalid(fault)
+  const outdated = checkLifetime(claims, given)
+  if (outdated !== null) return outdated
+  const untimely = faultOfTimes(claims, rules, nowMs)
+  if (untimely !== null) return invalid(untimely)
+  const owned = source.consumer === undefined ? claims : { ...claims, [KEY_OWNER]: source.consumer }
+  return { type: 'good', claims: owned, headerType: header['typ'] }
 }
 
-/** Returns null if the signature does not match this key: another one may match. */
-async function tryKey(
-  token: string,
-  key: TokenKey['key'],
-  options: JWTVerifyOptions,
-): Promise<Verified | null> {
-  try {
-    const { payload, protectedHeader } = await jwtVerify(token, key, options)
-    return { type: 'good', claims: payload, headerType: protectedHeader.typ }
-  } catch (error) {
-    if (error instanceof errors.JWSSignatureVerificationFailed) return null
-    if (error instanceof errors.JWTExpired) {
-      const reason =
-        error.claim === 'exp'
-          ? `the token expired at ${timeText(error.payload.exp)}`
-          : 'the token is older than maxAgeSeconds'
-      return { type: 'expired', reason }
-    }
-    if (error instanceof errors.JWTClaimValidationFailed)
-      return invalid(faultOfClaim(error, options))
-    // The messages of the library may quote the token's header.
-    return invalid(
-      `the token cannot be verified (${error instanceof errors.JOSEError ? error.code : 'the key does not fit its algorithm'})`,
-    )
-  }
+const TIMES = ['iat', 'nbf', 'exp']
+
+function faultOfClaims(
+  { claims, header: { typ }, audiences }: UnverifiedToken,
+  accepted: readonly string[] | null,
+  { maxAgeSeconds, needsExpiry, type }: TokenRules,
+): string | null {
+  if (type !== null && (typeof typ !== 'string' || mediaType(typ) !== mediaType(type)))
+    return `the header typ of the token is not "${type}"`
+  if (accepted !== null && !accepted.some((each) => audiences.includes(each)))
+    return otherClaim('audience', claims['aud'], accepted)
+  if (maxAgeSeconds !== null && claims['iat'] === undefined) return 'the token has no claim iat'
+  if (needsExpiry && claims['exp'] === undefined) return 'the token has no claim exp'
+  const malformed = TIMES.find(
+    (name) => claims[name] !== undefined && secondsOf(claims[name]) === null,
+  )
+  return malformed === undefined ? null : `the claim ${malformed} of the token is malformed`
 }
 
-function faultOfClaim(
-  { claim, payload, reason }: errors.JWTClaimValidationFailed,
-  { audience = [], typ }: JWTVerifyOptions,
-): string {
-  if (claim === 'aud') return otherClaim('audience', payload.aud, [audience].flat())
-  if (claim === 'typ') return `the header typ of the token is not "${typ}"`
-  if (reason === 'missing') return `the token has no claim ${claim}`
-  if (reason !== 'check_failed') return `the claim ${claim} of the token is malformed`
-  return claim === 'nbf'
-    ? `the token is not valid before ${timeText(payload.nbf)}`
-    : `the claim ${claim} of the token is not acceptable`
+/** RFC 7515 4.1.9. */
+function mediaType(typ: string): string {
+  return (typ.includes('/') ? typ : `application/${typ}`).toLowerCase()
+}
+
+/** RFC 7519 4.1.4 to 4.1.6. Null: the token is valid now. */
+function checkLifetime(claims: Claims, { rules, nowMs }: Given): Verified | null {
+  const { maxAgeSeconds, skewSeconds } = rules
+  const now = Math.floor(nowMs / 1_000)
+  const notBefore = secondsOf(claims['nbf']) ?? -Infinity
+  if (notBefore > now + skewSeconds)
+    return invalid(`the token is not valid before ${timeText(notBefore)}`)
+  const expiry = secondsOf(claims['exp']) ?? Infinity
+  if (expiry <= now - skewSeconds)
+    return { type: 'expired', reason: `the token expired at ${timeText(expiry)}` }
+  const ageSeconds = now - (secondsOf(claims['iat']) ?? now)
+  if (maxAgeSeconds !== null && ageSeconds - skewSeconds > maxAgeSeconds)
+    return { type: 'expired', reason: 'the token is older than maxAgeSeconds' }
+  return null
 }
 
 /** Rejects a token issued in the future (forged, or from an issuer with a wrong clock), and one that expires too late. */

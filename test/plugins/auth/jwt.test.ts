@@ -613,8 +613,8 @@ describe('keys at a URL', () => {
       waited.push(result instanceof Promise)
       expect(await result).toMatchObject({ claims: { sub: 'ada' } })
     }
-    // The second request finds changed keys: there were none before.
-    expect(waited).toEqual([true, true, false, false])
+
+    expect(waited).toEqual([true, false, false, false])
     expect(issuer.requests).toHaveLength(1)
   })
 

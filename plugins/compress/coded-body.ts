@@ -1,3 +1,4 @@
+import { AsyncLocalStorage } from 'node:async_hooks'
 import type { Transform } from 'node:stream'
 import {
   attachGuarded,
@@ -5,17 +6,26 @@ import {
   withReason,
   type CutOff,
   type ExchangeHandler,
+  type PluginSite,
   type RequestContext,
   type ResponseHandler,
   type ResponseWriter,
 } from '../../gateway/plugin.ts'
 import type { Fields } from '../../shared/http1/fields.ts'
+import { PoolTurns } from './pool-turns.ts'
 
-/** A streamed body is compressed in blocks of at least this size, unless the target pauses. */
+/** A streamed body is compressed in blocks of this size, unless the target pauses. */
 const CODED_BLOCK_BYTES = 32 * 1_024
 /** Decompression for a client is aborted if the output exceeds both this size and this multiple of the compressed size. */
 export const UNPACKED_BYTES_FREE = 16 * 1_024 * 1_024
 const UNPACKED_RATIO_MAX = 200
+
+/** The pool does not report processor time. Elapsed time includes waiting, so it counts only up to what ordinary text would cost. */
+const BLOCK_MS_MAX = 0.02
+const BYTE_MS_MAX = 0.000_02
+
+/** A worker has one thread pool. */
+const POOL = new PoolTurns()
 
 const MALFORMED = withReason(
   errorReply('UPSTREAM_BAD_RESPONSE'),
@@ -25,7 +35,13 @@ const MALFORMED = withReason(
 /** Receives the body of a response whose head was sent. */
 export type BodyWriter = Omit<ResponseWriter, 'start'>
 
-export type ResponseParts = {
+type Codec = {
+  readonly open: () => Transform
+  /** Converts a complete body synchronously. Null: it needs the stream. */
+  readonly whole?: (body: Buffer) => Buffer | null
+}
+
+export type ResponseParts = Pick<PluginSite, 'addTime'> & {
   /** Gets the events of the exchange. */
   readonly owner: ResponseHandler
   readonly out: ResponseWriter
@@ -39,7 +55,17 @@ export class CodedBody implements BodyWriter, ExchangeHandler {
   readonly #context: RequestContext
   readonly #out: ResponseWriter
   readonly #owner: ResponseHandler
-  readonly #codec: Transform
+  readonly #addTime: PluginSite['addTime']
+  readonly #codec: Codec
+  /** Null until the first block. */
+  #stream: Transform | null = null
+  /** A block waits for its turn, or the stream has not finished it. */
+  #isBusy = false
+  #isClosed = false
+  /** A turn starts when a block of another request ends, but its exceptions belong to this one. */
+  readonly #inScope = AsyncLocalStorage.snapshot()
+  /** Ends the turn in the pool. */
+  #release = (): void => {}
   #pieces: Buffer[] = []
   #pieceBytes = 0
   #bytesIn = 0
@@ -49,33 +75,40 @@ export class CodedBody implements BodyWriter, ExchangeHandler {
   #ended: 'none' | 'response' | 'exchange' = 'none'
   #isSent = false
 
-  constructor(context: RequestContext, { out, owner }: ResponseParts, codec: Transform) {
+  constructor(context: RequestContext, { out, owner, addTime }: ResponseParts, codec: Codec) {
     this.#context = context
     this.#out = out
     this.#owner = owner
+    this.#addTime = addTime
     this.#codec = codec
-    codec.on('data', (bytes: Buffer) => this.#onOutput(bytes))
-    codec.on('drain', () => this.#onTaken())
-    codec.on('end', () => this.#onCoded())
-    codec.on('error', () => this.#fail())
     attachGuarded(context, this)
   }
 
   write(bytes: Buffer, from: number, to: number): boolean {
-    this.#pieces.push(Buffer.from(bytes.subarray(from, to)))
+    for (let at = from; at < to; at += CODED_BLOCK_BYTES)
+      this.#pieces.push(Buffer.from(bytes.subarray(at, Math.min(to, at + CODED_BLOCK_BYTES))))
     this.#pieceBytes += to - from
-    if (this.#pieceBytes >= CODED_BLOCK_BYTES) this.flush()
-    return !this.#codec.writableNeedDrain
+    if (this.#pieceBytes < CODED_BLOCK_BYTES) return true
+    this.flush()
+    return false
   }
 
   flush(): void {
-    if (this.#pieceBytes > 0) this.#codec.write(this.#takeBlock())
+    if (this.#isBusy || this.#isClosed || (this.#pieceBytes === 0 && this.#ended === 'none')) return
+    this.#isBusy = true
+    const block = this.#takeBlock()
+    POOL.add(this.#context, block.length, (release) => this.#inScope(() => this.#code(block, release)))
   }
 
   endResponse(trailers: string): void {
     this.#ended = 'response'
     this.#trailers = trailers
-    this.#codec.end(this.#takeBlock())
+    const isWhole = this.#bytesIn === 0 && this.#pieceBytes < CODED_BLOCK_BYTES
+    const whole = isWhole ? this.#codec.whole?.(Buffer.concat(this.#pieces)) : null
+    if (!whole) return this.flush()
+    this.#isClosed = true
+    this.#out.write(whole, 0, whole.length)
+    this.#onCoded()
   }
 
   end(trailers = ''): void {
@@ -86,7 +119,7 @@ export class CodedBody implements BodyWriter, ExchangeHandler {
   }
 
   abort(): void {
-    this.#codec.destroy()
+    this.#close()
     this.#out.abort()
   }
 
@@ -104,11 +137,11 @@ export class CodedBody implements BodyWriter, ExchangeHandler {
   }
 
   onDrain(): void {
-    this.#codec.resume()
+    this.#stream?.resume()
   }
 
   onAbort(): void {
-    this.#codec.destroy()
+    this.#close()
     if (this.#ended !== 'exchange') return this.#owner.onAbort()
     this.#context.status = 0
     this.#out.abort()
@@ -121,11 +154,51 @@ export class CodedBody implements BodyWriter, ExchangeHandler {
   }
 
   #takeBlock(): Buffer {
-    const block = Buffer.concat(this.#pieces, this.#pieceBytes)
-    this.#bytesIn += this.#pieceBytes
-    this.#pieces = []
-    this.#pieceBytes = 0
-    return block
+    let [count, bytes] = [0, 0]
+    while (count < this.#pieces.length && bytes < CODED_BLOCK_BYTES)
+      bytes += this.#pieces[count++]?.length ?? 0
+    this.#bytesIn += bytes
+    this.#pieceBytes -= bytes
+    const pieces = this.#pieces.splice(0, count)
+    return (count === 1 ? pieces[0] : undefined) ?? Buffer.concat(pieces, bytes)
+  }
+
+  #code(block: Buffer, release: () => void): void {
+    if (this.#isClosed) return release()
+    this.#release = release
+    const stream = (this.#stream ??= this.#open())
+    const [startMs, bytesOut] = [performance.now(), this.#bytesOut]
+    const isLast = this.#ended !== 'none' && this.#pieceBytes === 0
+    const onDone = (): void => {
+      const bytes = Math.max(block.length, this.#bytesOut - bytesOut)
+      const msMax = BLOCK_MS_MAX + bytes * BYTE_MS_MAX
+      this.#addTime(this.#context, Math.min(performance.now() - startMs, msMax))
+      // The next block joins the queue first, so that the API keeps its place.
+      try {
+ if (!isLast) this.#onTaken()
+ } finally {
+ release()
+ }
+    }
+    if (isLast) stream.end(block, onDone)
+    else stream.write(block, onDone)
+    // A slow client must not hold a turn.
+    if (stream.isPaused()) release()
+  }
+
+  #open(): Transform {
+    const stream = this.#codec.open()
+    stream.on('data', (bytes: Buffer) => this.#onOutput(bytes))
+    stream.on('end', () => this.#onCoded())
+    stream.on('error', () => this.#fail())
+    stream.on('pause', () => this.#release())
+    stream.on('close', () => this.#release())
+    return stream
+  }
+
+  #close(): void {
+    this.#isClosed = true
+    this.#stream?.destroy()
   }
 
   #onOutput(bytes: Buffer): void {
@@ -137,15 +210,16 @@ export class CodedBody implements BodyWriter, ExchangeHandler {
       this.#fail()
       return
     }
-    if (!this.#out.write(bytes, 0, bytes.length)) this.#codec.pause()
+    if (!this.#out.write(bytes, 0, bytes.length)) this.#stream?.pause()
     this.#out.flush()
   }
 
   /** The codec accepts more data. The target may have paused while the codec was full. */
   #onTaken(): void {
-    if (this.#ended !== 'none') return
+    this.#isBusy = false
     this.flush()
-    this.#owner.onDrain()
+    const hasRoom = !this.#isClosed && this.#pieceBytes < CODED_BLOCK_BYTES
+    if (hasRoom && this.#ended === 'none') this.#owner.onDrain()
   }
 
   #onCoded(): void {
@@ -156,7 +230,7 @@ export class CodedBody implements BodyWriter, ExchangeHandler {
 
   /** The target's body does not match its declared coding, or exceeds the decompression limit. */
   #fail(): void {
-    this.#codec.destroy()
+    this.#close()
     if (this.#ended !== 'exchange') this.#owner.onRefused(MALFORMED, true)
     this.#out.abort()
   }

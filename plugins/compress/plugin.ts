@@ -1,20 +1,3 @@
-import type { Transform } from 'node:stream'
-import {
-  brotliCompressSync,
-  constants,
-  createBrotliCompress,
-  createBrotliDecompress,
-  createGunzip,
-  createGzip,
-  createInflate,
-  createZstdCompress,
-  createZstdDecompress,
-  gzipSync,
-  zstdCompressSync,
-  type BrotliOptions,
-  type ZlibOptions,
-  type ZstdOptions,
-} from 'node:zlib'
 import {
   isSignedForTarget,
   type CompilePlugin,
@@ -27,11 +10,12 @@ import { typeMatcher } from '../../shared/text/type-patterns.ts'
 import { targetTags } from './entity-tags.ts'
 import { accepts, parseAcceptEncoding, type Coding } from '../../shared/http1/accept-encoding.ts'
 import type { declaration } from './options.ts'
+import { unpackedAtOnce } from '../../shared/plugins/unpack.ts'
+import { COMPRESSED_AT_ONCE_BYTES_MAX, compressor, compressWhole, decompressor } from './codecs.ts'
 import { CodedBody, type BodyWriter, type ResponseParts } from './coded-body.ts'
 import {
   changedTrailers,
   planResponse,
-  type Packed,
   type PlanFacts,
   type PlanRules,
   type ResponsePlan,
@@ -51,7 +35,7 @@ const TYPES: readonly string[] = [
 ]
 
 /** Compresses responses after all body filters. */
-export const compile: CompilePlugin<typeof declaration> = ({ types, bytesMin = BYTES_MIN }) => {
+export const compile: CompilePlugin<typeof declaration> = ({ types, bytesMin = BYTES_MIN }, _services, { addTime }) => {
   const rules = { isCompressible: compressibleTypes(types), bytesMin }
   return {
     effects: { compresses: rules.isCompressible },
@@ -62,7 +46,7 @@ export const compile: CompilePlugin<typeof declaration> = ({ types, bytesMin = B
     responseWriter: (context, owner, out) =>
       context.isGrpc || context.response.isLive || isSignedForTarget(context)
         ? out
-        : new CompressedResponse(context, { owner, out }, rules),
+        : new CompressedResponse(context, { owner, out, addTime }, rules),
     ownResponse: (context, reply) =>
       context.isGrpc ? reply : compressedReply(context, reply, rules),
   }
@@ -101,9 +85,6 @@ function compressibleTypes(types = TYPES): (contentType: string) => boolean {
   return (type) => isListed(type) && !/^application\/grpc/i.test(type)
 }
 
-/** Complete bodies up to this size are compressed synchronously. Larger ones are streamed through the thread pool. */
-const COMPRESSED_AT_ONCE_BYTES_MAX = 16 * 1_024
-
 /**
  * Compresses a response for its client, or decompresses it if the client does not accept the target's coding. A small body is
  * buffered: compressing it in one call costs less than a stream, and the client gets its length. A body that arrives in pieces is
@@ -123,6 +104,8 @@ class CompressedResponse implements ResponseWriter {
   #body: BodyWriter | null = null
   #pieces: Buffer[] = []
   #pieceBytes = 0
+  /** The result for a body that arrived in one piece, which then needs no copy. */
+  #compressed: Buffer | null = null
 
   constructor(context: RequestContext, parts: ResponseParts, rules: PlanRules) {
     this.#context = context
@@ -144,13 +127,22 @@ class CompressedResponse implements ResponseWriter {
     out.start(status, plan.lines, plan.type === 'keep' ? length : null)
     this.#body =
       plan.type === 'decompress' && exchange.method !== 'HEAD'
-        ? new CodedBody(this.#context, this.#parts, decompressor(plan.coding))
+        ? new CodedBody(this.#context, this.#parts, {
+open: () => decompressor(plan.coding),
+whole: (body) => unpackedAtOnce(body, plan.coding),
+})
         : out
   }
 
   write(bytes: Buffer, from: number, to: number): boolean {
     if (this.#body !== null) return this.#body.write(bytes, from, to)
-    this.#pieces.push(Buffer.from(bytes.subarray(from, to)))
+    const piece = bytes.subarray(from, to)
+    const isWhole = piece.length === this.#length && this.#pieceBytes === 0
+    if (isWhole && piece.length <= COMPRESSED_AT_ONCE_BYTES_MAX && this.#plan !== null) {
+      this.#compressed = compressWhole(this.#plan.coding, piece)
+      return true
+    }
+    this.#pieces.push(Buffer.from(piece))
     this.#pieceBytes += to - from
     if (this.#pieceBytes > COMPRESSED_AT_ONCE_BYTES_MAX) this.#stream()
     return true
@@ -182,7 +174,7 @@ class CompressedResponse implements ResponseWriter {
     this.#isChanged = true
     out.start(this.#status, plan.lines, null)
     out.flush()
-    const body = new CodedBody(this.#context, this.#parts, compressor(plan.coding))
+    const body = new CodedBody(this.#context, this.#parts, { open: () => compressor(plan.coding) })
     for (const piece of this.#pieces) body.write(piece, 0, piece.length)
     this.#pieces = []
     this.#body = body
@@ -193,9 +185,9 @@ class CompressedResponse implements ResponseWriter {
     const { out } = this.#parts
     const plan = this.#plan
     if (this.#body !== null || plan === null) return this.#body ?? out
-    const plain = Buffer.concat(this.#pieces, this.#pieceBytes)
-    const isSmall = plain.length < this.#rules.bytesMin
-    const body = isSmall ? plain : compressWhole(plan.coding, plain)
+    const isSmall = this.#compressed === null && this.#pieceBytes < this.#rules.bytesMin
+    const plain = (): Buffer => Buffer.concat(this.#pieces, this.#pieceBytes)
+    const body = isSmall ? plain() : (this.#compressed ?? compressWhole(plan.coding, plain()))
     this.#isChanged = !isSmall
     // Trailers need a body without a length.
     const length = trailers === '' ? body.length : null
@@ -234,41 +226,3 @@ function compressedReply(context: RequestContext, reply: Reply, rules: PlanRules
   return { ...reply, lines: plan.lines, body: compressed }
 }
 
-/*
- * Levels that a proxy can afford. 15 KB of text take 0.2 ms of processor time with zstd, 0.26 ms with brotli and 0.32 ms with gzip, and shrink
- * to 42 %. Higher levels gain 2 % for twice the time. An open stream takes 210 KB of memory with zstd, 310 KB with brotli and 250 KB with
- * gzip. With the default tables of zstd it would take 710 KB.
- */
-const GZIP: ZlibOptions = { level: 4 }
-const BROTLI: BrotliOptions = {
-  params: { [constants.BROTLI_PARAM_QUALITY]: 3, [constants.BROTLI_PARAM_LGWIN]: 18 },
-}
-const ZSTD: ZstdOptions = {
-  params: {
-    [constants.ZSTD_c_compressionLevel]: 3,
-    [constants.ZSTD_c_windowLog]: 17,
-    [constants.ZSTD_c_hashLog]: 14,
-    [constants.ZSTD_c_chainLog]: 14,
-  },
-}
-
-/** Compresses a small body synchronously, on this thread. */
-function compressWhole(coding: Coding, body: Buffer): Buffer {
-  if (coding === 'gzip') return gzipSync(body, GZIP)
-  return coding === 'br' ? brotliCompressSync(body, BROTLI) : zstdCompressSync(body, ZSTD)
-}
-
-/** A stream that compresses in the thread pool. The client can read each piece that was written: all are flushed. */
-function compressor(coding: Coding): Transform {
-  if (coding === 'gzip') return createGzip({ ...GZIP, flush: constants.Z_SYNC_FLUSH })
-  return coding === 'br'
-    ? createBrotliCompress({ ...BROTLI, flush: constants.BROTLI_OPERATION_FLUSH })
-    : createZstdCompress({ ...ZSTD, flush: constants.ZSTD_e_flush })
-}
-
-/** A stream that decompresses in the thread pool. */
-function decompressor(coding: Packed): Transform {
-  if (coding === 'gzip') return createGunzip()
-  if (coding === 'deflate') return createInflate()
-  return coding === 'br' ? createBrotliDecompress() : createZstdDecompress()
-}

@@ -4,7 +4,9 @@ import {
   brotliDecompressSync,
   constants,
   gunzip,
+  gunzipSync,
   inflate,
+  inflateSync,
   unzipSync,
   zstdDecompress,
   zstdDecompressSync,
@@ -28,6 +30,10 @@ const UNPACK: Readonly<Record<string, Unpack>> = {
   zstd: (bytes, options) => unpackZstd(bytes, { ...options, params: ZSTD_PARAMS }),
 }
 
+/** Bodies up to these sizes, packed and unpacked, take less time than a trip to the thread pool and back. */
+const AT_ONCE_PACKED_BYTES_MAX = 16 * 1_024
+const AT_ONCE_BYTES_MAX = 128 * 1_024
+
 /** Whether `unpacked` supports a content coding. Null: the body has none. */
 export function isKnownCoding(coding: string | null): boolean {
   return coding === null || Object.hasOwn(UNPACK, coding)
@@ -40,7 +46,7 @@ export function codingOf(contentEncoding: string | undefined): string | null {
 }
 
 /**
- * Unpacks a body in the thread pool. Returns null if it is damaged or has more than `bytesMax` bytes, and if it has several
+ * Unpacks a body, in the thread pool unless it is small. Returns null if it is damaged or has more than `bytesMax` bytes, and if it has several
  * parts: some targets would read only the first.
  */
 export async function unpacked(
@@ -60,13 +66,28 @@ export async function unpackedOrFault(
 ): Promise<Buffer | 'damaged' | 'too large'> {
   if (coding === 'zstd' && lengthOfZstdFrame(bytes) !== bytes.length) return 'damaged'
   try {
-    const body = await UNPACK[coding]?.(bytes, { maxOutputLength: bytesMax })
+    const body = unpackedAtOnce(bytes, coding, bytesMax) ?? (await UNPACK[coding]?.(bytes, { maxOutputLength: bytesMax }))
     if (body === undefined) return 'damaged'
     // The last 4 bytes of each gzip member contain its length (RFC 1952 2.3.1).
     const isGzip = coding.endsWith('gzip')
     return isGzip && bytes.readUInt32LE(bytes.length - 4) !== body.length ? 'damaged' : body
   } catch (error) {
     return memberOf(error, 'code') === 'ERR_BUFFER_TOO_LARGE' ? 'too large' : 'damaged'
+  }
+}
+
+/** Unpacks a small, complete body on this thread. Null: it is large or damaged, or the coding is unknown. */
+export function unpackedAtOnce(bytes: Buffer, coding: string, bytesMax = Infinity): Buffer | null {
+  if (bytes.length > AT_ONCE_PACKED_BYTES_MAX) return null
+  const options = { maxOutputLength: Math.min(bytesMax, AT_ONCE_BYTES_MAX) }
+  try {
+    if (coding === 'gzip' || coding === 'x-gzip') return gunzipSync(bytes, options)
+    if (coding === 'deflate') return inflateSync(bytes, options)
+    // Brotli is missing: it may fill a window of 16 MiB before it returns the first byte.
+    if (coding !== 'zstd' || lengthOfZstdFrame(bytes) !== bytes.length) return null
+    return zstdDecompressSync(bytes, { ...options, params: ZSTD_PARAMS })
+  } catch {
+    return null
   }
 }
 

@@ -270,8 +270,8 @@ function isAbandoned({ context: { isOver, status }, isResponse, step }: Waiting)
   return step.kind === 'body' ? status === 0 && (isResponse || isOver) : isOver
 }
 
-/** All keys of a Consumer share its turns, and so do the addresses of one IPv6 network. */
-function callerOf({ exchange, identity }: RequestContext): string {
+/** Returns the party whose turns a request uses. All keys of a Consumer share its turns, and so do the addresses of one IPv6 network. */
+export function callerOf({ exchange, identity }: RequestContext): string {
   return identity?.consumer?.name ?? identity?.key ?? networkText(exchange.clientAddress)
 }
 

@@ -16,14 +16,15 @@ import { ScriptedResponse } from './scripted-response.ts'
 export const compile: CompilePlugin<typeof declaration> = (
   { source, ...options },
   services,
-  { api },
+  site,
 ) => {
-  const script = new RouteScript(source, api, bodyRules('script', options), services)
+  const script = new RouteScript(source, site, bodyRules('script', options), services)
   return {
     effects: { requestEdits: [source, options], runsCode: true },
     async request(context) {
       markAsPersonal(context)
-      const fault = await script.ready()
+      const ready = script.ready()
+      const fault = ready instanceof Promise ? await ready : ready
       if (fault !== null) return fault
       const changed = await script.call(context, ['request', 'requestHead'])
       if (changed.reply !== null) return changed.reply
@@ -50,8 +51,8 @@ export const compile: CompilePlugin<typeof declaration> = (
     done(context) {
       if (!script.has('done') || !script.hasBegun(context)) return
       const { code, status } = context
-      // Not awaited.
-      void script.call(context, ['done'], { response: { status, code, headers: [] } })
+      // Not awaited. It also runs if the client has left.
+      void script.call(context, ['done'], { response: { status, code, headers: [] }, hasLeft: () => false })
     },
   }
 }

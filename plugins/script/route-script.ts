@@ -1,11 +1,13 @@
 import {
   assignRequestId,
+  callerOf,
   errorOf,
   RequestState,
   secretsOf,
   withReason,
   type BodyRules,
   type PluginServices,
+  type PluginSite,
   type Reply,
   type RequestContext,
 } from '../../gateway/plugin.ts'
@@ -41,6 +43,8 @@ type CallArguments = {
   readonly response?: ResponseFacts
   /** The response body if there is a response, otherwise the request body. */
   readonly body?: Buffer
+  /** Whether the result is no longer needed. Default: the request has ended without a response. */
+  readonly hasLeft?: () => boolean
 }
 
 /** The changes that the functions made, or the reply that they returned. `body` is null if it is unchanged. */
@@ -50,17 +54,24 @@ export type Changed =
 
 const UNCHANGED: Changed = { reply: null, changes: { headers: [] }, body: null }
 
+/** Whether a request has ended because its client left. */
+export function isAbandoned({ isOver, status }: RequestContext): boolean {
+  return isOver && status === 0
+}
+
 /** A script on routes, reused across requests. */
 export class RouteScript {
   readonly bodies: BodyRules
   readonly #services: PluginServices
+  readonly #addTime: PluginSite['addTime']
   readonly #script: Script
   readonly #ready: Promise<void>
   readonly #secretNames: readonly string[]
   readonly #states = new RequestState<ScriptState>()
 
-  constructor(source: string, api: string, bodies: BodyRules, services: PluginServices) {
+  constructor(source: string, { api, addTime }: PluginSite, bodies: BodyRules, services: PluginServices) {
     this.bodies = bodies
+    this.#addTime = addTime
     const { script, ready } = services.service(service).open(source, api)
     this.#services = services
     this.#script = script
@@ -85,9 +96,9 @@ export class RouteScript {
     )
   }
 
-  /** Resolves when the script has been compiled. Returns a reply if it cannot be compiled. */
-  async ready(): Promise<Reply | null> {
-    await this.#ready
+  /** Waits until the script has been compiled. Returns a reply if it cannot be compiled. */
+  ready(): Reply | null | Promise<Reply | null> {
+    if (this.#script.functions === null) return this.#ready.then(() => this.ready())
     return this.#script.fault === null
       ? null
       : withReason(FAILED, `the script does not compile: ${this.#script.fault}`)
@@ -97,7 +108,7 @@ export class RouteScript {
   async call(
     context: RequestContext,
     wanted: readonly ScriptFunction[],
-    { response, body }: CallArguments = {},
+    { response, body, hasLeft = () => isAbandoned(context) }: CallArguments = {},
   ): Promise<Changed> {
     const names = wanted.filter((name) => this.has(name))
     if (names.length === 0) return UNCHANGED
@@ -105,7 +116,7 @@ export class RouteScript {
     const id = assignRequestId(context)
     const input = {
       names,
-      request: { ...course.facts, id },
+      request: { id, ...course.facts, headers: JSON.stringify(course.facts.headers) },
       response: response ?? null,
       state: course.state,
       seed: this.#services.random.next(),
@@ -117,8 +128,12 @@ export class RouteScript {
       secrets: this.#secrets(),
       isForTarget: response === undefined,
     }
-    const result = await this.#services.service(service).call(this.#script, given, id)
-    if (result.type === 'busy') return { reply: BUSY }
+    const result = await this.#services.service(service).call(this.#script, given, id, {
+caller: callerOf(context),
+hasLeft,
+onRun: (ms) => this.#addTime(context, ms),
+})
+    if (result.type === 'busy' || result.type === 'dropped') return { reply: BUSY }
     const output = result.type === 'failed' ? null : readOutput(result.output)
     if (result.type === 'failed' || output === null) return { reply: THREW }
     for (const [placeholder, value] of result.secrets) {

@@ -7,7 +7,7 @@ import {
 } from '../../gateway/plugin.ts'
 import { editLines } from './edits.ts'
 import { pairsInLines, plainBody } from './message.ts'
-import type { RouteScript } from './route-script.ts'
+import { isAbandoned, type RouteScript } from './route-script.ts'
 
 const RESPONSE = ['responseHead', 'responseBody'] as const
 
@@ -108,11 +108,13 @@ export class ScriptedResponse implements ResponseWriter {
   async #run(body: Buffer | null): Promise<void> {
     const { status, lines, length } = this.#head
     const response = { status, headers: pairsInLines(lines) }
+    const hasLeft = (): boolean => this.#phase === 'closed' || isAbandoned(this.#context)
     const changed =
       body === null
-        ? await this.#script.call(this.#context, ['responseHead'], { response })
+        ? await this.#script.call(this.#context, ['responseHead'], { response, hasLeft })
         : await this.#script.call(this.#context, RESPONSE, {
             response,
+            hasLeft,
             body: await plainBody(body, lines, this.#script.bodies.bytesMax),
           })
     if (this.#phase === 'closed') return

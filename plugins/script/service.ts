@@ -8,7 +8,7 @@ import {
 } from './sandbox/bounds.ts'
 import type { ScriptCall, ScriptRequest } from './sandbox/protocol.ts'
 import type { ScriptFunction } from './sandbox/sandbox.ts'
-import { ScriptRunner, type CallResult, type Fetched } from './sandbox/script-runner.ts'
+import { ScriptRunner, type CallResult, type Fetched, type Requester } from './sandbox/script-runner.ts'
 import {
   defineService,
   namedUpstream,
@@ -91,12 +91,13 @@ export class Scripts {
     script: Script,
     given: Omit<ScriptCall, 'script' | 'api' | 'source'>,
     requestId: string,
+    requester: Requester,
   ): Promise<ScriptResult> {
     const nowMs = this.#services.now()
     const runner = nowMs < script.slowUntilMs ? this.#slow : this.#usual
     if (runner.callsOf(script.id) >= SCRIPT_CALLS_MAX) return { type: 'busy' }
     const { id, api, source } = script
-    const result = await runner.call({ ...given, script: id, api, source })
+    const result = await runner.call({ script: id, api, source, ...given }, requester)
     if (result.cpuMs > SLOW_SCRIPT_CPU_MS) script.slowUntilMs = nowMs + SLOW_SCRIPT_MS
     if (result.type === 'failed' && this.#lineOf(script.id) <= SCRIPT_LOG_LINES_MAX) {
       this.#services.log('warn', { api, reason: result.reason, requestId }, 'a script failed')

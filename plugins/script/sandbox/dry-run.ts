@@ -130,6 +130,7 @@ function stepOf(
   result: CallResult,
   output: ReturnType<typeof readOutput>,
 ): DryRunStep {
+  if (result.type === 'dropped') return failed(functions, 'it was cancelled')
   if (result.type === 'failed') return failed(functions, result.reason, result.cpuMs)
   if (output === null)
     return failed(functions, 'it returned a value that cannot be sent', result.cpuMs)

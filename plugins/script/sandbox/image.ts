@@ -1,7 +1,9 @@
 /** The first part of the memory is the stack of the engine. Nothing on it outlives a run. */
 const STACK_BYTES = 1_024 * 1_024
-/** The unit of comparison. A small script changes 65 blocks, or 8 % of the engine's 830 KiB. */
+/** The unit of comparison. A small script changes about 70 blocks. */
 const BLOCK_BYTES = 1_024
+/** Free memory begins with at least this many zeros. */
+const FREE_BYTES_MIN = 64 * 1_024
 const ZEROS = new Uint8Array(BLOCK_BYTES)
 
 /**
@@ -21,12 +23,10 @@ export type Image = {
 /** Copies the memory that later images are compared with. */
 export function takeBaseImage(buffer: ArrayBuffer): Image {
   const memory = Buffer.from(buffer, STACK_BYTES)
-  let end = memory.length
-  // Free memory is mostly at the end, and all zeros.
-  while (end > 0 && memory.compare(ZEROS, 0, BLOCK_BYTES, end - BLOCK_BYTES, end) === 0)
-    end -= BLOCK_BYTES
-  const base = new Uint8Array(memory.subarray(0, end))
-  return { base, patches: [], ownBytes: 0, memoryBytes: buffer.byteLength }
+  // Clearing memory costs less than copying it, so the base ends where the free memory begins.
+  const free = memory.indexOf(Buffer.alloc(FREE_BYTES_MIN))
+  const end = free === -1 ? memory.length : Math.ceil(free / BLOCK_BYTES) * BLOCK_BYTES
+  return takeImage(buffer, new Uint8Array(memory.subarray(0, end)))
 }
 
 /** Copies the blocks of the memory that differ from `base`, or from zeros after its end. */

@@ -7,15 +7,15 @@ export const PRELUDE = String.raw`(ask) => {
   'use strict'
   const { parse, stringify } = JSON
   const { Error, Map, Object, Promise, String, TypeError, Uint8Array, URL, URLSearchParams } = globalThis
-  const host = (...args) => {
-    const answer = ask(...args)
+  const host = (what, a, b, c, d) => {
+    const answer = c === undefined && d === undefined ? (b === undefined ? ask(what, a) : ask(what, a, b)) : ask(what, a, b, c, d)
     if (answer === undefined) return undefined
     if (answer[0] === '!') throw new TypeError(answer.slice(1))
     return answer.slice(1)
   }
 
   // The URL of the engine lacks it.
-  Object.defineProperty(URL.prototype, 'searchParams', {
+  if (URL !== undefined) Object.defineProperty(URL.prototype, 'searchParams', {
     configurable: true,
     get() {
       const params = new URLSearchParams(this.search)
@@ -33,50 +33,55 @@ export const PRELUDE = String.raw`(ask) => {
   let functions = {}
   const waiting = new Map()
 
+  // Everything below runs in an interpreter for each call, so it does as little as it can until a script asks for more.
   class Headers {
-    #values = new Map()
-    #cookies = []
+    #pairs
     #edits
+    #values = null
+    #cookies = null
+    #applied = 0
+    // The pairs may be JSON.
     constructor(pairs, edits) {
+      this.#pairs = pairs
       this.#edits = edits
-      for (const [name, value] of pairs) this.#put(name, value)
     }
-    #put(name, value) {
-      const key = name.toLowerCase()
+    #read() {
+      if (this.#values === null) {
+        this.#values = new Map()
+        this.#cookies = []
+        const pairs = typeof this.#pairs === 'string' ? parse(this.#pairs) : this.#pairs
+        for (let at = 0; at < pairs.length; at++) this.#put(pairs[at][0].toLowerCase(), pairs[at][1])
+      }
+      while (this.#edits !== null && this.#applied < this.#edits.length) {
+        const edit = this.#edits[this.#applied++]
+        const key = edit[1].toLowerCase()
+        if (edit[0] !== 'add' && key === 'set-cookie') this.#cookies = []
+        if (edit[0] !== 'add') this.#values.delete(key)
+        if (edit[0] !== 'remove') this.#put(key, edit[2])
+      }
+      return this.#values
+    }
+    #put(key, value) {
       if (key === 'set-cookie') this.#cookies.push(value)
       const before = this.#values.get(key)
       this.#values.set(key, before === undefined ? value : before + (key === 'cookie' ? '; ' : ', ') + value)
     }
-    #edit(kind, name, value) {
+    #edit(edit) {
       if (this.#edits === null) throw new TypeError('these headers cannot be changed here')
-      host('field', name, value)
-      this.#edits.push(value === undefined ? [kind, name] : [kind, name, value])
+      host('field', edit[1])
+      this.#edits.push(edit)
+      if (this.#values !== null) this.#read()
     }
-    get(name) { return this.#values.get(String(name).toLowerCase()) ?? null }
-    has(name) { return this.#values.has(String(name).toLowerCase()) }
-    set(name, value) {
-      this.#edit('set', String(name), String(value))
-      this.#forget(name)
-      this.#put(String(name), String(value))
-    }
-    append(name, value) {
-      this.#edit('add', String(name), String(value))
-      this.#put(String(name), String(value))
-    }
-    delete(name) {
-      this.#edit('remove', String(name))
-      this.#forget(name)
-    }
-    #forget(name) {
-      const key = String(name).toLowerCase()
-      if (key === 'set-cookie') this.#cookies = []
-      this.#values.delete(key)
-    }
-    getSetCookie() { return [...this.#cookies] }
-    entries() { return this.#values.entries() }
-    keys() { return this.#values.keys() }
-    [Symbol.iterator]() { return this.#values.entries() }
-    toJSON() { return Object.fromEntries(this.#values) }
+    get(name) { return this.#read().get(String(name).toLowerCase()) ?? null }
+    has(name) { return this.#read().has(String(name).toLowerCase()) }
+    set(name, value) { this.#edit(['set', String(name), String(value)]) }
+    append(name, value) { this.#edit(['add', String(name), String(value)]) }
+    delete(name) { this.#edit(['remove', String(name)]) }
+    getSetCookie() { this.#read(); return [...this.#cookies] }
+    entries() { return this.#read().entries() }
+    keys() { return this.#read().keys() }
+    [Symbol.iterator]() { return this.#read().entries() }
+    toJSON() { return Object.fromEntries(this.#read()) }
   }
 
   const pairsOf = (headers) => {
@@ -102,27 +107,37 @@ export const PRELUDE = String.raw`(ask) => {
       throw new TypeError(name + ' must return nothing, or a response: {status, headers, body}')
     }
     const pairs = pairsOf(headers)
-    for (const [field, value] of pairs) host('field', field, value)
+    for (const [field] of pairs) host('field', field)
     return { status, headers: pairs, body: bodyOf(body, pairs) }
   }
 
-  const message = (given, body, more, edits = []) => {
-    const { headers, ...facts } = given
-    const object = { ...facts, headers: new Headers(headers, edits), body, ...more }
-    // Assigning to the others would change nothing, so it throws.
-    const open = edits === null ? ['state'] : ['path', 'query', 'state', body === undefined ? '' : 'body']
-    for (const name of Object.keys(object)) {
-      if (!open.includes(name)) Object.defineProperty(object, name, { writable: false })
+  // The objects that scripts get exist before any call, which only supplies their values.
+  const message = (names) => {
+    const self = { object: {}, values: null, open: null, edits: null }
+    for (const name of names) {
+      Object.defineProperty(self.object, name, {
+        enumerable: true,
+        configurable: true,
+        get: () => self.values[name],
+        set: (value) => {
+          // Assigning to the others would change nothing.
+          if (!self.open.includes(name)) throw new TypeError("'" + name + "' is read-only")
+          self.values[name] = value
+        },
+      })
     }
-    return { object, edits, given, body }
+    return self
   }
+  const asked = message(['method', 'host', 'path', 'query', 'clientAddress', 'isTls', 'consumer', 'claims', 'id', 'headers', 'body', 'state'])
+  const answered = message(['status', 'code', 'headers', 'body'])
+  const OPEN = { state: ['state'], head: ['path', 'query', 'state'], all: ['path', 'query', 'state', 'body'] }
 
-  const changesOf = ({ object, edits, given }) => {
-    const changes = { headers: edits }
-    for (const name of ['path', 'query']) {
-      if (object[name] !== given[name]) changes[name] = String(object[name])
-    }
-    return changes
+  const fill = (self, values, body, edits) => {
+    values.headers = new Headers(values.headers, edits)
+    values.body = body
+    self.values = values
+    self.edits = edits
+    self.open = edits === null ? OPEN.state : body === undefined ? OPEN.head : OPEN.all
   }
 
   const finish = (result, body) => host('done', stringify(result), body)
@@ -133,27 +148,32 @@ export const PRELUDE = String.raw`(ask) => {
   }
 
   const act = async ({ names, request, response, state, seed }, body) => {
-    seedRandom(seed)
-    const asked = response === null ? message(request, body, { state }) : message(request, undefined, { state }, null)
-    const answered = response === null ? null : message(response, body, {})
-    const edited = answered ?? asked
-    for (const name of names) {
-      const given = answered === null
+    random = seed
+    const { path, query } = request
+    request.state = state
+    if (response === null) fill(asked, request, body, [])
+    else {
+      fill(asked, request, undefined, null)
+      fill(answered, response, body, [])
+    }
+    for (let at = 0; at < names.length; at++) {
+      const name = names[at]
+      const given = response === null
         ? await functions[name](asked.object)
         : await functions[name](answered.object, asked.object)
       if (given === undefined || given === null) continue
       const reply = replyOf(given, name)
-      finish({ reply: { status: reply.status, headers: reply.headers }, state: asked.object.state }, reply.body)
+      finish({ reply: { status: reply.status, headers: reply.headers }, state: request.state }, reply.body)
       return
     }
-    const pairs = []
-    const left = edited.object.body
-    const changed = left === edited.body ? undefined : (bodyOf(left, pairs) ?? '')
-    finish({ changes: changesOf(edited), state: asked.object.state }, changed)
+    const { values, edits } = response === null ? asked : answered
+    const changes = { headers: edits }
+    if (request.path !== path) changes.path = String(request.path)
+    if (request.query !== query) changes.query = String(request.query)
+    finish({ changes, state: request.state }, values.body === body ? undefined : (bodyOf(values.body, []) ?? ''))
   }
 
   let random = 1
-  const seedRandom = (seed) => { random = seed }
   Math.random = () => {
     // Mulberry32: good enough for shares and jitter. crypto.randomUUID() is for secrets.
     random = (random + 0x6d2b79f5) | 0
@@ -180,7 +200,7 @@ export const PRELUDE = String.raw`(ask) => {
   globalThis.fetch = async (url, { method = 'GET', headers, body } = {}) => {
     const pairs = pairsOf(headers)
     const sent = bodyOf(body, pairs)
-    for (const [name, value] of pairs) host('field', name, value)
+    for (const [name] of pairs) host('field', name)
     const id = waiting.size + 1
     const { text, bytes } = await new Promise((resolve, reject) => {
       waiting.set(id, { resolve, reject })

@@ -13,6 +13,15 @@ export type ToScripts =
       readonly body: ScriptBody
     }
 
+/** What a thread sends at a time. `turns` has an entry for each `call` and `fetched` that it has finished, in their order. */
+export type Report = { readonly messages: FromScripts[]; readonly turns: (TurnTime | null)[] }
+
+/**
+ * The time of one run, in milliseconds. The CPU clock is too coarse for a short run, so it is right only in sums. In its place, null
+ * means that the call has not run, because an earlier call of its script took too long.
+ */
+export type TurnTime = readonly [cpuMs: number, elapsedMs: number]
+
 /** One call to a script's functions. */
 export type ScriptCall = {
   readonly script: number

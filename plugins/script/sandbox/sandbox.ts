@@ -20,6 +20,14 @@ type Engine = {
   readonly extensions: { readonly name: string; readonly wasm: WebAssembly.Module }[]
 }
 
+/** `url` has `URL` and `URLSearchParams`. Their tables double the cost of restoring the memory before each run. */
+export type Flavor = 'plain' | 'url'
+
+/** Returns the sandbox that a script needs. */
+export function flavorFor(source: string): Flavor {
+  return source.includes('URL') ? 'url' : 'plain'
+}
+
 /** The functions that a script may have: the phases of a plugin. */
 const SCRIPT_FUNCTIONS = [
   'request',
@@ -106,6 +114,7 @@ export class Sandbox {
   #instance: Instance
   /** High-water mark of the last run's memory. */
   #usedBytes = 0
+  #startCpuMs = 0
   #isBroken = false
   #discardedBytes = 0
 
@@ -115,8 +124,8 @@ export class Sandbox {
     this.#instance = instance
   }
 
-  static async open(): Promise<Sandbox> {
-    const engine = await compileEngine(SCRIPT_MEMORY_BYTES_MAX + WORN_BYTES)
+  static async open(flavor: Flavor = 'url'): Promise<Sandbox> {
+    const engine = await compileEngine(SCRIPT_MEMORY_BYTES_MAX + WORN_BYTES, EXTENSIONS[flavor])
     const base = await makeBase(engine)
     return new Sandbox(engine, base, await Instance.restore(engine, base.snapshot))
   }
@@ -129,6 +138,11 @@ export class Sandbox {
   /** Memory of the instance. */
   get memoryBytes(): number {
     return this.#instance.memoryBytes
+  }
+
+  /** CPU time since the start of the last run, in milliseconds. The kernel may update it only every few milliseconds. */
+  get runCpuMs(): number {
+    return threadCpuMs() - this.#startCpuMs
   }
 
   async renew(): Promise<void> {
@@ -203,15 +217,18 @@ export class Sandbox {
     begin: (vm: QuickJS) => void,
   ): ScriptFault | null {
     const instance = this.#instance
+    this.#startCpuMs = threadCpuMs()
     this.#usedBytes = instance.load(image, this.#usedBytes)
+    const bytesBefore = instance.memoryBytes
     instance.host = host
-    instance.endsAtMs = threadCpuMs() + cpuMs
+    instance.deadline.cpuMs = this.#startCpuMs + cpuMs
+    instance.deadline.notBeforeMs = performance.now() + cpuMs
     try {
       begin(instance.vm)
       instance.vm.executePendingJobs()
-      return threadCpuMs() < instance.endsAtMs ? null : failed(OUT_OF_TIME)
+      return hasPassed(instance.deadline) ? failed(OUT_OF_TIME) : null
     } catch (error) {
-      if (threadCpuMs() >= instance.endsAtMs) return failed(OUT_OF_TIME)
+      if (hasPassed(instance.deadline)) return failed(OUT_OF_TIME)
       const fault = faultOf(error)
       if (fault !== null) return fault
       // The engine itself aborted, so its memory is inconsistent.
@@ -219,21 +236,29 @@ export class Sandbox {
       return failed('it exceeded its memory or stack limit')
     } finally {
       instance.host = AT_LOAD
-      this.#usedBytes = Math.max(this.#usedBytes, instance.memoryBytes)
+      // The allocator knows only the memory of the image, and the pages that it has added since.
+      if (instance.memoryBytes > bytesBefore) this.#usedBytes = instance.memoryBytes
     }
   }
+}
+
+/** The end of a run on the `threadCpuMs` clock, and its earliest time on the wall clock, which is cheaper to read. */
+type Deadline = { cpuMs: number; notBeforeMs: number }
+
+function hasPassed({ cpuMs, notBeforeMs }: Deadline): boolean {
+  return performance.now() >= notBeforeMs && threadCpuMs() >= cpuMs
 }
 
 class Instance {
   readonly vm: QuickJS
   readonly #memory: WebAssembly.Memory
-  readonly #clock: { endsAtMs: number }
+  readonly deadline: Deadline
   host: ScriptHost = AT_LOAD
 
-  private constructor(vm: QuickJS, memory: WebAssembly.Memory, clock: { endsAtMs: number }) {
+  private constructor(vm: QuickJS, memory: WebAssembly.Memory, deadline: Deadline) {
     this.vm = vm
     this.#memory = memory
-    this.#clock = clock
+    this.deadline = deadline
   }
 
   static async create(engine: Engine): Promise<Instance> {
@@ -251,12 +276,12 @@ class Instance {
     open: (options: QuickJSOptions) => Promise<QuickJS>,
   ): Promise<Instance> {
     let memory: WebAssembly.Memory | null = null
-    const clock = { endsAtMs: Infinity }
+    const deadline = { cpuMs: Infinity, notBeforeMs: Infinity }
     const vm = await open({
       ...engine,
       memoryLimit: SCRIPT_MEMORY_BYTES_MAX,
       maxStackSize: MAX_STACK_SIZE,
-      interruptHandler: () => threadCpuMs() >= clock.endsAtMs,
+      interruptHandler: () => hasPassed(deadline),
       wasi: (given) => {
         memory = given
         // The engine must not write to the gateway's output.
@@ -264,27 +289,17 @@ class Instance {
       },
     })
     if (memory === null) throw new Error('the script engine does not expose its memory')
-    return new Instance(vm, memory, clock)
+    return new Instance(vm, memory, deadline)
   }
 
   get memoryBytes(): number {
     return this.#memory.buffer.byteLength
   }
 
-  /** The deadline of the run, on the `threadCpuMs` clock. */
-  get endsAtMs(): number {
-    return this.#clock.endsAtMs
-  }
-
-  set endsAtMs(ms: number) {
-    this.#clock.endsAtMs = ms
-  }
-
   /** The host function that scripts call. */
   readonly ask = (what?: JSValueHandle, ...values: readonly JSValueHandle[]): JSValueHandle => {
     // The engine checks the clock every 10,000 steps, which is too rare if each step makes a host call.
-    const isLate = threadCpuMs() >= this.endsAtMs
-    const answer = isLate
+    const answer = hasPassed(this.deadline)
       ? { error: OUT_OF_TIME }
       : this.#answer(what?.toString() ?? '', values.map(valueOf))
     if (answer === undefined) return this.vm.getUndefined()
@@ -365,20 +380,20 @@ function threadCpuMs(): number {
   return (user + system) / 1_000
 }
 
-/** `URL`, `URLSearchParams`, `TextEncoder` and `TextDecoder`. */
-const EXTENSIONS = ['url', 'encoding']
+/** `TextEncoder` and `TextDecoder`, and `URL` and `URLSearchParams`. */
+const EXTENSIONS = { plain: ['encoding'], url: ['url', 'encoding'] }
 
 const MEMORY_SECTION = 5
 const PAGE_BYTES = 64 * 1_024
 
 /** Compiles the JavaScript engine. Its memory can never grow beyond `bytesMax`, regardless of its own accounting. */
-async function compileEngine(bytesMax: number): Promise<Engine> {
+async function compileEngine(bytesMax: number, extensions: readonly string[]): Promise<Engine> {
   const engine = await partOf('quickjs.wasm')
   const pagesMax = Math.ceil(bytesMax / PAGE_BYTES)
   return {
     wasm: await WebAssembly.compile(withMemoryMax(engine, pagesMax)),
     extensions: await Promise.all(
-      EXTENSIONS.map(async (name) => ({
+      extensions.map(async (name) => ({
         name,
         wasm: await WebAssembly.compile(await partOf(`${name}.so`)),
       })),

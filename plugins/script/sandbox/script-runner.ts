@@ -1,14 +1,19 @@
+import { isUtf8 } from 'node:buffer'
 import { Worker } from 'node:worker_threads'
+import { FairQueue } from '../../../gateway/plugin.ts'
+import { BoundedMap } from '../../../shared/bounded-map.ts'
 import { describeError } from '../../../shared/errors.ts'
 import { entryFile } from '../../../shared/process/entry-file.ts'
-import { OUT_OF_TIME, SCRIPT_CPU_MS_MAX, SCRIPTS_AT_ONCE, SLOW_SCRIPT_CPU_MS } from './bounds.ts'
+import { OUT_OF_TIME, SCRIPT_CPU_MS_MAX, SCRIPTS_BATCH_MS, SLOW_SCRIPT_CPU_MS } from './bounds.ts'
 import {
   RUNNING,
   RUNS,
   type FromScripts,
+  type Report,
   type ScriptCall,
   type ScriptRequest,
   type ToScripts,
+  type TurnTime,
 } from './protocol.ts'
 import type { ScriptBody, ScriptFunction } from './sandbox.ts'
 
@@ -19,6 +24,7 @@ export type Fetched = { readonly answer: string; readonly body: ScriptBody }
 export type CallResult =
   | Pick<Extract<FromScripts, { type: 'done' }>, 'type' | 'output' | 'body' | 'secrets' | 'cpuMs'>
   | Pick<Extract<FromScripts, { type: 'failed' }>, 'type' | 'reason' | 'cpuMs'>
+  | { readonly type: 'dropped'; readonly cpuMs: 0 }
 
 /** The result of compiling a script and running its top-level code. */
 type CompileResult =
@@ -34,27 +40,41 @@ type RunnerDependencies = {
   readonly warn: (fields: object, message: string) => void
 }
 
+/** Who a call is for. */
+export type Requester = {
+  /** Within an API, callers take turns. */
+  readonly caller: string
+  /** True: nobody waits for the result, so a call that has not started is dropped. */
+  readonly hasLeft: () => boolean
+  /** Gets the CPU time of each run. */
+  readonly onRun: (cpuMs: number) => void
+}
+
 type Pending = {
   readonly given: ScriptCall
+  readonly requester: Requester
   readonly resolve: (result: CallResult) => void
   /** The call's fetches. A thread that takes over the call receives the same responses. */
   readonly fetched: Map<number, Promise<Fetched>>
+  /** Its number in the thread, once it has been dispatched. */
+  call: number
   /** Number of threads that died for an unknown reason while they had this call. */
   losses: number
 }
 
-/** The calls of one script. */
-type Queue = {
-  /** Not yet dispatched to the thread. */
-  readonly waiting: Pending[]
-  /** Dispatched to the thread, and not waiting for responses. */
-  readonly asked: Set<Pending>
-  /** Number of unfinished calls. */
-  size: number
-  /**
-   * Calls that may be dispatched at a time. It is one until a call finishes quickly, because other scripts wait for all dispatched calls.
-   */
-  atOnce: number
+/** One run of a call: its start, or its continuation with the response to a `fetch`. */
+type Turn = {
+  readonly pending: Pending
+  readonly fetched: Extract<ToScripts, { type: 'fetched' }> | null
+  /** The size of its input, which its time is expected to be proportional to. */
+  readonly bytes: number
+}
+
+/** A turn that the thread has. Its API has been charged for `expectedMs`. */
+type Dispatched = {
+  readonly turn: Turn
+  readonly expectedMs: number
+  readonly charge: (ms: number) => void
 }
 
 type Compiling = {
@@ -67,9 +87,20 @@ const LOOK_MS = 50
 /** The engine's builtins do not check the clock. If a run exceeds this CPU time, its thread is terminated. */
 const STUCK_MS = 2 * SCRIPT_CPU_MS_MAX
 const LOSSES_MAX = 3
+/** A run with this many bytes takes about twice as long as one without any. */
+const OVERHEAD_BYTES = 512
+/** So a batch has at most 32 runs. */
+const EXPECTED_MS_MIN = SCRIPTS_BATCH_MS / 32
+/** Elapsed time beyond the CPU time and this much was spent in other threads. */
+const UNSEEN_MS_MAX = 0.25
+const KNOWN_SCRIPTS_MAX = 10_000
+const LATEST_WEIGHT = 1 / 8
+
+const ANONYMOUS: Requester = { caller: '', hasLeft: () => false, onRun: () => {} }
 
 /**
- * Runs scripts in a thread. A slow script moves to the `slower` runner with all its calls. If a run hangs, its thread is terminated,
+ * Runs scripts in a thread. Calls take turns by API and caller, weighted by their time, and go to the thread in batches. A slow
+ * script moves to the `slower` runner with all its calls. If a run hangs, its thread is terminated,
  * and a new thread takes over all other calls.
  */
 export class ScriptRunner {
@@ -78,10 +109,18 @@ export class ScriptRunner {
   readonly #state = new Int32Array(new SharedArrayBuffer(8))
   #thread: Worker | null = null
   readonly #calls = new Map<number, Pending>()
-  readonly #queues = new Map<number, Queue>()
+  readonly #queue = new FairQueue<Turn>()
+  /** In the order in which the thread runs them. */
+  readonly #dispatched: Dispatched[] = []
+  /** Number of unfinished calls, by script. */
+  readonly #unfinished = new Map<number, number>()
+  /** Scripts whose unfinished calls move to the slower runner. */
+  readonly #slow = new Set<number>()
+  readonly #costs = new BoundedMap<number, { msPerByte: number }>(KNOWN_SCRIPTS_MAX)
   readonly #compiling = new Map<number, Compiling>()
   #lastCall = 0
   #outbox: ToScripts[] = []
+  #isDue = false
   #looking: NodeJS.Timeout | null = null
   /** The run seen at the last check, and the thread's CPU time then. */
   #seen: { readonly runs: number; readonly cpuMs: number } | null = null
@@ -94,7 +133,7 @@ export class ScriptRunner {
 
   /** Number of unfinished calls of a script. */
   callsOf(script: number): number {
-    return this.#queues.get(script)?.size ?? 0
+    return this.#unfinished.get(script) ?? 0
   }
 
   /** Starts the thread, so that the first call need not wait for it. */
@@ -105,13 +144,14 @@ export class ScriptRunner {
   compile(script: number, source: string): Promise<CompileResult> {
     const { promise, resolve } = Promise.withResolvers<CompileResult>()
     this.#compiling.set(script, { source, resolve, losses: 0 })
-    this.#post({ type: 'compile', script, source })
+    this.#outbox.push({ type: 'compile', script, source })
+    this.#flushSoon()
     return promise
   }
 
-  call(given: ScriptCall): Promise<CallResult> {
+  call(given: ScriptCall, requester = ANONYMOUS): Promise<CallResult> {
     const { promise, resolve } = Promise.withResolvers<CallResult>()
-    this.#add({ given, resolve, fetched: new Map(), losses: 0 })
+    this.#add({ given, requester, resolve, fetched: new Map(), call: 0, losses: 0 })
     return promise
   }
 
@@ -124,29 +164,97 @@ export class ScriptRunner {
 
   #add(pending: Pending): void {
     const { script } = pending.given
-    const queue = this.#queues.get(script) ?? { waiting: [], asked: new Set(), size: 0, atOnce: 1 }
-    this.#queues.set(script, queue)
-    queue.size += 1
-    queue.waiting.push(pending)
-    this.#ask(queue)
+    this.#unfinished.set(script, this.callsOf(script) + 1)
+    this.#enqueue(pending, null)
   }
 
-  /** Moves a script's undispatched calls to the slower runner. */
-  #giveAway(queue: Queue): void {
-    if (this.#slower === null) return
-    const given = queue.waiting.splice(0)
-    queue.size -= given.length
-    for (const pending of given) this.#slower.#add(pending)
+  #remove({ given: { script } }: Pending): void {
+    const left = this.callsOf(script) - 1
+    if (left > 0) return void this.#unfinished.set(script, left)
+    this.#unfinished.delete(script)
+    this.#slow.delete(script)
   }
 
-  /** Batches the messages of one turn: waking the other thread costs more than a small script. */
-  #post(message: ToScripts): void {
-    if (this.#isClosed) return
-    if (this.#outbox.length === 0) setImmediate(() => this.#flush())
-    this.#outbox.push(message)
+  #enqueue(pending: Pending, fetched: Turn['fetched']): void {
+    const { given, requester } = pending
+    const bytes = OVERHEAD_BYTES + ((fetched ?? given).body?.length ?? 0)
+    this.#queue.add(given.api, requester.caller, { pending, fetched, bytes })
+    this.#flushSoon()
+  }
+
+  /** Batches the calls of one iteration of the event loop: waking the other thread costs more than a small script. */
+  #flushSoon(): void {
+    if (this.#isDue) return
+    this.#isDue = true
+    setImmediate(() => this.#flush())
+  }
+
+  /** Fills the batch. A script of unknown cost fills it with one call. */
+  #dispatch(): void {
+    let batchMs = this.#dispatched.reduce((sum, { expectedMs }) => sum + expectedMs, 0)
+    while (batchMs < SCRIPTS_BATCH_MS) {
+      const next = this.#queue.take()
+      if (next === null) return
+      const { item: turn, charge } = next
+      const message = this.#messageFor(turn)
+      if (message === null) {
+        charge(0)
+        continue
+      }
+      const cost = this.#costs.get(turn.pending.given.script)
+      const expectedMs =
+        cost === undefined ? SCRIPTS_BATCH_MS : Math.max(EXPECTED_MS_MIN, cost.msPerByte * turn.bytes)
+      charge(expectedMs)
+      batchMs += expectedMs
+      this.#dispatched.push({ turn, expectedMs, charge })
+      this.#outbox.push(message)
+    }
+  }
+
+  /** Null: the turn does not run on this thread. */
+  #messageFor({ pending, fetched }: Turn): ToScripts | null {
+    // If another thread has taken over the call, it requests the response itself.
+    if (fetched !== null) return this.#calls.get(fetched.call) === pending ? fetched : null
+    const { given, requester } = pending
+    if (requester.hasLeft()) {
+      this.#remove(pending)
+      pending.resolve({ type: 'dropped', cpuMs: 0 })
+      return null
+    }
+    if (this.#slower !== null && this.#slow.has(given.script)) {
+      this.#remove(pending)
+      this.#slower.#add(pending)
+      return null
+    }
+    this.#lastCall = (this.#lastCall % 0x7fff_fffe) + 1
+    pending.call = this.#lastCall
+    this.#calls.set(pending.call, pending)
+    return { type: 'call', call: pending.call, ...given, body: portable(given.body) }
+  }
+
+  /** Charges the oldest dispatched turn for its real time. If it has not run, it waits again. */
+  #settle(time: TurnTime | null): void {
+    const oldest = this.#dispatched.shift()
+    if (oldest === undefined) return
+    const { turn, expectedMs, charge } = oldest
+    const { pending, fetched, bytes } = turn
+    if (time === null) {
+      if (fetched === null) this.#calls.delete(pending.call)
+      this.#enqueue(pending, fetched)
+      return charge(-expectedMs)
+    }
+    const [cpuMs, elapsedMs] = time
+    const ms = Math.min(elapsedMs, cpuMs + UNSEEN_MS_MAX)
+    const { script } = pending.given
+    const cost = this.#costs.get(script) ?? this.#costs.set(script, { msPerByte: ms / bytes })
+    cost.msPerByte += (ms / bytes - cost.msPerByte) * LATEST_WEIGHT
+    charge(ms - expectedMs)
+    pending.requester.onRun(cpuMs)
   }
 
   #flush(): void {
+    this.#dispatch()
+    this.#isDue = false
     const messages = this.#outbox
     this.#outbox = []
     if (this.#isClosed || messages.length === 0) return
@@ -163,26 +271,16 @@ export class ScriptRunner {
       name: 'raftway scripts',
     })
     thread.unref()
-    thread.on('message', (messages: readonly FromScripts[]) => {
+    thread.on('message', ({ messages, turns }: Report) => {
       if (this.#thread !== thread) return
+      for (const time of turns) this.#settle(time)
+      if (!this.#queue.isEmpty) this.#flushSoon()
       for (const message of messages) this.#hear(message)
       if (this.#calls.size === 0 && this.#compiling.size === 0) this.#stopLooking()
     })
     thread.on('error', (error) => this.#lose(thread, describeError(error)))
     thread.on('exit', () => this.#lose(thread, 'its thread ended'))
     return thread
-  }
-
-  /** Dispatches only a few calls of a script at a time, so that other scripts need not wait for all of them. */
-  #ask({ waiting, asked, atOnce }: Queue): void {
-    while (asked.size < atOnce) {
-      const pending = waiting.shift()
-      if (pending === undefined) return
-      asked.add(pending)
-      this.#lastCall = (this.#lastCall % 0x7fff_fffe) + 1
-      this.#calls.set(this.#lastCall, pending)
-      this.#post({ type: 'call', call: this.#lastCall, ...pending.given })
-    }
   }
 
   #hear(message: FromScripts): void {
@@ -207,17 +305,8 @@ export class ScriptRunner {
     const pending = this.#calls.get(call)
     if (pending === undefined) return
     this.#calls.delete(call)
-    const { script } = pending.given
-    const queue = this.#queues.get(script)
-    if (queue !== undefined) {
-      queue.size -= 1
-      queue.asked.delete(pending)
-      const isSlow = result.cpuMs > SLOW_SCRIPT_CPU_MS
-      queue.atOnce = isSlow ? 1 : SCRIPTS_AT_ONCE
-      if (isSlow) this.#giveAway(queue)
-      if (queue.size === 0) this.#queues.delete(script)
-      else this.#ask(queue)
-    }
+    if (result.cpuMs > SLOW_SCRIPT_CPU_MS) this.#slow.add(pending.given.script)
+    this.#remove(pending)
     pending.resolve(result)
   }
 
@@ -225,9 +314,6 @@ export class ScriptRunner {
     const pending = this.#calls.get(call)
     if (pending === undefined) return
     const { fetched, given } = pending
-    const queue = this.#queues.get(given.script)
-    queue?.asked.delete(pending)
-    if (queue !== undefined) this.#ask(queue)
     const response = fetched.get(request.id) ?? this.#dependencies.fetch(request, given.source)
     fetched.set(request.id, response)
     // Never rejects.
@@ -235,10 +321,8 @@ export class ScriptRunner {
   }
 
   async #giveResponse(call: number, pending: Pending, response: Promise<Fetched>): Promise<void> {
-    const answer = await response
-    // If another thread has taken over the call, it requests the response itself.
-    if (this.#calls.get(call) !== pending) return
-    this.#post({ type: 'fetched', call, ...answer })
+    const { answer, body } = await response
+    this.#enqueue(pending, { type: 'fetched', call, answer, body: portable(body) })
   }
 
   #stopLooking(): void {
@@ -279,24 +363,28 @@ export class ScriptRunner {
       if (-script === culprit || compiling.losses >= LOSSES_MAX) {
         this.#compiling.delete(script)
         compiling.resolve({ type: 'unusable', reason })
-      } else this.#post({ type: 'compile', script, source: compiling.source })
+      } else this.#outbox.push({ type: 'compile', script, source: compiling.source })
     }
-    const lost = [...this.#calls]
-    this.#calls.clear()
-    for (const { asked } of this.#queues.values()) asked.clear()
-    const guilty: [number, Pending][] = []
-    for (const [call, pending] of lost.toReversed()) {
-      const { script } = pending.given
+    for (const { turn, expectedMs, charge } of this.#dispatched.splice(0)) {
+      const isCulprit = turn.pending.call === culprit
+      charge((isCulprit ? STUCK_MS : 0) - expectedMs)
+      if (isCulprit) turn.pending.requester.onRun(STUCK_MS)
+    }
+    for (const [call, pending] of this.#calls) {
       // If the culprit is unknown, it may be any of them.
       if (culprit === 0) pending.losses += 1
-      const isGuilty = call === culprit || -script === culprit || pending.losses >= LOSSES_MAX
-      if (isGuilty) guilty.push([call, pending])
-      else this.#queues.get(script)?.waiting.unshift(pending)
+      const isGuilty = call === culprit || -pending.given.script === culprit
+      if (isGuilty || pending.losses >= LOSSES_MAX)
+        this.#end(call, { type: 'failed', reason, cpuMs: STUCK_MS })
+      else this.#enqueue(pending, null)
     }
-    for (const [call, pending] of guilty) {
-      this.#calls.set(call, pending)
-      this.#end(call, { type: 'failed', reason, cpuMs: STUCK_MS })
-    }
-    for (const queue of this.#queues.values()) this.#ask(queue)
+    this.#calls.clear()
+    this.#flushSoon()
   }
+}
+
+/** A message would copy all the memory that a Buffer is a part of. */
+function portable(body: ScriptBody): ScriptBody {
+  if (!Buffer.isBuffer(body)) return body
+  return isUtf8(body) ? body.toString() : new Uint8Array(body)
 }

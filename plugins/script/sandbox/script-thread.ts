@@ -1,4 +1,4 @@
-import { parentPort, workerData } from 'node:worker_threads'
+import { parentPort, receiveMessageOnPort, workerData } from 'node:worker_threads'
 import { BoundedMap } from '../../../shared/bounded-map.ts'
 import { assert, unreachable } from '../../../shared/assert.ts'
 import type { PlacedSecrets, Placeholders } from '../../../shared/process/placeholders.ts'
@@ -7,13 +7,16 @@ import {
   SCRIPT_IMAGES_MAX,
   SCRIPT_OUTPUT_CHARS_MAX,
   SCRIPT_WAITING_BYTES_MAX,
+  SCRIPTS_BATCH_MS,
   SCRIPTS_WAITING_BYTES_MAX,
 } from './bounds.ts'
 import { CallHost } from './call-host.ts'
 import type { Image } from './image.ts'
-import { RUNNING, RUNS, type FromScripts, type ScriptCall, type ToScripts } from './protocol.ts'
+import { RUNNING, RUNS, type FromScripts, type Report, type ScriptCall, type ToScripts, type TurnTime } from './protocol.ts'
 import {
+  flavorFor,
   Sandbox,
+  type Flavor,
   type CompiledScript,
   type Outcome,
   type Run,
@@ -31,7 +34,6 @@ const state = workerData as Int32Array // See `RUNNING`.
 const port = parentPort
 assert(port !== null, 'this file runs as a worker thread')
 
-const MESSAGES_AT_ONCE = 8
 /** A run that allocates this much forces a new instance, and costs time to collect the old one. */
 const LARGE_BYTES = 4 * 1_024 * 1_024
 const RENEWAL_MS = 30
@@ -48,9 +50,11 @@ type Waiting = {
 const compiled = new BoundedMap<number, CompiledScript>(SCRIPT_IMAGES_MAX)
 const waiting = new Map<number, Waiting>()
 const queue: ToScripts[] = []
+/** Queued calls that go back to the owner without running. */
+const returned = new WeakSet<ToScripts>()
 let isBusy = false
-let outbox: FromScripts[] = []
-const sandbox = await Sandbox.open()
+let outbox: Report = { messages: [], turns: [] }
+const sandboxes: Partial<Record<Flavor, Sandbox>> = { plain: await Sandbox.open('plain') }
 
 port.on('message', (messages: readonly ToScripts[]) => {
   queue.push(...messages)
@@ -60,38 +64,72 @@ port.on('message', (messages: readonly ToScripts[]) => {
 /** Never rejects: a failure is reported as the run's outcome. */
 async function work(): Promise<void> {
   isBusy = true
-  for (let message = queue.shift(); message !== undefined; message = queue.shift()) {
-    handle(message)
-    if (queue.length === 0 || sandbox.needsRenewal) flush()
-    if (sandbox.needsRenewal) await sandbox.renew()
+  let previous = 0
+  for (let message = next(); message !== undefined; message = next()) {
+    const given = message.type === 'fetched' ? waiting.get(message.call)?.given : message
+    if (given === undefined || returned.delete(message)) {
+      outbox.turns.push(given === undefined ? [0, 0] : null)
+      continue
+    }
+    // Results must not wait for another script.
+    if (given.script !== previous) flush()
+    previous = given.script
+    const flavor = flavorFor(given.source)
+    const sandbox = (sandboxes[flavor] ??= await Sandbox.open(flavor))
+    const time = handle(sandbox, message)
+    if (time !== null) outbox.turns.push(time)
+    if (time !== null && Math.min(...time) > SCRIPTS_BATCH_MS) returnCalls(given.script)
+    if (!sandbox.needsRenewal) continue
+    flush()
+    await sandbox.renew()
   }
+  flush()
   isBusy = false
+}
+
+function next(): ToScripts | undefined {
+  if (queue.length === 0) receive()
+  return queue.shift()
+}
+
+/** Queues the batches that have arrived meanwhile. The owner sends a bounded number of calls until it gets a report. */
+function receive(): void {
+  for (let got = port && receiveMessageOnPort(port); got; got = port && receiveMessageOnPort(port))
+    queue.push(...(got.message as readonly ToScripts[]))
+}
+
+/** One call has taken as long as a whole batch should, so the other calls of its script wait for a new turn. */
+function returnCalls(script: number): void {
+  receive()
+  for (const message of queue) {
+    const given = message.type === 'fetched' ? waiting.get(message.call)?.given : message
+    if (message.type !== 'compile' && given?.script === script) returned.add(message)
+  }
 }
 
 /** Waking the other thread costs more than a small script, so messages are batched. */
 function tell(message: FromScripts): void {
-  outbox.push(message)
-  if (outbox.length >= MESSAGES_AT_ONCE) flush()
+  outbox.messages.push(message)
 }
 
 function flush(): void {
+  if (outbox.messages.length === 0 && outbox.turns.length === 0) return
   port?.postMessage(outbox)
-  outbox = []
+  outbox = { messages: [], turns: [] }
 }
 
-function handle(message: ToScripts): void {
+/** Returns the time of a turn. Null: the message is not one. */
+function handle(sandbox: Sandbox, message: ToScripts): TurnTime | null {
   switch (message.type) {
     case 'compile':
-      announce(message.script, compile(message))
-      return
+      announce(message.script, compile(sandbox, message))
+      return null
     case 'call':
-      begin(message.call, message)
-      return
+      return begin(sandbox, message.call, message)
     case 'fetched':
-      goOn(message)
-      return
+      return resume(sandbox, message)
     default:
-      unreachable(message)
+      return unreachable(message)
   }
 }
 
@@ -100,7 +138,7 @@ function announce(script: number, result: CompiledScript | ScriptFault): void {
   else tell({ type: 'compiled', script, functions: result.functions })
 }
 
-function compile({
+function compile(sandbox: Sandbox, {
   script,
   source,
 }: Pick<ScriptCall, 'script' | 'source'>): CompiledScript | ScriptFault {
@@ -109,46 +147,52 @@ function compile({
   return result.type === 'failed' ? result : compiled.set(script, result)
 }
 
-function begin(call: number, given: ScriptCall): void {
+function begin(sandbox: Sandbox, call: number, given: ScriptCall): TurnTime {
   const { api, script, input, body, secrets } = given
-  const ready = compile(given)
+  const isCompiled = compiled.get(script) !== undefined
+  const ready = compile(sandbox, given)
+  const compileMs = isCompiled ? 0 : sandbox.runCpuMs
   if (ready.type === 'failed') {
     tell({ type: 'failed', call, reason: reasonOf(ready), cpuMs: 0 })
-    return
+    return [compileMs, compileMs]
   }
   const host = new CallHost(secrets, {
     fetch: (request) => tell({ type: 'fetch', call, ...request }),
     log: (level, text) => tell({ type: 'log', script, api, level, text }),
   })
   const held = { given, image: ready.image, host, cpuMs: SCRIPT_CPU_MS_MAX }
-  go(call, held, (run) => sandbox.call({ ...run, input, body }))
+  const [cpuMs, elapsedMs] = go(sandbox, call, held, (run) => sandbox.call({ input, body, ...run }))
+  return [cpuMs + compileMs, elapsedMs + compileMs]
 }
 
-function goOn({ call, answer, body }: Extract<ToScripts, { type: 'fetched' }>): void {
+function resume(sandbox: Sandbox, { call, answer, body }: Extract<ToScripts, { type: 'fetched' }>): TurnTime {
   const held = waiting.get(call)
-  if (held === undefined) return
+  if (held === undefined) return [0, 0]
   waiting.delete(call)
   held.host.openFetches -= 1
-  go(call, held, (run) => sandbox.resume({ ...run, input: answer, body }))
+  return go(sandbox, call, held, (run) => sandbox.resume({ ...run, input: answer, body }))
 }
 
 function go(
+  sandbox: Sandbox,
   call: number,
   { given, image, host, cpuMs: leftMs }: Waiting,
   run: (run: Omit<Run, 'input' | 'body'>) => Outcome,
-): void {
-  const [beforeMs, beforeBytes] = [cpuMs(), sandbox.memoryBytes]
+): TurnTime {
+  const [startMs, beforeBytes] = [performance.now(), sandbox.memoryBytes]
   const outcome = running(call, () => run({ image, host: host.answer, cpuMs: leftMs }))
-  const usedMs = cpuMs() - beforeMs
+  const usedMs = sandbox.runCpuMs
+  const time = [usedMs, performance.now() - startMs] as const
   const renewalMs = sandbox.memoryBytes - beforeBytes > LARGE_BYTES ? RENEWAL_MS : 0
   const spentMs = SCRIPT_CPU_MS_MAX - leftMs + usedMs + renewalMs
   if (outcome.type === 'waiting' && host.openFetches > 0 && hasRoom(given.script, outcome.image)) {
     waiting.set(call, { given, image: outcome.image, host, cpuMs: leftMs - usedMs })
-    return
+    return time
   }
   const opened = resultOf(outcome, given, host)
   if (opened.type === 'done') tell({ ...opened, call, cpuMs: spentMs })
   else tell({ type: 'failed', call, reason: host.secrets.named(reasonOf(opened)), cpuMs: spentMs })
+  return time
 }
 
 /** Whether one more call may wait. Large calls could otherwise exhaust the gateway's memory. */
@@ -208,11 +252,6 @@ function running<T>(what: number, run: () => T): T {
 
 function reasonOf({ reason, place }: ScriptFault): string {
   return place === '' ? reason : `${reason} (line ${place.replace(':', ', column ')})`
-}
-
-function cpuMs(): number {
-  const { user, system } = process.threadCpuUsage()
-  return (user + system) / 1_000
 }
 
 type Result = {

@@ -97,7 +97,9 @@ export class CodedBody implements BodyWriter, ExchangeHandler {
     if (this.#isBusy || this.#isClosed || (this.#pieceBytes === 0 && this.#ended === 'none')) return
     this.#isBusy = true
     const block = this.#takeBlock()
-    POOL.add(this.#context, block.length, (release) => this.#inScope(() => this.#code(block, release)))
+    POOL.add(this.#context, block.length, (release) =>
+      this.#inScope(() => this.#code(block, release)),
+    )
   }
 
   endResponse(trailers: string): void {
@@ -175,10 +177,10 @@ export class CodedBody implements BodyWriter, ExchangeHandler {
       this.#addTime(this.#context, Math.min(performance.now() - startMs, msMax))
       // The next block joins the queue first, so that the API keeps its place.
       try {
- if (!isLast) this.#onTaken()
- } finally {
- release()
- }
+        if (!isLast) this.#onTaken()
+      } finally {
+        release()
+      }
     }
     if (isLast) stream.end(block, onDone)
     else stream.write(block, onDone)

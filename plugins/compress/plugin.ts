@@ -35,7 +35,11 @@ const TYPES: readonly string[] = [
 ]
 
 /** Compresses responses after all body filters. */
-export const compile: CompilePlugin<typeof declaration> = ({ types, bytesMin = BYTES_MIN }, _services, { addTime }) => {
+export const compile: CompilePlugin<typeof declaration> = (
+  { types, bytesMin = BYTES_MIN },
+  _services,
+  { addTime },
+) => {
   const rules = { isCompressible: compressibleTypes(types), bytesMin }
   return {
     effects: { compresses: rules.isCompressible },
@@ -128,9 +132,9 @@ class CompressedResponse implements ResponseWriter {
     this.#body =
       plan.type === 'decompress' && exchange.method !== 'HEAD'
         ? new CodedBody(this.#context, this.#parts, {
-open: () => decompressor(plan.coding),
-whole: (body) => unpackedAtOnce(body, plan.coding),
-})
+            open: () => decompressor(plan.coding),
+            whole: (body) => unpackedAtOnce(body, plan.coding),
+          })
         : out
   }
 
@@ -225,4 +229,3 @@ function compressedReply(context: RequestContext, reply: Reply, rules: PlanRules
   known.set(plan.coding, compressed)
   return { ...reply, lines: plan.lines, body: compressed }
 }
-

@@ -12,7 +12,10 @@ type Internals = {
 const SPARE_BYTES = 1_024
 
 /** Returns a function that compresses a body of up to `bytesMax`. That returns null for larger ones, or if Node has changed. */
-export function reusedGzip(options: ZlibOptions, bytesMax: number): (body: Buffer) => Buffer | null {
+export function reusedGzip(
+  options: ZlibOptions,
+  bytesMax: number,
+): (body: Buffer) => Buffer | null {
   let gzip: (Gzip & Internals) | null = null
   let output: Buffer | null = null
   return (body) => {

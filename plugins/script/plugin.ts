@@ -52,7 +52,10 @@ export const compile: CompilePlugin<typeof declaration> = (
       if (!script.has('done') || !script.hasBegun(context)) return
       const { code, status } = context
       // Not awaited. It also runs if the client has left.
-      void script.call(context, ['done'], { response: { status, code, headers: [] }, hasLeft: () => false })
+      void script.call(context, ['done'], {
+        response: { status, code, headers: [] },
+        hasLeft: () => false,
+      })
     },
   }
 }

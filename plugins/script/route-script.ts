@@ -69,7 +69,12 @@ export class RouteScript {
   readonly #secretNames: readonly string[]
   readonly #states = new RequestState<ScriptState>()
 
-  constructor(source: string, { api, addTime }: PluginSite, bodies: BodyRules, services: PluginServices) {
+  constructor(
+    source: string,
+    { api, addTime }: PluginSite,
+    bodies: BodyRules,
+    services: PluginServices,
+  ) {
     this.bodies = bodies
     this.#addTime = addTime
     const { script, ready } = services.service(service).open(source, api)
@@ -129,10 +134,10 @@ export class RouteScript {
       isForTarget: response === undefined,
     }
     const result = await this.#services.service(service).call(this.#script, given, id, {
-caller: callerOf(context),
-hasLeft,
-onRun: (ms) => this.#addTime(context, ms),
-})
+      caller: callerOf(context),
+      hasLeft,
+      onRun: (ms) => this.#addTime(context, ms),
+    })
     if (result.type === 'busy' || result.type === 'dropped') return { reply: BUSY }
     const output = result.type === 'failed' ? null : readOutput(result.output)
     if (result.type === 'failed' || output === null) return { reply: THREW }

@@ -8,7 +8,12 @@ import {
 } from './sandbox/bounds.ts'
 import type { ScriptCall, ScriptRequest } from './sandbox/protocol.ts'
 import type { ScriptFunction } from './sandbox/sandbox.ts'
-import { ScriptRunner, type CallResult, type Fetched, type Requester } from './sandbox/script-runner.ts'
+import {
+  ScriptRunner,
+  type CallResult,
+  type Fetched,
+  type Requester,
+} from './sandbox/script-runner.ts'
 import {
   defineService,
   namedUpstream,

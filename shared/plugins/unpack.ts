@@ -66,7 +66,9 @@ export async function unpackedOrFault(
 ): Promise<Buffer | 'damaged' | 'too large'> {
   if (coding === 'zstd' && lengthOfZstdFrame(bytes) !== bytes.length) return 'damaged'
   try {
-    const body = unpackedAtOnce(bytes, coding, bytesMax) ?? (await UNPACK[coding]?.(bytes, { maxOutputLength: bytesMax }))
+    const body =
+      unpackedAtOnce(bytes, coding, bytesMax) ??
+      (await UNPACK[coding]?.(bytes, { maxOutputLength: bytesMax }))
     if (body === undefined) return 'damaged'
     // The last 4 bytes of each gzip member contain its length (RFC 1952 2.3.1).
     const isGzip = coding.endsWith('gzip')

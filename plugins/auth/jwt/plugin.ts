@@ -47,7 +47,11 @@ type Verifying = {
   readonly nowMs: number
 }
 
-export const compile: CompilePlugin<typeof declaration> = (options, services, { plugins, schedule }) => {
+export const compile: CompilePlugin<typeof declaration> = (
+  options,
+  services,
+  { plugins, schedule },
+) => {
   const leavesOpaque = plugins['oauth2-introspection'] !== undefined
   const resources = plugins['oauth-resource'] && listedAudiences({ jwt: options })
   return { authenticator: jwt(options, services, { leavesOpaque, resources, schedule }) }
@@ -117,7 +121,10 @@ export function jwt(
     )
   }
 
-  function accept(verified: Verified, { token, hashed, before, nowMs }: Verifying): Identity | Reply {
+  function accept(
+    verified: Verified,
+    { token, hashed, before, nowMs }: Verifying,
+  ): Identity | Reply {
     if (verified.type !== 'good') return withReason(TOKEN_REPLIES[verified.type], verified.reason)
     const { claims, headerType } = verified
     // The option `type` has already decided about the header.

@@ -24,8 +24,9 @@ export type Image = {
 export function takeBaseImage(buffer: ArrayBuffer): Image {
   const memory = Buffer.from(buffer, STACK_BYTES)
   // Clearing memory costs less than copying it, so the base ends where the free memory begins.
-  const free = memory.indexOf(Buffer.alloc(FREE_BYTES_MIN))
-  const end = free === -1 ? memory.length : Math.ceil(free / BLOCK_BYTES) * BLOCK_BYTES
+  let end = 0
+  for (let at = 0; at < Math.min(memory.length, end + FREE_BYTES_MIN); at += BLOCK_BYTES)
+    if (memory.compare(ZEROS, 0, BLOCK_BYTES, at, at + BLOCK_BYTES) !== 0) end = at + BLOCK_BYTES
   return takeImage(buffer, new Uint8Array(memory.subarray(0, end)))
 }
 

@@ -203,7 +203,9 @@ export class ScriptRunner {
       }
       const cost = this.#costs.get(turn.pending.given.script)
       const expectedMs =
-        cost === undefined ? SCRIPTS_BATCH_MS : Math.max(EXPECTED_MS_MIN, cost.msPerByte * turn.bytes)
+        cost === undefined
+          ? SCRIPTS_BATCH_MS
+          : Math.max(EXPECTED_MS_MIN, cost.msPerByte * turn.bytes)
       charge(expectedMs)
       batchMs += expectedMs
       this.#dispatched.push({ turn, expectedMs, charge })

@@ -12,7 +12,15 @@ import {
 } from './bounds.ts'
 import { CallHost } from './call-host.ts'
 import type { Image } from './image.ts'
-import { RUNNING, RUNS, type FromScripts, type Report, type ScriptCall, type ToScripts, type TurnTime } from './protocol.ts'
+import {
+  RUNNING,
+  RUNS,
+  type FromScripts,
+  type Report,
+  type ScriptCall,
+  type ToScripts,
+  type TurnTime,
+} from './protocol.ts'
 import {
   flavorFor,
   Sandbox,
@@ -138,10 +146,10 @@ function announce(script: number, result: CompiledScript | ScriptFault): void {
   else tell({ type: 'compiled', script, functions: result.functions })
 }
 
-function compile(sandbox: Sandbox, {
-  script,
-  source,
-}: Pick<ScriptCall, 'script' | 'source'>): CompiledScript | ScriptFault {
+function compile(
+  sandbox: Sandbox,
+  { script, source }: Pick<ScriptCall, 'script' | 'source'>,
+): CompiledScript | ScriptFault {
   const known = compiled.get(script)
   const result = known ?? running(-script, () => sandbox.compile(source))
   return result.type === 'failed' ? result : compiled.set(script, result)
@@ -165,7 +173,10 @@ function begin(sandbox: Sandbox, call: number, given: ScriptCall): TurnTime {
   return [cpuMs + compileMs, elapsedMs + compileMs]
 }
 
-function resume(sandbox: Sandbox, { call, answer, body }: Extract<ToScripts, { type: 'fetched' }>): TurnTime {
+function resume(
+  sandbox: Sandbox,
+  { call, answer, body }: Extract<ToScripts, { type: 'fetched' }>,
+): TurnTime {
   const held = waiting.get(call)
   if (held === undefined) return [0, 0]
   waiting.delete(call)

@@ -38,7 +38,8 @@ function verdictOfJose(shown: string, key: KeyObject, rules = RULES): Promise<st
     ...(rules.type !== null && { typ: rules.type }),
   }).then(
     () => 'good',
-    (error: { readonly code?: string }) => (error.code === 'ERR_JWT_EXPIRED' ? 'expired' : 'invalid'),
+    (error: { readonly code?: string }) =>
+      error.code === 'ERR_JWT_EXPIRED' ? 'expired' : 'invalid',
   )
 }
 

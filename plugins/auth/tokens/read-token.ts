@@ -1,3 +1,4 @@
+import { isUtf8 } from 'node:buffer'
 import type { Claims } from '../../../shared/callers/claims.ts'
 import type { Signed } from './signature.ts'
 
@@ -12,7 +13,6 @@ export type UnverifiedToken = Signed & {
 
 /** Base64url. Some issuers add padding, such as the load balancers of AWS. */
 const COMPACT = /^([\w-]+={0,2})\.([\w-]+={0,2})\.([\w-]*={0,2})$/
-const UTF8 = new TextDecoder('utf-8', { fatal: true })
 
 /** Parses a JWT in the compact form (RFC 7515 7.1). Null: it is malformed. */
 export function readToken(token: string): UnverifiedToken | null {
@@ -25,6 +25,7 @@ export function readToken(token: string): UnverifiedToken | null {
   const { aud, iss } = claims
   if (typeof alg !== 'string') return null
   return {
+    token,
     alg,
     input: token.slice(0, head.length + 1 + payload.length),
     signature,
@@ -43,8 +44,10 @@ export function needsExtension({ crit, b64 }: Claims): boolean {
 }
 
 function readObject(part: string): Claims | null {
+  const bytes = decode(part)
+  if (bytes === null || !isUtf8(bytes)) return null
   try {
-    const value: unknown = JSON.parse(UTF8.decode(decode(part) ?? undefined))
+    const value: unknown = JSON.parse(bytes.toString())
     const isObject = typeof value === 'object' && value !== null && !Array.isArray(value)
     return isObject ? (value as Claims) : null
   } catch {

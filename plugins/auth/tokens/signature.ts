@@ -3,7 +3,7 @@ import {
   constants,
   createHmac,
   hash,
-  randomUUID,
+  randomBytes,
   timingSafeEqual,
   verify,
   type KeyObject,
@@ -11,47 +11,62 @@ import {
 
 /** Valid signatures that a worker remembers, for all APIs. Each takes 16 bytes. @limit Authentication */
 const KNOWN_SIGNATURES_MAX = 256 * 1_024
-const DIGEST_BYTES = 16
+/** Of 32 bits. */
+const DIGEST_WORDS = 4
 /** A digest can be in one of this many adjacent slots. */
 const BUCKET_SLOTS = 4
 /** RFC 7518 3.3 and 3.5. */
 const RSA_BITS_MIN = 2_048
 
-/** A signature, and the text that it covers, which includes the name of the algorithm. */
-export type Signed = { readonly alg: string; readonly input: string; readonly signature: Buffer }
+/** A token, and its parts. The signature covers `input`, which includes the name of the algorithm. */
+export type Signed = {
+  readonly token: string
+  readonly alg: string
+  readonly input: string
+  readonly signature: Buffer
+}
 
-/** Digests of key, text and signature. What they state never changes, so they need no expiry. */
-let known: Buffer | null = null
-/** Secret, so that nobody can search for a token with the digest of another. */
+/** Digests of a key and a token that it has signed. That fact never changes, so they need no expiry. */
+let known: Int32Array | null = null
+/** Secret, so that nobody can search for a token with the digest of another. Only for keys that are long enough. */
 const SALTS = new WeakMap<KeyObject, string>()
 
 /** Whether a key has created a signature (RFC 7518 3). The key must have passed `isKeyFor`. `weak`: it is too short to be trusted. */
 export function verifySignature(signed: Signed, key: KeyObject): boolean | 'weak' {
-  const { alg, input, signature } = signed
+  const { alg, input, signature, token } = signed
   if (key.type === 'secret') {
     const expected = createHmac(`sha${alg.slice(2)}`, key)
       .update(input)
       .digest()
     return expected.length === signature.length && timingSafeEqual(expected, signature)
   }
-  if ((key.asymmetricKeyDetails?.modulusLength ?? Infinity) < RSA_BITS_MIN) return 'weak'
-  const digest = hash('sha256', `${saltOf(key)}${input}.${signature.toString('base64')}`, 'buffer')
-  known ??= Buffer.alloc(KNOWN_SIGNATURES_MAX * DIGEST_BYTES)
-  const bucket = digest.readUInt32LE(DIGEST_BYTES) % (KNOWN_SIGNATURES_MAX / BUCKET_SLOTS)
-  const from = bucket * BUCKET_SLOTS * DIGEST_BYTES
-  const to = from + BUCKET_SLOTS * DIGEST_BYTES
-  for (let at = from; at < to; at += DIGEST_BYTES)
-    if (digest.compare(known, at, at + DIGEST_BYTES, 0, DIGEST_BYTES) === 0) return true
+  const salt = SALTS.get(key) ?? createSalt(key)
+  if (salt === null) return 'weak'
+  // A string costs far less than a Buffer.
+  const digest = hash('sha256', salt + token, 'binary')
+  const words = [0, 1, 2, 3].map((at) => wordAt(digest, at))
+  const table = (known ??= new Int32Array(KNOWN_SIGNATURES_MAX * DIGEST_WORDS))
+  const bucket = (wordAt(digest, DIGEST_WORDS) >>> 0) % (KNOWN_SIGNATURES_MAX / BUCKET_SLOTS)
+  const from = bucket * BUCKET_SLOTS * DIGEST_WORDS
+  const to = from + BUCKET_SLOTS * DIGEST_WORDS
+  for (let slot = from; slot < to; slot += DIGEST_WORDS)
+    if (words.every((word, at) => table[slot + at] === word)) return true
   if (!verifyWithPublicKey(signed, key)) return false
-  known.copyWithin(from + DIGEST_BYTES, from, to - DIGEST_BYTES)
-  digest.copy(known, from, 0, DIGEST_BYTES)
+  table.copyWithin(from + DIGEST_WORDS, from, to - DIGEST_WORDS).set(words, from)
   return true
 }
 
-function saltOf(key: KeyObject): string {
-  const salt = SALTS.get(key) ?? randomUUID()
+function createSalt(key: KeyObject): string | null {
+  if ((key.asymmetricKeyDetails?.modulusLength ?? Infinity) < RSA_BITS_MIN) return null
+  const salt = randomBytes(18).toString('base64')
   SALTS.set(key, salt)
   return salt
+}
+
+function wordAt(bytes: string, index: number): number {
+  let word = 0
+  for (let at = 4 * index; at < 4 * index + 4; at++) word = (word << 8) | bytes.charCodeAt(at)
+  return word
 }
 
 function verifyWithPublicKey({ alg, input, signature }: Signed, key: KeyObject): boolean {

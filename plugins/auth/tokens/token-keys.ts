@@ -88,6 +88,9 @@ export function areSameKeys(a: readonly TokenKey[], b: readonly TokenKey[]): boo
   )
 }
 
+/** Node creates the details of a key anew each time that they are read. */
+const ALGORITHMS = new WeakMap<KeyObject, readonly string[]>()
+
 const CURVES: Readonly<Record<string, string>> = {
   ES256: 'prime256v1',
   ES384: 'secp384r1',
@@ -100,9 +103,17 @@ const CURVES: Readonly<Record<string, string>> = {
  */
 export function isKeyFor({ key, algorithm }: TokenKey, wanted: string): boolean {
   if (algorithm !== null && algorithm !== wanted) return false
-  if (key.type === 'secret') return /^HS(256|384|512)$/.test(wanted)
+  const known = ALGORITHMS.get(key)
+  if (known !== undefined) return known.includes(wanted)
+  const algorithms = algorithmsFor(key)
+  ALGORITHMS.set(key, algorithms)
+  return algorithms.includes(wanted)
+}
+
+function algorithmsFor(key: KeyObject): readonly string[] {
+  if (key.type === 'secret') return ['HS256', 'HS384', 'HS512']
   const { asymmetricKeyType: type, asymmetricKeyDetails: details } = key
-  if (type === 'rsa') return /^[RP]S(256|384|512)$/.test(wanted)
-  if (type === 'ec') return CURVES[wanted] !== undefined && CURVES[wanted] === details?.namedCurve
-  return type === 'ed25519' && (wanted === 'EdDSA' || wanted === 'Ed25519')
+  if (type === 'rsa') return ['RS256', 'RS384', 'RS512', 'PS256', 'PS384', 'PS512']
+  if (type === 'ec') return Object.keys(CURVES).filter((name) => CURVES[name] === details?.namedCurve)
+  return type === 'ed25519' ? ['EdDSA', 'Ed25519'] : []
 }

@@ -114,6 +114,7 @@ function algorithmsFor(key: KeyObject): readonly string[] {
   if (key.type === 'secret') return ['HS256', 'HS384', 'HS512']
   const { asymmetricKeyType: type, asymmetricKeyDetails: details } = key
   if (type === 'rsa') return ['RS256', 'RS384', 'RS512', 'PS256', 'PS384', 'PS512']
-  if (type === 'ec') return Object.keys(CURVES).filter((name) => CURVES[name] === details?.namedCurve)
+  if (type === 'ec')
+    return Object.keys(CURVES).filter((name) => CURVES[name] === details?.namedCurve)
   return type === 'ed25519' ? ['EdDSA', 'Ed25519'] : []
 }

@@ -15,7 +15,7 @@ export const SCRIPT_FETCH_MS_MAX = 10_000
 /** Calls of one script in flight. */
 export const SCRIPT_CALLS_MAX = 200
 /** Expected time of the calls that are dispatched to a thread at a time. The rest wait for their turn. */
-export const SCRIPTS_BATCH_MS = 2
+export const SCRIPTS_BATCH_MS = 6
 /** Compiled scripts that a thread keeps. The others are compiled again when they are called. */
 export const SCRIPT_IMAGES_MAX = 64
 /** Memory for calls that wait for responses: per script, and per thread. */

@@ -18,9 +18,17 @@ export type Report = { readonly messages: FromScripts[]; readonly turns: (TurnTi
 
 /**
  * The time of one run, in milliseconds. The CPU clock is too coarse for a short run, so it is right only in sums. In its place, null
- * means that the call has not run, because an earlier call of its script took too long.
+ * means that the call has not run, because earlier calls took too long.
  */
 export type TurnTime = readonly [cpuMs: number, elapsedMs: number]
+
+/** Elapsed time beyond the CPU time and this much was probably spent in other threads. */
+const UNSEEN_MS_MAX = 0.25
+
+/** Returns the likely processor time of a single run. */
+export function estimateMs([cpuMs, elapsedMs]: TurnTime): number {
+  return Math.min(elapsedMs, cpuMs + UNSEEN_MS_MAX)
+}
 
 /** One call to a script's functions. */
 export type ScriptCall = {

@@ -6,6 +6,7 @@ import { describeError } from '../../../shared/errors.ts'
 import { entryFile } from '../../../shared/process/entry-file.ts'
 import { OUT_OF_TIME, SCRIPT_CPU_MS_MAX, SCRIPTS_BATCH_MS, SLOW_SCRIPT_CPU_MS } from './bounds.ts'
 import {
+  estimateMs,
   RUNNING,
   RUNS,
   type FromScripts,
@@ -89,10 +90,8 @@ const STUCK_MS = 2 * SCRIPT_CPU_MS_MAX
 const LOSSES_MAX = 3
 /** A run with this many bytes takes about twice as long as one without any. */
 const OVERHEAD_BYTES = 512
-/** So a batch has at most 32 runs. */
-const EXPECTED_MS_MIN = SCRIPTS_BATCH_MS / 32
-/** Elapsed time beyond the CPU time and this much was spent in other threads. */
-const UNSEEN_MS_MAX = 0.25
+/** So a batch has at most 64 runs. */
+const EXPECTED_MS_MIN = SCRIPTS_BATCH_MS / 64
 const KNOWN_SCRIPTS_MAX = 10_000
 const LATEST_WEIGHT = 1 / 8
 
@@ -108,7 +107,11 @@ export class ScriptRunner {
   readonly #slower: ScriptRunner | null
   readonly #state = new Int32Array(new SharedArrayBuffer(8))
   #thread: Worker | null = null
-  readonly #calls = new Map<number, Pending>()
+  /**
+   * The calls that the thread knows. Not a Map: its outgrown tables link to their successors, so once one is in the old generation,
+   * every request is promoted too, with 5 KB.
+   */
+  #calls: Record<number, Pending> = {}
   readonly #queue = new FairQueue<Turn>()
   /** In the order in which the thread runs them. */
   readonly #dispatched: Dispatched[] = []
@@ -216,7 +219,7 @@ export class ScriptRunner {
   /** Null: the turn does not run on this thread. */
   #messageFor({ pending, fetched }: Turn): ToScripts | null {
     // If another thread has taken over the call, it requests the response itself.
-    if (fetched !== null) return this.#calls.get(fetched.call) === pending ? fetched : null
+    if (fetched !== null) return this.#calls[fetched.call] === pending ? fetched : null
     const { given, requester } = pending
     if (requester.hasLeft()) {
       this.#remove(pending)
@@ -230,7 +233,7 @@ export class ScriptRunner {
     }
     this.#lastCall = (this.#lastCall % 0x7fff_fffe) + 1
     pending.call = this.#lastCall
-    this.#calls.set(pending.call, pending)
+    this.#calls[pending.call] = pending
     return { type: 'call', call: pending.call, ...given, body: portable(given.body) }
   }
 
@@ -241,17 +244,16 @@ export class ScriptRunner {
     const { turn, expectedMs, charge } = oldest
     const { pending, fetched, bytes } = turn
     if (time === null) {
-      if (fetched === null) this.#calls.delete(pending.call)
+      if (fetched === null) delete this.#calls[pending.call]
       this.#enqueue(pending, fetched)
       return charge(-expectedMs)
     }
-    const [cpuMs, elapsedMs] = time
-    const ms = Math.min(elapsedMs, cpuMs + UNSEEN_MS_MAX)
+    const ms = estimateMs(time)
     const { script } = pending.given
     const cost = this.#costs.get(script) ?? this.#costs.set(script, { msPerByte: ms / bytes })
     cost.msPerByte += (ms / bytes - cost.msPerByte) * LATEST_WEIGHT
     charge(ms - expectedMs)
-    pending.requester.onRun(cpuMs)
+    pending.requester.onRun(time[0])
   }
 
   #flush(): void {
@@ -278,7 +280,6 @@ export class ScriptRunner {
       for (const time of turns) this.#settle(time)
       if (!this.#queue.isEmpty) this.#flushSoon()
       for (const message of messages) this.#hear(message)
-      if (this.#calls.size === 0 && this.#compiling.size === 0) this.#stopLooking()
     })
     thread.on('error', (error) => this.#lose(thread, describeError(error)))
     thread.on('exit', () => this.#lose(thread, 'its thread ended'))
@@ -304,16 +305,16 @@ export class ScriptRunner {
   }
 
   #end(call: number, result: CallResult): void {
-    const pending = this.#calls.get(call)
+    const pending = this.#calls[call]
     if (pending === undefined) return
-    this.#calls.delete(call)
+    delete this.#calls[call]
     if (result.cpuMs > SLOW_SCRIPT_CPU_MS) this.#slow.add(pending.given.script)
     this.#remove(pending)
     pending.resolve(result)
   }
 
   #fetch(call: number, request: ScriptRequest): void {
-    const pending = this.#calls.get(call)
+    const pending = this.#calls[call]
     if (pending === undefined) return
     const { fetched, given } = pending
     const response = fetched.get(request.id) ?? this.#dependencies.fetch(request, given.source)
@@ -335,6 +336,7 @@ export class ScriptRunner {
 
   /** Terminates the thread when one run uses too much CPU time. A wall-clock limit would abort well-behaved scripts on a busy machine. */
   async #look(): Promise<void> {
+    if (this.#dispatched.length === 0 && this.#compiling.size === 0) return this.#stopLooking()
     const thread = this.#thread
     const runs = Atomics.load(this.#state, RUNS)
     if (thread === null || Atomics.load(this.#state, RUNNING) === 0) {
@@ -372,7 +374,8 @@ export class ScriptRunner {
       charge((isCulprit ? STUCK_MS : 0) - expectedMs)
       if (isCulprit) turn.pending.requester.onRun(STUCK_MS)
     }
-    for (const [call, pending] of this.#calls) {
+    for (const pending of Object.values(this.#calls)) {
+      const { call } = pending
       // If the culprit is unknown, it may be any of them.
       if (culprit === 0) pending.losses += 1
       const isGuilty = call === culprit || -pending.given.script === culprit
@@ -380,7 +383,7 @@ export class ScriptRunner {
         this.#end(call, { type: 'failed', reason, cpuMs: STUCK_MS })
       else this.#enqueue(pending, null)
     }
-    this.#calls.clear()
+    this.#calls = {}
     this.#flushSoon()
   }
 }

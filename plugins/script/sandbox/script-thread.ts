@@ -14,6 +14,7 @@ import {
 import { CallHost } from './call-host.ts'
 import type { Image } from './image.ts'
 import {
+  estimateMs,
   RUNNING,
   RUNS,
   type FromScripts,
@@ -77,6 +78,7 @@ port.on('message', (messages: readonly ToScripts[]) => {
 async function work(): Promise<void> {
   isBusy = true
   let previous = 0
+  let usedMs = 0
   for (let message = next(); message !== undefined; message = next()) {
     const given = message.type === 'fetched' ? waiting.get(message.call)?.given : message
     if (given === undefined || returned.delete(message)) {
@@ -90,7 +92,11 @@ async function work(): Promise<void> {
     const sandbox = (sandboxes[flavor] ??= await Sandbox.open(flavor))
     const time = handle(sandbox, message)
     if (time !== null) outbox.turns.push(time)
-    if (time !== null && Math.min(...time) > SCRIPTS_BATCH_MS) returnCalls(given.script)
+    usedMs += time === null ? 0 : estimateMs(time)
+    if (usedMs > 2 * SCRIPTS_BATCH_MS) {
+      returnCalls()
+      usedMs = 0
+    }
     if (!sandbox.needsRenewal) continue
     flush()
     await sandbox.renew()
@@ -110,13 +116,10 @@ function receive(): void {
     queue.push(...(got.message as readonly ToScripts[]))
 }
 
-/** One call has taken as long as a whole batch should, so the other calls of its script wait for a new turn. */
-function returnCalls(script: number): void {
+/** The batch has taken far longer than expected, so its other calls wait for a new turn. */
+function returnCalls(): void {
   receive()
-  for (const message of queue) {
-    const given = message.type === 'fetched' ? waiting.get(message.call)?.given : message
-    if (message.type !== 'compile' && given?.script === script) returned.add(message)
-  }
+  for (const message of queue) if (message.type !== 'compile') returned.add(message)
 }
 
 /** Waking the other thread costs more than a small script, so messages are batched. */

@@ -10,7 +10,7 @@ import { shareEngine } from './shared-engine.ts'
 await shareEngine()
 
 /** Takes a few milliseconds: much longer than an empty call, but not long enough to count as slow. */
-const HEAVY = 'for (let at = 0; at < 50000; at++);'
+const HEAVY = 'for (let at = 0; at < 100000; at++);'
 const SOURCE = `function request({ query }) { if (query === 'heavy') { ${HEAVY} } }`
 
 type Call = { readonly script: number; readonly query: string; readonly caller?: string }
@@ -57,18 +57,18 @@ test('a script that suddenly becomes expensive does not keep its large batch', a
   const busy = times(40, () => call('busy', { script: 1, query: 'heavy' }))
   await new Promise(setImmediate)
   await Promise.all([busy, call('other', { script: 2, query: '' })])
-  expect(ended.indexOf('other')).toBeLessThan(8)
+  expect(ended.indexOf('other')).toBeLessThan(20)
 })
 
 test('callers of one API take turns', async () => {
   const { call, ended, times } = start()
   const heavy = (caller: string) => call('', { script: 1, query: 'heavy', caller })
-  await Promise.all([times(30, () => heavy('ada')), heavy('bob')])
-  expect(ended.indexOf('bob')).toBeLessThan(8)
+  await Promise.all([times(40, () => heavy('ada')), heavy('bob')])
+  expect(ended.indexOf('bob')).toBeLessThan(20)
 })
 
 test('the time of the thread counts for the API', async () => {
-  const source = `function request() { for (let round = 0; round < 2; round++) { ${HEAVY} } }`
+  const source = `function request() { ${HEAVY} }`
   const { worker, ask } = await bodyBench({ script: { source } }, (response) => response.end())
   const seconds = (): number => {
     const counts = { revision: 1, swaps: 0, workers: 1, workerRestarts: 0, routes: 1, alarms: 0 }
@@ -83,7 +83,7 @@ test('the time of the thread counts for the API', async () => {
 })
 
 test('calls of clients that have left are dropped', async () => {
-  const source = `function request({ query }) { ${HEAVY} ${HEAVY} if (query === '79' || query === 'after') console.log(query) }`
+  const source = `function request({ query }) { ${HEAVY} if (query === '79' || query === 'after') console.log(query) }`
   const { worker, ask } = await bodyBench({ script: { source } }, (response) => response.end())
   await ask('HTTP/1.1')
   const session = await connectHttp2(worker.url)

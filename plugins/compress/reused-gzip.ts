@@ -3,6 +3,8 @@
 import { constants, createGzip, type Gzip, type ZlibOptions } from 'node:zlib'
 
 type Internals = {
+  /** Documented, but missing from the types. */
+  readonly reset?: () => void
   readonly _handle?: { readonly writeSync?: (...parts: readonly (number | Buffer)[]) => void }
   /** The bytes that are left: of the output, and of the input. */
   readonly _writeState?: Uint32Array
@@ -22,7 +24,8 @@ export function reusedGzip(
     gzip ??= createGzip(options).on('error', () => {})
     output ??= Buffer.alloc(bytesMax + SPARE_BYTES)
     const { _handle: handle, _writeState: left } = gzip
-    if (body.length > bytesMax || !handle?.writeSync || left === undefined) return null
+    if (body.length > bytesMax || !handle?.writeSync || !gzip.reset || left === undefined)
+      return null
     gzip.reset()
     handle.writeSync(constants.Z_FINISH, body, 0, body.length, output, 0, output.length)
     const [outputLeft = 0, inputLeft] = left

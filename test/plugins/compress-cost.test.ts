@@ -2,7 +2,7 @@
 import { randomBytes } from 'node:crypto'
 import { brotliDecompressSync, gunzipSync, gzipSync, zstdDecompressSync } from 'node:zlib'
 import { expect, test } from 'vitest'
-import { RequestContext, type Exchange } from '../../gateway/plugin.ts'
+import type { RequestContext } from '../../gateway/plugin.ts'
 import { COMPRESSED_AT_ONCE_BYTES_MAX, compressWhole } from '../../plugins/compress/codecs.ts'
 import { PoolTurns } from '../../plugins/compress/pool-turns.ts'
 import { reusedGzip } from '../../plugins/compress/reused-gzip.ts'
@@ -37,8 +37,8 @@ test("a block waits for a few blocks of another API, not for that API's backlog"
   const turns = new PoolTurns()
   const [started, releases]: [string[], (() => void)[]] = [[], []]
   for (const api of [...Array.from({ length: 100 }, () => 'busy'), 'other']) {
-    const context = new RequestContext({ clientAddress: '127.0.0.1' } as Exchange)
-    turns.add(Object.assign(context, { route: { api } }), 32 * 1_024, (release) => {
+    const context = { route: { api }, identity: null, exchange: { clientAddress: '127.0.0.1' } }
+    turns.add(context as RequestContext, 32 * 1_024, (release) => {
       started.push(api)
       releases.push(release)
     })

@@ -1,7 +1,6 @@
 import { parentPort, receiveMessageOnPort, workerData } from 'node:worker_threads'
 import { BoundedMap } from '../../../shared/bounded-map.ts'
 import { assert, unreachable } from '../../../shared/assert.ts'
-import { collectGarbage } from '../../../shared/process/settle-heap.ts'
 import type { PlacedSecrets, Placeholders } from '../../../shared/process/placeholders.ts'
 import {
   SCRIPT_CPU_MS_MAX,
@@ -65,9 +64,6 @@ const returned = new WeakSet<ToScripts>()
 let isBusy = false
 let outbox: Report = { messages: [], turns: [] }
 const sandboxes: Partial<Record<Flavor, Sandbox>> = { plain: await Sandbox.open('plain') }
-
-// Opening leaves an instance and several copies of the engine behind, and a small script creates too little garbage to collect them.
-void collectGarbage()
 
 port.on('message', (messages: readonly ToScripts[]) => {
   queue.push(...messages)

@@ -29,7 +29,7 @@ test.each([
 ] as const)('%s: complete bodies of any size can be read', (coding, decompress) => {
   for (const size of [...SIZES, TEXT.length]) {
     const body = TEXT.subarray(0, size)
-    expect(decompress(compressWhole(coding, body)).equals(body), String(size)).toBe(true)
+    expect(decompress(compressWhole(coding, body)).toString()).toBe(body.toString())
   }
 })
 

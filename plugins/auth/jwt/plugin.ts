@@ -16,15 +16,13 @@ import { KnownTokens, tokenHash } from '../tokens/known-tokens.ts'
 import { isForRequest, listedAudiences } from '../tokens/resource-urls.ts'
 import { identifier, type TokenDependencies } from '../tokens/token-identity.ts'
 import { isAccessToken, mayPresent } from '../tokens/token-purpose.ts'
-import { keySources } from '../tokens/token-sources.ts'
+import { keySources, type KeySource } from '../tokens/token-sources.ts'
 import { verifyToken, type TokenRules, type Verified } from '../tokens/verify-token.ts'
 
 /** How long a valid token without expiry is cached. */
 const KNOWN_TOKEN_MS_MAX = 300_000
 /** Tokens whose claims stay in memory. Others are parsed and checked again, but their signatures are remembered too. */
 const PARSED_TOKENS_MAX = 1_000
-/** A full cache accepts one of this many tokens. Frequent ones soon get in, and the others do not become garbage of the old generation. */
-const ADMIT_EVERY = 32
 
 const NOT_COMPACT = withReason(
   TOKEN_REPLIES.invalid,
@@ -66,29 +64,13 @@ export function jwt(
   const { consumers, secrets, epochMs } = dependencies
   const places = tokenLocations(options)
   const sources = keySources(options, dependencies)
-  const documents = sources.flatMap(({ document }) => (document === null ? [] : [document]))
-  const identify = identifier(options, consumers)
-  const known = new KnownTokens(identify, consumers, PARSED_TOKENS_MAX)
+  const currentStamp = keyStamp(sources, secrets)
+  const known = new KnownTokens(identifier(options, consumers), consumers, PARSED_TOKENS_MAX)
   const revoked = new Set(options.revoked)
   const isRevoked = (claims: Claims | null): boolean =>
     typeof claims?.['jti'] === 'string' && revoked.has(claims['jti'])
   const rules = { ...rulesOf(options), allowsUrlsBelow: resources !== undefined }
   let stamp = -1
-  /** Valid tokens that were not in the cache, since it was empty. */
-  let misses = 0
-
-  /**
-   * Changes whenever keys or Secrets change, so that cached tokens are dropped. Also reloads old keys in the
-   * background.
-   */
-  function currentStamp(): number {
-    let sum = secrets.version
-    for (const document of documents) {
-      document.keepFresh()
-      sum += document.version
-    }
-    return sum
-  }
 
   function authenticate(
     context: RequestContext,
@@ -97,10 +79,7 @@ export function jwt(
     if (token === null) return null
     if (!isCompact(token)) return leavesOpaque ? null : NOT_COMPACT
     const now = currentStamp()
-    if (now !== stamp) {
-      known.clear()
-      misses = 0
-    }
+    if (now !== stamp) known.clear()
     stamp = now
     const hashed = tokenHash(token)
     const found = known.find(hashed, epochMs())
@@ -131,11 +110,9 @@ export function jwt(
     if (!isAccessToken(claims, options, options.type === undefined ? headerType : undefined))
       return TOKEN_REPLIES.otherType
     if (isRevoked(claims)) return TOKEN_REPLIES.revoked
-    misses += 1
-    if (misses > PARSED_TOKENS_MAX && misses % ADMIT_EVERY !== 0) return identify(claims)
     // If keys changed during the verification, do not cache the result: it may depend on an old key.
     const untilMs = before === currentStamp() ? goodUntilMs(claims, rules, nowMs) : nowMs
-    return known.keep(hashed, { claims, untilMs, chars: token.length })
+    return known.offer(hashed, { claims, untilMs, chars: token.length })
   }
 
   function admitted(context: RequestContext, result: Identity | Reply): Identity | Reply {
@@ -153,6 +130,25 @@ export function jwt(
     parameter: options.query,
     missing: TOKEN_REPLIES.missing,
     isRevoked: (identity) => isRevoked(identity.claims),
+  }
+}
+
+/**
+ * Returns a function whose result changes whenever keys or Secrets change, so that cached tokens are dropped. It also reloads old keys
+ * in the background.
+ */
+function keyStamp(
+  sources: readonly KeySource[],
+  secrets: TokenDependencies['secrets'],
+): () => number {
+  const documents = sources.flatMap(({ document }) => (document === null ? [] : [document]))
+  return () => {
+    let sum = secrets.version
+    for (const document of documents) {
+      document.keepFresh()
+      sum += document.version
+    }
+    return sum
   }
 }
 

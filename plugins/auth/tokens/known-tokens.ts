@@ -7,6 +7,8 @@ import type { Identify } from './token-identity.ts'
 /** Valid tokens that a plugin caches, and their characters in total. The oldest are dropped first. */
 const KNOWN_TOKENS_MAX = 10_000
 const KNOWN_TOKENS_CHARS_MAX = 16 * 1024 * 1024
+/** A full cache accepts one of this many offers. Frequent tokens soon get in, and the others do not become garbage of the old generation. */
+const ADMIT_EVERY = 32
 
 type Known = {
   readonly claims: Claims
@@ -30,12 +32,16 @@ export class KnownTokens {
   readonly #identify: Identify
   readonly #consumers: Consumers
   readonly #known: BoundedMap<string, Known>
+  readonly #tokensMax: number
+  /** Since the cache was empty. */
+  #offers = 0
 
   constructor(identify: Identify, consumers: Consumers, tokensMax = KNOWN_TOKENS_MAX) {
     this.#known = new BoundedMap(tokensMax, {
       sizeMax: KNOWN_TOKENS_CHARS_MAX,
       sizeOf: ({ chars }) => chars,
     })
+    this.#tokensMax = tokensMax
     this.#identify = identify
     this.#consumers = consumers
   }
@@ -59,12 +65,20 @@ export class KnownTokens {
     return result
   }
 
+  /** Like `keep`, for a token that is cheap to verify again. A full cache skips most of them. */
+  offer(tokenHashed: string, token: Pick<Known, 'claims' | 'untilMs' | 'chars'>): Identity | Reply {
+    this.#offers += 1
+    const isKept = this.#offers <= this.#tokensMax || this.#offers % ADMIT_EVERY === 0
+    return isKept ? this.keep(tokenHashed, token) : this.#identify(token.claims)
+  }
+
   forget(tokenHashed: string): void {
     this.#known.delete(tokenHashed)
   }
 
   clear(): void {
     this.#known.clear()
+    this.#offers = 0
   }
 
   #identifyAgain(known: Known): void {

@@ -48,7 +48,9 @@ test('headers and claims get the verdicts of jose', async () => {
   const times = [...odd, ...[-66, -65, -6, -5, -4.5, 0, 5].map((seconds) => NOW + seconds)]
   const claims = [
     ...['iat', 'nbf', 'exp'].flatMap((name) => times.map((time) => ({ [name]: time }))),
-    ...[{ nbf: NOW + 6 }, [], { iat: NOW, exp: NOW - 9 }],
+    { nbf: NOW + 6 },
+    [],
+    { iat: NOW, exp: NOW - 9 },
     ...[...odd, 'a', 'A', 'ab', ['b', 'a'], [['a']], { a: 1 }].map((aud) => ({ aud })),
   ]
   const headers = [
@@ -89,7 +91,7 @@ test.each(['ES256', 'ES512', 'RS256', 'PS384', 'EdDSA', 'HS256'])(
     ]
     expect([verdict(valid, key), verdict(valid, key)]).toEqual(['good', 'good'])
     for (const shown of [...changed, ...changed])
-      expect(verdict(shown, key), shown).toBe(await verdictOfJose(shown, key))
+      expect([shown, verdict(shown, key)]).toEqual([shown, await verdictOfJose(shown, key)])
   },
 )
 

@@ -69,23 +69,25 @@ test('callers of one API take turns', async () => {
 
 test('the time of the thread counts for the API', async () => {
   const source = `function request() { ${HEAVY} }`
-  const { worker, ask } = await bodyBench({ script: { source } }, (response) => response.end())
+  const bench = await bodyBench({ script: { source } }, (response) => response.end())
+  const { worker } = bench
   const seconds = (): number => {
     const counts = { revision: 1, swaps: 0, workers: 1, workerRestarts: 0, routes: 1, alarms: 0 }
     const gauges = { ...counts, quarantined: 0, version: '', isConnected: true, recordsLost: 0 }
     const text = prometheusText(worker.metricsMemory, gauges)
     return Number(/plugin_seconds_total\{api="shop",plugin="script"\} (\S+)/.exec(text)?.[1])
   }
-  await ask('HTTP/1.1')
+  await bench.ask('HTTP/1.1')
   const atStart = seconds()
-  for (let count = 0; count < 20; count++) await ask('HTTP/1.1')
+  for (let count = 0; count < 20; count++) await bench.ask('HTTP/1.1')
   expect(seconds() - atStart).toBeGreaterThan(20 * 0.001)
 })
 
 test('calls of clients that have left are dropped', async () => {
   const source = `function request({ query }) { ${HEAVY} if (query === '79' || query === 'after') console.log(query) }`
-  const { worker, ask } = await bodyBench({ script: { source } }, (response) => response.end())
-  await ask('HTTP/1.1')
+  const bench = await bodyBench({ script: { source } }, (response) => response.end())
+  const { worker } = bench
+  await bench.ask('HTTP/1.1')
   const session = await connectHttp2(worker.url)
   onTestFinished(() => session.destroy())
   const streams = Array.from({ length: 80 }, (_, at) =>
@@ -93,6 +95,6 @@ test('calls of clients that have left are dropped', async () => {
   )
   await new Promise((resolve) => streams[0]?.on('response', resolve))
   for (const stream of streams) stream.close(constants.NGHTTP2_CANCEL)
-  await ask('HTTP/1.1', { path: '/?after' })
+  await bench.ask('HTTP/1.1', { path: '/?after' })
   expect(worker.logged.flatMap((line) => ('text' in line ? [line.text] : []))).toEqual(['after'])
 })

@@ -56,7 +56,8 @@ async function byWrk(load: Load, pace: Pace, { port, program, seconds }: Door): 
     await writeFile(join(dir, 'body'), load.body)
     await writeFile(script, wrkScript(load, pace, join(dir, 'body')))
     const url = `${load.protocol}://127.0.0.1:${port}`
-    const args = ['-c', '1', program, '-t', '1', '-c', String(load.connections)]
+    // By default, wrk counts a response that takes 2 s as a failure, which a saturated API can reach.
+    const args = ['-c', '1', program, '-t', '1', '-c', String(load.connections), '--timeout', '30s']
     const { stdout } = await run('taskset', [...args, '-d', `${seconds}s`, '-s', script, url])
     const line = /^\{.*\}$/m.exec(stdout)?.[0] ?? '{}'
     return JSON.parse(line) as Answered

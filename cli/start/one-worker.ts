@@ -8,12 +8,15 @@ import { availableParallelism } from 'node:os'
 const V8_OPTIONS = ['--max-semi-space-size=2', '--v8-pool-size=1', '--no-memory-reducer']
 
 /**
- * Makes V8 collect before the heap has grown by more than 30 %. Call it after the start: V8 then rejects the code caches.
+ * Makes V8 collect before the heap has grown by more than 30 %. It also turns off pretenuring: with a small young generation, V8 takes the
+ * objects of requests in flight for long-lived ones (test/bench/work.ts). Call it after the start: V8 then rejects the code caches.
  * Does nothing unless the process runs with V8_OPTIONS.
  */
-export function limitHeapGrowth(): void {
+export function tuneSmallHeap(): void {
   if (V8_OPTIONS.every((option) => process.execArgv.includes(option)))
-    process.getBuiltinModule('node:v8').setFlagsFromString('--heap-growing-percent=30')
+    process
+      .getBuiltinModule('node:v8')
+      .setFlagsFromString('--heap-growing-percent=30 --no-allocation-site-pretenuring')
 }
 
 /** Whether a command line runs a gateway with one worker. It reads no other option, so that it needs no other code. */

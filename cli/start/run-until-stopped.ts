@@ -5,7 +5,7 @@ import { describeError, ERROR_CODES, isRaftwayError } from '../../shared/errors.
 import type { Logger } from '../../shared/logger.ts'
 import type { Terminal } from '../../shared/command/command.ts'
 import { EXIT, exitCodeOf, type ExitCode } from '../../shared/command/exit-codes.ts'
-import { limitHeapGrowth } from './one-worker.ts'
+import { tuneSmallHeap } from './one-worker.ts'
 
 /** A server that runs until it is stopped, or exits on its own with a reason. */
 export type Running = {
@@ -36,7 +36,7 @@ export async function runUntilStopped(
   void notifySystemd('--ready', terminal.env, logger)
   // Otherwise compiled code would be saved only when the process exits, perhaps after months.
   flushCompileCache()
-  limitHeapGrowth()
+  tuneSmallHeap()
   const ended = running.ended?.then((reason) => ({ reason }))
   const replaced = running.replaced?.then(() => null)
   const outcome = await Promise.race([asked, ended ?? asked, replaced ?? asked])

@@ -29,7 +29,7 @@ import {
 const ROOT = join(import.meta.dirname, '../..')
 const ROUNDS = Number(env['BENCH_ROUNDS'] ?? 5)
 const SECONDS = Number(env['BENCH_SECONDS'] ?? 2)
-const WARM_SECONDS = 3
+const WARM_SECONDS = 4
 const PLAIN_PER_SECOND = 100
 
 type Start = () => Promise<BenchServer>

@@ -155,8 +155,10 @@ export class Scheduler {
     if (load.overdueUntilMs > 0 && load.overdueUntilMs > this.#now()) return WAITED_TOO_LONG
     const reservedMs = load.expectedMs
     if (reservedMs < EXPENSIVE_MS) return undefined
-    if (this.#hasTimeFor(reservedMs)) return void this.#spend(reservedMs)
-    return this.#enqueue({ step: ADMISSION, context, size: 0, reservedMs, work: () => undefined })
+    if (!this.#hasTimeFor(reservedMs))
+      return this.#enqueue({ step: ADMISSION, context, size: 0, reservedMs, work: () => undefined })
+    this.#spend(reservedMs)
+    return undefined
   }
 
   #hasTimeFor(ms: number): boolean {

@@ -31,7 +31,7 @@ export type Site = {
 export async function startSite(workers: number): Promise<Site> {
   const dir = temporaryFolder()
   const keys = generateKeyPairSync('ec', { namedCurve: 'P-256' })
-  const publicKey = keys.publicKey.export({ type: 'spki', format: 'pem' }).toString()
+  const publicKey = keys.publicKey.export({ type: 'spki', format: 'pem' })
   const encode = (value: object): string => Buffer.from(JSON.stringify(value)).toString('base64url')
   const tokens = Array.from({ length: USERS }, (_, at) => {
     const text = `${encode({ alg: 'ES256', typ: 'JWT' })}.${encode({ sub: `user-${at}`, exp: 4_000_000_000 })}`

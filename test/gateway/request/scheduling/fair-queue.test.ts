@@ -21,8 +21,8 @@ test.each(['API', 'caller'])(
           for (let n = 0; n < connections; n++) add(at)
         const usedMs = parties.map(() => 0)
         for (let turn = 0; turn < 500; turn++) {
-          const { item, charge } = queue.take() ?? expect.unreachable()
-          const { stepMs } = parties[item.party] ?? expect.unreachable()
+          const { item, charge } = queue.take()!
+          const { stepMs } = parties[item.party]!
           usedMs[item.party] = (usedMs[item.party] ?? 0) + stepMs
           add(item.party)
           charge(stepMs)
@@ -39,7 +39,7 @@ test('an API that returns after a long step waits until the others have had as m
   queue.add('long', '', { party: 0, bytes: 1 })
   for (let n = 0; n < 20; n++) queue.add('short', '', { party: 1, bytes: 1 })
   for (let turn = 0; turn < 12; turn++) {
-    const { item, charge } = queue.take() ?? expect.unreachable()
+    const { item, charge } = queue.take()!
     order.push(item.party)
     charge(item.party === 0 ? 10 : 1)
     if (item.party === 0) queue.add('long', '', item)

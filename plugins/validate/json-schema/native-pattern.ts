@@ -54,6 +54,8 @@ function nativeSource({
   readonly source: string
 }): string {
   if (type === 'any') return String.raw`[^\n]`
+  // The engine saves each capture on its stack for each repetition, which a long text would overflow.
+  if (type === 'open' && source === '(') return '(?:'
   return source.replaceAll(/\\(.)/g, (escape, sign: string) =>
     /[a-z]/i.test(sign) ? escape : `\\x${sign.charCodeAt(0).toString(16)}`,
   )

@@ -101,3 +101,12 @@ test.each([
 ])('%s is native: %s', (source, isNative) => {
   expect(nativePattern(source) !== null).toBe(isNative)
 })
+
+test('nested groups do not overflow the stack of the native engine on a long text', () => {
+  const source = `^${'('.repeat(12)}[(a]${')'.repeat(12)}*\\)?$`
+  const text = `${'a('.repeat(500_000)})`
+  expect([text, `${text}?`].map((each) => nativePattern(source)?.regex.test(each))).toEqual([
+    true,
+    false,
+  ])
+})

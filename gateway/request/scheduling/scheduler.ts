@@ -17,6 +17,10 @@ const SLICE_MS = 1
 const PLUGIN_WAIT_MS_MAX = 2_000
 /** Memory of the requests that wait for expensive steps in one worker. Beyond it, the API that holds the most gets 503. @limit Other plugins */
 const PLUGIN_WAITING_BYTES_MAX = 64 * 1_024 * 1_024
+/** The most that one turn adds to the wait of others. A single long step, or a pause of the process, is not their overload. */
+const TURN_WAIT_MS_MAX = PLUGIN_WAIT_MS_MAX / 4
+/** The most that a new request is expected to cause. Tunnels and streams accumulate work for hours, which it will not repeat. */
+const RESERVED_MS_MAX = 100
 /** What a request counts as, besides its body. */
 const REQUEST_BYTES = 8 * 1_024
 /** A step with this many bytes takes about twice as long as one without any. */
@@ -150,7 +154,8 @@ export class Scheduler {
 
   /** Lets a request wait for its turn if the work that it will cause cannot wait. */
   admit(load: RouteLoad, context: RequestContext): StageResult {
-    load.expectedMs += (load.recentMs - load.expectedMs) * LATEST_WEIGHT
+    const averageMs = load.expectedMs + (load.recentMs - load.expectedMs) * LATEST_WEIGHT
+    load.expectedMs = Math.min(averageMs, RESERVED_MS_MAX)
     load.recentMs = 0
     if (load.overdueUntilMs > 0 && load.overdueUntilMs > this.#now()) return WAITED_TOO_LONG
     const reservedMs = load.expectedMs
@@ -242,7 +247,7 @@ export class Scheduler {
       afterMicrotasks(() => {
         const turnMs = this.#now() - startMs + reservedMs
         this.#sliceMs += turnMs
-        this.#workMs += turnMs
+        this.#workMs += Math.min(turnMs, TURN_WAIT_MS_MAX)
         charge(turnMs)
         this.#runNext()
       })
@@ -274,7 +279,9 @@ function isAbandoned({ context: { isOver, status }, isResponse, step }: Waiting)
 
 /** Returns the party whose turns a request uses. All keys of a Consumer share its turns, and so do the addresses of one IPv6 network. */
 export function callerOf({ exchange, identity }: RequestContext): string {
-  return identity?.consumer?.name ?? identity?.key ?? networkText(exchange.clientAddress)
+  // All clients without credentials may be one anonymous Consumer, whose identity has no key.
+  if (identity === null || identity.key === '') return networkText(exchange.clientAddress)
+  return identity.consumer?.name ?? identity.key
 }
 
 /** A tick that a microtask requests runs only when no microtask is left. */

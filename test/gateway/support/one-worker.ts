@@ -128,6 +128,8 @@ export async function startImpatientWorker(
     readonly affinityKey?: AffinityMemory
     /** The clock for plugins, in milliseconds since 1970. */
     readonly epochMs?: () => number
+    /** The clock for durations, in milliseconds. */
+    readonly now?: () => number
     /** Number of rate limit counters. */
     readonly limitCounters?: number
     /** Counts limits with scope `cluster`. */
@@ -152,6 +154,7 @@ export async function startImpatientWorker(
     sealKeys = [],
     affinityKey = makeAffinityMemory(),
     epochMs = Date.now,
+    now = () => performance.now(),
     routeDrainMs = 100,
     files = {},
     limitCounters = 1_024,
@@ -166,7 +169,6 @@ export async function startImpatientWorker(
     http2: http2Mode = 'on',
     ...bounds
   } = patience
-  const now = (): number => performance.now()
   const deadlines = new Deadlines(now)
   const secrets = new Secrets(sealKeys)
   const connections = new Connections(deadlines, guard, secrets)

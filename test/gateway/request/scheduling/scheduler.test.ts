@@ -24,6 +24,9 @@ const whole = (block: Block) => (context: RequestContext) => ({
   whole: (body: Buffer) => block(context) ?? body,
 })
 const inCheck: Plugin = (block) => ({ request: block })
+const inResponseHead: Plugin = (block) => ({
+  responseHead: (_status, _head, context) => block(context),
+})
 const inRequestBody: Plugin = (block) => ({ requestBody: whole(block) })
 const inResponseBody: Plugin = (block) => ({ responseBody: whole(block) })
 
@@ -34,9 +37,7 @@ const PLUGINS: Readonly<Record<string, Plugin>> = {
   }),
   'the request body': inRequestBody,
   'the response body': inResponseBody,
-  'the response head, which cannot wait': (block) => ({
-    responseHead: (_status, _head, context) => block(context),
-  }),
+  'the response head, which cannot wait': inResponseHead,
   'work that it schedules after I/O': (block, { schedule }) => ({
     request: (context) =>
       new Promise(setImmediate).then(() => schedule(context, 0, () => block(context))),
@@ -46,10 +47,13 @@ const PLUGINS: Readonly<Record<string, Plugin>> = {
 async function start(plugin: Plugin, stepMs = 4) {
   /** The API and the caller of each step. */
   const steps: string[] = []
-  const hooks = { stepMs, onStep: (): void => {} }
+  /** `extraMs`: the clock advances by this much in the next step of the API `busy`. */
+  const hooks = { stepMs, extraMs: 0, onStep: (): void => {} }
+  let skippedMs = 0
   const block: Block = ({ route, exchange }) => {
     steps.push(`${route?.api} ${exchange.clientAddress}`)
     Atomics.wait(CELL, 0, 0, hooks.stepMs)
+    if (route?.api === 'busy') [skippedMs, hooks.extraMs] = [skippedMs + hooks.extraMs, 0]
     hooks.onStep()
   }
   const pluginCode = new Map(await loadPluginCode()).set('headers', (_options, _services, site) =>
@@ -60,9 +64,13 @@ async function start(plugin: Plugin, stepMs = 4) {
   )
   const plugins = { headers: { request: { remove: ['X-A'] } } }
   const worker = await startImpatientWorker(
-    { pluginCode },
+    { pluginCode, now: () => performance.now() + skippedMs },
     ...['busy', 'other'].map((name) => api(name, `/${name}`, targets(target.url), { plugins })),
     api('plain', '/plain', targets(target.url)),
+    api('public', '/public', targets(target.url), {
+      plugins: { ...plugins, 'key-auth': {}, authentication: { anonymous: 'guest' } },
+    }),
+    { kind: 'Consumer', name: 'guest', spec: {} },
   )
   onTestFinished(
     async () => void (await Promise.all([worker.stop({ drainMs: 0 }), target.close()])),
@@ -131,15 +139,43 @@ test.each(Object.entries(PLUGINS))(
   },
 )
 
-test('within an API, another caller does not wait for the backlog', async () => {
-  const { open, meanwhile } = await start(inCheck)
-  const [flooder, neighbour] = [await open(), await open('127.0.0.2')]
-  await flooder.flood('/busy', BACKLOG)
-  const [{ waited }] = await Promise.all([
-    meanwhile(() => neighbour.send('/busy')),
-    flooder.flood('/busy', BACKLOG),
+test.each([
+  ['without authentication', '/busy', inCheck],
+  ['with an anonymous Consumer', '/public', inRequestBody],
+])(
+  'within an API %s, another caller does not wait for the backlog',
+  async (_name, path, plugin) => {
+    const { open, meanwhile } = await start(plugin)
+    const [flooder, neighbour] = [await open(), await open('127.0.0.2')]
+    await flooder.flood(path, BACKLOG)
+    const [{ waited }] = await Promise.all([
+      meanwhile(() => neighbour.send(path)),
+      flooder.flood(path, BACKLOG),
+    ])
+    expect(waited).toBeLessThan(BACKLOG / 2)
+  },
+)
+
+test('one very long step does not cause a 503 in another API', async () => {
+  const { open, meanwhile, hooks } = await start(inCheck)
+  const { flood, send } = await open()
+  await Promise.all([flood('/other', BACKLOG), send('/busy')])
+  hooks.extraMs = 3_000
+  const [{ result }, others] = await Promise.all([
+    meanwhile(() => send('/busy')),
+    flood('/other', BACKLOG),
   ])
-  expect(waited).toBeLessThan(BACKLOG / 2)
+  expect(new Set([result, ...others].map(({ status }) => status))).toEqual(new Set([200]))
+})
+
+test('work that has accumulated since the last request does not cause a 503 in an idle worker', async () => {
+  const { open, hooks } = await start(inResponseHead)
+  const { flood, send } = await open()
+  // Like the filter of a tunnel or a stream that has been open for hours.
+  hooks.extraMs = 20_000
+  await send('/busy')
+  const responses = await flood('/busy', 10)
+  expect(new Set(responses.map(({ status }) => status))).toEqual(new Set([200]))
 })
 
 test.each([inCheck, inRequestBody, inResponseBody])(

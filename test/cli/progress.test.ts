@@ -121,6 +121,7 @@ describe('commands that wait', () => {
     lastReportMs: 0,
     quarantined: [],
     failing: [],
+    pluginLoads: [],
     alarms: [],
     labels: {},
     group: 'default',

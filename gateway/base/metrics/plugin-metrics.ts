@@ -16,7 +16,7 @@ const PLUGIN_LABEL_COMBINATIONS_MAX = 256
 
 /** The names of the gateway's own metrics, besides those in COUNTERS. A test compares this with the reference page. */
 export const RESERVED_NAMES =
-  /^((upstream|route|stream|target|config|worker|mirrors)_|(requests|request_duration|counters_full|(un)?delivered_records|unrecorded_requests)_(total|seconds)$)/
+  /^((upstream|route|stream|target|config|worker|plugin|mirrors)_|(requests|request_duration|counters_full|(un)?delivered_records|unrecorded_requests)_(total|seconds)$)/
 
 /** The handles for the metrics of a manifest. */
 export type MetricHandles<Manifest extends PluginManifest> = {

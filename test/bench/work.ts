@@ -4,10 +4,10 @@
 //
 // BENCH_ONLY=PATTERN   the figures to measure, such as `validate|gzip`, `memory` or `beside`
 // BENCH_WORKERS=2      more than one worker, on both cores
-// BENCH_BEFORE=DIR,…   bundles of other versions, from their dist/raftway
-// BENCH_ROUNDS=5 BENCH_SECONDS=2
+// BENCH_BEFORE=DIR,…   bundles of other versions, from their dist/raftway, for costs and memory
+// BENCH_ROUNDS=7 BENCH_SECONDS=1
 import { execFileSync } from 'node:child_process'
-import { existsSync } from 'node:fs'
+import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { env } from 'node:process'
 import { setTimeout as sleep } from 'node:timers/promises'
@@ -27,9 +27,12 @@ import {
 } from './work/servers.ts'
 
 const ROOT = join(import.meta.dirname, '../..')
-const ROUNDS = Number(env['BENCH_ROUNDS'] ?? 5)
-const SECONDS = Number(env['BENCH_SECONDS'] ?? 2)
-const WARM_SECONDS = 4
+const ROUNDS = Number(env['BENCH_ROUNDS'] ?? 7)
+const SECONDS = Number(env['BENCH_SECONDS'] ?? 1)
+const WARM_SECONDS = 8
+/** A saturated API takes up to a second to respond, so shorter rounds would count too few responses. */
+const SATURATED_SECONDS = 3
+const SATURATED_ROUNDS = 3
 const PLAIN_PER_SECOND = 100
 
 type Start = () => Promise<BenchServer>
@@ -65,7 +68,7 @@ export async function run(): Promise<void> {
       )
     if (isWanted('memory')) await measureMemory(gateways, site)
     const scenes = SATURATING.filter(({ figure }) => isWanted(`beside ${figure}`))
-    if (scenes.length > 0) await measureFairness(scenes, gateways, site)
+    if (scenes.length > 0) await measureFairness(scenes, gateways.slice(0, 1), site)
   } finally {
     await site.target.close()
   }
@@ -77,6 +80,7 @@ async function measureCost(scene: Scene, starts: readonly Start[], site: Site): 
   for (const start of starts) {
     const server = stack.adopt(await start(), (each) => each.close())
     await checkWork(scene, server, site)
+    if (scene.tokens === 'seen') await sendEachToken(server, site)
     await load(scene, server, site, { seconds: WARM_SECONDS })
     servers.push({ server, cpuUs: [] })
   }
@@ -92,6 +96,20 @@ async function measureCost(scene: Scene, starts: readonly Start[], site: Site): 
     'Us',
     servers.map(({ server, cpuUs }) => [server.name, percentile(cpuUs, 0.5)]),
   )
+}
+
+/** A token is valid for many requests, so a gateway that has run for a while has seen most of them. */
+async function sendEachToken(server: BenchServer, site: Site): Promise<void> {
+  const pool = new Pool(`http://127.0.0.1:${server.port}`)
+  const tokens = readFileSync(join(site.dir, 'tokens'), 'latin1').split('\n').values()
+  const send = async (): Promise<void> => {
+    for (const authorization of tokens)
+      await (
+        await pool.request({ method: 'GET', path: '/jwt/100', headers: { authorization } })
+      ).body.dump()
+  }
+  await Promise.all(Array.from({ length: 16 }, send))
+  await pool.close()
 }
 
 async function measureMemory(starts: readonly Start[], site: Site): Promise<void> {
@@ -142,13 +160,14 @@ async function measureNeighbour(
   await using stack = new AsyncDisposableStack()
   const server = stack.adopt(await start(), (each) => each.close())
   const pool = stack.adopt(new Pool(`http://127.0.0.1:${server.port}`), (each) => each.destroy())
-  const saturate = (seconds = SECONDS) => load(scene, server, site, { seconds, connections: 32 })
+  const saturate = (seconds = SATURATED_SECONDS) =>
+    load(scene, server, site, { seconds, connections: 32 })
   await checkWork(scene, server, site)
   await Promise.all([saturate(WARM_SECONDS), callPlain(pool, WARM_SECONDS)])
   const [kept, perSecond, times]: [number[], number[], (number | null)[]] = [[], [], []]
-  for (let round = 0; round < ROUNDS; round++) {
+  for (let round = 0; round < SATURATED_ROUNDS; round++) {
     const alone = await saturate()
-    const [beside, plain] = await Promise.all([saturate(), callPlain(pool, SECONDS)])
+    const [beside, plain] = await Promise.all([saturate(), callPlain(pool, SATURATED_SECONDS)])
     kept.push(beside.perSecond / alone.perSecond)
     perSecond.push(beside.perSecond)
     times.push(...plain)
@@ -188,9 +207,9 @@ async function load(
   site: Site,
   { seconds = SECONDS, connections = 16 } = {},
 ): Promise<Answered> {
-  const { body, hasToken, headers = {}, path, protocol = 'http' } = scene
+  const { body, tokens, headers = {}, path, protocol = 'http' } = scene
   const isHttp2 = protocol === 'h2'
-  const listed = hasToken && { listed: { name: 'Authorization', file: join(site.dir, 'tokens') } }
+  const listed = tokens && { listed: { name: 'Authorization', file: join(site.dir, 'tokens') } }
   const answered = await apply(
     {
       protocol,
@@ -216,14 +235,14 @@ async function load(
 
 /** Throws unless the server does the work of the scene. */
 async function checkWork(
-  { body, figure, hasToken, headers, path, proof, wrong }: Scene,
+  { body, figure, tokens, headers, path, proof, wrong }: Scene,
   server: BenchServer,
   site: Site,
 ): Promise<void> {
   const url = `http://127.0.0.1:${server.port}${path}`
   const request = {
     ...(body !== '' && { method: 'POST', body }),
-    headers: { ...headers, ...(hasToken && { Authorization: site.authorization }) },
+    headers: { ...headers, ...(tokens && { Authorization: site.authorization }) },
   }
   const response = await fetch(url, request)
   const isDone = response.ok && proof?.(await response.text(), response.headers) !== false

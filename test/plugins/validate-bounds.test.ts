@@ -38,7 +38,11 @@ function schemas<T>(count: number, make: (at: number) => T): T[] {
 }
 
 /** Sends a body, and measures from its last byte on, because the client shares this thread and is busy with the earlier bytes. */
-async function holdOf({ worker }: PluginBench, body: string): Promise<number> {
+async function holdOf(
+  { worker }: PluginBench,
+  body: string,
+  statuses: Set<string>,
+): Promise<number> {
   const bytes = Buffer.from(body)
   const socket = await openRaw(worker.port)
   socket.write(
@@ -49,7 +53,7 @@ async function holdOf({ worker }: PluginBench, body: string): Promise<number> {
   return longestTurnMs(async () => {
     const answer = readToEnd(socket)
     socket.write(bytes.subarray(-1))
-    expect(await answer).toMatch(/^HTTP\/1.1 (200|400|413) /)
+    statuses.add((await answer).slice(9, 12))
   })
 }
 
@@ -146,7 +150,25 @@ const CASES: readonly Case[] = [
   ],
 ]
 
-test.each(CASES)('%s', async (_, body, text) => {
+/** 400: the body is not valid. 413: checking it would exceed a bound. */
+const REFUSED: Readonly<Record<string, number>> = {
+  'many empty objects': 413,
+  'many levels': 413,
+  'many lists of many levels': 413,
+  'one long text': 400,
+  'many values': 400,
+  'recursion that doubles': 413,
+  'names with a pattern': 400,
+  'many patterns of names': 413,
+  'unevaluated properties': 413,
+  'an expression with many states': 400,
+  'an expression with many states, and a long text': 413,
+  'many lengths': 413,
+}
+
+test.each(CASES)('%s', async (name, body, text) => {
   const bench = await pluginBench({ validate: { body } })
-  expect(await leastMs(HOLD_MS_MAX, () => holdOf(bench, text))).toBeLessThan(HOLD_MS_MAX)
+  const statuses = new Set<string>()
+  expect(await leastMs(HOLD_MS_MAX, () => holdOf(bench, text, statuses))).toBeLessThan(HOLD_MS_MAX)
+  expect([...statuses]).toEqual([String(REFUSED[name] ?? 200)])
 })

@@ -13,6 +13,7 @@ import type {
 import { assert } from '../../../shared/assert.ts'
 import { callBegan, callEnded } from '../../upstream/target-state.ts'
 import { callWithSecrets } from './call-with-secrets.ts'
+import { isTargetsFault } from './upstream-replies.ts'
 
 /** A request that a plugin sends to an upstream. It is not retried, recorded or counted in the route's metrics. */
 export type Subrequest = {
@@ -141,7 +142,7 @@ class Call implements UpstreamHandler {
 
   onError(failure: UpstreamFailure): void {
     this.#dependencies.upstreams.noteFailure(this.#live, this.#target, failure)
-    this.#judge(false)
+    if (isTargetsFault(failure)) this.#judge(false)
     this.#end({ failure: failure.code })
   }
 

@@ -4,6 +4,8 @@
 export const SCRIPT_MEMORY_BYTES_MAX = 16 * 1_024 * 1_024
 /** CPU time of one call. A wall-clock limit would abort well-behaved scripts on a busy machine. */
 export const SCRIPT_CPU_MS_MAX = 100
+/** Extra CPU time that the calls of a new thread share. V8 compiles the engine as it runs: a first call with 100 KB takes 86 ms, later ones 13. */
+export const WARM_UP_MS = 100
 export const OUT_OF_TIME = `it took more than ${SCRIPT_CPU_MS_MAX} ms of CPU time`
 /** A script that uses more is temporarily moved to the thread for slow scripts, so that it does not delay others. */
 export const SLOW_SCRIPT_CPU_MS = 20

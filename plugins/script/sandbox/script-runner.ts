@@ -4,7 +4,13 @@ import { FairQueue } from '../../../gateway/plugin.ts'
 import { BoundedMap } from '../../../shared/bounded-map.ts'
 import { describeError } from '../../../shared/errors.ts'
 import { entryFile } from '../../../shared/process/entry-file.ts'
-import { OUT_OF_TIME, SCRIPT_CPU_MS_MAX, SCRIPTS_BATCH_MS, SLOW_SCRIPT_CPU_MS } from './bounds.ts'
+import {
+  OUT_OF_TIME,
+  SCRIPT_CPU_MS_MAX,
+  SCRIPTS_BATCH_MS,
+  SLOW_SCRIPT_CPU_MS,
+  WARM_UP_MS,
+} from './bounds.ts'
 import {
   estimateMs,
   RUNNING,
@@ -86,7 +92,7 @@ type Compiling = {
 
 const LOOK_MS = 50
 /** The engine's builtins do not check the clock. If a run exceeds this CPU time, its thread is terminated. */
-const STUCK_MS = 2 * SCRIPT_CPU_MS_MAX
+const STUCK_MS = 1.5 * SCRIPT_CPU_MS_MAX + WARM_UP_MS
 const LOSSES_MAX = 3
 /** A run with this many bytes takes about twice as long as one without any. */
 const OVERHEAD_BYTES = 512

@@ -9,6 +9,7 @@ import {
   SCRIPT_WAITING_BYTES_MAX,
   SCRIPTS_BATCH_MS,
   SCRIPTS_WAITING_BYTES_MAX,
+  WARM_UP_MS,
 } from './bounds.ts'
 import { CallHost } from './call-host.ts'
 import type { Image } from './image.ts'
@@ -62,6 +63,7 @@ const queue: ToScripts[] = []
 /** Queued calls that go back to the owner without running. */
 const returned = new WeakSet<ToScripts>()
 let isBusy = false
+let warmUpLeftMs = WARM_UP_MS
 let outbox: Report = { messages: [], turns: [] }
 const sandboxes: Partial<Record<Flavor, Sandbox>> = { plain: await Sandbox.open('plain') }
 
@@ -194,13 +196,16 @@ function go(
   run: (run: Omit<Run, 'input' | 'body'>) => Outcome,
 ): TurnTime {
   const [startMs, beforeBytes] = [performance.now(), sandbox.memoryBytes]
-  const outcome = running(call, () => run({ image, host: host.answer, cpuMs: leftMs }))
+  const outcome = running(call, () =>
+    run({ image, host: host.answer, cpuMs: leftMs + warmUpLeftMs }),
+  )
   const usedMs = sandbox.runCpuMs
+  warmUpLeftMs = Math.max(0, warmUpLeftMs - Math.max(0, usedMs - leftMs))
   const time = [usedMs, performance.now() - startMs] as const
   const renewalMs = sandbox.memoryBytes - beforeBytes > LARGE_BYTES ? RENEWAL_MS : 0
   const spentMs = SCRIPT_CPU_MS_MAX - leftMs + usedMs + renewalMs
   if (outcome.type === 'waiting' && host.openFetches > 0 && hasRoom(given.script, outcome.image)) {
-    waiting.set(call, { given, image: outcome.image, host, cpuMs: leftMs - usedMs })
+    waiting.set(call, { given, image: outcome.image, host, cpuMs: Math.max(0, leftMs - usedMs) })
     return time
   }
   const opened = resultOf(outcome, given, host)

@@ -101,7 +101,8 @@ export type Scene = Pick<Load, 'body' | 'headers'> & {
   readonly path: string
   readonly peer: 'nginx' | 'haproxy' | null
   readonly protocol?: 'h2'
-  readonly hasToken?: true
+  /** Each request has one of 100,000 tokens. `seen`: the server has received each of them before. */
+  readonly tokens?: 'new' | 'seen'
   readonly proof?: (text: string, headers: Headers) => boolean
   readonly wrong?: RequestInit
 }
@@ -123,7 +124,7 @@ const get = (figure: string, path: string, more: Partial<Scene> = {}): Scene => 
 })
 /** Lua only parses the body, so a malformed one is refused everywhere. */
 const MALFORMED = { wrong: { body: SMALL.slice(1) } }
-const FORGED = { hasToken: true, wrong: { headers: { Authorization: 'Bearer a.b.c' } } } as const
+const FORGED = { tokens: 'seen', wrong: { headers: { Authorization: 'Bearer a.b.c' } } } as const
 /** The target responds with the header X-Tenant and the length of the body. */
 const changedFrom = (body: string) => ({
   proof: (text: string) => ![0, body.length].includes(Number(text)),
@@ -141,6 +142,11 @@ export const COSTS: readonly Scene[] = [
   post('script that edits a 10 KB body', 'script', SMALL, changedFrom(SMALL)),
   get('compress, gzip, 10 KB', '/compress/small.json', GZIP),
   get('ES256 jwt and a limit, 100,000 users', '/jwt/100', { ...FORGED, peer: 'haproxy' }),
+  get('ES256 jwt and a limit, mostly new tokens', '/jwt/100', {
+    ...FORGED,
+    tokens: 'new',
+    peer: 'haproxy',
+  }),
   post('jwt, a limit and validate, 10 KB', 'guarded', SMALL, { ...FORGED, peer: null }),
   get('plain GET, 100 B', '/plain/100'),
   get('plain GET, 10 KB', '/plain/small.json'),

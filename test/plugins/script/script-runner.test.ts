@@ -1,4 +1,5 @@
 import { afterEach, expect, test } from 'vitest'
+import { SCRIPT_CPU_MS_MAX, WARM_UP_MS } from '../../../plugins/script/sandbox/bounds.ts'
 import { ScriptRunner, type CallResult } from '../../../plugins/script/sandbox/script-runner.ts'
 
 const runners: ScriptRunner[] = []
@@ -38,4 +39,13 @@ test('other scripts wait for one call of a slow script, not for all that came at
   const { type } = await call(runner, 2, '')
   expect([type, ended.length]).toEqual(['done', 1])
   await Promise.all(slow)
+})
+
+test('the time in which a new engine warms up does not count against a call, but only once', async () => {
+  const runner = start(null)
+  const spin = `const end = Date.now() + ${SCRIPT_CPU_MS_MAX + WARM_UP_MS / 2}; while (Date.now() < end) {}`
+  expect(await call(runner, 1, spin)).toMatchObject({ type: 'done' })
+  await call(runner, 2, 'while (true) {}')
+  const { type, cpuMs } = await call(runner, 2, 'while (true) {}')
+  expect([type, cpuMs < SCRIPT_CPU_MS_MAX + WARM_UP_MS / 2]).toEqual(['failed', true])
 })

@@ -147,7 +147,11 @@ export const COSTS: readonly Scene[] = [
     tokens: 'new',
     peer: 'haproxy',
   }),
-  post('jwt, a limit and validate, 10 KB', 'guarded', SMALL, { ...FORGED, peer: null }),
+  post('jwt, a limit and validate, 10 KB', 'guarded', SMALL, {
+    ...FORGED,
+    tokens: 'new',
+    peer: null,
+  }),
   get('plain GET, 100 B', '/plain/100'),
   get('plain GET, 10 KB', '/plain/small.json'),
   post('plain POST, 10 KB', 'plain', SMALL),

@@ -9,7 +9,7 @@ import { dirname, join } from 'node:path'
 import { fileURLToPath, pathToFileURL } from 'node:url'
 
 const root = dirname(dirname(fileURLToPath(import.meta.url)))
-const source = join(root, 'cli', 'main.ts')
+const source = join(root, 'bin', 'main.ts')
 const program = existsSync(source) ? source : join(root, 'dist', 'raftway', 'main.js')
 
 if (isNewEnough(process.versions.node)) {

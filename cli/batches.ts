@@ -1,10 +1,10 @@
-import { API_BODY_BYTES_MAX, OPERATIONS_PER_TRANSACTION_MAX } from '../shared/limits.ts'
-import { KIND_NAMES, type Kind } from '../shared/definitions/kinds.ts'
-import { parseDefinition } from '../shared/definitions/parse.ts'
-import { definitionKey } from '../shared/changes.ts'
+import { API_BODY_BYTES_MAX, OPERATIONS_PER_TRANSACTION_MAX } from '#shared/limits.ts'
+import { KIND_NAMES, type Kind } from '#shared/definitions/kinds.ts'
+import { parseDefinition } from '#shared/definitions/parse.ts'
+import { definitionKey } from '#shared/changes.ts'
 import { compileLoaded } from './documents/load-definitions.ts'
-import type { PlacedDefinition } from '../shared/documents/placed-definitions.ts'
-import type { Comparable } from '../shared/text/comparable.ts'
+import type { PlacedDefinition } from '#shared/documents/placed-definitions.ts'
+import type { Comparable } from '#shared/text/comparable.ts'
 
 /** One operation of a transaction, as it is sent. */
 export type WrittenOperation =

@@ -1,7 +1,7 @@
-import type { ArgumentsOf, OptionSpecs, Terminal } from '../shared/command/command.ts'
-import type { Contract, ResponseOf } from '../shared/api/contract.ts'
+import type { ArgumentsOf, OptionSpecs, Terminal } from '#shared/command/command.ts'
+import type { Contract, ResponseOf } from '#shared/api/contract.ts'
 import { ControlClient, type CallInput } from './client.ts'
-import { UsageError } from '../shared/command/failures.ts'
+import { UsageError } from '#shared/command/failures.ts'
 import {
   DEFAULT_CONTEXT,
   findContext,

@@ -8,15 +8,15 @@ import {
   type InputOf,
   type ResponseOf,
   methodAndPath,
-} from '../shared/api/contract.ts'
-import { describeError, type Issue } from '../shared/errors.ts'
-import { tlsMismatch } from '../shared/net/tls-mismatch.ts'
-import { CLIENT_RETRY_MS, CLIENT_ROUNDS_MAX } from '../shared/limits.ts'
-import { WATCH_FORMAT_HEADER, watchFormatIssue } from '../shared/protocols/watch-format.ts'
+} from '#shared/api/contract.ts'
+import { describeError, type Issue } from '#shared/errors.ts'
+import { tlsMismatch } from '#shared/net/tls-mismatch.ts'
+import { CLIENT_RETRY_MS, CLIENT_ROUNDS_MAX } from '#shared/limits.ts'
+import { WATCH_FORMAT_HEADER, watchFormatIssue } from '#shared/protocols/watch-format.ts'
 import { CLIENT_CONNECT_MS, Connections, Silence } from './connections.ts'
-import { EXIT } from '../shared/command/exit-codes.ts'
-import { ApiProblem, CommandFailure } from '../shared/command/failures.ts'
-import type { Terminal } from '../shared/command/command.ts'
+import { EXIT } from '#shared/command/exit-codes.ts'
+import { ApiProblem, CommandFailure } from '#shared/command/failures.ts'
+import type { Terminal } from '#shared/command/command.ts'
 
 /** After this time without a response, check whether the node is alive, provided that there is another one to try. */
 const CLIENT_DOUBT_MS = 1_000
@@ -178,7 +178,7 @@ export class ControlClient {
    * revision.
    */
   async openWatch(from: number | null, signal: AbortSignal): Promise<AsyncIterable<Uint8Array>> {
-    const { CONFIG } = await import('../shared/api/config.ts')
+    const { CONFIG } = await import('#shared/api/config.ts')
     const call = callOf(CONFIG.watch, { query: { from: from ?? undefined } })
     const answer = await this.#request(call, CLIENT_REQUEST_MS, signal)
     if (answer.statusCode !== 200) throw problemOf(statusOf(answer), await this.#read(answer))

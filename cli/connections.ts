@@ -1,5 +1,5 @@
 import type * as Http from 'node:http'
-import { connectWithin } from '../shared/net/connect-within.ts'
+import { connectWithin } from '#shared/net/connect-within.ts'
 
 export const CLIENT_CONNECT_MS = 2_000
 /** How long an unused connection is kept. Nodes keep it longer. */

@@ -1,5 +1,5 @@
-import type { Refounded, Survivor } from '../control-plane/offline.ts'
-import type { Terminal } from '../shared/command/command.ts'
+import type { Refounded, Survivor } from '#control-plane/offline.ts'
+import type { Terminal } from '#shared/command/command.ts'
 
 /** The text that a user must type to confirm. */
 export const CONFIRMATION = 'force new cluster'

@@ -1,13 +1,13 @@
-import type { ResponseOf } from '../shared/api/contract.ts'
-import type { Rollout, WriteContract, WrittenMany } from '../shared/api/common.ts'
-import { getOrCreate } from '../shared/get-or-create.ts'
-import { WAIT_APPLIED_MS_MAX } from '../shared/limits.ts'
+import type { ResponseOf } from '#shared/api/contract.ts'
+import type { Rollout, WriteContract, WrittenMany } from '#shared/api/common.ts'
+import { getOrCreate } from '#shared/get-or-create.ts'
+import { WAIT_APPLIED_MS_MAX } from '#shared/limits.ts'
 import type { ControlClient, CallInput } from './client.ts'
-import type { ArgumentsOf, OptionSpecs, Terminal } from '../shared/command/command.ts'
+import type { ArgumentsOf, OptionSpecs, Terminal } from '#shared/command/command.ts'
 import { withClient, CONTROL_OPTION, type ClientArguments } from './client-options.ts'
-import { EXIT, type ExitCode } from '../shared/command/exit-codes.ts'
-import { UsageError } from '../shared/command/failures.ts'
-import { printable, OUTPUT_OPTION, printResult } from '../shared/command/output.ts'
+import { EXIT, type ExitCode } from '#shared/command/exit-codes.ts'
+import { UsageError } from '#shared/command/failures.ts'
+import { printable, OUTPUT_OPTION, printResult } from '#shared/command/output.ts'
 
 const STOPPED_NAMED_MAX = 20
 
@@ -113,7 +113,7 @@ export function reportRollout(rollout: Rollout | undefined, terminal: Terminal):
 /** Describes how many gateways have the change, and which do not. */
 async function lookAtGateways(client: ControlClient): Promise<string> {
   // Loaded only here, so that commands that do not wait start faster.
-  const { GATEWAYS } = await import('../shared/api/gateways.ts')
+  const { GATEWAYS } = await import('#shared/api/gateways.ts')
   const { items } = await client.call(GATEWAYS.listGateways)
   const connected = items.filter((gateway) => gateway.connected)
   const behind = connected.filter(

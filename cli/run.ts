@@ -1,13 +1,13 @@
-import { describeError, isRaftwayError } from '../shared/errors.ts'
+import { describeError, isRaftwayError } from '#shared/errors.ts'
 import { groupsOf, helpPath, loadCommands, type CommandTree } from './parse/command-tree.ts'
-import type { Command, Terminal } from '../shared/command/command.ts'
-import { EXIT, exitCodeOf, type ExitCode } from '../shared/command/exit-codes.ts'
-import { ApiProblem, CommandFailure, InvalidInput, UsageError } from '../shared/command/failures.ts'
+import type { Command, Terminal } from '#shared/command/command.ts'
+import { EXIT, exitCodeOf, type ExitCode } from '#shared/command/exit-codes.ts'
+import { ApiProblem, CommandFailure, InvalidInput, UsageError } from '#shared/command/failures.ts'
 import { withoutOverruled } from './contexts/precedence.ts'
 import { usePlugins } from './parse/plugins-option.ts'
 import { readPlainLine } from './parse/plain-line.ts'
 import { exitCodeOfEnd } from './start/run-until-stopped.ts'
-import { VERSION } from '../shared/version.ts'
+import { VERSION } from '#shared/version.ts'
 
 /** Used by the scripts of `raftway completion`. */
 const COMPLETE = '--get-completions'

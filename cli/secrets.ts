@@ -1,14 +1,14 @@
-import { hashPathsOf, kindOf, secretPathsOf } from '../shared/definitions/kinds.ts'
+import { hashPathsOf, kindOf, secretPathsOf } from '#shared/definitions/kinds.ts'
 import {
   fingerprintOf,
   isRedacted,
   isSealed,
   mapSecrets,
   type SecretPath,
-} from '../shared/definitions/secrets/secret-values.ts'
-import { withStoredAccess } from '../shared/definitions/consumers/consumer-access.ts'
-import { definitionKey } from '../shared/changes.ts'
-import type { Comparable } from '../shared/text/comparable.ts'
+} from '#shared/definitions/secrets/secret-values.ts'
+import { withStoredAccess } from '#shared/definitions/consumers/consumer-access.ts'
+import { definitionKey } from '#shared/changes.ts'
+import type { Comparable } from '#shared/text/comparable.ts'
 
 /** Shown for a secret that the cluster does not have yet. */
 const NEW_SECRET = { redacted: 'a new value' }

@@ -1,8 +1,8 @@
-import { isLeftAlone, kindOf, type Kind } from '../shared/definitions/kinds.ts'
-import type { ArgumentsOf, OptionSpecs } from '../shared/command/command.ts'
+import { isLeftAlone, kindOf, type Kind } from '#shared/definitions/kinds.ts'
+import type { ArgumentsOf, OptionSpecs } from '#shared/command/command.ts'
 import { readKind } from './parse/kind-argument.ts'
-import type { Comparable } from '../shared/text/comparable.ts'
-import { hasManager } from '../shared/definitions/managed-by.ts'
+import type { Comparable } from '#shared/text/comparable.ts'
+import { hasManager } from '#shared/definitions/managed-by.ts'
 
 /** Options that select definitions. */
 export const SELECTION_OPTIONS = {

@@ -1,9 +1,9 @@
 import { readFile } from 'node:fs/promises'
-import { fetchAuthority } from '../shared/net/pinned-authority.ts'
-import { describeError, describeFileError, isRaftwayError } from '../shared/errors.ts'
-import { parseToken } from '../shared/callers/token-text.ts'
-import { EXIT } from '../shared/command/exit-codes.ts'
-import { ApiProblem, CommandFailure, UsageError } from '../shared/command/failures.ts'
+import { fetchAuthority } from '#shared/net/pinned-authority.ts'
+import { describeError, describeFileError, isRaftwayError } from '#shared/errors.ts'
+import { parseToken } from '#shared/callers/token-text.ts'
+import { EXIT } from '#shared/command/exit-codes.ts'
+import { ApiProblem, CommandFailure, UsageError } from '#shared/command/failures.ts'
 
 /**
  * Returns trusted authorities for https as PEM: from the file of `--ca`, or the cluster authority that matches the

@@ -1,7 +1,7 @@
-import type { Gateway } from '../shared/api/gateways.ts'
-import type { Terminal } from '../shared/command/command.ts'
-import type { DefinitionInput } from '../shared/definitions/kinds.ts'
-import { DEFAULT_GROUP, hasGroup } from '../shared/groups.ts'
+import type { Gateway } from '#shared/api/gateways.ts'
+import type { Terminal } from '#shared/command/command.ts'
+import type { DefinitionInput } from '#shared/definitions/kinds.ts'
+import { DEFAULT_GROUP, hasGroup } from '#shared/groups.ts'
 import type { ControlClient } from './client.ts'
 
 /** Definitions that get their own warning. The rest are counted. */
@@ -13,7 +13,7 @@ export async function warnOfUnserved(
   definitions: readonly DefinitionInput[],
 ): Promise<void> {
   if (!definitions.some((each) => groupsToServe(each) !== null)) return
-  const { GATEWAYS } = await import('../shared/api/gateways.ts')
+  const { GATEWAYS } = await import('#shared/api/gateways.ts')
   const list = await client.call(GATEWAYS.listGateways).catch(() => null)
   const unserved = list === null ? [] : findUnserved(definitions, list.items)
   for (const { problem, remedy } of unserved.slice(0, WARNINGS_MAX))

@@ -9,7 +9,7 @@ import { promisify } from 'node:util'
 import { brotliCompress, constants, gzip } from 'node:zlib'
 
 /** Everything that the console may import. The lockfile covers the libraries. */
-const SOURCES = ['console', 'shared', 'plugins', 'extensions', 'package.json', 'package-lock.json']
+const SOURCES = ['bin', 'console', 'shared', 'extensions', 'package.json', 'package-lock.json']
 /** Holds the hash of the sources from which the other files were built. */
 const HASH_FILE = 'sources.sha256'
 const MANIFEST = /extensions[\\/][\w-]+[\\/]manifest\.ts$/
@@ -82,7 +82,9 @@ function viteOptions(dir) {
       modulePreload: { polyfill: false },
       chunkSizeWarningLimit: 1_000,
       // The manifests of extensions load code for nodes and commands, which browsers never run.
-      rolldownOptions: { external: (_id, importer = '') => MANIFEST.test(importer) },
+      rolldownOptions: {
+        external: (id, importer = '') => MANIFEST.test(importer) && id.startsWith('./'),
+      },
     },
     worker: { format: 'es' },
   }

@@ -10,7 +10,7 @@ import {
   Users,
   Waypoints,
 } from 'lucide-preact'
-import { EXTENSIONS, type Page } from './shell/extensions.tsx'
+import { listExtensions, type Page } from './shell/extensions.tsx'
 import { href } from './shell/router.ts'
 
 /** The pages, in the order of the menu. */
@@ -70,7 +70,7 @@ export const PAGES: readonly Page[] = [
     docs: 'concepts',
     load: async () => (await import('./definitions/definitions-page.tsx')).DefinitionsPage,
   },
-  ...EXTENSIONS.flatMap(({ pages = [] }) => pages),
+  ...listExtensions().flatMap(({ pages = [] }) => pages),
   {
     path: 'history',
     title: 'History',

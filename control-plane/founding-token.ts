@@ -1,5 +1,5 @@
 import { randomBytes } from 'node:crypto'
-import { formatToken, TOKEN_SECRET_BYTES } from '../shared/callers/token-text.ts'
+import { formatToken, TOKEN_SECRET_BYTES } from '#shared/callers/token-text.ts'
 import { openAuthority } from './cluster/authority.ts'
 
 /**

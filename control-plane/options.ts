@@ -1,12 +1,12 @@
-import * as extensions from '../extensions/list.ts'
-import { DENY_TARGETS_OPTION } from '../shared/addresses/denied-targets.ts'
-import { isHostPattern } from '../shared/addresses/own-hosts.ts'
-import { NAME_PATTERN } from '../shared/definitions/common.ts'
-import type { SealKeys } from '../shared/definitions/secrets/seal.ts'
-import type { Issue } from '../shared/errors.ts'
+import { registered } from '#shared/registry.ts'
+import { DENY_TARGETS_OPTION } from '#shared/addresses/denied-targets.ts'
+import { isHostPattern } from '#shared/addresses/own-hosts.ts'
+import { NAME_PATTERN } from '#shared/definitions/common.ts'
+import type { SealKeys } from '#shared/definitions/secrets/seal.ts'
+import type { Issue } from '#shared/errors.ts'
 import { ELECTION_MS_DEFAULT, GATEWAY_FORGOTTEN_MS, MEMBERS_MAX } from './limits.ts'
-import { OWN_HOSTS_MAX } from '../shared/limits.ts'
-import type { Logger } from '../shared/logger.ts'
+import { OWN_HOSTS_MAX } from '#shared/limits.ts'
+import type { Logger } from '#shared/logger.ts'
 import {
   brokenRules,
   hostPortText,
@@ -18,7 +18,7 @@ import {
   type OptionsOf,
   type OptionTable,
   type SettingsOf,
-} from '../shared/process/options.ts'
+} from '#shared/process/options.ts'
 import type { ApiBounds } from './api/bounds.ts'
 import type { OpenIdOptions } from './ports.ts'
 import { isS3Address, parseS3Address } from './storage/backup/s3-address.ts'
@@ -282,24 +282,30 @@ const OWN_OPTIONS = {
   },
 } as const satisfies OptionTable
 
-const EXTENSIONS: readonly {
-  readonly name: string
-  readonly nodeOptions?: () => Promise<OptionTable>
-}[] = Object.values(extensions)
+/** The table of `nodeOptions` of each extension, by its name. The extension adds it with `declare module`. */
+export interface NodeOptionTables {}
 
-const extensionOptions: object = Object.fromEntries(
+declare module '#shared/extension.ts' {
+  interface Extension {
+    /** Options of `raftway server start`. Add the type of the table to the interface `NodeOptionTables`. */
+    readonly nodeOptions?: () => Promise<OptionTable>
+  }
+}
+
+const extensionOptions = Object.fromEntries(
   await Promise.all(
-    EXTENSIONS.map(async ({ name, nodeOptions }) => [name, (await nodeOptions?.()) ?? {}]),
+    registered().extensions.map(async ({ name, nodeOptions }) => [
+      name,
+      (await nodeOptions?.()) ?? {},
+    ]),
   ),
-)
+) as { readonly [Name in keyof NodeOptionTables]: NodeOptionTables[Name] } // Each extension has declared its own.
 
 /** The options of a node. Those of an extension are nested under its name. */
 export const NODE_OPTIONS = { ...OWN_OPTIONS, ...extensionOptions }
 
 /** Options of one node, from the command line or a test. Times are in milliseconds. Port 0 lets the system choose. */
-export type ServerOptions = OptionsOf<typeof OWN_OPTIONS> & {
-  readonly [Name in keyof typeof extensions]?: unknown
-} & {
+export type ServerOptions = OptionsOf<typeof NODE_OPTIONS> & {
   readonly logger: Logger
   /** Keys that encrypt secrets in definitions. Without them, definitions with secrets are refused. */
   readonly sealKeys?: SealKeys
@@ -316,7 +322,7 @@ export type ServerOptions = OptionsOf<typeof OWN_OPTIONS> & {
 }
 
 /** The validated options, with defaults. `openId` is null if users log in with tokens only. */
-export type CheckedServerOptions = Omit<SettingsOf<typeof OWN_OPTIONS>, 'openId'> & {
+export type CheckedServerOptions = Omit<SettingsOf<typeof NODE_OPTIONS>, 'openId'> & {
   readonly openId: OpenIdOptions | null
 }
 

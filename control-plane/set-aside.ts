@@ -1,7 +1,7 @@
 import { mkdir, readdir, rename, rm, stat } from 'node:fs/promises'
 import { basename, join } from 'node:path'
-import type { Logger } from '../shared/logger.ts'
-import { ifExists, syncDirectory } from '../shared/process/files.ts'
+import type { Logger } from '#shared/logger.ts'
+import { ifExists, syncDirectory } from '#shared/process/files.ts'
 import { CARD } from './cluster/member-card.ts'
 
 /** Copies of each kind that a data directory keeps. */

@@ -1,5 +1,4 @@
-// Every extension, one line each. The rest of the code reaches extensions only through this file.
-// "Add an extension" in CONTRIBUTING.md describes the hooks of a manifest.
+// Every extension, one line each. Only `bin/` imports this file.
 export { acme } from './acme/manifest.ts'
 export { analytics } from './analytics/manifest.ts'
 export { importers } from './importers/manifest.ts'

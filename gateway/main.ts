@@ -1,6 +1,6 @@
 import { pino } from 'pino'
-import { SETTLE_AGAIN_MS, settleHeap } from '../shared/process/settle-heap.ts'
-import type { Logger } from '../shared/logger.ts'
+import { SETTLE_AGAIN_MS, settleHeap } from '#shared/process/settle-heap.ts'
+import type { Logger } from '#shared/logger.ts'
 import { readGatewayOptions, type GatewayOptions } from './process/options.ts'
 import { Supervisor, type GatewayPorts } from './process/supervisor.ts'
 import type { Handover, Inheritance } from './process/handover.ts'

@@ -123,7 +123,7 @@ export { RequestSecrets, secretsOf } from './callers/secrets/request-secrets.ts'
 export { Authorities, clientFactsOf } from './downstream/tls/authorities.ts'
 export type { AffinityMemory } from './base/affinity-key.ts'
 export { nameOfText } from './base/definition-text.ts'
-export { AUTHENTICATION, AUTHENTICATORS } from '../plugins/list.ts'
+export { AUTHENTICATION, AUTHENTICATORS } from '#shared/plugins/catalog.ts'
 
 // Counters, limits and quotas
 export type { CounterMemory } from './callers/limits/counter-memory.ts'

@@ -1,4 +1,4 @@
-import * as extensions from '../extensions/list.ts'
+import { registered } from './registry.ts'
 import type { ErrorCode } from './errors.ts'
 
 /** Events of requests, each with the error codes that trigger it. */
@@ -34,17 +34,8 @@ export const COUNTERS_EVENT = 'counters-full'
 /** A share of a quota is used up. Nodes send this event, because they keep the counts. */
 export const QUOTA_EVENT = 'quota'
 
-type WithEvents = { readonly historyEvents: readonly string[] }
-type ExtensionEvent = Extract<
-  (typeof extensions)[keyof typeof extensions],
-  WithEvents
->['historyEvents'][number]
-
-/** `historyEvents`: the names of the events that an extension derives from revisions, with `eventsOf` of its node part. */
-const EXTENSIONS: readonly {
-  readonly name: string
-  readonly historyEvents?: readonly ExtensionEvent[]
-}[] = Object.values(extensions)
+/** The events that extensions derive from revisions, as keys. An extension adds its own with `declare module`. */
+export interface RevisionEvents {}
 
 /** Fleet events that are read from the history of definitions. */
 export const HISTORY_EVENTS = [
@@ -54,7 +45,7 @@ export const HISTORY_EVENTS = [
   'certificate-failed',
   'secret-rotated',
   'secret-failed',
-  ...EXTENSIONS.flatMap(({ historyEvents = [] }) => historyEvents),
+  ...(registered().extensions.flatMap(({ events = [] }) => events) as (keyof RevisionEvents)[]),
 ] as const
 
 /** Fleet events. The leader sends them at least once, each with a stable `id`. */

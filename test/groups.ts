@@ -88,8 +88,8 @@ function textsOf(file: string): readonly string[] {
   for (const path of paths) {
     const text = readFileSync(join(ROOT, path), 'utf8')
     texts.push(text)
-    for (const [, from = ''] of text.matchAll(/^import (?!type )[^']*'(\.[^']+\.ts)'/gm)) {
-      const target = normalize(join(dirname(path), from))
+    for (const [, from = ''] of text.matchAll(/^import (?!type )[^']*'([.#][^']+\.ts)'/gm)) {
+      const target = from.startsWith('#') ? from.slice(1) : normalize(join(dirname(path), from))
       if (target.startsWith('test/')) paths.add(target)
     }
   }

@@ -3,8 +3,8 @@ import { existsSync, globSync } from 'node:fs'
 import { dirname, join, normalize } from 'node:path'
 import { expect, test } from 'vitest'
 import { parseAllDocuments } from 'yaml'
-import { sidebars } from '../docs/.vitepress/sidebars.ts'
-import { parseDefinition } from '../shared/definitions/parse.ts'
+import { sidebars } from '#docs/.vitepress/sidebars.ts'
+import { parseDefinition } from '#shared/definitions/parse.ts'
 import { blocksOf, PAGES, readPage } from './pages.ts'
 
 /** Texts of all blocks in a language, from all pages. */

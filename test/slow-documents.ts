@@ -1,6 +1,6 @@
 // OpenAPI documents and JSON Schemas that take long to check, of many kinds. Each is valid, and almost as large as allowed.
 import { randomBytes } from 'node:crypto'
-import type { ValidateOptions } from '../plugins/validate/options.ts'
+import type { ValidateOptions } from '#plugins/validate/options.ts'
 
 type Members = Readonly<Record<string, unknown>>
 

@@ -4,17 +4,16 @@ import { execFileSync } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import { dirname, join, normalize } from 'node:path'
 import { describe, expect, test } from 'vitest'
-import * as extensions from '../extensions/list.ts'
-import type { Exchange } from '../gateway/http/exchange.ts'
-import { RequestContext } from '../gateway/request/context.ts'
+import { registered } from '#shared/registry.ts'
+import type { Exchange } from '#gateway/http/exchange.ts'
+import { RequestContext } from '#gateway/request/context.ts'
 
 const ROOT = join(import.meta.dirname, '..')
 
 /** Folder → folders that it may import besides itself. A file belongs to the folder with the longest matching prefix. */
 const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
-  'shared/': ['shared/routing/', 'shared/definitions/', 'plugins/'],
-  // An API contains options of plugins, which use the small schemas of definitions.
-  'shared/definitions/': ['shared/', 'plugins/'],
+  'shared/': ['shared/command/', 'shared/routing/', 'shared/definitions/'],
+  'shared/definitions/': ['shared/'],
   // What a route can do: options for nodes, code for gateways.
   'plugins/': [
     'shared/command/',
@@ -27,7 +26,7 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   ],
   // What commands are made of, for cli/, extensions and plugins.
   'shared/command/': ['shared/', 'shared/documents/'],
-  'shared/routing/': ['shared/', 'shared/definitions/', 'plugins/'],
+  'shared/routing/': ['shared/', 'shared/definitions/'],
   // The only codec of HTTP/1.1: converts between bytes and messages, for any transport.
   'shared/http1/': ['shared/'],
   'control-plane/': [
@@ -86,7 +85,6 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     'shared/net/',
     'control-plane/',
     'shared/routing/',
-    'plugins/',
     'control-plane/access/',
   ],
   'extensions/': [
@@ -110,7 +108,6 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   ],
   'control-plane/api/': [
     'control-plane/fleet/',
-    'plugins/',
     'shared/',
     'shared/http1/',
     'shared/definitions/',
@@ -129,7 +126,6 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     'shared/',
     'shared/definitions/',
     'shared/routing/',
-    'plugins/',
     'shared/net/',
     'shared/documents/',
     'shared/http1/',
@@ -140,22 +136,23 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     'shared/',
     'shared/definitions/',
     'shared/routing/',
-    'plugins/',
     'shared/net/',
     'shared/documents/',
     'control-plane/',
     'gateway/',
   ],
+  // Passes the plugins and extensions to the core, and starts it.
+  'bin/': ['shared/', 'cli/', 'console/', 'plugins/', 'extensions/'],
   // Pages for browsers. They know nodes only by their API.
   'console/': ['shared/', 'shared/definitions/'],
   // Builds packages from the program. Their man pages come from the table of commands.
-  'deploy/': ['shared/command/', 'cli/'],
+  'deploy/': ['bin/', 'shared/', 'shared/command/', 'cli/'],
   // Generates the reference pages from everything that is user-facing.
   'docs/': [
+    'bin/',
     'shared/command/',
     'shared/',
     'shared/definitions/',
-    'plugins/',
     'control-plane/api/',
     'gateway/',
     'cli/',
@@ -255,12 +252,75 @@ function importsOf({
   text,
 }: Source): readonly { readonly target: string; readonly isType: boolean }[] {
   const pattern =
-    /(?:^|\n)\s*(import|export)( type)?(?:[^'"\n]*?(?:\{[^}]*\}[^'"\n]*?)?from)?\s+'(\.{1,2}\/[^']+)'/g
+    /(?:^|\n)\s*(import|export)( type)?(?:[^'"\n]*?(?:\{[^}]*\}[^'"\n]*?)?from)?\s+'((?:\.{1,2}\/|#)[^']+)'/g
   return [...text.matchAll(pattern)].map(([, , type, specifier = '']) => ({
-    target: normalize(join(dirname(path), specifier)),
+    target: resolveImport(path, specifier),
     isType: type !== undefined,
   }))
 }
+
+function resolveImport(from: string, specifier: string): string {
+  return specifier.startsWith('#') ? specifier.slice(1) : normalize(join(dirname(from), specifier))
+}
+
+/** Every source file that a file names: in imports of all types, in `declare module`, and as the main file of a thread. */
+function referencesOf({
+  path,
+  text,
+}: Source): readonly (readonly [target: string, specifier: string])[] {
+  return [...withoutComments(text).matchAll(/'((?:\.{1,2}\/|#)[^'*]+\.tsx?)'/g)].map(
+    ([, specifier = '']) => [resolveImport(path, specifier), specifier],
+  )
+}
+
+const topOf = (path: string): string => path.split('/')[0] ?? ''
+
+/** The top-level folders, lowest first. Those in one row do not import each other. */
+const LEVELS = [
+  ['shared'],
+  ['control-plane', 'gateway'],
+  ['cli', 'console'],
+  ['plugins'],
+  ['extensions'],
+  ['bin'],
+  ['deploy', 'docs'],
+]
+
+function upwardImports(files: readonly Source[]): readonly string[] {
+  const levelOf = (path: string): number => LEVELS.findIndex((row) => row.includes(topOf(path)))
+  return files.flatMap((file) =>
+    referencesOf(file)
+      .filter(([target]) => topOf(target) !== topOf(file.path))
+      .filter(([target]) => levelOf(target) < 0 || levelOf(target) >= levelOf(file.path))
+      .map(([target]) => `${file.path} → ${target}`),
+  )
+}
+
+test('imports between top-level folders point only downward, so that no cycle can cross them', () => {
+  expect(upwardImports(sources)).toEqual([])
+})
+
+test('only bin/ imports the lists of plugins and extensions', () => {
+  const importers = sources.filter((source) =>
+    referencesOf(source).some(([target]) => /^(plugins|extensions)\/list\.ts$/.test(target)),
+  )
+  expect(importers.map(({ path }) => path).filter((path) => topOf(path) !== 'bin')).toEqual([])
+})
+
+test('imports use a subpath such as #shared/ to leave their top-level folder, or to climb three levels', () => {
+  const broken = sources
+    .filter(({ path }) => !path.startsWith('docs/.vitepress/'))
+    .flatMap((source) =>
+      referencesOf(source)
+        .filter(([, specifier]) => !specifier.startsWith('#'))
+        .filter(
+          ([to, specifier]) =>
+            topOf(to) !== topOf(source.path) || specifier.startsWith('../../../'),
+        )
+        .map(([, specifier]) => `${source.path} → ${specifier}`),
+    )
+  expect(broken).toEqual([])
+})
 
 test('every source file belongs to a known folder', () => {
   expect(sources.length).toBeGreaterThan(50)
@@ -273,33 +333,33 @@ test('imports follow the dependency rule', () => {
     const folder = folderOf(source.path) ?? ''
     for (const { target } of importsOf(source)) {
       const to = folderOf(target) ?? 'nowhere'
-      const isAllowed =
-        to === folder ||
-        target === 'extensions/list.ts' ||
-        (MAY_IMPORT[folder]?.includes(to) ?? false)
+      const isAllowed = to === folder || (MAY_IMPORT[folder]?.includes(to) ?? false)
       if (!isAllowed) broken.push(`${source.path} (${folder}) may not import ${target} (${to})`)
     }
   }
   expect(broken).toEqual([])
 })
 
-test('extensions are reached only through their list, which has all of them', () => {
+test('an extension imports only the extensions that it needs, and the list has all of them', () => {
+  const { extensions } = registered()
   const folderOf = (path: string) => /^extensions\/([^/]+)\//.exec(path)?.[1]
-  const broken = sources.flatMap(({ path, text }) =>
-    [...text.matchAll(/'(\.{1,2}\/[^'*]+\.tsx?)'/g)]
-      .map(([, specifier = '']) => join(dirname(path), specifier))
-      .filter((target) => ![undefined, folderOf(path)].includes(folderOf(target)))
-      .filter(() => path !== 'extensions/list.ts')
-      .map((target) => `${path} → ${target}`),
+  const broken = extensions.flatMap(({ name, needs = [] }) =>
+    sources
+      .filter(({ path }) => folderOf(path) === name)
+      .flatMap((source) =>
+        referencesOf(source)
+          .filter(([target]) => ![undefined, name, ...needs].includes(folderOf(target)))
+          .map(([target]) => `${source.path} → ${target}`),
+      ),
   )
   expect(broken).toEqual([])
   const folders = new Set(sources.flatMap(({ path }) => folderOf(path) ?? []))
-  expect(Object.entries(extensions).map(([key, { name }]) => [key, name])).toEqual(
-    [...folders].toSorted().map((name) => [name, name]),
-  )
+  expect(extensions.map(({ name }) => name).toSorted()).toEqual([...folders].toSorted())
   // Every process loads the manifests.
   const manifests = sources.filter(({ path }) => /^extensions\/[^/]+\/manifest\.ts$/.test(path))
-  expect(manifests.flatMap(importsOf)).toEqual([])
+  expect(
+    manifests.flatMap(valuesOf).filter(({ target }) => target !== 'shared/extension.ts'),
+  ).toEqual([])
 })
 
 /** The layers of the gateway, lowest first. */
@@ -350,11 +410,6 @@ test('a plugin imports only its own folder, gateway/plugin.ts and shared/', () =
       path.startsWith('plugins/') && /\.internal\b|\binternal[:,]/.test(withoutComments(text)),
   )
   expect(prying.map(({ path }) => path)).toEqual([])
-})
-
-test('the core imports plugins only through their list', () => {
-  const isCore = (path: string): boolean => /^(shared|control-plane|gateway)\//.test(path)
-  expect(importsWhere((from, to) => isCore(from) && /^plugins\/.+\//.test(to))).toEqual([])
 })
 
 test('the request context has at most 20 members', () => {
@@ -510,10 +565,10 @@ test.each([
 })
 
 const GATEWAY = {
-  from: ['gateway/process/worker.ts', 'gateway/process/supervisor.ts'],
+  from: ['bin/modules.ts', 'gateway/process/worker.ts', 'gateway/process/supervisor.ts'],
   filesMin: 100,
 }
-const GET = { from: ['cli/main.ts', 'cli/commands/definitions.ts'], filesMin: 30 }
+const GET = { from: ['bin/main.ts', 'bin/modules.ts', 'cli/commands/definitions.ts'], filesMin: 30 }
 
 test.each([
   // 20 MB, and half the time of a start.
@@ -582,9 +637,19 @@ describe('the rules themselves', () => {
     expect(importsOf(files[1]!).map(({ target }) => target)).toEqual(['shared/c.ts', 'shared/d.ts'])
   })
 
+  test.each([
+    "import type { A } from '#plugins/a.ts'",
+    "const a = () => import('#plugins/a.ts')",
+    "type A = import('../plugins/a.ts').A",
+    "declare module '#plugins/a.ts' {}",
+  ])('detect an upward import: %s', (text) => {
+    expect(upwardImports([{ path: 'shared/b.ts', text }])).toEqual(['shared/b.ts → plugins/a.ts'])
+    expect(upwardImports([{ path: 'bin/b.ts', text }])).toEqual([])
+  })
+
   test('detect a multi-line import', () => {
     const text =
-      "import {\n  a,\n  b,\n} from '../gateway/main.ts'\nimport type { C } from './c.ts'\n"
+      "import {\n  a,\n  b,\n} from '#gateway/main.ts'\nimport type { C } from './c.ts'\n"
     expect(importsOf({ path: 'control-plane/x.ts', text })).toEqual([
       { target: 'gateway/main.ts', isType: false },
       { target: 'control-plane/c.ts', isType: true },

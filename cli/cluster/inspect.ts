@@ -1,7 +1,7 @@
 import { setTimeout as pause } from 'node:timers/promises'
-import { CLUSTER, type Cluster } from '../../shared/api/cluster.ts'
-import type { GatewayList } from '../../shared/api/gateways.ts'
-import { CLIENT_RETRY_MS, CLIENT_ROUNDS_MAX } from '../../shared/limits.ts'
+import { CLUSTER, type Cluster } from '#shared/api/cluster.ts'
+import type { GatewayList } from '#shared/api/gateways.ts'
+import { CLIENT_RETRY_MS, CLIENT_ROUNDS_MAX } from '#shared/limits.ts'
 import type { ControlClient } from '../client.ts'
 import { alarmsOf, type SourcedAlarm } from '../render/alarms.ts'
 

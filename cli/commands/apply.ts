@@ -1,26 +1,26 @@
-import { CONFIG } from '../../shared/api/config.ts'
-import type { PlacedDefinition, PlacedIssue } from '../../shared/documents/placed-definitions.ts'
-import { definitionKey } from '../../shared/changes.ts'
-import { isAccessKind, type DefinitionInput } from '../../shared/definitions/kinds.ts'
-import type { Issue } from '../../shared/errors.ts'
+import { CONFIG } from '#shared/api/config.ts'
+import type { PlacedDefinition, PlacedIssue } from '#shared/documents/placed-definitions.ts'
+import { definitionKey } from '#shared/changes.ts'
+import { isAccessKind, type DefinitionInput } from '#shared/definitions/kinds.ts'
+import type { Issue } from '#shared/errors.ts'
 import { CONTROL_OPTION, withClient } from '../client-options.ts'
 import { batchesOf, checkTogether, type WrittenOperation } from '../batches.ts'
 import type { ControlClient } from '../client.ts'
-import { defineCommand, type Terminal } from '../../shared/command/command.ts'
+import { defineCommand, type Terminal } from '#shared/command/command.ts'
 import { loadDefinitions, FILE_OPTION, requireFiles } from '../documents/load-definitions.ts'
-import { EXIT, type ExitCode } from '../../shared/command/exit-codes.ts'
-import { ApiProblem, InvalidInput, UsageError } from '../../shared/command/failures.ts'
-import { countWords, printJson, OUTPUT_OPTION, printable } from '../../shared/command/output.ts'
+import { EXIT, type ExitCode } from '#shared/command/exit-codes.ts'
+import { ApiProblem, InvalidInput, UsageError } from '#shared/command/failures.ts'
+import { countWords, printJson, OUTPUT_OPTION, printable } from '#shared/command/output.ts'
 import { planChanges, type PlannedChange } from '../plan.ts'
-import { userPart, type Comparable } from '../../shared/text/comparable.ts'
-import { colours } from '../../shared/command/colour.ts'
+import { userPart, type Comparable } from '#shared/text/comparable.ts'
+import { colours } from '#shared/command/colour.ts'
 import { letInBy, regainedText, shutOutBy } from '../render/regained.ts'
 import { warnOfLentCredentials } from '../lent-credentials.ts'
 import { warnOfUnserved } from '../unserved.ts'
 import { withoutSecrets } from '../secrets.ts'
 import { prunable, PRUNE_OPTIONS, type SelectionArguments } from '../selection.ts'
 import { reportRollout, WAIT_OPTIONS, writeAndWait, type WaitArguments } from '../rollout.ts'
-import { ROLLOUTS } from '../../shared/api/rollouts.ts'
+import { ROLLOUTS } from '#shared/api/rollouts.ts'
 import {
   ROLLOUT_OPTIONS,
   type RolloutArguments,
@@ -29,9 +29,9 @@ import {
   followRollout,
   readRolloutOptions,
 } from './rollout.ts'
-import type { ResponseOf } from '../../shared/api/contract.ts'
-import type { RolloutOptions } from '../../shared/definitions/rollout.ts'
-import { membersOf } from '../../shared/text/json.ts'
+import type { ResponseOf } from '#shared/api/contract.ts'
+import type { RolloutOptions } from '#shared/definitions/rollout.ts'
+import { membersOf } from '#shared/text/json.ts'
 
 type ApplyArguments = WaitArguments &
   RolloutArguments &

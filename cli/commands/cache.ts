@@ -1,7 +1,7 @@
-import { CONFIG } from '../../shared/api/config.ts'
-import { defineCommand } from '../../shared/command/command.ts'
-import { UsageError } from '../../shared/command/failures.ts'
-import { printJson } from '../../shared/command/output.ts'
+import { CONFIG } from '#shared/api/config.ts'
+import { defineCommand } from '#shared/command/command.ts'
+import { UsageError } from '#shared/command/failures.ts'
+import { printJson } from '#shared/command/output.ts'
 import { reportRollout, writeOnce, WRITE_OPTIONS } from '../rollout.ts'
 
 /** `raftway cache purge`. */

@@ -1,19 +1,19 @@
-import { type DefinitionContracts, definitionContracts } from '../../shared/api/definitions.ts'
-import type { DefinitionResponse } from '../../shared/api/common.ts'
-import type { InputOf } from '../../shared/api/contract.ts'
-import { isAccessKind, KIND_NAMES, writerOf, type Kind } from '../../shared/definitions/kinds.ts'
-import { PAGE_ITEMS_MAX } from '../../shared/limits.ts'
+import { type DefinitionContracts, definitionContracts } from '#shared/api/definitions.ts'
+import type { DefinitionResponse } from '#shared/api/common.ts'
+import type { InputOf } from '#shared/api/contract.ts'
+import { isAccessKind, KIND_NAMES, writerOf, type Kind } from '#shared/definitions/kinds.ts'
+import { PAGE_ITEMS_MAX } from '#shared/limits.ts'
 import { CONTROL_OPTION, withClient, callOnce, type ClientArguments } from '../client-options.ts'
 import type { ControlClient } from '../client.ts'
-import { defineCommand, type OptionSpecs, type Terminal } from '../../shared/command/command.ts'
-import { EXIT, type ExitCode } from '../../shared/command/exit-codes.ts'
+import { defineCommand, type OptionSpecs, type Terminal } from '#shared/command/command.ts'
+import { EXIT, type ExitCode } from '#shared/command/exit-codes.ts'
 import { readKind } from '../parse/kind-argument.ts'
-import { printJson, printYaml } from '../../shared/command/output.ts'
+import { printJson, printYaml } from '#shared/command/output.ts'
 import { definitionTable, type Status } from '../render/definition-table.ts'
 import { kindsOf, SELECTION_OPTIONS, selectionOf } from '../selection.ts'
 import { writeOnce, WRITE_OPTIONS, reportWrite, type WaitArguments } from '../rollout.ts'
-import { UsageError } from '../../shared/command/failures.ts'
-import { hasManager, MANAGED_BY_LABEL } from '../../shared/definitions/managed-by.ts'
+import { UsageError } from '#shared/command/failures.ts'
+import { hasManager, MANAGED_BY_LABEL } from '#shared/definitions/managed-by.ts'
 
 /** A table for humans, YAML for editing, or JSON for programs. */
 export const SHOW_OPTIONS = {
@@ -112,7 +112,7 @@ export const EXPORT_COMMANDS = [
     },
     run: async (args, terminal) => {
       // Loaded only here, so that `raftway get` starts faster.
-      const { CONFIG } = await import('../../shared/api/config.ts')
+      const { CONFIG } = await import('#shared/api/config.ts')
       const config = await callOnce(args, terminal, CONFIG.getConfig, {
         query: { revision: args.revision },
       })
@@ -183,7 +183,7 @@ async function readStatuses(
   query: { readonly consistency: 'stale' | undefined },
 ): Promise<ReadonlyMap<string, Status> | undefined> {
   if (kind !== 'Certificate' && kind !== 'Secret') return undefined
-  const { CERTIFICATES } = await import('../../shared/api/certificates.ts')
+  const { CERTIFICATES } = await import('#shared/api/certificates.ts')
   const { items } = await (kind === 'Secret'
     ? client.call(CERTIFICATES.listSecretStatus, { query })
     : client.call(CERTIFICATES.listCertificateStatus, { query }))

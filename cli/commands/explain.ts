@@ -3,29 +3,29 @@ import {
   type RouteExplanation,
   routeExplanationSchema,
   streamExplanationSchema,
-} from '../../shared/api/config.ts'
-import type { ResponseOf } from '../../shared/api/contract.ts'
+} from '#shared/api/config.ts'
+import type { ResponseOf } from '#shared/api/contract.ts'
 import {
   explainStream,
   readStreamUrl,
   type StreamView,
-} from '../../shared/routing/match/explain-stream.ts'
-import { fieldSeparator } from '../../shared/text/cookies.ts'
-import { isInternalHost } from '../../shared/routing/match/hosts.ts'
-import { explain } from '../../shared/routing/table.ts'
-import type { ExplainedRequest } from '../../shared/routing/types.ts'
+} from '#shared/routing/match/explain-stream.ts'
+import { fieldSeparator } from '#shared/text/cookies.ts'
+import { isInternalHost } from '#shared/routing/match/hosts.ts'
+import { explain } from '#shared/routing/table.ts'
+import type { ExplainedRequest } from '#shared/routing/types.ts'
 import { CONTROL_OPTION, type ClientArguments, callOnce, withClient } from '../client-options.ts'
 import { findRequest, type PastRequest } from '../past-requests.ts'
-import { defineCommand, type Terminal } from '../../shared/command/command.ts'
+import { defineCommand, type Terminal } from '#shared/command/command.ts'
 import { compileLoaded, loadDefinitions, FILE_OPTION } from '../documents/load-definitions.ts'
-import { EXIT, type ExitCode } from '../../shared/command/exit-codes.ts'
-import { UsageError, readHeader } from '../../shared/command/failures.ts'
-import { printJson, OUTPUT_OPTION, printable } from '../../shared/command/output.ts'
-import { colours, type Colours } from '../../shared/command/colour.ts'
-import { DEFAULT_GROUP, GROUP_NAME } from '../../shared/groups.ts'
-import { runToEnd } from '../../shared/steps.ts'
-import { tableOfGroup } from '../../shared/routing/groups/group-table.ts'
-import { portOfUrl } from '../../shared/routing/listeners.ts'
+import { EXIT, type ExitCode } from '#shared/command/exit-codes.ts'
+import { UsageError, readHeader } from '#shared/command/failures.ts'
+import { printJson, OUTPUT_OPTION, printable } from '#shared/command/output.ts'
+import { colours, type Colours } from '#shared/command/colour.ts'
+import { DEFAULT_GROUP, GROUP_NAME } from '#shared/groups.ts'
+import { runToEnd } from '#shared/steps.ts'
+import { tableOfGroup } from '#shared/routing/groups/group-table.ts'
+import { portOfUrl } from '#shared/routing/listeners.ts'
 
 // The URL determines which of the call's two response types is returned.
 const EXPLAIN_REQUEST = { ...CONFIG.explain, response: routeExplanationSchema }

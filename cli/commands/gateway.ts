@@ -1,12 +1,12 @@
 import { resolve } from 'node:path'
-import { GATEWAY_OPTIONS } from '../../gateway/process/options.ts'
-import { nameOfHost } from '../../shared/process/options.ts'
-import { defineCommand } from '../../shared/command/command.ts'
-import { EXIT } from '../../shared/command/exit-codes.ts'
-import { CommandFailure } from '../../shared/command/failures.ts'
-import { OUTPUT_OPTION, printJson } from '../../shared/command/output.ts'
-import { describeError } from '../../shared/errors.ts'
-import { hasCode } from '../../shared/process/files.ts'
+import { GATEWAY_OPTIONS } from '#gateway/process/options.ts'
+import { nameOfHost } from '#shared/process/options.ts'
+import { defineCommand } from '#shared/command/command.ts'
+import { EXIT } from '#shared/command/exit-codes.ts'
+import { CommandFailure } from '#shared/command/failures.ts'
+import { OUTPUT_OPTION, printJson } from '#shared/command/output.ts'
+import { describeError } from '#shared/errors.ts'
+import { hasCode } from '#shared/process/files.ts'
 import { PLUGINS_OPTION } from '../parse/plugins-option.ts'
 import { readGatewayToken } from '../start/gateway-token.ts'
 import { LOG_OPTION, processLogger } from '../start/log.ts'
@@ -139,7 +139,7 @@ export const GATEWAY_COMMANDS = [
         [args['seal-key'] ?? sealKeyFile, args.token ?? args['token-file']],
         logger,
       )
-      const { startGateway } = await import('../../gateway/main.ts')
+      const { startGateway } = await import('#gateway/main.ts')
       return runUntilStopped(terminal, logger, async () => {
         const gateway = await startGateway(options, logger, predecessor?.inheritance)
           .catch(refuseOptions(GATEWAY_OPTIONS))

@@ -1,12 +1,12 @@
-import { httpRequest } from '../../shared/net/http-client.ts'
-import { describeError } from '../../shared/errors.ts'
-import { tlsMismatch } from '../../shared/net/tls-mismatch.ts'
+import { httpRequest } from '#shared/net/http-client.ts'
+import { describeError } from '#shared/errors.ts'
+import { tlsMismatch } from '#shared/net/tls-mismatch.ts'
 import { readControlUrls } from '../client-options.ts'
-import { defineCommand } from '../../shared/command/command.ts'
-import { EXIT } from '../../shared/command/exit-codes.ts'
-import { UsageError } from '../../shared/command/failures.ts'
-import { printJson, OUTPUT_OPTION } from '../../shared/command/output.ts'
-import { membersOf, tryParseJson } from '../../shared/text/json.ts'
+import { defineCommand } from '#shared/command/command.ts'
+import { EXIT } from '#shared/command/exit-codes.ts'
+import { UsageError } from '#shared/command/failures.ts'
+import { printJson, OUTPUT_OPTION } from '#shared/command/output.ts'
+import { membersOf, tryParseJson } from '#shared/text/json.ts'
 
 /** Maximum response size that is read. A longer response does not come from Raftway. */
 const BODY_BYTES_MAX = 64 * 1024

@@ -2,13 +2,13 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { connect } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { defineCommand, type Terminal } from '../../shared/command/command.ts'
+import { defineCommand, type Terminal } from '#shared/command/command.ts'
 import { commandPrefix } from '../dev/words.ts'
-import { printJson, OUTPUT_OPTION } from '../../shared/command/output.ts'
+import { printJson, OUTPUT_OPTION } from '#shared/command/output.ts'
 import { planProxy, portOf, type ProxyPlan } from '../proxy/definition.ts'
-import { colours } from '../../shared/command/colour.ts'
+import { colours } from '#shared/command/colour.ts'
 import { LOG_OPTION, processLogger } from '../start/log.ts'
-import { hostPortText } from '../../shared/process/options.ts'
+import { hostPortText } from '#shared/process/options.ts'
 import { runUntilStopped } from '../start/run-until-stopped.ts'
 
 /** How long the command tries to connect to the target before it prints what it found. */
@@ -30,7 +30,7 @@ export const PROXY_COMMANDS = [
     options: { ...OUTPUT_OPTION, 'log-level': { ...LOG_OPTION['log-level'], default: 'warn' } },
     run: async (args, terminal) => {
       const plan = planProxy(args.port, args.target)
-      const { definitionYaml } = await import('../../shared/text/definition-yaml.ts')
+      const { definitionYaml } = await import('#shared/text/definition-yaml.ts')
       const yaml = definitionYaml(plan.definition)
       const dataDir = await mkdtemp(join(tmpdir(), 'raftway-proxy-'))
       const definitionsDir = join(dataDir, 'proxy.yaml')
@@ -38,7 +38,7 @@ export const PROXY_COMMANDS = [
       try {
         await writeFile(definitionsDir, yaml)
         return await runUntilStopped(terminal, logger, async () => {
-          const { startGateway } = await import('../../gateway/main.ts')
+          const { startGateway } = await import('#gateway/main.ts')
           const http = hostPortText(plan.listen)
           const options = { http, status: '127.0.0.1:0', dataDir, definitionsDir }
           const gateway = await startGateway(

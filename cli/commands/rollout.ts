@@ -1,17 +1,17 @@
-import { COMPARED_STATUSES } from '../../shared/protocols/rollout-protocol.ts'
+import { COMPARED_STATUSES } from '#shared/protocols/rollout-protocol.ts'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { ROLLOUTS, type RolloutStatus } from '../../shared/api/rollouts.ts'
-import type { Rollout } from '../../shared/api/common.ts'
+import { ROLLOUTS, type RolloutStatus } from '#shared/api/rollouts.ts'
+import type { Rollout } from '#shared/api/common.ts'
 import {
   defineCommand,
   type ArgumentsOf,
   type OptionSpecs,
   type Terminal,
-} from '../../shared/command/command.ts'
-import { EXIT, exitCodeOf, type ExitCode } from '../../shared/command/exit-codes.ts'
-import { ApiProblem, CommandFailure, UsageError } from '../../shared/command/failures.ts'
-import { OUTPUT_OPTION, printable, printJson } from '../../shared/command/output.ts'
-import { rolloutOptionsSchema, type RolloutOptions } from '../../shared/definitions/rollout.ts'
+} from '#shared/command/command.ts'
+import { EXIT, exitCodeOf, type ExitCode } from '#shared/command/exit-codes.ts'
+import { ApiProblem, CommandFailure, UsageError } from '#shared/command/failures.ts'
+import { OUTPUT_OPTION, printable, printJson } from '#shared/command/output.ts'
+import { rolloutOptionsSchema, type RolloutOptions } from '#shared/definitions/rollout.ts'
 import { CONTROL_OPTION, withClient } from '../client-options.ts'
 import type { ControlClient } from '../client.ts'
 import { renderTable } from '../render/table.ts'

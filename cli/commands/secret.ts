@@ -1,8 +1,8 @@
-import { CONFIG } from '../../shared/api/config.ts'
+import { CONFIG } from '#shared/api/config.ts'
 import { CONTROL_OPTION, callOnce } from '../client-options.ts'
-import { defineCommand } from '../../shared/command/command.ts'
-import { EXIT } from '../../shared/command/exit-codes.ts'
-import { printJson, OUTPUT_OPTION } from '../../shared/command/output.ts'
+import { defineCommand } from '#shared/command/command.ts'
+import { EXIT } from '#shared/command/exit-codes.ts'
+import { printJson, OUTPUT_OPTION } from '#shared/command/output.ts'
 
 /** `raftway secret …`: manages secrets stored in the cluster. */
 export const SECRET_COMMANDS = [

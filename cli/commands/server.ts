@@ -1,12 +1,12 @@
-import type { Server, ServerOptions } from '../../control-plane/main.ts'
-import { NODE_OPTIONS } from '../../control-plane/options.ts'
-import { REVISION_BUMP } from '../../shared/limits.ts'
-import { SILENT } from '../../shared/logger.ts'
-import { nameOfHost } from '../../shared/process/options.ts'
-import { defineCommand } from '../../shared/command/command.ts'
-import { EXIT } from '../../shared/command/exit-codes.ts'
-import { UsageError, offline } from '../../shared/command/failures.ts'
-import { OUTPUT_OPTION, printResult } from '../../shared/command/output.ts'
+import type { Server, ServerOptions } from '#control-plane/main.ts'
+import { NODE_OPTIONS } from '#control-plane/options.ts'
+import { REVISION_BUMP } from '#shared/limits.ts'
+import { SILENT } from '#shared/logger.ts'
+import { nameOfHost } from '#shared/process/options.ts'
+import { defineCommand } from '#shared/command/command.ts'
+import { EXIT } from '#shared/command/exit-codes.ts'
+import { UsageError, offline } from '#shared/command/failures.ts'
+import { OUTPUT_OPTION, printResult } from '#shared/command/output.ts'
 import {
   CONFIRMATION,
   describeNextSteps,
@@ -104,7 +104,7 @@ const START = defineCommand({
     }
     const sealKeyFile = args['seal-key'] ?? terminal.env['RAFTWAY_SEAL_KEY_FILE']
     await warnOfReaders([sealKeyFile, joinToken, apiKey, openId?.clientSecret], logger)
-    const { containBackgroundErrors } = await import('../../control-plane/main.ts')
+    const { containBackgroundErrors } = await import('#control-plane/main.ts')
     using stack = new DisposableStack()
     stack.defer(containBackgroundErrors())
     return await runUntilStopped(terminal, logger, async () => {
@@ -119,7 +119,7 @@ const START = defineCommand({
 })
 
 async function startNode(options: ServerOptions): Promise<Server> {
-  const { startServer } = await import('../../control-plane/main.ts')
+  const { startServer } = await import('#control-plane/main.ts')
   const { logger } = options
   const server = await startServer(options).catch(refuseOptions(NODE_OPTIONS))
   logger.info({ api: server.apiUrl, peer: server.peer }, 'listening')
@@ -163,7 +163,7 @@ const RECOVER = defineCommand({
     if (!args['force-new-cluster']) {
       throw new UsageError('--force-new-cluster is required: there is no other way to recover')
     }
-    const { forceNewCluster } = await import('../../control-plane/offline.ts')
+    const { forceNewCluster } = await import('#control-plane/offline.ts')
     const { survivor, refounded } = await offline(() =>
       forceNewCluster({
         dataDir: args['data-dir'],

@@ -1,8 +1,8 @@
-import { GATEWAYS, type FleetTarget } from '../../shared/api/gateways.ts'
-import { colours, type Colours } from '../../shared/command/colour.ts'
-import { defineCommand } from '../../shared/command/command.ts'
-import { EXIT } from '../../shared/command/exit-codes.ts'
-import { OUTPUT_OPTION, printJson } from '../../shared/command/output.ts'
+import { GATEWAYS, type FleetTarget } from '#shared/api/gateways.ts'
+import { colours, type Colours } from '#shared/command/colour.ts'
+import { defineCommand } from '#shared/command/command.ts'
+import { EXIT } from '#shared/command/exit-codes.ts'
+import { OUTPUT_OPTION, printJson } from '#shared/command/output.ts'
 import { callOnce, CONTROL_OPTION } from '../client-options.ts'
 import { renderTable } from '../render/table.ts'
 

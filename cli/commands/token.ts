@@ -1,31 +1,27 @@
 import { randomBytes } from 'node:crypto'
-import { CLUSTER } from '../../shared/api/cluster.ts'
-import type { DefinitionResponse } from '../../shared/api/common.ts'
-import { GATEWAYS, type Gateway } from '../../shared/api/gateways.ts'
-import { definitionContracts } from '../../shared/api/definitions.ts'
-import {
-  ROLES,
-  tokenSpecSchema,
-  type TokenSpec,
-} from '../../shared/definitions/consumers/access.ts'
-import { BOOTSTRAP_NAME } from '../../shared/definitions/kinds.ts'
-import { labelsText, type TokenScope } from '../../shared/definitions/token-scope.ts'
+import { CLUSTER } from '#shared/api/cluster.ts'
+import type { DefinitionResponse } from '#shared/api/common.ts'
+import { GATEWAYS, type Gateway } from '#shared/api/gateways.ts'
+import { definitionContracts } from '#shared/api/definitions.ts'
+import { ROLES, tokenSpecSchema, type TokenSpec } from '#shared/definitions/consumers/access.ts'
+import { BOOTSTRAP_NAME } from '#shared/definitions/kinds.ts'
+import { labelsText, type TokenScope } from '#shared/definitions/token-scope.ts'
 import {
   formatToken,
   hashOfSecret,
   TOKEN_SECRET_BYTES,
   type TokenLetter,
-} from '../../shared/callers/token-text.ts'
-import { namesOfToken } from '../../shared/callers/token-uses.ts'
+} from '#shared/callers/token-text.ts'
+import { namesOfToken } from '#shared/callers/token-uses.ts'
 import { readGroups } from '../consumers/options.ts'
-import { ALL_GROUPS, DEFAULT_GROUP } from '../../shared/groups.ts'
+import { ALL_GROUPS, DEFAULT_GROUP } from '#shared/groups.ts'
 import { CONTROL_OPTION, withClient } from '../client-options.ts'
 import type { ControlClient } from '../client.ts'
-import { defineCommand, type Terminal } from '../../shared/command/command.ts'
-import { EXIT, type ExitCode } from '../../shared/command/exit-codes.ts'
-import { ApiProblem, CommandFailure, UsageError } from '../../shared/command/failures.ts'
+import { defineCommand, type Terminal } from '#shared/command/command.ts'
+import { EXIT, type ExitCode } from '#shared/command/exit-codes.ts'
+import { ApiProblem, CommandFailure, UsageError } from '#shared/command/failures.ts'
 import { readKind } from '../parse/kind-argument.ts'
-import { printJson, OUTPUT_OPTION } from '../../shared/command/output.ts'
+import { printJson, OUTPUT_OPTION } from '#shared/command/output.ts'
 import { renderTable } from '../render/table.ts'
 import { listAll } from './definitions.ts'
 
@@ -105,7 +101,7 @@ const CREATE = defineCommand({
     if (role === null) throw new UsageError(`--role is required: ${ROLES.join(', ')}`)
     if (args.founding === true) {
       if (role !== 'node') throw new UsageError('--founding requires --role node')
-      const { makeFoundingToken } = await import('../../control-plane/founding-token.ts')
+      const { makeFoundingToken } = await import('#control-plane/founding-token.ts')
       return tell(terminal, args.output, { token: await makeFoundingToken(), role })
     }
     const secret = randomBytes(TOKEN_SECRET_BYTES).toString('base64url')

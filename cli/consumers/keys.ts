@@ -1,4 +1,4 @@
-import type { ApiKey } from '../../shared/api/consumers.ts'
+import type { ApiKey } from '#shared/api/consumers.ts'
 
 /** Formats the visible part of a key: `rwk_AbCd…wxyz`. */
 export function keyText({ prefix, lastFour }: ApiKey): string {

@@ -1,4 +1,4 @@
-import type { ConsumerUsage } from '../../shared/api/consumers.ts'
+import type { ConsumerUsage } from '#shared/api/consumers.ts'
 import { renderTable } from '../render/table.ts'
 import { onlyText, sourceText, timeText } from './words.ts'
 

@@ -1,4 +1,4 @@
-import type { ConsumerUsage } from '../../shared/api/consumers.ts'
+import type { ConsumerUsage } from '#shared/api/consumers.ts'
 
 type Quota = ConsumerUsage['quotas'][number]
 

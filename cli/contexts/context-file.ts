@@ -1,13 +1,13 @@
 import { mkdir, readFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { z } from 'zod'
-import type { Terminal } from '../../shared/command/command.ts'
-import { EXIT } from '../../shared/command/exit-codes.ts'
-import { CommandFailure } from '../../shared/command/failures.ts'
-import { describeFileError } from '../../shared/errors.ts'
-import { ifExists, replaceFile } from '../../shared/process/files.ts'
-import { tryParseJson } from '../../shared/text/json.ts'
-import { suggest } from '../../shared/text/suggest.ts'
+import type { Terminal } from '#shared/command/command.ts'
+import { EXIT } from '#shared/command/exit-codes.ts'
+import { CommandFailure } from '#shared/command/failures.ts'
+import { describeFileError } from '#shared/errors.ts'
+import { ifExists, replaceFile } from '#shared/process/files.ts'
+import { tryParseJson } from '#shared/text/json.ts'
+import { suggest } from '#shared/text/suggest.ts'
 
 type Env = Terminal['env']
 

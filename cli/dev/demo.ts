@@ -1,11 +1,11 @@
 import { request } from 'node:http'
-import { createSelfSigned } from '../../shared/net/self-signed.ts'
-import { CONFIG } from '../../shared/api/config.ts'
-import { EXIT } from '../../shared/command/exit-codes.ts'
-import { CommandFailure } from '../../shared/command/failures.ts'
-import { hashApiKey } from '../../shared/definitions/consumers/api-key.ts'
+import { createSelfSigned } from '#shared/net/self-signed.ts'
+import { CONFIG } from '#shared/api/config.ts'
+import { EXIT } from '#shared/command/exit-codes.ts'
+import { CommandFailure } from '#shared/command/failures.ts'
+import { hashApiKey } from '#shared/definitions/consumers/api-key.ts'
 import type { ControlClient } from '../client.ts'
-import type { DemoPart } from '../extension-hooks.ts'
+import type { DemoPart } from './demo-parts.ts'
 
 const HOST = 'api.demo.example.com'
 const DAY_MS = 86_400_000

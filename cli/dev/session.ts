@@ -5,28 +5,22 @@ import { join, resolve } from 'node:path'
 import { createServer } from 'node:http'
 import { fileURLToPath } from 'node:url'
 import { z } from 'zod'
-import { CLUSTER } from '../../shared/api/cluster.ts'
-import { CONFIG } from '../../shared/api/config.ts'
-import { httpRequest } from '../../shared/net/http-client.ts'
-import * as extensions from '../../extensions/list.ts'
+import { CLUSTER } from '#shared/api/cluster.ts'
+import { CONFIG } from '#shared/api/config.ts'
+import { httpRequest } from '#shared/net/http-client.ts'
+import { SERVICES } from '../extensions.ts'
 import { ControlClient } from '../client.ts'
-import type { Terminal } from '../../shared/command/command.ts'
+import type { Terminal } from '#shared/command/command.ts'
 import { loadDefinitions } from '../documents/load-definitions.ts'
-import { loadDemoParts } from '../extension-hooks.ts'
-import { ApiProblem } from '../../shared/command/failures.ts'
-import { membersOf, tryParseJson } from '../../shared/text/json.ts'
+import { loadDemoParts } from './demo-parts.ts'
+import { ApiProblem } from '#shared/command/failures.ts'
+import { membersOf, tryParseJson } from '#shared/text/json.ts'
 import { DevChild } from './child.ts'
 import type { DevPlan } from './plan.ts'
-import { readCertificate } from '../../shared/callers/certificate.ts'
+import { readCertificate } from '#shared/callers/certificate.ts'
 import { Startup } from './startup.ts'
 import { controlUrls, LOCAL_CERTIFICATE_FILE, type DevState } from './summary.ts'
 import { commandPrefix, packageRoot, pathFrom, shellWords } from './words.ts'
-
-/** `devOptions`: the options that an extension sets on the nodes of `raftway dev`. */
-const EXTENSIONS: readonly {
-  readonly name: string
-  readonly devOptions?: Readonly<Record<string, string>>
-}[] = Object.values(extensions)
 
 const LOCAL_HOSTS = ['localhost', '127.0.0.1', '::1']
 const LOCAL_LIFETIME_MS = 365 * 86_400_000
@@ -168,7 +162,7 @@ export class DevSession {
         'seal-key': this.#sealKey,
         'cluster-name': 'local',
         ...Object.fromEntries(
-          EXTENSIONS.flatMap(({ devOptions = {} }) => Object.entries(devOptions)),
+          SERVICES.findAll('devNodeFlags').flatMap((flags) => Object.entries(flags)),
         ),
         ...(hasToForm || at >= expect ? { join: founders.join(',') } : {}),
         ...(hasToForm ? { expect: String(expect) } : {}),
@@ -243,7 +237,7 @@ async function makeLocalCertificate(dataDir: string): Promise<void> {
   const file = join(dataDir, LOCAL_CERTIFICATE_FILE)
   const known = readCertificate(await readFile(file, 'utf8').catch(() => ''))
   if (known !== null && known.validToDate.getTime() > Date.now() + LOCAL_LIFETIME_MS / 12) return
-  const { createSelfSigned } = await import('../../shared/net/self-signed.ts')
+  const { createSelfSigned } = await import('#shared/net/self-signed.ts')
   const options = { name: 'raftway dev', lifetimeMs: LOCAL_LIFETIME_MS }
   const { cert, key } = await createSelfSigned(LOCAL_HOSTS, Date.now(), options)
   await writeFile(join(dataDir, LOCAL_PAIR_FILE), cert + key, { mode: 0o600 })

@@ -3,12 +3,12 @@ import {
   CERTIFICATES,
   type CertificateStatus,
   type SecretStatus,
-} from '../../shared/api/certificates.ts'
-import { CLUSTER, NODE, type Cluster } from '../../shared/api/cluster.ts'
-import { CONFIG } from '../../shared/api/config.ts'
-import { GATEWAYS, type Gateway } from '../../shared/api/gateways.ts'
-import { ApiProblem } from '../../shared/command/failures.ts'
-import type { DefinitionInput } from '../../shared/definitions/kinds.ts'
+} from '#shared/api/certificates.ts'
+import { CLUSTER, NODE, type Cluster } from '#shared/api/cluster.ts'
+import { CONFIG } from '#shared/api/config.ts'
+import { GATEWAYS, type Gateway } from '#shared/api/gateways.ts'
+import { ApiProblem } from '#shared/command/failures.ts'
+import type { DefinitionInput } from '#shared/definitions/kinds.ts'
 import type { ControlClient } from '../client.ts'
 import { askWithLeader, inspectCluster, type InspectedCluster } from '../cluster/inspect.ts'
 

@@ -1,8 +1,8 @@
 import { statSync } from 'node:fs'
 import { dirname } from 'node:path'
-import { UnreadableInput } from '../../shared/documents/read-files.ts'
-import { allowedPath } from '../../shared/process/allowed-path.ts'
-import type { OptionSpecs } from '../../shared/command/command.ts'
+import { UnreadableInput } from '#shared/documents/read-files.ts'
+import { allowedPath } from '#shared/process/allowed-path.ts'
+import type { OptionSpecs } from '#shared/command/command.ts'
 
 /** For commands whose input can name files. */
 export const ALLOW_FILES_OPTION = {

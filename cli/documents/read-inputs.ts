@@ -5,8 +5,8 @@ import {
   readText,
   UnreadableInput,
   type InputText,
-} from '../../shared/documents/read-files.ts'
-import { UsageError } from '../../shared/command/failures.ts'
+} from '#shared/documents/read-files.ts'
+import { UsageError } from '#shared/command/failures.ts'
 import { AllowedFiles } from './allowed-files.ts'
 
 /**

@@ -1,8 +1,8 @@
-import { secretPathsOf } from '../../shared/definitions/kinds.ts'
-import type { DefinitionInput } from '../../shared/definitions/kinds.ts'
-import { mapSecrets } from '../../shared/definitions/secrets/secret-values.ts'
-import type { Issue } from '../../shared/errors.ts'
-import { UsageError } from '../../shared/command/failures.ts'
+import { secretPathsOf } from '#shared/definitions/kinds.ts'
+import type { DefinitionInput } from '#shared/definitions/kinds.ts'
+import { mapSecrets } from '#shared/definitions/secrets/secret-values.ts'
+import type { Issue } from '#shared/errors.ts'
+import { UsageError } from '#shared/command/failures.ts'
 
 const VARIABLE = /\$\{([A-Za-z_][A-Za-z0-9_]*)\}/g
 

@@ -1,12 +1,7 @@
-import * as extensions from '../../extensions/list.ts'
-import type { Command } from '../../shared/command/command.ts'
+import { registered } from '#shared/registry.ts'
+import type { Command } from '#shared/command/command.ts'
 
 type Family = () => Promise<readonly Command[]>
-
-const EXTENSIONS: readonly {
-  readonly name: string
-  readonly commands?: Readonly<Record<string, Family>>
-}[] = Object.values(extensions)
 
 /**
  * Groups of commands by first word. Each group loads on demand, so a gateway does not carry
@@ -46,7 +41,9 @@ const FAMILIES: Readonly<Record<string, Family>> = {
   doctor: async () => (await import('../commands/doctor.ts')).DOCTOR_COMMANDS,
   health: async () => (await import('../commands/health.ts')).HEALTH_COMMANDS,
   watch: async () => (await import('../commands/watch.ts')).WATCH_COMMANDS,
-  ...Object.fromEntries(EXTENSIONS.flatMap(({ commands = {} }) => Object.entries(commands))),
+  ...Object.fromEntries(
+    registered().extensions.flatMap(({ commands = {} }) => Object.entries(commands)),
+  ),
   login: async () => (await import('../commands/context.ts')).LOGIN_COMMANDS,
   context: async () => (await import('../commands/context.ts')).CONTEXT_COMMANDS,
   version: async () => (await import('../commands/version.ts')).VERSION_COMMANDS,
@@ -94,13 +91,13 @@ export function groupsOf(commands: readonly Command[]): Readonly<Record<string, 
 export async function loadCommands(firstWord: string | undefined): Promise<readonly Command[]> {
   const family = Object.hasOwn(FAMILIES, firstWord ?? '') ? FAMILIES[firstWord ?? ''] : undefined
   if (family !== undefined) return await family()
-  // The list reads `--plugins` when it loads, so it cannot be imported earlier.
-  const { LINES } = await import('../../plugins/list.ts')
-  const ofPlugin = LINES.get(firstWord ?? '')?.commands
+  // The catalog reads `--plugins` when it loads, so it cannot be imported earlier.
+  const { ENTRIES } = await import('#shared/plugins/catalog.ts')
+  const ofPlugin = ENTRIES.get(firstWord ?? '')?.commands
   if (ofPlugin !== undefined) return await ofPlugin()
   const all = [
     ...Object.values(FAMILIES),
-    ...[...LINES.values()].flatMap(({ commands }) => commands ?? []),
+    ...[...ENTRIES.values()].flatMap(({ commands }) => commands ?? []),
   ]
   return (await Promise.all(all.map((load) => load()))).flat()
 }

@@ -1,6 +1,6 @@
 import { setTimeout as pause } from 'node:timers/promises'
-import type { Command, Completes, Terminal } from '../../shared/command/command.ts'
-import { KIND_NAMES, kindOf, KINDS } from '../../shared/definitions/kinds.ts'
+import type { Command, Completes, Terminal } from '#shared/command/command.ts'
+import { KIND_NAMES, kindOf, KINDS } from '#shared/definitions/kinds.ts'
 import { withClient, type ClientArguments } from '../client-options.ts'
 import { allContexts, readContexts } from '../contexts/context-file.ts'
 import { withoutOverruled } from '../contexts/precedence.ts'

@@ -1,6 +1,6 @@
-import { KIND_NAMES, kindOf, KINDS, type Kind } from '../../shared/definitions/kinds.ts'
-import { suggest } from '../../shared/text/suggest.ts'
-import { UsageError } from '../../shared/command/failures.ts'
+import { KIND_NAMES, kindOf, KINDS, type Kind } from '#shared/definitions/kinds.ts'
+import { suggest } from '#shared/text/suggest.ts'
+import { UsageError } from '#shared/command/failures.ts'
 
 /**
  * Parses a kind argument: `Api`, `api` or `apis`. Throws UsageError with a suggestion, which may also be one of the other words

@@ -1,4 +1,4 @@
-import type { Command, OptionSpec, Terminal } from '../../shared/command/command.ts'
+import type { Command, OptionSpec, Terminal } from '#shared/command/command.ts'
 
 /** A command and its arguments. */
 export type PlainLine = {

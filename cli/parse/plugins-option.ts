@@ -1,5 +1,5 @@
 import { resolve } from 'node:path'
-import type { OptionSpecs } from '../../shared/command/command.ts'
+import type { OptionSpecs } from '#shared/command/command.ts'
 
 /** For every command that validates or uses definitions. */
 export const PLUGINS_OPTION = {

@@ -1,7 +1,7 @@
-import type { Comparable } from '../../shared/text/comparable.ts'
-import { UsageError } from '../../shared/command/failures.ts'
+import type { Comparable } from '#shared/text/comparable.ts'
+import { UsageError } from '#shared/command/failures.ts'
 import { readHostPort } from '../start/option-values.ts'
-import type { HostPort } from '../../shared/process/options.ts'
+import type { HostPort } from '#shared/process/options.ts'
 
 /** What `raftway proxy` serves, and where. */
 export type ProxyPlan = {

@@ -1,10 +1,10 @@
-import type { CertificateStatus } from '../../shared/api/certificates.ts'
-import { counted } from '../../shared/command/output.ts'
-import { hostsOfCertificate } from '../../shared/definitions/certificate-hosts.ts'
+import type { CertificateStatus } from '#shared/api/certificates.ts'
+import { counted } from '#shared/command/output.ts'
+import { hostsOfCertificate } from '#shared/definitions/certificate-hosts.ts'
 import { timeText } from '../consumers/words.ts'
-import type { DefinitionResponse } from '../../shared/api/common.ts'
-import type { Kind } from '../../shared/definitions/kinds.ts'
-import { DEFAULT_GROUP } from '../../shared/groups.ts'
+import type { DefinitionResponse } from '#shared/api/common.ts'
+import type { Kind } from '#shared/definitions/kinds.ts'
+import { DEFAULT_GROUP } from '#shared/groups.ts'
 import { renderTable } from './table.ts'
 
 /** What nodes report about a Certificate, or a Secret with `from`. */

@@ -1,5 +1,5 @@
-import type { Kind } from '../../shared/definitions/kinds.ts'
-import { kindSchema } from '../../shared/definitions/spec-schemas.ts'
+import type { Kind } from '#shared/definitions/kinds.ts'
+import { kindSchema } from '#shared/definitions/spec-schemas.ts'
 
 type Node = Readonly<Record<string, unknown>>
 

@@ -1,11 +1,11 @@
-import type { Regained } from '../../shared/api/config.ts'
-import type { ConsumerSpec } from '../../shared/definitions/consumers/consumer.ts'
+import type { Regained } from '#shared/api/config.ts'
+import type { ConsumerSpec } from '#shared/definitions/consumers/consumer.ts'
 import {
   regainedCredentials,
   lostCredentials,
-} from '../../shared/definitions/consumers/consumer-access.ts'
+} from '#shared/definitions/consumers/consumer-access.ts'
 import type { PlannedChange } from '../plan.ts'
-import { printable } from '../../shared/command/output.ts'
+import { printable } from '#shared/command/output.ts'
 
 /** Names what grants access: `key phone of Consumer/alice`, `Consumer/alice` itself, or `Secret/payroll`. */
 export function regainedText({ consumer = '', secret, ...credential }: Regained): string {

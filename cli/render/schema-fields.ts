@@ -1,5 +1,5 @@
-import { UsageError } from '../../shared/command/failures.ts'
-import { suggest } from '../../shared/text/suggest.ts'
+import { UsageError } from '#shared/command/failures.ts'
+import { suggest } from '#shared/text/suggest.ts'
 import { renderTable, terminalWidth, wrapped } from './table.ts'
 
 /** The parts of JSON Schema that definitions use. */

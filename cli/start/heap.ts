@@ -1,5 +1,5 @@
 import { setFlagsFromString } from 'node:v8'
-import { SETTLE_AGAIN_MS, settleHeap } from '../../shared/process/settle-heap.ts'
+import { SETTLE_AGAIN_MS, settleHeap } from '#shared/process/settle-heap.ts'
 
 /**
  * A node collects garbage after this time without load. After a shorter one, clients that pause for a few seconds would resume

@@ -1,7 +1,7 @@
 import { pino } from 'pino'
-import { isRaftwayError } from '../../shared/errors.ts'
-import type { Logger } from '../../shared/logger.ts'
-import type { OptionSpecs } from '../../shared/command/command.ts'
+import { isRaftwayError } from '#shared/errors.ts'
+import type { Logger } from '#shared/logger.ts'
+import type { OptionSpecs } from '#shared/command/command.ts'
 
 /** How long log lines are buffered. */
 const LINES_MS = 20

@@ -1,4 +1,4 @@
-import { isRaftwayError } from '../../shared/errors.ts'
+import { isRaftwayError } from '#shared/errors.ts'
 import {
   parseByteSize,
   parseDuration,
@@ -8,9 +8,9 @@ import {
   type OptionRow,
   type OptionsOf,
   type OptionTable,
-} from '../../shared/process/options.ts'
-import type { OptionSpec, OptionSpecs } from '../../shared/command/command.ts'
-import { UsageError } from '../../shared/command/failures.ts'
+} from '#shared/process/options.ts'
+import type { OptionSpec, OptionSpecs } from '#shared/command/command.ts'
+import { UsageError } from '#shared/command/failures.ts'
 
 /** Returns the command-line options for the table of a process. */
 export function flagsOf(table: OptionTable): OptionSpecs {

@@ -1,5 +1,5 @@
-import type { Server } from '../../control-plane/main.ts'
-import { isRaftwayError } from '../../shared/errors.ts'
+import type { Server } from '#control-plane/main.ts'
+import { isRaftwayError } from '#shared/errors.ts'
 import type { Running } from './run-until-stopped.ts'
 
 /**

@@ -2,9 +2,9 @@ import { once } from 'node:events'
 import { open, rename, rm } from 'node:fs/promises'
 import { connect, createServer } from 'node:net'
 import { join } from 'node:path'
-import { describeError } from '../../shared/errors.ts'
-import { RELOAD_SOCKET } from '../../shared/net/allowed-sockets.ts'
-import { membersOf } from '../../shared/text/json.ts'
+import { describeError } from '#shared/errors.ts'
+import { RELOAD_SOCKET } from '#shared/net/allowed-sockets.ts'
+import { membersOf } from '#shared/text/json.ts'
 
 /** The longest path of a Unix socket on all systems. */
 const PATH_BYTES_MAX = 103

@@ -1,12 +1,12 @@
 import { existsSync } from 'node:fs'
 import { stat, readFile } from 'node:fs/promises'
 import { dirname, resolve } from 'node:path'
-import { parseToken } from '../../shared/callers/token-text.ts'
-import type { Logger } from '../../shared/logger.ts'
-import { readSealKeys, type SealKeys } from '../../shared/definitions/secrets/seal.ts'
-import { describeError } from '../../shared/errors.ts'
-import type { OptionSpecs, Terminal } from '../../shared/command/command.ts'
-import { UsageError } from '../../shared/command/failures.ts'
+import { parseToken } from '#shared/callers/token-text.ts'
+import type { Logger } from '#shared/logger.ts'
+import { readSealKeys, type SealKeys } from '#shared/definitions/secrets/seal.ts'
+import { describeError } from '#shared/errors.ts'
+import type { OptionSpecs, Terminal } from '#shared/command/command.ts'
+import { UsageError } from '#shared/command/failures.ts'
 
 const READ_BY_ALL = 0o004
 const ENTER_BY_ALL = 0o001
@@ -103,7 +103,7 @@ export async function readSecret(option: string, given: string): Promise<string>
 export async function readJoinToken(given: string, dataDir: string): Promise<string | null> {
   if (given.startsWith('@') && !existsSync(given.slice(1))) {
     // Loaded on demand, because gateways use this module too.
-    const { readMemberCard } = await import('../../control-plane/cluster/member-card.ts')
+    const { readMemberCard } = await import('#control-plane/cluster/member-card.ts')
     if ((await readMemberCard(dataDir)) !== null) return null
   }
   const token = (await readSecret('--join-token', given)).trim()

@@ -1,10 +1,10 @@
 // The messages between a gateway and the process that replaces it. They may be of different releases.
 import { spawn, type ChildProcess } from 'node:child_process'
 import { once } from 'node:events'
-import type { Inheritance } from '../../gateway/main.ts'
-import { describeError } from '../../shared/errors.ts'
-import { membersOf } from '../../shared/text/json.ts'
-import { VERSION } from '../../shared/version.ts'
+import type { Inheritance } from '#gateway/main.ts'
+import { describeError } from '#shared/errors.ts'
+import { membersOf } from '#shared/text/json.ts'
+import { VERSION } from '#shared/version.ts'
 
 /** Marks a process that a reload has started. */
 const MARK = 'RAFTWAY_RELOAD'

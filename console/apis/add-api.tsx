@@ -1,6 +1,6 @@
 import type { ComponentChildren } from 'preact'
 import { useState } from 'preact/hooks'
-import type { WrittenMany } from '../../shared/api/common.ts'
+import type { WrittenMany } from '#shared/api/common.ts'
 import { SelectField, TextField } from '../components/field.tsx'
 import { Problem, Waiting } from '../components/notice.tsx'
 import { ApiError } from '../shell/api.ts'
@@ -12,7 +12,7 @@ import { issuesOf, tryWrite } from '../editor/save/write.ts'
 import { draftApi, exampleOf, nameFrom, type NewApi } from './new-api.ts'
 import { useAction, useLoaded } from '../components/hooks.ts'
 import { Tabs } from '../components/tabs.tsx'
-import { EXTENSIONS, type Page } from '../shell/extensions.tsx'
+import { listExtensions, type Page } from '../shell/extensions.tsx'
 import { ADD } from './paths.ts'
 
 const EMPTY: NewApi = { name: '', address: '', target: '', access: 'open' }
@@ -27,7 +27,7 @@ const PLACES: readonly (readonly [keyof NewApi, RegExp])[] = [
 
 /** Adds an API: from a few inputs, or from a source that an extension provides. */
 export function AddApi({ source }: { readonly source: string }) {
-  const sources = EXTENSIONS.flatMap(({ apiSources = [] }) => apiSources)
+  const sources = listExtensions().flatMap(({ apiSources = [] }) => apiSources)
   const chosen = sources.find(({ path }) => path === source)
   const tabs = [
     { title: 'From a URL', href: href(['apis', ADD]), isCurrent: chosen === undefined },

@@ -1,5 +1,5 @@
 import { useState } from 'preact/hooks'
-import type { History, Revision } from '../../shared/api/config.ts'
+import type { History, Revision } from '#shared/api/config.ts'
 import { Waiting } from '../components/notice.tsx'
 import { Ago } from '../components/time.tsx'
 import { DifferenceList } from '../history/differences.tsx'

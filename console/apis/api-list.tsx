@@ -1,6 +1,6 @@
 import { useMemo } from 'preact/hooks'
-import type { DefinitionResponse } from '../../shared/api/common.ts'
-import type { ApiSpec } from '../../shared/definitions/api.ts'
+import type { DefinitionResponse } from '#shared/api/common.ts'
+import type { ApiSpec } from '#shared/definitions/api.ts'
 import { Notice, Problem } from '../components/notice.tsx'
 import type { Column } from '../components/table.tsx'
 import { useDefinitions } from '../shell/definitions.ts'

@@ -1,5 +1,5 @@
-import type { ApiSpec, RouteSpec } from '../../shared/definitions/api.ts'
-import { ALL_GROUPS, DEFAULT_GROUP } from '../../shared/groups.ts'
+import type { ApiSpec, RouteSpec } from '#shared/definitions/api.ts'
+import { ALL_GROUPS, DEFAULT_GROUP } from '#shared/groups.ts'
 
 /** Authentication plugins. */
 const AUTHENTICATION = [

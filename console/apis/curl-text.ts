@@ -1,4 +1,4 @@
-import type { ApiSpec } from '../../shared/definitions/api.ts'
+import type { ApiSpec } from '#shared/definitions/api.ts'
 
 /** A request that matches the first route of an API. `keyHeader` is undefined if the route needs no key. */
 export function exampleRequest({ hosts = [], routes: [route], plugins }: ApiSpec) {

@@ -1,4 +1,4 @@
-import type { RouteExplanation } from '../../shared/api/config.ts'
+import type { RouteExplanation } from '#shared/api/config.ts'
 import { Notice } from '../components/notice.tsx'
 import { href } from '../shell/router.ts'
 

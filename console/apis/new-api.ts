@@ -1,4 +1,4 @@
-import type { ApiSpec } from '../../shared/definitions/api.ts'
+import type { ApiSpec } from '#shared/definitions/api.ts'
 
 /** The inputs of the form that adds an API. */
 export type NewApi = {

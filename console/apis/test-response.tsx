@@ -1,4 +1,4 @@
-import type { SentTestRequest } from '../../shared/api/test-requests.ts'
+import type { SentTestRequest } from '#shared/api/test-requests.ts'
 import { formatBytes, formatMs } from '../components/format.ts'
 import { Notice } from '../components/notice.tsx'
 import { href } from '../shell/router.ts'

@@ -1,5 +1,5 @@
-import type { Gateway } from '../../shared/api/gateways.ts'
-import type { Member } from '../../shared/api/cluster.ts'
+import type { Gateway } from '#shared/api/gateways.ts'
+import type { Member } from '#shared/api/cluster.ts'
 import { Notice } from '../components/notice.tsx'
 
 /** Lists the alarms of nodes or gateways. Shows nothing if there are none. */

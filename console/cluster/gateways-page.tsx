@@ -1,5 +1,5 @@
 import { useState } from 'preact/hooks'
-import type { Gateway, GatewayList } from '../../shared/api/gateways.ts'
+import type { Gateway, GatewayList } from '#shared/api/gateways.ts'
 import { Confirm } from '../components/dialog.tsx'
 import { formatAgo, formatSome } from '../components/format.ts'
 import { Notice, Waiting } from '../components/notice.tsx'

@@ -1,5 +1,5 @@
 import { useState } from 'preact/hooks'
-import type { Cluster, Member } from '../../shared/api/cluster.ts'
+import type { Cluster, Member } from '#shared/api/cluster.ts'
 import { Confirm } from '../components/dialog.tsx'
 import { TextField } from '../components/field.tsx'
 import { formatCount } from '../components/format.ts'

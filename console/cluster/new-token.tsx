@@ -1,6 +1,6 @@
 import { useState } from 'preact/hooks'
-import type { ResponseOf } from '../../shared/api/contract.ts'
-import type { CLUSTER } from '../../shared/api/cluster.ts'
+import type { ResponseOf } from '#shared/api/contract.ts'
+import type { CLUSTER } from '#shared/api/cluster.ts'
 import { Copy } from '../components/copy.tsx'
 import { Dialog } from '../components/dialog.tsx'
 import { SelectField, TextField } from '../components/field.tsx'

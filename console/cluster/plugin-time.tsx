@@ -1,5 +1,5 @@
-import type { Gateway } from '../../shared/api/gateways.ts'
-import type { PluginLoad } from '../../shared/protocols/watch-protocol.ts'
+import type { Gateway } from '#shared/api/gateways.ts'
+import type { PluginLoad } from '#shared/protocols/watch-protocol.ts'
 import { formatMs, formatShare } from '../components/format.ts'
 import { Table, type Column } from '../components/table.tsx'
 import { href } from '../shell/router.ts'

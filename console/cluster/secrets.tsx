@@ -1,17 +1,17 @@
 import { useState } from 'preact/hooks'
-import type { DefinitionPage } from '../../shared/api/definitions.ts'
-import type { DefinitionResponse } from '../../shared/api/common.ts'
+import type { DefinitionPage } from '#shared/api/definitions.ts'
+import type { DefinitionResponse } from '#shared/api/common.ts'
 import { Confirm } from '../components/dialog.tsx'
 import { TextField } from '../components/field.tsx'
 import { Waiting } from '../components/notice.tsx'
 import { Table, type Column } from '../components/table.tsx'
 import { toast } from '../components/toast.tsx'
-import type { SecretSpec } from '../../shared/definitions/secrets/secret.ts'
-import type { SecretStatus } from '../../shared/api/certificates.ts'
+import type { SecretSpec } from '#shared/definitions/secrets/secret.ts'
+import type { SecretStatus } from '#shared/api/certificates.ts'
 import { Renewal } from '../definitions/certificates-page.tsx'
 import { call, useApi } from '../shell/api.ts'
 import { useMay } from '../shell/session.tsx'
-import { hasManager, managedBy } from '../../shared/definitions/managed-by.ts'
+import { hasManager, managedBy } from '#shared/definitions/managed-by.ts'
 
 type Secret = DefinitionResponse<SecretSpec>
 

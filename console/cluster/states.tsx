@@ -1,5 +1,5 @@
-import type { Member } from '../../shared/api/cluster.ts'
-import type { Gateway } from '../../shared/api/gateways.ts'
+import type { Member } from '#shared/api/cluster.ts'
+import type { Gateway } from '#shared/api/gateways.ts'
 import { formatCounted } from '../components/format.ts'
 
 /** A badge with the state of a node. */

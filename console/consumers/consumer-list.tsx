@@ -1,5 +1,5 @@
 import { useMemo } from 'preact/hooks'
-import type { ConsumerSpec } from '../../shared/definitions/consumers/consumer.ts'
+import type { ConsumerSpec } from '#shared/definitions/consumers/consumer.ts'
 import { useMay } from '../shell/session.tsx'
 import { Problem } from '../components/notice.tsx'
 import type { Column } from '../components/table.tsx'

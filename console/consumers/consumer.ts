@@ -1,7 +1,7 @@
-import type { ApiKey, CONSUMERS } from '../../shared/api/consumers.ts'
-import type { DefinitionResponse } from '../../shared/api/common.ts'
-import type { ResponseOf } from '../../shared/api/contract.ts'
-import type { ConsumerSpec } from '../../shared/definitions/consumers/consumer.ts'
+import type { ApiKey, CONSUMERS } from '#shared/api/consumers.ts'
+import type { DefinitionResponse } from '#shared/api/common.ts'
+import type { ResponseOf } from '#shared/api/contract.ts'
+import type { ConsumerSpec } from '#shared/definitions/consumers/consumer.ts'
 import { call } from '../shell/api.ts'
 import { announce } from '../shell/live.ts'
 

@@ -1,6 +1,6 @@
 import { useState } from 'preact/hooks'
-import type { ApiKey } from '../../shared/api/consumers.ts'
-import type { ApiSpec } from '../../shared/definitions/api.ts'
+import type { ApiKey } from '#shared/api/consumers.ts'
+import type { ApiSpec } from '#shared/definitions/api.ts'
 import { Confirm } from '../components/dialog.tsx'
 import { SelectField, TextField, type SelectFieldProps } from '../components/field.tsx'
 import { formatAgo, formatSome } from '../components/format.ts'

@@ -1,5 +1,5 @@
-import type { QuotaSpec } from '../../shared/definitions/consumers/quota.ts'
-import type { RateLimitSpec } from '../../shared/definitions/consumers/rate-limit.ts'
+import type { QuotaSpec } from '#shared/definitions/consumers/quota.ts'
+import type { RateLimitSpec } from '#shared/definitions/consumers/rate-limit.ts'
 import { windowText } from '../components/durations.ts'
 import { formatCount } from '../components/format.ts'
 

@@ -1,4 +1,4 @@
-import type { ConsumerUsage } from '../../shared/api/consumers.ts'
+import type { ConsumerUsage } from '#shared/api/consumers.ts'
 import { Bar } from '../components/bar.tsx'
 import { formatAgo, formatCount, formatSome } from '../components/format.ts'
 import { Notice, Waiting } from '../components/notice.tsx'

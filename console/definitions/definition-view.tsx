@@ -1,5 +1,5 @@
 import type { ComponentChildren } from 'preact'
-import { KINDS, type Kind } from '../../shared/definitions/kinds.ts'
+import { KINDS, type Kind } from '#shared/definitions/kinds.ts'
 import { Waiting } from '../components/notice.tsx'
 import { Tabs } from '../components/tabs.tsx'
 import { LazyEditor } from '../editor/lazy-editor.tsx'
@@ -7,7 +7,7 @@ import { useApi } from '../shell/api.ts'
 import { go, href } from '../shell/router.ts'
 import { Gone } from './gone.tsx'
 import { isReadOnly, ManagedNotice, ManagedProvider } from './managed.tsx'
-import type { Labelled } from '../../shared/definitions/managed-by.ts'
+import type { Labelled } from '#shared/definitions/managed-by.ts'
 
 type DefinitionViewProps<T> = {
   readonly kind: Kind

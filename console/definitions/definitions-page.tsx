@@ -1,5 +1,5 @@
-import type { DefinitionResponse } from '../../shared/api/common.ts'
-import { KIND_NAMES, KINDS, type Kind } from '../../shared/definitions/kinds.ts'
+import type { DefinitionResponse } from '#shared/api/common.ts'
+import { KIND_NAMES, KINDS, type Kind } from '#shared/definitions/kinds.ts'
 import { Problem } from '../components/notice.tsx'
 import { Table, type Column } from '../components/table.tsx'
 import { Tabs } from '../components/tabs.tsx'

@@ -1,4 +1,4 @@
-import type { Kind } from '../../shared/definitions/kinds.ts'
+import type { Kind } from '#shared/definitions/kinds.ts'
 import { Notice } from '../components/notice.tsx'
 import { kindTitle } from '../history/changes-text.ts'
 import { href } from '../shell/router.ts'

@@ -1,6 +1,6 @@
 import type { ComponentChildren } from 'preact'
-import type { DefinitionResponse } from '../../shared/api/common.ts'
-import { KINDS } from '../../shared/definitions/kinds.ts'
+import type { DefinitionResponse } from '#shared/api/common.ts'
+import { KINDS } from '#shared/definitions/kinds.ts'
 import { Problem } from '../components/notice.tsx'
 import type { Column } from '../components/table.tsx'
 import { LazyEditor } from '../editor/lazy-editor.tsx'

@@ -1,8 +1,8 @@
 import { createContext } from 'preact'
 import { useContext } from 'preact/hooks'
-import { managedBy, type Labelled } from '../../shared/definitions/managed-by.ts'
+import { managedBy, type Labelled } from '#shared/definitions/managed-by.ts'
 import { Notice } from '../components/notice.tsx'
-import { EXTENSIONS } from '../shell/extensions.tsx'
+import { listExtensions } from '../shell/extensions.tsx'
 import { useMay } from '../shell/session.tsx'
 
 const ManagedContext = createContext(false)
@@ -17,8 +17,8 @@ export function isReadOnly(definition: Labelled | null): boolean {
 }
 
 function noticeOfShared(manager: string): string | undefined {
-  return EXTENSIONS.find(({ sharedManager }) => sharedManager?.name === manager)?.sharedManager
-    ?.notice
+  return listExtensions().find(({ sharedManager }) => sharedManager?.name === manager)
+    ?.sharedManager?.notice
 }
 
 /** Whether another program manages the definition of this page. */

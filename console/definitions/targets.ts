@@ -1,4 +1,4 @@
-import type { FleetTarget } from '../../shared/api/gateways.ts'
+import type { FleetTarget } from '#shared/api/gateways.ts'
 import { href } from '../shell/router.ts'
 
 /** Whether a target fails requests or health checks on any gateway. */

@@ -1,5 +1,5 @@
-import type { DefinitionPage } from '../../shared/api/definitions.ts'
-import { KINDS, type Kind } from '../../shared/definitions/kinds.ts'
+import type { DefinitionPage } from '#shared/api/definitions.ts'
+import { KINDS, type Kind } from '#shared/definitions/kinds.ts'
 import { call } from '../shell/api.ts'
 
 /** Maximum number of suggested names. With more, users type a prefix. */

@@ -1,6 +1,6 @@
-import { canonicalJson } from '../../shared/text/canonical-json.ts'
+import { canonicalJson } from '#shared/text/canonical-json.ts'
 import type { Path } from './schema/schema.ts'
-import { isObject, membersOf } from '../../shared/text/json.ts'
+import { isObject, membersOf } from '#shared/text/json.ts'
 
 /** A path that two users changed differently. A value is undefined where it is absent. */
 export type Conflict = {

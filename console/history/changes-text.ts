@@ -1,4 +1,4 @@
-import { KINDS, kindOf } from '../../shared/definitions/kinds.ts'
+import { KINDS, kindOf } from '#shared/definitions/kinds.ts'
 
 /** A change in a revision or a rollout. */
 export type ListedChange = Readonly<Record<'op' | 'kind' | 'name', string>> & {

@@ -1,5 +1,5 @@
-import type { ResponseOf } from '../../shared/api/contract.ts'
-import type { CONFIG } from '../../shared/api/config.ts'
+import type { ResponseOf } from '#shared/api/contract.ts'
+import type { CONFIG } from '#shared/api/config.ts'
 import { DefinitionDiff } from '../components/diff.tsx'
 import { Waiting } from '../components/notice.tsx'
 import { useApi } from '../shell/api.ts'

@@ -1,5 +1,5 @@
 import { useState } from 'preact/hooks'
-import type { WrittenMany } from '../../shared/api/common.ts'
+import type { WrittenMany } from '#shared/api/common.ts'
 import { Dialog } from '../components/dialog.tsx'
 import { TextField } from '../components/field.tsx'
 import { Notice, Problem, Waiting } from '../components/notice.tsx'

@@ -1,12 +1,12 @@
 import { CircleAlert, CircleCheck, Info, TriangleAlert } from 'lucide-preact'
 import { useState } from 'preact/hooks'
-import type { CertificateStatus, SecretStatus } from '../../shared/api/certificates.ts'
-import type { Cluster } from '../../shared/api/cluster.ts'
-import type { FleetTarget, GatewayList } from '../../shared/api/gateways.ts'
-import type { RolloutStatus } from '../../shared/api/rollouts.ts'
+import type { CertificateStatus, SecretStatus } from '#shared/api/certificates.ts'
+import type { Cluster } from '#shared/api/cluster.ts'
+import type { FleetTarget, GatewayList } from '#shared/api/gateways.ts'
+import type { RolloutStatus } from '#shared/api/rollouts.ts'
 import { formatCounted } from '../components/format.ts'
 import { useApi } from '../shell/api.ts'
-import { EXTENSIONS, type Problem } from '../shell/extensions.tsx'
+import { listExtensions, type Problem } from '../shell/extensions.tsx'
 import { href } from '../shell/router.ts'
 import {
   certificateProblems,
@@ -72,7 +72,9 @@ function useProblems({ cluster, gateways }: FleetProps) {
   })
   const secrets = useApi<List<SecretStatus>>('v1/secret-status', { on: ['Secret'] })
   const rollouts = useApi<List<RolloutStatus>>('v1/rollouts', { on: ['Rollout'] })
-  const added = EXTENSIONS.map((each) => (each.useProblems === undefined ? [] : each.useProblems()))
+  const added = listExtensions().map((each) =>
+    each.useProblems === undefined ? [] : each.useProblems(),
+  )
   const problems: Problem[] = [
     ...added.flatMap((list) => list ?? []),
     ...(cluster === null ? [] : nodeProblems(cluster)),

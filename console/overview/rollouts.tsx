@@ -1,4 +1,4 @@
-import type { RolloutStatus } from '../../shared/api/rollouts.ts'
+import type { RolloutStatus } from '#shared/api/rollouts.ts'
 import { useAction } from '../components/hooks.ts'
 import { Problem } from '../components/notice.tsx'
 import { Ago } from '../components/time.tsx'

@@ -1,7 +1,7 @@
 import { useEffect, useState } from 'preact/hooks'
-import type { DefinitionPage } from '../../shared/api/definitions.ts'
-import type { DefinitionResponse } from '../../shared/api/common.ts'
-import { KINDS, type Kind } from '../../shared/definitions/kinds.ts'
+import type { DefinitionPage } from '#shared/api/definitions.ts'
+import type { DefinitionResponse } from '#shared/api/common.ts'
+import { KINDS, type Kind } from '#shared/definitions/kinds.ts'
 import { ApiError, call } from './api.ts'
 import { onChange } from './live.ts'
 

@@ -1,6 +1,5 @@
 import type { LucideIcon } from 'lucide-preact'
 import type { FunctionComponent } from 'preact'
-import * as list from '../../extensions/list.ts'
 import { useLoaded } from '../components/hooks.ts'
 
 /** What a page gets. `path` is the rest of the address: for `#/apis/petstore/traffic`, `['petstore', 'traffic']`. */
@@ -68,26 +67,29 @@ export type ConsoleExtension = {
   readonly useKeyUses?: (consumer: string) => ReadonlyMap<string, string> | null
 }
 
-// Manifests cannot import these files, because nodes are compiled without the types of browsers.
-const FOUND = import.meta.glob<ConsoleExtension>('../../extensions/*/console/extension.ts', {
-  eager: true,
-  import: 'extension',
-})
+let extensions: readonly ConsoleExtension[] = []
 
-/** The console parts of the listed extensions. */
-export const EXTENSIONS = Object.keys(list).flatMap(
-  (name) => FOUND[`../../extensions/${name}/console/extension.ts`] ?? [],
-)
+/** Call it before the rest of the console loads. */
+export function addExtensions(added: readonly ConsoleExtension[]): void {
+  extensions = added
+}
+
+/** Returns the console parts of all extensions. */
+export function listExtensions(): readonly ConsoleExtension[] {
+  return extensions
+}
 
 const NO_TRAFFIC: TrafficByName = { byName: new Map(), isOff: true }
 
 /** Returns the traffic of the last hour, if an extension provides it. */
-export const useTraffic: NonNullable<ConsoleExtension['useTraffic']> =
-  EXTENSIONS.find((each) => each.useTraffic !== undefined)?.useTraffic ?? (() => NO_TRAFFIC)
+export function useTraffic(field: string, filter?: string): TrafficByName {
+  return extensions.find((each) => each.useTraffic)?.useTraffic?.(field, filter) ?? NO_TRAFFIC
+}
 
 /** Returns when the keys of a Consumer were last used, if an extension knows it. */
-export const useKeyUses: NonNullable<ConsoleExtension['useKeyUses']> =
-  EXTENSIONS.find((each) => each.useKeyUses !== undefined)?.useKeyUses ?? (() => null)
+export function useKeyUses(consumer: string): ReadonlyMap<string, string> | null {
+  return extensions.find((each) => each.useKeyUses)?.useKeyUses?.(consumer) ?? null
+}
 
 /** Loads and shows the panels that extensions have for a slot. */
 export function Panels({
@@ -97,7 +99,7 @@ export function Panels({
 }: { readonly slot: Slot } & Partial<PanelProps>) {
   // The page works without its panels, so errors are ignored.
   const { data } = useLoaded(
-    () => Promise.all(EXTENSIONS.flatMap(({ panels }) => panels?.[slot]?.() ?? [])),
+    () => Promise.all(extensions.flatMap(({ panels }) => panels?.[slot]?.() ?? [])),
     slot,
   )
   return (

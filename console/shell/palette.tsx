@@ -1,6 +1,6 @@
 import { Plus, Search, type LucideIcon } from 'lucide-preact'
 import { useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks'
-import { KINDS, type Kind } from '../../shared/definitions/kinds.ts'
+import { KINDS, type Kind } from '#shared/definitions/kinds.ts'
 import { PAGES } from '../pages.ts'
 import { useDefinitions } from './definitions.ts'
 import { href } from './router.ts'

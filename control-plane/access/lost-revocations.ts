@@ -1,6 +1,6 @@
 // A restore brings back the access that was removed after the backup. These functions find it, and remove it again.
-import type { ConsumerRevocation } from '../../shared/api/confirmation.ts'
-import type { ConsumerSpec } from '../../shared/definitions/consumers/consumer.ts'
+import type { ConsumerRevocation } from '#shared/api/confirmation.ts'
+import type { ConsumerSpec } from '#shared/definitions/consumers/consumer.ts'
 
 /** A revocation, without the Consumer that it applies to. */
 export type Restriction = Pick<ConsumerRevocation, 'credential' | 'action' | 'expiresAt'>

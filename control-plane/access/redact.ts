@@ -1,10 +1,6 @@
-import { hashPathsOf, secretPathsOf, type Definition } from '../../shared/definitions/kinds.ts'
-import { withoutManaged } from '../../shared/definitions/managed.ts'
-import {
-  fingerprintOf,
-  isSealed,
-  mapSecrets,
-} from '../../shared/definitions/secrets/secret-values.ts'
+import { hashPathsOf, secretPathsOf, type Definition } from '#shared/definitions/kinds.ts'
+import { withoutManaged } from '#shared/definitions/managed.ts'
+import { fingerprintOf, isSealed, mapSecrets } from '#shared/definitions/secrets/secret-values.ts'
 
 /** Shown in place of a secret that was never sealed. No such value is ever stored. */
 const UNSEALED = { redacted: '0'.repeat(32) }

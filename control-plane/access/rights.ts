@@ -1,7 +1,7 @@
-import type { Need, Right } from '../../shared/api/contract.ts'
-import type { Role } from '../../shared/definitions/consumers/access.ts'
-import { isAccessKind, writerOf, type Kind } from '../../shared/definitions/kinds.ts'
-import { labelsText, type TokenScope } from '../../shared/definitions/token-scope.ts'
+import type { Need, Right } from '#shared/api/contract.ts'
+import type { Role } from '#shared/definitions/consumers/access.ts'
+import { isAccessKind, writerOf, type Kind } from '#shared/definitions/kinds.ts'
+import { labelsText, type TokenScope } from '#shared/definitions/token-scope.ts'
 
 const ROLE_RIGHTS: Readonly<Record<Role, readonly Right[]>> = {
   admin: [

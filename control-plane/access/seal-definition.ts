@@ -3,24 +3,24 @@ import {
   secretPathsOf,
   type Definition,
   type DefinitionInput,
-} from '../../shared/definitions/kinds.ts'
-import { locationOf } from '../../shared/definitions/secrets/opened-secret.ts'
+} from '#shared/definitions/kinds.ts'
+import { locationOf } from '#shared/definitions/secrets/opened-secret.ts'
 import {
   keyIdOf,
   openSecret,
   sealSecret,
   type SealKeys,
   type SecretLocation,
-} from '../../shared/definitions/secrets/seal.ts'
+} from '#shared/definitions/secrets/seal.ts'
 import {
   fingerprintOf,
   isRedacted,
   isSealed,
   mapSecrets,
   type SecretPath,
-} from '../../shared/definitions/secrets/secret-values.ts'
+} from '#shared/definitions/secrets/secret-values.ts'
 import type { MarkOfHash } from './redact.ts'
-import type { Issue } from '../../shared/errors.ts'
+import type { Issue } from '#shared/errors.ts'
 
 /** A definition with its secrets sealed, or the issues that prevent it. Issues never contain any part of a secret. */
 export type SealedDefinition =

@@ -4,9 +4,9 @@ import {
   CONSOLE_LOGOUTS_MAX,
   sessionMarkSchema,
   type SessionMark,
-} from '../../shared/definitions/consumers/access.ts'
-import type { Definition, DefinitionInput } from '../../shared/definitions/kinds.ts'
-import { HOST_CHARS_MAX } from '../../shared/limits.ts'
+} from '#shared/definitions/consumers/access.ts'
+import type { Definition, DefinitionInput } from '#shared/definitions/kinds.ts'
+import { HOST_CHARS_MAX } from '#shared/limits.ts'
 
 /** Roles for human users. The others are for programs. */
 const PEOPLE_ROLES = ['admin', 'editor', 'viewer'] as const

@@ -1,11 +1,11 @@
-import type { Definition, DefinitionInput } from '../../shared/definitions/kinds.ts'
-import { RaftwayError } from '../../shared/errors.ts'
+import type { Definition, DefinitionInput } from '#shared/definitions/kinds.ts'
+import { RaftwayError } from '#shared/errors.ts'
 import {
   tokenResponse,
   namesOfToken,
   withEnrolled,
   type TokenUse,
-} from '../../shared/callers/token-uses.ts'
+} from '#shared/callers/token-uses.ts'
 
 type Token = Extract<Definition, { kind: 'Token' }>
 

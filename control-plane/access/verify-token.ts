@@ -1,9 +1,9 @@
 import { timingSafeEqual } from 'node:crypto'
-import type { Role, RevocationSpec, TokenSpec } from '../../shared/definitions/consumers/access.ts'
-import { BOOTSTRAP_NAME, type Definition, type Kind } from '../../shared/definitions/kinds.ts'
-import type { TokenScope } from '../../shared/definitions/token-scope.ts'
-import { hashOfSecret, parseToken } from '../../shared/callers/token-text.ts'
-import { ALL_GROUPS } from '../../shared/groups.ts'
+import type { Role, RevocationSpec, TokenSpec } from '#shared/definitions/consumers/access.ts'
+import { BOOTSTRAP_NAME, type Definition, type Kind } from '#shared/definitions/kinds.ts'
+import type { TokenScope } from '#shared/definitions/token-scope.ts'
+import { hashOfSecret, parseToken } from '#shared/callers/token-text.ts'
+import { ALL_GROUPS } from '#shared/groups.ts'
 
 /** Read access to tokens, independent of where they are stored. */
 export type AccessView = {

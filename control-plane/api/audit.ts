@@ -1,5 +1,5 @@
-import type { Contract, Need } from '../../shared/api/contract.ts'
-import { isRaftwayError } from '../../shared/errors.ts'
+import type { Contract, Need } from '#shared/api/contract.ts'
+import { isRaftwayError } from '#shared/errors.ts'
 import { callerName } from '../access/caller.ts'
 import type { ApiContext } from './context.ts'
 import type { ApiRequest, ApiResponse, RequestHead } from './exchange.ts'

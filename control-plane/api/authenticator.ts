@@ -1,8 +1,8 @@
 import { createHmac, randomUUID } from 'node:crypto'
-import type { Need } from '../../shared/api/contract.ts'
-import type { TokenMark } from '../../shared/callers/certificate.ts'
-import { isRaftwayError, RaftwayError, type ErrorCode } from '../../shared/errors.ts'
-import { HOST_CHARS_MAX } from '../../shared/limits.ts'
+import type { Need } from '#shared/api/contract.ts'
+import type { TokenMark } from '#shared/callers/certificate.ts'
+import { isRaftwayError, RaftwayError, type ErrorCode } from '#shared/errors.ts'
+import { HOST_CHARS_MAX } from '#shared/limits.ts'
 import { Attempts } from '../access/attempts.ts'
 import {
   CALLER_HEADER,
@@ -48,7 +48,7 @@ import type { RequestHead } from './exchange.ts'
 import { PageGuard, type PageGuardOptions } from './page-guard.ts'
 import { FORWARDED_HEADER } from './cluster/forward.ts'
 import { TOKEN_CATCH_UP_MS_MAX, memberVouching, type Peer } from './cluster/vouching.ts'
-import { ALL_GROUPS } from '../../shared/groups.ts'
+import { ALL_GROUPS } from '#shared/groups.ts'
 
 /** How often open streams are checked for expired tokens. */
 const STREAM_EXPIRY_CHECK_MS = 250

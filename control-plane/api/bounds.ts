@@ -1,4 +1,4 @@
-import { API_BODY_BYTES_MAX } from '../../shared/limits.ts'
+import { API_BODY_BYTES_MAX } from '#shared/limits.ts'
 import type { GatewayBounds } from '../fleet/gateway-gate.ts'
 
 /** Open connections without an authenticated request. Beyond this, the oldest one is closed. */

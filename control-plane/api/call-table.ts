@@ -9,7 +9,7 @@ import { EXPLAIN_CALL } from './definitions/explain.ts'
 import { GATEWAY_CALLS } from './gateways/gateways.ts'
 import { HEALTH_CALLS } from './health.ts'
 import { HISTORY_CALLS } from './definitions/history.ts'
-import { NODE_EXTENSIONS } from './extensions.ts'
+import { NODE_PARTS } from './extensions.ts'
 import { OPENAPI_CALL } from './openapi/openapi.ts'
 import { OPENID_CALLS } from './console/openid.ts'
 import { PURGE_CALL } from './definitions/purge.ts'
@@ -51,6 +51,6 @@ export function apiCalls(): readonly Call[] {
     OPENAPI_CALL,
     snapshotCall(),
     liveCall(),
-    ...NODE_EXTENSIONS.flatMap(({ calls = [] }) => calls),
+    ...NODE_PARTS.flatMap(({ calls = [] }) => calls),
   ]
 }

@@ -1,10 +1,5 @@
 import type { Request, Response } from 'express'
-import {
-  type BodyOf,
-  type Contract,
-  type ResponseOf,
-  successStatus,
-} from '../../shared/api/contract.ts'
+import { type BodyOf, type Contract, type ResponseOf, successStatus } from '#shared/api/contract.ts'
 import { parseBody } from './bodies/body-syntax.ts'
 import type { ApiContext } from './context.ts'
 import type { ApiRequest, ApiResponse } from './exchange.ts'
@@ -14,7 +9,7 @@ import { type ResponseContent, sendResponse, streamResponse } from './response.t
 import { auditRefusal, audited } from './audit.ts'
 import { isIdentified } from './authenticator.ts'
 import { readBody } from './bodies/body.ts'
-import { DEFAULT_GROUP } from '../../shared/groups.ts'
+import { DEFAULT_GROUP } from '#shared/groups.ts'
 import type { Sender } from '../fleet/rate-budget.ts'
 import { readPoint } from './definitions/reads.ts'
 

@@ -1,8 +1,8 @@
 import type { X509Certificate } from 'node:crypto'
-import type { SealKeys } from '../../shared/definitions/secrets/seal.ts'
-import type { RenewalTable } from '../../shared/callers/renewal-table.ts'
-import type { ComparisonReport } from '../../shared/protocols/comparison-protocol.ts'
-import type { Logger } from '../../shared/logger.ts'
+import type { SealKeys } from '#shared/definitions/secrets/seal.ts'
+import type { RenewalTable } from '#shared/callers/renewal-table.ts'
+import type { ComparisonReport } from '#shared/protocols/comparison-protocol.ts'
+import type { Logger } from '#shared/logger.ts'
 import type { Clock } from '../clock.ts'
 import type { ApiBounds } from './bounds.ts'
 import type { ControlPlane, ScrubReport } from '../ports.ts'
@@ -21,8 +21,8 @@ import type { ReadingService } from '../fleet/readings.ts'
 import type { RolloutBoard } from '../fleet/rollout.ts'
 import type { UnauthenticatedConnections } from '../base/unauthenticated-connections.ts'
 import type { UsageRelay } from './gateways/usage-relay.ts'
-import type { TestResult } from '../../shared/api/test-requests.ts'
-import type { WriteHook } from './definitions/managed.ts'
+import type { TestResult } from '#shared/api/test-requests.ts'
+import type { ServiceRegistry } from '#shared/extension.ts'
 import type { ApiTls } from './tls.ts'
 import type { WatchHub } from './watch/watch-hub.ts'
 
@@ -62,10 +62,8 @@ export type ApiContext = {
   readonly tls: ApiTls | null
   readonly renewals: RenewalTable
   readonly metrics: Metrics
-  /** Extensions add theirs when they start. */
-  readonly writeHooks: WriteHook[]
-  /** Extensions that keep access records add theirs when they start. `fromMs` is in milliseconds since 1970. */
-  readonly trafficReaders: ((consumer: string, fromMs: number) => Promise<ConsumerTraffic>)[]
+  /** What extensions provide to this node, and to each other. */
+  readonly services: ServiceRegistry
   /** The value of `--cluster-name`. */
   readonly clusterName: string | null
   /** Null if users log in with tokens only. */
@@ -81,6 +79,13 @@ export type ApiContext = {
   isStopping(): boolean
   /** The server is closing, and refuses new calls. */
   isClosed(): boolean
+}
+
+declare module '#shared/extension.ts' {
+  interface Services {
+    /** In nodes: reads a Consumer's requests from stored access records. `fromMs` is in milliseconds since 1970. */
+    consumerTraffic: (consumer: string, fromMs: number) => Promise<ConsumerTraffic>
+  }
 }
 
 /** What a Consumer may know about its own requests. */

@@ -1,80 +1,81 @@
 import type { Registry } from 'prom-client'
-import * as extensions from '../../extensions/list.ts'
-import type { Alarms } from '../../shared/alarms.ts'
-import { describeError, isRaftwayError } from '../../shared/errors.ts'
-import type { TargetGuard } from '../../shared/net/target-guard.ts'
+import type { Alarms } from '#shared/alarms.ts'
+import { describeError, isRaftwayError } from '#shared/errors.ts'
+import { startParts, type ExtensionPart, type ServiceRegistry } from '#shared/extension.ts'
+import type { TargetGuard } from '#shared/net/target-guard.ts'
+import { registered } from '#shared/registry.ts'
 import { runAsLeader } from '../base/leader-task.ts'
-import type { DerivedEvent } from '../fleet/fleet-poster.ts'
 import type { CheckedServerOptions } from '../options.ts'
-import type { HistoryRecord } from '../ports.ts'
 import type { Call } from './calls.ts'
 import type { ApiContext } from './context.ts'
-import type { ApiTls } from './tls.ts'
 
-/** Dependencies of an extension, in addition to the API context. */
-export type ExtensionHost = {
+/** What a node gives to an extension. */
+export type NodeHost = {
   /** The extension's own options are under its name. */
-  readonly options: CheckedServerOptions & Readonly<Record<string, unknown>>
+  readonly options: CheckedServerOptions
+  readonly services: ServiceRegistry
+  /** The state, the clock, the log, and everything else that admin calls get. */
+  readonly api: ApiContext
   readonly alarms: Alarms
-  readonly tls: ApiTls | null
-  /** For connections to URLs from definitions. */
+  /** Decides which URLs from definitions the node may call. */
   readonly guard: TargetGuard
-}
-
-/** Work that only the leader does, every `everyMs`. Runs of one task never overlap on a node. A RaftwayError is logged, and any other exception raises an alarm. */
-type LeaderTask = { readonly everyMs: number; run(api: ApiContext): Promise<void> }
-
-/** The part of an extension that runs in nodes. */
-export type NodeExtension = {
-  readonly calls?: readonly Call[]
-  readonly leaderTasks?: readonly LeaderTask[]
   /**
-   * Derives events for Webhooks from a revision. `historyEvents` of the manifest lists their names. Any leader may send an event again,
-   * so the result must depend only on the revision.
+   * Runs a task every `everyMs` while this node leads, until it stops. Runs never overlap on a node. A RaftwayError is logged, and any
+   * other exception also raises an alarm.
    */
-  eventsOf?(record: HistoryRecord): readonly DerivedEvent[]
-  /** Registers metrics. `api` is null when the reference page is generated. */
+  readonly repeatAsLeader: (name: string, everyMs: number, task: () => Promise<void>) => void
+}
+
+/** The module of an extension for nodes. The reference pages list its calls and metrics, so they are known without starting it. */
+type NodePart = ExtensionPart<NodeHost> & {
+  readonly calls?: readonly Call[]
+  /** Called after `start`. `api` is null when the reference page is generated. */
   addMetrics?(registers: Registry[], api: ApiContext | null): void
-  /** Runs before the API listens. Returns a function that stops what it has started. */
-  start?(api: ApiContext, host: ExtensionHost): Promise<() => Promise<void>>
 }
 
-const EXTENSIONS: readonly {
-  readonly name: string
-  readonly node?: () => Promise<NodeExtension>
-}[] = Object.values(extensions)
-
-/** The node parts of all extensions. */
-export const NODE_EXTENSIONS = await Promise.all(
-  EXTENSIONS.flatMap(({ name, node }) => node?.().then((part) => ({ name, ...part })) ?? []),
-)
-
-/** The events that all extensions derive from a revision. */
-export function eventsOf(record: HistoryRecord): readonly DerivedEvent[] {
-  return NODE_EXTENSIONS.flatMap((extension) => extension.eventsOf?.(record) ?? [])
-}
-
-/** Starts all extensions. `stack` stops them, including those that had started before one failed. */
-export async function startExtensions(
-  api: ApiContext,
-  host: ExtensionHost,
-  stack: AsyncDisposableStack,
-): Promise<void> {
-  for (const extension of NODE_EXTENSIONS) {
-    if (extension.start !== undefined) stack.defer(await extension.start(api, host))
-    extension.addMetrics?.([api.metrics.registry], api)
-    for (const task of extension.leaderTasks ?? []) stack.defer(schedule(api, extension.name, task))
+declare module '#shared/extension.ts' {
+  interface Extension {
+    /** Starts before the API listens, and stops after it has closed. */
+    readonly node?: () => Promise<NodePart>
   }
 }
 
-function schedule(api: ApiContext, extension: string, task: LeaderTask): () => Promise<void> {
+/** The node parts of all extensions. */
+export const NODE_PARTS = await Promise.all(
+  registered().extensions.flatMap(({ node }) => node?.() ?? []),
+)
+
+/** Starts all extensions. `stack` stops them, and their tasks before them. */
+export async function startExtensions(
+  given: Omit<NodeHost, 'services' | 'repeatAsLeader'>,
+  stack: AsyncDisposableStack,
+): Promise<void> {
+  const { api } = given
+  await using tasks = new AsyncDisposableStack()
+  const host: NodeHost = {
+    ...given,
+    services: api.services,
+    repeatAsLeader: (...task) => tasks.defer(repeatAsLeader(api, ...task)),
+  }
+  const loaders = NODE_PARTS.map((part) => () => part)
+  stack.use(await startParts(loaders, host))
+  stack.use(tasks.move())
+  for (const part of NODE_PARTS) part.addMetrics?.([api.metrics.registry], api)
+}
+
+function repeatAsLeader(
+  api: ApiContext,
+  name: string,
+  everyMs: number,
+  task: () => Promise<void>,
+): () => Promise<void> {
   let running: Promise<void> | null = null
-  const stop = api.clock.every(task.everyMs, () => {
+  const stop = api.clock.every(everyMs, () => {
     if (!api.plane.isLeader || api.isStopping()) return
-    running ??= Promise.try(() => runAsLeader(api.plane, () => task.run(api)))
+    running ??= Promise.try(() => runAsLeader(api.plane, task))
       .catch((error: unknown) => {
         if (!isRaftwayError(error)) api.barrier.report(error)
-        api.logger.warn({ extension, reason: describeError(error) }, 'a leader task failed')
+        api.logger.warn({ task: name, reason: describeError(error) }, 'a leader task failed')
       })
       .finally(() => (running = null))
   })

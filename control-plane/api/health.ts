@@ -1,15 +1,15 @@
-import { NODE } from '../../shared/api/cluster.ts'
+import { NODE } from '#shared/api/cluster.ts'
 import {
   ANCESTORS_HEADER,
   formatAncestors,
   CLUSTER_ID_HEADER,
   GATEWAY_ROOM_HEADER,
-} from '../../shared/protocols/watch-format.ts'
+} from '#shared/protocols/watch-format.ts'
 import { sendResponse } from './response.ts'
 import { type Call, type Incoming, localCall, rawCall } from './calls.ts'
 import type { ApiContext } from './context.ts'
 import type { MetricsSource } from './metrics.ts'
-import type { Kind } from '../../shared/definitions/kinds.ts'
+import type { Kind } from '#shared/definitions/kinds.ts'
 import { seenByName } from './definitions/shown.ts'
 
 /** Calls for health, readiness and metrics. */

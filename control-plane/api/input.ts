@@ -1,10 +1,10 @@
 import { z } from 'zod'
-import type { BodyOf, Contract, Fields, FieldsOf, ParamsOf } from '../../shared/api/contract.ts'
-import { ISSUES_MAX } from '../../shared/limits.ts'
-import { type Issue, RaftwayError } from '../../shared/errors.ts'
-import { check } from '../../shared/definitions/issues.ts'
-import { wordsOf } from '../../shared/definitions/wording.ts'
-import { unknownField } from '../../shared/text/suggest.ts'
+import type { BodyOf, Contract, Fields, FieldsOf, ParamsOf } from '#shared/api/contract.ts'
+import { ISSUES_MAX } from '#shared/limits.ts'
+import { type Issue, RaftwayError } from '#shared/errors.ts'
+import { check } from '#shared/definitions/issues.ts'
+import { wordsOf } from '#shared/definitions/wording.ts'
+import { unknownField } from '#shared/text/suggest.ts'
 import type { ApiRequest } from './exchange.ts'
 
 /** For URLs without a query. Must not be modified. */

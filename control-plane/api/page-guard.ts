@@ -1,5 +1,5 @@
 import { hostname, networkInterfaces } from 'node:os'
-import { OwnHosts } from '../../shared/addresses/own-hosts.ts'
+import { OwnHosts } from '#shared/addresses/own-hosts.ts'
 import type { RequestHead } from './exchange.ts'
 
 /** Options of the page guard. */

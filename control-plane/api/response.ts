@@ -1,7 +1,7 @@
 import type { ServerResponse } from 'node:http'
 import { RESPONSE_STALL_MS_MAX } from '../limits.ts'
 import type { FastResponse } from './fast-path/response.ts'
-import { otherWork } from '../../shared/process/turns.ts'
+import { otherWork } from '#shared/process/turns.ts'
 
 const JSON_TYPE = 'application/json; charset=utf-8'
 

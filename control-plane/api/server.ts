@@ -1,13 +1,13 @@
 import { openBodyBudgets } from './bodies/body-budget.ts'
 import { createServer, type Server, type ServerOptions as HttpOptions } from 'node:http'
 import type { AddressInfo } from 'node:net'
-import { TargetGuard } from '../../shared/net/target-guard.ts'
-import { DENIED_NETWORKS, type DenyList } from '../../shared/addresses/denied-targets.ts'
-import type { Alarms } from '../../shared/alarms.ts'
-import { RaftwayError } from '../../shared/errors.ts'
+import { TargetGuard } from '#shared/net/target-guard.ts'
+import { DENIED_NETWORKS, type DenyList } from '#shared/addresses/denied-targets.ts'
+import type { Alarms } from '#shared/alarms.ts'
+import { RaftwayError } from '#shared/errors.ts'
 import { API_HEADERS_MS_MAX, API_LINGER_MS_MAX, ELECTION_MS_DEFAULT } from '../limits.ts'
-import type { SealKeys } from '../../shared/definitions/secrets/seal.ts'
-import type { Logger } from '../../shared/logger.ts'
+import type { SealKeys } from '#shared/definitions/secrets/seal.ts'
+import type { Logger } from '#shared/logger.ts'
 import type { Clock } from '../clock.ts'
 import type { ControlPlane, FreeSpace, OpenIdOptions, ScrubReport } from '../ports.ts'
 import { createApp, createFastCalls, createUpgradeListener } from './app.ts'
@@ -16,7 +16,8 @@ import { DEFAULT_BOUNDS, type ApiBounds } from './bounds.ts'
 import { CountExchange } from '../fleet/count-exchange.ts'
 import { FleetEvents } from '../fleet/fleet-events.ts'
 import { Forwarder, isForwarded } from './cluster/forward.ts'
-import { eventsOf, startExtensions, type ExtensionHost } from './extensions.ts'
+import { ServiceRegistry } from '#shared/extension.ts'
+import { startExtensions, type NodeHost } from './extensions.ts'
 import { FastPath } from './fast-path/fast-path.ts'
 import { Authenticator, OPEN_ACCESS, type AccessOptions } from './authenticator.ts'
 import type { FaultBarrier } from '../base/fault-barrier.ts'
@@ -33,10 +34,10 @@ import { problemOf } from './problem.ts'
 import { QuotaAlerts } from '../fleet/quota-alerts.ts'
 import { ReadingService } from '../fleet/readings.ts'
 import { RolloutBoard } from '../fleet/rollout.ts'
-import { RenewalTable } from '../../shared/callers/renewal-table.ts'
-import { KeptList } from '../../shared/process/kept-list.ts'
+import { RenewalTable } from '#shared/callers/renewal-table.ts'
+import { KeptList } from '#shared/process/kept-list.ts'
 import { UnauthenticatedConnections } from '../base/unauthenticated-connections.ts'
-import { otherWork } from '../../shared/process/turns.ts'
+import { otherWork } from '#shared/process/turns.ts'
 import { ClientCertificates, createTlsServer, type ApiTls } from './tls.ts'
 import { UsageRelay } from './gateways/usage-relay.ts'
 import { asksForLink } from './watch/watch.ts'
@@ -90,7 +91,7 @@ export type ApiOptions = {
   /** The results of scrubbing; null if it is off. */
   readonly scrub?: () => ScrubReport | null
   /** All options of the node, for extensions. */
-  readonly node: ExtensionHost['options']
+  readonly node: NodeHost['options']
   /** Number of failed automatic backups. */
   readonly backupFailures?: () => number
   /** The disk of the node's data. Without it, its metrics are missing. */
@@ -218,7 +219,8 @@ function createRoom(options: ApiOptions, guard: TargetGuard): ApiResources {
   const fleet = createFleet(options, { hub, bounds, metrics, leaderWaitMs })
   const { gateways, gate, balance, rollouts, counts } = fleet
   const files = fleetFiles(options, fleet)
-  const webhooks = webhookEvents(options, { guard, gateways, groups: hub.groups })
+  const services = new ServiceRegistry()
+  const webhooks = webhookEvents(options, { services, guard, gateways, groups: hub.groups })
   const forwarder = createForwarder(options, { metrics, leaderWaitMs })
   const usage = new UsageRelay({ plane, clock, forwarder })
   const background = [
@@ -243,8 +245,7 @@ function createRoom(options: ApiOptions, guard: TargetGuard): ApiResources {
     forwarder,
     usage,
     renewals: new RenewalTable(),
-    writeHooks: [],
-    trafficReaders: [],
+    services,
     metrics,
     isDiskFull: () => options.disk?.space.look() === 'none',
     scrub: () => options.scrub?.() ?? NOT_SCRUBBED,
@@ -255,7 +256,7 @@ function createRoom(options: ApiOptions, guard: TargetGuard): ApiResources {
     isClosed: () => isClosed,
   }
   const extensions = new AsyncDisposableStack()
-  const host = { options: options.node, alarms: options.alarms, tls: tls ?? null, guard }
+  const host = { api, options: options.node, alarms: options.alarms, guard }
   return {
     api,
     certificates,
@@ -265,8 +266,7 @@ function createRoom(options: ApiOptions, guard: TargetGuard): ApiResources {
       isClosed = true
       for (const each of [...parts, ...background]) each.close()
     },
-    open: async () =>
-      void (await Promise.all([files.open(), startExtensions(api, host, extensions)])),
+    open: async () => void (await Promise.all([files.open(), startExtensions(host, extensions)])),
     async close() {
       await files.close()
       this.stop()
@@ -318,12 +318,13 @@ function webhookEvents(
     readonly guard: TargetGuard
     readonly gateways: GatewayRegistry
     readonly groups: GroupFeeds
+    readonly services: ServiceRegistry
   },
 ): readonly (QuotaAlerts | FleetEvents)[] {
   const parts = { ...options, ...room, sealKeys }
   return [
     new QuotaAlerts(parts),
-    new FleetEvents({ ...parts, eventsOf, electionMs: options.electionMs ?? ELECTION_MS_DEFAULT }),
+    new FleetEvents({ ...parts, electionMs: options.electionMs ?? ELECTION_MS_DEFAULT }),
   ]
 }
 

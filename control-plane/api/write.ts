@@ -1,13 +1,14 @@
+import type { ServiceRegistry } from '#shared/extension.ts'
 import { randomUUID } from 'node:crypto'
-import type { BodyOf, Contract, ResponseOf, FieldsOf } from '../../shared/api/contract.ts'
-import type { WriteContract, WRITE } from '../../shared/api/common.ts'
-import { definitionKey } from '../../shared/changes.ts'
-import { unreachable } from '../../shared/assert.ts'
-import { writerOf, type DefinitionInput, type Kind } from '../../shared/definitions/kinds.ts'
-import { isRaftwayError, RaftwayError } from '../../shared/errors.ts'
+import type { BodyOf, Contract, ResponseOf, FieldsOf } from '#shared/api/contract.ts'
+import type { WriteContract, WRITE } from '#shared/api/common.ts'
+import { definitionKey } from '#shared/changes.ts'
+import { unreachable } from '#shared/assert.ts'
+import { writerOf, type DefinitionInput, type Kind } from '#shared/definitions/kinds.ts'
+import { isRaftwayError, RaftwayError } from '#shared/errors.ts'
 import { authorOf, callerName, type Caller } from '../access/caller.ts'
-import { createsConsumers } from '../../shared/plugins/creates-consumers.ts'
-import { adoptionsIn } from '../../shared/plugins/adopted-keys.ts'
+import { createsConsumers } from '#shared/plugins/creates-consumers.ts'
+import { adoptionsIn } from '#shared/plugins/adopted-keys.ts'
 import { missingRight } from '../access/rights.ts'
 import type {
   ControlPlane,
@@ -23,10 +24,10 @@ import { type Call, type Incoming, rawCall, forwarded } from './calls.ts'
 import { noteWritten } from './audit.ts'
 import { parseBody } from './bodies/body-syntax.ts'
 import { parseBodyOf } from './input.ts'
-import { runWriteHooks, type WriteHook } from './definitions/managed.ts'
+import { runWriteHooks } from './definitions/managed.ts'
 import { readBody } from './bodies/body.ts'
 import type { GroupFeeds } from './watch/group-feeds.ts'
-import { ALL_GROUPS } from '../../shared/groups.ts'
+import { ALL_GROUPS } from '#shared/groups.ts'
 
 /** How long a write that waits for gateways may spend querying other nodes for their gateways. */
 const GATEWAYS_ASK_MS_MAX = 1_000
@@ -67,7 +68,7 @@ type WriteContext = {
   readonly forwarder: Pick<ApiContext['forwarder'], 'carryOut'>
   readonly bounds: Pick<ApiContext['bounds'], 'catchUpMs'>
   readonly hub: { readonly groups: Pick<GroupFeeds, 'settled' | 'index'> }
-  readonly writeHooks?: readonly WriteHook[]
+  readonly services?: ServiceRegistry
 }
 
 /** A write whose body was read but not parsed. */
@@ -210,7 +211,9 @@ async function writeHere(
   const request = { key, author, origin, message, action, rollout, ...how }
   let written: WriteResponse
   try {
-    const managed = plan.managed ?? (await runWriteHooks(api.writeHooks ?? [], action, caller))
+    const managed =
+      plan.managed ??
+      (await runWriteHooks(api.services?.findAll('writeHook') ?? [], action, caller))
     written = await api.plane.write({ ...request, managed })
   } catch (error) {
     if (plan.reword !== undefined) throw plan.reword(error)

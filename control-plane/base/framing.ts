@@ -1,6 +1,6 @@
 import { crc32 } from 'node:zlib'
-import { assert } from '../../shared/assert.ts'
-import { RaftwayError } from '../../shared/errors.ts'
+import { assert } from '#shared/assert.ts'
+import { RaftwayError } from '#shared/errors.ts'
 import { ENTRY_BYTES_MAX } from '../limits.ts'
 
 /** Largest frame between nodes: the largest entry, and the message around it. */

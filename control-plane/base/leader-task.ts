@@ -1,5 +1,5 @@
-import { RaftwayError } from '../../shared/errors.ts'
-import { withPrecondition } from '../../shared/process/precondition.ts'
+import { RaftwayError } from '#shared/errors.ts'
+import { withPrecondition } from '#shared/process/precondition.ts'
 import type { ControlPlane } from '../ports.ts'
 
 /**

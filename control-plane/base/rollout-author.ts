@@ -1,6 +1,6 @@
 import { hash } from 'node:crypto'
-import { BOOTSTRAP_NAME, type Definition } from '../../shared/definitions/kinds.ts'
-import type { RolloutSpec } from '../../shared/definitions/rollout.ts'
+import { BOOTSTRAP_NAME, type Definition } from '#shared/definitions/kinds.ts'
+import type { RolloutSpec } from '#shared/definitions/rollout.ts'
 import type { Origin } from '../ports.ts'
 
 /** The definitions that decide whether a token is valid. */

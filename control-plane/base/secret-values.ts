@@ -1,9 +1,9 @@
-import { openedText } from '../../shared/definitions/secrets/opened-secret.ts'
-import type { SealKeys } from '../../shared/definitions/secrets/seal.ts'
-import { maySendTo } from '../../shared/definitions/secrets/secret-hosts.ts'
-import type { WebhookSpec } from '../../shared/definitions/webhook.ts'
-import { groupsText } from '../../shared/groups.ts'
-import { allowsCertificate } from '../../shared/routing/groups/credential-groups.ts'
+import { openedText } from '#shared/definitions/secrets/opened-secret.ts'
+import type { SealKeys } from '#shared/definitions/secrets/seal.ts'
+import { maySendTo } from '#shared/definitions/secrets/secret-hosts.ts'
+import type { WebhookSpec } from '#shared/definitions/webhook.ts'
+import { groupsText } from '#shared/groups.ts'
+import { allowsCertificate } from '#shared/routing/groups/credential-groups.ts'
 import type { StateReader } from '../ports.ts'
 
 /**

@@ -1,8 +1,8 @@
 import { hash } from 'node:crypto'
-import type { DefinitionChange } from '../../shared/changes.ts'
-import type { Definition, DefinitionInput, Kind } from '../../shared/definitions/kinds.ts'
-import { withRevision } from '../../shared/definitions/parse.ts'
-import { inputText } from '../../shared/definitions/text.ts'
+import type { DefinitionChange } from '#shared/changes.ts'
+import type { Definition, DefinitionInput, Kind } from '#shared/definitions/kinds.ts'
+import { withRevision } from '#shared/definitions/parse.ts'
+import { inputText } from '#shared/definitions/text.ts'
 
 /** The revisions that the cluster adds to a definition. */
 type Numbers = { readonly revision: number; readonly createdRevision: number }

@@ -1,6 +1,6 @@
-import { RaftwayError } from '../../shared/errors.ts'
+import { RaftwayError } from '#shared/errors.ts'
 import { REFUSAL_LOG_MS } from '../limits.ts'
-import type { Logger } from '../../shared/logger.ts'
+import type { Logger } from '#shared/logger.ts'
 import type { Clock } from '../clock.ts'
 import type { Auth, ControlPlane, PeerIdentity } from '../ports.ts'
 import { differenceOf, hasSameAuth } from './common-options.ts'

@@ -1,6 +1,6 @@
-import { describeError } from '../../shared/errors.ts'
+import { describeError } from '#shared/errors.ts'
 import { MEMBER_CALL_MS_MAX } from '../limits.ts'
-import type { Logger } from '../../shared/logger.ts'
+import type { Logger } from '#shared/logger.ts'
 import type { Clock } from '../clock.ts'
 import type { ControlPlane, Transport } from '../ports.ts'
 import type { Credentials } from './credentials.ts'

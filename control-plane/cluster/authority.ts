@@ -2,15 +2,15 @@ import 'reflect-metadata'
 import { createHash, createPrivateKey, createPublicKey, hkdfSync, webcrypto } from 'node:crypto'
 import { X509Certificate, type KeyObject } from 'node:crypto'
 import * as x509 from '@peculiar/x509'
-import { alternativeNames } from '../../shared/net/self-signed.ts'
-import { assert } from '../../shared/assert.ts'
+import { alternativeNames } from '#shared/net/self-signed.ts'
+import { assert } from '#shared/assert.ts'
 import {
   AUTHORITY_NAME,
   fingerprintOf,
   textOfMark,
   type CertificateRole,
   type TokenMark,
-} from '../../shared/callers/certificate.ts'
+} from '#shared/callers/certificate.ts'
 
 /** Bytes of the seed from which a cluster authority is derived. */
 export const AUTHORITY_SEED_BYTES = 32

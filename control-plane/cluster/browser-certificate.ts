@@ -1,8 +1,8 @@
 import { createPrivateKey, X509Certificate } from 'node:crypto'
 import { isIP } from 'node:net'
-import { readCertificate, validityFault } from '../../shared/callers/certificate.ts'
-import type { Logger } from '../../shared/logger.ts'
-import { createSelfSigned } from '../../shared/net/self-signed.ts'
+import { readCertificate, validityFault } from '#shared/callers/certificate.ts'
+import type { Logger } from '#shared/logger.ts'
+import { createSelfSigned } from '#shared/net/self-signed.ts'
 import type { Clock } from '../clock.ts'
 import type { CredentialFiles, KeyPair } from './credential-files.ts'
 

@@ -1,7 +1,7 @@
 import { mkdir, readFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { isRaftwayError, RaftwayError } from '../../shared/errors.ts'
-import { ifExists, replaceFile } from '../../shared/process/files.ts'
+import { isRaftwayError, RaftwayError } from '#shared/errors.ts'
+import { ifExists, replaceFile } from '#shared/process/files.ts'
 import { AUTHORITY_SEED_BYTES } from './authority.ts'
 
 /** Encrypts the authority's seed for the disk, and decrypts it. */

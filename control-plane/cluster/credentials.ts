@@ -6,23 +6,23 @@ import {
   type X509Certificate,
 } from 'node:crypto'
 import { isIP } from 'node:net'
-import { Alarms } from '../../shared/alarms.ts'
-import { assert } from '../../shared/assert.ts'
+import { Alarms } from '#shared/alarms.ts'
+import { assert } from '#shared/assert.ts'
 import {
   fingerprintOf,
   judgeCertificate,
   readCertificate,
   validityFault,
   type CertificateIdentity,
-} from '../../shared/callers/certificate.ts'
-import { describeError, RaftwayError } from '../../shared/errors.ts'
-import { CERTIFICATE_BACKDATE_MS, CERTIFICATE_CHECK_MS } from '../../shared/limits.ts'
-import type { Logger } from '../../shared/logger.ts'
+} from '#shared/callers/certificate.ts'
+import { describeError, RaftwayError } from '#shared/errors.ts'
+import { CERTIFICATE_BACKDATE_MS, CERTIFICATE_CHECK_MS } from '#shared/limits.ts'
+import type { Logger } from '#shared/logger.ts'
 import type { Clock } from '../clock.ts'
 import type { NodeCredentials } from '../ports.ts'
 import { openAuthority, type Authority, type CertificateRequest } from './authority.ts'
 import type { CredentialFiles, KeyPair } from './credential-files.ts'
-import { Listeners } from '../../shared/listeners.ts'
+import { Listeners } from '#shared/listeners.ts'
 
 /** The holder of this node's certificate. */
 export type Subject = {

@@ -2,7 +2,7 @@ import { hash } from 'node:crypto'
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { z } from 'zod'
-import { replaceFile } from '../../shared/process/files.ts'
+import { replaceFile } from '#shared/process/files.ts'
 import { identitySchema, nodeAddressSchema } from './formation-state.ts'
 
 /** The card's file in a data directory. */

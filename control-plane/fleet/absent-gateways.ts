@@ -1,4 +1,4 @@
-import { GATEWAYS_MAX } from '../../shared/limits.ts'
+import { GATEWAYS_MAX } from '#shared/limits.ts'
 import type { GatewayStatus } from '../ports.ts'
 
 /** Several nodes report the same disconnect, each a little later. Only a report that is newer by more than this counts as an update. */

@@ -1,22 +1,22 @@
 import { createHmac } from 'node:crypto'
-import { CountSum, type Counted } from '../../shared/protocols/count-sum.ts'
-import type { CountsResponse } from '../../shared/protocols/count-protocol.ts'
+import { CountSum, type Counted } from '#shared/protocols/count-sum.ts'
+import type { CountsResponse } from '#shared/protocols/count-protocol.ts'
 import {
   ENDED_SESSIONS_MAX,
   endedSessionIn,
   EndedSessions,
   type EndedSession,
-} from '../../shared/callers/ended-sessions.ts'
-import { COUNTS_FORGOTTEN_MS, COUNTS_MS } from '../../shared/limits.ts'
-import { takeTurn } from '../../shared/process/turns.ts'
-import type { OwnNotices } from '../../shared/protocols/link-protocol.ts'
+} from '#shared/callers/ended-sessions.ts'
+import { COUNTS_FORGOTTEN_MS, COUNTS_MS } from '#shared/limits.ts'
+import { takeTurn } from '#shared/process/turns.ts'
+import type { OwnNotices } from '#shared/protocols/link-protocol.ts'
 import type { Clock } from '../clock.ts'
 import type { ControlPlane } from '../ports.ts'
-import { FairShares } from '../../shared/fair-shares.ts'
-import { ALL_GROUPS } from '../../shared/groups.ts'
+import { FairShares } from '#shared/fair-shares.ts'
+import { ALL_GROUPS } from '#shared/groups.ts'
 import { ownerOf, type Dropped } from './gateway-gate.ts'
 import type { Sender } from './rate-budget.ts'
-import { CONSUMERS } from '../../shared/routing/groups/references.ts'
+import { CONSUMERS } from '#shared/routing/groups/references.ts'
 
 /** How far a gateway that polls has read: a round, and the part of it that the gateway knows. */
 type RoundPosition = { readonly round: number; readonly known: readonly Counted[] }

@@ -1,14 +1,15 @@
+import type { ServiceRegistry } from '#shared/extension.ts'
 import { X509Certificate } from 'node:crypto'
 import { isDeepStrictEqual } from 'node:util'
-import { isSelfService } from '../../shared/changes.ts'
-import { isSealed } from '../../shared/definitions/secrets/secret-values.ts'
-import type { SealKeys } from '../../shared/definitions/secrets/seal.ts'
-import { managedFieldsOf, managerOf } from '../../shared/definitions/managed.ts'
-import type { WebhookSpec } from '../../shared/definitions/webhook.ts'
-import { describeError, isRaftwayError } from '../../shared/errors.ts'
-import type { Logger } from '../../shared/logger.ts'
-import { sendWebhook, webhookRetryMs } from '../../shared/net/webhook.ts'
-import type { TargetGuard } from '../../shared/net/target-guard.ts'
+import { isSelfService } from '#shared/changes.ts'
+import { isSealed } from '#shared/definitions/secrets/secret-values.ts'
+import type { SealKeys } from '#shared/definitions/secrets/seal.ts'
+import { managedFieldsOf, managerOf } from '#shared/definitions/managed.ts'
+import type { WebhookSpec } from '#shared/definitions/webhook.ts'
+import { describeError, isRaftwayError } from '#shared/errors.ts'
+import type { Logger } from '#shared/logger.ts'
+import { sendWebhook, webhookRetryMs } from '#shared/net/webhook.ts'
+import type { TargetGuard } from '#shared/net/target-guard.ts'
 import type { Clock } from '../clock.ts'
 import type { ControlPlane, FleetEvent, FleetEventState, HistoryRecord } from '../ports.ts'
 import { authorizationOf } from '../base/secret-values.ts'
@@ -18,6 +19,13 @@ import { idOf, type Delivered } from './next-memory.ts'
 const FLEET_CHANGES_MAX = 20
 const FLEET_CHANGES_NAMED_MAX = 50
 
+declare module '#shared/extension.ts' {
+  interface Services {
+    /** In nodes: derives events from a revision. Any leader may send an event again, so the result must depend only on the revision. */
+    revisionEvents: (record: HistoryRecord) => readonly DerivedEvent[]
+  }
+}
+
 /** An event that an extension derives from a revision. `subject` distinguishes it from others with its name in that revision. */
 export type DerivedEvent = {
   readonly event: FleetEvent['event']
@@ -26,7 +34,7 @@ export type DerivedEvent = {
 }
 
 export type PosterOptions = {
-  readonly eventsOf: (record: HistoryRecord) => readonly DerivedEvent[]
+  readonly services: ServiceRegistry
   readonly plane: Pick<ControlPlane, 'identity' | 'state'>
   readonly sealKeys: SealKeys
   readonly guard: TargetGuard
@@ -130,7 +138,10 @@ export class FleetPoster {
         ...(isSelfService(record) ? [] : [changeEvent(clusterId, record)]),
         ...rolloutEvents(clusterId, record),
         ...managedEvents(clusterId, record),
-        ...this.#options.eventsOf(record).map((each) => completed(clusterId, record, each)),
+        ...this.#options.services
+          .findAll('revisionEvents')
+          .flatMap((derive) => derive(record))
+          .map((each) => completed(clusterId, record, each)),
       ])
       return { events, upTo: records.at(-1)?.revision ?? upTo, dropped: 0 }
     } catch (error) {

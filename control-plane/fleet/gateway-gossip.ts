@@ -1,4 +1,4 @@
-import type { Progress } from '../../shared/protocols/link-protocol.ts'
+import type { Progress } from '#shared/protocols/link-protocol.ts'
 import type { ControlPlane, GatewayDelta, GatewayStatus } from '../ports.ts'
 
 /** Shortest time between two publications of a node's gateways to the other nodes. */

@@ -1,8 +1,8 @@
-import { encodeLine, type GatewayReport } from '../../shared/protocols/watch-protocol.ts'
+import { encodeLine, type GatewayReport } from '#shared/protocols/watch-protocol.ts'
 import { GATEWAY_FORGOTTEN_MS } from '../limits.ts'
-import { GATEWAYS_MAX, REPORT_MS } from '../../shared/limits.ts'
-import type { Logger } from '../../shared/logger.ts'
-import { isSameButProgress } from '../../shared/protocols/link-protocol.ts'
+import { GATEWAYS_MAX, REPORT_MS } from '#shared/limits.ts'
+import type { Logger } from '#shared/logger.ts'
+import { isSameButProgress } from '#shared/protocols/link-protocol.ts'
 import type {
   ControlPlane,
   GatewayDelta,
@@ -13,7 +13,7 @@ import type {
 import { AbsentGateways } from './absent-gateways.ts'
 import { GatewayGossip } from './gateway-gossip.ts'
 import type { Sender } from './rate-budget.ts'
-import { DEFAULT_GROUP } from '../../shared/groups.ts'
+import { DEFAULT_GROUP } from '#shared/groups.ts'
 
 /** If a node publishes nothing for this long, its gateways count as disconnected. */
 const GATEWAYS_NODE_SILENT_MS = 15_000

@@ -1,18 +1,18 @@
-import { BoundedMap } from '../../shared/bounded-map.ts'
-import { definitionKey } from '../../shared/changes.ts'
-import type { Definition, DefinitionInput, Kind } from '../../shared/definitions/kinds.ts'
-import { hasGroup } from '../../shared/groups.ts'
-import { runInSlices } from '../../shared/process/slices.ts'
-import { GroupIndex, hashed, type Moved } from '../../shared/routing/groups/group-index.ts'
+import { BoundedMap } from '#shared/bounded-map.ts'
+import { definitionKey } from '#shared/changes.ts'
+import type { Definition, DefinitionInput, Kind } from '#shared/definitions/kinds.ts'
+import { hasGroup } from '#shared/groups.ts'
+import { runInSlices } from '#shared/process/slices.ts'
+import { GroupIndex, hashed, type Moved } from '#shared/routing/groups/group-index.ts'
 import {
   allowedGroups,
   audienceKeyOf,
   isCredential,
   parseAudience,
   type FindDefinition,
-} from '../../shared/routing/groups/credential-groups.ts'
-import { CONSUMERS, groupsOf, plansAssignedBy } from '../../shared/routing/groups/references.ts'
-import { quotasGivenBy } from '../../shared/callers/quota-count.ts'
+} from '#shared/routing/groups/credential-groups.ts'
+import { CONSUMERS, groupsOf, plansAssignedBy } from '#shared/routing/groups/references.ts'
+import { quotasGivenBy } from '#shared/callers/quota-count.ts'
 import type { Clock } from '../clock.ts'
 import type { StateReader } from '../ports.ts'
 

@@ -1,18 +1,18 @@
-import type { AccessRule } from '../../shared/definitions/consumers/access-rule.ts'
-import type { ApiSpec } from '../../shared/definitions/api.ts'
-import type { ConsumerSpec } from '../../shared/definitions/consumers/consumer.ts'
-import type { RateLimitSpec } from '../../shared/definitions/consumers/rate-limit.ts'
-import type { Entitled, Source } from '../../shared/callers/entitlements.ts'
+import type { AccessRule } from '#shared/definitions/consumers/access-rule.ts'
+import type { ApiSpec } from '#shared/definitions/api.ts'
+import type { ConsumerSpec } from '#shared/definitions/consumers/consumer.ts'
+import type { RateLimitSpec } from '#shared/definitions/consumers/rate-limit.ts'
+import type { Entitled, Source } from '#shared/callers/entitlements.ts'
 import {
   EVERYWHERE,
   mergeLimits,
   type GivenLimits,
   type MergedLimit,
-} from '../../shared/callers/merge-limits.ts'
-import { AUTHENTICATORS } from '../../plugins/list.ts'
-import type { PluginSet } from '../../shared/plugins/schema.ts'
-import { mergePlugins } from '../../shared/routing/compile/compile-plugins.ts'
-import { ifEnforced } from '../../shared/plugins/enforce.ts'
+} from '#shared/callers/merge-limits.ts'
+import { AUTHENTICATORS } from '#shared/plugins/catalog.ts'
+import type { PluginSet } from '#shared/plugins/schema.ts'
+import { mergePlugins } from '#shared/routing/compile/compile-plugins.ts'
+import { ifEnforced } from '#shared/plugins/enforce.ts'
 
 /** The Consumer whose limits are requested. */
 type Caller = {

@@ -1,4 +1,4 @@
-import type { KeptList } from '../../shared/process/kept-list.ts'
+import type { KeptList } from '#shared/process/kept-list.ts'
 import type { Clock } from '../clock.ts'
 import type { GatewayStatus } from '../ports.ts'
 import type { GatewayRegistry } from './gateway-registry.ts'

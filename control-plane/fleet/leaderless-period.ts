@@ -1,7 +1,7 @@
-import type { Alarms } from '../../shared/alarms.ts'
-import { isRaftwayError, RaftwayError } from '../../shared/errors.ts'
-import { AWAY_MS_MAX } from '../../shared/limits.ts'
-import type { KeptList } from '../../shared/process/kept-list.ts'
+import type { Alarms } from '#shared/alarms.ts'
+import { isRaftwayError, RaftwayError } from '#shared/errors.ts'
+import { AWAY_MS_MAX } from '#shared/limits.ts'
+import type { KeptList } from '#shared/process/kept-list.ts'
 import type { Clock } from '../clock.ts'
 import type { ControlPlane } from '../ports.ts'
 

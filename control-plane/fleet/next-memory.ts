@@ -1,4 +1,4 @@
-import { HISTORY_EVENTS, type FleetEventName } from '../../shared/events.ts'
+import { HISTORY_EVENTS, type FleetEventName } from '#shared/events.ts'
 import type { FleetCondition, FleetEventState, MemberStatus } from '../ports.ts'
 
 /** Maximum events queued for Webhooks. Beyond this, the oldest are dropped and counted. */

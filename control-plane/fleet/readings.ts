@@ -1,12 +1,12 @@
-import { encodeLine } from '../../shared/protocols/watch-protocol.ts'
+import { encodeLine } from '#shared/protocols/watch-protocol.ts'
 import { randomUUID } from 'node:crypto'
-import { RaftwayError } from '../../shared/errors.ts'
-import { READINGS_MS_MAX } from '../../shared/limits.ts'
-import type { GroupCounter, GatewayReadings } from '../../shared/protocols/reading-protocol.ts'
+import { RaftwayError } from '#shared/errors.ts'
+import { READINGS_MS_MAX } from '#shared/limits.ts'
+import type { GroupCounter, GatewayReadings } from '#shared/protocols/reading-protocol.ts'
 import type { Clock } from '../clock.ts'
 import type { ControlPlane } from '../ports.ts'
 import type { GatewayRegistry } from './gateway-registry.ts'
-import { hasGroup } from '../../shared/groups.ts'
+import { hasGroup } from '#shared/groups.ts'
 
 const READINGS_NODE_MS_MAX = 1_250
 /** Pending read requests of one node. */

@@ -1,9 +1,9 @@
-import { definitionKey } from '../../shared/changes.ts'
-import { hasApplied } from '../../shared/protocols/link-protocol.ts'
-import { OTHER_CLUSTER_ALARM, reconnectSpreadMs } from '../../shared/protocols/watch-format.ts'
+import { definitionKey } from '#shared/changes.ts'
+import { hasApplied } from '#shared/protocols/link-protocol.ts'
+import { OTHER_CLUSTER_ALARM, reconnectSpreadMs } from '#shared/protocols/watch-format.ts'
 import type { GatewayStatus } from '../ports.ts'
 import type { GatewayRegistry } from './gateway-registry.ts'
-import { DEFAULT_GROUP, hasGroup } from '../../shared/groups.ts'
+import { DEFAULT_GROUP, hasGroup } from '#shared/groups.ts'
 
 const ROLLOUTS_WAITING_MAX = 10_000
 

@@ -3,11 +3,11 @@ import {
   quotasGivenBy,
   readCounted,
   sharedName,
-} from '../../shared/callers/quota-count.ts'
-import { calendarStart, periodEnd } from '../../shared/callers/quota-period.ts'
-import type { QuotaSpec } from '../../shared/definitions/consumers/quota.ts'
-import type { DefinitionInput } from '../../shared/definitions/kinds.ts'
-import type { UsageCount } from '../../shared/protocols/usage-protocol.ts'
+} from '#shared/callers/quota-count.ts'
+import { calendarStart, periodEnd } from '#shared/callers/quota-period.ts'
+import type { QuotaSpec } from '#shared/definitions/consumers/quota.ts'
+import type { DefinitionInput } from '#shared/definitions/kinds.ts'
+import type { UsageCount } from '#shared/protocols/usage-protocol.ts'
 import type { GroupScopes } from './group-scopes.ts'
 
 type Consumer = Extract<DefinitionInput, { kind: 'Consumer' }>

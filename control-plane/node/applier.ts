@@ -1,8 +1,8 @@
-import { unreachable } from '../../shared/assert.ts'
-import { isRaftwayError, RaftwayError } from '../../shared/errors.ts'
-import { levelOf } from '../../shared/features.ts'
-import type { Logger } from '../../shared/logger.ts'
-import { runToEnd } from '../../shared/steps.ts'
+import { unreachable } from '#shared/assert.ts'
+import { isRaftwayError, RaftwayError } from '#shared/errors.ts'
+import { levelOf } from '#shared/features.ts'
+import type { Logger } from '#shared/logger.ts'
+import { runToEnd } from '#shared/steps.ts'
 import { nextTurn, type Clock } from '../clock.ts'
 import type {
   AppliedBatch,

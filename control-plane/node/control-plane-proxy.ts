@@ -1,7 +1,7 @@
-import { EMPTY_TABLE } from '../../shared/routing/table.ts'
-import { ConfigHash } from '../../shared/config-hash.ts'
-import { RaftwayError } from '../../shared/errors.ts'
-import { levelOf } from '../../shared/features.ts'
+import { EMPTY_TABLE } from '#shared/routing/table.ts'
+import { ConfigHash } from '#shared/config-hash.ts'
+import { RaftwayError } from '#shared/errors.ts'
+import { levelOf } from '#shared/features.ts'
 import type {
   AppliedChange,
   ClusterStatus,
@@ -19,7 +19,7 @@ import type {
 } from '../ports.ts'
 import { KindsView } from '../state-machine/snapshot-view.ts'
 import type { Node } from './node.ts'
-import { Listeners, type Attempt } from '../../shared/listeners.ts'
+import { Listeners, type Attempt } from '#shared/listeners.ts'
 import { GatewayExchange } from './gateway-exchange.ts'
 
 const NO_DEFINITIONS = new KindsView([])

@@ -1,5 +1,5 @@
 import { UNCOMMITTED_BYTES_MAX } from '../limits.ts'
-import { Random } from '../../shared/random.ts'
+import { Random } from '#shared/random.ts'
 import type { LogStorage } from '../raft/log/log-storage.ts'
 import type { RaftOptions } from '../raft/raw-node.ts'
 import type { Applier } from './applier.ts'

@@ -1,5 +1,5 @@
-import { RaftwayError } from '../../shared/errors.ts'
-import { LEAST_LEVEL, levelOf } from '../../shared/features.ts'
+import { RaftwayError } from '#shared/errors.ts'
+import { LEAST_LEVEL, levelOf } from '#shared/features.ts'
 import type { Command, NodeAddress } from '../ports.ts'
 import { levelOfCommand } from '../state-machine/feature-level.ts'
 

@@ -1,11 +1,11 @@
-import type { Counted } from '../../shared/protocols/count-sum.ts'
+import type { Counted } from '#shared/protocols/count-sum.ts'
 import { z } from 'zod'
-import { GATEWAYS_MAX } from '../../shared/limits.ts'
+import { GATEWAYS_MAX } from '#shared/limits.ts'
 import {
   gatewayReadingsSchema,
   type GroupCounter,
   type GatewayReadings,
-} from '../../shared/protocols/reading-protocol.ts'
+} from '#shared/protocols/reading-protocol.ts'
 import type {
   GatewayChannel,
   GatewayDelta,
@@ -18,7 +18,7 @@ import type {
   Transport,
   ConnectedGateways,
 } from '../ports.ts'
-import { Listeners, type Attempt } from '../../shared/listeners.ts'
+import { Listeners, type Attempt } from '#shared/listeners.ts'
 
 const namesSchema = z.array(z.tuple([z.string(), z.string()])).max(GATEWAYS_MAX)
 

@@ -1,5 +1,5 @@
-import type { Alarms } from '../../shared/alarms.ts'
-import type { Logger } from '../../shared/logger.ts'
+import type { Alarms } from '#shared/alarms.ts'
+import type { Logger } from '#shared/logger.ts'
 import type { Clock } from '../clock.ts'
 import type { Admission } from '../cluster/admission.ts'
 import type {

@@ -1,13 +1,13 @@
-import type { Ancestor } from '../../shared/protocols/watch-format.ts'
-import type { Definition, Kind } from '../../shared/definitions/kinds.ts'
+import type { Ancestor } from '#shared/protocols/watch-format.ts'
+import type { Definition, Kind } from '#shared/definitions/kinds.ts'
 import type { StoredDefinition } from '../base/stored-definition.ts'
 import {
   explainStream,
   type StreamExplanation,
   type StreamView,
-} from '../../shared/routing/match/explain-stream.ts'
-import { explainInSteps, type RoutingTable } from '../../shared/routing/table.ts'
-import type { Explanation, ExplainedRequest } from '../../shared/routing/types.ts'
+} from '#shared/routing/match/explain-stream.ts'
+import { explainInSteps, type RoutingTable } from '#shared/routing/table.ts'
+import type { Explanation, ExplainedRequest } from '#shared/routing/types.ts'
 import type {
   ClusterAccess,
   ConsumerAudiences,
@@ -22,7 +22,7 @@ import type {
 import { ROUTES_AT_ONCE } from '../state-machine/state.ts'
 import type { NodeStore } from '../storage/node-store.ts'
 import type { Applier } from './applier.ts'
-import { tableOfGroup } from '../../shared/routing/groups/group-table.ts'
+import { tableOfGroup } from '#shared/routing/groups/group-table.ts'
 
 /** Read access to the applied state: current data from memory, history from disk. */
 export class NodeState implements StateReader {

@@ -1,4 +1,4 @@
-import { describeError, RaftwayError } from '../../shared/errors.ts'
+import { describeError, RaftwayError } from '#shared/errors.ts'
 import type {
   AppliedBatch,
   AppliedChange,
@@ -24,7 +24,7 @@ import { lostEntries, noteLostEntries } from './recovery/lost-entries.ts'
 import { Members } from './membership/members.ts'
 import { noteRemoval } from './membership/removal.ts'
 import { Snapshots } from './recovery/snapshots.ts'
-import { Listeners } from '../../shared/listeners.ts'
+import { Listeners } from '#shared/listeners.ts'
 import { nextTurn, type Clock } from '../clock.ts'
 import { ROUTES_AT_ONCE } from '../state-machine/state.ts'
 import { Applier, type ApplierHooks } from './applier.ts'

@@ -1,9 +1,9 @@
-import { isRaftwayError, RaftwayError } from '../../shared/errors.ts'
+import { isRaftwayError, RaftwayError } from '#shared/errors.ts'
 import { UNCOMMITTED_BYTES_MAX } from '../limits.ts'
 import type { Clock } from '../clock.ts'
 import type { WriteResponse, WriteCommand, WriteRequest, WriteResult } from '../ports.ts'
-import type { Definition } from '../../shared/definitions/kinds.ts'
-import { inputText } from '../../shared/definitions/text.ts'
+import type { Definition } from '#shared/definitions/kinds.ts'
+import { inputText } from '#shared/definitions/text.ts'
 import { encodeCommand, encodeInSteps } from '../state-machine/command.ts'
 import { keyOf } from '../state-machine/idempotency.ts'
 import {

@@ -1,4 +1,4 @@
-import { RaftwayError } from '../../shared/errors.ts'
+import { RaftwayError } from '#shared/errors.ts'
 import type { Clock } from '../clock.ts'
 
 type Waiter = {

@@ -1,5 +1,5 @@
 import type { X509Certificate } from 'node:crypto'
-import type { CertificateIdentity } from '../../shared/callers/certificate.ts'
+import type { CertificateIdentity } from '#shared/callers/certificate.ts'
 
 /** This node's certificate and key. Each renewal replaces both. */
 export type NodeCredentials = PairSource & {

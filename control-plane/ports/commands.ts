@@ -1,4 +1,4 @@
-import type { DefinitionInput, Kind } from '../../shared/definitions/kinds.ts'
+import type { DefinitionInput, Kind } from '#shared/definitions/kinds.ts'
 import type { UnreadInput } from '../base/stored-definition.ts'
 import type { FleetCommand } from './fleet.ts'
 import type { NodeAddress } from './members.ts'

@@ -1,5 +1,5 @@
-import type { Ancestor } from '../../shared/protocols/watch-format.ts'
-import type { Definition } from '../../shared/definitions/kinds.ts'
+import type { Ancestor } from '#shared/protocols/watch-format.ts'
+import type { Definition } from '#shared/definitions/kinds.ts'
 import type { StoredDefinition } from '../base/stored-definition.ts'
 import type { ConfState, NodeId, SnapshotMeta } from '../raft/messages.ts'
 import type { ClusterAccess, WriteResult } from './commands.ts'

@@ -1,4 +1,4 @@
-import type { FleetEventName } from '../../shared/events.ts'
+import type { FleetEventName } from '#shared/events.ts'
 
 /** Something that happened to the nodes, the gateways or the config. */
 export type FleetEvent = {

@@ -1,8 +1,4 @@
-import type {
-  UsageResponse,
-  UsageReport,
-  UsageTotal,
-} from '../../shared/protocols/usage-protocol.ts'
+import type { UsageResponse, UsageReport, UsageTotal } from '#shared/protocols/usage-protocol.ts'
 
 /** The usage of one quota in the period that began at `startMs`. */
 export type PeriodUsage = { readonly startMs: number; readonly used: number }

@@ -1,14 +1,14 @@
-import type { DefinitionInput } from '../../shared/definitions/kinds.ts'
-import { isInScope, type TokenScope } from '../../shared/definitions/token-scope.ts'
-import { DEFAULT_GROUP, hasGroup } from '../../shared/groups.ts'
+import type { DefinitionInput } from '#shared/definitions/kinds.ts'
+import { isInScope, type TokenScope } from '#shared/definitions/token-scope.ts'
+import { DEFAULT_GROUP, hasGroup } from '#shared/groups.ts'
 import {
   clientRulesText,
   DEFAULT_HOST,
   OTHER_PORTS,
   servedHosts,
   wildcardOf,
-} from '../../shared/routing/client-rules.ts'
-import type { CompileIssue } from '../../shared/routing/types.ts'
+} from '#shared/routing/client-rules.ts'
+import type { CompileIssue } from '#shared/routing/types.ts'
 import type { StoredChange, WriteRequest } from '../ports.ts'
 import type { Overlay } from './overlay.ts'
 

@@ -1,5 +1,5 @@
-import { keyHashesIn } from '../../shared/callers/consumer-text.ts'
-import { audienceKeyOf } from '../../shared/routing/groups/credential-groups.ts'
+import { keyHashesIn } from '#shared/callers/consumer-text.ts'
+import { audienceKeyOf } from '#shared/routing/groups/credential-groups.ts'
 import { NameTable } from './name-table.ts'
 import type { StoredChange, RestoredConsumers } from '../ports.ts'
 import { credentialsOf, DIGEST_CHARS } from './credentials.ts'

@@ -1,6 +1,6 @@
 import { hash } from 'node:crypto'
-import type { Definition, DefinitionInput } from '../../shared/definitions/kinds.ts'
-import type { CompileIssue } from '../../shared/routing/types.ts'
+import type { Definition, DefinitionInput } from '#shared/definitions/kinds.ts'
+import type { CompileIssue } from '#shared/routing/types.ts'
 import type { StoredChange } from '../ports.ts'
 
 /** A credential of a Consumer. No two Consumers may have the same one. */

@@ -1,5 +1,5 @@
-import { assert } from '../../shared/assert.ts'
-import { KIND_NAMES, type Definition, type Kind } from '../../shared/definitions/kinds.ts'
+import { assert } from '#shared/assert.ts'
+import { KIND_NAMES, type Definition, type Kind } from '#shared/definitions/kinds.ts'
 import { StoredDefinition } from '../base/stored-definition.ts'
 import type { StoredChange, RestoredConsumers } from '../ports.ts'
 import { Consumers, type PreparedConsumer } from './consumers.ts'

@@ -1,19 +1,19 @@
 // A definition that needs a Secret in a group that may not receive it is refused. The owner of the Secret is never refused: a write
 // that withdraws a Secret gets warnings instead. `GroupIndex` enforces the groups at delivery, whatever these rules let pass.
-import { definitionKey } from '../../shared/changes.ts'
-import type { DefinitionInput } from '../../shared/definitions/kinds.ts'
-import { withoutManaged } from '../../shared/definitions/managed.ts'
-import { secretUsesOf } from '../../shared/definitions/secrets/secret-uses.ts'
-import { shareGroup, unionOfGroups } from '../../shared/groups.ts'
-import { allowedGroups, allowsCertificate } from '../../shared/routing/groups/credential-groups.ts'
-import { groupsOf, referencedKeys } from '../../shared/routing/groups/references.ts'
+import { definitionKey } from '#shared/changes.ts'
+import type { DefinitionInput } from '#shared/definitions/kinds.ts'
+import { withoutManaged } from '#shared/definitions/managed.ts'
+import { secretUsesOf } from '#shared/definitions/secrets/secret-uses.ts'
+import { shareGroup, unionOfGroups } from '#shared/groups.ts'
+import { allowedGroups, allowsCertificate } from '#shared/routing/groups/credential-groups.ts'
+import { groupsOf, referencedKeys } from '#shared/routing/groups/references.ts'
 import {
   describeWithheld,
   findWithheldSecrets,
   type WithheldSecret,
-} from '../../shared/routing/groups/withheld-secrets.ts'
-import type { CompileIssue } from '../../shared/routing/types.ts'
-import { filterInSteps } from '../../shared/steps.ts'
+} from '#shared/routing/groups/withheld-secrets.ts'
+import type { CompileIssue } from '#shared/routing/types.ts'
+import { filterInSteps } from '#shared/steps.ts'
 import { contentOf } from './expand.ts'
 import { changesCredentialGroups } from './inheritance-rules.ts'
 import type { ProposedConfig } from './proposed-config.ts'

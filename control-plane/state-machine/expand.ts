@@ -1,9 +1,6 @@
-import { assert, unreachable } from '../../shared/assert.ts'
-import { definitionKey } from '../../shared/changes.ts'
-import {
-  withAccessOf,
-  withStoredAccess,
-} from '../../shared/definitions/consumers/consumer-access.ts'
+import { assert, unreachable } from '#shared/assert.ts'
+import { definitionKey } from '#shared/changes.ts'
+import { withAccessOf, withStoredAccess } from '#shared/definitions/consumers/consumer-access.ts'
 import {
   isLeftAlone,
   type Definition,
@@ -11,16 +8,16 @@ import {
   type Kind,
   inputOf,
   writerOf,
-} from '../../shared/definitions/kinds.ts'
-import { managerOf, withManaged, withStoredContents } from '../../shared/definitions/managed.ts'
-import { RaftwayError, type Issue } from '../../shared/errors.ts'
-import { ISSUES_MAX, OPERATIONS_PER_TRANSACTION_MAX } from '../../shared/limits.ts'
-import { withUses } from '../../shared/callers/token-uses.ts'
-import { isInScope } from '../../shared/definitions/token-scope.ts'
-import { mapInSteps } from '../../shared/steps.ts'
-import { ADOPTED_PREFIX } from '../../shared/protocols/adoption-protocol.ts'
+} from '#shared/definitions/kinds.ts'
+import { managerOf, withManaged, withStoredContents } from '#shared/definitions/managed.ts'
+import { RaftwayError, type Issue } from '#shared/errors.ts'
+import { ISSUES_MAX, OPERATIONS_PER_TRANSACTION_MAX } from '#shared/limits.ts'
+import { withUses } from '#shared/callers/token-uses.ts'
+import { isInScope } from '#shared/definitions/token-scope.ts'
+import { mapInSteps } from '#shared/steps.ts'
+import { ADOPTED_PREFIX } from '#shared/protocols/adoption-protocol.ts'
 import type { AskedOperation, Operation, WriteRequest } from '../ports.ts'
-import { hasManager } from '../../shared/definitions/managed-by.ts'
+import { hasManager } from '#shared/definitions/managed-by.ts'
 
 /** The config that an action is applied to. */
 export type ConfigView = {

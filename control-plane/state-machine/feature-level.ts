@@ -1,10 +1,11 @@
-import { unreachable } from '../../shared/assert.ts'
+import { unreachable } from '#shared/assert.ts'
 import { readInput } from '../base/stored-definition.ts'
-import { FEATURES } from '../../shared/features.ts'
-import { runToEnd } from '../../shared/steps.ts'
+import { FEATURES } from '#shared/features.ts'
+import { runToEnd } from '#shared/steps.ts'
 import type { Command, LoggedOperation } from '../ports.ts'
-import { declarationOf } from '../../shared/plugins/declared.ts'
-import { KINDS, type DefinitionInput, type KindSpec } from '../../shared/definitions/kinds.ts'
+import { declarationOf } from '#shared/plugins/declared.ts'
+import type { KindSpec } from '#shared/definitions/kind-spec.ts'
+import { KINDS, type DefinitionInput } from '#shared/definitions/kinds.ts'
 
 /** The feature level that a node needs to apply a command. */
 export function levelOfCommand(command: Command): number {

@@ -1,13 +1,13 @@
-import { definitionKey } from '../../shared/changes.ts'
-import { owningApiOf, type Definition, type Kind } from '../../shared/definitions/kinds.ts'
-import { secretUsesOf } from '../../shared/definitions/secrets/secret-uses.ts'
-import { ALL_GROUPS, shareGroup, groupsOutside, groupsText } from '../../shared/groups.ts'
+import { definitionKey } from '#shared/changes.ts'
+import { owningApiOf, type Definition, type Kind } from '#shared/definitions/kinds.ts'
+import { secretUsesOf } from '#shared/definitions/secrets/secret-uses.ts'
+import { ALL_GROUPS, shareGroup, groupsOutside, groupsText } from '#shared/groups.ts'
 import {
   allowedGroups,
   groupsLine,
   isCredential,
   type FindDefinition,
-} from '../../shared/routing/groups/credential-groups.ts'
+} from '#shared/routing/groups/credential-groups.ts'
 import {
   CONSUMER_SECRETS,
   CONSUMERS,
@@ -16,14 +16,14 @@ import {
   selectorOf,
   selects,
   groupsOf,
-} from '../../shared/routing/groups/references.ts'
-import type { Issue } from '../../shared/errors.ts'
-import type { CompileIssue } from '../../shared/routing/types.ts'
+} from '#shared/routing/groups/references.ts'
+import type { Issue } from '#shared/errors.ts'
+import type { CompileIssue } from '#shared/routing/types.ts'
 import type { WriteGroups } from '../ports.ts'
 import type { StoredChange } from '../ports/state.ts'
 import type { Overlay } from './overlay.ts'
 import type { ProposedConfig } from './proposed-config.ts'
-import { REQUEST_EVENTS } from '../../shared/events.ts'
+import { REQUEST_EVENTS } from '#shared/events.ts'
 
 type Rules = WriteGroups & {
   readonly config: ProposedConfig

@@ -1,7 +1,7 @@
 // A Plan and Defaults give their groups to credentials that specify none. Changing them moves credentials that the write does not list.
-import type { Definition } from '../../shared/definitions/kinds.ts'
-import { isInScope, type TokenScope } from '../../shared/definitions/token-scope.ts'
-import { groupsOutside, groupsText, shareGroup } from '../../shared/groups.ts'
+import type { Definition } from '#shared/definitions/kinds.ts'
+import { isInScope, type TokenScope } from '#shared/definitions/token-scope.ts'
+import { groupsOutside, groupsText, shareGroup } from '#shared/groups.ts'
 import {
   allowedGroups,
   audienceKeyOf,
@@ -9,8 +9,8 @@ import {
   parseAudience,
   type Audience,
   type FindDefinition,
-} from '../../shared/routing/groups/credential-groups.ts'
-import type { CompileIssue } from '../../shared/routing/types.ts'
+} from '#shared/routing/groups/credential-groups.ts'
+import type { CompileIssue } from '#shared/routing/types.ts'
 import type { StoredDefinition } from '../base/stored-definition.ts'
 import type { Overlay } from './overlay.ts'
 import type { ProposedConfig } from './proposed-config.ts'

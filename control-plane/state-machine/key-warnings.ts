@@ -1,17 +1,17 @@
 // A key works only where both its Consumer and one of its Plans are delivered. These warnings point out the likely mistakes.
-import { definitionKey } from '../../shared/changes.ts'
-import type { Definition, DefinitionInput } from '../../shared/definitions/kinds.ts'
-import { groupsOutside, groupsText, shareGroup, unionOfGroups } from '../../shared/groups.ts'
-import { offeredPlans } from '../../shared/plugins/creates-consumers.ts'
-import { withRules } from '../../shared/plugins/manifests.ts'
+import { definitionKey } from '#shared/changes.ts'
+import type { Definition, DefinitionInput } from '#shared/definitions/kinds.ts'
+import { groupsOutside, groupsText, shareGroup, unionOfGroups } from '#shared/groups.ts'
+import { offeredPlans } from '#shared/plugins/creates-consumers.ts'
+import { withRules } from '#shared/plugins/manifests.ts'
 import {
   allowedGroups,
   groupsLine,
   parseAudience,
   type Credential,
-} from '../../shared/routing/groups/credential-groups.ts'
-import { groupsOf, plansAssignedBy } from '../../shared/routing/groups/references.ts'
-import { filterInSteps } from '../../shared/steps.ts'
+} from '#shared/routing/groups/credential-groups.ts'
+import { groupsOf, plansAssignedBy } from '#shared/routing/groups/references.ts'
+import { filterInSteps } from '#shared/steps.ts'
 import type { Warning } from './delivery-rules.ts'
 import type { Overlay } from './overlay.ts'
 import type { ProposedConfig } from './proposed-config.ts'

@@ -1,11 +1,11 @@
-import { definitionKey } from '../../shared/changes.ts'
+import { definitionKey } from '#shared/changes.ts'
 import {
   KIND_NAMES,
   type Definition,
   type DefinitionInput,
   type Kind,
-} from '../../shared/definitions/kinds.ts'
-import { audienceKeyOf } from '../../shared/routing/groups/credential-groups.ts'
+} from '#shared/definitions/kinds.ts'
+import { audienceKeyOf } from '#shared/routing/groups/credential-groups.ts'
 import type { StoredDefinition } from '../base/stored-definition.ts'
 import type { StoredChange } from '../ports.ts'
 import type { ReplicatedState } from './state.ts'

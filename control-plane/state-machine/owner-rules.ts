@@ -1,6 +1,6 @@
-import { definitionKey } from '../../shared/changes.ts'
-import { EXTENSION_KINDS, owningApiOf, type Kind } from '../../shared/definitions/kinds.ts'
-import type { CompileIssue } from '../../shared/routing/types.ts'
+import { definitionKey } from '#shared/changes.ts'
+import { EXTENSION_KINDS, owningApiOf, type Kind } from '#shared/definitions/kinds.ts'
+import type { CompileIssue } from '#shared/routing/types.ts'
 import type { StoredChange } from '../ports/state.ts'
 import type { Overlay } from './overlay.ts'
 

@@ -1,12 +1,12 @@
-import { assert } from '../../shared/assert.ts'
+import { assert } from '#shared/assert.ts'
 import {
   nameInPacked,
   packedBytesMax,
   packText,
   PLAIN,
   unpackText,
-} from '../../shared/callers/consumer-text.ts'
-import type { Definition } from '../../shared/definitions/kinds.ts'
+} from '#shared/callers/consumer-text.ts'
+import type { Definition } from '#shared/definitions/kinds.ts'
 import { NameTable } from './name-table.ts'
 import { TextStore, type TextView } from './text-store.ts'
 

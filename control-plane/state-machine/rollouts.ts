@@ -1,29 +1,29 @@
 // A rollout is a Rollout definition, and one StagedChange for each operation. The definitions that it changes stay as they are until it
 // is promoted, so every reader and every last good config sees the stable side.
 import { hash } from 'node:crypto'
-import { definitionKey, type DefinitionChange } from '../../shared/changes.ts'
+import { definitionKey, type DefinitionChange } from '#shared/changes.ts'
 import {
   isLeftAlone,
   KIND_NAMES,
   type Definition,
   type DefinitionInput,
   type Kind,
-} from '../../shared/definitions/kinds.ts'
+} from '#shared/definitions/kinds.ts'
 import {
   managerOf,
   sharesSource,
   withoutManaged,
   withStoredContents,
-} from '../../shared/definitions/managed.ts'
-import { withRevision } from '../../shared/definitions/parse.ts'
-import type { RolloutSpec, StagedChangeSpec } from '../../shared/definitions/rollout.ts'
-import { secretUsesOf } from '../../shared/definitions/secrets/secret-uses.ts'
-import { isRaftwayError, RaftwayError } from '../../shared/errors.ts'
-import { ALL_GROUPS, hasGroup, shareGroup } from '../../shared/groups.ts'
-import { NAME_CHARS_MAX } from '../../shared/limits.ts'
-import { GroupIndex, type Moved } from '../../shared/routing/groups/group-index.ts'
-import { referencedKeys } from '../../shared/routing/groups/references.ts'
-import { applyInSteps, type RoutingTable } from '../../shared/routing/table.ts'
+} from '#shared/definitions/managed.ts'
+import { withRevision } from '#shared/definitions/parse.ts'
+import type { RolloutSpec, StagedChangeSpec } from '#shared/definitions/rollout.ts'
+import { secretUsesOf } from '#shared/definitions/secrets/secret-uses.ts'
+import { isRaftwayError, RaftwayError } from '#shared/errors.ts'
+import { ALL_GROUPS, hasGroup, shareGroup } from '#shared/groups.ts'
+import { NAME_CHARS_MAX } from '#shared/limits.ts'
+import { GroupIndex, type Moved } from '#shared/routing/groups/group-index.ts'
+import { referencedKeys } from '#shared/routing/groups/references.ts'
+import { applyInSteps, type RoutingTable } from '#shared/routing/table.ts'
 import { authorFault, identifyAuthor } from '../base/rollout-author.ts'
 import { runningRollout, underRollout } from '../base/running-rollout.ts'
 import type { Operation, StoredChange, WriteRequest } from '../ports.ts'

@@ -1,25 +1,25 @@
-import { unreachable } from '../../shared/assert.ts'
-import { definitionKey } from '../../shared/changes.ts'
-import type { ApiSpec } from '../../shared/definitions/api.ts'
+import { unreachable } from '#shared/assert.ts'
+import { definitionKey } from '#shared/changes.ts'
+import type { ApiSpec } from '#shared/definitions/api.ts'
 import {
   owningApiOf,
   type Definition,
   type DefinitionInput,
   type Kind,
-} from '../../shared/definitions/kinds.ts'
-import { isInScope, labelsText, type TokenScope } from '../../shared/definitions/token-scope.ts'
-import type { SinkSpec } from '../../shared/definitions/sinks/sink.ts'
-import type { WebhookSpec } from '../../shared/definitions/webhook.ts'
-import { RaftwayError, type Issue } from '../../shared/errors.ts'
-import { REQUEST_EVENTS } from '../../shared/events.ts'
-import { ISSUES_MAX } from '../../shared/limits.ts'
-import { createsConsumers } from '../../shared/plugins/creates-consumers.ts'
-import { placesOfCalls } from '../../shared/routing/compile/api-calls.ts'
-import type { CompileIssue } from '../../shared/routing/types.ts'
+} from '#shared/definitions/kinds.ts'
+import { isInScope, labelsText, type TokenScope } from '#shared/definitions/token-scope.ts'
+import type { SinkSpec } from '#shared/definitions/sinks/sink.ts'
+import type { WebhookSpec } from '#shared/definitions/webhook.ts'
+import { RaftwayError, type Issue } from '#shared/errors.ts'
+import { REQUEST_EVENTS } from '#shared/events.ts'
+import { ISSUES_MAX } from '#shared/limits.ts'
+import { createsConsumers } from '#shared/plugins/creates-consumers.ts'
+import { placesOfCalls } from '#shared/routing/compile/api-calls.ts'
+import type { CompileIssue } from '#shared/routing/types.ts'
 import type { StoredChange, WriteRequest, WriteScope } from '../ports.ts'
 import type { Overlay } from './overlay.ts'
-import { outsideOf, readPlaces } from '../../shared/routing/served-paths.ts'
-import { hasManager, MANAGED_BY_LABEL } from '../../shared/definitions/managed-by.ts'
+import { outsideOf, readPlaces } from '#shared/routing/served-paths.ts'
+import { hasManager, MANAGED_BY_LABEL } from '#shared/definitions/managed-by.ts'
 
 type Find = (kind: Kind, name: string) => Definition | undefined
 

@@ -1,18 +1,18 @@
-import { definitionKey } from '../../shared/changes.ts'
-import type { Definition, DefinitionInput, Kind } from '../../shared/definitions/kinds.ts'
-import { maySendTo, secretHostOf } from '../../shared/definitions/secrets/secret-hosts.ts'
+import { definitionKey } from '#shared/changes.ts'
+import type { Definition, DefinitionInput, Kind } from '#shared/definitions/kinds.ts'
+import { maySendTo, secretHostOf } from '#shared/definitions/secrets/secret-hosts.ts'
 import {
   NAMED_UPSTREAM,
   secretUsesOf,
   type SecretUse,
-} from '../../shared/definitions/secrets/secret-uses.ts'
-import { KINDS_NAMING_SECRETS } from '../../shared/definitions/secrets/secret.ts'
-import { isInScope, type TokenScope } from '../../shared/definitions/token-scope.ts'
-import { shareGroup } from '../../shared/groups.ts'
-import { allowedGroups } from '../../shared/routing/groups/credential-groups.ts'
-import { groupsOf } from '../../shared/routing/groups/references.ts'
-import type { CompileIssue } from '../../shared/routing/types.ts'
-import { sameJson } from '../../shared/routing/same-json.ts'
+} from '#shared/definitions/secrets/secret-uses.ts'
+import { KINDS_NAMING_SECRETS } from '#shared/definitions/secrets/secret.ts'
+import { isInScope, type TokenScope } from '#shared/definitions/token-scope.ts'
+import { shareGroup } from '#shared/groups.ts'
+import { allowedGroups } from '#shared/routing/groups/credential-groups.ts'
+import { groupsOf } from '#shared/routing/groups/references.ts'
+import type { CompileIssue } from '#shared/routing/types.ts'
+import { sameJson } from '#shared/routing/same-json.ts'
 import type { StoredChange, WriteRequest } from '../ports.ts'
 import { contentOf } from './expand.ts'
 

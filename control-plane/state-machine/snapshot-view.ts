@@ -1,4 +1,4 @@
-import type { Definition } from '../../shared/definitions/kinds.ts'
+import type { Definition } from '#shared/definitions/kinds.ts'
 import type { StoredDefinition } from '../base/stored-definition.ts'
 import type { SnapshotView } from '../ports.ts'
 

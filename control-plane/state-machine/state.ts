@@ -1,12 +1,12 @@
-import type { Ancestor } from '../../shared/protocols/watch-format.ts'
-import { assert } from '../../shared/assert.ts'
-import { definitionKey, isSelfService, type DefinitionChange } from '../../shared/changes.ts'
-import { ConfigHash } from '../../shared/config-hash.ts'
-import { KIND_NAMES, type Definition, type Kind } from '../../shared/definitions/kinds.ts'
+import type { Ancestor } from '#shared/protocols/watch-format.ts'
+import { assert } from '#shared/assert.ts'
+import { definitionKey, isSelfService, type DefinitionChange } from '#shared/changes.ts'
+import { ConfigHash } from '#shared/config-hash.ts'
+import { KIND_NAMES, type Definition, type Kind } from '#shared/definitions/kinds.ts'
 import { readChange, type StoredDefinition } from '../base/stored-definition.ts'
-import { LEAST_LEVEL } from '../../shared/features.ts'
-import { adoptInSteps, EMPTY_TABLE, type RoutingTable } from '../../shared/routing/table.ts'
-import { runToEnd } from '../../shared/steps.ts'
+import { LEAST_LEVEL } from '#shared/features.ts'
+import { adoptInSteps, EMPTY_TABLE, type RoutingTable } from '#shared/routing/table.ts'
+import { runToEnd } from '#shared/steps.ts'
 import type {
   AppliedChange,
   AppliedRecord,

@@ -1,5 +1,5 @@
-import { definitionKey } from '../../shared/changes.ts'
-import type { Kind } from '../../shared/definitions/kinds.ts'
+import { definitionKey } from '#shared/changes.ts'
+import type { Kind } from '#shared/definitions/kinds.ts'
 import { StoredDefinition } from '../base/stored-definition.ts'
 import type {
   LoggedOperation,

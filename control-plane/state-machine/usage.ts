@@ -1,7 +1,7 @@
-import { GATEWAYS_MAX, QUOTA_PERIOD_MS_MAX } from '../../shared/limits.ts'
-import { holderOf } from '../../shared/callers/quota-count.ts'
-import { isFuture, samePeriodAt } from '../../shared/callers/quota-period.ts'
-import type { UsageCount, UsageTotal } from '../../shared/protocols/usage-protocol.ts'
+import { GATEWAYS_MAX, QUOTA_PERIOD_MS_MAX } from '#shared/limits.ts'
+import { holderOf } from '#shared/callers/quota-count.ts'
+import { isFuture, samePeriodAt } from '#shared/callers/quota-period.ts'
+import type { UsageCount, UsageTotal } from '#shared/protocols/usage-protocol.ts'
 import type {
   ConsumerUsage,
   CountName,

@@ -1,5 +1,5 @@
 import { sleep, nextTurn, type Clock } from '../clock.ts'
-import { RaftwayError } from '../../shared/errors.ts'
+import { RaftwayError } from '#shared/errors.ts'
 import type { AppliedBatch, AppliedRecord, FreeSpace, RestoredState } from '../ports.ts'
 import type { ConfState } from '../raft/messages.ts'
 import type { Disk, Write } from './disk.ts'

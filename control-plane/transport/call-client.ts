@@ -1,4 +1,4 @@
-import { isRaftwayError, RaftwayError } from '../../shared/errors.ts'
+import { isRaftwayError, RaftwayError } from '#shared/errors.ts'
 import type { Frame } from '../base/framing.ts'
 import { PEER_CALLS_MAX } from '../limits.ts'
 import type { PeerIdentity, PeerNote, Transport } from '../ports.ts'

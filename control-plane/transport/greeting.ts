@@ -1,4 +1,4 @@
-import { describeError, isRaftwayError, RaftwayError } from '../../shared/errors.ts'
+import { describeError, isRaftwayError, RaftwayError } from '#shared/errors.ts'
 import type { Frame } from '../base/framing.ts'
 import { PEER_HELLO_MS_MAX } from '../limits.ts'
 import type { NodeId, PeerIdentity, Proof } from '../ports.ts'

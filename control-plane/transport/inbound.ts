@@ -1,7 +1,7 @@
-import { isRaftwayError, RaftwayError } from '../../shared/errors.ts'
+import { isRaftwayError, RaftwayError } from '#shared/errors.ts'
 import type { Frame } from '../base/framing.ts'
 import { PEER_CALLS_MAX, PEER_CONNECTIONS_MAX, REFUSAL_LOG_MS } from '../limits.ts'
-import type { Logger } from '../../shared/logger.ts'
+import type { Logger } from '#shared/logger.ts'
 import type {
   Membership,
   Message,
@@ -11,7 +11,7 @@ import type {
   PeerNote,
   Proof,
 } from '../ports.ts'
-import { AssertionError } from '../../shared/assert.ts'
+import { AssertionError } from '#shared/assert.ts'
 import { malformed } from './bytes.ts'
 import { unreachable, type Connection, type ConnectionOwner } from './connection.ts'
 import { receive } from './greeting.ts'

@@ -1,10 +1,10 @@
 import { randomInt } from 'node:crypto'
-import { assert } from '../../shared/assert.ts'
-import { RaftwayError } from '../../shared/errors.ts'
-import { isSameRelease } from '../../shared/features.ts'
+import { assert } from '#shared/assert.ts'
+import { RaftwayError } from '#shared/errors.ts'
+import { isSameRelease } from '#shared/features.ts'
 import { encodeFrame, FRAME_HEAD_BYTES, sealFrame } from '../base/framing.ts'
-import type { Logger } from '../../shared/logger.ts'
-import { Random } from '../../shared/random.ts'
+import type { Logger } from '#shared/logger.ts'
+import { Random } from '#shared/random.ts'
 import type {
   Membership,
   Message,
@@ -18,7 +18,7 @@ import type {
 } from '../ports.ts'
 import type { Clock } from '../clock.ts'
 import type { MessageOf } from '../raft/messages.ts'
-import { hostPortText } from '../../shared/process/options.ts'
+import { hostPortText } from '#shared/process/options.ts'
 import { TCP_LINKS, type Link, type LinkListener, type LinkPort } from './links.ts'
 import { CallClient, type CallResponse } from './call-client.ts'
 import { CommitNotifier } from './commit-notifier.ts'

@@ -6,18 +6,18 @@ import {
   judgeCertificate,
   readCertificate,
   type CertificateIdentity,
-} from '../../shared/callers/certificate.ts'
-import { describeError, RaftwayError } from '../../shared/errors.ts'
+} from '#shared/callers/certificate.ts'
+import { describeError, RaftwayError } from '#shared/errors.ts'
 import {
   LINK_SWEEP_MS,
   PEER_CONNECTIONS_MAX,
   PEER_HELLO_MS_MAX,
   REFUSAL_LOG_MS,
 } from '../limits.ts'
-import type { Logger } from '../../shared/logger.ts'
+import type { Logger } from '#shared/logger.ts'
 import type { Clock } from '../clock.ts'
 import { UnauthenticatedConnections } from '../base/unauthenticated-connections.ts'
-import { takeTurn } from '../../shared/process/turns.ts'
+import { takeTurn } from '#shared/process/turns.ts'
 import {
   ignoreHere,
   listenOn,

@@ -5,23 +5,22 @@ import { cp, mkdir, rm, writeFile } from 'node:fs/promises'
 import { join, resolve } from 'node:path'
 import { rolldown, type OutputChunk } from 'rolldown'
 import { rollup } from 'rollup'
-import * as extensions from '../../extensions/list.ts'
+import '#bin/modules.ts'
+import { registered } from '#shared/registry.ts'
 import { licenceOf } from '../packages/licences.ts'
 import { INSTALLED, ROOT } from '../packages/program.ts'
 import { writeCodeCache } from './code-cache.ts'
 
 /** The files with which a process or a thread starts. Each gets a file of the same name beside the loader. */
 const MAINS = [
-  'cli/main.ts',
+  'bin/{main,modules,thread}.ts',
   'gateway/process/worker-thread.ts',
   '{control-plane,extensions,plugins}/**/*-{thread,process}.ts',
 ]
 /** `raftway/plugin`, which operators' plugins import as an ES module. */
 const PLUGIN_API = 'plugin-package'
 /** Files of libraries that extensions read, such as scripts for browsers. */
-const LIBRARY_FILES = Object.values<{ name: string; libraryFiles?: readonly string[] }>(
-  extensions,
-).flatMap(({ libraryFiles = [] }) => libraryFiles)
+const LIBRARY_FILES = registered().extensions.flatMap(({ libraryFiles = [] }) => libraryFiles)
 
 const out = resolve(process.argv[2] ?? join(ROOT, 'dist/raftway'))
 const chunks = await bundle()
@@ -93,9 +92,11 @@ async function asScript({ code, fileName }: OutputChunk): Promise<string> {
 function writeEntry({ name, fileName, exports }: OutputChunk): Promise<void> {
   const loading = `load('./${fileName}')`
   if (name === 'main') return cp(join(import.meta.dirname, 'main.cjs'), join(out, 'main.js'))
+  if (name === 'modules') return Promise.resolve()
   if (name !== PLUGIN_API) return write(`${name}.js`, `require('./loader.cjs').${loading}\n`)
   const lines = [
     `import loader from './loader.cjs'`,
+    `await loader.load('./modules.js')`,
     `export const { ${exports.join(', ')} } = await loader.${loading}`,
   ]
   return write(`${name}.mjs`, `${lines.join('\n')}\n`)

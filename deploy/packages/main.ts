@@ -3,7 +3,7 @@ import { chmod, cp, mkdir, readdir, readFile, rename, rm, writeFile } from 'node
 import { join, relative } from 'node:path'
 import { parseArgs, promisify } from 'node:util'
 import { gzip } from 'node:zlib'
-import { groupsOf, loadCommands } from '../../cli/parse/command-tree.ts'
+import { groupsOf, loadCommands } from '#cli/parse/command-tree.ts'
 import {
   ARCHITECTURES,
   OWN_ARCHITECTURE,

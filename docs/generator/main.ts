@@ -1,4 +1,5 @@
 // `npm run docs`: regenerates docs/reference/ and deploy/grafana/.
+import '#bin/modules.ts'
 import { mkdir, rm, writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { dashboards } from './dashboards/dashboards.ts'

@@ -1,12 +1,12 @@
-import { NODE_EXTENSIONS } from '../../control-plane/api/extensions.ts'
-import { Metrics, type MetricsSource } from '../../control-plane/api/metrics.ts'
-import { MetricHandle, PLUGIN_METRICS } from '../../gateway/base/metrics/plugin-metrics.ts'
-import { prometheusText } from '../../gateway/base/metrics/prometheus.ts'
-import { StreamMetrics } from '../../gateway/base/metrics/stream-metrics.ts'
-import { deliveryText } from '../../gateway/observe/delivery/deliveries.ts'
-import { targetSeries } from '../../gateway/observe/target-series.ts'
-import { makeMetrics, WorkerMetrics } from '../../gateway/base/metrics/worker-metrics.ts'
-import type { UpstreamReport } from '../../gateway/upstream/report.ts'
+import { NODE_PARTS } from '#control-plane/api/extensions.ts'
+import { Metrics, type MetricsSource } from '#control-plane/api/metrics.ts'
+import { MetricHandle, PLUGIN_METRICS } from '#gateway/base/metrics/plugin-metrics.ts'
+import { prometheusText } from '#gateway/base/metrics/prometheus.ts'
+import { StreamMetrics } from '#gateway/base/metrics/stream-metrics.ts'
+import { deliveryText } from '#gateway/observe/delivery/deliveries.ts'
+import { targetSeries } from '#gateway/observe/target-series.ts'
+import { makeMetrics, WorkerMetrics } from '#gateway/base/metrics/worker-metrics.ts'
+import type { UpstreamReport } from '#gateway/upstream/report.ts'
 import { code, page, table } from './markdown.ts'
 
 export type Family = { readonly type: string; readonly help: string; readonly labels: Set<string> }
@@ -128,7 +128,7 @@ async function nodeText(): Promise<string> {
     space: { freeBytes: 0, reserveBytes: 0 },
     onSynced: (tell) => tell(1),
   })
-  for (const extension of NODE_EXTENSIONS) extension.addMetrics?.([metrics.registry], null)
+  for (const extension of NODE_PARTS) extension.addMetrics?.([metrics.registry], null)
   metrics.observe('GET /healthz', 200, 1)
   metrics.onForwarded('answered')
   const { text } = await metrics.text()

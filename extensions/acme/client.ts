@@ -1,10 +1,10 @@
 import { createPrivateKey, createPublicKey, hash, type KeyObject } from 'node:crypto'
 import { FlattenedSign } from 'jose'
 import { z } from 'zod'
-import { describeConnectionFailure } from '../../shared/net/connection-failure.ts'
-import { httpRequest, type HttpResponse } from '../../shared/net/http-client.ts'
-import type { TargetGuard } from '../../shared/net/target-guard.ts'
-import { tryParseJson } from '../../shared/text/json.ts'
+import { describeConnectionFailure } from '#shared/net/connection-failure.ts'
+import { httpRequest, type HttpResponse } from '#shared/net/http-client.ts'
+import type { TargetGuard } from '#shared/net/target-guard.ts'
+import { tryParseJson } from '#shared/text/json.ts'
 
 const CALL_MS_MAX = 30_000
 const RESPONSE_BYTES_MAX = 256 * 1024

@@ -1,33 +1,25 @@
 import { hash, X509Certificate } from 'node:crypto'
-import type { ApiContext } from '../../control-plane/api/context.ts'
-import type { AskedOperation, WriteRequest } from '../../control-plane/ports.ts'
-import { definitionKey } from '../../shared/changes.ts'
-import type { AcmeOptions } from '../../shared/definitions/acme.ts'
+import type { ApiContext } from '#control-plane/api/context.ts'
+import type { AskedOperation, WriteRequest } from '#control-plane/ports.ts'
+import { definitionKey } from '#shared/changes.ts'
+import type { AcmeOptions } from '#shared/definitions/acme.ts'
 import {
   ACME_DIRECTORY_DEFAULT,
   coversHost,
   hostsOfCertificate,
-} from '../../shared/definitions/certificate-hosts.ts'
-import { inputOf, type Definition, secretPathsOf } from '../../shared/definitions/kinds.ts'
-import { managedFieldsOf, withManaged } from '../../shared/definitions/managed.ts'
-import type {
-  Challenge,
-  ManagedError,
-  ManagedStatus,
-} from '../../shared/definitions/managed-status.ts'
-import { isSealed } from '../../shared/definitions/secrets/secret-values.ts'
-import { sameJson } from '../../shared/routing/same-json.ts'
-import {
-  openSecret,
-  sealSecret,
-  type SecretLocation,
-} from '../../shared/definitions/secrets/seal.ts'
-import { RaftwayError } from '../../shared/errors.ts'
-import { DEFAULT_GROUP, hasGroup } from '../../shared/groups.ts'
-import { canonical } from '../../shared/text/canonical-json.ts'
+} from '#shared/definitions/certificate-hosts.ts'
+import { inputOf, type Definition, secretPathsOf } from '#shared/definitions/kinds.ts'
+import { managedFieldsOf, withManaged } from '#shared/definitions/managed.ts'
+import type { Challenge, ManagedError, ManagedStatus } from '#shared/definitions/managed-status.ts'
+import { isSealed } from '#shared/definitions/secrets/secret-values.ts'
+import { sameJson } from '#shared/routing/same-json.ts'
+import { openSecret, sealSecret, type SecretLocation } from '#shared/definitions/secrets/seal.ts'
+import { RaftwayError } from '#shared/errors.ts'
+import { DEFAULT_GROUP, hasGroup } from '#shared/groups.ts'
+import { canonical } from '#shared/text/canonical-json.ts'
 import type { Issued, OrderRecord } from './kinds.ts'
 import { validityOf } from './schedule.ts'
-import { mapSecrets } from '../../shared/definitions/secrets/secret-values.ts'
+import { mapSecrets } from '#shared/definitions/secrets/secret-values.ts'
 
 type Certificate = Extract<Definition, { kind: 'Certificate' }>
 type Api = Pick<ApiContext, 'plane' | 'sealKeys' | 'clock'>

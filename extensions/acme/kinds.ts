@@ -1,5 +1,5 @@
 import { z } from 'zod'
-import { secretSchema } from '../../shared/definitions/secrets/secret.ts'
+import { secretSchema } from '#shared/definitions/secrets/secret.ts'
 
 /** The spec of an AcmeAccount. The authority finds the account by its key. */
 export const accountSchema = z.strictObject({
@@ -70,4 +70,11 @@ export type PendingOrder = WithOpenKey<z.infer<typeof orderSchema>>
 export type OrderRecord = Omit<z.infer<typeof recordSchema>, 'issued' | 'order'> & {
   readonly issued: readonly Issued[]
   readonly order?: PendingOrder | undefined
+}
+
+declare module '#shared/definitions/kind-spec.ts' {
+  interface Specs {
+    AcmeAccount: z.infer<typeof accountSchema>
+    AcmeOrder: OrderRecord
+  }
 }

@@ -1,5 +1,7 @@
+import { defineExtension } from '#shared/extension.ts'
+
 /** Orders and renews the Certificates that have `acme` (RFC 8555), on the leader. */
-export const acme = {
+export const acme = defineExtension({
   name: 'acme',
   commands: { certificate: async () => (await import('./command.ts')).COMMANDS },
   kinds: {
@@ -22,5 +24,5 @@ export const acme = {
       schema: async () => (await import('./kinds.ts')).recordSchema,
     },
   },
-  node: async () => (await import('./node.ts')).NODE,
-} as const
+  node: () => import('./node.ts'),
+})

@@ -1,66 +1,68 @@
-import { Gauge } from 'prom-client'
-import { rawCall } from '../../control-plane/api/calls.ts'
-import { findShown } from '../../control-plane/api/definitions/shown.ts'
-import { sealingFailed } from '../../control-plane/api/definitions/sealing.ts'
-import type { NodeExtension } from '../../control-plane/api/extensions.ts'
-import { runWrite, type Planner } from '../../control-plane/api/write.ts'
-import { definitionKey } from '../../shared/changes.ts'
-import { inputOf } from '../../shared/definitions/kinds.ts'
-import { managerOf } from '../../shared/definitions/managed.ts'
-import { RaftwayError } from '../../shared/errors.ts'
-import { DEFAULT_GROUP, groupsText } from '../../shared/groups.ts'
-import { canonical } from '../../shared/text/canonical-json.ts'
+import type { ApiContext } from '#control-plane/api/context.ts'
+import { Gauge, type Registry } from 'prom-client'
+import { rawCall, type Call } from '#control-plane/api/calls.ts'
+import { findShown } from '#control-plane/api/definitions/shown.ts'
+import { sealingFailed } from '#control-plane/api/definitions/sealing.ts'
+import type { NodeHost } from '#control-plane/api/extensions.ts'
+import { runWrite, type Planner } from '#control-plane/api/write.ts'
+import { definitionKey } from '#shared/changes.ts'
+import { inputOf } from '#shared/definitions/kinds.ts'
+import { managerOf } from '#shared/definitions/managed.ts'
+import { RaftwayError } from '#shared/errors.ts'
+import { DEFAULT_GROUP, groupsText } from '#shared/groups.ts'
+import { canonical } from '#shared/text/canonical-json.ts'
 import { ACME } from './contracts.ts'
 import { recordOf } from './issuance.ts'
 import type { OrderRecord } from './kinds.ts'
 import { Renewer } from './renewer.ts'
 import { validityOf } from './schedule.ts'
-import type { CertificateSpec } from '../../shared/definitions/certificate.ts'
+import type { CertificateSpec } from '#shared/definitions/certificate.ts'
+
+/** The admin calls of this extension. */
+export const calls: readonly Call[] = [
+  rawCall(ACME.renewCertificate, (call) =>
+    runWrite(call, planRenewal, definitionKey('Certificate', call.params.name)),
+  ),
+]
+
+/** Registers the metrics of this extension. */
+export function addMetrics(registers: Registry[], api: ApiContext | null): void {
+  const gauge = (name: string, help: string, valueOf: (spec: CertificateSpec) => number | null) =>
+    new Gauge({
+      name,
+      help,
+      labelNames: ['kind', 'name'],
+      registers,
+      collect() {
+        this.reset()
+        for (const each of api?.plane.state.view('Certificate') ?? []) {
+          const value = each.kind === 'Certificate' && each.spec.acme ? valueOf(each.spec) : null
+          if (value !== null) this.set({ kind: each.kind, name: each.name }, value)
+        }
+      },
+    })
+  gauge(
+    'raftway_acme_expiry_timestamp_seconds',
+    'When the certificate of a Certificate with acme expires. Absent until one is issued.',
+    ({ certificate }) => (certificate === undefined ? null : validityOf(certificate).toMs / 1_000),
+  )
+  gauge(
+    'raftway_acme_failing',
+    '1 while the order of a Certificate fails, or waits for gateways.',
+    ({ status }) => (status?.error === undefined ? 0 : 1),
+  )
+}
 
 /** What ACME adds to a node. */
-export const NODE: NodeExtension = {
-  calls: [
-    rawCall(ACME.renewCertificate, (call) =>
-      runWrite(call, planRenewal, definitionKey('Certificate', call.params.name)),
-    ),
-  ],
-  addMetrics(registers, api) {
-    const gauge = (name: string, help: string, valueOf: (spec: CertificateSpec) => number | null) =>
-      new Gauge({
-        name,
-        help,
-        labelNames: ['kind', 'name'],
-        registers,
-        collect() {
-          this.reset()
-          for (const each of api?.plane.state.view('Certificate') ?? []) {
-            const value = each.kind === 'Certificate' && each.spec.acme ? valueOf(each.spec) : null
-            if (value !== null) this.set({ kind: each.kind, name: each.name }, value)
-          }
-        },
-      })
-    gauge(
-      'raftway_acme_expiry_timestamp_seconds',
-      'When the certificate of a Certificate with acme expires. Absent until one is issued.',
-      ({ certificate }) =>
-        certificate === undefined ? null : validityOf(certificate).toMs / 1_000,
-    )
-    gauge(
-      'raftway_acme_failing',
-      '1 while the order of a Certificate fails, or waits for gateways.',
-      ({ status }) => (status?.error === undefined ? 0 : 1),
-    )
-  },
-  start(api, { guard }) {
-    api.writeHooks.push((written) => {
-      const first = written.find(({ definition }) => managerOf(definition) === 'acme')
-      if (first === undefined || api.sealKeys.length > 0) return Promise.resolve([])
-      const message = 'needs a key that cannot be sealed: this node was started without --seal-key'
-      return Promise.reject(sealingFailed([{ path: `${first.path}.spec.acme`, message }], true))
-    })
-    const renewer = new Renewer(api, guard)
-    return Promise.resolve(() => renewer.close())
-  },
+export function start({ api, services, guard }: NodeHost): AsyncDisposable {
+  services.provide('writeHook', (written) => {
+    const first = written.find(({ definition }) => managerOf(definition) === 'acme')
+    if (first === undefined || api.sealKeys.length > 0) return Promise.resolve([])
+    const message = 'needs a key that cannot be sealed: this node was started without --seal-key'
+    return Promise.reject(sealingFailed([{ path: `${first.path}.spec.acme`, message }], true))
+  })
+  const renewer = new Renewer(api, guard)
+  return { [Symbol.asyncDispose]: () => renewer.close() }
 }
 
 /** Ends the pause after a failure, but not one that the authority has asked for. */

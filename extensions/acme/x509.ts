@@ -3,7 +3,7 @@ import { createPrivateKey, createPublicKey, generateKeyPair, hash } from 'node:c
 import { isIP } from 'node:net'
 import { promisify } from 'node:util'
 import * as x509 from '@peculiar/x509'
-import { alternativeNames } from '../../shared/net/self-signed.ts'
+import { alternativeNames } from '#shared/net/self-signed.ts'
 
 const ECDSA = { name: 'ECDSA', namedCurve: 'P-256', hash: 'SHA-256' } as const
 const RSA = { name: 'RSASSA-PKCS1-v1_5', hash: 'SHA-256' } as const

@@ -1,4 +1,4 @@
-import { GRPC_STATUSES } from '../../shared/records/grpc-status.ts'
+import { GRPC_STATUSES } from '#shared/records/grpc-status.ts'
 
 /** Formats the status of a record in its own protocol: `404`, `UNAVAILABLE`, `200 failed` or `TCP`. */
 export function formatStatus(record: Readonly<Record<string, unknown>>): string {

@@ -1,12 +1,7 @@
 import { accessSync, constants } from 'node:fs'
-import { describeFileError, RaftwayError } from '../../shared/errors.ts'
-import {
-  brokenRules,
-  Invalid,
-  type OptionTable,
-  type SettingsOf,
-} from '../../shared/process/options.ts'
-import { suggest } from '../../shared/text/suggest.ts'
+import { describeFileError, RaftwayError } from '#shared/errors.ts'
+import { brokenRules, Invalid, type OptionTable, type SettingsOf } from '#shared/process/options.ts'
+import { suggest } from '#shared/text/suggest.ts'
 import {
   ACCESS_OPTIONS,
   accessOf,
@@ -138,4 +133,10 @@ function parseField(name: string): string | Invalid {
   const meant = suggest(name, OMITTABLE_FIELDS)
   const hint = meant === null ? `choose from ${OMITTABLE_FIELDS.join(', ')}` : `use ${meant}`
   return new Invalid(`cannot omit "${name}": ${hint}`)
+}
+
+declare module '#control-plane/options.ts' {
+  interface NodeOptionTables {
+    analytics: typeof ANALYTICS_OPTIONS
+  }
 }

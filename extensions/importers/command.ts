@@ -2,33 +2,33 @@ import { existsSync, globSync, readFileSync, statSync } from 'node:fs'
 import { stat } from 'node:fs/promises'
 import { basename, dirname, relative, resolve, sep } from 'node:path'
 import { parse } from 'yaml'
-import { definitionContracts } from '../../shared/api/definitions.ts'
-import type { Definition } from '../../shared/definitions/kinds.ts'
-import { replaceFile } from '../../shared/process/files.ts'
-import { callOnce, CONTROL_OPTION, type ClientArguments } from '../../cli/client-options.ts'
-import { defineCommand, type Terminal } from '../../shared/command/command.ts'
-import { EXIT } from '../../shared/command/exit-codes.ts'
+import { definitionContracts } from '#shared/api/definitions.ts'
+import type { Definition } from '#shared/definitions/kinds.ts'
+import { replaceFile } from '#shared/process/files.ts'
+import { callOnce, CONTROL_OPTION, type ClientArguments } from '#cli/client-options.ts'
+import { defineCommand, type Terminal } from '#shared/command/command.ts'
+import { EXIT } from '#shared/command/exit-codes.ts'
 import {
   ApiProblem,
   CommandFailure,
   InvalidInput,
   offline,
   UsageError,
-} from '../../shared/command/failures.ts'
-import { ALLOW_FILES_OPTION, AllowedFiles } from '../../cli/documents/allowed-files.ts'
-import type { FileArguments } from '../../cli/documents/load-definitions.ts'
-import { listedVariables } from '../../cli/documents/variables.ts'
-import { DEFAULT_GROUP } from '../../shared/groups.ts'
+} from '#shared/command/failures.ts'
+import { ALLOW_FILES_OPTION, AllowedFiles } from '#cli/documents/allowed-files.ts'
+import type { FileArguments } from '#cli/documents/load-definitions.ts'
+import { listedVariables } from '#cli/documents/variables.ts'
+import { DEFAULT_GROUP } from '#shared/groups.ts'
 import { checkAgainst, oldGateway } from './check/report.ts'
-import { counted, OUTPUT_OPTION, printJson } from '../../shared/command/output.ts'
+import { counted, OUTPUT_OPTION, printJson } from '#shared/command/output.ts'
 import {
   findFiles,
   INPUT_BYTES_MAX,
   readText,
   UnreadableInput,
-} from '../../shared/documents/read-files.ts'
-import { describeError } from '../../shared/errors.ts'
-import { httpRequest } from '../../shared/net/http-client.ts'
+} from '#shared/documents/read-files.ts'
+import { describeError } from '#shared/errors.ts'
+import { httpRequest } from '#shared/net/http-client.ts'
 import { keptCredentialNotes } from './kept-credentials.ts'
 import { repairRefused } from './repair.ts'
 import {

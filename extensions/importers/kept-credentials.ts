@@ -1,5 +1,5 @@
-import { NO_IDENTITY_HEADERS, withIdentityHeaders } from '../../shared/plugins/identity-headers.ts'
-import { mergePlugins } from '../../shared/routing/compile/compile-plugins.ts'
+import { NO_IDENTITY_HEADERS, withIdentityHeaders } from '#shared/plugins/identity-headers.ts'
+import { mergePlugins } from '#shared/routing/compile/compile-plugins.ts'
 import type { ImportedDefinition } from './source.ts'
 import { validate } from './validate.ts'
 

@@ -1,12 +1,16 @@
+import { defineExtension } from '#shared/extension.ts'
+
 /** Converts the configuration of other gateways to definitions. */
-export const importers = {
+export const importers = defineExtension({
   name: 'importers',
   commands: { import: async () => (await import('./command.ts')).IMPORT_COMMANDS },
-  node: async () => (await import('./api/node.ts')).NODE,
-  consumerFormats: {
-    'api-umbrella': {
-      describe: 'one user of its admin API per line',
-      load: async () => (await import('./api-umbrella/user-rows.ts')).umbrellaUser,
-    },
-  },
-} as const
+  node: () => import('./api/node.ts'),
+  cli: () => ({
+    start: ({ services }) =>
+      services.provide('consumerFormat', {
+        name: 'api-umbrella',
+        describe: 'one user of its admin API per line',
+        load: async () => (await import('./api-umbrella/user-rows.ts')).umbrellaUser,
+      }),
+  }),
+})

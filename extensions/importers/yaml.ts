@@ -1,5 +1,5 @@
 import { Document, isMap, isNode, isScalar } from 'yaml'
-import { userPart } from '../../shared/text/comparable.ts'
+import { userPart } from '#shared/text/comparable.ts'
 import type { ImportedComment, ImportedDefinition } from './source.ts'
 
 const LINE_WIDTH = 100

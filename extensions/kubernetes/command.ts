@@ -3,14 +3,14 @@ import { readFile } from 'node:fs/promises'
 import { createServer } from 'node:http'
 import { BlockList, isIP } from 'node:net'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { CONTROL_OPTION, withClient } from '../../cli/client-options.ts'
-import { LOG_OPTION, processLogger } from '../../cli/start/log.ts'
-import { runUntilStopped } from '../../cli/start/run-until-stopped.ts'
-import { backoffMs } from '../../shared/backoff.ts'
-import { defineCommand } from '../../shared/command/command.ts'
-import { ApiProblem, UsageError } from '../../shared/command/failures.ts'
-import { describeError, describeFileError } from '../../shared/errors.ts'
-import { parseHostPort } from '../../shared/process/options.ts'
+import { CONTROL_OPTION, withClient } from '#cli/client-options.ts'
+import { LOG_OPTION, processLogger } from '#cli/start/log.ts'
+import { runUntilStopped } from '#cli/start/run-until-stopped.ts'
+import { backoffMs } from '#shared/backoff.ts'
+import { defineCommand } from '#shared/command/command.ts'
+import { ApiProblem, UsageError } from '#shared/command/failures.ts'
+import { describeError, describeFileError } from '#shared/errors.ts'
+import { parseHostPort } from '#shared/process/options.ts'
 
 /** `raftway controller`. */
 export const COMMANDS = [
@@ -53,7 +53,7 @@ export const COMMANDS = [
     run: async (args, terminal) => {
       const logger = processLogger(args['log-level'], { controller: 'kubernetes' })
       const [{ KubernetesClient, readConnection }, { Controller }] = await Promise.all([
-        import('../../shared/kubernetes/client.ts'),
+        import('#shared/kubernetes/client.ts'),
         import('./controller/controller.ts'),
       ])
       const addressPool = readPool(args['address-pool'] ?? '')

@@ -1,5 +1,7 @@
+import { defineExtension } from '#shared/extension.ts'
+
 /** A controller for the Gateway API and for Ingress. It is a client of the nodes, and adds nothing to them. */
-export const kubernetes = {
+export const kubernetes = defineExtension({
   name: 'kubernetes',
   commands: { controller: async () => (await import('./command.ts')).COMMANDS },
-} as const
+})

@@ -1,7 +1,7 @@
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { json } from 'node:stream/consumers'
 import { z } from 'zod'
-import type { DemoContext, DemoPart } from '../../cli/extension-hooks.ts'
+import type { DemoContext, DemoPart } from '#cli/dev/demo-parts.ts'
 import { inert } from './inert.ts'
 import type { PortalOptions } from './options.ts'
 import type { PublicationSpec } from './publication.ts'

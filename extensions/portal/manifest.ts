@@ -1,3 +1,5 @@
+import { defineExtension } from '#shared/extension.ts'
+
 type WithPlugins = { readonly plugins?: Readonly<Record<string, unknown>> | undefined }
 type Api = WithPlugins & {
   readonly routes: readonly (WithPlugins & {
@@ -13,13 +15,66 @@ export const OPENID_PATH = /\/openid\/?$/
 /** Size of a Publication as JSON, with its OpenAPI document. @limit Developer portal */
 const PUBLICATION_BYTES_MAX = 10 * 1024 * 1024
 
+/** The script, the style sheet and the licence of the viewer of OpenAPI documents. */
+export const VIEWER_FILES = [
+  'swagger-ui-dist/swagger-ui-bundle.js',
+  'swagger-ui-dist/swagger-ui.css',
+  'swagger-ui-dist/swagger-ui-bundle.js.LICENSE.txt',
+] as const
+
+const EVENTS = ['portal-sign-up', 'portal-request', 'portal-approved', 'portal-rejected'] as const
+
+const PLUGIN = {
+  declared: () => import('./options.ts'),
+  code: () => import('./gateway/plugin.ts'),
+  service: () => import('./gateway/service.ts'),
+  stage: 'content',
+  manifest: {
+    cookies: { [SESSION_COOKIE]: { description: 'The session of a developer.' } },
+    definition: {
+      checkApi,
+      needsUpstream: () => false,
+      notInDefaults: 'a portal belongs to one API: set it there',
+      createsConsumers: true,
+      offeredPlans,
+      targets: ({ mail }: { mail?: { url?: string } }) => [{ path: 'mail.url', url: mail?.url }],
+      needsIdToken: ({ openid }: { openid?: object }) => openid !== undefined,
+      kinds: ['Plan', 'Publication'],
+      secrets: ({ mail }: { mail?: { url?: string; password?: { secret: string } } }) => [
+        {
+          path: 'mail.password',
+          secret: mail?.password?.secret,
+          isForNodes: true as const,
+          sentTo: { path: 'mail.url', url: mail?.url && secretUrlOf(mail.url) },
+        },
+      ],
+    },
+  },
+} as const
+
+declare module '#shared/registry.ts' {
+  interface Plugins {
+    portal: typeof PLUGIN
+  }
+}
+
+declare module '#shared/events.ts' {
+  interface RevisionEvents extends Record<(typeof EVENTS)[number], true> {}
+}
+
 /** The developer portal. Gateways serve its pages, and the leader keeps its accounts and sends its mail. */
-export const portal = {
+export const portal = defineExtension({
   name: 'portal',
-  node: async () => (await import('./node/node.ts')).NODE,
+  node: () => import('./node/node.ts'),
   commands: { portal: async () => (await import('./commands.ts')).COMMANDS },
-  historyEvents: ['portal-sign-up', 'portal-request', 'portal-approved', 'portal-rejected'],
-  demo: async () => (await import('./demo.ts')).startDemo,
+  events: EVENTS,
+  cli: () => ({
+    start: ({ services }) =>
+      services.provide('demo', {
+        name: 'portal',
+        start: async (context) => (await import('./demo.ts')).startDemo(context),
+      }),
+  }),
   kinds: {
     Publication: {
       plural: 'publications',
@@ -29,42 +84,9 @@ export const portal = {
       schema: async () => (await import('./publication.ts')).publicationSchema,
     },
   },
-  libraryFiles: [
-    'swagger-ui-dist/swagger-ui-bundle.js',
-    'swagger-ui-dist/swagger-ui.css',
-    'swagger-ui-dist/swagger-ui-bundle.js.LICENSE.txt',
-  ],
-  plugins: {
-    portal: {
-      declared: () => import('./options.ts'),
-      code: () => import('./gateway/plugin.ts'),
-      service: () => import('./gateway/service.ts'),
-      manifest: {
-        cookies: { [SESSION_COOKIE]: { description: 'The session of a developer.' } },
-        definition: {
-          checkApi,
-          needsUpstream: () => false,
-          notInDefaults: 'a portal belongs to one API: set it there',
-          createsConsumers: true,
-          offeredPlans,
-          targets: ({ mail }: { mail?: { url?: string } }) => [
-            { path: 'mail.url', url: mail?.url },
-          ],
-          needsIdToken: ({ openid }: { openid?: object }) => openid !== undefined,
-          kinds: ['Plan', 'Publication'],
-          secrets: ({ mail }: { mail?: { url?: string; password?: { secret: string } } }) => [
-            {
-              path: 'mail.password',
-              secret: mail?.password?.secret,
-              isForNodes: true as const,
-              sentTo: { path: 'mail.url', url: mail?.url && secretUrlOf(mail.url) },
-            },
-          ],
-        },
-      },
-    },
-  },
-} as const
+  libraryFiles: VIEWER_FILES,
+  plugins: { portal: PLUGIN },
+})
 
 /** Names a mail server as `hosts` of a Secret do. Its password is sent only over TLS, like one for https. */
 export function secretUrlOf(url: string): string {

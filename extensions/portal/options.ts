@@ -4,10 +4,10 @@ import {
   nameSchema,
   remoteUrlSchema,
   secretNameSchema,
-} from '../../shared/definitions/common.ts'
-import { URL_CHARS_MAX } from '../../shared/limits.ts'
-import { declarePlugin } from '../../shared/plugins/declare.ts'
-import { clientTlsSchema } from '../../shared/definitions/upstreams/upstream-tls.ts'
+} from '#shared/definitions/common.ts'
+import { URL_CHARS_MAX } from '#shared/limits.ts'
+import { declarePlugin } from '#shared/plugins/declare.ts'
+import { clientTlsSchema } from '#shared/definitions/upstreams/upstream-tls.ts'
 import { COLOR_DEFAULTS, contrastOf, KEY_DEFAULTS, LIMIT_DEFAULTS, offersOf } from './settings.ts'
 import { TEMPLATES, VARIABLE, type TemplateName } from './templates.ts'
 

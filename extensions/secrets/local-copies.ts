@@ -1,9 +1,9 @@
 import { createHmac } from 'node:crypto'
-import type { ApiContext } from '../../control-plane/api/context.ts'
-import type { Alarms } from '../../shared/alarms.ts'
-import { BoundedMap } from '../../shared/bounded-map.ts'
-import { definitionKey } from '../../shared/changes.ts'
-import type { SecretSource } from '../../shared/definitions/secrets/source.ts'
+import type { ApiContext } from '#control-plane/api/context.ts'
+import type { Alarms } from '#shared/alarms.ts'
+import { BoundedMap } from '#shared/bounded-map.ts'
+import { definitionKey } from '#shared/changes.ts'
+import type { SecretSource } from '#shared/definitions/secrets/source.ts'
 import type { Contents } from './sources.ts'
 
 /** Former values that a node remembers for each definition. */

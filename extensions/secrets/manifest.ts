@@ -1,6 +1,8 @@
+import { defineExtension } from '#shared/extension.ts'
+
 /** Reads the Secrets and Certificates that have `from`, on the leader: from Vault or OpenBao, files, or the environment. */
-export const secrets = {
+export const secrets = defineExtension({
   name: 'secrets',
   nodeOptions: async () => (await import('./options.ts')).SECRET_STORE_OPTIONS,
-  node: async () => (await import('./node.ts')).NODE,
-} as const
+  node: () => import('./node.ts'),
+})

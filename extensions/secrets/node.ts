@@ -1,29 +1,24 @@
 import { X509Certificate } from 'node:crypto'
 import { isDeepStrictEqual } from 'node:util'
-import { coversHost, hostsOfCertificate } from '../../shared/definitions/certificate-hosts.ts'
-import { Gauge } from 'prom-client'
-import type { ApiContext } from '../../control-plane/api/context.ts'
-import type { ManagedWrite, WriteHook } from '../../control-plane/api/definitions/managed.ts'
-import { sealingFailed } from '../../control-plane/api/definitions/sealing.ts'
-import type { NodeExtension } from '../../control-plane/api/extensions.ts'
-import { runAsLeader } from '../../control-plane/base/leader-task.ts'
-import { definitionKey } from '../../shared/changes.ts'
-import { inputOf, type Definition } from '../../shared/definitions/kinds.ts'
-import {
-  sharesSource,
-  managedFieldsOf,
-  type ManagedFields,
-} from '../../shared/definitions/managed.ts'
-import { sealSecret } from '../../shared/definitions/secrets/seal.ts'
-import type { SecretSource } from '../../shared/definitions/secrets/source.ts'
-import { describeError, RaftwayError, type Issue } from '../../shared/errors.ts'
-import { ISSUES_MAX } from '../../shared/limits.ts'
-import { withOpenSecrets } from '../../control-plane/access/seal-definition.ts'
+import { coversHost, hostsOfCertificate } from '#shared/definitions/certificate-hosts.ts'
+import { Gauge, type Registry } from 'prom-client'
+import type { ApiContext } from '#control-plane/api/context.ts'
+import type { ManagedWrite, WriteHook } from '#control-plane/api/definitions/managed.ts'
+import { sealingFailed } from '#control-plane/api/definitions/sealing.ts'
+import type { NodeHost } from '#control-plane/api/extensions.ts'
+import { runAsLeader } from '#control-plane/base/leader-task.ts'
+import { definitionKey } from '#shared/changes.ts'
+import { inputOf, type Definition } from '#shared/definitions/kinds.ts'
+import { sharesSource, managedFieldsOf, type ManagedFields } from '#shared/definitions/managed.ts'
+import { sealSecret } from '#shared/definitions/secrets/seal.ts'
+import type { SecretSource } from '#shared/definitions/secrets/source.ts'
+import { describeError, RaftwayError, type Issue } from '#shared/errors.ts'
+import { ISSUES_MAX } from '#shared/limits.ts'
+import { withOpenSecrets } from '#control-plane/access/seal-definition.ts'
 import { LocalCopies } from './local-copies.ts'
-import type { SecretStoreOptions } from './options.ts'
 import { Sources, type Contents } from './sources.ts'
 import { StoreDown } from './vault.ts'
-import { assert } from '../../shared/assert.ts'
+import { assert } from '#shared/assert.ts'
 
 /** Reads that run at the same time. */
 const READS_MAX = 8
@@ -34,30 +29,29 @@ const LOOK_MS = 100
 type Subject = ManagedWrite['definition']
 type Stored = Extract<Definition, { kind: 'Secret' | 'Certificate' }>
 
+/** Registers the metrics of this extension. */
+export function addMetrics(registers: Registry[], api: ApiContext | null): void {
+  void new Gauge({
+    name: 'raftway_secret_source_failing',
+    help: '1 while the source of a Secret or a Certificate with from cannot be read, and its last value stays in use.',
+    labelNames: ['kind', 'name'],
+    registers,
+    collect() {
+      this.reset()
+      for (const { kind, name, spec } of api === null ? [] : sourced(api))
+        this.set({ kind, name }, spec.status?.error ? 1 : 0)
+    },
+  })
+}
+
 /** What secret stores add to a node. */
-export const NODE: NodeExtension = {
-  addMetrics(registers, api) {
-    void new Gauge({
-      name: 'raftway_secret_source_failing',
-      help: '1 while the source of a Secret or a Certificate with from cannot be read, and its last value stays in use.',
-      labelNames: ['kind', 'name'],
-      registers,
-      collect() {
-        this.reset()
-        for (const { kind, name, spec } of api === null ? [] : sourced(api))
-          this.set({ kind, name }, spec.status?.error ? 1 : 0)
-      },
-    })
-  },
-  start(api, { options, alarms }) {
-    // The node has validated them against the table.
-    const { stores, refreshMs } = options['secrets'] as SecretStoreOptions
-    const sources = new Sources(stores, () => api.clock.monotonic())
-    const copies = new LocalCopies(api.plane, alarms)
-    api.writeHooks.push(writeHook(api, sources, copies))
-    const refresher = new Refresher(api, sources, copies, refreshMs)
-    return Promise.resolve(() => refresher.close())
-  },
+export function start({ api, services, options, alarms }: NodeHost): AsyncDisposable {
+  const { stores, refreshMs } = options.secrets
+  const sources = new Sources(stores, () => api.clock.monotonic())
+  const copies = new LocalCopies(api.plane, alarms)
+  services.provide('writeHook', writeHook(api, sources, copies))
+  const refresher = new Refresher(api, sources, copies, refreshMs)
+  return { [Symbol.asyncDispose]: () => refresher.close() }
 }
 
 /** Reads each new source before the write, so that a mistake is refused, and gateways never get a definition without its contents. */

@@ -1,11 +1,11 @@
 import { readFileSync } from 'node:fs'
 import { dirname, resolve } from 'node:path'
 import { z } from 'zod'
-import { groupsSchema, labelsSchema, remoteUrlSchema } from '../../shared/definitions/common.ts'
-import { check } from '../../shared/definitions/issues.ts'
-import { describeFileError, type Issue } from '../../shared/errors.ts'
-import { Invalid, type OptionTable, type SettingsOf } from '../../shared/process/options.ts'
-import { splitText } from '../../shared/documents/split-text.ts'
+import { groupsSchema, labelsSchema, remoteUrlSchema } from '#shared/definitions/common.ts'
+import { check } from '#shared/definitions/issues.ts'
+import { describeFileError, type Issue } from '#shared/errors.ts'
+import { Invalid, type OptionTable } from '#shared/process/options.ts'
+import { splitText } from '#shared/documents/split-text.ts'
 
 const text = z.string().min(1).max(1_024)
 const patterns = z
@@ -86,9 +86,6 @@ export const SECRET_STORE_OPTIONS = {
   },
 } as const satisfies OptionTable
 
-/** The values of these options. */
-export type SecretStoreOptions = SettingsOf<typeof SECRET_STORE_OPTIONS>
-
 function readStores(file: string): Stores | Invalid {
   let split: ReturnType<typeof splitText>
   try {
@@ -129,4 +126,10 @@ function referenceIssues({ allow, folder, vault }: Stores): readonly Issue[] {
       ]
     }),
   ])
+}
+
+declare module '#control-plane/options.ts' {
+  interface NodeOptionTables {
+    secrets: typeof SECRET_STORE_OPTIONS
+  }
 }

@@ -1,9 +1,9 @@
 import { readFile } from 'node:fs/promises'
 import { z } from 'zod'
-import { describeFileError } from '../../shared/errors.ts'
-import { describeConnectionFailure } from '../../shared/net/connection-failure.ts'
-import { httpRequest } from '../../shared/net/http-client.ts'
-import { tryParseJson } from '../../shared/text/json.ts'
+import { describeFileError } from '#shared/errors.ts'
+import { describeConnectionFailure } from '#shared/net/connection-failure.ts'
+import { httpRequest } from '#shared/net/http-client.ts'
+import { tryParseJson } from '#shared/text/json.ts'
 import type { VaultOptions } from './options.ts'
 
 const CALL_MS_MAX = 5_000

@@ -1,14 +1,11 @@
-import { compileLoaded } from '../../cli/documents/load-definitions.ts'
-import { adoptionsIn } from '../../shared/plugins/adopted-keys.ts'
-import { StoredDefinition } from '../../control-plane/base/stored-definition.ts'
-import { clashesOf } from '../../control-plane/state-machine/credentials.ts'
-import {
-  missingSecretIssues,
-  secretRuleIssues,
-} from '../../control-plane/state-machine/secret-rules.ts'
-import { definitionKey } from '../../shared/changes.ts'
-import { InvalidInput } from '../../shared/command/failures.ts'
-import { pairFault } from '../../shared/definitions/certificate-checks.ts'
+import { compileLoaded } from '#cli/documents/load-definitions.ts'
+import { adoptionsIn } from '#shared/plugins/adopted-keys.ts'
+import { StoredDefinition } from '#control-plane/base/stored-definition.ts'
+import { clashesOf } from '#control-plane/state-machine/credentials.ts'
+import { missingSecretIssues, secretRuleIssues } from '#control-plane/state-machine/secret-rules.ts'
+import { definitionKey } from '#shared/changes.ts'
+import { InvalidInput } from '#shared/command/failures.ts'
+import { pairFault } from '#shared/definitions/certificate-checks.ts'
 import {
   hashPathsOf,
   isLeftAlone,
@@ -16,18 +13,18 @@ import {
   secretPathsOf,
   type Definition,
   type DefinitionInput,
-} from '../../shared/definitions/kinds.ts'
-import { managerOf } from '../../shared/definitions/managed.ts'
-import { withRevision } from '../../shared/definitions/parse.ts'
-import { openSecret, sealSecret, type SealKeys } from '../../shared/definitions/secrets/seal.ts'
-import { isRedacted, isSealed, mapSecrets } from '../../shared/definitions/secrets/secret-values.ts'
-import { placeIssues, type PlacedDefinition } from '../../shared/documents/placed-definitions.ts'
-import { createsConsumers } from '../../shared/plugins/creates-consumers.ts'
-import { checkSecretDelivery } from '../../control-plane/state-machine/delivery-rules.ts'
-import { proposeChanges } from '../../control-plane/state-machine/proposed-config.ts'
-import { GroupIndex, hashed } from '../../shared/routing/groups/group-index.ts'
-import type { CompileIssue } from '../../shared/routing/types.ts'
-import { runToEnd } from '../../shared/steps.ts'
+} from '#shared/definitions/kinds.ts'
+import { managerOf } from '#shared/definitions/managed.ts'
+import { withRevision } from '#shared/definitions/parse.ts'
+import { openSecret, sealSecret, type SealKeys } from '#shared/definitions/secrets/seal.ts'
+import { isRedacted, isSealed, mapSecrets } from '#shared/definitions/secrets/secret-values.ts'
+import { placeIssues, type PlacedDefinition } from '#shared/documents/placed-definitions.ts'
+import { createsConsumers } from '#shared/plugins/creates-consumers.ts'
+import { checkSecretDelivery } from '#control-plane/state-machine/delivery-rules.ts'
+import { proposeChanges } from '#control-plane/state-machine/proposed-config.ts'
+import { GroupIndex, hashed } from '#shared/routing/groups/group-index.ts'
+import type { CompileIssue } from '#shared/routing/types.ts'
+import { runToEnd } from '#shared/steps.ts'
 import type { Line } from './generation.ts'
 
 /** Definitions in a store have no revisions of their own, so an unchanged one keeps its text. */

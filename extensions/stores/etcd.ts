@@ -1,8 +1,8 @@
 import { setTimeout as sleep } from 'node:timers/promises'
-import { backoffMs, withJitter } from '../../shared/backoff.ts'
-import { describeError } from '../../shared/errors.ts'
-import { closePool, httpRequest, type HttpCall } from '../../shared/net/http-client.ts'
-import { membersOf, tryParseJson, type JsonObject } from '../../shared/text/json.ts'
+import { backoffMs, withJitter } from '#shared/backoff.ts'
+import { describeError } from '#shared/errors.ts'
+import { closePool, httpRequest, type HttpCall } from '#shared/net/http-client.ts'
+import { membersOf, tryParseJson, type JsonObject } from '#shared/text/json.ts'
 import { HEAD, StoreRefusal, type Store, type Write } from './store.ts'
 
 /** How long a member may take to respond. Then the next one is asked. */

@@ -1,18 +1,18 @@
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { nameOfText } from '../../gateway/base/definition-text.ts'
+import { nameOfText } from '#gateway/base/definition-text.ts'
 import type {
   CreateSource,
   DefinitionSource,
   SourceHost,
-} from '../../gateway/config/definition-source.ts'
-import { ConfigHash } from '../../shared/config-hash.ts'
-import { describeError } from '../../shared/errors.ts'
-import { hasGroup } from '../../shared/groups.ts'
-import { DEFINITIONS_MAX } from '../../shared/limits.ts'
-import { replaceFile } from '../../shared/process/files.ts'
-import { Invalid } from '../../shared/process/options.ts'
-import { VERSION } from '../../shared/version.ts'
+} from '#gateway/config/definition-source.ts'
+import { ConfigHash } from '#shared/config-hash.ts'
+import { describeError } from '#shared/errors.ts'
+import { hasGroup } from '#shared/groups.ts'
+import { DEFINITIONS_MAX } from '#shared/limits.ts'
+import { replaceFile } from '#shared/process/files.ts'
+import { Invalid } from '#shared/process/options.ts'
+import { VERSION } from '#shared/version.ts'
 import { decodeHead, isAuthentic, linesOf, readChunk, type Head, type Line } from './generation.ts'
 import { openStore } from './open-store.ts'
 import { HEAD, type Store } from './store.ts'

@@ -8,8 +8,8 @@
 import { createHmac, hash, timingSafeEqual } from 'node:crypto'
 import { promisify } from 'node:util'
 import { crc32, gunzip } from 'node:zlib'
-import type { SealKey, SealKeys } from '../../shared/definitions/secrets/seal.ts'
-import { membersOf, tryParseJson } from '../../shared/text/json.ts'
+import type { SealKey, SealKeys } from '#shared/definitions/secrets/seal.ts'
+import { membersOf, tryParseJson } from '#shared/text/json.ts'
 import type { Store } from './store.ts'
 
 /** The current generation. */

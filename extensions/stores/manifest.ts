@@ -1,9 +1,14 @@
+import { defineExtension } from '#shared/extension.ts'
+
 /** Gateways without nodes: `raftway publish` writes definitions to etcd or Redis, and gateways follow them there. */
-export const stores = {
+export const stores = defineExtension({
   name: 'stores',
   commands: { publish: async () => (await import('./command.ts')).COMMANDS },
-  definitionSources: {
-    schemes: ['etcd', 'etcds', 'redis', 'rediss'],
-    load: async () => (await import('./follower.ts')).createSource,
-  },
-} as const
+  supervisor: () => ({
+    start: ({ services }) =>
+      services.provide('definitionSource', {
+        schemes: ['etcd', 'etcds', 'redis', 'rediss'],
+        create: async (host) => (await import('./follower.ts')).createSource(host),
+      }),
+  }),
+})

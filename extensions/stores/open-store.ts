@@ -1,8 +1,8 @@
 import { readFileSync } from 'node:fs'
 import { createSecureContext } from 'node:tls'
-import { describeError } from '../../shared/errors.ts'
-import { parseRedisUrl } from '../../shared/net/redis-url.ts'
-import { hostPortText, Invalid, parseHostPort } from '../../shared/process/options.ts'
+import { describeError } from '#shared/errors.ts'
+import { parseRedisUrl } from '#shared/net/redis-url.ts'
+import { hostPortText, Invalid, parseHostPort } from '#shared/process/options.ts'
 import { EtcdStore, type EtcdLocation } from './etcd.ts'
 import type { Store } from './store.ts'
 

@@ -1,13 +1,13 @@
 import { randomUUID } from 'node:crypto'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { gzipSync } from 'node:zlib'
-import { keyOf, nameOfText } from '../../gateway/base/definition-text.ts'
-import { backoffMs, withJitter } from '../../shared/backoff.ts'
-import { EXIT } from '../../shared/command/exit-codes.ts'
-import { CommandFailure } from '../../shared/command/failures.ts'
-import type { SealKeys } from '../../shared/definitions/secrets/seal.ts'
-import { describeError } from '../../shared/errors.ts'
-import { VERSION } from '../../shared/version.ts'
+import { keyOf, nameOfText } from '#gateway/base/definition-text.ts'
+import { backoffMs, withJitter } from '#shared/backoff.ts'
+import { EXIT } from '#shared/command/exit-codes.ts'
+import { CommandFailure } from '#shared/command/failures.ts'
+import type { SealKeys } from '#shared/definitions/secrets/seal.ts'
+import { describeError } from '#shared/errors.ts'
+import { VERSION } from '#shared/version.ts'
 import {
   chunkName,
   decodeHead,

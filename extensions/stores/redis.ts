@@ -1,9 +1,9 @@
 import type { Redis } from 'ioredis'
-import { describeError } from '../../shared/errors.ts'
-import { connectRedis, type RedisConnection } from '../../shared/net/redis-connection.ts'
-import { primaryOf, RedisLocator, slotOf } from '../../shared/net/redis-topology.ts'
-import type { RedisLocation } from '../../shared/net/redis-url.ts'
-import { hostPortText, type HostPort } from '../../shared/process/options.ts'
+import { describeError } from '#shared/errors.ts'
+import { connectRedis, type RedisConnection } from '#shared/net/redis-connection.ts'
+import { primaryOf, RedisLocator, slotOf } from '#shared/net/redis-topology.ts'
+import type { RedisLocation } from '#shared/net/redis-url.ts'
+import { hostPortText, type HostPort } from '#shared/process/options.ts'
 import { HEAD, StoreRefusal, type Store, type Write } from './store.ts'
 
 /** ARGV: whether the head must exist, its value, the name and value to put (or empty), then the names to delete. */

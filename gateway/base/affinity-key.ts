@@ -1,10 +1,10 @@
 import { randomBytes } from 'node:crypto'
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { describeError } from '../../shared/errors.ts'
-import type { Logger } from '../../shared/logger.ts'
-import { hasCode, replaceFile } from '../../shared/process/files.ts'
-import { AFFINITY_KEY_BYTES, readAffinityKey } from '../../shared/protocols/affinity-key.ts'
+import { describeError } from '#shared/errors.ts'
+import type { Logger } from '#shared/logger.ts'
+import { hasCode, replaceFile } from '#shared/process/files.ts'
+import { AFFINITY_KEY_BYTES, readAffinityKey } from '#shared/protocols/affinity-key.ts'
 
 /** Memory that all workers of a gateway share. */
 export type AffinityMemory = SharedArrayBuffer

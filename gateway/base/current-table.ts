@@ -4,7 +4,7 @@ import {
   hasRoute,
   hasUpstream,
   type RoutingTable,
-} from '../../shared/routing/table.ts'
+} from '#shared/routing/table.ts'
 
 /** Holds the routing table for new requests. */
 export class CurrentTable {

@@ -1,7 +1,7 @@
-import { definitionKey } from '../../shared/changes.ts'
-import type { Kind } from '../../shared/definitions/kinds.ts'
-import { membersOf, tryParseJson } from '../../shared/text/json.ts'
-import { detachText } from '../../shared/detach.ts'
+import { definitionKey } from '#shared/changes.ts'
+import type { Kind } from '#shared/definitions/kinds.ts'
+import { membersOf, tryParseJson } from '#shared/text/json.ts'
+import { detachText } from '#shared/detach.ts'
 
 /** Kind and name of a definition. This version may not know the kind. */
 export type DefinitionName = { readonly kind: Kind; readonly name: string }

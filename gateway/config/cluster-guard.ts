@@ -1,8 +1,8 @@
 import { join } from 'node:path'
-import type { Alarms } from '../../shared/alarms.ts'
-import type { Logger } from '../../shared/logger.ts'
-import { KeptList } from '../../shared/process/kept-list.ts'
-import { OTHER_CLUSTER_ALARM } from '../../shared/protocols/watch-format.ts'
+import type { Alarms } from '#shared/alarms.ts'
+import type { Logger } from '#shared/logger.ts'
+import { KeptList } from '#shared/process/kept-list.ts'
+import { OTHER_CLUSTER_ALARM } from '#shared/protocols/watch-format.ts'
 import type { ConfigReplica } from './config-replica.ts'
 import type { NodeCluster } from '../control/ready-node-search.ts'
 

@@ -1,12 +1,12 @@
-import { committedText } from '../../shared/definitions/secrets/opened-secret.ts'
-import { DEFINITIONS_MAX } from '../../shared/limits.ts'
+import { committedText } from '#shared/definitions/secrets/opened-secret.ts'
+import { DEFINITIONS_MAX } from '#shared/limits.ts'
 import {
   COMPARED_PER_PAGE_MAX,
   type ComparisonReport,
   type ComparisonRequest,
   type ReportedDifference,
-} from '../../shared/protocols/comparison-protocol.ts'
-import { membersOf, tryParseJson } from '../../shared/text/json.ts'
+} from '#shared/protocols/comparison-protocol.ts'
+import { membersOf, tryParseJson } from '#shared/text/json.ts'
 import { keyOf, nameOfKey } from '../base/definition-text.ts'
 import type { ConfigReplica } from './config-replica.ts'
 import { isConsumerKey } from './served-consumers.ts'

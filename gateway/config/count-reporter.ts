@@ -1,13 +1,9 @@
-import type { CountsResponse } from '../../shared/protocols/count-protocol.ts'
-import { type Counted, CountSum, type CountSource } from '../../shared/protocols/count-sum.ts'
-import { describeError } from '../../shared/errors.ts'
-import { COUNTS_MS } from '../../shared/limits.ts'
-import type { Logger } from '../../shared/logger.ts'
-import type {
-  CounterName,
-  ReadingRequest,
-  Readings,
-} from '../../shared/protocols/reading-protocol.ts'
+import type { CountsResponse } from '#shared/protocols/count-protocol.ts'
+import { type Counted, CountSum, type CountSource } from '#shared/protocols/count-sum.ts'
+import { describeError } from '#shared/errors.ts'
+import { COUNTS_MS } from '#shared/limits.ts'
+import type { Logger } from '#shared/logger.ts'
+import type { CounterName, ReadingRequest, Readings } from '#shared/protocols/reading-protocol.ts'
 import type { ControlAccess } from '../control/control-access.ts'
 import { LinkedCounts } from '../control/linked-counts.ts'
 import type { NodeLink } from '../control/node-link.ts'

@@ -1,12 +1,12 @@
 import { setImmediate as nextTurn } from 'node:timers/promises'
-import * as extensions from '../../extensions/list.ts'
-import type { Alarms } from '../../shared/alarms.ts'
-import type { SealKeys } from '../../shared/definitions/secrets/seal.ts'
-import { RaftwayError } from '../../shared/errors.ts'
-import { getOrCreate } from '../../shared/get-or-create.ts'
-import type { Logger } from '../../shared/logger.ts'
-import { Invalid } from '../../shared/process/options.ts'
-import { isJson } from '../../shared/text/json.ts'
+import type { ServiceRegistry } from '#shared/extension.ts'
+import type { Alarms } from '#shared/alarms.ts'
+import type { SealKeys } from '#shared/definitions/secrets/seal.ts'
+import { RaftwayError } from '#shared/errors.ts'
+import { getOrCreate } from '#shared/get-or-create.ts'
+import type { Logger } from '#shared/logger.ts'
+import { Invalid } from '#shared/process/options.ts'
+import { isJson } from '#shared/text/json.ts'
 import { keyOf, nameOfText } from '../base/definition-text.ts'
 import { STORE_ORIGIN } from './cluster-guard.ts'
 import type { ConfigReplica, Delta } from './config-replica.ts'
@@ -51,20 +51,12 @@ export type DefinitionSource = {
 /** Creates a source without connecting to it. Invalid: the URL cannot be used. */
 export type CreateSource = (host: SourceHost) => Promise<DefinitionSource | Invalid>
 
-const EXTENSIONS: readonly {
-  readonly name: string
-  readonly definitionSources?: {
-    readonly schemes: readonly string[]
-    readonly load: () => Promise<CreateSource>
+declare module '#shared/extension.ts' {
+  interface Services {
+    /** In the supervisor: follows the URLs of `--definitions` that have these schemes. */
+    definitionSource: { readonly schemes: readonly string[]; readonly create: CreateSource }
   }
-}[] = Object.values(extensions)
-
-/** Functions that load the sources of extensions, by URL scheme. */
-const SOURCES = new Map(
-  EXTENSIONS.flatMap(({ definitionSources: each }) =>
-    each === undefined ? [] : each.schemes.map((scheme) => [scheme, each.load] as const),
-  ),
-)
+}
 
 /** Returns the scheme of a value of `--definitions`. Null for a path. */
 export function schemeOf(location: string | null): string | null {
@@ -89,10 +81,16 @@ type Receiver = {
 export async function openSource(
   host: Omit<SourceHost, 'adopt'>,
   receiver: Receiver,
+  services: ServiceRegistry,
 ): Promise<DefinitionSource> {
-  const create = await SOURCES.get(schemeOf(host.url) ?? '')?.()
+  const sources = services.findAll('definitionSource')
+  const create = sources.find(({ schemes }) => schemes.includes(schemeOf(host.url) ?? ''))?.create
   const adopt = (config: SourcedConfig): Promise<void> => replaceConfig(receiver, config)
-  const known = ['a file', 'a folder', ...SOURCES.keys().map((scheme) => `${scheme}://`)]
+  const known = [
+    'a file',
+    'a folder',
+    ...sources.flatMap(({ schemes }) => schemes).map((scheme) => `${scheme}://`),
+  ]
   const source =
     (await create?.({ ...host, adopt })) ?? new Invalid(`must be one of: ${known.join(', ')}`)
   if (!(source instanceof Invalid)) return source

@@ -1,14 +1,14 @@
 import { randomBytes } from 'node:crypto'
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { resealText } from '../../shared/definitions/secrets/opened-secret.ts'
+import { resealText } from '#shared/definitions/secrets/opened-secret.ts'
 import {
   readSealKeys,
   sealKeyOf,
   type SealKey,
   type SealKeys,
-} from '../../shared/definitions/secrets/seal.ts'
-import { replaceFile } from '../../shared/process/files.ts'
+} from '#shared/definitions/secrets/seal.ts'
+import { replaceFile } from '#shared/process/files.ts'
 
 const KEY_FILE = 'secrets.key'
 

@@ -1,9 +1,9 @@
-import type { ConsumerSpec } from '../../shared/definitions/consumers/consumer.ts'
-import type { SealKeys } from '../../shared/definitions/secrets/seal.ts'
-import { QUARANTINED_MAX } from '../../shared/limits.ts'
-import type { Quarantined } from '../../shared/routing/types.ts'
+import type { ConsumerSpec } from '#shared/definitions/consumers/consumer.ts'
+import type { SealKeys } from '#shared/definitions/secrets/seal.ts'
+import { QUARANTINED_MAX } from '#shared/limits.ts'
+import type { Quarantined } from '#shared/routing/types.ts'
 import type { ConsumerStore, ConsumerDelta } from '../callers/consumers/consumer-store.ts'
-import { openFailure } from '../../shared/definitions/secrets/opened-secret.ts'
+import { openFailure } from '#shared/definitions/secrets/opened-secret.ts'
 import { keyOf, nameOfKey } from '../base/definition-text.ts'
 
 /** Returns why a text cannot be used, or null. */

@@ -1,12 +1,12 @@
 import type { Agent, ClientRequest, IncomingMessage } from 'node:http'
 import type { Socket } from 'node:net'
 import type { Readable } from 'node:stream'
-import { describeError } from '../../shared/errors.ts'
-import { tlsMismatch } from '../../shared/net/tls-mismatch.ts'
-import { WATCH_LINE_BYTES_MAX } from '../../shared/limits.ts'
-import { AFFINITY_KEY_HEADER } from '../../shared/protocols/affinity-key.ts'
-import { LineSplitter } from '../../shared/protocols/line-splitter.ts'
-import { LINK_PROTOCOL } from '../../shared/protocols/link-protocol.ts'
+import { describeError } from '#shared/errors.ts'
+import { tlsMismatch } from '#shared/net/tls-mismatch.ts'
+import { WATCH_LINE_BYTES_MAX } from '#shared/limits.ts'
+import { AFFINITY_KEY_HEADER } from '#shared/protocols/affinity-key.ts'
+import { LineSplitter } from '#shared/protocols/line-splitter.ts'
+import { LINK_PROTOCOL } from '#shared/protocols/link-protocol.ts'
 import {
   ANCESTORS_HEADER,
   CLUSTER_ID_HEADER,
@@ -16,7 +16,7 @@ import {
   SECRETS_KEY_HEADER,
   parseAncestors,
   type Ancestor,
-} from '../../shared/protocols/watch-format.ts'
+} from '#shared/protocols/watch-format.ts'
 import { controlRequest } from '../control/control-request.ts'
 import { NodeLink } from '../control/node-link.ts'
 import { isRefusedFor, refusalText } from '../control/node-responses.ts'

@@ -1,7 +1,7 @@
-import { COUNTS_FORGOTTEN_MS } from '../../shared/limits.ts'
-import type { CountsResponse } from '../../shared/protocols/count-protocol.ts'
-import { CountSum, type Counted } from '../../shared/protocols/count-sum.ts'
-import type { OwnNotices } from '../../shared/protocols/link-protocol.ts'
+import { COUNTS_FORGOTTEN_MS } from '#shared/limits.ts'
+import type { CountsResponse } from '#shared/protocols/count-protocol.ts'
+import { CountSum, type Counted } from '#shared/protocols/count-sum.ts'
+import type { OwnNotices } from '#shared/protocols/link-protocol.ts'
 import type { NodeLink } from './node-link.ts'
 
 /** Counts in one notice. The longest ones still fit into LINK_LINE_BYTES_MAX. */

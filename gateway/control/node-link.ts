@@ -1,16 +1,16 @@
 import type { Socket } from 'node:net'
-import { RaftwayError } from '../../shared/errors.ts'
-import { LINK_LINE_BYTES_MAX, WATCH_LINE_BYTES_MAX } from '../../shared/limits.ts'
-import type { CountsResponse } from '../../shared/protocols/count-protocol.ts'
-import { LineSplitter } from '../../shared/protocols/line-splitter.ts'
+import { RaftwayError } from '#shared/errors.ts'
+import { LINK_LINE_BYTES_MAX, WATCH_LINE_BYTES_MAX } from '#shared/limits.ts'
+import type { CountsResponse } from '#shared/protocols/count-protocol.ts'
+import { LineSplitter } from '#shared/protocols/line-splitter.ts'
 import {
   LINK_LINE_START,
   type LinkCall,
   type LinkNotice,
   type OwnNotices,
-} from '../../shared/protocols/link-protocol.ts'
+} from '#shared/protocols/link-protocol.ts'
 import { readLinkLine } from './node-responses.ts'
-import { tryParseJson } from '../../shared/text/json.ts'
+import { tryParseJson } from '#shared/text/json.ts'
 
 const LINE_START = Buffer.from(LINK_LINE_START)
 

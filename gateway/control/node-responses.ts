@@ -1,10 +1,10 @@
-import type { CountsResponse } from '../../shared/protocols/count-protocol.ts'
-import { GATEWAYS_MAX } from '../../shared/limits.ts'
-import { isCounted, SHARED_ALGORITHMS } from '../../shared/protocols/count-sum.ts'
-import type { LinkLine } from '../../shared/protocols/link-protocol.ts'
-import type { CounterName, ReadingRequest } from '../../shared/protocols/reading-protocol.ts'
-import type { UsageResponse, UsageTotal } from '../../shared/protocols/usage-protocol.ts'
-import { membersOf, tryParseJson } from '../../shared/text/json.ts'
+import type { CountsResponse } from '#shared/protocols/count-protocol.ts'
+import { GATEWAYS_MAX } from '#shared/limits.ts'
+import { isCounted, SHARED_ALGORITHMS } from '#shared/protocols/count-sum.ts'
+import type { LinkLine } from '#shared/protocols/link-protocol.ts'
+import type { CounterName, ReadingRequest } from '#shared/protocols/reading-protocol.ts'
+import type { UsageResponse, UsageTotal } from '#shared/protocols/usage-protocol.ts'
+import { membersOf, tryParseJson } from '#shared/text/json.ts'
 
 // Validated by hand, because gateways do not load the schemas. Another program or a later release may respond at a
 // node's address.

@@ -1,8 +1,8 @@
 import type { Agent } from 'node:http'
-import { RaftwayError } from '../../shared/errors.ts'
+import { RaftwayError } from '#shared/errors.ts'
 import { controlRequest } from './control-request.ts'
 import { isRefusedFor, refusalText } from './node-responses.ts'
-import { tryParseJson } from '../../shared/text/json.ts'
+import { tryParseJson } from '#shared/text/json.ts'
 
 /**
  * Sends JSON to a node and returns its JSON response. Rejects with the node's error or the connection's. Rejects with

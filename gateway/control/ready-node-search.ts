@@ -6,7 +6,7 @@ import {
   parseAncestors,
   reconnectSpreadMs,
   type Ancestor,
-} from '../../shared/protocols/watch-format.ts'
+} from '#shared/protocols/watch-format.ts'
 import { controlRequest } from './control-request.ts'
 
 /** The cluster of a node, its newest revision, and the clusters from which it was restored. */

@@ -1,5 +1,5 @@
-import { backoffMs, withJitter } from '../../shared/backoff.ts'
-import { reconnectSpreadMs } from '../../shared/protocols/watch-format.ts'
+import { backoffMs, withJitter } from '#shared/backoff.ts'
+import { reconnectSpreadMs } from '#shared/protocols/watch-format.ts'
 
 const WATCH_RECONNECT_MS_MIN = 50
 const WATCH_RECONNECT_MS_MAX = 2_000

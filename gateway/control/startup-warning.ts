@@ -1,4 +1,4 @@
-import type { Logger } from '../../shared/logger.ts'
+import type { Logger } from '#shared/logger.ts'
 
 const TOLD_AFTER_MS = 3_000
 

@@ -1,13 +1,13 @@
 import { request as httpRequest, type IncomingMessage } from 'node:http'
 import { request as httpsRequest } from 'node:https'
 import { isIP } from 'node:net'
-import type { TestResult } from '../../shared/api/test-requests.ts'
-import { describeError } from '../../shared/errors.ts'
+import type { TestResult } from '#shared/api/test-requests.ts'
+import { describeError } from '#shared/errors.ts'
 import {
   TEST_REQUEST_MS_MAX,
   TEST_RESPONSE_BYTES_MAX,
   type TestRequestLine,
-} from '../../shared/protocols/test-request-protocol.ts'
+} from '#shared/protocols/test-request-protocol.ts'
 
 type Listener = { readonly host: string; readonly port: number }
 

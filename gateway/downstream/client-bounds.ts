@@ -3,8 +3,8 @@ import {
   HEAD_FIELDS_MAX,
   TARGET_LINE_BYTES_MAX,
   TIMEOUT_MS_MAX,
-} from '../../shared/limits.ts'
-import type { OptionTable, SettingsOf } from '../../shared/process/options.ts'
+} from '#shared/limits.ts'
+import type { OptionTable, SettingsOf } from '#shared/process/options.ts'
 
 /** Default time that a client has to send a request head. @limit Clients */
 const CLIENT_HEAD_MS_MAX = 30_000

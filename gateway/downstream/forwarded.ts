@@ -1,6 +1,6 @@
-import { formatAddress, parseAddress } from '../../shared/addresses/ip-address.ts'
-import { listElements } from '../../shared/text/quoted-lists.ts'
-import type { Networks } from '../../shared/addresses/networks.ts'
+import { formatAddress, parseAddress } from '#shared/addresses/ip-address.ts'
+import { listElements } from '#shared/text/quoted-lists.ts'
+import type { Networks } from '#shared/addresses/networks.ts'
 
 /** Addresses that are read from X-Forwarded-For or Forwarded, starting with the last. @limit Clients */
 export const FORWARDED_HOPS_MAX = 32

@@ -1,5 +1,5 @@
-import { assert } from '../../shared/assert.ts'
-import type { Fields } from '../../shared/http1/fields.ts'
+import { assert } from '#shared/assert.ts'
+import type { Fields } from '#shared/http1/fields.ts'
 import { ERROR, PAYLOAD_BYTES_MAX, type RawFields } from '../http/http2/frames.ts'
 import type { CloseCause, Http2Stream, StreamHandler } from '../http/http2/stream.ts'
 import { CLIENT_DROPPED_BYTES_MAX, CLIENT_LINGER_MS } from '../base/limits.ts'

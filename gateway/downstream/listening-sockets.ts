@@ -1,5 +1,5 @@
 import { createServer, type Server } from 'node:net'
-import { membersOf } from '../../shared/text/json.ts'
+import { membersOf } from '#shared/text/json.ts'
 
 /** A listening socket, by its file descriptor in this process. */
 export type ListeningSocket = { readonly port: number; readonly fd: number }

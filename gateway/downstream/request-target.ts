@@ -1,5 +1,5 @@
-import { errorMessage } from '../../shared/traffic-messages.ts'
-import type { Refusal } from '../../shared/http1/head-bounds.ts'
+import { errorMessage } from '#shared/traffic-messages.ts'
+import type { Refusal } from '#shared/http1/head-bounds.ts'
 
 /** The cached host of a connection: a `HostCache`. */
 type KnownHost = {

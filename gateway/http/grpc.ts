@@ -1,4 +1,4 @@
-import type { ErrorCode } from '../../shared/errors.ts'
+import type { ErrorCode } from '#shared/errors.ts'
 import type { Exchange } from './exchange.ts'
 
 /** Longest gRPC timeout that a timer can hold. Longer ones are ignored. */

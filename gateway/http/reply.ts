@@ -1,10 +1,10 @@
-import { ERROR_CODES, type ErrorCode, type Issue } from '../../shared/errors.ts'
+import { ERROR_CODES, type ErrorCode, type Issue } from '#shared/errors.ts'
 import {
   errorMessage,
   type ErrorMessage,
   type MessageName,
   type MessageValues,
-} from '../../shared/traffic-messages.ts'
+} from '#shared/traffic-messages.ts'
 import type { Exchange, ExchangeHandler, RefusedRequest } from './exchange.ts'
 import { isGrpc } from './grpc.ts'
 import { httpDate } from './http-date.ts'

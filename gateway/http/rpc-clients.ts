@@ -1,6 +1,6 @@
-import type { ErrorCode } from '../../shared/errors.ts'
-import { envelope } from '../../shared/net/grpc-envelope.ts'
-import { CONNECT_CODES } from '../../shared/records/grpc-status.ts'
+import type { ErrorCode } from '#shared/errors.ts'
+import { envelope } from '#shared/net/grpc-envelope.ts'
+import { CONNECT_CODES } from '#shared/records/grpc-status.ts'
 import type { Exchange } from './exchange.ts'
 import {
   grpcErrorOf,

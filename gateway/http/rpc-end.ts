@@ -1,5 +1,5 @@
-import { ENVELOPE_HEAD_BYTES } from '../../shared/net/grpc-envelope.ts'
-import { CONNECT_CODES } from '../../shared/records/grpc-status.ts'
+import { ENVELOPE_HEAD_BYTES } from '#shared/net/grpc-envelope.ts'
+import { CONNECT_CODES } from '#shared/records/grpc-status.ts'
 import type { GrpcError } from './grpc.ts'
 
 /** The flags of the last envelope: the trailers of gRPC-Web, and the end of a Connect stream. Neither is compressed. */

@@ -1,8 +1,9 @@
+import { registered } from '#shared/registry.ts'
 import { existsSync, readFileSync } from 'node:fs'
 import { availableParallelism } from 'node:os'
-import { deniedNetworks, type DenyList } from '../../shared/addresses/denied-targets.ts'
-import type { SealKeys } from '../../shared/definitions/secrets/seal.ts'
-import { RaftwayError, type Issue, describeError } from '../../shared/errors.ts'
+import { deniedNetworks, type DenyList } from '#shared/addresses/denied-targets.ts'
+import type { SealKeys } from '#shared/definitions/secrets/seal.ts'
+import { RaftwayError, type Issue, describeError } from '#shared/errors.ts'
 import {
   HOST_CHARS_MAX,
   LABELS_MAX,
@@ -10,8 +11,8 @@ import {
   TIMEOUT_MS_MAX,
   URL_CHARS_MAX,
   WORKERS_MAX,
-} from '../../shared/limits.ts'
-import { declaredIn, isText, type Declared } from '../../shared/plugins/manifests.ts'
+} from '#shared/limits.ts'
+import { declaredIn, isText, type Declared } from '#shared/plugins/manifests.ts'
 import {
   brokenRules,
   Invalid,
@@ -25,7 +26,7 @@ import {
   type OptionsOf,
   type OptionTable,
   type SettingsOf,
-} from '../../shared/process/options.ts'
+} from '#shared/process/options.ts'
 import { parseLimitsUrl, type RedisSettings } from '../callers/redis/redis-settings.ts'
 import { schemeOf } from '../config/definition-source.ts'
 import { CLIENT_OPTIONS } from '../downstream/client-bounds.ts'
@@ -38,7 +39,7 @@ import {
   type RecordSettings,
 } from '../request/records/settings.ts'
 import type { TraceSettings } from '../request/tracing/settings.ts'
-import { DEFAULT_GROUP, GROUP_NAME } from '../../shared/groups.ts'
+import { DEFAULT_GROUP, GROUP_NAME } from '#shared/groups.ts'
 
 const RECORD_FORMAT_CHARS_MAX = 4_096
 const MIB = 1_048_576
@@ -282,9 +283,29 @@ const OWN_OPTIONS = {
 /** Flags of `raftway gateway start` that are not in the options table, because the command reads them itself. */
 const COMMAND_FLAGS = /^(token|token-file|ca|seal-key|plugins|log-level|help|version)$/
 
-/** The options of a gateway. `pluginOptions` contains those of all manifests, by flag. */
+/** The table of `gatewayOptions` of each extension, by its name. The extension adds it with `declare module`. */
+export interface GatewayOptionTables {}
+
+declare module '#shared/extension.ts' {
+  interface Extension {
+    /** Options of `raftway gateway start`. Workers get copies of the values. Add the type of the table to `GatewayOptionTables`. */
+    readonly gatewayOptions?: () => Promise<OptionTable>
+  }
+}
+
+const EXTENSION_OPTIONS = Object.fromEntries(
+  await Promise.all(
+    registered().extensions.flatMap(
+      ({ name, gatewayOptions }) => gatewayOptions?.().then((table) => [name, table]) ?? [],
+    ),
+  ),
+) as { readonly [Name in keyof GatewayOptionTables]: GatewayOptionTables[Name] } // Each extension has declared its own.
+
+const BUILT_IN_OPTIONS = { ...OWN_OPTIONS, ...EXTENSION_OPTIONS }
+
+/** The options of a gateway. Those of an extension are nested under its name. `pluginOptions` contains those of all manifests, by flag. */
 export const GATEWAY_OPTIONS = {
-  ...OWN_OPTIONS,
+  ...BUILT_IN_OPTIONS,
   pluginOptions: Object.fromEntries(
     declaredIn('options', faultOfOption).map(({ key, spec }) => [key, spec]),
   ),
@@ -312,7 +333,7 @@ export type Address = HostPort
 
 /** The validated options, with defaults. Some are combined into the form that their users need. */
 export type GatewaySettings = Omit<
-  SettingsOf<typeof OWN_OPTIONS>,
+  SettingsOf<typeof BUILT_IN_OPTIONS>,
   'workers' | 'redis' | 'records'
 > & {
   readonly pluginOptions: PluginOptionValues
@@ -464,7 +485,10 @@ function faultOfOption(
 ): string | null {
   if (key !== plugin && !/^[a-z][a-z0-9]*(-[a-z0-9]+)+$/.test(key))
     return 'the flag must be in kebab-case, and start with the name of the plugin'
-  const flags = [...rowsOf(OWN_OPTIONS).map(({ flag }) => flag), ...earlier.map((each) => each.key)]
+  const flags = [
+    ...rowsOf(BUILT_IN_OPTIONS).map(({ flag }) => flag),
+    ...earlier.map((each) => each.key),
+  ]
   if (flags.includes(key) || COMMAND_FLAGS.test(key)) return 'this flag already exists'
   if (!isText(spec.type, /^(text|integer|boolean|pairs)$/))
     return 'type must be text, integer, boolean or pairs'

@@ -1,4 +1,4 @@
-import type { GatewayReport } from '../../shared/protocols/watch-protocol.ts'
+import type { GatewayReport } from '#shared/protocols/watch-protocol.ts'
 import { keyOf } from '../base/definition-text.ts'
 import type { Canary } from '../config/canary.ts'
 import type { WorkerPool } from './worker-pool.ts'

@@ -1,14 +1,14 @@
 import { hostname, networkInterfaces } from 'node:os'
 import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises'
-import { TargetGuard, TARGET_DENIED } from '../../shared/net/target-guard.ts'
-import type { OwnPort } from '../../shared/addresses/denied-targets.ts'
-import { OwnHosts } from '../../shared/addresses/own-hosts.ts'
-import { Alarms } from '../../shared/alarms.ts'
-import type { Logger } from '../../shared/logger.ts'
-import { makeOwnDirectory } from '../../shared/process/own-directory.ts'
-import { QUARANTINED_MAX, REPORT_MS } from '../../shared/limits.ts'
-import { VERSION } from '../../shared/version.ts'
-import type { GatewayReport } from '../../shared/protocols/watch-protocol.ts'
+import { TargetGuard, TARGET_DENIED } from '#shared/net/target-guard.ts'
+import type { OwnPort } from '#shared/addresses/denied-targets.ts'
+import { OwnHosts } from '#shared/addresses/own-hosts.ts'
+import { Alarms } from '#shared/alarms.ts'
+import type { Logger } from '#shared/logger.ts'
+import { makeOwnDirectory } from '#shared/process/own-directory.ts'
+import { QUARANTINED_MAX, REPORT_MS } from '#shared/limits.ts'
+import { VERSION } from '#shared/version.ts'
+import type { GatewayReport } from '#shared/protocols/watch-protocol.ts'
 import type { DefinitionsDirectory } from '../config/definitions-dir.ts'
 import { openSource, schemeOf, type DefinitionSource } from '../config/definition-source.ts'
 import { keyOf, nameOfText, changesRoutes } from '../base/definition-text.ts'
@@ -43,6 +43,7 @@ import { sharedCopy, type Applied } from './worker-protocol.ts'
 import { AffinityKey } from '../base/affinity-key.ts'
 import { NodeCalls } from '../control/node-calls.ts'
 import { SupervisorServices } from './supervisor-services.ts'
+import { GatewayExtensions } from './extensions.ts'
 import { Warnings } from '../base/warnings.ts'
 import { loadPluginServices } from '../request/phases/code.ts'
 import type { LocalSecrets } from '../config/local-secrets.ts'
@@ -103,6 +104,7 @@ export class Supervisor {
   readonly #affinityKey: AffinityKey
   readonly #targetGuard: TargetGuard
   readonly #warnings: Warnings
+  readonly #extensions = new GatewayExtensions((...args) => this.#warnings.say(...args))
   readonly #webhooks: Webhooks
   readonly #failing = new FailingTargetWatch(
     () => this.#pool.askTargets(),
@@ -241,6 +243,12 @@ export class Supervisor {
       await this.#records?.open()
       if (this.#lastGood !== null) await makeOwnDirectory(dataDir, this.#logger)
       await this.#affinityKey.open()
+      await this.#extensions.start('supervisor', {
+        options: this.#settings,
+        logger: this.#logger,
+        alarms: this.#alarms,
+        guard: this.#targetGuard,
+      })
       await this.#startServices()
       await this.#pool.start(inherited)
       // Workers start while the config is read. Each one adopts it before it listens.
@@ -335,6 +343,7 @@ export class Supervisor {
     for (const calls of this.#serviceCalls) calls.follow(null)
     await Promise.all([this.#usage.close(USAGE_FLUSH_MS_MAX), this.#webhooks.close()])
     await this.#services.close()
+    await this.#extensions.stop()
     await this.#deliveries.close()
     await this.#records?.close()
     await this.#lastGood?.flush()
@@ -413,14 +422,18 @@ export class Supervisor {
   async #followSource(url: string): Promise<void> {
     const { dataDir, group, sealKeys } = this.#settings
     const host = { url, dataDir, group, sealKeys, logger: this.#logger, alarms: this.#alarms }
-    this.#outside = await openSource(host, {
-      replica: this.#served.replica,
-      loadCheck: () => this.#loadCheck(),
-      onDelta: (delta, reasons) => {
-        this.#source = 'definitions'
-        this.#adopt(delta, reasons)
+    this.#outside = await openSource(
+      host,
+      {
+        replica: this.#served.replica,
+        loadCheck: () => this.#loadCheck(),
+        onDelta: (delta, reasons) => {
+          this.#source = 'definitions'
+          this.#adopt(delta, reasons)
+        },
       },
-    })
+      this.#extensions.services,
+    )
     // It never rejects.
     void this.#outside.start().then(() => this.#begun.resolve())
     await this.#awaitConfig()
@@ -450,6 +463,7 @@ export class Supervisor {
     )
     this.#webhooks.adopt(puts, [])
     this.#sinks.adopt(puts, [])
+    this.#extensions.config.notify(puts, [])
     if (!isPlain || bytes === null) this.#pool.giveAll(this.#served.whole(), to)
     // No rollout has chosen this process yet, so this changes nothing. It takes part in one that is running, on the stable side.
     this.#canary.step({ puts, deletes: [], consumers: null }, null)
@@ -517,6 +531,7 @@ export class Supervisor {
     const change = this.#canary.step(stable, this.#check)
     this.#webhooks.adopt(change.puts, change.deletes)
     this.#sinks.adopt(change.puts, change.deletes)
+    this.#extensions.config.notify(change.puts, change.deletes)
     this.#rollout.around(
       () => this.#pool.give(change, { ...to, rollout: this.#canary.served }),
       end,

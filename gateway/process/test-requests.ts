@@ -1,4 +1,4 @@
-import type { TestRequestLine } from '../../shared/protocols/test-request-protocol.ts'
+import type { TestRequestLine } from '#shared/protocols/test-request-protocol.ts'
 import type { ControlAccess } from '../control/control-access.ts'
 import { NodeCalls } from '../control/node-calls.ts'
 import type { GatewaySettings } from './options.ts'

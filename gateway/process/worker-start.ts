@@ -1,9 +1,9 @@
 import { getCompileCacheDir } from 'node:module'
 import { dirname } from 'node:path'
 import { MessageChannel, type MessagePort, Worker } from 'node:worker_threads'
-import { describeError } from '../../shared/errors.ts'
+import { describeError } from '#shared/errors.ts'
 import { containStrayErrors } from '../request/phases/plugin-scope.ts'
-import { entryFile } from '../../shared/process/entry-file.ts'
+import { entryFile, withModules } from '#shared/process/entry-file.ts'
 import type { WorkerStart } from './worker-protocol.ts'
 
 /**
@@ -21,7 +21,9 @@ export type RunningWorker = {
 /** Starts a worker in its own thread. `onGone` is called once, when it has ended for any reason. */
 export function inNewThread(start: WorkerStart, onGone: (reason: string) => void): RunningWorker {
   const cache = getCompileCacheDir()
-  const thread = new Worker(entryFile('./worker-thread.ts', import.meta.url), {
+  const { main, argv } = withModules(entryFile('./worker-thread.ts', import.meta.url))
+  const thread = new Worker(main, {
+    argv,
     workerData: start,
     name: 'raftway worker',
     resourceLimits: { maxYoungGenerationSizeMb: WORKER_YOUNG_MIB_MAX },

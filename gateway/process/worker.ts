@@ -2,14 +2,14 @@ import { randomBytes, randomInt } from 'node:crypto'
 import { flushCompileCache } from 'node:module'
 import { performance } from 'node:perf_hooks'
 import type { MessagePort } from 'node:worker_threads'
-import { TargetGuard, TARGET_DENIED } from '../../shared/net/target-guard.ts'
-import { sharedClockMs, steadyMs } from '../../shared/process/steady-clock.ts'
-import { describeError } from '../../shared/errors.ts'
-import type { CountsResponse } from '../../shared/protocols/count-protocol.ts'
-import { settleHeap } from '../../shared/process/settle-heap.ts'
-import type { PluginDeclaration } from '../../shared/plugins/declare.ts'
-import { OWN_NAMES } from '../../shared/plugins/own.ts'
-import { Random } from '../../shared/random.ts'
+import { TargetGuard, TARGET_DENIED } from '#shared/net/target-guard.ts'
+import { sharedClockMs, steadyMs } from '#shared/process/steady-clock.ts'
+import { describeError } from '#shared/errors.ts'
+import type { CountsResponse } from '#shared/protocols/count-protocol.ts'
+import { settleHeap } from '#shared/process/settle-heap.ts'
+import type { PluginDeclaration } from '#shared/plugins/declare.ts'
+import { OWN_NAMES } from '#shared/plugins/own.ts'
+import { Random } from '#shared/random.ts'
 import { CurrentTable } from '../base/current-table.ts'
 import { linesOf } from '../config/last-good/last-good-format.ts'
 import { TableAdopter } from '../config/table-adopter.ts'
@@ -22,6 +22,7 @@ import { withInheritedSockets } from '../downstream/listening-sockets.ts'
 import { RequestEvents } from '../request/request-events.ts'
 import { RevocationCheck } from '../request/revocation-check.ts'
 import { RouteDrain } from '../request/route-drain.ts'
+import { GatewayExtensions } from './extensions.ts'
 import { watchLateness } from './lateness.ts'
 import { workersOf } from '../callers/limits/counter-memory.ts'
 import { Counters } from '../callers/limits/counters.ts'
@@ -90,6 +91,8 @@ type Host = {
 }
 
 type Optional = {
+  readonly guard: TargetGuard
+  readonly extensions: GatewayExtensions
   readonly tracer: (metrics: WorkerMetrics) => Tracer | null
   readonly acceptor: (metrics: WorkerMetrics) => TlsAcceptor | null
   readonly limitStore: (LimitStore & { close(): void }) | null
@@ -133,7 +136,7 @@ function makeWorker(host: Host, optional: Optional) {
   const warn = (fields: object, message: string): void => tell('warn', fields, message)
   const log: SupervisorCalls['log'] = (...args) => tell('log', ...args)
   const deadlines = new Deadlines(now)
-  const guard = new TargetGuard(start.denied, (denial) => log('warn', denial, TARGET_DENIED))
+  const { extensions, guard } = optional
   const secrets = new Secrets(sealKeys)
   const connections = new Connections(deadlines, guard, secrets)
   const random = new Random(randomInt(2 ** 32))
@@ -186,7 +189,7 @@ function makeWorker(host: Host, optional: Optional) {
     deadlines,
     onApplied: (...args) => tell('applied', ...args),
   })
-  const rest = { adopter, services, connections, listeners, ports, reportUsage }
+  const rest = { adopter, extensions, services, connections, listeners, ports, reportUsage }
   return { ...host, ...live, ...own, ...counting, ...rest }
 }
 
@@ -309,6 +312,7 @@ function change(parts: Parts, message: Change, puts: readonly string[]): void {
   if (message.consumers !== null) consumers.adopt(message.to.step, message.consumers)
   const closed = secrets.adopt(puts, message.deletes)
   services.onConfig(puts, message.deletes)
+  parts.extensions.config.notify(puts, message.deletes)
   parts.challenges.adopt(puts, message.deletes)
   const unusable = tls?.certificates.adopt(puts, message.deletes) ?? []
   const refused = adopter.adopt(puts, message.deletes)
@@ -337,6 +341,7 @@ async function drain(parts: Parts, times: DrainTimes, endless: EndlessStreams): 
   limitStore?.close()
   records.flush()
   await tracer?.close()
+  await parts.extensions.stop()
   parts.reportUsage()
 }
 
@@ -421,7 +426,14 @@ async function loadOptional({ start, tell }: Host): Promise<Optional> {
   const tracing = traces === null ? null : await import('../request/tracing/tracer.ts')
   const accepting = tls === null ? null : await import('../downstream/tls/tls-acceptor.ts')
   const limitStore = redis === null ? null : await limitStoreOf(redis, tell)
+  const guard = new TargetGuard(start.denied, (denial) =>
+    tell('log', 'warn', denial, TARGET_DENIED),
+  )
+  const extensions = new GatewayExtensions((...args) => tell('warn', ...args))
+  await extensions.start('worker', { options: settings, guard, worker: start.index })
   return {
+    guard,
+    extensions,
     tracer: (metrics) =>
       traces === null || tracing === null ? null : new tracing.Tracer(traces, metrics),
     acceptor: (metrics) =>

@@ -1,10 +1,10 @@
-import { METHOD_OVERRIDES } from '../../shared/http1/method-overrides.ts'
-import { isStricter, matchRoute, otherRoutes } from '../../shared/routing/table.ts'
-import type { CompiledRoute } from '../../shared/routing/types.ts'
+import { METHOD_OVERRIDES } from '#shared/http1/method-overrides.ts'
+import { isStricter, matchRoute, otherRoutes } from '#shared/routing/table.ts'
+import type { CompiledRoute } from '#shared/routing/types.ts'
 import { errorReply, type Reply } from '../http/reply.ts'
 import { hasBorrowedRoute, type RequestContext } from './context.ts'
 import type { SharedServices } from './phases/plugin.ts'
-import type { RoutingTable } from '../../shared/routing/compile/draft.ts'
+import type { RoutingTable } from '#shared/routing/compile/draft.ts'
 
 const AMBIGUOUS_PATH = errorReply('AMBIGUOUS_PATH')
 const AMBIGUOUS_METHOD = errorReply('AMBIGUOUS_PATH.method')

@@ -1,10 +1,5 @@
-import {
-  isStricter,
-  matchRoute,
-  otherRoutes,
-  type RoutingTable,
-} from '../../shared/routing/table.ts'
-import type { CompiledRoute, RequestView } from '../../shared/routing/types.ts'
+import { isStricter, matchRoute, otherRoutes, type RoutingTable } from '#shared/routing/table.ts'
+import type { CompiledRoute, RequestView } from '#shared/routing/types.ts'
 
 const SLASH = 47
 

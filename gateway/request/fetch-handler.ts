@@ -1,4 +1,4 @@
-import type { Fields } from '../../shared/http1/fields.ts'
+import type { Fields } from '#shared/http1/fields.ts'
 import type { Reply } from '../http/reply.ts'
 
 /** The head of a fetched response. */

@@ -1,7 +1,7 @@
-import type { CertificateSpec } from '../../shared/definitions/certificate.ts'
+import type { CertificateSpec } from '#shared/definitions/certificate.ts'
 import { nameOfText, type DefinitionName } from '../base/definition-text.ts'
 import type { Reply } from '../http/reply.ts'
-import { detachBytes } from '../../shared/detach.ts'
+import { detachBytes } from '#shared/detach.ts'
 
 const PREFIX = '/.well-known/acme-challenge/'
 const LINES = 'Content-Type: application/octet-stream\r\nCache-Control: no-store\r\n'

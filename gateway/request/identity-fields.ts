@@ -1,6 +1,6 @@
-import { FIELD, fieldIdOfName } from '../../shared/http1/field-names.ts'
-import type { IdentityHeaders } from '../../shared/plugins/identity-headers.ts'
-import { normalHeaderName } from '../../shared/text/name-spellings.ts'
+import { FIELD, fieldIdOfName } from '#shared/http1/field-names.ts'
+import type { IdentityHeaders } from '#shared/plugins/identity-headers.ts'
+import { normalHeaderName } from '#shared/text/name-spellings.ts'
 import type { Check, RequestContext } from './context.ts'
 import { dropFields } from './phases/header-edits.ts'
 

@@ -4,9 +4,9 @@ import {
   otherRoutes,
   upstreamOf,
   type RoutingTable,
-} from '../../shared/routing/table.ts'
-import { NO_IDENTITY_HEADERS } from '../../shared/plugins/identity-headers.ts'
-import type { CompiledRoute } from '../../shared/routing/types.ts'
+} from '#shared/routing/table.ts'
+import { NO_IDENTITY_HEADERS } from '#shared/plugins/identity-headers.ts'
+import type { CompiledRoute } from '#shared/routing/types.ts'
 import {
   bodyTooLarge,
   DOT_SEGMENT,
@@ -19,7 +19,7 @@ import {
   type StageResult,
 } from '../http/reply.ts'
 import { branchKey } from './forward/choose-branch.ts'
-import { KEEP_PATH } from '../../shared/routing/compile/rewrite.ts'
+import { KEEP_PATH } from '#shared/routing/compile/rewrite.ts'
 import type { Exchange } from '../http/exchange.ts'
 import { bareAuthority } from './forward/translate-addresses.ts'
 import { markAsPersonal, type RequestContext } from './context.ts'

@@ -7,7 +7,7 @@ import {
   type Reply,
   type StageResult,
 } from '../http/reply.ts'
-import { hasInternalApi } from '../../shared/routing/table.ts'
+import { hasInternalApi } from '#shared/routing/table.ts'
 import { apiConnection, type ServeCall } from './forward/api-call.ts'
 import { InnerPipeline } from './forward/envelope.ts'
 import { Forwarding, maySwitchTo } from './forward/forward.ts'

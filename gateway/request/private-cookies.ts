@@ -1,7 +1,7 @@
-import type { Fields } from '../../shared/http1/fields.ts'
-import { declaredIn } from '../../shared/plugins/manifests.ts'
-import { CONSOLE_COOKIE_PREFIX } from '../../shared/protocols/console-session.ts'
-import { cookieValue, withoutCookies } from '../../shared/text/cookies.ts'
+import type { Fields } from '#shared/http1/fields.ts'
+import { declaredIn } from '#shared/plugins/manifests.ts'
+import { CONSOLE_COOKIE_PREFIX } from '#shared/protocols/console-session.ts'
+import { cookieValue, withoutCookies } from '#shared/text/cookies.ts'
 import type { RequestContext } from './context.ts'
 
 /** All private cookies start with it, so other requests need only one search. */

@@ -1,4 +1,4 @@
-import { resultKind } from '../../shared/protocols/rollout-protocol.ts'
+import { resultKind } from '#shared/protocols/rollout-protocol.ts'
 import { type RequestContext, endRequest } from './context.ts'
 import { effectiveStatus } from './outcome.ts'
 import type { RequestServices } from './services.ts'

@@ -1,4 +1,4 @@
-import type { CompiledRoute } from '../../shared/routing/types.ts'
+import type { CompiledRoute } from '#shared/routing/types.ts'
 import type { Consumers } from '../callers/consumers/consumers.ts'
 import type { Identity } from '../callers/consumers/identity.ts'
 import type { Plugins } from './phases/route-plugins.ts'

@@ -1,4 +1,4 @@
-import { KEEP_PATH } from '../../shared/routing/compile/rewrite.ts'
+import { KEEP_PATH } from '#shared/routing/compile/rewrite.ts'
 import { requestEdits } from './phases/head-edits.ts'
 import { errorReply, type StageResult } from '../http/reply.ts'
 import type { RequestContext } from './context.ts'

@@ -1,5 +1,5 @@
-import { isUnchanged, matchRoute, type RoutingTable } from '../../shared/routing/table.ts'
-import type { CompiledRoute } from '../../shared/routing/types.ts'
+import { isUnchanged, matchRoute, type RoutingTable } from '#shared/routing/table.ts'
+import type { CompiledRoute } from '#shared/routing/types.ts'
 import type { CurrentTable } from '../base/current-table.ts'
 import type { Deadline, Deadlines } from '../base/deadlines.ts'
 import type { CutOff } from '../http/exchange.ts'

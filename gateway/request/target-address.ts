@@ -1,10 +1,7 @@
-import { isVisible } from '../../shared/http1/bytes.ts'
-import { ADDRESS_CHARS_MAX, encoded } from '../../shared/routing/rewrite/address.ts'
-import {
-  rewriteAddress,
-  type AddressRewrite,
-} from '../../shared/routing/rewrite/address-rewrite.ts'
-import type { RouteSettings } from '../../shared/routing/types.ts'
+import { isVisible } from '#shared/http1/bytes.ts'
+import { ADDRESS_CHARS_MAX, encoded } from '#shared/routing/rewrite/address.ts'
+import { rewriteAddress, type AddressRewrite } from '#shared/routing/rewrite/address-rewrite.ts'
+import type { RouteSettings } from '#shared/routing/types.ts'
 import type { ChosenAddress, RequestContext } from './context.ts'
 import { hasDotSegment } from './dot-segments.ts'
 import { variableValue } from './phases/template-value.ts'

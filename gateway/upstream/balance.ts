@@ -1,6 +1,6 @@
-import { unreachable } from '../../shared/assert.ts'
-import type { Random } from '../../shared/random.ts'
-import type { Balance } from '../../shared/definitions/upstreams/upstream.ts'
+import { unreachable } from '#shared/assert.ts'
+import type { Random } from '#shared/random.ts'
+import type { Balance } from '#shared/definitions/upstreams/upstream.ts'
 import type { TargetState } from './target-state.ts'
 
 /** The properties of a target that load balancing uses. */

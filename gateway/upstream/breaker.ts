@@ -1,5 +1,5 @@
-import { backoffMs } from '../../shared/backoff.ts'
-import type { BreakerOptions } from '../../shared/routing/types.ts'
+import { backoffMs } from '#shared/backoff.ts'
+import type { BreakerOptions } from '#shared/routing/types.ts'
 
 /**
  * ```

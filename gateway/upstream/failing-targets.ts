@@ -1,6 +1,6 @@
-import { FAILING_TARGETS_MAX } from '../../shared/limits.ts'
-import type { GatewayReport } from '../../shared/protocols/watch-protocol.ts'
-import { worstFirst } from '../../shared/target-standings.ts'
+import { FAILING_TARGETS_MAX } from '#shared/limits.ts'
+import type { GatewayReport } from '#shared/protocols/watch-protocol.ts'
+import { worstFirst } from '#shared/target-standings.ts'
 import type { TargetReport, UpstreamReport } from './report.ts'
 
 const REASON_CHARS_MAX = 500

@@ -1,6 +1,6 @@
-import { unreachable } from '../../shared/assert.ts'
-import type { Balance } from '../../shared/definitions/upstreams/upstream.ts'
-import type { Random } from '../../shared/random.ts'
+import { unreachable } from '#shared/assert.ts'
+import type { Balance } from '#shared/definitions/upstreams/upstream.ts'
+import type { Random } from '#shared/random.ts'
 import { draw, hashText, load, mix, type Candidate, type Selection } from './balance.ts'
 import type { LoadOrder, TargetState } from './target-state.ts'
 

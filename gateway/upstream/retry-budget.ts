@@ -1,4 +1,4 @@
-import type { RetryBudgetOptions } from '../../shared/routing/types.ts'
+import type { RetryBudgetOptions } from '#shared/routing/types.ts'
 
 /** Retries that an upstream's budget can save up. */
 const RETRY_TOKENS_MAX = 100_000

@@ -1,7 +1,7 @@
-import { backoffMs } from '../../shared/backoff.ts'
-import type { ErrorCode } from '../../shared/errors.ts'
-import type { Random } from '../../shared/random.ts'
-import type { CompiledRetry } from '../../shared/routing/types.ts'
+import { backoffMs } from '#shared/backoff.ts'
+import type { ErrorCode } from '#shared/errors.ts'
+import type { Random } from '#shared/random.ts'
+import type { CompiledRetry } from '#shared/routing/types.ts'
 
 /** An attempt that failed before the client got any part of a response. */
 export type FailedAttempt = {

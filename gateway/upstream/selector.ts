@@ -1,7 +1,7 @@
-import { backoffMs } from '../../shared/backoff.ts'
-import type { Balance } from '../../shared/definitions/upstreams/upstream.ts'
-import type { Random } from '../../shared/random.ts'
-import type { CompiledHealth } from '../../shared/routing/types.ts'
+import { backoffMs } from '#shared/backoff.ts'
+import type { Balance } from '#shared/definitions/upstreams/upstream.ts'
+import type { Random } from '#shared/random.ts'
+import type { CompiledHealth } from '#shared/routing/types.ts'
 import { selectTarget, type Candidate, type Selection } from './balance.ts'
 import { largeSet, type Picker } from './large-set.ts'
 

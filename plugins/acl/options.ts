@@ -1,6 +1,6 @@
 import { z } from 'zod'
-import { LABEL_CHARS_MAX } from '../../shared/limits.ts'
-import { declarePlugin } from '../../shared/plugins/declare.ts'
+import { LABEL_CHARS_MAX } from '#shared/limits.ts'
+import { declarePlugin } from '#shared/plugins/declare.ts'
 
 const ACL_RULES_MAX = 100
 const ACL_VALUES_MAX = 1_000

@@ -1,5 +1,5 @@
 import type { AclOptions, AclRule, declaration } from './options.ts'
-import { errorReply, withReason, type Check, type CompilePlugin } from '../../gateway/plugin.ts'
+import { errorReply, withReason, type Check, type CompilePlugin } from '#gateway/plugin.ts'
 
 const NOT_FOR_IT = errorReply('ACCESS_DENIED.labels')
 const DENIED = withReason(NOT_FOR_IT, 'a label of the Consumer matches `deny` of acl')

@@ -1,7 +1,7 @@
 import { z } from 'zod'
-import { PREDICATE_CHARS_MAX, REGEX_CHARS_MAX } from '../../shared/limits.ts'
-import { declarePlugin } from '../../shared/plugins/declare.ts'
-import { enforceOption } from '../../shared/plugins/enforce-option.ts'
+import { PREDICATE_CHARS_MAX, REGEX_CHARS_MAX } from '#shared/limits.ts'
+import { declarePlugin } from '#shared/plugins/declare.ts'
+import { enforceOption } from '#shared/plugins/enforce-option.ts'
 
 const USER_AGENT_PATTERNS_MAX = 1_000
 

@@ -1,7 +1,7 @@
 import type { BotDenyOptions, declaration, UserAgentPattern } from './options.ts'
-import { errorReply, withReason, type Check, type CompilePlugin } from '../../gateway/plugin.ts'
-import { compileRegex } from '../../shared/routing/compile/regex.ts'
-import { DecisionCache } from '../../shared/decision-cache.ts'
+import { errorReply, withReason, type Check, type CompilePlugin } from '#gateway/plugin.ts'
+import { compileRegex } from '#shared/routing/compile/regex.ts'
+import { DecisionCache } from '#shared/decision-cache.ts'
 
 export const compile: CompilePlugin<typeof declaration> = (options) => ({
   request: botDeny(options),

@@ -1,6 +1,6 @@
 import { z } from 'zod'
-import { momentSchema } from '../../shared/definitions/common.ts'
-import { declarePlugin } from '../../shared/plugins/declare.ts'
+import { momentSchema } from '#shared/definitions/common.ts'
+import { declarePlugin } from '#shared/plugins/declare.ts'
 
 /** Planned outages of an API, and the length of their message. */
 const BROWNOUTS_MAX = 100

@@ -5,7 +5,7 @@ import {
   type Check,
   type CompilePlugin,
   type PluginServices,
-} from '../../gateway/plugin.ts'
+} from '#gateway/plugin.ts'
 
 const USUAL = errorReply('SCHEDULED_BROWNOUT')
 

@@ -1,5 +1,5 @@
 import { z } from 'zod'
-import { declarePlugin } from '../../shared/plugins/declare.ts'
+import { declarePlugin } from '#shared/plugins/declare.ts'
 
 /** Size of a body that `buffer` collects. Each request in flight may use this much memory. @limit Other plugins */
 export const BUFFERED_BYTES_MAX = 64 * 1_024 * 1_024

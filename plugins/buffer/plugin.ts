@@ -1,4 +1,4 @@
-import { RequestState, type CompilePlugin } from '../../gateway/plugin.ts'
+import { RequestState, type CompilePlugin } from '#gateway/plugin.ts'
 import type { declaration } from './options.ts'
 
 /** Bytes that one worker collects at once for routes with `larger: stream`. Further bodies are streamed. @limit Other plugins */

@@ -4,7 +4,7 @@ import {
   type Effects,
   type Identity,
   type RequestContext,
-} from '../../gateway/plugin.ts'
+} from '#gateway/plugin.ts'
 import { digest } from './policy/variant.ts'
 
 /** Claims that change with each token and do not identify the caller. */

@@ -1,6 +1,6 @@
-import type { RequestContext } from '../../gateway/plugin.ts'
-import { METHOD_OVERRIDES } from '../../shared/http1/method-overrides.ts'
-import type { CompiledRoute } from '../../shared/routing/types.ts'
+import type { RequestContext } from '#gateway/plugin.ts'
+import { METHOD_OVERRIDES } from '#shared/http1/method-overrides.ts'
+import type { CompiledRoute } from '#shared/routing/types.ts'
 import { digest } from './policy/variant.ts'
 
 const ROUTE_KEYS = new WeakMap<CompiledRoute, string>()

@@ -1,4 +1,4 @@
-import type { PluginManifest } from '../../shared/plugins/manifest.ts'
+import type { PluginManifest } from '#shared/plugins/manifest.ts'
 
 /** The errors, record fields, metrics and gateway options of the plugin `cache`. */
 export const manifest = {

@@ -1,7 +1,7 @@
 import { z } from 'zod'
-import { openTemplateSchema } from '../../shared/text/value-template-schema.ts'
-import { typePatternsSchema } from '../../shared/text/type-patterns-schema.ts'
-import { declarePlugin } from '../../shared/plugins/declare.ts'
+import { openTemplateSchema } from '#shared/text/value-template-schema.ts'
+import { typePatternsSchema } from '#shared/text/type-patterns-schema.ts'
+import { declarePlugin } from '#shared/plugins/declare.ts'
 
 /** Upper limit for durations in the options of `cache`: one year. */
 const CACHE_SECONDS_MAX = 31_536_000

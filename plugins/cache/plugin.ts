@@ -5,7 +5,7 @@ import {
   isSignedForTarget,
   type CompilePlugin,
   type Effects,
-} from '../../gateway/plugin.ts'
+} from '#gateway/plugin.ts'
 import { CACHED_IN_MEMORY_BYTES_MAX } from './limits.ts'
 import { compileCaller } from './caller.ts'
 import { manifest } from './manifest.ts'

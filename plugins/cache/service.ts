@@ -8,10 +8,10 @@ import {
   READING_WORDS,
   makeCacheMemory,
 } from './store/cache-memory.ts'
-import { PageLocks } from '../../shared/process/page-locks.ts'
+import { PageLocks } from '#shared/process/page-locks.ts'
 import { CacheLookup } from './lookup/cache-lookup.ts'
 import { WorkerCache } from './store/worker-cache.ts'
-import { defineService } from '../../gateway/plugin.ts'
+import { defineService } from '#gateway/plugin.ts'
 import { releaseClaims } from './store/fetch-claims.ts'
 
 /** The store that all workers share, and the fetches of one worker. */

@@ -10,8 +10,8 @@ import {
   type RequestContext,
   type ResponseHandler,
   type ResponseWriter,
-} from '../../gateway/plugin.ts'
-import type { Fields } from '../../shared/http1/fields.ts'
+} from '#gateway/plugin.ts'
+import type { Fields } from '#shared/http1/fields.ts'
 import { PoolTurns } from './pool-turns.ts'
 
 /** A streamed body is compressed in blocks of this size, unless the target pauses. */

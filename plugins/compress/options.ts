@@ -1,6 +1,6 @@
 import { z } from 'zod'
-import { typePatternsSchema } from '../../shared/text/type-patterns-schema.ts'
-import { declarePlugin } from '../../shared/plugins/declare.ts'
+import { typePatternsSchema } from '#shared/text/type-patterns-schema.ts'
+import { declarePlugin } from '#shared/plugins/declare.ts'
 
 /** The highest value of `bytesMin` of `compress`. */
 const COMPRESSED_BYTES_MIN_MAX = 1_024 * 1_024

@@ -5,12 +5,12 @@ import {
   type Reply,
   type RequestContext,
   type ResponseWriter,
-} from '../../gateway/plugin.ts'
-import { typeMatcher } from '../../shared/text/type-patterns.ts'
+} from '#gateway/plugin.ts'
+import { typeMatcher } from '#shared/text/type-patterns.ts'
 import { targetTags } from './entity-tags.ts'
-import { accepts, parseAcceptEncoding, type Coding } from '../../shared/http1/accept-encoding.ts'
+import { accepts, parseAcceptEncoding, type Coding } from '#shared/http1/accept-encoding.ts'
 import type { declaration } from './options.ts'
-import { unpackedAtOnce } from '../../shared/plugins/unpack.ts'
+import { unpackedAtOnce } from '#shared/plugins/unpack.ts'
 import { COMPRESSED_AT_ONCE_BYTES_MAX, compressor, compressWhole, decompressor } from './codecs.ts'
 import { CodedBody, type BodyWriter, type ResponseParts } from './coded-body.ts'
 import {

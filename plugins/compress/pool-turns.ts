@@ -1,4 +1,4 @@
-import { callerOf, FairQueue, type RequestContext } from '../../gateway/plugin.ts'
+import { callerOf, FairQueue, type RequestContext } from '#gateway/plugin.ts'
 
 /** Input that is in the thread pool at a time: a few milliseconds of work. Files and name lookups use the same pool. */
 const IN_POOL_BYTES_MAX = 128 * 1_024

@@ -3,9 +3,9 @@ import {
   preferredCoding,
   type AcceptedCodings,
   type Coding,
-} from '../../shared/http1/accept-encoding.ts'
+} from '#shared/http1/accept-encoding.ts'
 import { clientTag, tagWith } from './entity-tags.ts'
-import { without } from '../../gateway/plugin.ts'
+import { without } from '#gateway/plugin.ts'
 
 /** Codings of targets that we can decompress. */
 const PACKED = ['gzip', 'br', 'zstd', 'deflate'] as const

@@ -1,5 +1,5 @@
-import type { PluginManifest } from '../../shared/plugins/manifest.ts'
-import { regexesIn } from '../../shared/plugins/regexes.ts'
+import type { PluginManifest } from '#shared/plugins/manifest.ts'
+import { regexesIn } from '#shared/plugins/regexes.ts'
 import type { CorsOptions } from './options.ts'
 
 /** The definition rules of the plugin `cors`. */

@@ -1,8 +1,8 @@
 import { z } from 'zod'
-import { methodsSchema } from '../../shared/definitions/common.ts'
-import { headerNameSchema } from '../../shared/definitions/key-source.ts'
-import { CORS_AGE_SECONDS_MAX, REGEX_CHARS_MAX, URL_CHARS_MAX } from '../../shared/limits.ts'
-import { declarePlugin } from '../../shared/plugins/declare.ts'
+import { methodsSchema } from '#shared/definitions/common.ts'
+import { headerNameSchema } from '#shared/definitions/key-source.ts'
+import { CORS_AGE_SECONDS_MAX, REGEX_CHARS_MAX, URL_CHARS_MAX } from '#shared/limits.ts'
+import { declarePlugin } from '#shared/plugins/declare.ts'
 
 /** Origins of `cors`. @limit Other plugins */
 const CORS_ORIGINS_MAX = 1_000

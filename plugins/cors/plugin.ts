@@ -1,5 +1,5 @@
 import type { CorsOptions, declaration } from './options.ts'
-import { compileRegex, quoteRegex } from '../../shared/routing/compile/regex.ts'
+import { compileRegex, quoteRegex } from '#shared/routing/compile/regex.ts'
 import {
   effectsOf,
   errorReply,
@@ -8,8 +8,8 @@ import {
   type Exchange,
   type Reply,
   type RequestContext,
-} from '../../gateway/plugin.ts'
-import { DecisionCache } from '../../shared/decision-cache.ts'
+} from '#gateway/plugin.ts'
+import { DecisionCache } from '#shared/decision-cache.ts'
 
 const DENIED = errorReply('ORIGIN_DENIED')
 

@@ -1,4 +1,4 @@
-import type { PluginManifest } from '../../shared/plugins/manifest.ts'
+import type { PluginManifest } from '#shared/plugins/manifest.ts'
 import type { DeprecationOptions } from './options.ts'
 
 /** The errors and definition rules of the plugin `deprecation`. */

@@ -1,7 +1,7 @@
 import { z } from 'zod'
-import { momentSchema } from '../../shared/definitions/common.ts'
-import { URL_CHARS_MAX } from '../../shared/limits.ts'
-import { declarePlugin } from '../../shared/plugins/declare.ts'
+import { momentSchema } from '#shared/definitions/common.ts'
+import { URL_CHARS_MAX } from '#shared/limits.ts'
+import { declarePlugin } from '#shared/plugins/declare.ts'
 
 const deprecationSchema = z
   .strictObject({

@@ -1,4 +1,4 @@
-import { errorOf, type CompilePlugin } from '../../gateway/plugin.ts'
+import { errorOf, type CompilePlugin } from '#gateway/plugin.ts'
 import { manifest } from './manifest.ts'
 import type { declaration } from './options.ts'
 

@@ -1,4 +1,4 @@
-import type { PluginManifest } from '../../shared/plugins/manifest.ts'
+import type { PluginManifest } from '#shared/plugins/manifest.ts'
 import { ROOT_NAME } from './names.ts'
 import type { FilesOptions } from './options.ts'
 

@@ -1,8 +1,8 @@
 import { z } from 'zod'
-import { headerNameSchema } from '../../shared/definitions/key-source.ts'
-import { isEditable } from '../../shared/http1/gateway-fields.ts'
-import { EDITED_HEADERS_MAX } from '../../shared/limits.ts'
-import { declarePlugin } from '../../shared/plugins/declare.ts'
+import { headerNameSchema } from '#shared/definitions/key-source.ts'
+import { isEditable } from '#shared/http1/gateway-fields.ts'
+import { EDITED_HEADERS_MAX } from '#shared/limits.ts'
+import { declarePlugin } from '#shared/plugins/declare.ts'
 import { isHidden, ROOT_NAME } from './names.ts'
 
 /** Names in `index`, and in `extensions`, of `files`. @limit Other plugins */

@@ -10,10 +10,10 @@ import {
   type PluginServices,
   type Reply,
   type RequestContext,
-} from '../../gateway/plugin.ts'
-import { describeError } from '../../shared/errors.ts'
-import { parseAcceptEncoding } from '../../shared/http1/accept-encoding.ts'
-import { readerOf } from '../../shared/http1/field-lines.ts'
+} from '#gateway/plugin.ts'
+import { describeError } from '#shared/errors.ts'
+import { parseAcceptEncoding } from '#shared/http1/accept-encoding.ts'
+import { readerOf } from '#shared/http1/field-lines.ts'
 import { codeOf, lookUp, reopen, type Folder, type Found, type Variant } from './folder.ts'
 import { manifest } from './manifest.ts'
 import { decodePath, isHidden } from './names.ts'
@@ -21,7 +21,7 @@ import type { declaration, FilesOptions } from './options.ts'
 import { findProtectingRoute } from './other-names.ts'
 import { FileResponse, type Chosen } from './response.ts'
 import { service } from './service.ts'
-import { detachText } from '../../shared/detach.ts'
+import { detachText } from '#shared/detach.ts'
 
 const NO_FILE = errorReply('NOT_FOUND.file')
 const NOT_A_READ = errorReply('METHOD_NOT_ALLOWED.file')

@@ -10,11 +10,11 @@ import {
   type RequestContext,
   type ResponseHandler,
   type ResponseWriter,
-} from '../../gateway/plugin.ts'
-import { describeError } from '../../shared/errors.ts'
-import { meetsPreconditions, selectAnswer } from '../../shared/http1/conditions.ts'
-import { readerOf } from '../../shared/http1/field-lines.ts'
-import { parseDate } from '../../shared/http1/parse-date.ts'
+} from '#gateway/plugin.ts'
+import { describeError } from '#shared/errors.ts'
+import { meetsPreconditions, selectAnswer } from '#shared/http1/conditions.ts'
+import { readerOf } from '#shared/http1/field-lines.ts'
+import { parseDate } from '#shared/http1/parse-date.ts'
 import type { OpenFile, Variant } from './folder.ts'
 import { manifest } from './manifest.ts'
 

@@ -1,7 +1,7 @@
 import { isAscii, isUtf8 } from 'node:buffer'
-import type { RequestContext } from '../../gateway/plugin.ts'
-import { isObject, memberOf, type JsonObject } from '../../shared/text/json.ts'
-import { splitMultipart } from '../../shared/text/multipart.ts'
+import type { RequestContext } from '#gateway/plugin.ts'
+import { isObject, memberOf, type JsonObject } from '#shared/text/json.ts'
+import { splitMultipart } from '#shared/text/multipart.ts'
 import {
   checkSpelling,
   DECIDING,

@@ -1,4 +1,4 @@
-import type { PluginManifest } from '../../shared/plugins/manifest.ts'
+import type { PluginManifest } from '#shared/plugins/manifest.ts'
 
 /** The errors, record fields, metric and definition rules of the plugin `graphql`. */
 export const manifest = {

@@ -1,8 +1,8 @@
 import { z } from 'zod'
-import { nameSchema, roleSchema } from '../../shared/definitions/common.ts'
-import { describeError } from '../../shared/errors.ts'
-import { ROLES_MAX } from '../../shared/limits.ts'
-import { declarePlugin } from '../../shared/plugins/declare.ts'
+import { nameSchema, roleSchema } from '#shared/definitions/common.ts'
+import { describeError } from '#shared/errors.ts'
+import { ROLES_MAX } from '#shared/limits.ts'
+import { declarePlugin } from '#shared/plugins/declare.ts'
 import { hasField, readSchema, reduceSchema, type Schema } from './schema.ts'
 
 /** Entries in one list of `graphql`, such as `rules` or `persistedQueries`. @limit Other plugins */

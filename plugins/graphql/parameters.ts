@@ -1,5 +1,5 @@
-import { parseJsonBody } from '../../shared/text/json-body.ts'
-import { isObject, memberOf, type JsonObject } from '../../shared/text/json.ts'
+import { parseJsonBody } from '#shared/text/json-body.ts'
+import { isObject, memberOf, type JsonObject } from '#shared/text/json.ts'
 import { badRequest } from './refusal.ts'
 
 /** One operation as a client requests it (GraphQL over HTTP, "Request Parameters"). */

@@ -9,8 +9,8 @@ import {
   type Reply,
   type RequestContext,
   type WholeBody,
-} from '../../gateway/plugin.ts'
-import { codingOf } from '../../shared/plugins/unpack.ts'
+} from '#gateway/plugin.ts'
+import { codingOf } from '#shared/plugins/unpack.ts'
 import type { Analysis } from './analysis.ts'
 import { Checker, type Findings } from './checker.ts'
 import { checkHttpRequest } from './http-request.ts'
@@ -19,7 +19,7 @@ import type { declaration } from './options.ts'
 import { asGraphqlResponse, badRequest, orRefusal } from './refusal.ts'
 import { ErrorCounter } from './response-errors.ts'
 import { restrictHandshake, SocketFilter, type SocketChecks } from './websocket.ts'
-import { detachText } from '../../shared/detach.ts'
+import { detachText } from '#shared/detach.ts'
 
 /** The default for `bodyBytesMax`. */
 const BODY_BYTES_DEFAULT = 1_024 * 1_024

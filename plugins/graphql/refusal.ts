@@ -1,4 +1,4 @@
-import { errorOf, without, type Reply } from '../../gateway/plugin.ts'
+import { errorOf, without, type Reply } from '#gateway/plugin.ts'
 import { manifest } from './manifest.ts'
 
 /** Messages may quote names from a query. */

@@ -5,9 +5,9 @@ import {
   type StageResult,
   type TunnelFilter,
   type TunnelWriter,
-} from '../../gateway/plugin.ts'
-import { readLines } from '../../shared/http1/read-lines.ts'
-import { isObject, type JsonObject } from '../../shared/text/json.ts'
+} from '#gateway/plugin.ts'
+import { readLines } from '#shared/http1/read-lines.ts'
+import { isObject, type JsonObject } from '#shared/text/json.ts'
 import { applyMask, frameFor, FrameReader, OPCODE, type FrameHead } from './frames.ts'
 import type { Reading } from './http-request.ts'
 import {

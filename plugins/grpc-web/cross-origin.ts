@@ -7,7 +7,7 @@ import {
   type CompiledPlugin,
   type PluginSite,
   type RequestContext,
-} from '../../gateway/plugin.ts'
+} from '#gateway/plugin.ts'
 
 /** The CORS behavior of one route. */
 export type CrossOriginRules = {

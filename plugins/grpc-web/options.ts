@@ -1,5 +1,5 @@
 import { z } from 'zod'
-import { declarePlugin } from '../../shared/plugins/declare.ts'
+import { declarePlugin } from '#shared/plugins/declare.ts'
 
 export const declaration = declarePlugin({
   name: 'grpc-web',

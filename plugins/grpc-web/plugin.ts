@@ -1,4 +1,4 @@
-import { grpcWebCallOf, type Check, type CompilePlugin } from '../../gateway/plugin.ts'
+import { grpcWebCallOf, type Check, type CompilePlugin } from '#gateway/plugin.ts'
 import { base64Decoder } from './base64-decoder.ts'
 import { crossOriginRules } from './cross-origin.ts'
 import type { declaration } from './options.ts'

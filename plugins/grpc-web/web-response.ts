@@ -6,8 +6,8 @@ import {
   type GrpcWebCall,
   type RequestContext,
   type ResponseWriter,
-} from '../../gateway/plugin.ts'
-import { envelope, ENVELOPE_HEAD_BYTES } from '../../shared/net/grpc-envelope.ts'
+} from '#gateway/plugin.ts'
+import { envelope, ENVELOPE_HEAD_BYTES } from '#shared/net/grpc-envelope.ts'
 
 type Dependencies = {
   readonly context: RequestContext

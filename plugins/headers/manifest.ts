@@ -1,7 +1,7 @@
 import type { HeadersOptions } from './options.ts'
-import type { PluginManifest } from '../../shared/plugins/manifest.ts'
+import type { PluginManifest } from '#shared/plugins/manifest.ts'
 import { mergeHeaders } from './merge.ts'
-import { secretsIn } from '../../shared/text/value-template.ts'
+import { secretsIn } from '#shared/text/value-template.ts'
 
 /** The definition rules of the plugin `headers`. */
 export const manifest = {

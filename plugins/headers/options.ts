@@ -1,9 +1,9 @@
 import { z } from 'zod'
-import { headerNameSchema } from '../../shared/definitions/key-source.ts'
-import { isEditable } from '../../shared/http1/gateway-fields.ts'
-import { openTemplateSchema, valueTemplateSchema } from '../../shared/text/value-template-schema.ts'
-import { EDITED_HEADERS_MAX } from '../../shared/limits.ts'
-import { declarePlugin } from '../../shared/plugins/declare.ts'
+import { headerNameSchema } from '#shared/definitions/key-source.ts'
+import { isEditable } from '#shared/http1/gateway-fields.ts'
+import { openTemplateSchema, valueTemplateSchema } from '#shared/text/value-template-schema.ts'
+import { EDITED_HEADERS_MAX } from '#shared/limits.ts'
+import { declarePlugin } from '#shared/plugins/declare.ts'
 
 const nameSchema = headerNameSchema.refine(isEditable, {
   message: 'is a header that only the gateway sets',

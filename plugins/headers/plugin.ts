@@ -8,7 +8,7 @@ import {
   type PluginServices,
   type RequestContext,
   type Value,
-} from '../../gateway/plugin.ts'
+} from '#gateway/plugin.ts'
 import type { declaration, HeaderEdits } from './options.ts'
 
 const NO_SECRET = withReason(

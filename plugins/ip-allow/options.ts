@@ -1,7 +1,7 @@
 import { z } from 'zod'
-import { networksSchema } from '../../shared/definitions/common.ts'
-import { declarePlugin } from '../../shared/plugins/declare.ts'
-import { enforceOption } from '../../shared/plugins/enforce-option.ts'
+import { networksSchema } from '#shared/definitions/common.ts'
+import { declarePlugin } from '#shared/plugins/declare.ts'
+import { enforceOption } from '#shared/plugins/enforce-option.ts'
 
 /** Addresses and networks. */
 const ipListSchema = z.strictObject({

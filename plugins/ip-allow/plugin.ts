@@ -1,5 +1,5 @@
-import { Networks } from '../../shared/addresses/networks.ts'
-import { errorReply, withReason, type CompilePlugin } from '../../gateway/plugin.ts'
+import { Networks } from '#shared/addresses/networks.ts'
+import { errorReply, withReason, type CompilePlugin } from '#gateway/plugin.ts'
 import type { declaration } from './options.ts'
 
 const NOT_FROM_HERE = withReason(

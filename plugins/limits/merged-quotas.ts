@@ -5,10 +5,10 @@ import {
   type Identity,
   type QuotaOwner,
   type RequestContext,
-} from '../../gateway/plugin.ts'
-import type { QuotaSpec } from '../../shared/definitions/consumers/quota.ts'
-import { countsTokens, isForModels } from '../../shared/callers/model-counts.ts'
-import { sharedName } from '../../shared/callers/quota-count.ts'
+} from '#gateway/plugin.ts'
+import type { QuotaSpec } from '#shared/definitions/consumers/quota.ts'
+import { countsTokens, isForModels } from '#shared/callers/model-counts.ts'
+import { sharedName } from '#shared/callers/quota-count.ts'
 
 /** A quota as it applies on a route. */
 export type MergedQuota = {

@@ -7,7 +7,7 @@ import {
   type Reply,
   type RequestContext,
   type WholeBody,
-} from '../../gateway/plugin.ts'
+} from '#gateway/plugin.ts'
 import { readOperations, readStrictly, STATELESS_SINCE } from './messages.ts'
 import type { McpSession, McpSessions } from './sessions.ts'
 

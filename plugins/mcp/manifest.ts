@@ -1,4 +1,4 @@
-import type { PluginManifest } from '../../shared/plugins/manifest.ts'
+import type { PluginManifest } from '#shared/plugins/manifest.ts'
 import { explainMcp } from './explain.ts'
 
 /** The record field, metrics and explanation of calls to MCP servers. */

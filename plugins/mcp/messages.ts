@@ -1,6 +1,6 @@
 import type { McpOperation } from './operation.ts'
-import { JSON_LINE, without, type Exchange, type Reply } from '../../gateway/plugin.ts'
-import { readLines } from '../../shared/http1/read-lines.ts'
+import { JSON_LINE, without, type Exchange, type Reply } from '#gateway/plugin.ts'
+import { readLines } from '#shared/http1/read-lines.ts'
 
 /** Returns a header by its lower-case name. */
 export type Header = (name: string) => string | undefined

@@ -1,6 +1,6 @@
-import { allowsOrigin, type RequestContext } from '../../gateway/plugin.ts'
-import { type RoutingTable, apiOf } from '../../shared/routing/compile/draft.ts'
-import { parseHost } from '../../shared/routing/match/hosts.ts'
+import { allowsOrigin, type RequestContext } from '#gateway/plugin.ts'
+import { type RoutingTable, apiOf } from '#shared/routing/compile/draft.ts'
+import { parseHost } from '#shared/routing/match/hosts.ts'
 
 /**
  * Whether a request to an MCP server comes from no web page, or from one that `hosts` or `cors` allows (MCP, Transports,

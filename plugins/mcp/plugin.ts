@@ -4,7 +4,7 @@ import {
   type CompiledPlugin,
   type PluginServices,
   type RequestContext,
-} from '../../gateway/plugin.ts'
+} from '#gateway/plugin.ts'
 import { recordCall } from './record.ts'
 import { errorReader } from './response-errors.ts'
 import { McpSessions } from './sessions.ts'

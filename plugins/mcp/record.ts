@@ -1,4 +1,4 @@
-import { effectiveStatus, type PluginServices, type RequestContext } from '../../gateway/plugin.ts'
+import { effectiveStatus, type PluginServices, type RequestContext } from '#gateway/plugin.ts'
 import { manifest } from './manifest.ts'
 import type { McpOperation } from './operation.ts'
 

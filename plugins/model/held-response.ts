@@ -1,9 +1,4 @@
-import {
-  JSON_LINE,
-  without,
-  type PluginServices,
-  type ResponseWriter,
-} from '../../gateway/plugin.ts'
+import { JSON_LINE, without, type PluginServices, type ResponseWriter } from '#gateway/plugin.ts'
 
 /** How long `model` holds back a response without output, so that another provider can still take over. @limit Other plugins */
 const MODEL_HOLD_MS_MAX = 10_000

@@ -1,4 +1,4 @@
-import type { PluginManifest, NamedSecret } from '../../shared/plugins/manifest.ts'
+import type { PluginManifest, NamedSecret } from '#shared/plugins/manifest.ts'
 import type { ModelOptions } from './options.ts'
 
 /** The record fields, metrics and definition rules of the plugin `model`. */

@@ -4,11 +4,11 @@ import {
   type PluginServices,
   type Reply,
   type RequestContext,
-} from '../../gateway/plugin.ts'
-import type { Fields } from '../../shared/http1/fields.ts'
-import { MODEL_NAME_CHARS_MAX } from '../../shared/limits.ts'
-import type { CompiledUpstream } from '../../shared/routing/types.ts'
-import { codingOf } from '../../shared/plugins/unpack.ts'
+} from '#gateway/plugin.ts'
+import type { Fields } from '#shared/http1/fields.ts'
+import { MODEL_NAME_CHARS_MAX } from '#shared/limits.ts'
+import type { CompiledUpstream } from '#shared/routing/types.ts'
+import { codingOf } from '#shared/plugins/unpack.ts'
 import {
   deploymentOf,
   endpointOf,

@@ -1,5 +1,5 @@
-import { JSON_LINE, without, type Reply } from '../../gateway/plugin.ts'
-import { ERROR_CODES, type ErrorCode } from '../../shared/errors.ts'
+import { JSON_LINE, without, type Reply } from '#gateway/plugin.ts'
+import { ERROR_CODES, type ErrorCode } from '#shared/errors.ts'
 import type { Format } from './endpoints.ts'
 
 /** Stops the retries of OpenAI's and Anthropic's clients. */

@@ -1,4 +1,4 @@
-import { RequestState, type CompilePlugin, type WholeBody } from '../../gateway/plugin.ts'
+import { RequestState, type CompilePlugin, type WholeBody } from '#gateway/plugin.ts'
 import { ACCOUNT_HEADERS, dropOverrides, dropUnknownHeaders } from './client-head.ts'
 import { formatOf } from './endpoints.ts'
 import { ModelCall, type CallSettings } from './model-call.ts'

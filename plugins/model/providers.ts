@@ -6,11 +6,11 @@ import {
   type PluginServices,
   type Reply,
   type RequestContext,
-} from '../../gateway/plugin.ts'
+} from '#gateway/plugin.ts'
 import { NO_RETRY_LINE } from './own-responses.ts'
-import { definitionKey } from '../../shared/changes.ts'
-import { upstreamOf } from '../../shared/routing/table.ts'
-import type { CompiledUpstream } from '../../shared/routing/types.ts'
+import { definitionKey } from '#shared/changes.ts'
+import { upstreamOf } from '#shared/routing/table.ts'
+import type { CompiledUpstream } from '#shared/routing/types.ts'
 import type { Format } from './endpoints.ts'
 import type { ModelOptions } from './options.ts'
 import { tagOf } from './provider-state.ts'

@@ -1,7 +1,7 @@
 import { z } from 'zod'
-import { REFERERS_MAX, URL_CHARS_MAX } from '../../shared/limits.ts'
-import { declarePlugin } from '../../shared/plugins/declare.ts'
-import { enforceOption } from '../../shared/plugins/enforce-option.ts'
+import { REFERERS_MAX, URL_CHARS_MAX } from '#shared/limits.ts'
+import { declarePlugin } from '#shared/plugins/declare.ts'
+import { enforceOption } from '#shared/plugins/enforce-option.ts'
 
 /** Allows only requests from these pages. */
 const refererAllowSchema = z.strictObject({

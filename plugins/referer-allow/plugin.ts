@@ -5,7 +5,7 @@ import {
   withReason,
   type Check,
   type CompilePlugin,
-} from '../../gateway/plugin.ts'
+} from '#gateway/plugin.ts'
 
 const NOT_FROM_THERE = withReason(
   errorReply('ACCESS_DENIED.page'),

@@ -1,4 +1,4 @@
-import type { PluginManifest } from '../../shared/plugins/manifest.ts'
+import type { PluginManifest } from '#shared/plugins/manifest.ts'
 import type { ReplyOptions } from './options.ts'
 
 /** The definition rules of the plugin `reply`. */

@@ -1,11 +1,11 @@
 import { z } from 'zod'
-import { headerNameSchema } from '../../shared/definitions/key-source.ts'
-import { readOpenApi } from '../../shared/openapi/document.ts'
-import { openTemplateSchema } from '../../shared/text/value-template-schema.ts'
-import { isEditable } from '../../shared/http1/gateway-fields.ts'
-import { EDITED_HEADERS_MAX } from '../../shared/limits.ts'
-import { declarePlugin } from '../../shared/plugins/declare.ts'
-import { parseValueTemplate } from '../../shared/text/value-template.ts'
+import { headerNameSchema } from '#shared/definitions/key-source.ts'
+import { readOpenApi } from '#shared/openapi/document.ts'
+import { openTemplateSchema } from '#shared/text/value-template-schema.ts'
+import { isEditable } from '#shared/http1/gateway-fields.ts'
+import { EDITED_HEADERS_MAX } from '#shared/limits.ts'
+import { declarePlugin } from '#shared/plugins/declare.ts'
+import { parseValueTemplate } from '#shared/text/value-template.ts'
 import { bodyFault } from './body.ts'
 
 /** Where the host of an address ends and its path begins. It may be the host that the client called. */

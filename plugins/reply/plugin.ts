@@ -12,19 +12,19 @@ import {
   type PluginServices,
   type Reply,
   type RequestContext,
-} from '../../gateway/plugin.ts'
-import { asTargetText } from '../../shared/routing/compile/rewrite.ts'
-import { rawPathValue } from '../../shared/routing/compile/template.ts'
-import { parseValueTemplate, type Variable } from '../../shared/text/value-template.ts'
-import { BoundedMap } from '../../shared/bounded-map.ts'
-import { deref, readOpenApi } from '../../shared/openapi/document.ts'
-import { findOperation, methodsOf } from '../../shared/openapi/find-operation.ts'
-import { isEditable } from '../../shared/http1/gateway-fields.ts'
-import { isObject, type JsonObject } from '../../shared/text/json.ts'
-import { isJsonType } from '../../shared/openapi/media-types.ts'
+} from '#gateway/plugin.ts'
+import { asTargetText } from '#shared/routing/compile/rewrite.ts'
+import { rawPathValue } from '#shared/routing/compile/template.ts'
+import { parseValueTemplate, type Variable } from '#shared/text/value-template.ts'
+import { BoundedMap } from '#shared/bounded-map.ts'
+import { deref, readOpenApi } from '#shared/openapi/document.ts'
+import { findOperation, methodsOf } from '#shared/openapi/find-operation.ts'
+import { isEditable } from '#shared/http1/gateway-fields.ts'
+import { isObject, type JsonObject } from '#shared/text/json.ts'
+import { isJsonType } from '#shared/openapi/media-types.ts'
 import { fillBody, parseBody, type Body } from './body.ts'
 import type { declaration, ReplyOptions } from './options.ts'
-import { detachBytes } from '../../shared/detach.ts'
+import { detachBytes } from '#shared/detach.ts'
 
 /** The client's choice among the examples. An empty string means no preference. */
 type Wanted = { readonly accept: string; readonly code: string; readonly example: string }

@@ -1,6 +1,6 @@
 import { z } from 'zod'
-import { momentSchema } from '../../shared/definitions/common.ts'
-import { declarePlugin } from '../../shared/plugins/declare.ts'
+import { momentSchema } from '#shared/definitions/common.ts'
+import { declarePlugin } from '#shared/plugins/declare.ts'
 
 /** Refuses requests without TLS, or redirects them to https. */
 const requireHttpsSchema = z.strictObject({

@@ -10,7 +10,7 @@ import {
   type Reply,
   type RequestContext,
   type StageResult,
-} from '../../gateway/plugin.ts'
+} from '#gateway/plugin.ts'
 
 const NO_HOST = errorReply('HTTPS_REQUIRED')
 

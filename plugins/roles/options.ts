@@ -1,7 +1,7 @@
 import { z } from 'zod'
-import { roleSchema } from '../../shared/definitions/common.ts'
-import { ROLES_MAX } from '../../shared/limits.ts'
-import { declarePlugin } from '../../shared/plugins/declare.ts'
+import { roleSchema } from '#shared/definitions/common.ts'
+import { ROLES_MAX } from '#shared/limits.ts'
+import { declarePlugin } from '#shared/plugins/declare.ts'
 
 /** Groups of roles. A caller needs one role of each. */
 const ROLE_GROUPS_MAX = 16

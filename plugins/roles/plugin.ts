@@ -5,7 +5,7 @@ import {
   type Check,
   type CompilePlugin,
   type Reply,
-} from '../../gateway/plugin.ts'
+} from '#gateway/plugin.ts'
 import { roleGroupsOf } from './manifest.ts'
 
 const NOT_THE_ROLES = errorReply('ACCESS_DENIED.roles')

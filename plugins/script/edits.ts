@@ -4,7 +4,7 @@ import {
   type ChosenAddress,
   type HeadEdits,
   type Reply,
-} from '../../gateway/plugin.ts'
+} from '#gateway/plugin.ts'
 import type { Changes, HeaderChange, ScriptOutput } from './sandbox/changes.ts'
 import type { ScriptBody } from './sandbox/sandbox.ts'
 

@@ -1,4 +1,4 @@
-import type { PluginManifest } from '../../shared/plugins/manifest.ts'
+import type { PluginManifest } from '#shared/plugins/manifest.ts'
 import { hostsInScript, secretsInScript, upstreamsInScript } from './names.ts'
 
 /** The errors and definition rules of the plugin `script`. */

@@ -1,7 +1,7 @@
 import { isUtf8 } from 'node:buffer'
-import type { Fields } from '../../shared/http1/fields.ts'
-import type { RequestContext } from '../../gateway/plugin.ts'
-import { codingOf, unpacked } from '../../shared/plugins/unpack.ts'
+import type { Fields } from '#shared/http1/fields.ts'
+import type { RequestContext } from '#gateway/plugin.ts'
+import { codingOf, unpacked } from '#shared/plugins/unpack.ts'
 
 /** Headers as scripts read them, in their order. */
 type Pairs = readonly (readonly [string, string])[]

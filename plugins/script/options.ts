@@ -1,7 +1,7 @@
 import { Script } from 'node:vm'
 import { z } from 'zod'
-import { bodyOptions } from '../../shared/plugins/body-options.ts'
-import { declarePlugin } from '../../shared/plugins/declare.ts'
+import { bodyOptions } from '#shared/plugins/body-options.ts'
+import { declarePlugin } from '#shared/plugins/declare.ts'
 
 /** The sandbox runs scripts in strict mode. */
 const STRICT = "'use strict';"

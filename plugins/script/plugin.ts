@@ -5,7 +5,7 @@ import {
   type BodyFilter,
   type CompilePlugin,
   type RequestContext,
-} from '../../gateway/plugin.ts'
+} from '#gateway/plugin.ts'
 import { chosenAddress, editHead, editLines } from './edits.ts'
 import { plainBody } from './message.ts'
 import type { declaration } from './options.ts'

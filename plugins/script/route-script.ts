@@ -10,7 +10,7 @@ import {
   type PluginSite,
   type Reply,
   type RequestContext,
-} from '../../gateway/plugin.ts'
+} from '#gateway/plugin.ts'
 import type { Changes } from './sandbox/changes.ts'
 import { readOutput } from './sandbox/read-output.ts'
 import type { ScriptBody, ScriptFunction } from './sandbox/sandbox.ts'

@@ -4,7 +4,7 @@ import {
   type RequestContext,
   type ResponseHandler,
   type ResponseWriter,
-} from '../../gateway/plugin.ts'
+} from '#gateway/plugin.ts'
 import { editLines } from './edits.ts'
 import { pairsInLines, plainBody } from './message.ts'
 import { isAbandoned, type RouteScript } from './route-script.ts'

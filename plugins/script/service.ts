@@ -21,8 +21,8 @@ import {
   fieldLine,
   RequestSecrets,
   type PluginServices,
-} from '../../gateway/plugin.ts'
-import { tcpTargetAt } from '../../shared/routing/compile/tcp-targets.ts'
+} from '#gateway/plugin.ts'
+import { tcpTargetAt } from '#shared/routing/compile/tcp-targets.ts'
 import { hostsInScript } from './names.ts'
 
 const SCRIPT = { plugin: 'script', reply: errorReply('PLUGIN_UNUSABLE.secret') }

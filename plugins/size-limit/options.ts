@@ -1,8 +1,8 @@
 import { z } from 'zod'
-import { nameSchema } from '../../shared/definitions/common.ts'
-import { BODY_BYTES_BOUND_MAX, EXEMPT_CONSUMERS_MAX } from '../../shared/limits.ts'
-import { declarePlugin } from '../../shared/plugins/declare.ts'
-import { enforceOption } from '../../shared/plugins/enforce-option.ts'
+import { nameSchema } from '#shared/definitions/common.ts'
+import { BODY_BYTES_BOUND_MAX, EXEMPT_CONSUMERS_MAX } from '#shared/limits.ts'
+import { declarePlugin } from '#shared/plugins/declare.ts'
+import { enforceOption } from '#shared/plugins/enforce-option.ts'
 
 const bytesSchema = z.int().min(0).max(BODY_BYTES_BOUND_MAX)
 

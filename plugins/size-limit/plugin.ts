@@ -4,7 +4,7 @@ import {
   errorReply,
   type CompilePlugin,
   type RequestContext,
-} from '../../gateway/plugin.ts'
+} from '#gateway/plugin.ts'
 import type { declaration } from './options.ts'
 
 const LENGTH_REQUIRED = errorReply('LENGTH_REQUIRED')

@@ -1,4 +1,4 @@
-import type { PluginManifest } from '../../shared/plugins/manifest.ts'
+import type { PluginManifest } from '#shared/plugins/manifest.ts'
 
 /** The errors of the plugin `transform`. */
 export const manifest = {

@@ -1,7 +1,7 @@
 import { z } from 'zod'
 import { parseBodyTemplate } from './template/parse.ts'
-import { bodyOptions } from '../../shared/plugins/body-options.ts'
-import { declarePlugin } from '../../shared/plugins/declare.ts'
+import { bodyOptions } from '#shared/plugins/body-options.ts'
+import { declarePlugin } from '#shared/plugins/declare.ts'
 import { CONTENT_TYPE_DEFAULT, outputFormat } from './output-format.ts'
 
 /** Length of a `transform` template. @limit Other plugins */

@@ -14,12 +14,12 @@ import {
   type ResponseWriter,
   type Value,
   type WholeBody,
-} from '../../gateway/plugin.ts'
+} from '#gateway/plugin.ts'
 import { parseBodyTemplate } from './template/parse.ts'
 import { renderBodyTemplate } from './render.ts'
-import type { Variable } from '../../shared/text/value-template.ts'
-import { codingOf, isKnownCoding, unpackedOrFault } from '../../shared/plugins/unpack.ts'
-import { workScale } from '../../shared/plugins/work-scale.ts'
+import type { Variable } from '#shared/text/value-template.ts'
+import { codingOf, isKnownCoding, unpackedOrFault } from '#shared/plugins/unpack.ts'
+import { workScale } from '#shared/plugins/work-scale.ts'
 import { manifest } from './manifest.ts'
 import type { BodyOptions, declaration } from './options.ts'
 import { CONTENT_TYPE_DEFAULT, outputFormat } from './output-format.ts'

@@ -1,5 +1,5 @@
-import { escaped } from '../../shared/text/error-template.ts'
-import type { Variable } from '../../shared/text/value-template.ts'
+import { escaped } from '#shared/text/error-template.ts'
+import type { Variable } from '#shared/text/value-template.ts'
 import type {
   BodyTemplate,
   Expression,

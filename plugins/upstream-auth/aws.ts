@@ -3,8 +3,8 @@ import {
   type PluginServices,
   type Reply,
   type TargetCredential,
-} from '../../gateway/plugin.ts'
-import { maySendTo } from '../../shared/definitions/secrets/secret-hosts.ts'
+} from '#gateway/plugin.ts'
+import { maySendTo } from '#shared/definitions/secrets/secret-hosts.ts'
 import { convertChunks } from './aws-chunked.ts'
 import { failure, targetRefusal, unlistedTarget, mapAwaitable, type Login } from './login.ts'
 import type { AwsOptions } from './options.ts'

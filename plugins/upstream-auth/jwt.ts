@@ -5,8 +5,8 @@ import {
   type PluginServices,
   type Reply,
   type RequestContext,
-} from '../../gateway/plugin.ts'
-import { BoundedMap } from '../../shared/bounded-map.ts'
+} from '#gateway/plugin.ts'
+import { BoundedMap } from '#shared/bounded-map.ts'
 import { bearer, failure, missingSecret, targetRefusal, type Login } from './login.ts'
 import type { JwtOptions } from './options.ts'
 import { isToken } from './token-sources.ts'

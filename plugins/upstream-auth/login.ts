@@ -10,8 +10,8 @@ import {
   type Reply,
   type RequestContext,
   type TargetCredential,
-} from '../../gateway/plugin.ts'
-import { secretHostOf } from '../../shared/definitions/secrets/secret-hosts.ts'
+} from '#gateway/plugin.ts'
+import { secretHostOf } from '#shared/definitions/secrets/secret-hosts.ts'
 import { manifest } from './manifest.ts'
 
 /** One way to authenticate to a target. */

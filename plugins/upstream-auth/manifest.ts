@@ -1,4 +1,4 @@
-import type { NamedSecret, PluginManifest } from '../../shared/plugins/manifest.ts'
+import type { NamedSecret, PluginManifest } from '#shared/plugins/manifest.ts'
 import type { LoginOptions, UpstreamAuthOptions } from './options.ts'
 
 /** The errors, metrics, gateway options and definition rules of the plugin `upstream-auth`. */

@@ -5,7 +5,7 @@ import {
   type PluginServices,
   type Reply,
   type RequestContext,
-} from '../../gateway/plugin.ts'
+} from '#gateway/plugin.ts'
 import { bearer, failure, targetRefusal, mapAwaitable, type Login } from './login.ts'
 import { manifest } from './manifest.ts'
 import type { OauthOptions } from './options.ts'

@@ -1,10 +1,10 @@
 import { z } from 'zod'
-import { nameSchema, remoteUrlSchema, secretNameSchema } from '../../shared/definitions/common.ts'
-import { headerNameSchema } from '../../shared/definitions/key-source.ts'
-import { isEditable } from '../../shared/http1/gateway-fields.ts'
-import { PATH_CHARS_MAX, URL_CHARS_MAX } from '../../shared/limits.ts'
-import { declarePlugin } from '../../shared/plugins/declare.ts'
-import { openTemplateSchema } from '../../shared/text/value-template-schema.ts'
+import { nameSchema, remoteUrlSchema, secretNameSchema } from '#shared/definitions/common.ts'
+import { headerNameSchema } from '#shared/definitions/key-source.ts'
+import { isEditable } from '#shared/http1/gateway-fields.ts'
+import { PATH_CHARS_MAX, URL_CHARS_MAX } from '#shared/limits.ts'
+import { declarePlugin } from '#shared/plugins/declare.ts'
+import { openTemplateSchema } from '#shared/text/value-template-schema.ts'
 
 /** Scopes, form fields, claims or Upstreams in the options of `upstream-auth`. @limit Other plugins */
 const UPSTREAM_AUTH_ENTRIES_MAX = 64

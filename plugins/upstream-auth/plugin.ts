@@ -10,9 +10,9 @@ import {
   type Reply,
   type RequestContext,
   type WholeBody,
-} from '../../gateway/plugin.ts'
-import { definitionKey } from '../../shared/changes.ts'
-import { withRules } from '../../shared/plugins/manifests.ts'
+} from '#gateway/plugin.ts'
+import { definitionKey } from '#shared/changes.ts'
+import { withRules } from '#shared/plugins/manifests.ts'
 import { awsLogin } from './aws.ts'
 import { jwtLogin } from './jwt.ts'
 import { failure, mapAwaitable, type Login } from './login.ts'

@@ -1,6 +1,6 @@
 // AWS Signature Version 4. The SDK's signer is asynchronous, and does not return the path and query in the form that it has signed.
 import { createHmac, hash } from 'node:crypto'
-import { without, type FinalRequest } from '../../gateway/plugin.ts'
+import { without, type FinalRequest } from '#gateway/plugin.ts'
 
 /** An AWS access key. */
 export type AwsCredentials = {

@@ -1,14 +1,14 @@
 import { z } from 'zod'
-import { isObject, type JsonObject } from '../../shared/text/json.ts'
-import { declarePlugin, type DocumentCheck } from '../../shared/plugins/declare.ts'
+import { isObject, type JsonObject } from '#shared/text/json.ts'
+import { declarePlugin, type DocumentCheck } from '#shared/plugins/declare.ts'
 import { requestDocument } from './openapi/request-document.ts'
-import type { Issue } from '../../shared/errors.ts'
-import { readOpenApi } from '../../shared/openapi/document.ts'
-import { sizeOfJson } from '../../shared/text/json-size.ts'
+import type { Issue } from '#shared/errors.ts'
+import { readOpenApi } from '#shared/openapi/document.ts'
+import { sizeOfJson } from '#shared/text/json-size.ts'
 import { PatternSet } from './json-schema/pattern.ts'
 import { jsonSchemaIssues } from './json-schema/schema-issues.ts'
 import { requestIssues } from './openapi/operation-rules.ts'
-import { enforceOption } from '../../shared/plugins/enforce-option.ts'
+import { enforceOption } from '#shared/plugins/enforce-option.ts'
 
 /**
  * Arrays, objects and names in all inline JSON Schemas of a definition. Every node and gateway parses them with the definition,

@@ -12,20 +12,20 @@ import {
   type Reply,
   type RequestContext,
   type WholeBody,
-} from '../../gateway/plugin.ts'
-import type { Issue } from '../../shared/errors.ts'
+} from '#gateway/plugin.ts'
+import type { Issue } from '#shared/errors.ts'
 import { Matching, OutOfTime } from './json-schema/matching.ts'
 import { Run, SCHEMA_STEPS_MAX, TooMuchToCheck } from './json-schema/run.ts'
-import { parseMediaType } from '../../shared/openapi/media-types.ts'
+import { parseMediaType } from '#shared/openapi/media-types.ts'
 import type { BodyMedia } from './openapi/request-body.ts'
-import { codingOf, isKnownCoding, unpackedOrFault } from '../../shared/plugins/unpack.ts'
-import { workScale } from '../../shared/plugins/work-scale.ts'
-import { getOrCreate } from '../../shared/get-or-create.ts'
+import { codingOf, isKnownCoding, unpackedOrFault } from '#shared/plugins/unpack.ts'
+import { workScale } from '#shared/plugins/work-scale.ts'
+import { getOrCreate } from '#shared/get-or-create.ts'
 import type { RequestParts } from './openapi/parameters.ts'
 import { bodyReaderFor, VALIDATED_BYTES_DEFAULT, type BodyReader } from './body-reader.ts'
 import type { declaration, ValidateOptions } from './options.ts'
 import { compileRules, type BodyRules, type FindRules, type RequestRules } from './request-rules.ts'
-import { normalHeaderName } from '../../shared/text/name-spellings.ts'
+import { normalHeaderName } from '#shared/text/name-spellings.ts'
 import { checkMemberCase } from './other-spellings.ts'
 import { splitForm } from './form-values.ts'
 

@@ -1,5 +1,5 @@
-import { Preparation, type RequestContext } from '../../gateway/plugin.ts'
-import type { Issue } from '../../shared/errors.ts'
+import { Preparation, type RequestContext } from '#gateway/plugin.ts'
+import type { Issue } from '#shared/errors.ts'
 import { compileSchemas } from './json-schema/evaluation.ts'
 import { jsonSchema, type SchemaNode } from './json-schema/schema.ts'
 import {
@@ -9,18 +9,14 @@ import {
   valueOfTexts,
   type Texts,
 } from './json-schema/text-values.ts'
-import { readOpenApi, type OpenApi, type Operation } from '../../shared/openapi/document.ts'
-import {
-  findOperation,
-  methodsOf,
-  type FoundOperation,
-} from '../../shared/openapi/find-operation.ts'
-import { closestRange, isJsonType } from '../../shared/openapi/media-types.ts'
+import { readOpenApi, type OpenApi, type Operation } from '#shared/openapi/document.ts'
+import { findOperation, methodsOf, type FoundOperation } from '#shared/openapi/find-operation.ts'
+import { closestRange, isJsonType } from '#shared/openapi/media-types.ts'
 import { RulesOfDocument } from './openapi/operation-rules.ts'
 import { decodeText } from './openapi/parameter-styles.ts'
 import type { Parameter } from './openapi/parameters.ts'
 import type { BodyMedia } from './openapi/request-body.ts'
-import { isOdd, mostLenient } from '../../shared/routing/match/normal-path.ts'
+import { isOdd, mostLenient } from '#shared/routing/match/normal-path.ts'
 import { spellingCheck, type SpellingCheck } from './other-spellings.ts'
 import type { ValidateOptions } from './options.ts'
 

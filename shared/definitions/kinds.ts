@@ -1,6 +1,5 @@
-import type { z } from 'zod'
-import * as extensions from '../../extensions/list.ts'
-import type { Feature } from '../features.ts'
+import { registered } from '../registry.ts'
+import type { KindSpec, Specs } from './kind-spec.ts'
 import type { RevocationSpec, TokenSpec } from './consumers/access.ts'
 import type { ApiSpec } from './api.ts'
 import type { CertificateSpec } from './certificate.ts'
@@ -20,52 +19,10 @@ import type { WebhookSpec } from './webhook.ts'
 /** The name of the token that the first leader creates. Definitions may not use it. */
 export const BOOTSTRAP_NAME = 'bootstrap'
 
-/** Metadata for one kind of definition. */
-export type KindSpec = {
-  /** The feature that members need before a definition of this kind may be written. Default `base`. */
-  readonly since?: Feature
-  /** The collection's name in the HTTP API: `PUT /v1/apis/{name}`. */
-  readonly plural: string
-  /** One sentence for `raftway schema` and the reference. */
-  readonly summary: string
-  /** Paths of the secrets in `spec`. Default none. */
-  readonly secrets?: readonly SecretPath[]
-  /**
-   * Paths of the hashes of keys and passwords in `spec`. Only callers who may write the kind see them. Default none.
-   */
-  readonly hashes?: readonly SecretPath[]
-  /**
-   * Whether the kind grants or revokes rights. Only admins write such definitions, and only individually. Replacing the whole config
-   * or rolling back leaves them alone. Otherwise a rollback would revive a revoked token.
-   */
-  readonly isAccess?: true
-  /**
-   * The only call that writes such definitions. Replacing the whole config, rolling back, exports and pruning leave them
-   * alone.
-   */
-  readonly writtenBy?: string
-  /** Names that no definition of the kind may have. */
-  readonly reservedNames?: readonly string[]
-  /** The only name that a definition of the kind may have. */
-  readonly onlyName?: string
-  /** Size of one definition as JSON. Default DEFINITION_BYTES_MAX. It must fit into a transaction. */
-  readonly bytesMax?: number
-  /** Each definition belongs to the API in `spec.api`. That API must exist, and only a caller who may write it may write them. */
-  readonly belongsToApi?: true
-}
-
-type KindsOf<Manifest> = Manifest extends { readonly kinds: infer Kinds } ? keyof Kinds : never
-type ExtensionKind = KindsOf<(typeof extensions)[keyof typeof extensions]>
-/** `schema` loads the zod schema of `spec`. */
-type AddedKindSpec = KindSpec & { readonly schema: () => Promise<z.ZodType> }
-
-const EXTENSIONS: readonly {
-  readonly name: string
-  readonly kinds?: Readonly<Record<string, AddedKindSpec>>
-}[] = Object.values(extensions)
-
 /** The kinds that extensions add. */
-export const EXTENSION_KINDS = EXTENSIONS.flatMap(({ kinds = {} }) => Object.entries(kinds))
+export const EXTENSION_KINDS = registered().extensions.flatMap(({ kinds = {} }) =>
+  Object.entries(kinds),
+)
 
 /**
  * Every kind, in the order of exports. The schemas are in `spec-schemas.ts`: loading them takes a tenth of a second,
@@ -158,7 +115,7 @@ export const KINDS = {
       ['definition', 'spec', 'status', 'previous', 'key'],
     ],
   },
-  ...(Object.fromEntries<KindSpec>(EXTENSION_KINDS) as Record<ExtensionKind, KindSpec>),
+  ...(Object.fromEntries<KindSpec>(EXTENSION_KINDS) as Record<keyof Specs, KindSpec>),
 } as const satisfies Record<string, KindSpec>
 
 export type Kind = keyof typeof KINDS
@@ -190,7 +147,7 @@ export type DefinitionInput =
   | Named<'Purge', PurgeSpec>
   | Named<'Rollout', RolloutSpec>
   | Named<'StagedChange', StagedChangeSpec>
-  | { [K in ExtensionKind]: Named<K, Readonly<Record<string, unknown>>> }[ExtensionKind]
+  | { [K in keyof Specs]: Named<K, Specs[K]> }[keyof Specs]
 
 /**
  * A definition in the replicated state. It is canonical: its members have exactly this order, and `canonical` ordered

@@ -12,14 +12,8 @@ import { managedFieldsOf, managerOf, withoutManaged } from './managed.ts'
 import { secretUsesOf } from './secrets/secret-uses.ts'
 import { isSealed } from './secrets/secret-values.ts'
 import { check, type Checked } from './issues.ts'
-import {
-  KIND_NAMES,
-  KINDS,
-  type Definition,
-  type DefinitionInput,
-  type Kind,
-  type KindSpec,
-} from './kinds.ts'
+import type { KindSpec } from './kind-spec.ts'
+import { KIND_NAMES, KINDS, type Definition, type DefinitionInput, type Kind } from './kinds.ts'
 import { SPEC_SCHEMAS } from './spec-schemas.ts'
 import { documentIssues } from './document-issues.ts'
 import { rememberInput } from './text.ts'

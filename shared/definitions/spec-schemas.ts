@@ -13,7 +13,8 @@ import { streamSpecSchema } from './stream.ts'
 import { namedUpstreamSchema } from './upstreams/upstream.ts'
 import { webhookSpecSchema } from './webhook.ts'
 import { labelsSchema, nameSchema } from './common.ts'
-import { EXTENSION_KINDS, KINDS, type Kind, type KindSpec } from './kinds.ts'
+import type { KindSpec } from './kind-spec.ts'
+import { EXTENSION_KINDS, KINDS, type Kind } from './kinds.ts'
 import { rolloutSpecSchema, stagedChangeSpecSchema } from './rollout.ts'
 
 /** The schema of `spec`, by kind. */

@@ -1,12 +1,21 @@
 import { describeError, isRaftwayError, RaftwayError } from '../errors.ts'
 import type { PluginDeclaration } from './declare.ts'
-import { PLUGINS, type PluginName } from '../../plugins/list.ts'
+import type { Plugins } from '../registry.ts'
+import { ENTRIES } from './catalog.ts'
+import { memberOf } from '../text/json.ts'
 import { OWN_NAMES, ownFile } from './own.ts'
 
-type Module<Name extends PluginName> = Awaited<ReturnType<(typeof PLUGINS)[Name]['declared']>>
+/** The name of a plugin of this build that has options. */
+export type PluginName = {
+  [Name in keyof Plugins]: Plugins[Name] extends { declared: unknown } ? Name : never
+}[keyof Plugins]
+
+type DeclarationOf<Entry> = Entry extends { declared: () => Promise<{ declaration: infer Own }> }
+  ? Own
+  : never
 
 /** The declaration of each plugin of this release. */
-export type Declared = { readonly [Name in PluginName]: Module<Name>['declaration'] }
+export type Declared = { readonly [Name in PluginName]: DeclarationOf<Plugins[Name]> }
 
 /** The declarations of the operator's own plugins, by name. */
 export const OWN_DECLARATIONS: ReadonlyMap<string, PluginDeclaration> = new Map(
@@ -16,10 +25,10 @@ export const OWN_DECLARATIONS: ReadonlyMap<string, PluginDeclaration> = new Map(
 /** The declarations of this release's plugins. */
 export const DECLARATIONS = Object.fromEntries(
   await Promise.all(
-    Object.entries(PLUGINS).map(async ([name, { declared }]) => {
-      const { declaration } = await declared()
-      return [name, declaration] as const
-    }),
+    [...ENTRIES].flatMap(
+      ([name, { declared }]) =>
+        declared?.().then((module) => [name, memberOf(module, 'declaration')]) ?? [],
+    ),
   ),
 ) as Declared // Each one has its own name as key.
 
@@ -34,7 +43,7 @@ async function loadOwn(name: string): Promise<PluginDeclaration> {
   const url = ownFile(name, 'options')
   try {
     const { declaration }: { declaration?: PluginDeclaration } = await import(url)
-    if (Object.hasOwn(PLUGINS, name)) throw new Error('Raftway already has a plugin with this name')
+    if (ENTRIES.has(name)) throw new Error('Raftway already has a plugin with this name')
     if (declaration === undefined) {
       throw new Error('it must export `declaration`, as declarePlugin() returns it')
     }

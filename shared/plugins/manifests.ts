@@ -1,9 +1,10 @@
-import { PLUGINS } from '../../plugins/list.ts'
+import type { Plugins } from '../registry.ts'
+import { ENTRIES } from './catalog.ts'
 import { describeError, RaftwayError } from '../errors.ts'
 import type { PluginManifest, DefinitionRules } from './manifest.ts'
 import { findOwnFile, OWN_NAMES } from './own.ts'
 
-type Line = (typeof PLUGINS)[keyof typeof PLUGINS]
+type Line = Plugins[keyof Plugins]
 type Sections = Exclude<keyof PluginManifest, 'definition'>
 type Intersection<Union> = (Union extends unknown ? (each: Union) => void : never) extends (
   all: infer All,
@@ -18,9 +19,9 @@ export type BuiltIn<Section extends Sections> = Intersection<
 
 /** The manifests by plugin name: the built-in ones in alphabetical order, then the operator's. */
 export const MANIFESTS: ReadonlyMap<string, PluginManifest> = new Map([
-  ...Object.entries(PLUGINS)
+  ...[...ENTRIES]
     .toSorted(([a], [b]) => (a < b ? -1 : 1))
-    .flatMap(([name, line]) => ('manifest' in line ? [[name, line.manifest] as const] : [])),
+    .flatMap(([name, { manifest }]) => (manifest === undefined ? [] : [[name, manifest] as const])),
   ...(await Promise.all(OWN_NAMES.map(async (name) => [name, await loadOwn(name)] as const))),
 ])
 

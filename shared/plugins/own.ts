@@ -3,6 +3,7 @@ import * as nodeModule from 'node:module'
 import { join, resolve } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { describeError, RaftwayError } from '../errors.ts'
+import { registered } from '../registry.ts'
 
 /** Operators' own plugins import `declarePlugin` and the types from here, whatever folder they are in. */
 const SPECIFIER = 'raftway/plugin'
@@ -14,14 +15,11 @@ const EXTENSIONS = ['.ts', '.js', '.mjs']
  */
 const folder = process.env['RAFTWAY_PLUGINS'] || null
 
-if (folder !== null) {
-  const api = new URL(
-    import.meta.url.endsWith('.ts') ? '../../gateway/plugin-package.ts' : './plugin-package.mjs',
-    import.meta.url,
-  )
+const { pluginApi } = registered()
+if (folder !== null && pluginApi !== undefined) {
   nodeModule.registerHooks({
     resolve: (specifier, context, next) =>
-      specifier === SPECIFIER ? { url: api.href, shortCircuit: true } : next(specifier, context),
+      specifier === SPECIFIER ? { url: pluginApi(), shortCircuit: true } : next(specifier, context),
   })
 }
 

@@ -1,3 +1,6 @@
+import { assert } from '../assert.ts'
+import { registered } from '../registry.ts'
+
 /** The folder of the bundle, in which `import.meta.url` is always that of `main.js`. Null in a checkout. */
 let bundle = import.meta.url.endsWith('.ts') ? null : new URL('./', import.meta.url)
 
@@ -9,6 +12,13 @@ export function entryFile(path: string, base: string): URL {
   return bundle === null
     ? new URL(path, base)
     : new URL(path.replace(/^.*\/(.+)\.ts$/, '$1.js'), bundle)
+}
+
+/** Returns the main file and the arguments for a thread or a child process that runs `file` with the plugins and extensions of this one. */
+export function withModules(file: URL): { readonly main: URL; readonly argv: string[] } {
+  const { threadMain } = registered()
+  assert(threadMain !== undefined, 'the entry point has registered a main file for threads')
+  return { main: threadMain(), argv: [file.href] }
 }
 
 /** Makes a checkout start its threads and child processes from a bundle of the same sources, which is faster. `folder` ends with a slash. */

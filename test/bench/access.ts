@@ -8,12 +8,12 @@
 // size. BENCH_BEFORE=DIR instead compares each variant with the checkout in DIR. Both get their load at the same time and share the
 // core, so that a change in the machine's speed affects them equally.
 import { join } from 'node:path'
-import { LastGoodFile } from '../../gateway/config/last-good/last-good-file.ts'
-import { EMPTY_HASH } from '../../gateway/config/config-replica.ts'
-import { ConsumerStore } from '../../gateway/callers/consumers/consumer-store.ts'
-import { hashApiKey } from '../../shared/definitions/consumers/api-key.ts'
-import { SILENT } from '../../shared/logger.ts'
-import type { PluginSet } from '../../shared/plugins/schema.ts'
+import { LastGoodFile } from '#gateway/config/last-good/last-good-file.ts'
+import { EMPTY_HASH } from '#gateway/config/config-replica.ts'
+import { ConsumerStore } from '#gateway/callers/consumers/consumer-store.ts'
+import { hashApiKey } from '#shared/definitions/consumers/api-key.ts'
+import { SILENT } from '#shared/logger.ts'
+import type { PluginSet } from '#shared/plugins/schema.ts'
 import { TestAuthority } from '../gateway/support/test-authority.ts'
 import { programOf } from '../programs.ts'
 import { percentile, printFigure } from './figures.ts'

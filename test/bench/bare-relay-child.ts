@@ -3,8 +3,8 @@
 import { readFileSync } from 'node:fs'
 import { connect, createServer, type Socket } from 'node:net'
 import { createServer as createTlsServer } from 'node:tls'
-import { DirectReads, type ReadHandler } from '../../gateway/downstream/direct-reads.ts'
-import { WriteBatcher } from '../../gateway/http/write-batcher.ts'
+import { DirectReads, type ReadHandler } from '#gateway/downstream/direct-reads.ts'
+import { WriteBatcher } from '#gateway/http/write-batcher.ts'
 
 const [port = '0', tlsPort = '0', url = ''] = process.argv.slice(2)
 

@@ -4,9 +4,9 @@ import { randomBytes } from 'node:crypto'
 import { readdir, stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import { Pool } from 'undici'
-import { SILENT } from '../../shared/logger.ts'
+import { SILENT } from '#shared/logger.ts'
 import { printFigure } from './figures.ts'
-import { DEFAULT_RETENTION } from '../../control-plane/storage/history/retention.ts'
+import { DEFAULT_RETENTION } from '#control-plane/storage/history/retention.ts'
 import { startCluster } from '../nodes/cluster.ts'
 
 const UPDATES = Number(process.env['RAFTWAY_BENCH_UPDATES'] ?? 100_000)

@@ -2,10 +2,10 @@
 // not be the limit. Arguments: a port that only signals readiness, and the port for gRPC.
 import { createServer as createHttpServer } from 'node:http'
 import { createServer } from 'node:net'
-import { FrameSocket } from '../../gateway/http/http2/frame-socket.ts'
-import type { EngineEvents } from '../../gateway/http/http2/connection.ts'
-import type { Http2Stream } from '../../gateway/http/http2/stream.ts'
-import { UnreadBytes } from '../../gateway/http/http2/unread-bytes.ts'
+import { FrameSocket } from '#gateway/http/http2/frame-socket.ts'
+import type { EngineEvents } from '#gateway/http/http2/connection.ts'
+import type { Http2Stream } from '#gateway/http/http2/stream.ts'
+import { UnreadBytes } from '#gateway/http/http2/unread-bytes.ts'
 import { GRPC_MESSAGE } from './proxy/peers.ts'
 
 const MESSAGE = Buffer.from(GRPC_MESSAGE, 'latin1')

@@ -2,14 +2,11 @@
 // times the load. BENCH_SECONDS (60) sets the duration, and BENCH_LIMIT (1,000) sets N. BENCH_PARTS selects `decision`, `held` and
 // `redis`. The last one starts Debian's redis-server and measures decisions there.
 import { Worker } from 'node:worker_threads'
-import {
-  makeCounterMemory,
-  type CounterMemory,
-} from '../../gateway/callers/limits/counter-memory.ts'
-import { Counters } from '../../gateway/callers/limits/counters.ts'
-import { KeyHash } from '../../shared/callers/key-hash.ts'
-import type { StoreDecision } from '../../gateway/callers/limits/limit-store.ts'
-import type { Rule } from '../../gateway/callers/limits/rules.ts'
+import { makeCounterMemory, type CounterMemory } from '#gateway/callers/limits/counter-memory.ts'
+import { Counters } from '#gateway/callers/limits/counters.ts'
+import { KeyHash } from '#shared/callers/key-hash.ts'
+import type { StoreDecision } from '#gateway/callers/limits/limit-store.ts'
+import type { Rule } from '#gateway/callers/limits/rules.ts'
 import { limitsOf, RedisServer } from '../gateway/support/redis-server.ts'
 import { programOf } from '../programs.ts'
 import { percentile, printFigure } from './figures.ts'

@@ -7,7 +7,7 @@
 // BENCH_TOGETHER=1, all servers have their load at the same time, and share the core. A change of the machine's speed then affects all
 // of them equally, so ratios of processor time vary by a few percent only. Rates and latencies are meaningless in this mode.
 import { setTimeout as pause } from 'node:timers/promises'
-import { SETTLE_LOOK_MS } from '../../shared/process/settle-heap.ts'
+import { SETTLE_LOOK_MS } from '#shared/process/settle-heap.ts'
 import { TestAuthority } from '../gateway/support/test-authority.ts'
 import { programOf } from '../programs.ts'
 import { percentile, printFigure } from './figures.ts'

@@ -1,6 +1,6 @@
 // Goal: measure how much quota usage is lost when a gateway is killed. Method: a real node and gateway, with four
 // clients at full speed for BENCH_SECONDS (30). After SIGKILL, compares the node's count with the responses.
-import { hashApiKey } from '../../shared/definitions/consumers/api-key.ts'
+import { hashApiKey } from '#shared/definitions/consumers/api-key.ts'
 import { call, Fleet } from '../processes/processes.ts'
 import { printFigure } from './figures.ts'
 

@@ -1,10 +1,10 @@
 // Measures proposals per second through three replicas in memory, committed and applied on all of them. The synchronous
 // Ready loop replaces disk and network, so only the cost of the core remains.
-import { NO_CONF_STATE } from '../../control-plane/raft/entry.ts'
+import { NO_CONF_STATE } from '#control-plane/raft/entry.ts'
 import { MemoryLog } from '../control-plane/raft/memory-log.ts'
-import type { Message } from '../../control-plane/raft/messages.ts'
-import { RawNode } from '../../control-plane/raft/raw-node.ts'
-import { Random } from '../../shared/random.ts'
+import type { Message } from '#control-plane/raft/messages.ts'
+import { RawNode } from '#control-plane/raft/raw-node.ts'
+import { Random } from '#shared/random.ts'
 
 const PAYLOAD = new Uint8Array(128).fill(7)
 const RUNS = 5

@@ -3,7 +3,7 @@
 // clients ask for decisions. In the cluster, as many ask another shard. BENCH_ROUNDS (3) repeats each case, and the worst is printed.
 // BENCH_ONLY selects cases, such as `cluster` or `sentinel frozen`.
 import { setTimeout as delay } from 'node:timers/promises'
-import type { RedisLimits } from '../../gateway/callers/redis/redis-limits.ts'
+import type { RedisLimits } from '#gateway/callers/redis/redis-limits.ts'
 import {
   keyOnShard,
   openCluster,

@@ -5,8 +5,8 @@
 // between two acknowledgements to any client, from the signal until the node is ready.
 // For comparison, it also prints the same over an equal time without a restart, and the longest wait of a single
 // client. Nodes and clients share two cores, and a starting node uses one of them for half a second.
-import { definitionContracts } from '../../shared/api/definitions.ts'
-import { ControlClient } from '../../cli/client.ts'
+import { definitionContracts } from '#shared/api/definitions.ts'
+import { ControlClient } from '#cli/client.ts'
 import { Fleet, type Process } from '../processes/processes.ts'
 import { percentile, printFigure } from './figures.ts'
 

@@ -4,16 +4,11 @@
 import { performance } from 'node:perf_hooks'
 import { setFlagsFromString } from 'node:v8'
 import { runInNewContext } from 'node:vm'
-import type { RouteSpec } from '../../shared/definitions/api.ts'
-import type { Definition } from '../../shared/definitions/kinds.ts'
-import { Random } from '../../shared/random.ts'
-import {
-  applyChanges,
-  compileTable,
-  matchRoute,
-  type RoutingTable,
-} from '../../shared/routing/table.ts'
-import type { RequestView } from '../../shared/routing/types.ts'
+import type { RouteSpec } from '#shared/definitions/api.ts'
+import type { Definition } from '#shared/definitions/kinds.ts'
+import { Random } from '#shared/random.ts'
+import { applyChanges, compileTable, matchRoute, type RoutingTable } from '#shared/routing/table.ts'
+import type { RequestView } from '#shared/routing/types.ts'
 
 const SIZES = [10, 1_000, 100_000]
 const ROUNDS = 7

@@ -2,17 +2,12 @@
 // weights, where each balance starts and ends the calls it chooses. Every round measures each size in turn. Figures are
 // medians.
 import { performance } from 'node:perf_hooks'
-import { hashText } from '../../gateway/upstream/balance.ts'
-import { Selector, type HealthCandidate } from '../../gateway/upstream/selector.ts'
-import {
-  callBegan,
-  callEnded,
-  LONG_AGO,
-  newTargetState,
-} from '../../gateway/upstream/target-state.ts'
-import type { Balance } from '../../shared/definitions/upstreams/upstream.ts'
-import { Random } from '../../shared/random.ts'
-import { compileHealth } from '../../shared/routing/compile/compile-upstream.ts'
+import { hashText } from '#gateway/upstream/balance.ts'
+import { Selector, type HealthCandidate } from '#gateway/upstream/selector.ts'
+import { callBegan, callEnded, LONG_AGO, newTargetState } from '#gateway/upstream/target-state.ts'
+import type { Balance } from '#shared/definitions/upstreams/upstream.ts'
+import { Random } from '#shared/random.ts'
+import { compileHealth } from '#shared/routing/compile/compile-upstream.ts'
 import { percentile, printFigure } from './figures.ts'
 
 const SIZES = [2, 16, 100, 1_000]

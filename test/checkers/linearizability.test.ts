@@ -2,7 +2,7 @@
 // brute-force implementation, then long histories of a real register, intact and corrupted.
 import { array, assert, constantFrom, integer, option, property, record } from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import { Random } from '../../shared/random.ts'
+import { Random } from '#shared/random.ts'
 import { isLinearizableByForce } from './brute-force.ts'
 import type { Operation } from './history.ts'
 import { checkLinearizability } from './linearizability.ts'

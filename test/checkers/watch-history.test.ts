@@ -1,11 +1,11 @@
 // Goal: the checker finds each kind of watch violation, and has no false positives. Method: one stream per violation, then random
 // streams, intact and corrupted, against a second implementation that lists the valid next events.
 import { describe, expect, test } from 'vitest'
-import { ConfigHash } from '../../shared/config-hash.ts'
-import type { DefinitionChange } from '../../shared/changes.ts'
-import type { Definition } from '../../shared/definitions/kinds.ts'
-import { Random } from '../../shared/random.ts'
-import type { WatchLine } from '../../shared/protocols/watch-protocol.ts'
+import { ConfigHash } from '#shared/config-hash.ts'
+import type { DefinitionChange } from '#shared/changes.ts'
+import type { Definition } from '#shared/definitions/kinds.ts'
+import { Random } from '#shared/random.ts'
+import type { WatchLine } from '#shared/protocols/watch-protocol.ts'
 import { checkWatch, type Truth, type WatchEvent } from './watch-history.ts'
 
 function upstream(name: string, revision: number): Definition {

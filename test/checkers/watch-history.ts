@@ -1,8 +1,8 @@
 // Checks the events that a watcher received against the changes that the cluster committed.
 import { createHash } from 'node:crypto'
-import { definitionKey, type DefinitionChange } from '../../shared/changes.ts'
-import type { Definition } from '../../shared/definitions/kinds.ts'
-import type { WatchLine } from '../../shared/protocols/watch-protocol.ts'
+import { definitionKey, type DefinitionChange } from '#shared/changes.ts'
+import type { Definition } from '#shared/definitions/kinds.ts'
+import type { WatchLine } from '#shared/protocols/watch-protocol.ts'
 
 /** One committed revision, from the log or the history of a node that is known to be correct. */
 type CommittedChange = {

@@ -3,7 +3,7 @@
 import { mkdir, readFile, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
-import { startGateway, type RunningGateway } from '../../gateway/main.ts'
+import { startGateway, type RunningGateway } from '#gateway/main.ts'
 import { call } from '../conformance/api-client.ts'
 import { startCluster, type Cluster } from '../nodes/cluster.ts'
 import { LineLogger } from '../nodes/line-logger.ts'

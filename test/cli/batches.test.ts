@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
-import { batchesOf, type WrittenOperation } from '../../cli/batches.ts'
-import { OPERATIONS_PER_TRANSACTION_MAX } from '../../shared/limits.ts'
+import { batchesOf, type WrittenOperation } from '#cli/batches.ts'
+import { OPERATIONS_PER_TRANSACTION_MAX } from '#shared/limits.ts'
 
 function deletions(count: number): readonly WrittenOperation[] {
   return Array.from({ length: count }, (_, at) => ({ op: 'delete', kind: 'Api', name: `a${at}` }))

@@ -2,8 +2,8 @@
 // Method: commands and API calls against a real node.
 import { X509Certificate } from 'node:crypto'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { withRevision } from '../../shared/definitions/parse.ts'
-import { clientRuleIssues } from '../../shared/routing/client-rules.ts'
+import { withRevision } from '#shared/definitions/parse.ts'
+import { clientRuleIssues } from '#shared/routing/client-rules.ts'
 import { call } from '../conformance/api-client.ts'
 import { TestAuthority, type Pair } from '../gateway/support/test-authority.ts'
 import { SEAL_KEYS } from '../nodes/watched-node.ts'

@@ -1,7 +1,7 @@
 import { once } from 'node:events'
 import { createServer, type AddressInfo } from 'node:net'
 import { expect, test } from 'vitest'
-import { closedPort } from '../../cli/run.ts'
+import { closedPort } from '#cli/run.ts'
 
 test('a port in use is reported with a suggested fix', async () => {
   const first = createServer().listen(0, '127.0.0.1')

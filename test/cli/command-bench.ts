@@ -1,4 +1,4 @@
-import type { SealKeys } from '../../shared/definitions/secrets/seal.ts'
+import type { SealKeys } from '#shared/definitions/secrets/seal.ts'
 import { startCluster, type Cluster } from '../nodes/cluster.ts'
 import { emptyConfig } from '../kit/put.ts'
 import { raftway, type Around, type Ran } from './terminal.ts'

@@ -1,9 +1,9 @@
 import { describe, expect, test } from 'vitest'
-import { groupsOf, loadCommands, type CommandTree } from '../../cli/parse/command-tree.ts'
-import { completeWords } from '../../cli/parse/complete.ts'
-import { UsageError } from '../../shared/command/failures.ts'
-import { parseArguments } from '../../cli/parse/parser.ts'
-import { KIND_NAMES } from '../../shared/definitions/kinds.ts'
+import { groupsOf, loadCommands, type CommandTree } from '#cli/parse/command-tree.ts'
+import { completeWords } from '#cli/parse/complete.ts'
+import { UsageError } from '#shared/command/failures.ts'
+import { parseArguments } from '#cli/parse/parser.ts'
+import { KIND_NAMES } from '#shared/definitions/kinds.ts'
 import { raftway } from './terminal.ts'
 
 const commands = await loadCommands(undefined)

@@ -4,9 +4,9 @@ import { spawn } from 'node:child_process'
 import { argon2Sync, randomBytes } from 'node:crypto'
 import { once } from 'node:events'
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
-import { readArgon2Hash } from '../../shared/callers/argon2-hash.ts'
-import type { ConsumerSpec } from '../../shared/definitions/consumers/consumer.ts'
-import { readSealKeys } from '../../shared/definitions/secrets/seal.ts'
+import { readArgon2Hash } from '#shared/callers/argon2-hash.ts'
+import type { ConsumerSpec } from '#shared/definitions/consumers/consumer.ts'
+import { readSealKeys } from '#shared/definitions/secrets/seal.ts'
 import { pathOf } from '../programs.ts'
 import { needs } from '../skips/needs.ts'
 import { CommandBench } from './command-bench.ts'
@@ -62,7 +62,7 @@ describe('password', () => {
   })
 
   test('is not echoed on a terminal, however fast it is typed', needs('script'), async () => {
-    const line = `"${process.execPath}" cli/main.ts password set alice --control ${node.url}`
+    const line = `"${process.execPath}" bin/main.ts password set alice --control ${node.url}`
     const child = spawn(pathOf('script'), ['-qec', line, '/dev/null'])
     let shown = ''
     let asked = 0

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { readDuration } from '../../cli/start/option-values.ts'
+import { readDuration } from '#cli/start/option-values.ts'
 
 test.each([
   ['30s', 30_000],

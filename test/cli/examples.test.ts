@@ -1,9 +1,9 @@
 import { readdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, test } from 'vitest'
-import { MATCHES } from '../../shared/definitions/api.ts'
-import { KIND_NAMES } from '../../shared/definitions/kinds.ts'
-import { ROUTES_PER_API_MAX } from '../../shared/limits.ts'
+import { MATCHES } from '#shared/definitions/api.ts'
+import { KIND_NAMES } from '#shared/definitions/kinds.ts'
+import { ROUTES_PER_API_MAX } from '#shared/limits.ts'
 import { raftway } from './terminal.ts'
 
 const FOLDER = join(import.meta.dirname, '../../examples')

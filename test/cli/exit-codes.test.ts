@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
-import { exitCodeOf } from '../../shared/command/exit-codes.ts'
-import { ERROR_CODES, type ErrorCode } from '../../shared/errors.ts'
+import { exitCodeOf } from '#shared/command/exit-codes.ts'
+import { ERROR_CODES, type ErrorCode } from '#shared/errors.ts'
 
 test.for([
   ['REVISION_CONFLICT', 4],

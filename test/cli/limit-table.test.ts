@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
-import { limitTable, silenceText } from '../../cli/consumers/limit-table.ts'
-import { CONSUMERS } from '../../shared/api/consumers.ts'
+import { limitTable, silenceText } from '#cli/consumers/limit-table.ts'
+import { CONSUMERS } from '#shared/api/consumers.ts'
 
 const limitResponse = CONSUMERS.getUsage.response.shape.limits.element
 

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { KIND_NAMES } from '../../shared/definitions/kinds.ts'
+import { KIND_NAMES } from '#shared/definitions/kinds.ts'
 import { raftway } from './terminal.ts'
 
 // Mistakes of first-time users. Each gets one line with the location, the reason and a suggested fix.

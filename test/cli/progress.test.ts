@@ -1,8 +1,8 @@
 import { createServer, type Server, type ServerResponse } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { afterEach, describe, expect, test } from 'vitest'
-import { importBar } from '../../cli/consumers/import/bar.ts'
-import { Progress } from '../../cli/terminal.ts'
+import { importBar } from '#cli/consumers/import/bar.ts'
+import { Progress } from '#cli/terminal.ts'
 import { raftway } from './terminal.ts'
 
 const CLEAR = '\r\u001b[K'

@@ -4,7 +4,7 @@ import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { parse } from 'yaml'
-import { parseDefinition } from '../../shared/definitions/parse.ts'
+import { parseDefinition } from '#shared/definitions/parse.ts'
 import { freePort } from '../free-port.ts'
 import { raftway, type Ran } from './terminal.ts'
 

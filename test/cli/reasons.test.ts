@@ -1,7 +1,7 @@
 // Goal: an operator finds out why requests fail, also after the config has changed. Method: a real node, and a real gateway with two
 // workers and a target that is down.
 import { expect, onTestFinished, test } from 'vitest'
-import { startGateway } from '../../gateway/main.ts'
+import { startGateway } from '#gateway/main.ts'
 import { call } from '../conformance/api-client.ts'
 import { deadUrl, startTarget } from '../gateway/support/target.ts'
 import { LineLogger } from '../nodes/line-logger.ts'

@@ -1,7 +1,7 @@
 // Goal: applying an old or unchanged file never restores access that an operator has withdrawn. Method: commands against
 // a real node.
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest'
-import { hashApiKey } from '../../shared/definitions/consumers/api-key.ts'
+import { hashApiKey } from '#shared/definitions/consumers/api-key.ts'
 import { call } from '../conformance/api-client.ts'
 import { SEAL_KEYS } from '../nodes/watched-node.ts'
 import { CommandBench } from './command-bench.ts'

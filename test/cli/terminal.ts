@@ -1,7 +1,7 @@
 import { Readable } from 'node:stream'
-import type { Terminal } from '../../shared/command/command.ts'
-import { Progress } from '../../cli/terminal.ts'
-import { runCommandLine } from '../../cli/run.ts'
+import type { Terminal } from '#shared/command/command.ts'
+import { Progress } from '#cli/terminal.ts'
+import { runCommandLine } from '#cli/run.ts'
 
 /** The result of a command line: its exit code, and its output. */
 export type Ran = { readonly exit: number; readonly out: string; readonly said: string }

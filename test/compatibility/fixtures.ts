@@ -2,11 +2,11 @@
 import { globSync, mkdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { gunzipSync, gzipSync } from 'node:zlib'
-import { startGateway, type RunningGateway } from '../../gateway/main.ts'
-import { hashApiKey } from '../../shared/definitions/consumers/api-key.ts'
-import { sealKeyOf } from '../../shared/definitions/secrets/seal.ts'
-import { SILENT } from '../../shared/logger.ts'
-import { OWN_RELEASE } from '../../shared/features.ts'
+import { startGateway, type RunningGateway } from '#gateway/main.ts'
+import { hashApiKey } from '#shared/definitions/consumers/api-key.ts'
+import { sealKeyOf } from '#shared/definitions/secrets/seal.ts'
+import { SILENT } from '#shared/logger.ts'
+import { OWN_RELEASE } from '#shared/features.ts'
 
 /** The highest level that a release has had. Its files must never change. Raise it with each release that adds a level. */
 export const RELEASED_LEVEL: number = 0

@@ -1,8 +1,9 @@
 // `npm run freeze`: writes the formats and the fixtures of this build's feature level.
+import '#bin/modules.ts'
 import assert from 'node:assert/strict'
 import { mkdir, writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
-import { OWN_RELEASE } from '../../shared/features.ts'
+import { OWN_RELEASE } from '#shared/features.ts'
 import { until } from '../kit/until.ts'
 import { Cluster } from '../nodes/cluster.ts'
 import {

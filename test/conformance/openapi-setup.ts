@@ -1,6 +1,7 @@
+import '#bin/modules.ts'
 import type { TestProject } from 'vitest/node'
-import { apiCalls } from '../../control-plane/api/call-table.ts'
-import { openApi, type OpenApi } from '../../control-plane/api/openapi/document.ts'
+import { apiCalls } from '#control-plane/api/call-table.ts'
+import { openApi, type OpenApi } from '#control-plane/api/openapi/document.ts'
 
 declare module 'vitest' {
   export interface ProvidedContext {

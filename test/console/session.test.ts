@@ -2,7 +2,7 @@
 // Method: real nodes and a real browser.
 import { randomBytes } from 'node:crypto'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { formatToken, hashOfSecret } from '../../shared/callers/token-text.ts'
+import { formatToken, hashOfSecret } from '#shared/callers/token-text.ts'
 import {
   CLIENT_ID,
   CLIENT_SECRET,

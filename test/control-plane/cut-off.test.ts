@@ -1,9 +1,9 @@
 // Goal: a gateway leaves a node that is partitioned from the others. Method: complete nodes in this process with relays
 // between them, and the follower that gateways use.
 import { expect, onTestFinished, test } from 'vitest'
-import { ConfigFollower } from '../../gateway/config/follower.ts'
-import { ConfigReplica } from '../../gateway/config/config-replica.ts'
-import { SILENT } from '../../shared/logger.ts'
+import { ConfigFollower } from '#gateway/config/follower.ts'
+import { ConfigReplica } from '#gateway/config/config-replica.ts'
+import { SILENT } from '#shared/logger.ts'
 import { raftway } from '../cli/terminal.ts'
 import { putUpstream } from '../nodes/support.ts'
 import { startRelayed } from '../nodes/network.ts'

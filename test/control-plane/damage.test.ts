@@ -3,7 +3,7 @@
 import { readdir, rm, stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
-import type { Server } from '../../control-plane/main.ts'
+import type { Server } from '#control-plane/main.ts'
 import { call } from '../conformance/api-client.ts'
 import { until } from '../kit/until.ts'
 import { filesOf, flipFileBit, flipLogBit, flipStoredBit, storedKeys } from './storage/damage.ts'

@@ -5,8 +5,9 @@ import { expect, test } from 'vitest'
 import { temporaryFolder } from '../kit/folders.ts'
 
 const SCRIPT = `
-const { containBackgroundErrors, startServer } = await import('${import.meta.resolve('../../control-plane/main.ts')}')
-const { SILENT } = await import('${import.meta.resolve('../../shared/logger.ts')}')
+await import('${import.meta.resolve('#bin/modules.ts')}')
+const { containBackgroundErrors, startServer } = await import('${import.meta.resolve('#control-plane/main.ts')}')
+const { SILENT } = await import('${import.meta.resolve('#shared/logger.ts')}')
 containBackgroundErrors()
 const local = { host: '127.0.0.1', port: 0 }
 const failed = Promise.withResolvers()

@@ -1,8 +1,8 @@
 // The rule does not know that failing rows print their input.
 /* oxlint-disable vitest/valid-expect */
 import { expect, test } from 'vitest'
-import { checkServerOptions, needsTokens } from '../../control-plane/options.ts'
-import { SILENT } from '../../shared/logger.ts'
+import { checkServerOptions, needsTokens } from '#control-plane/options.ts'
+import { SILENT } from '#shared/logger.ts'
 
 type Given = {
   readonly api?: string

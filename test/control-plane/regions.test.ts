@@ -1,7 +1,7 @@
 // Goal: a region can have its own replica, which does not vote, and which its gateways prefer.
 import { expect, onTestFinished, test } from 'vitest'
-import { startGateway } from '../../gateway/main.ts'
-import { SILENT } from '../../shared/logger.ts'
+import { startGateway } from '#gateway/main.ts'
+import { SILENT } from '#shared/logger.ts'
 import { call } from '../conformance/api-client.ts'
 import { temporaryFolder } from '../kit/folders.ts'
 import { until } from '../kit/until.ts'

@@ -1,4 +1,4 @@
-import type { FreeSpace, SpaceLevel } from '../../control-plane/ports.ts'
+import type { FreeSpace, SpaceLevel } from '#control-plane/ports.ts'
 
 /** Free disk space that a test sets. */
 export class TestDiskSpace implements FreeSpace {

@@ -5,7 +5,7 @@
  */
 import { request } from 'undici'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { SILENT } from '../../shared/logger.ts'
+import { SILENT } from '#shared/logger.ts'
 import { largeUpstream, manyOperations } from '../bench/hostile/bodies.ts'
 import { leastMs, longestTurnMs } from '../processor-time.ts'
 import { SLOW_KINDS, slowValidation, yamlWithAliases } from '../slow-documents.ts'

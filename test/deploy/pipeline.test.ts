@@ -3,8 +3,8 @@ import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { parse } from 'yaml'
-import { groupsOf, loadCommands } from '../../cli/parse/command-tree.ts'
-import { parseArguments } from '../../cli/parse/parser.ts'
+import { groupsOf, loadCommands } from '#cli/parse/command-tree.ts'
+import { parseArguments } from '#cli/parse/parser.ts'
 
 type Job = { readonly steps: readonly { readonly run?: string }[] }
 

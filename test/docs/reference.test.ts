@@ -1,8 +1,8 @@
 import { existsSync, globSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
-import { EXAMPLES, referencePages } from '../../docs/generator/pages.ts'
-import { parseDefinition } from '../../shared/definitions/parse.ts'
+import { EXAMPLES, referencePages } from '#docs/generator/pages.ts'
+import { parseDefinition } from '#shared/definitions/parse.ts'
 
 const FOLDER = join(import.meta.dirname, '../../docs/reference')
 

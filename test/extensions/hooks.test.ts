@@ -9,18 +9,24 @@ import { Checkout, proxyOnce } from '../removable/checkout.ts'
 
 const FILES = {
   'manifest.ts': `
-    export const notes = {
+    import { defineExtension } from '#shared/extension.ts'
+    export const notes = defineExtension({
       name: 'notes',
       kinds: {
         Note: { plural: 'notes', summary: 'A note.', schema: async () => (await import('./contracts.ts')).noteSchema },
       },
       commands: { ticks: async () => (await import('./command.ts')).COMMANDS },
-      node: async () => (await import('./node.ts')).NODE,
-    } as const`,
+      node: () => import('./node.ts'),
+      supervisor: () => import('./gateway.ts'),
+      worker: () => import('./gateway.ts'),
+    })`,
   'contracts.ts': `
     import { z } from 'zod'
-    import { defineContracts } from '../../shared/api/contract.ts'
+    import { defineContracts } from '#shared/api/contract.ts'
     export const noteSchema = z.strictObject({ text: z.string() })
+    declare module '#shared/definitions/kind-spec.ts' {
+      interface Specs { Note: z.infer<typeof noteSchema> }
+    }
     export const NOTES = defineContracts('Notes', {
       getTicks: {
         route: 'GET /v1/ticks',
@@ -30,21 +36,28 @@ const FILES = {
       },
     })`,
   'node.ts': `
-    import { localCall } from '../../control-plane/api/calls.ts'
-    import type { NodeExtension } from '../../control-plane/api/extensions.ts'
+    import { localCall } from '#control-plane/api/calls.ts'
+    import type { NodeHost } from '#control-plane/api/extensions.ts'
     import { NOTES } from './contracts.ts'
     let ticks = 0
     async function run(): Promise<void> {
       if (++ticks === 1) throw new Error('the first run fails')
     }
-    export const NODE: NodeExtension = {
-      calls: [localCall(NOTES.getTicks, () => ({ ticks }))],
-      leaderTasks: [{ everyMs: 10, run }],
+    export const calls = [localCall(NOTES.getTicks, () => ({ ticks }))]
+    export function start({ repeatAsLeader }: NodeHost): void {
+      repeatAsLeader('ticks', 10, run)
+    }`,
+  'gateway.ts': `
+    import type { SupervisorHost, WorkerHost } from '#gateway/process/extensions.ts'
+    export function start(host: SupervisorHost | WorkerHost): Disposable {
+      const part = 'worker' in host ? 'worker' : 'supervisor'
+      host.config.watch(['Api'], ({ puts }) => host.warn({ part }, part + ' sees ' + puts[0]?.spec.routes[0]?.path))
+      return { [Symbol.dispose]: () => host.warn({ part }, part + ' stops') }
     }`,
   'command.ts': `
-    import { CONTROL_OPTION, withClient } from '../../cli/client-options.ts'
-    import { defineCommand } from '../../shared/command/command.ts'
-    import { EXIT } from '../../shared/command/exit-codes.ts'
+    import { CONTROL_OPTION, withClient } from '#cli/client-options.ts'
+    import { defineCommand } from '#shared/command/command.ts'
+    import { EXIT } from '#shared/command/exit-codes.ts'
     import { NOTES } from './contracts.ts'
     export const COMMANDS = [
       defineCommand({
@@ -61,7 +74,7 @@ const FILES = {
     ]`,
 }
 
-test('an extension adds a kind, an admin call, a command and a leader task', async () => {
+test('an extension adds a kind, an admin call, a command, a leader task, and parts of gateways', async () => {
   using checkout = new Checkout()
   mkdirSync(join(checkout.dir, 'extensions/notes'))
   for (const [name, text] of Object.entries(FILES))
@@ -85,8 +98,16 @@ test('an extension adds a kind, an admin call, a command and a leader task', asy
   expect((await put({ text: 1 })).body['issues']).toMatchObject([{ path: 'spec.text' }])
   expect((await put({ text: 'hello' })).status).toBe(201)
   expect(raftway('get', 'notes', '-o', 'yaml')).toContain('text: hello')
-  await (await fleet.gateway()).ready()
+  const gateway = await fleet.gateway()
+  await gateway.ready()
   expect(await proxyOnce(fleet)).toBe(200)
+  await gateway.kill('SIGTERM')
+  expect(gateway.output.match(/(supervisor|worker) (sees \/|stops)/g)).toEqual([
+    'supervisor sees /',
+    'worker sees /',
+    'worker stops',
+    'supervisor stops',
+  ])
   const { paths } = (await call(`${leader.url}/openapi.json`)).body
   expect(Object.keys(Object(paths))).toEqual(
     expect.arrayContaining(['/v1/ticks', '/v1/notes/{name}']),

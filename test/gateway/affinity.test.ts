@@ -3,8 +3,8 @@
  * that send their names, and mirrors that are slow, broken or silent.
  */
 import { afterEach, describe, expect, test } from 'vitest'
-import type { DefinitionInput } from '../../shared/definitions/kinds.ts'
-import { reportUpstreams } from '../../gateway/upstream/report.ts'
+import type { DefinitionInput } from '#shared/definitions/kinds.ts'
+import { reportUpstreams } from '#gateway/upstream/report.ts'
 import { until } from '../kit/until.ts'
 import { api, targets } from './support/definitions.ts'
 import { startOneWorker, type OneWorker } from './support/one-worker.ts'

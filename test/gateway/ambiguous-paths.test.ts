@@ -1,9 +1,9 @@
 // Goal: no spelling of a URL bypasses the checks of a route, over HTTP/1.1 and HTTP/2. Harmless URLs pass unchanged.
 import { afterEach, beforeEach, expect, test } from 'vitest'
-import { hashApiKey } from '../../shared/definitions/consumers/api-key.ts'
-import type { ApiSpec } from '../../shared/definitions/api.ts'
-import type { DefinitionInput } from '../../shared/definitions/kinds.ts'
-import { ROUTE_SLOT, SLOT } from '../../gateway/base/metrics/slots.ts'
+import { hashApiKey } from '#shared/definitions/consumers/api-key.ts'
+import type { ApiSpec } from '#shared/definitions/api.ts'
+import type { DefinitionInput } from '#shared/definitions/kinds.ts'
+import { ROUTE_SLOT, SLOT } from '#gateway/base/metrics/slots.ts'
 import { connectHttp2, fetchHttp2 } from './support/http2-client.ts'
 import { startOneWorker, type OneWorker } from './support/one-worker.ts'
 import { sendRaw } from './support/raw-client.ts'

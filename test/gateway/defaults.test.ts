@@ -1,7 +1,7 @@
 // Goal: the plugins and errors of Defaults apply to every API, and its errors and response headers also apply when no route matches.
 import { expect, test } from 'vitest'
-import type { DefaultsSpec } from '../../shared/definitions/defaults.ts'
-import type { DefinitionInput } from '../../shared/definitions/kinds.ts'
+import type { DefaultsSpec } from '#shared/definitions/defaults.ts'
+import type { DefinitionInput } from '#shared/definitions/kinds.ts'
 import { benchOf, consumer, withKey } from '../plugins/support.ts'
 
 const KEY = 'defaults-test-key-of-24-letters'

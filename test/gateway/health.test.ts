@@ -1,8 +1,8 @@
 /** Goal: only healthy targets get requests. Method: one worker, and real targets that fail and recover. */
 import { afterEach, expect, test } from 'vitest'
-import type { DefinitionInput } from '../../shared/definitions/kinds.ts'
-import type { UpstreamSpec } from '../../shared/definitions/upstreams/upstream.ts'
-import { reportUpstreams, type TargetReport } from '../../gateway/upstream/report.ts'
+import type { DefinitionInput } from '#shared/definitions/kinds.ts'
+import type { UpstreamSpec } from '#shared/definitions/upstreams/upstream.ts'
+import { reportUpstreams, type TargetReport } from '#gateway/upstream/report.ts'
 import { until } from '../kit/until.ts'
 import { api, targets } from './support/definitions.ts'
 import { startOneWorker, type OneWorker } from './support/one-worker.ts'

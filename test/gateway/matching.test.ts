@@ -1,6 +1,6 @@
 // Goal: a route matches the same requests over every protocol, and sessions stay on their branch.
 import { afterEach, expect, test } from 'vitest'
-import type { ApiSpec } from '../../shared/definitions/api.ts'
+import type { ApiSpec } from '#shared/definitions/api.ts'
 import { api, targets } from './support/definitions.ts'
 import { connectHttp2, fetchHttp2 } from './support/http2-client.ts'
 import { startOneWorker, type OneWorker } from './support/one-worker.ts'

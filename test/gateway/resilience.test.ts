@@ -4,9 +4,9 @@
  */
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { afterEach, describe, expect, test } from 'vitest'
-import type { DefinitionInput } from '../../shared/definitions/kinds.ts'
-import { SLOT } from '../../gateway/base/metrics/slots.ts'
-import { reportUpstreams } from '../../gateway/upstream/report.ts'
+import type { DefinitionInput } from '#shared/definitions/kinds.ts'
+import { SLOT } from '#gateway/base/metrics/slots.ts'
+import { reportUpstreams } from '#gateway/upstream/report.ts'
 import { until } from '../kit/until.ts'
 import { api, targets } from './support/definitions.ts'
 import { startOneWorker, type OneWorker } from './support/one-worker.ts'

@@ -1,7 +1,7 @@
 // Goal: only the limits for clients apply to a slow upload. The target's timeout pauses meanwhile, and no failure is counted for the
 // target. Method: targets with short timeouts, and clients that take longer.
 import { afterEach, expect, test } from 'vitest'
-import type { UpstreamSpec } from '../../shared/definitions/upstreams/upstream.ts'
+import type { UpstreamSpec } from '#shared/definitions/upstreams/upstream.ts'
 import { until } from '../kit/until.ts'
 import { api, targets } from './support/definitions.ts'
 import { responseOf, connectHttp2 } from './support/http2-client.ts'

@@ -3,14 +3,14 @@
  * Clients write the bytes themselves if the bytes matter.
  */
 import { afterEach, expect, test } from 'vitest'
-import type { DefinitionInput } from '../../shared/definitions/kinds.ts'
+import type { DefinitionInput } from '#shared/definitions/kinds.ts'
 import { until } from '../kit/until.ts'
 import { api, targets } from './support/definitions.ts'
 import { startImpatientWorker, startOneWorker, type OneWorker } from './support/one-worker.ts'
 import { openRaw, readUntil, sendRaw } from './support/raw-client.ts'
 import { deadUrl, startRawTarget, startTarget, type TestTarget } from './support/target.ts'
-import { HEAD_BYTES_MAX, TARGET_LINE_BYTES_MAX } from '../../shared/limits.ts'
-import { SLOT } from '../../gateway/base/metrics/slots.ts'
+import { HEAD_BYTES_MAX, TARGET_LINE_BYTES_MAX } from '#shared/limits.ts'
+import { SLOT } from '#gateway/base/metrics/slots.ts'
 
 const closing: (() => Promise<void>)[] = []
 

@@ -4,8 +4,8 @@
  */
 import { connect, type IncomingHttpHeaders } from 'node:http2'
 import { afterEach, expect, test } from 'vitest'
-import type { ApiSpec } from '../../shared/definitions/api.ts'
-import type { DefinitionInput } from '../../shared/definitions/kinds.ts'
+import type { ApiSpec } from '#shared/definitions/api.ts'
+import type { DefinitionInput } from '#shared/definitions/kinds.ts'
 import { consumer, withKey } from '../plugins/support.ts'
 import { api } from './support/definitions.ts'
 import { responseOf } from './support/http2-client.ts'

@@ -3,7 +3,7 @@
 // own credentials. A gateway of each team watches, and whatever reaches a Sink or a target has passed through such a gateway.
 import * as fc from 'fast-check'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import type { Definition } from '../../shared/definitions/kinds.ts'
+import type { Definition } from '#shared/definitions/kinds.ts'
 import { startCluster, type Cluster } from '../nodes/cluster.ts'
 import { addToken, callAs } from '../nodes/tokens.ts'
 import { SEAL_KEYS } from '../nodes/watched-node.ts'

@@ -4,8 +4,8 @@
  */
 import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
-import type { DefinitionInput } from '../../shared/definitions/kinds.ts'
-import type { PluginSet } from '../../shared/plugins/schema.ts'
+import type { DefinitionInput } from '#shared/definitions/kinds.ts'
+import type { PluginSet } from '#shared/plugins/schema.ts'
 import { benchOf } from '../plugins/support.ts'
 import { startSamples, tokenOf } from './samples.ts'
 

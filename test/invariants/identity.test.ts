@@ -3,7 +3,7 @@
  * claims to be bob in every way that needs no valid credential of bob.
  */
 import { expect, test } from 'vitest'
-import { AUTHENTICATORS } from '../../plugins/list.ts'
+import { AUTHENTICATORS } from '#shared/plugins/catalog.ts'
 import { inputOf, sharedToken } from '../gateway/support/tokens.ts'
 import { startPairs, type TestRequest } from './pairs.ts'
 import { HEADERS, ISSUER, tokenOf, type Samples } from './samples.ts'

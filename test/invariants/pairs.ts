@@ -5,11 +5,11 @@ import { Agent, request as httpsRequest } from 'node:https'
 import { join } from 'node:path'
 import { createSecureContext } from 'node:tls'
 import { expect, onTestFinished } from 'vitest'
-import { DECLARATIONS } from '../../shared/plugins/declared.ts'
-import { AUTHENTICATORS, PLUGINS, type PluginName } from '../../plugins/list.ts'
-import type { PluginSet } from '../../shared/plugins/schema.ts'
-import type { ApiSpec } from '../../shared/definitions/api.ts'
-import type { DefinitionInput } from '../../shared/definitions/kinds.ts'
+import { DECLARATIONS, type PluginName } from '#shared/plugins/declared.ts'
+import { AUTHENTICATORS } from '#shared/plugins/catalog.ts'
+import type { PluginSet } from '#shared/plugins/schema.ts'
+import type { ApiSpec } from '#shared/definitions/api.ts'
+import type { DefinitionInput } from '#shared/definitions/kinds.ts'
 import { targets } from '../gateway/support/definitions.ts'
 import { startImpatientWorker, type OneWorker } from '../gateway/support/one-worker.ts'
 import { startTarget, type TestTarget } from '../gateway/support/target.ts'
@@ -105,7 +105,7 @@ export type Pairs = {
   forEach(check: (pair: Pair) => Promise<void>): Promise<void>
 }
 
-const NAMES = Object.keys(PLUGINS) as PluginName[]
+const NAMES = Object.keys(DECLARATIONS) as PluginName[]
 const EXAMPLES = Object.fromEntries(NAMES.map((name) => [name, DECLARATIONS[name].example]))
 const PAIRS_AT_ONCE = 8
 

@@ -2,9 +2,9 @@
 import { argon2Sync, createHmac, X509Certificate } from 'node:crypto'
 import { text } from 'node:stream/consumers'
 import { onTestFinished } from 'vitest'
-import type { PluginSet } from '../../shared/plugins/schema.ts'
-import { hashApiKey } from '../../shared/definitions/consumers/api-key.ts'
-import type { DefinitionInput } from '../../shared/definitions/kinds.ts'
+import type { PluginSet } from '#shared/plugins/schema.ts'
+import { hashApiKey } from '#shared/definitions/consumers/api-key.ts'
+import type { DefinitionInput } from '#shared/definitions/kinds.ts'
 import {
   CLIENT_ID,
   CLIENT_SECRET,

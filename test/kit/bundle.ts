@@ -17,6 +17,7 @@ import type { TestProject } from 'vitest/node'
 const ROOT = join(import.meta.dirname, '../..')
 /** Everything that the bundle is built from. The lockfile covers the libraries. */
 const SOURCES = [
+  'bin',
   'cli',
   'control-plane',
   'deploy/bundle',

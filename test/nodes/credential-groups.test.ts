@@ -1,8 +1,8 @@
 // Goal: `groups` of Secrets, Consumers and Plans work as documented, and each refusal or warning names its remedy. Method: real nodes
 // and gateways. test/invariants/delivery.test.ts tries random attacks.
 import { expect, test } from 'vitest'
-import { authorizationOf } from '../../control-plane/base/secret-values.ts'
-import { hashApiKey } from '../../shared/definitions/consumers/api-key.ts'
+import { authorizationOf } from '#control-plane/base/secret-values.ts'
+import { hashApiKey } from '#shared/definitions/consumers/api-key.ts'
 import { until } from '../kit/until.ts'
 import {
   ada,

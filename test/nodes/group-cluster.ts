@@ -1,8 +1,8 @@
 // A cluster with tokens, and gateways in any group, for tests of what each group receives.
 import { expect, onTestFinished } from 'vitest'
-import { startGateway, type RunningGateway } from '../../gateway/main.ts'
-import { hashApiKey } from '../../shared/definitions/consumers/api-key.ts'
-import { SILENT } from '../../shared/logger.ts'
+import { startGateway, type RunningGateway } from '#gateway/main.ts'
+import { hashApiKey } from '#shared/definitions/consumers/api-key.ts'
+import { SILENT } from '#shared/logger.ts'
 import { startTarget } from '../gateway/support/target.ts'
 import { temporaryFolder } from '../kit/folders.ts'
 import { until } from '../kit/until.ts'

@@ -1,5 +1,5 @@
-import { startServer, type Server, type ServerOptions } from '../../control-plane/main.ts'
-import type { ControlPlane, StateReader } from '../../control-plane/ports.ts'
+import { startServer, type Server, type ServerOptions } from '#control-plane/main.ts'
+import type { ControlPlane, StateReader } from '#control-plane/ports.ts'
 import { until } from '../kit/until.ts'
 import { SMALL_SEGMENTS } from './segments.ts'
 import { LineLogger } from './line-logger.ts'

@@ -1,6 +1,6 @@
 // What a team or a viewer can do to others, including through writes of an admin or a gateway.
 import { expect, onTestFinished, test } from 'vitest'
-import { hashApiKey } from '../../shared/definitions/consumers/api-key.ts'
+import { hashApiKey } from '#shared/definitions/consumers/api-key.ts'
 import { TestAuthority } from '../gateway/support/test-authority.ts'
 import { startCluster } from './cluster.ts'
 import { signIn } from './sessions.ts'

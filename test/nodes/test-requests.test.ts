@@ -1,10 +1,10 @@
 // Goal: a test request passes through a real gateway, and gives its caller no new powers. Method: two nodes with tokens, a gateway
 // that watches the second, and calls to the first.
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
-import { startGateway, type RunningGateway } from '../../gateway/main.ts'
-import { hashApiKey } from '../../shared/definitions/consumers/api-key.ts'
-import { SILENT } from '../../shared/logger.ts'
-import { TEST_RESPONSE_BYTES_MAX } from '../../shared/protocols/test-request-protocol.ts'
+import { startGateway, type RunningGateway } from '#gateway/main.ts'
+import { hashApiKey } from '#shared/definitions/consumers/api-key.ts'
+import { SILENT } from '#shared/logger.ts'
+import { TEST_RESPONSE_BYTES_MAX } from '#shared/protocols/test-request-protocol.ts'
 import { startTarget } from '../gateway/support/target.ts'
 import { TestAuthority } from '../gateway/support/test-authority.ts'
 import { until } from '../kit/until.ts'

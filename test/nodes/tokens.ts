@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto'
-import type { TokenSpec } from '../../shared/definitions/consumers/access.ts'
-import { formatToken, hashOfSecret } from '../../shared/callers/token-text.ts'
+import type { TokenSpec } from '#shared/definitions/consumers/access.ts'
+import { formatToken, hashOfSecret } from '#shared/callers/token-text.ts'
 import { call, type CallOptions, type Reply } from '../conformance/api-client.ts'
 import type { Cluster } from './cluster.ts'
 

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
-import { declaration, type AclOptions } from '../../plugins/acl/options.ts'
-import type { DefinitionInput } from '../../shared/definitions/kinds.ts'
+import { declaration, type AclOptions } from '#plugins/acl/options.ts'
+import type { DefinitionInput } from '#shared/definitions/kinds.ts'
 import { consumer, golden, pluginBench, withKey } from './support.ts'
 
 function labelled(name: string, key: string, labels: Record<string, string>): DefinitionInput {

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest'
-import { parseBodyTemplate } from '../../plugins/transform/template/parse.ts'
-import { renderBodyTemplate } from '../../plugins/transform/render.ts'
-import type { OutputFormat } from '../../plugins/transform/template/syntax.ts'
-import type { BodyData } from '../../plugins/transform/values.ts'
+import { parseBodyTemplate } from '#plugins/transform/template/parse.ts'
+import { renderBodyTemplate } from '#plugins/transform/render.ts'
+import type { OutputFormat } from '#plugins/transform/template/syntax.ts'
+import type { BodyData } from '#plugins/transform/values.ts'
 import { normalizedMs, processorMs } from '../processor-time.ts'
 
 /** Renders a template. Returns the text, or the reason why rendering failed. */

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { declaration } from '../../plugins/brownout/options.ts'
+import { declaration } from '#plugins/brownout/options.ts'
 import { golden, pluginBench, T0 } from './support.ts'
 
 const at = (seconds: number): string => new Date(T0 + seconds * 1_000).toISOString()

@@ -9,8 +9,8 @@ import {
   gzipSync,
 } from 'node:zlib'
 import { afterEach, expect, test } from 'vitest'
-import type { PluginSet } from '../../shared/plugins/schema.ts'
-import { UNPACKED_BYTES_FREE } from '../../plugins/compress/coded-body.ts'
+import type { PluginSet } from '#shared/plugins/schema.ts'
+import { UNPACKED_BYTES_FREE } from '#plugins/compress/coded-body.ts'
 import { api, targets } from '../gateway/support/definitions.ts'
 import { connectHttp2, fetchHttp2 } from '../gateway/support/http2-client.ts'
 import { startHttp2Target } from '../gateway/support/http2-target.ts'

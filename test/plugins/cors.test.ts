@@ -3,7 +3,7 @@
  * credentials. Method: a worker with a real socket, and a target that sends its own CORS headers.
  */
 import { describe, expect, test } from 'vitest'
-import { declaration, type CorsOptions } from '../../plugins/cors/options.ts'
+import { declaration, type CorsOptions } from '#plugins/cors/options.ts'
 import { consumer, golden, pluginBench, withKey, type PluginBench } from './support.ts'
 
 const APP = 'https://app.example.com'

@@ -1,11 +1,11 @@
 import { existsSync, globSync, readFileSync } from 'node:fs'
 import { dirname, join, normalize } from 'node:path'
 import { expect, test } from 'vitest'
-import { insufficientScope, TOKEN_REPLIES } from '../../plugins/auth/tokens/bearer.ts'
-import { LINES, UPSTREAM_PLUGINS } from '../../plugins/list.ts'
-import type { PluginDeclaration } from '../../shared/plugins/declare.ts'
-import { DECLARATIONS } from '../../shared/plugins/declared.ts'
-import { ERROR_CODES } from '../../shared/errors.ts'
+import { insufficientScope, TOKEN_REPLIES } from '#plugins/auth/tokens/bearer.ts'
+import { ENTRIES, UPSTREAM_PLUGINS } from '#shared/plugins/catalog.ts'
+import type { PluginDeclaration } from '#shared/plugins/declare.ts'
+import { DECLARATIONS } from '#shared/plugins/declared.ts'
+import { ERROR_CODES } from '#shared/errors.ts'
 
 const ROOT = join(import.meta.dirname, '../..')
 const ALL: readonly (readonly [string, PluginDeclaration])[] = Object.entries(DECLARATIONS)
@@ -21,12 +21,12 @@ test.each(ALL)('%s declares every error code that it uses', (name, { codes = [] 
 test('each plugin folder is in the list', () => {
   const files = globSync('{plugins,extensions}/**/plugin.ts', { cwd: ROOT })
   expect(new Set(files)).toEqual(
-    new Set([...Object.keys(DECLARATIONS), ...Object.keys(UPSTREAM_PLUGINS)].map(codeFileOf)),
+    new Set([...Object.keys(DECLARATIONS), ...UPSTREAM_PLUGINS].map(codeFileOf)),
   )
 })
 
 function codeFileOf(name: string): string {
-  const [, path = ''] = /'(.*)'/.exec(String(LINES.get(name)?.code ?? UPSTREAM_PLUGINS[name])) ?? []
+  const [, path = ''] = /'(.*)'/.exec(String(ENTRIES.get(name)?.code)) ?? []
   return globSync(join('{plugins,extensions/*}', path), { cwd: ROOT })[0] ?? path
 }
 
@@ -38,7 +38,7 @@ function codesIn(path: string, seen = new Set<string>()): ReadonlySet<string> {
   const text = readFileSync(join(ROOT, path), 'utf8')
   for (const [, code = ''] of text.matchAll(/error(?:Reply|Message)\(\s*'(\w+)/g)) codes.add(code)
   for (const [, names = '', from = ''] of text.matchAll(/import \{([^}]*)\} from '([^']+)'/g)) {
-    const target = normalize(join(dirname(path), from))
+    const target = from.startsWith('#') ? from.slice(1) : normalize(join(dirname(path), from))
     if (target === 'gateway/plugin.ts') {
       for (const name of names.split(/[\s,]+/)) if (name in ERROR_CODES) codes.add(name)
       if (/\brateLimit\b/.test(names)) codes.add('OVER_RATE_LIMIT')

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
-import { hashApiKey } from '../../shared/definitions/consumers/api-key.ts'
-import type { DefinitionInput } from '../../shared/definitions/kinds.ts'
-import { declaration } from '../../plugins/headers/options.ts'
+import { hashApiKey } from '#shared/definitions/consumers/api-key.ts'
+import type { DefinitionInput } from '#shared/definitions/kinds.ts'
+import { declaration } from '#plugins/headers/options.ts'
 import { sendRaw } from '../gateway/support/raw-client.ts'
 import { benchOf, consumer, pluginBench, proxiedBench } from './support.ts'
 

@@ -1,6 +1,6 @@
 // Goal: while a plugin holds a response back, a failure reaches the client as an error response, also behind the cache.
 import { describe, expect, test } from 'vitest'
-import type { PluginSet } from '../../shared/plugins/schema.ts'
+import type { PluginSet } from '#shared/plugins/schema.ts'
 import { bodyBench, PROTOCOLS } from './body-bench.ts'
 
 const HEAD = { 'Content-Type': 'application/json', 'Cache-Control': 'max-age=600' }

@@ -3,8 +3,8 @@
  * counted, not timed.
  */
 import { expect, test } from 'vitest'
-import { Networks } from '../../shared/addresses/networks.ts'
-import { parseAddress } from '../../shared/addresses/ip-address.ts'
+import { Networks } from '#shared/addresses/networks.ts'
+import { parseAddress } from '#shared/addresses/ip-address.ts'
 import { golden, pluginBench, proxiedBench } from './support.ts'
 
 const from = (address: string): string => `X-Forwarded-For: ${address}`

@@ -3,9 +3,9 @@
  * row has a test here, named by its first cell. A worker with a real socket, and a test clock.
  */
 import { expect, test } from 'vitest'
-import type { DefinitionInput } from '../../shared/definitions/kinds.ts'
-import type { PluginSet } from '../../shared/plugins/schema.ts'
-import { declaration } from '../../plugins/limits/rate-limit/options.ts'
+import type { DefinitionInput } from '#shared/definitions/kinds.ts'
+import type { PluginSet } from '#shared/plugins/schema.ts'
+import { declaration } from '#plugins/limits/rate-limit/options.ts'
 import { api, targets } from '../gateway/support/definitions.ts'
 import { readPage } from '../pages.ts'
 import { consumer, plan, pluginBench, T0, withKey, type PluginBench } from './support.ts'

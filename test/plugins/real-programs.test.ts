@@ -1,8 +1,8 @@
 // What S3 clients, git, tus, WebDAV and MCP clients need from plugins that operators put into Defaults.
 import { gunzipSync, gzipSync } from 'node:zlib'
 import { expect, onTestFinished, test } from 'vitest'
-import type { PluginSet } from '../../shared/plugins/schema.ts'
-import type { RouteSpec } from '../../shared/definitions/api.ts'
+import type { PluginSet } from '#shared/plugins/schema.ts'
+import type { RouteSpec } from '#shared/definitions/api.ts'
 import { api, targets } from '../gateway/support/definitions.ts'
 import { openRaw, readUntil } from '../gateway/support/raw-client.ts'
 import { startTarget } from '../gateway/support/target.ts'

@@ -1,7 +1,7 @@
 // Goal: the gateway responds itself, and no client can make a fixed response contain something else, or a redirect lead to another host.
 import { expect, describe, test } from 'vitest'
-import type { ApiSpec, RouteSpec } from '../../shared/definitions/api.ts'
-import { declaration, type ReplyOptions } from '../../plugins/reply/options.ts'
+import type { ApiSpec, RouteSpec } from '#shared/definitions/api.ts'
+import { declaration, type ReplyOptions } from '#plugins/reply/options.ts'
 import { connectHttp2, fetchHttp2 } from '../gateway/support/http2-client.ts'
 import { benchOf, consumer, pluginBench, withKey, type PluginBench } from './support.ts'
 

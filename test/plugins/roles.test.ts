@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
-import type { RolesOptions } from '../../plugins/roles/options.ts'
-import { declaration } from '../../plugins/roles/options.ts'
+import type { RolesOptions } from '#plugins/roles/options.ts'
+import { declaration } from '#plugins/roles/options.ts'
 import { consumer, golden, plan, pluginBench, withKey } from './support.ts'
 
 /** The status for a Consumer with these roles. */

@@ -4,9 +4,9 @@
  */
 import { argon2Sync } from 'node:crypto'
 import { afterEach, describe, expect, test } from 'vitest'
-import { hashApiKey } from '../../shared/definitions/consumers/api-key.ts'
-import type { DefinitionInput } from '../../shared/definitions/kinds.ts'
-import type { AuthenticationOptions } from '../../plugins/auth/authentication/options.ts'
+import { hashApiKey } from '#shared/definitions/consumers/api-key.ts'
+import type { DefinitionInput } from '#shared/definitions/kinds.ts'
+import type { AuthenticationOptions } from '#plugins/auth/authentication/options.ts'
 import { startTarget } from '../gateway/support/target.ts'
 import { newSigner, token } from '../gateway/support/tokens.ts'
 import { consumer, pluginBench, type PluginBench } from './support.ts'

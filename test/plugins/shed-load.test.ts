@@ -1,7 +1,7 @@
 /** Goal: an overloaded worker refuses requests, those of important clients last. */
 import { expect, test } from 'vitest'
-import { watchLateness } from '../../gateway/process/lateness.ts'
-import { Shedding } from '../../gateway/callers/limits/shedding.ts'
+import { watchLateness } from '#gateway/process/lateness.ts'
+import { Shedding } from '#gateway/callers/limits/shedding.ts'
 import { api, targets } from '../gateway/support/definitions.ts'
 import { startImpatientWorker } from '../gateway/support/one-worker.ts'
 import { sendRaw } from '../gateway/support/raw-client.ts'

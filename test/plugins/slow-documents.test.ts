@@ -4,7 +4,7 @@
  * much processor time.
  */
 import { expect, test } from 'vitest'
-import type { PluginSet } from '../../shared/plugins/schema.ts'
+import type { PluginSet } from '#shared/plugins/schema.ts'
 import { leastMs, longestTurnMs } from '../processor-time.ts'
 import { SLOW_KINDS, slowValidation } from '../slow-documents.ts'
 import { pluginBench } from './support.ts'

@@ -1,6 +1,6 @@
 import { gunzipSync, gzipSync } from 'node:zlib'
 import { expect, test } from 'vitest'
-import { declaration } from '../../plugins/transform/options.ts'
+import { declaration } from '#plugins/transform/options.ts'
 import { bodyBench, PROTOCOLS } from './body-bench.ts'
 
 const JSON_TYPE = { 'Content-Type': 'application/json' }

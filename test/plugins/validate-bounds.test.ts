@@ -5,7 +5,7 @@
  */
 import { setImmediate as setImmediateAsync } from 'node:timers/promises'
 import { expect, test } from 'vitest'
-import type { ValidateOptions } from '../../plugins/validate/options.ts'
+import type { ValidateOptions } from '#plugins/validate/options.ts'
 import { leastMs, longestTurnMs } from '../processor-time.ts'
 import { openRaw, readToEnd } from '../gateway/support/raw-client.ts'
 import { pluginBench, type PluginBench } from './support.ts'

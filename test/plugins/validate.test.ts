@@ -1,7 +1,7 @@
 import type { OutgoingHttpHeaders } from 'node:http2'
 import { brotliCompressSync, constants, gzipSync, zstdCompressSync } from 'node:zlib'
 import { describe, expect, test } from 'vitest'
-import type { ValidateOptions } from '../../plugins/validate/options.ts'
+import type { ValidateOptions } from '#plugins/validate/options.ts'
 import { connectHttp2, responseOf } from '../gateway/support/http2-client.ts'
 import { pluginBench, type PluginBench } from './support.ts'
 

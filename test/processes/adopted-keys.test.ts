@@ -5,7 +5,7 @@
 import { createServer, type IncomingMessage, type Server } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { afterEach, beforeEach, expect, test } from 'vitest'
-import { hashApiKey } from '../../shared/definitions/consumers/api-key.ts'
+import { hashApiKey } from '#shared/definitions/consumers/api-key.ts'
 import { eventually } from '../kit/until.ts'
 import { put } from '../kit/put.ts'
 import { call, Fleet, type Json } from './processes.ts'

@@ -1,7 +1,7 @@
 // Goal: a clock that jumps ahead and returns leaves nothing behind. Method: real processes under libfaketime.
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
-import { hashApiKey } from '../../shared/definitions/consumers/api-key.ts'
+import { hashApiKey } from '#shared/definitions/consumers/api-key.ts'
 import { freePort } from '../free-port.ts'
 import { pathOf } from '../programs.ts'
 import { needs } from '../skips/needs.ts'

@@ -1,7 +1,7 @@
 // Goal: users can see what is left of a Consumer's rate limits, which only gateways know. Method: real nodes, gateways
 // connected to different nodes, and the real command.
 import { afterEach, beforeEach, expect, test } from 'vitest'
-import { hashApiKey } from '../../shared/definitions/consumers/api-key.ts'
+import { hashApiKey } from '#shared/definitions/consumers/api-key.ts'
 import { raftway } from '../cli/terminal.ts'
 import { eventually } from '../kit/until.ts'
 import { put } from '../kit/put.ts'

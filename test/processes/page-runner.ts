@@ -4,7 +4,7 @@
 // - ```text right after it: lines that must appear in the output, in this order. `…` matches any text.
 import { mkdir, readFile, symlink, writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
-import type { DevPlan } from '../../cli/dev/plan.ts'
+import type { DevPlan } from '#cli/dev/plan.ts'
 import { freePort } from '../free-port.ts'
 import { temporaryFolder } from '../kit/folders.ts'
 import { eventually } from '../kit/until.ts'

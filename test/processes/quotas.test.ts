@@ -1,6 +1,6 @@
 // Goal: quota counts are exact enough for billing. Method: kill and stop real nodes and gateways.
 import { afterEach, beforeEach, expect, test } from 'vitest'
-import { hashApiKey } from '../../shared/definitions/consumers/api-key.ts'
+import { hashApiKey } from '#shared/definitions/consumers/api-key.ts'
 import { eventually } from '../kit/until.ts'
 import { put } from '../kit/put.ts'
 import { call, Fleet, type Process } from './processes.ts'

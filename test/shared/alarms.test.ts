@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
-import { ALARM_CHARS_MAX, Alarms, ALARMS_MAX } from '../../shared/alarms.ts'
-import { SILENT } from '../../shared/logger.ts'
-import { alarmsSchema } from '../../shared/protocols/watch-protocol.ts'
+import { ALARM_CHARS_MAX, Alarms, ALARMS_MAX } from '#shared/alarms.ts'
+import { SILENT } from '#shared/logger.ts'
+import { alarmsSchema } from '#shared/protocols/watch-protocol.ts'
 
 test('a lasting fault is logged when it begins and when it ends, and shows its latest reason', () => {
   const logged: string[] = []

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { BoundedMap } from '../../shared/bounded-map.ts'
+import { BoundedMap } from '#shared/bounded-map.ts'
 
 test('a full map evicts the entry that was set first, even if it was read since', () => {
   const map = new BoundedMap<string, number>(3)

@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto'
 import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { ConfigHash } from '../../shared/config-hash.ts'
+import { ConfigHash } from '#shared/config-hash.ts'
 
 const ZERO = '0'.repeat(64)
 

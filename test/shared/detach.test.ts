@@ -1,15 +1,15 @@
 // Goal: what is kept for long does not keep a larger string or buffer in memory. Method: keep many small parts of large values, and
 // measure what a collection leaves.
 import { expect, test } from 'vitest'
-import { encodeChange } from '../../control-plane/api/watch/recent-changes.ts'
-import { makeEntry } from '../../control-plane/raft/entry.ts'
-import { RetainedLog } from '../../control-plane/storage/log/retained-log.ts'
-import { linesOf } from '../../gateway/config/last-good/last-good-format.ts'
-import { BoundedMap } from '../../shared/bounded-map.ts'
-import { DecisionCache } from '../../shared/decision-cache.ts'
-import { detachBytes, detachText } from '../../shared/detach.ts'
-import { collectGarbage } from '../../shared/process/settle-heap.ts'
-import { nameOfText } from '../../gateway/base/definition-text.ts'
+import { encodeChange } from '#control-plane/api/watch/recent-changes.ts'
+import { makeEntry } from '#control-plane/raft/entry.ts'
+import { RetainedLog } from '#control-plane/storage/log/retained-log.ts'
+import { linesOf } from '#gateway/config/last-good/last-good-format.ts'
+import { BoundedMap } from '#shared/bounded-map.ts'
+import { DecisionCache } from '#shared/decision-cache.ts'
+import { detachBytes, detachText } from '#shared/detach.ts'
+import { collectGarbage } from '#shared/process/settle-heap.ts'
+import { nameOfText } from '#gateway/base/definition-text.ts'
 
 const KEPT = 500
 const PARENT_BYTES = 30_000

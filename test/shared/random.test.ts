@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { Random } from '../../shared/random.ts'
+import { Random } from '#shared/random.ts'
 
 function take(random: Random, count: number): number[] {
   return Array.from({ length: count }, () => random.next())

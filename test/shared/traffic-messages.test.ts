@@ -2,15 +2,15 @@ import { execFileSync } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, expectTypeOf, test } from 'vitest'
-import { ACCESS_ERRORS, TRAFFIC_ERRORS } from '../../shared/traffic-errors.ts'
-import { apiErrorsSchema } from '../../shared/definitions/api-errors.ts'
+import { ACCESS_ERRORS, TRAFFIC_ERRORS } from '#shared/traffic-errors.ts'
+import { apiErrorsSchema } from '#shared/definitions/api-errors.ts'
 import {
   errorMessage,
   TRAFFIC_MESSAGES,
   type ErrorMessage,
   type MessageName,
   type MessageValues,
-} from '../../shared/traffic-messages.ts'
+} from '#shared/traffic-messages.ts'
 
 const ROOT = join(import.meta.dirname, '../..')
 

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
-import { VERSION } from '../../shared/version.ts'
+import { VERSION } from '#shared/version.ts'
 
 const ROOT = join(import.meta.dirname, '../..')
 

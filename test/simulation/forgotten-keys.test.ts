@@ -2,7 +2,7 @@
 // Method: a cluster that remembers few keys, and one client. After each write a node may fail. The client keeps a list
 // of its writes; the oracle compares the nodes.
 import { expect, test } from 'vitest'
-import { Random } from '../../shared/random.ts'
+import { Random } from '#shared/random.ts'
 import { calmWorld, isolate, putMany, putRequest, send, until } from './directed.ts'
 import type { Machine } from './machine.ts'
 import type { ApiRequest } from './node-api.ts'

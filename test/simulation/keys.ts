@@ -1,7 +1,7 @@
 import { hash } from 'node:crypto'
-import type { Operation } from '../../control-plane/ports.ts'
-import type { Definition, Kind } from '../../shared/definitions/kinds.ts'
-import { parseDefinition } from '../../shared/definitions/parse.ts'
+import type { Operation } from '#control-plane/ports.ts'
+import type { Definition, Kind } from '#shared/definitions/kinds.ts'
+import { parseDefinition } from '#shared/definitions/parse.ts'
 import { placementOf } from '../checkers/group-view.ts'
 
 // The definitions that clients of a simulation write for a key. Every second one is a Consumer: Consumers are packed,

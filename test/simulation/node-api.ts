@@ -1,22 +1,22 @@
-import type { ResponseContent } from '../../control-plane/api/response.ts'
-import { carryOutWrite, manyWritten } from '../../control-plane/api/write.ts'
-import { DEFAULT_BOUNDS, type ApiBounds } from '../../control-plane/api/bounds.ts'
+import type { ResponseContent } from '#control-plane/api/response.ts'
+import { carryOutWrite, manyWritten } from '#control-plane/api/write.ts'
+import { DEFAULT_BOUNDS, type ApiBounds } from '#control-plane/api/bounds.ts'
 import {
   FORWARDED_HEADER,
   Forwarder,
   type ForwardedRequest,
   type ForwardPort,
-} from '../../control-plane/api/cluster/forward.ts'
-import { Authenticator, OPEN_ACCESS } from '../../control-plane/api/authenticator.ts'
-import { problemOf } from '../../control-plane/api/problem.ts'
-import { readPoint, watchStart } from '../../control-plane/api/definitions/reads.ts'
-import { WatchHub } from '../../control-plane/api/watch/watch-hub.ts'
-import type { WatchSink } from '../../control-plane/api/watch/watcher.ts'
-import { nextTurn } from '../../control-plane/clock.ts'
-import type { ControlPlane, Operation } from '../../control-plane/ports.ts'
-import { assert, unreachable } from '../../shared/assert.ts'
-import type { Kind } from '../../shared/definitions/kinds.ts'
-import type { Logger } from '../../shared/logger.ts'
+} from '#control-plane/api/cluster/forward.ts'
+import { Authenticator, OPEN_ACCESS } from '#control-plane/api/authenticator.ts'
+import { problemOf } from '#control-plane/api/problem.ts'
+import { readPoint, watchStart } from '#control-plane/api/definitions/reads.ts'
+import { WatchHub } from '#control-plane/api/watch/watch-hub.ts'
+import type { WatchSink } from '#control-plane/api/watch/watcher.ts'
+import { nextTurn } from '#control-plane/clock.ts'
+import type { ControlPlane, Operation } from '#control-plane/ports.ts'
+import { assert, unreachable } from '#shared/assert.ts'
+import type { Kind } from '#shared/definitions/kinds.ts'
+import type { Logger } from '#shared/logger.ts'
 import type { Life } from './life.ts'
 
 /** The requests of clients to a node, as they are sent. */

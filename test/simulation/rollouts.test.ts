@@ -1,12 +1,12 @@
 // Goal: a rollout ends exactly once, with the right outcome, whatever happens to its leader. Method: the real controller on every
 // node of a simulated cluster, with modelled gateways.
 import { expect, test } from 'vitest'
-import { RolloutController } from '../../control-plane/fleet/rollouts/controller.ts'
-import type { GatewayStatus } from '../../control-plane/ports.ts'
-import { parseDefinition } from '../../shared/definitions/parse.ts'
-import { SILENT } from '../../shared/logger.ts'
-import { GroupIndex } from '../../shared/routing/groups/group-index.ts'
-import { Random } from '../../shared/random.ts'
+import { RolloutController } from '#control-plane/fleet/rollouts/controller.ts'
+import type { GatewayStatus } from '#control-plane/ports.ts'
+import { parseDefinition } from '#shared/definitions/parse.ts'
+import { SILENT } from '#shared/logger.ts'
+import { GroupIndex } from '#shared/routing/groups/group-index.ts'
+import { Random } from '#shared/random.ts'
 import { BAD_CHANGES, ModelGateway, oneOf, STEADY } from '../checkers/traffic-model.ts'
 import { calmWorld, isolate, leaderOf, outcome, put, until } from './directed.ts'
 import type { World } from './world.ts'

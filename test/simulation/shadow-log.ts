@@ -1,8 +1,8 @@
 import { crc32 } from 'node:zlib'
-import type { ConfState, EntryId, HardState } from '../../control-plane/raft/messages.ts'
-import type { Write } from '../../control-plane/storage/disk.ts'
-import { decodeRecord, type RecordLocation } from '../../control-plane/storage/log/log-record.ts'
-import type { LogStart } from '../../control-plane/storage/log/log-store.ts'
+import type { ConfState, EntryId, HardState } from '#control-plane/raft/messages.ts'
+import type { Write } from '#control-plane/storage/disk.ts'
+import { decodeRecord, type RecordLocation } from '#control-plane/storage/log/log-record.ts'
+import type { LogStart } from '#control-plane/storage/log/log-store.ts'
 import type { Machine } from './machine.ts'
 
 /** One entry as it was written to a disk. */

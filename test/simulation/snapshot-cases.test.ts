@@ -1,6 +1,6 @@
 // Snapshots in transit: complete nodes with short logs, and one node that is too far behind.
 import { expect, test } from 'vitest'
-import { STORE_REST_MS } from '../../control-plane/node/housekeeping.ts'
+import { STORE_REST_MS } from '#control-plane/node/housekeeping.ts'
 import {
   calmWorld,
   followerOf,

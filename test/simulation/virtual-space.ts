@@ -1,4 +1,4 @@
-import type { FreeSpace, SpaceLevel } from '../../control-plane/ports.ts'
+import type { FreeSpace, SpaceLevel } from '#control-plane/ports.ts'
 
 /** The free disk space that a machine sees. The weather changes it. */
 export class VirtualSpace implements FreeSpace {

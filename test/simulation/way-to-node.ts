@@ -1,4 +1,4 @@
-import type { ResponseContent } from '../../control-plane/api/response.ts'
+import type { ResponseContent } from '#control-plane/api/response.ts'
 import type { Life } from './life.ts'
 import type { Machine } from './machine.ts'
 import type { Network } from './network.ts'

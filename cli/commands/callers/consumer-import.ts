@@ -1,21 +1,16 @@
-import * as extensions from '../../../extensions/list.ts'
+import { SERVICES } from '../../extensions.ts'
 import { withClient } from '../../client-options.ts'
 import type { ControlClient } from '../../client.ts'
-import { defineCommand, type Terminal } from '../../../shared/command/command.ts'
+import { defineCommand, type Terminal } from '#shared/command/command.ts'
 import { readInputs } from '../../documents/read-inputs.ts'
-import { EXIT, type ExitCode } from '../../../shared/command/exit-codes.ts'
-import { InvalidInput, UsageError } from '../../../shared/command/failures.ts'
+import { EXIT, type ExitCode } from '#shared/command/exit-codes.ts'
+import { InvalidInput, UsageError } from '#shared/command/failures.ts'
 import { importBar } from '../../consumers/import/bar.ts'
 import { planImport } from '../../consumers/import/import.ts'
 import { KeyFile } from '../../consumers/import/key-file.ts'
-import {
-  readRows,
-  type Row,
-  type RowConverter,
-  type RowIssue,
-} from '../../consumers/import/rows.ts'
+import { readRows, type Row, type RowIssue } from '../../consumers/import/rows.ts'
 import { sendRows } from '../../consumers/import/send.ts'
-import { counted, printJson } from '../../../shared/command/output.ts'
+import { counted, printJson } from '#shared/command/output.ts'
 import { reportRollout, WRITE_OPTIONS, type WaitArguments } from '../../rollout.ts'
 
 /** Rows of one Consumer import. @limit Command line */
@@ -25,15 +20,7 @@ const SAID_MAX = 1_000
 /** Line numbers printed for each ignored field. */
 const LINES_SAID_MAX = 5
 
-type Format = { readonly describe: string; readonly load: () => Promise<RowConverter> }
-
-const EXTENSIONS: readonly {
-  readonly name: string
-  readonly consumerFormats?: Readonly<Record<string, Format>>
-}[] = Object.values(extensions)
-const FORMATS = new Map(
-  EXTENSIONS.flatMap(({ consumerFormats = {} }) => Object.entries(consumerFormats)),
-)
+const FORMATS = new Map(SERVICES.findAll('consumerFormat').map((format) => [format.name, format]))
 const FORMAT_NOTES = [...FORMATS].map(([name, { describe }]) => `${name}: ${describe}`)
 
 /** `raftway consumer import`. */

@@ -1,7 +1,7 @@
-import { CONSUMERS } from '../../../shared/api/consumers.ts'
-import type { ConsumerSpec } from '../../../shared/definitions/consumers/consumer.ts'
+import { CONSUMERS } from '#shared/api/consumers.ts'
+import type { ConsumerSpec } from '#shared/definitions/consumers/consumer.ts'
 import { CONTROL_OPTION, withClient } from '../../client-options.ts'
-import { defineCommand, type Command } from '../../../shared/command/command.ts'
+import { defineCommand, type Command } from '#shared/command/command.ts'
 import { consumerSpec, createDefinition, editConsumer, readConsumer } from '../../consumers/edit.ts'
 import {
   GROUPS_OPTION,
@@ -10,13 +10,13 @@ import {
   readPairs,
   tellSecret,
 } from '../../consumers/options.ts'
-import { EXIT } from '../../../shared/command/exit-codes.ts'
-import { printJson, printYaml } from '../../../shared/command/output.ts'
+import { EXIT } from '#shared/command/exit-codes.ts'
+import { printJson, printYaml } from '#shared/command/output.ts'
 import { definitionTable } from '../../render/definition-table.ts'
 import { reportRollout, writeAndWait, WRITE_OPTIONS, reportWrite } from '../../rollout.ts'
 import { deleteByName, listAll, SHOW_OPTIONS } from '../definitions.ts'
 import { IMPORT } from './consumer-import.ts'
-import { keyUsesOf } from '../../extension-hooks.ts'
+import { findKeyUses } from '../../consumers/key-uses.ts'
 import { keyTable } from './key.ts'
 
 const NAME = { name: { describe: 'the consumer', required: true } } as const
@@ -89,7 +89,7 @@ const GET = defineCommand({
       terminal.out(definitionTable('Consumer', [found]))
       const keys = consumerSpec(found).credentials?.keys ?? []
       if (keys.length === 0) return EXIT.ok
-      const uses = await withClient(args, terminal, (client) => keyUsesOf(client, args.name))
+      const uses = await withClient(args, terminal, (client) => findKeyUses(client, args.name))
       terminal.out(`\n${keyTable(keys, Date.now(), uses)}`)
     }
     return EXIT.ok

@@ -1,7 +1,7 @@
-import { CONSUMERS } from '../../../shared/api/consumers.ts'
-import { defineCommand } from '../../../shared/command/command.ts'
+import { CONSUMERS } from '#shared/api/consumers.ts'
+import { defineCommand } from '#shared/command/command.ts'
 import { tellSecret } from '../../consumers/options.ts'
-import { printJson } from '../../../shared/command/output.ts'
+import { printJson } from '#shared/command/output.ts'
 import { reportRollout, writeOnce, WRITE_OPTIONS, reportWrite } from '../../rollout.ts'
 
 const CONSUMER = { consumer: { describe: 'the consumer that signs', required: true } } as const

@@ -1,11 +1,11 @@
-import { type ApiKey, CONSUMERS } from '../../../shared/api/consumers.ts'
+import { type ApiKey, CONSUMERS } from '#shared/api/consumers.ts'
 import { CONTROL_OPTION, withClient } from '../../client-options.ts'
-import { defineCommand } from '../../../shared/command/command.ts'
+import { defineCommand } from '#shared/command/command.ts'
 import { keyState, keyText } from '../../consumers/keys.ts'
 import { readEnd, readSeconds, tellSecret } from '../../consumers/options.ts'
-import { keyUsesOf } from '../../extension-hooks.ts'
-import { EXIT } from '../../../shared/command/exit-codes.ts'
-import { printJson, OUTPUT_OPTION } from '../../../shared/command/output.ts'
+import { findKeyUses } from '../../consumers/key-uses.ts'
+import { EXIT } from '#shared/command/exit-codes.ts'
+import { printJson, OUTPUT_OPTION } from '#shared/command/output.ts'
 import { renderTable } from '../../render/table.ts'
 import { reportRollout, writeOnce, WRITE_OPTIONS, reportWrite } from '../../rollout.ts'
 
@@ -114,7 +114,7 @@ const LIST = defineCommand({
       async (client) =>
         [
           await client.call(CONSUMERS.listKeys, { params: { name: args.consumer } }),
-          await keyUsesOf(client, args.consumer),
+          await findKeyUses(client, args.consumer),
         ] as const,
     )
     const items = found.items.map((key) => ({

@@ -1,8 +1,8 @@
-import { PASSWORD_CHARS_MAX, CONSUMERS } from '../../../shared/api/consumers.ts'
-import { defineCommand, type Terminal } from '../../../shared/command/command.ts'
+import { PASSWORD_CHARS_MAX, CONSUMERS } from '#shared/api/consumers.ts'
+import { defineCommand, type Terminal } from '#shared/command/command.ts'
 import { tellSecret } from '../../consumers/options.ts'
-import { UsageError } from '../../../shared/command/failures.ts'
-import { printJson } from '../../../shared/command/output.ts'
+import { UsageError } from '#shared/command/failures.ts'
+import { printJson } from '#shared/command/output.ts'
 import { reportRollout, writeOnce, WRITE_OPTIONS, reportWrite } from '../../rollout.ts'
 
 const CONSUMER = { consumer: { describe: 'whose password', required: true } } as const

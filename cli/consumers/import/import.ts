@@ -1,13 +1,13 @@
 import { randomBytes } from 'node:crypto'
-import type { DefinitionResponse } from '../../../shared/api/common.ts'
-import { definitionContracts } from '../../../shared/api/definitions.ts'
-import { hashApiKey } from '../../../shared/definitions/consumers/api-key.ts'
+import type { DefinitionResponse } from '#shared/api/common.ts'
+import { definitionContracts } from '#shared/api/definitions.ts'
+import { hashApiKey } from '#shared/definitions/consumers/api-key.ts'
 import type { ControlClient } from '../../client.ts'
 import { consumerSpec } from '../edit.ts'
 import type { KeyFile, MadeKey } from './key-file.ts'
 import { mergeRow, type Merged } from './merge.ts'
 import type { Row, RowKey } from './rows.ts'
-import { WATCH_LINE_BYTES_MAX } from '../../../shared/limits.ts'
+import { WATCH_LINE_BYTES_MAX } from '#shared/limits.ts'
 import { splitLines } from '../../render/split-lines.ts'
 
 const KEY_BYTES = 32

@@ -1,6 +1,6 @@
-import type { DefinitionResponse } from '../../../shared/api/common.ts'
-import { canonicalJson } from '../../../shared/text/canonical-json.ts'
-import type { ConsumerSpec } from '../../../shared/definitions/consumers/consumer.ts'
+import type { DefinitionResponse } from '#shared/api/common.ts'
+import { canonicalJson } from '#shared/text/canonical-json.ts'
+import type { ConsumerSpec } from '#shared/definitions/consumers/consumer.ts'
 import { consumerSpec } from '../edit.ts'
 import type { Row } from './rows.ts'
 

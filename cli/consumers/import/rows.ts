@@ -1,12 +1,12 @@
-import { hashApiKey } from '../../../shared/definitions/consumers/api-key.ts'
-import { nameSchema } from '../../../shared/definitions/common.ts'
-import type { ConsumerSpec } from '../../../shared/definitions/consumers/consumer.ts'
-import { parseDefinition } from '../../../shared/definitions/parse.ts'
-import { unknownField } from '../../../shared/text/suggest.ts'
-import type { Issue } from '../../../shared/errors.ts'
-import { API_KEY_CHARS_MAX } from '../../../shared/limits.ts'
+import { hashApiKey } from '#shared/definitions/consumers/api-key.ts'
+import { nameSchema } from '#shared/definitions/common.ts'
+import type { ConsumerSpec } from '#shared/definitions/consumers/consumer.ts'
+import { parseDefinition } from '#shared/definitions/parse.ts'
+import { unknownField } from '#shared/text/suggest.ts'
+import type { Issue } from '#shared/errors.ts'
+import { API_KEY_CHARS_MAX } from '#shared/limits.ts'
 import { csvRecords } from './csv.ts'
-import { isObject, tryParseJson } from '../../../shared/text/json.ts'
+import { isObject, tryParseJson } from '#shared/text/json.ts'
 
 /** Converts a JSON line in another gateway's format to the members of a row. */
 export type RowConverter = (
@@ -275,4 +275,15 @@ function together(members: Given['members'], prefix: string, whole: unknown): un
 
 function optional(member: string, value: unknown): Readonly<Record<string, unknown>> {
   return value === undefined ? {} : { [member]: value }
+}
+
+declare module '#shared/extension.ts' {
+  interface Services {
+    /** In commands: a format of `raftway consumer import`. */
+    consumerFormat: {
+      readonly name: string
+      readonly describe: string
+      load(): Promise<RowConverter>
+    }
+  }
 }

@@ -1,6 +1,6 @@
 import type { ComponentChildren } from 'preact'
 import { useState } from 'preact/hooks'
-import { membersOf, type JsonObject } from '../../../shared/text/json.ts'
+import { membersOf, type JsonObject } from '#shared/text/json.ts'
 import { FormProvider, useForm } from '../form/form-context.ts'
 import { AddDialog } from '../form/value-input.tsx'
 import { withCode } from '../form/with-code.tsx'

@@ -1,7 +1,7 @@
 import { Plus, X } from 'lucide-preact'
 import type { ComponentChildren } from 'preact'
 import { useState } from 'preact/hooks'
-import { isObject } from '../../../shared/text/json.ts'
+import { isObject } from '#shared/text/json.ts'
 import { Field, type InputAttributes } from '../../components/field.tsx'
 import { useForm } from '../form/form-context.ts'
 import { Lines } from '../form/list-form.tsx'

@@ -1,6 +1,6 @@
 import { useState } from 'preact/hooks'
-import { canonicalJson } from '../../../shared/text/canonical-json.ts'
-import { isObject, membersOf } from '../../../shared/text/json.ts'
+import { canonicalJson } from '#shared/text/canonical-json.ts'
+import { isObject, membersOf } from '#shared/text/json.ts'
 import { useForm } from '../form/form-context.ts'
 import { OtherIssues, type Control, type ControlProps } from './compact-form.tsx'
 import { AddButton, RemoveButton } from './controls.tsx'

@@ -1,4 +1,4 @@
-import { membersOf } from '../../../shared/text/json.ts'
+import { membersOf } from '#shared/text/json.ts'
 import type { Control } from './compact-form.tsx'
 import { choice, control, number, rows, text } from './controls.tsx'
 import { windowText } from '../../components/durations.ts'

@@ -1,5 +1,5 @@
 import { useEffect, useRef, useState } from 'preact/hooks'
-import { isObject, membersOf } from '../../../shared/text/json.ts'
+import { isObject, membersOf } from '#shared/text/json.ts'
 import { useDefinitions } from '../../shell/definitions.ts'
 import { useForm } from '../form/form-context.ts'
 import { withCode } from '../form/with-code.tsx'

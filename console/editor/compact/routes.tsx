@@ -1,6 +1,6 @@
 import { ChevronRight } from 'lucide-preact'
 import { useState } from 'preact/hooks'
-import { isObject, membersOf } from '../../../shared/text/json.ts'
+import { isObject, membersOf } from '#shared/text/json.ts'
 import { hasIssueWithin, useForm } from '../form/form-context.ts'
 import { valueAt } from '../schema/schema.ts'
 import { CompactForm, OtherIssues, type Control, type ControlProps } from './compact-form.tsx'

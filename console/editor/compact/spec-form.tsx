@@ -1,4 +1,4 @@
-import type { Kind } from '../../../shared/definitions/kinds.ts'
+import type { Kind } from '#shared/definitions/kinds.ts'
 import { useForm } from '../form/form-context.ts'
 import { CompactForm, type Control, type ControlProps } from './compact-form.tsx'
 import { lines, text } from './controls.tsx'

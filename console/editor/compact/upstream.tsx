@@ -1,5 +1,5 @@
 import { useRef } from 'preact/hooks'
-import { isObject } from '../../../shared/text/json.ts'
+import { isObject } from '#shared/text/json.ts'
 import { SelectField } from '../../components/field.tsx'
 import { useForm } from '../form/form-context.ts'
 import { TextInput } from '../form/inputs.tsx'

@@ -1,4 +1,4 @@
-import { membersOf } from '../../../shared/text/json.ts'
+import { membersOf } from '#shared/text/json.ts'
 import { durationText } from '../../components/durations.ts'
 import { limitText } from '../../consumers/limit-text.ts'
 

@@ -4,7 +4,7 @@ import { hasSpecForm, SpecForm, type Section } from '../compact/spec-form.tsx'
 import { useForm } from './form-context.ts'
 import { ValueField } from './value-field.tsx'
 import { ValueInput } from './value-input.tsx'
-import { membersOf } from '../../../shared/text/json.ts'
+import { membersOf } from '#shared/text/json.ts'
 
 export type DefinitionFormProps = {
   /** Schema of a whole definition. */

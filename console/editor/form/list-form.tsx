@@ -3,7 +3,7 @@ import { formsOf, type Path, type Schema, type Schemas } from '../schema/schema.
 import { firstValue, shapeOf } from '../schema/shape.ts'
 import { hasIssueWithin, useForm } from './form-context.ts'
 import type { InputProps } from './inputs.tsx'
-import { isObject } from '../../../shared/text/json.ts'
+import { isObject } from '#shared/text/json.ts'
 
 export type ListFormProps = InputProps & { readonly element: Schema }
 

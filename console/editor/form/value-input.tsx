@@ -1,5 +1,5 @@
 import { useState } from 'preact/hooks'
-import { unreachable } from '../../../shared/assert.ts'
+import { unreachable } from '#shared/assert.ts'
 import { firstValue, shapeOf, type FormField } from '../schema/shape.ts'
 import { formsOf, type Path, type Schema } from '../schema/schema.ts'
 import { Dialog } from '../../components/dialog.tsx'
@@ -15,7 +15,7 @@ import {
 import { ListForm } from './list-form.tsx'
 import { useForm } from './form-context.ts'
 import { withCode } from './with-code.tsx'
-import { membersOf } from '../../../shared/text/json.ts'
+import { membersOf } from '#shared/text/json.ts'
 
 /** The input for a value, by its shape. */
 export function ValueInput(props: InputProps) {

@@ -1,4 +1,4 @@
-import type { WrittenMany } from '../../../shared/api/common.ts'
+import type { WrittenMany } from '#shared/api/common.ts'
 import { Notice } from '../../components/notice.tsx'
 
 /** Reports which gateways serve a write, and why others do not. */

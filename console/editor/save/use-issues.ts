@@ -1,8 +1,8 @@
 import { useEffect, useState } from 'preact/hooks'
-import { canonicalJson } from '../../../shared/text/canonical-json.ts'
+import { canonicalJson } from '#shared/text/canonical-json.ts'
 import { ApiError, type Issue } from '../../shell/api.ts'
 import { identityIssues, issuesOf, tryWrite } from './write.ts'
-import type { Kind } from '../../../shared/definitions/kinds.ts'
+import type { Kind } from '#shared/definitions/kinds.ts'
 
 /** A pause in typing after which the node checks the definition, in milliseconds. */
 const PAUSE_MS = 350

@@ -1,9 +1,9 @@
-import type { WrittenMany } from '../../../shared/api/common.ts'
-import type { Kind } from '../../../shared/definitions/kinds.ts'
-import type { Comparable } from '../../../shared/text/comparable.ts'
+import type { WrittenMany } from '#shared/api/common.ts'
+import type { Kind } from '#shared/definitions/kinds.ts'
+import type { Comparable } from '#shared/text/comparable.ts'
 import { call, type ApiError, type Issue } from '../../shell/api.ts'
 import { announce } from '../../shell/live.ts'
-import { isObject, membersOf } from '../../../shared/text/json.ts'
+import { isObject, membersOf } from '#shared/text/json.ts'
 
 /** A definition as the node has it. */
 export type Stored = Comparable & { readonly revision: number }

@@ -1,5 +1,5 @@
-import { userPart, type Comparable } from '../../../shared/text/comparable.ts'
-import { isObject } from '../../../shared/text/json.ts'
+import { userPart, type Comparable } from '#shared/text/comparable.ts'
+import { isObject } from '#shared/text/json.ts'
 import type { Edit } from '../text/edit-text.ts'
 import {
   formFor,

@@ -1,4 +1,4 @@
-import type { Kind } from '../../../shared/definitions/kinds.ts'
+import type { Kind } from '#shared/definitions/kinds.ts'
 import type { Path, Schema } from './schema.ts'
 
 /** Fields whose text is the name of another definition. */

@@ -1,4 +1,4 @@
-import { isObject, type JsonObject } from '../../../shared/text/json.ts'
+import { isObject, type JsonObject } from '#shared/text/json.ts'
 
 /** The parts of JSON Schema that definitions use. */
 export type Schema = {

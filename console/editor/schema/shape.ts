@@ -1,4 +1,4 @@
-import { unreachable } from '../../../shared/assert.ts'
+import { unreachable } from '#shared/assert.ts'
 import { formFor, formsOf, type Schema, type Schemas } from './schema.ts'
 
 /** How a form shows a value. */

@@ -1,5 +1,5 @@
 import { parseDocument, type Document } from 'yaml'
-import { yamlFaults } from '../../../shared/text/yaml-message.ts'
+import { yamlFaults } from '#shared/text/yaml-message.ts'
 
 /** A definition as text, while someone edits it. */
 export type Draft = {

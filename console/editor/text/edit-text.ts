@@ -9,10 +9,10 @@ import {
   type Document,
   type Node,
 } from 'yaml'
-import { canonicalJson } from '../../../shared/text/canonical-json.ts'
+import { canonicalJson } from '#shared/text/canonical-json.ts'
 import type { Path } from '../schema/schema.ts'
-import { isObject } from '../../../shared/text/json.ts'
-import { diffLines, type DiffLine } from '../../../shared/text/line-diff.ts'
+import { isObject } from '#shared/text/json.ts'
+import { diffLines, type DiffLine } from '#shared/text/line-diff.ts'
 import { parseText } from './draft.ts'
 
 /** As `definitionYaml` writes, so that an edit changes no other line of a stored definition. */

@@ -1,5 +1,5 @@
-import type { Issue } from '../../../shared/errors.ts'
-import { locate } from '../../../shared/text/yaml-positions.ts'
+import type { Issue } from '#shared/errors.ts'
+import { locate } from '#shared/text/yaml-positions.ts'
 import { parseText, type TextFault } from './draft.ts'
 
 /** Locates issues in the text. */

@@ -1,5 +1,5 @@
 import { isPair, isScalar, isSeq, visit, type Node, type Pair } from 'yaml'
-import type { Kind } from '../../../shared/definitions/kinds.ts'
+import type { Kind } from '#shared/definitions/kinds.ts'
 import {
   formsAt,
   formsOf,
@@ -11,7 +11,7 @@ import {
 import { referenceAt } from '../schema/references.ts'
 import { shapeOf } from '../schema/shape.ts'
 import { parseText } from './draft.ts'
-import { isObject } from '../../../shared/text/json.ts'
+import { isObject } from '#shared/text/json.ts'
 
 /** Something that can be typed at a place. */
 type Suggestion = {

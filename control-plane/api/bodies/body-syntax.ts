@@ -1,11 +1,11 @@
 import { isUtf8 } from 'node:buffer'
 import { once } from 'node:events'
 import { Worker } from 'node:worker_threads'
-import { RaftwayError, type Issue } from '../../../shared/errors.ts'
-import { runInSlices } from '../../../shared/process/slices.ts'
-import { BadJson, parseJsonInSteps } from '../../../shared/text/json-in-steps.ts'
-import { foreignDocumentsIn, withPart } from '../../../shared/openapi/foreign-documents.ts'
-import { entryFile } from '../../../shared/process/entry-file.ts'
+import { RaftwayError, type Issue } from '#shared/errors.ts'
+import { runInSlices } from '#shared/process/slices.ts'
+import { BadJson, parseJsonInSteps } from '#shared/text/json-in-steps.ts'
+import { foreignDocumentsIn, withPart } from '#shared/openapi/foreign-documents.ts'
+import { entryFile } from '#shared/process/entry-file.ts'
 import type { FromYamlThread, ToYamlThread } from './yaml-thread.ts'
 
 /** Few bodies contain OpenAPI documents or schemas, and only those are searched. */

@@ -1,13 +1,13 @@
 import type { IncomingMessage } from 'node:http'
-import { backoffMs } from '../../../shared/backoff.ts'
-import { describeError, ERROR_CODES, isRaftwayError, RaftwayError } from '../../../shared/errors.ts'
-import type { Logger } from '../../../shared/logger.ts'
+import { backoffMs } from '#shared/backoff.ts'
+import { describeError, ERROR_CODES, isRaftwayError, RaftwayError } from '#shared/errors.ts'
+import type { Logger } from '#shared/logger.ts'
 import { sleep, type Clock } from '../../clock.ts'
 import { CALLER_HEADER, encodeCaller, type Caller } from '../../access/caller.ts'
 import type { ControlPlane, NodeAddress, NodeId } from '../../ports.ts'
 import type { ResponseContent } from '../response.ts'
 import type { Metrics } from '../metrics.ts'
-import { membersOf, tryParseJson } from '../../../shared/text/json.ts'
+import { membersOf, tryParseJson } from '#shared/text/json.ts'
 
 /** How often a refused call checks whether there is a new leader. */
 const FORWARD_LOOK_MS = 2

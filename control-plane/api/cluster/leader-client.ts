@@ -1,6 +1,6 @@
 import { Agent, buildConnector } from 'undici'
-import { judgeCertificate, readCertificate } from '../../../shared/callers/certificate.ts'
-import { describeError, RaftwayError } from '../../../shared/errors.ts'
+import { judgeCertificate, readCertificate } from '#shared/callers/certificate.ts'
+import { describeError, RaftwayError } from '#shared/errors.ts'
 import { FORWARD_MS_MAX } from '../../limits.ts'
 import type { ResponseContent } from '../response.ts'
 import type { Clock } from '../../clock.ts'

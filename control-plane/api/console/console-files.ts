@@ -2,7 +2,7 @@ import { readFile } from 'node:fs/promises'
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { basename, extname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { ifExists } from '../../../shared/process/files.ts'
+import { ifExists } from '#shared/process/files.ts'
 import { isDocsPath, readDocsFile } from './docs-files.ts'
 
 const TYPES: Readonly<Record<string, string>> = {

@@ -1,6 +1,6 @@
 import { readFile } from 'node:fs/promises'
 import { extname } from 'node:path'
-import { ifExists } from '../../../shared/process/files.ts'
+import { ifExists } from '#shared/process/files.ts'
 
 /** The checkout or the package. The bundle is in its folder `dist/raftway`. */
 const ROOT = new URL(extname(import.meta.url) === '.ts' ? '../../../' : '../../', import.meta.url)

@@ -1,5 +1,5 @@
 import MarkdownIt from 'markdown-it'
-import { anchor, renderCodeTitle } from '../../../shared/text/markdown.ts'
+import { anchor, renderCodeTitle } from '#shared/text/markdown.ts'
 
 /** By default, markdown-it escapes HTML in the source. */
 const markdown = new MarkdownIt()

@@ -1,6 +1,6 @@
 import type { Request, Response } from 'express'
-import { NODE } from '../../../shared/api/cluster.ts'
-import { RaftwayError } from '../../../shared/errors.ts'
+import { NODE } from '#shared/api/cluster.ts'
+import { RaftwayError } from '#shared/errors.ts'
 import { type Call, rawCall } from '../calls.ts'
 import type { ApiContext } from '../context.ts'
 

@@ -1,14 +1,10 @@
 import type { AuthorizationServer, IDToken } from 'oauth4webapi'
 import { z } from 'zod'
-import {
-  clientAuthentication,
-  oauthClient,
-  type OAuthClient,
-} from '../../../shared/net/oauth-client.ts'
-import { describeError, RaftwayError } from '../../../shared/errors.ts'
-import { HOST_CHARS_MAX, SKEW_SECONDS_DEFAULT } from '../../../shared/limits.ts'
+import { clientAuthentication, oauthClient, type OAuthClient } from '#shared/net/oauth-client.ts'
+import { describeError, RaftwayError } from '#shared/errors.ts'
+import { HOST_CHARS_MAX, SKEW_SECONDS_DEFAULT } from '#shared/limits.ts'
 import type { OpenIdOptions } from '../../ports.ts'
-import { tryParseJson } from '../../../shared/text/json.ts'
+import { tryParseJson } from '#shared/text/json.ts'
 
 const PROVIDER_MS_MAX = 5_000
 const PROVIDER_BYTES_MAX = 1024 * 1024

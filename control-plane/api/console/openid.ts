@@ -1,6 +1,6 @@
 import type { Response } from 'express'
-import { NODE } from '../../../shared/api/cluster.ts'
-import { ERROR_CODES, isRaftwayError, RaftwayError } from '../../../shared/errors.ts'
+import { NODE } from '#shared/api/cluster.ts'
+import { ERROR_CODES, isRaftwayError, RaftwayError } from '#shared/errors.ts'
 import { type Call, type Incoming, rawCall } from '../calls.ts'
 import type { ApiContext } from '../context.ts'
 import { readLogin, writeLogin, type OpenIdClient } from './openid-client.ts'

@@ -1,9 +1,6 @@
 import type { Request, Response } from 'express'
-import { RaftwayError } from '../../../shared/errors.ts'
-import {
-  CONSOLE_COOKIE_PREFIX,
-  SESSION_KEY_HEADER,
-} from '../../../shared/protocols/console-session.ts'
+import { RaftwayError } from '#shared/errors.ts'
+import { CONSOLE_COOKIE_PREFIX, SESSION_KEY_HEADER } from '#shared/protocols/console-session.ts'
 import type { SignedSession } from '../../access/signed-session.ts'
 import type { Identity } from '../../ports.ts'
 import type { RequestHead } from '../exchange.ts'

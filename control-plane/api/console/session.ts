@@ -1,6 +1,6 @@
 import type { Request } from 'express'
-import { NODE, SHOWN_RIGHTS, type Session } from '../../../shared/api/cluster.ts'
-import { isRaftwayError } from '../../../shared/errors.ts'
+import { NODE, SHOWN_RIGHTS, type Session } from '#shared/api/cluster.ts'
+import { isRaftwayError } from '#shared/errors.ts'
 import type { Caller } from '../../access/caller.ts'
 import { missingRight } from '../../access/rights.ts'
 import { signOutWrite } from '../../access/signed-session.ts'

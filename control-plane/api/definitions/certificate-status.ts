@@ -3,12 +3,12 @@ import {
   CERTIFICATES,
   type CertificateStatus,
   type SecretStatus,
-} from '../../../shared/api/certificates.ts'
-import { coversHost, hostsOfCertificate } from '../../../shared/definitions/certificate-hosts.ts'
-import type { CertificateSpec } from '../../../shared/definitions/certificate.ts'
-import { managerOf } from '../../../shared/definitions/managed.ts'
-import { fingerprintOf, isSealed } from '../../../shared/definitions/secrets/secret-values.ts'
-import { sliced } from '../../../shared/process/slices.ts'
+} from '#shared/api/certificates.ts'
+import { coversHost, hostsOfCertificate } from '#shared/definitions/certificate-hosts.ts'
+import type { CertificateSpec } from '#shared/definitions/certificate.ts'
+import { managerOf } from '#shared/definitions/managed.ts'
+import { fingerprintOf, isSealed } from '#shared/definitions/secrets/secret-values.ts'
+import { sliced } from '#shared/process/slices.ts'
 import { rawCall, sendLong } from '../calls.ts'
 import { seenBy } from './shown.ts'
 

@@ -1,23 +1,23 @@
-import { type DefinitionContracts, definitionContracts } from '../../../shared/api/definitions.ts'
-import type { DefinitionResponse } from '../../../shared/api/common.ts'
-import { definitionKey } from '../../../shared/changes.ts'
+import { type DefinitionContracts, definitionContracts } from '#shared/api/definitions.ts'
+import type { DefinitionResponse } from '#shared/api/common.ts'
+import { definitionKey } from '#shared/changes.ts'
 import {
   KIND_NAMES,
   writerOf,
   type Definition,
   type DefinitionInput,
   type Kind,
-} from '../../../shared/definitions/kinds.ts'
-import { parseDefinitionInSteps } from '../../../shared/definitions/parse.ts'
+} from '#shared/definitions/kinds.ts'
+import { parseDefinitionInSteps } from '#shared/definitions/parse.ts'
 import { StoredDefinition } from '../../base/stored-definition.ts'
-import { RaftwayError } from '../../../shared/errors.ts'
+import { RaftwayError } from '#shared/errors.ts'
 import { sendResponse } from '../response.ts'
 import { type Call, type Incoming, rawCall, sendLong } from '../calls.ts'
 import type { ApiContext } from '../context.ts'
 import { type WritePlan, type Planner, runWrite } from '../write.ts'
 import { sealAll } from './sealing.ts'
 import { findShown, redactorFor, seenBy } from './shown.ts'
-import { runInSlices, sliced } from '../../../shared/process/slices.ts'
+import { runInSlices, sliced } from '#shared/process/slices.ts'
 import { invalidParameter } from '../input.ts'
 import type { OperationResult } from '../../ports.ts'
 

@@ -1,27 +1,27 @@
-import { CONFIG, type RouteExplanation } from '../../../shared/api/config.ts'
-import type { FieldsOf } from '../../../shared/api/contract.ts'
-import { fieldSeparator } from '../../../shared/text/cookies.ts'
-import type { Definition, Kind } from '../../../shared/definitions/kinds.ts'
-import { tableOfGroup } from '../../../shared/routing/groups/group-table.ts'
+import { CONFIG, type RouteExplanation } from '#shared/api/config.ts'
+import type { FieldsOf } from '#shared/api/contract.ts'
+import { fieldSeparator } from '#shared/text/cookies.ts'
+import type { Definition, Kind } from '#shared/definitions/kinds.ts'
+import { tableOfGroup } from '#shared/routing/groups/group-table.ts'
 import {
   adoptInSteps,
   EMPTY_TABLE,
   explainInSteps,
   type RoutingTable,
-} from '../../../shared/routing/table.ts'
+} from '#shared/routing/table.ts'
 import {
   explainStream,
   readStreamUrl,
   type StreamExplanation,
-} from '../../../shared/routing/match/explain-stream.ts'
-import type { Explanation, RequestView } from '../../../shared/routing/types.ts'
+} from '#shared/routing/match/explain-stream.ts'
+import type { Explanation, RequestView } from '#shared/routing/types.ts'
 import { localCall } from '../calls.ts'
 import type { ApiContext } from '../context.ts'
 import { seenBy, seenByName, type Sees } from './shown.ts'
-import { runInSlices } from '../../../shared/process/slices.ts'
+import { runInSlices } from '#shared/process/slices.ts'
 import { Issues } from '../input.ts'
-import { definitionKey } from '../../../shared/changes.ts'
-import { portOfUrl } from '../../../shared/routing/listeners.ts'
+import { definitionKey } from '#shared/changes.ts'
+import { portOfUrl } from '#shared/routing/listeners.ts'
 
 /** `GET /v1/explain`: the route that a request would match, or the Stream for a connection, and why the next candidates do not match. */
 export const EXPLAIN_CALL = localCall(CONFIG.explain, async ({ api, request, query }) => {

@@ -1,6 +1,6 @@
-import { definitionKey } from '../../../shared/changes.ts'
-import type { DefinitionInput } from '../../../shared/definitions/kinds.ts'
-import { managerOf, type ManagedFields } from '../../../shared/definitions/managed.ts'
+import { definitionKey } from '#shared/changes.ts'
+import type { DefinitionInput } from '#shared/definitions/kinds.ts'
+import { managerOf, type ManagedFields } from '#shared/definitions/managed.ts'
 import type { Caller } from '../../access/caller.ts'
 import type { WriteRequest } from '../../ports.ts'
 
@@ -42,4 +42,11 @@ export async function runWriteHooks(
     for (const [{ definition }, fields] of await hook(written, caller))
       managed.set(definitionKey(definition.kind, definition.name), fields)
   return managed
+}
+
+declare module '#shared/extension.ts' {
+  interface Services {
+    /** In nodes: runs on the leader before each write. */
+    writeHook: WriteHook
+  }
 }

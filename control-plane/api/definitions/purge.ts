@@ -1,15 +1,15 @@
-import { CONFIG } from '../../../shared/api/config.ts'
-import { definitionKey } from '../../../shared/changes.ts'
-import { PURGE_NAME, withPurge, type PurgeSelection } from '../../../shared/definitions/purge.ts'
-import { isInScope, labelsText } from '../../../shared/definitions/token-scope.ts'
-import { RaftwayError } from '../../../shared/errors.ts'
+import { CONFIG } from '#shared/api/config.ts'
+import { definitionKey } from '#shared/changes.ts'
+import { PURGE_NAME, withPurge, type PurgeSelection } from '#shared/definitions/purge.ts'
+import { isInScope, labelsText } from '#shared/definitions/token-scope.ts'
+import { RaftwayError } from '#shared/errors.ts'
 import { rawCall } from '../calls.ts'
 import type { ApiContext } from '../context.ts'
 import type { ApiRequest } from '../exchange.ts'
 import { type Planner, runWrite } from '../write.ts'
 import { findShown } from './shown.ts'
 import { parseBodyOf } from '../input.ts'
-import { groupsText } from '../../../shared/groups.ts'
+import { groupsText } from '#shared/groups.ts'
 
 /** `POST /v1/cache/purge`. A caller who may write an API may purge it. */
 export const PURGE_CALL = rawCall(CONFIG.purgeCache, (call) =>

@@ -1,15 +1,11 @@
-import { CONFIG } from '../../../shared/api/config.ts'
-import { definitionKey } from '../../../shared/changes.ts'
-import {
-  managedFieldsOf,
-  managerOf,
-  type ManagedFields,
-} from '../../../shared/definitions/managed.ts'
-import { RaftwayError, type Issue } from '../../../shared/errors.ts'
+import { CONFIG } from '#shared/api/config.ts'
+import { definitionKey } from '#shared/changes.ts'
+import { managedFieldsOf, managerOf, type ManagedFields } from '#shared/definitions/managed.ts'
+import { RaftwayError, type Issue } from '#shared/errors.ts'
 import { mayHoldSecrets, resealDefinition } from '../../access/seal-definition.ts'
 import { writeCall } from '../write.ts'
 import { placed, sealingFailed } from './sealing.ts'
-import { sliced } from '../../../shared/process/slices.ts'
+import { sliced } from '#shared/process/slices.ts'
 import type { Operation } from '../../ports.ts'
 
 /** `POST /v1/reseal`: encrypts all secrets with the newest key, in one revision. */

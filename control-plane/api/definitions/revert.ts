@@ -1,21 +1,16 @@
 import { isDeepStrictEqual } from 'node:util'
-import type { CONFIG } from '../../../shared/api/config.ts'
-import { definitionKey } from '../../../shared/changes.ts'
-import { withAccessOf } from '../../../shared/definitions/consumers/consumer-access.ts'
-import {
-  inputOf,
-  isAccessKind,
-  isLeftAlone,
-  type Definition,
-} from '../../../shared/definitions/kinds.ts'
-import { isRaftwayError, RaftwayError } from '../../../shared/errors.ts'
+import type { CONFIG } from '#shared/api/config.ts'
+import { definitionKey } from '#shared/changes.ts'
+import { withAccessOf } from '#shared/definitions/consumers/consumer-access.ts'
+import { inputOf, isAccessKind, isLeftAlone, type Definition } from '#shared/definitions/kinds.ts'
+import { isRaftwayError, RaftwayError } from '#shared/errors.ts'
 import { underRollout } from '../../base/running-rollout.ts'
 import type { HistoryChange, Operation } from '../../ports.ts'
 import type { ApiContext } from '../context.ts'
 import { manyWritten, type Planner } from '../write.ts'
 import { seenBy, type Sees } from './shown.ts'
-import { withoutManaged } from '../../../shared/definitions/managed.ts'
-import { hasManager } from '../../../shared/definitions/managed-by.ts'
+import { withoutManaged } from '#shared/definitions/managed.ts'
+import { hasManager } from '#shared/definitions/managed-by.ts'
 
 /** What the reverted revisions did to one definition. `revision` is the last of them that changed it. */
 type Reverted = HistoryChange & { readonly revision: number }

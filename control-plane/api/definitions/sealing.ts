@@ -1,7 +1,7 @@
-import type { DefinitionInput } from '../../../shared/definitions/kinds.ts'
-import { RaftwayError, type Issue } from '../../../shared/errors.ts'
-import { ISSUES_MAX } from '../../../shared/limits.ts'
-import { certificateWarnings, pairFault } from '../../../shared/definitions/certificate-checks.ts'
+import type { DefinitionInput } from '#shared/definitions/kinds.ts'
+import { RaftwayError, type Issue } from '#shared/errors.ts'
+import { ISSUES_MAX } from '#shared/limits.ts'
+import { certificateWarnings, pairFault } from '#shared/definitions/certificate-checks.ts'
 import {
   holdsRedacted,
   mayHoldSecrets,

@@ -1,14 +1,14 @@
 import { randomBytes } from 'node:crypto'
-import { CLUSTER } from '../../../shared/api/cluster.ts'
-import { fingerprintOf } from '../../../shared/callers/certificate.ts'
+import { CLUSTER } from '#shared/api/cluster.ts'
+import { fingerprintOf } from '#shared/callers/certificate.ts'
 import {
   formatToken,
   hashOfSecret,
   TOKEN_SECRET_BYTES,
   type TokenLetter,
-} from '../../../shared/callers/token-text.ts'
-import { parseDefinition } from '../../../shared/definitions/parse.ts'
-import { RaftwayError } from '../../../shared/errors.ts'
+} from '#shared/callers/token-text.ts'
+import { parseDefinition } from '#shared/definitions/parse.ts'
+import { RaftwayError } from '#shared/errors.ts'
 import { revocationSpecOf } from '../../access/verify-token.ts'
 import type { ApiContext } from '../context.ts'
 import { writeCall } from '../write.ts'

@@ -1,4 +1,4 @@
-import { methodAndPath } from '../../../shared/api/contract.ts'
+import { methodAndPath } from '#shared/api/contract.ts'
 import { type Call, runCall } from '../calls.ts'
 import type { ApiContext } from '../context.ts'
 import type { FastRequest } from './request.ts'

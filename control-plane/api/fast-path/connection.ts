@@ -1,6 +1,6 @@
 import type { Socket } from 'node:net'
 import { API_HEADERS_MS_MAX, RESPONSE_STALL_MS_MAX } from '../../limits.ts'
-import { takeTurn } from '../../../shared/process/turns.ts'
+import { takeTurn } from '#shared/process/turns.ts'
 import { readFastRequest, type FastRequest } from './request.ts'
 import { FastResponse } from './response.ts'
 

@@ -6,7 +6,7 @@ import { FastConnection } from './connection.ts'
 import type { FastRequest } from './request.ts'
 import type { FastResponse } from './response.ts'
 import type { UnauthenticatedConnections } from '../../base/unauthenticated-connections.ts'
-import { takeTurn } from '../../../shared/process/turns.ts'
+import { takeTurn } from '#shared/process/turns.ts'
 
 /** Pipelined requests of one connection. A client that sends more is disconnected. */
 const API_PIPELINE_MAX = 32

@@ -1,8 +1,8 @@
 import type { IncomingHttpHeaders } from 'node:http'
-import { headBounds } from '../../../shared/http1/head-bounds.ts'
-import { HeadReader } from '../../../shared/http1/head-reader.ts'
-import { RequestHead } from '../../../shared/http1/request-head.ts'
-import { HEAD_FIELDS_MAX } from '../../../shared/limits.ts'
+import { headBounds } from '#shared/http1/head-bounds.ts'
+import { HeadReader } from '#shared/http1/head-reader.ts'
+import { RequestHead } from '#shared/http1/request-head.ts'
+import { HEAD_FIELDS_MAX } from '#shared/limits.ts'
 
 /** Largest head and body on the fast path. Larger requests go through the web framework. */
 const API_FAST_HEAD_BYTES_MAX = 4 * 1024

@@ -1,5 +1,5 @@
 import { STATUS_CODES } from 'node:http'
-import { keepAliveLines } from '../../../shared/http1/serialise.ts'
+import { keepAliveLines } from '#shared/http1/serialise.ts'
 
 /**
  * A response that is sent as a whole. Implements the part of node:http's `ServerResponse` that the frequent calls use,

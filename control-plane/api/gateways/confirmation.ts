@@ -1,26 +1,19 @@
 import { randomUUID } from 'node:crypto'
-import {
-  CONFIRMATION,
-  type ConsumerRevocation,
-  type Difference,
-} from '../../../shared/api/confirmation.ts'
-import type { ResponseOf } from '../../../shared/api/contract.ts'
-import { definitionKey } from '../../../shared/changes.ts'
-import {
-  consumerSpecSchema,
-  type ConsumerSpec,
-} from '../../../shared/definitions/consumers/consumer.ts'
-import { kindOf, writerOf, type Definition } from '../../../shared/definitions/kinds.ts'
-import { openSecret } from '../../../shared/definitions/secrets/seal.ts'
-import { isSealed } from '../../../shared/definitions/secrets/secret-values.ts'
-import { RaftwayError } from '../../../shared/errors.ts'
-import { DEFAULT_GROUP, hasGroup } from '../../../shared/groups.ts'
-import { sliced } from '../../../shared/process/slices.ts'
+import { CONFIRMATION, type ConsumerRevocation, type Difference } from '#shared/api/confirmation.ts'
+import type { ResponseOf } from '#shared/api/contract.ts'
+import { definitionKey } from '#shared/changes.ts'
+import { consumerSpecSchema, type ConsumerSpec } from '#shared/definitions/consumers/consumer.ts'
+import { kindOf, writerOf, type Definition } from '#shared/definitions/kinds.ts'
+import { openSecret } from '#shared/definitions/secrets/seal.ts'
+import { isSealed } from '#shared/definitions/secrets/secret-values.ts'
+import { RaftwayError } from '#shared/errors.ts'
+import { DEFAULT_GROUP, hasGroup } from '#shared/groups.ts'
+import { sliced } from '#shared/process/slices.ts'
 import {
   COMPARISON_MS_MAX,
   type ComparisonReport,
   type ReportedDifference,
-} from '../../../shared/protocols/comparison-protocol.ts'
+} from '#shared/protocols/comparison-protocol.ts'
 import { findRestrictions, restrict } from '../../access/lost-revocations.ts'
 import type { AskedOperation, GatewayStatus } from '../../ports.ts'
 import { leaderCall, localCall, type Call } from '../calls.ts'

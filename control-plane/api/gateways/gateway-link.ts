@@ -1,15 +1,12 @@
 import type { Socket } from 'node:net'
-import { RaftwayError } from '../../../shared/errors.ts'
-import { LINK_LINE_BYTES_MAX } from '../../../shared/limits.ts'
-import { otherWork, takeTurn } from '../../../shared/process/turns.ts'
-import { isCounted, type Counted } from '../../../shared/protocols/count-sum.ts'
-import { LineSplitter } from '../../../shared/protocols/line-splitter.ts'
-import type { LinkLine, Progress } from '../../../shared/protocols/link-protocol.ts'
-import { usageReportSchema } from '../../../shared/protocols/usage-protocol.ts'
-import {
-  gatewayReportSchema,
-  type GatewayReport,
-} from '../../../shared/protocols/watch-protocol.ts'
+import { RaftwayError } from '#shared/errors.ts'
+import { LINK_LINE_BYTES_MAX } from '#shared/limits.ts'
+import { otherWork, takeTurn } from '#shared/process/turns.ts'
+import { isCounted, type Counted } from '#shared/protocols/count-sum.ts'
+import { LineSplitter } from '#shared/protocols/line-splitter.ts'
+import type { LinkLine, Progress } from '#shared/protocols/link-protocol.ts'
+import { usageReportSchema } from '#shared/protocols/usage-protocol.ts'
+import { gatewayReportSchema, type GatewayReport } from '#shared/protocols/watch-protocol.ts'
 import type { ApiContext } from '../context.ts'
 import { logFailure, problemOf } from '../problem.ts'
 import type { ResponseContent } from '../response.ts'

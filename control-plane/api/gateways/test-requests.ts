@@ -1,22 +1,18 @@
 import { randomInt, randomUUID } from 'node:crypto'
-import type { BodyOf } from '../../../shared/api/contract.ts'
-import {
-  TEST_REQUESTS,
-  type SentTestRequest,
-  type TestResult,
-} from '../../../shared/api/test-requests.ts'
-import { RaftwayError } from '../../../shared/errors.ts'
-import { DEFAULT_GROUP, groupsText, hasGroup } from '../../../shared/groups.ts'
-import { runInSlices } from '../../../shared/process/slices.ts'
+import type { BodyOf } from '#shared/api/contract.ts'
+import { TEST_REQUESTS, type SentTestRequest, type TestResult } from '#shared/api/test-requests.ts'
+import { RaftwayError } from '#shared/errors.ts'
+import { DEFAULT_GROUP, groupsText, hasGroup } from '#shared/groups.ts'
+import { runInSlices } from '#shared/process/slices.ts'
 import {
   TEST_REQUEST_MS_MAX,
   type TestRequestLine,
-} from '../../../shared/protocols/test-request-protocol.ts'
-import { encodeLine } from '../../../shared/protocols/watch-protocol.ts'
-import { groupsOf } from '../../../shared/routing/groups/references.ts'
-import type { RequestView } from '../../../shared/routing/types.ts'
+} from '#shared/protocols/test-request-protocol.ts'
+import { encodeLine } from '#shared/protocols/watch-protocol.ts'
+import { groupsOf } from '#shared/routing/groups/references.ts'
+import type { RequestView } from '#shared/routing/types.ts'
 import type { GatewayStatus } from '../../ports.ts'
-import { outsideOf, readPlaces } from '../../../shared/routing/served-paths.ts'
+import { outsideOf, readPlaces } from '#shared/routing/served-paths.ts'
 import { localCall, type Call, type Incoming } from '../calls.ts'
 import { isForwarded } from '../cluster/forward.ts'
 import { NodeCalls } from '../cluster/node-calls.ts'

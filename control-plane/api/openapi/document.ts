@@ -5,21 +5,17 @@ import {
   type Need,
   methodAndPath,
   successStatus,
-} from '../../../shared/api/contract.ts'
-import { definitionSchema } from '../../../shared/api/common.ts'
-import {
-  deletedSchema,
-  operationSchema,
-  routeExplanationSchema,
-} from '../../../shared/api/config.ts'
-import { ROLES, tokenSpecSchema } from '../../../shared/definitions/consumers/access.ts'
-import { defaultsSpecSchema } from '../../../shared/definitions/defaults.ts'
-import { KIND_NAMES } from '../../../shared/definitions/kinds.ts'
-import { SPEC_SCHEMAS } from '../../../shared/definitions/spec-schemas.ts'
-import { ERROR_CODES, type ErrorCode } from '../../../shared/errors.ts'
-import { VERSION } from '../../../shared/version.ts'
+} from '#shared/api/contract.ts'
+import { definitionSchema } from '#shared/api/common.ts'
+import { deletedSchema, operationSchema, routeExplanationSchema } from '#shared/api/config.ts'
+import { ROLES, tokenSpecSchema } from '#shared/definitions/consumers/access.ts'
+import { defaultsSpecSchema } from '#shared/definitions/defaults.ts'
+import { KIND_NAMES } from '#shared/definitions/kinds.ts'
+import { SPEC_SCHEMAS } from '#shared/definitions/spec-schemas.ts'
+import { ERROR_CODES, type ErrorCode } from '#shared/errors.ts'
+import { VERSION } from '#shared/version.ts'
 import { missingRight } from '../../access/rights.ts'
-import { labelsSchema, nameSchema } from '../../../shared/definitions/common.ts'
+import { labelsSchema, nameSchema } from '#shared/definitions/common.ts'
 
 /** An OpenAPI Schema Object. */
 type JsonSchema = Readonly<Record<string, unknown>>

@@ -1,9 +1,9 @@
 import { once } from 'node:events'
 import { Worker } from 'node:worker_threads'
-import { NODE } from '../../../shared/api/cluster.ts'
+import { NODE } from '#shared/api/cluster.ts'
 import { sendResponse } from '../response.ts'
 import { rawCall } from '../calls.ts'
-import { entryFile } from '../../../shared/process/entry-file.ts'
+import { entryFile, withModules } from '#shared/process/entry-file.ts'
 
 let text: Promise<Buffer> | null = null
 
@@ -17,7 +17,9 @@ export const OPENAPI_CALL = rawCall(NODE.getOpenApi, async ({ api, response }) =
 })
 
 async function generate(): Promise<Buffer> {
-  const thread = new Worker(entryFile('./document-thread.ts', import.meta.url), {
+  const { main, argv } = withModules(entryFile('./document-thread.ts', import.meta.url))
+  const thread = new Worker(main, {
+    argv,
     name: 'raftway openapi',
   })
   thread.unref()

@@ -1,11 +1,11 @@
-import { ConfigHash, digestOf } from '../../../shared/config-hash.ts'
-import { ALL_GROUPS, hasGroup, unionOfGroups } from '../../../shared/groups.ts'
-import { getOrCreate } from '../../../shared/get-or-create.ts'
+import { ConfigHash, digestOf } from '#shared/config-hash.ts'
+import { ALL_GROUPS, hasGroup, unionOfGroups } from '#shared/groups.ts'
+import { getOrCreate } from '#shared/get-or-create.ts'
 import {
   audienceKeyOf,
   parseAudience,
   type Audience,
-} from '../../../shared/routing/groups/credential-groups.ts'
+} from '#shared/routing/groups/credential-groups.ts'
 import type { ConsumerAudiences } from '../../ports/state.ts'
 
 /** Consumers that are hashed in one step of `load`. */

@@ -1,17 +1,17 @@
 import { randomBytes } from 'node:crypto'
-import { DEFAULTS_KEY, definitionKey, type DefinitionChange } from '../../../shared/changes.ts'
-import { ConfigHash } from '../../../shared/config-hash.ts'
-import { KIND_NAMES } from '../../../shared/definitions/kinds.ts'
-import { resealText } from '../../../shared/definitions/secrets/opened-secret.ts'
-import { sealKeyOf, type SealKey, type SealKeys } from '../../../shared/definitions/secrets/seal.ts'
-import { getOrCreate } from '../../../shared/get-or-create.ts'
-import { ALL_GROUPS, hasGroup, DEFAULT_GROUP, unionOfGroups } from '../../../shared/groups.ts'
+import { DEFAULTS_KEY, definitionKey, type DefinitionChange } from '#shared/changes.ts'
+import { ConfigHash } from '#shared/config-hash.ts'
+import { KIND_NAMES } from '#shared/definitions/kinds.ts'
+import { resealText } from '#shared/definitions/secrets/opened-secret.ts'
+import { sealKeyOf, type SealKey, type SealKeys } from '#shared/definitions/secrets/seal.ts'
+import { getOrCreate } from '#shared/get-or-create.ts'
+import { ALL_GROUPS, hasGroup, DEFAULT_GROUP, unionOfGroups } from '#shared/groups.ts'
 import {
   GroupIndex,
   type HashedDefinition,
   type Moved,
-} from '../../../shared/routing/groups/group-index.ts'
-import { CONSUMER_SECRETS, CONSUMERS } from '../../../shared/routing/groups/references.ts'
+} from '#shared/routing/groups/group-index.ts'
+import { CONSUMER_SECRETS, CONSUMERS } from '#shared/routing/groups/references.ts'
 import type { AppliedChange, StateReader } from '../../ports/state.ts'
 import {
   captureConsumers,

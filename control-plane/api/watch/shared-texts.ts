@@ -1,4 +1,4 @@
-import { KIND_NAMES } from '../../../shared/definitions/kinds.ts'
+import { KIND_NAMES } from '#shared/definitions/kinds.ts'
 import { holdsSecrets } from '../../access/redact.ts'
 import type { Clock } from '../../clock.ts'
 import type { StateReader } from '../../ports.ts'

@@ -1,10 +1,10 @@
 import { deflateRawSync } from 'node:zlib'
 import { redact, type MarkOfHash } from '../../access/redact.ts'
-import type { LinkLine } from '../../../shared/protocols/link-protocol.ts'
+import type { LinkLine } from '#shared/protocols/link-protocol.ts'
 import { marksOf } from '../../access/shown-hashes.ts'
 import type { SnapshotView, StateReader } from '../../ports.ts'
-import type { Definition } from '../../../shared/definitions/kinds.ts'
-import { detachBytes } from '../../../shared/detach.ts'
+import type { Definition } from '#shared/definitions/kinds.ts'
+import { detachBytes } from '#shared/detach.ts'
 
 /**
  * What a watcher may see. `sealed`: everything that is hashed, with sealed secrets, for gateways. The other views only

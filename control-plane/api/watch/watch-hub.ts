@@ -1,7 +1,7 @@
-import { encodeLine } from '../../../shared/protocols/watch-protocol.ts'
+import { encodeLine } from '#shared/protocols/watch-protocol.ts'
 import type { ApiBounds } from '../bounds.ts'
-import { describeError, RaftwayError } from '../../../shared/errors.ts'
-import type { Logger } from '../../../shared/logger.ts'
+import { describeError, RaftwayError } from '#shared/errors.ts'
+import type { Logger } from '#shared/logger.ts'
 import type { Clock } from '../../clock.ts'
 import type { ControlPlane, StateReader } from '../../ports.ts'
 import type { Metrics } from '../metrics.ts'
@@ -15,9 +15,9 @@ import {
 import { SharedTexts } from './shared-texts.ts'
 import type { WatchView } from './snapshot-text.ts'
 import { Watcher, type WatcherNeeds, type WatchSink, type WatchSource } from './watcher.ts'
-import { DEFAULT_GROUP } from '../../../shared/groups.ts'
+import { DEFAULT_GROUP } from '#shared/groups.ts'
 import { type GroupFeed, GroupFeeds } from './group-feeds.ts'
-import type { SealKeys } from '../../../shared/definitions/secrets/seal.ts'
+import type { SealKeys } from '#shared/definitions/secrets/seal.ts'
 
 export type WatchHubOptions = {
   readonly plane: Pick<ControlPlane, 'state' | 'onApplied' | 'onReset' | 'notReadyReason'>

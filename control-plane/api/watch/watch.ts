@@ -1,10 +1,10 @@
 import { createHmac } from 'node:crypto'
 import type { IncomingMessage } from 'node:http'
 import type { Socket } from 'node:net'
-import { CONFIG } from '../../../shared/api/config.ts'
-import { AFFINITY_KEY_HEADER } from '../../../shared/protocols/affinity-key.ts'
-import { RaftwayError } from '../../../shared/errors.ts'
-import { LINK_PROTOCOL } from '../../../shared/protocols/link-protocol.ts'
+import { CONFIG } from '#shared/api/config.ts'
+import { AFFINITY_KEY_HEADER } from '#shared/protocols/affinity-key.ts'
+import { RaftwayError } from '#shared/errors.ts'
+import { LINK_PROTOCOL } from '#shared/protocols/link-protocol.ts'
 import {
   ANCESTORS_HEADER,
   CLUSTER_ID_HEADER,
@@ -12,7 +12,7 @@ import {
   formatAncestors,
   WATCH_FORMAT,
   SECRETS_KEY_HEADER,
-} from '../../../shared/protocols/watch-format.ts'
+} from '#shared/protocols/watch-format.ts'
 import { type Call, type Incoming, rawCall, senderOf } from '../calls.ts'
 import type { ApiContext } from '../context.ts'
 import type { ApiRequest } from '../exchange.ts'

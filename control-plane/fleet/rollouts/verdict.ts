@@ -5,8 +5,8 @@ import {
   sumTraffic,
   type Measured,
   type Traffic,
-} from '../../../shared/protocols/rollout-protocol.ts'
-import type { RolloutSpec } from '../../../shared/definitions/rollout.ts'
+} from '#shared/protocols/rollout-protocol.ts'
+import type { RolloutSpec } from '#shared/definitions/rollout.ts'
 
 /** Requests that the canaries must have served before a step can pass. @limit Rollouts */
 const ROLLOUT_REQUESTS_MIN = 50

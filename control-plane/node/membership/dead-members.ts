@@ -1,6 +1,6 @@
-import { describeError } from '../../../shared/errors.ts'
+import { describeError } from '#shared/errors.ts'
 import { FORM_LOG_MS } from '../../limits.ts'
-import type { Logger } from '../../../shared/logger.ts'
+import type { Logger } from '#shared/logger.ts'
 import type { Clock } from '../../clock.ts'
 import type { NodeAddress, NodeId, Transport } from '../../ports.ts'
 import type { Applier } from '../applier.ts'

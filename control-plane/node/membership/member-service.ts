@@ -1,6 +1,6 @@
-import { RaftwayError } from '../../../shared/errors.ts'
+import { RaftwayError } from '#shared/errors.ts'
 import { MEMBER_CALL_MS_MAX, TRANSFER_MS_MAX } from '../../limits.ts'
-import type { Logger } from '../../../shared/logger.ts'
+import type { Logger } from '#shared/logger.ts'
 import type {
   Identity,
   NodeAddress,

@@ -1,4 +1,4 @@
-import type { RaftwayError } from '../../../shared/errors.ts'
+import type { RaftwayError } from '#shared/errors.ts'
 import { MEMBER_CALL_MS_MAX } from '../../limits.ts'
 import type { Auth, FleetCommand, FleetEventState, NodeAddress, NodeId } from '../../ports.ts'
 import type { RawNode } from '../../raft/raw-node.ts'

@@ -1,6 +1,6 @@
-import { levelOfFailure, RaftwayError } from '../../../shared/errors.ts'
+import { levelOfFailure, RaftwayError } from '#shared/errors.ts'
 import { MEMBERS_MAX } from '../../limits.ts'
-import type { Logger } from '../../../shared/logger.ts'
+import type { Logger } from '#shared/logger.ts'
 import type { Clock } from '../../clock.ts'
 import type { NodeAddress, NodeId } from '../../ports.ts'
 import type { ConfChange, MemberChange, Outcome, RawNode } from '../../raft/raw-node.ts'

@@ -1,11 +1,11 @@
-import { describeError } from '../../../shared/errors.ts'
+import { describeError } from '#shared/errors.ts'
 import {
   FORM_CALL_MS_MAX,
   FORM_CONTACTS_MAX,
   FORM_LOG_MS,
   MEMBER_CALL_MS_MAX,
 } from '../../limits.ts'
-import type { Logger } from '../../../shared/logger.ts'
+import type { Logger } from '#shared/logger.ts'
 import type { Clock } from '../../clock.ts'
 import type { Identity, NodeAddress, NodeId, Transport } from '../../ports.ts'
 import type { ReplicatedState } from '../../state-machine/state.ts'

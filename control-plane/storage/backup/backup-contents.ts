@@ -1,5 +1,5 @@
-import { ConfigHash } from '../../../shared/config-hash.ts'
-import { RaftwayError } from '../../../shared/errors.ts'
+import { ConfigHash } from '#shared/config-hash.ts'
+import { RaftwayError } from '#shared/errors.ts'
 import type { NodeAddress } from '../../ports.ts'
 import { BackupDecoder, type BackupHeader } from './backup-format.ts'
 import { kindOf, numberOf, SECTION } from '../keys.ts'

@@ -1,6 +1,6 @@
 import { open, rename, rm } from 'node:fs/promises'
 import { basename, dirname, join, resolve } from 'node:path'
-import { syncDirectory } from '../../../shared/process/files.ts'
+import { syncDirectory } from '#shared/process/files.ts'
 import type { BackupCheck, BackupContents } from './backup-contents.ts'
 
 /**

@@ -1,4 +1,4 @@
-import type { Definition } from '../../../shared/definitions/kinds.ts'
+import type { Definition } from '#shared/definitions/kinds.ts'
 import { nextTurn, type Clock } from '../../clock.ts'
 import type { HistoryRecord } from '../../ports.ts'
 import type { Disk } from '../disk.ts'

@@ -1,5 +1,5 @@
-import { isSelfService } from '../../../shared/changes.ts'
-import type { Definition } from '../../../shared/definitions/kinds.ts'
+import { isSelfService } from '#shared/changes.ts'
+import type { Definition } from '#shared/definitions/kinds.ts'
 import type { StoredDefinition } from '../../base/stored-definition.ts'
 import type { HistoryChange, HistoryRecord } from '../../ports.ts'
 

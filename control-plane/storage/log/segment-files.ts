@@ -1,7 +1,7 @@
 import { constants, readSync, write } from 'node:fs'
 import { mkdir, open, readdir, rm, type FileHandle } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
-import { ifExists, syncDirectory } from '../../../shared/process/files.ts'
+import { ifExists, syncDirectory } from '#shared/process/files.ts'
 
 /** An open file of the log. */
 export type SegmentFile = {

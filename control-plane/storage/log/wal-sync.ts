@@ -1,6 +1,6 @@
 import { open, readdir } from 'node:fs/promises'
 import { join } from 'node:path'
-import { hasCode } from '../../../shared/process/files.ts'
+import { hasCode } from '#shared/process/files.ts'
 
 /** Makes a file durable if it exists. */
 export type SyncFile = (path: string) => Promise<void>

@@ -11,21 +11,15 @@ import {
   type ShownRecord,
   type TotalsQuery,
 } from '../store/traffic-query.ts'
-import { runInSlices } from '../../../shared/process/slices.ts'
-import {
-  type Call,
-  type Incoming,
-  sendLong,
-  localCall,
-  rawCall,
-} from '../../../control-plane/api/calls.ts'
-import { isForwarded } from '../../../control-plane/api/cluster/forward.ts'
-import { streamResponse } from '../../../control-plane/api/response.ts'
+import { runInSlices } from '#shared/process/slices.ts'
+import { type Call, type Incoming, sendLong, localCall, rawCall } from '#control-plane/api/calls.ts'
+import { isForwarded } from '#control-plane/api/cluster/forward.ts'
+import { streamResponse } from '#control-plane/api/response.ts'
 import { sameFor, visibleApis } from './scope.ts'
 import { momentOf, selectionOf } from './selection.ts'
 import { trafficOf } from './traffic.ts'
 import { ANALYTICS, ROWS_MAX, type RecordFields, type TotalsRow } from '../contracts.ts'
-import { invalidParameter } from '../../../control-plane/api/input.ts'
+import { invalidParameter } from '#control-plane/api/input.ts'
 
 /** Calls about the requests that gateways have served. */
 export const ANALYTICS_CALLS: readonly Call[] = [

@@ -5,27 +5,21 @@ import { open, rm, type FileHandle } from 'node:fs/promises'
 import { pipeline } from 'node:stream/promises'
 import { Counter, Gauge, type Registry } from 'prom-client'
 import type { Request } from 'express'
-import type { NodeExtension } from '../../../control-plane/api/extensions.ts'
-import { clickhouseOf, type AnalyticsOptions } from '../options.ts'
-import type { Sender } from '../../../control-plane/fleet/rate-budget.ts'
+import type { NodeHost } from '#control-plane/api/extensions.ts'
+import { clickhouseOf } from '../options.ts'
+import type { Sender } from '#control-plane/fleet/rate-budget.ts'
 import type { BatchScope } from '../store/record-references.ts'
 import type { StoreClient } from '../store/store-client.ts'
-import { HOST_CHARS_MAX } from '../../../shared/limits.ts'
-import { decodeRecords, RECORDS_BODY_BYTES_MAX } from '../../../shared/records/codec.ts'
-import { readBytes } from '../../../control-plane/api/bodies/body.ts'
-import {
-  localCall,
-  rawCall,
-  senderOf,
-  type Call,
-  type Incoming,
-} from '../../../control-plane/api/calls.ts'
-import { sendProblem } from '../../../control-plane/api/problem.ts'
+import { HOST_CHARS_MAX } from '#shared/limits.ts'
+import { decodeRecords, RECORDS_BODY_BYTES_MAX } from '#shared/records/codec.ts'
+import { readBytes } from '#control-plane/api/bodies/body.ts'
+import { localCall, rawCall, senderOf, type Call, type Incoming } from '#control-plane/api/calls.ts'
+import { sendProblem } from '#control-plane/api/problem.ts'
 import { ANALYTICS } from '../contracts.ts'
-import { RaftwayError } from '../../../shared/errors.ts'
+import { RaftwayError } from '#shared/errors.ts'
 import type { Selection } from '../store/traffic-query.ts'
-import { isForwarded } from '../../../control-plane/api/cluster/forward.ts'
-import type { ApiContext } from '../../../control-plane/api/context.ts'
+import { isForwarded } from '#control-plane/api/cluster/forward.ts'
+import type { ApiContext } from '#control-plane/api/context.ts'
 import { ANALYTICS_CALLS } from './calls.ts'
 import { consumerTraffic } from './consumer-traffic.ts'
 import { IMPACT_CALLS } from './impact.ts'
@@ -78,32 +72,43 @@ const SENT_TO_MAX = 16
 /** Free space that is not for records, as a multiple of what the node reserves for itself. */
 const RESERVES = 4
 
+/** The admin calls of this extension. */
+export const calls: readonly Call[] = [
+  ...RECORDS_CALLS,
+  ...ANALYTICS_CALLS,
+  ...IMPACT_CALLS,
+  EXPORT_CALL,
+]
+
+/** Registers the metrics of this extension. */
+export function addMetrics(registers: Registry[], api: ApiContext | null): void {
+  const traffic = api === null ? null : trafficOf(api)
+  addAnalyticsMetrics(registers, () => (traffic?.hasStore === true ? traffic.store : null))
+}
+
 /** What analytics adds to a node. */
-export const NODE: NodeExtension = {
-  calls: [...RECORDS_CALLS, ...ANALYTICS_CALLS, ...IMPACT_CALLS, EXPORT_CALL],
-  addMetrics(registers, api) {
-    const traffic = api === null ? null : trafficOf(api)
-    addAnalyticsMetrics(registers, () => (traffic?.hasStore === true ? traffic.store : null))
-  },
-  async start(api, { options, alarms, tls }) {
-    // The node has validated them against the table.
-    const own = options['analytics'] as AnalyticsOptions
-    const { keepMs, bytesMax, shortensAddresses, omits, countriesFile } = own
-    const stored = {
-      keepMs,
-      bytesMax,
-      shortensAddresses,
-      omits,
-      countriesFile,
-      clickhouse: clickhouseOf(own),
-    }
-    const dir = join(options.dataDir, 'analytics')
-    const freeBytesMin = RESERVES * options.diskReserveBytes
-    const analytics = own.store === 'off' ? null : { ...stored, dir, freeBytesMin }
-    const traffic = await startTraffic(api, { alarms, tls, analytics })
-    api.trafficReaders.push((consumer, fromMs) => consumerTraffic(api, consumer, fromMs))
-    return () => traffic.close()
-  },
+export async function start({
+  api,
+  services,
+  options,
+  alarms,
+}: NodeHost): Promise<AsyncDisposable> {
+  const own = options.analytics
+  const { keepMs, bytesMax, shortensAddresses, omits, countriesFile } = own
+  const stored = {
+    keepMs,
+    bytesMax,
+    shortensAddresses,
+    omits,
+    countriesFile,
+    clickhouse: clickhouseOf(own),
+  }
+  const dir = join(options.dataDir, 'analytics')
+  const freeBytesMin = RESERVES * options.diskReserveBytes
+  const analytics = own.store === 'off' ? null : { ...stored, dir, freeBytesMin }
+  const traffic = await startTraffic(api, { alarms, tls: api.tls, analytics })
+  services.provide('consumerTraffic', (consumer, fromMs) => consumerTraffic(api, consumer, fromMs))
+  return { [Symbol.asyncDispose]: () => traffic.close() }
 }
 
 /** The store of access records. `report` is null until it has responded. */

@@ -1,8 +1,8 @@
 import type { Request } from 'express'
-import { mayRead } from '../../../control-plane/access/rights.ts'
+import { mayRead } from '#control-plane/access/rights.ts'
 import type { Selection, VisibleApi } from '../store/traffic-query.ts'
-import type { ApiContext } from '../../../control-plane/api/context.ts'
-import { seenBy } from '../../../control-plane/api/definitions/shown.ts'
+import type { ApiContext } from '#control-plane/api/context.ts'
+import { seenBy } from '#control-plane/api/definitions/shown.ts'
 import { trafficOf } from './traffic.ts'
 
 /** The APIs whose records the caller may see. Null: all records, including those that belong to no API. */

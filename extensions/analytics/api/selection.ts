@@ -1,7 +1,7 @@
 import { z } from 'zod'
-import { isNetwork } from '../../../shared/addresses/networks.ts'
-import { RaftwayError } from '../../../shared/errors.ts'
-import { suggest } from '../../../shared/text/suggest.ts'
+import { isNetwork } from '#shared/addresses/networks.ts'
+import { RaftwayError } from '#shared/errors.ts'
+import { suggest } from '#shared/text/suggest.ts'
 import { GROUP_FIELDS, STORED_FIELDS, type Filter, type Selection } from '../store/traffic-query.ts'
 
 const FILTER_FIELDS = STORED_FIELDS.map(({ name }) => name).filter((name) => name !== 'time')

@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto'
 import { readFile, rm } from 'node:fs/promises'
 import { join } from 'node:path'
-import { ifExists, replaceFile } from '../../../shared/process/files.ts'
+import { ifExists, replaceFile } from '#shared/process/files.ts'
 import { RecordStore } from '../store/record-store.ts'
 import type { Selection } from '../store/traffic-query.ts'
 import { TIME_MS_MAX, TIME_MS_SQL } from './conditions.ts'

@@ -2,7 +2,7 @@ import { createWriteStream } from 'node:fs'
 import { rename, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { pipeline } from 'node:stream/promises'
-import type { FieldValue, RecordField } from '../../../shared/records/access-record.ts'
+import type { FieldValue, RecordField } from '#shared/records/access-record.ts'
 import { FORMULA_PATTERN } from '../store/conditions.ts'
 import type { StoreOptions } from '../store/protocol.ts'
 import {

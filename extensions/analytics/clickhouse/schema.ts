@@ -1,5 +1,5 @@
 import { hash } from 'node:crypto'
-import type { RecordField } from '../../../shared/records/access-record.ts'
+import type { RecordField } from '#shared/records/access-record.ts'
 import type { StoreOptions } from '../store/protocol.ts'
 import { STORED_FIELDS, TEXT_CHARS_MAX, TOTAL_FIELDS } from '../store/traffic-query.ts'
 import { TIME_MS_SQL } from './conditions.ts'

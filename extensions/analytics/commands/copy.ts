@@ -1,11 +1,11 @@
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
-import { flagsOf, readFlags, refuseOptions } from '../../../cli/start/option-values.ts'
-import { defineCommand } from '../../../shared/command/command.ts'
-import { EXIT } from '../../../shared/command/exit-codes.ts'
-import { UsageError } from '../../../shared/command/failures.ts'
-import { RaftwayError, type Issue } from '../../../shared/errors.ts'
-import { readOptions, type OptionTable } from '../../../shared/process/options.ts'
+import { flagsOf, readFlags, refuseOptions } from '#cli/start/option-values.ts'
+import { defineCommand } from '#shared/command/command.ts'
+import { EXIT } from '#shared/command/exit-codes.ts'
+import { UsageError } from '#shared/command/failures.ts'
+import { RaftwayError, type Issue } from '#shared/errors.ts'
+import { readOptions, type OptionTable } from '#shared/process/options.ts'
 import { ACCESS_OPTIONS, accessOf, parseAddress, URL_FORM } from '../clickhouse/settings.ts'
 
 /** The same flags and variables as those of the node. */

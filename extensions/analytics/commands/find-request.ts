@@ -1,4 +1,4 @@
-import type { FindRequest, PastRequest } from '../../../cli/past-requests.ts'
+import type { FindRequest, PastRequest } from '#cli/past-requests.ts'
 import { ANALYTICS } from '../contracts.ts'
 
 /** Most requests in question are recent, and a search of all records takes much longer. */

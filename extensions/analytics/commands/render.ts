@@ -1,5 +1,5 @@
-import { colours } from '../../../shared/command/colour.ts'
-import { renderTable } from '../../../cli/render/table.ts'
+import { colours } from '#shared/command/colour.ts'
+import { renderTable } from '#cli/render/table.ts'
 import type { RecordFields, Totals } from '../contracts.ts'
 
 type Row = Totals['rows'][number]

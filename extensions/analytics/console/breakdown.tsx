@@ -1,15 +1,10 @@
 import { useMemo } from 'preact/hooks'
-import {
-  formatBytes,
-  formatMs,
-  formatShare,
-  formatShort,
-} from '../../../console/components/format.ts'
-import { Bar } from '../../../console/components/bar.tsx'
-import { Waiting } from '../../../console/components/notice.tsx'
-import { Table, type Column } from '../../../console/components/table.tsx'
-import { useApi } from '../../../console/shell/api.ts'
-import { setQuery } from '../../../console/shell/router.ts'
+import { formatBytes, formatMs, formatShare, formatShort } from '#console/components/format.ts'
+import { Bar } from '#console/components/bar.tsx'
+import { Waiting } from '#console/components/notice.tsx'
+import { Table, type Column } from '#console/components/table.tsx'
+import { useApi } from '#console/shell/api.ts'
+import { setQuery } from '#console/shell/router.ts'
 import { setFilters } from './filters.tsx'
 import { callQuery, titleOf, type View } from './view.ts'
 import type { RecordFields, Totals, TotalsRow } from '../contracts.ts'

@@ -1,16 +1,11 @@
-import type { History } from '../../../shared/api/config.ts'
-import { Chart } from '../../../console/components/chart.tsx'
-import type { ChartProps } from '../../../console/components/chart-canvas.ts'
-import {
-  formatBytes,
-  formatMs,
-  formatShare,
-  formatShort,
-} from '../../../console/components/format.ts'
-import { Notice, Waiting } from '../../../console/components/notice.tsx'
-import { changesText } from '../../../console/history/changes-text.ts'
-import { useApi } from '../../../console/shell/api.ts'
-import { href } from '../../../console/shell/router.ts'
+import type { History } from '#shared/api/config.ts'
+import { Chart } from '#console/components/chart.tsx'
+import type { ChartProps } from '#console/components/chart-canvas.ts'
+import { formatBytes, formatMs, formatShare, formatShort } from '#console/components/format.ts'
+import { Notice, Waiting } from '#console/components/notice.tsx'
+import { changesText } from '#console/history/changes-text.ts'
+import { useApi } from '#console/shell/api.ts'
+import { href } from '#console/shell/router.ts'
 import type { Totals } from '../contracts.ts'
 import './analytics.css'
 import { callQuery, stepsOf, type View } from './view.ts'

@@ -1,7 +1,7 @@
-import { useLoaded } from '../../../console/components/hooks.ts'
-import { Notice } from '../../../console/components/notice.tsx'
-import { ApiError, call } from '../../../console/shell/api.ts'
-import type { PanelProps } from '../../../console/shell/extensions.tsx'
+import { useLoaded } from '#console/components/hooks.ts'
+import { Notice } from '#console/components/notice.tsx'
+import { ApiError, call } from '#console/shell/api.ts'
+import type { PanelProps } from '#console/shell/extensions.tsx'
 import type { Impact } from '../contracts.ts'
 import { describeEffect, describeImpact } from '../impact/wording.ts'
 

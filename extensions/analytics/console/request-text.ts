@@ -1,6 +1,6 @@
-import { formatBytes, formatMs, formatSentence } from '../../../console/components/format.ts'
-import { GRPC_STATUSES } from '../../../shared/records/grpc-status.ts'
-import { CLIENT_GONE } from '../../../shared/records/outcome.ts'
+import { formatBytes, formatMs, formatSentence } from '#console/components/format.ts'
+import { GRPC_STATUSES } from '#shared/records/grpc-status.ts'
+import { CLIENT_GONE } from '#shared/records/outcome.ts'
 import type { ListedRecord } from './view.ts'
 
 /** Says in a sentence or two what happened to a request. */

@@ -1,6 +1,6 @@
-import { formatCount, formatSentence, formatShare } from '../../../console/components/format.ts'
-import { useApi } from '../../../console/shell/api.ts'
-import type { Problem } from '../../../console/shell/extensions.tsx'
+import { formatCount, formatSentence, formatShare } from '#console/components/format.ts'
+import { useApi } from '#console/shell/api.ts'
+import type { Problem } from '#console/shell/extensions.tsx'
 import type { Totals, TotalsRow } from '../contracts.ts'
 import { filteredHref } from './link.ts'
 

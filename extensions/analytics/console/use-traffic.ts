@@ -1,6 +1,6 @@
 import { useMemo } from 'preact/hooks'
-import { useApi, type ApiError } from '../../../console/shell/api.ts'
-import type { TrafficByName } from '../../../console/shell/extensions.tsx'
+import { useApi, type ApiError } from '#console/shell/api.ts'
+import type { TrafficByName } from '#console/shell/extensions.tsx'
 import type { LastUses, Totals, TotalsRow } from '../contracts.ts'
 
 const NOTICE =

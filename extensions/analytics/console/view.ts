@@ -1,5 +1,5 @@
 import { filtersOf } from './link.ts'
-import type { ResponseOf } from '../../../shared/api/contract.ts'
+import type { ResponseOf } from '#shared/api/contract.ts'
 import type { ANALYTICS, RecordFields, Totals, TotalsRow } from '../contracts.ts'
 
 /** A page of access records. */

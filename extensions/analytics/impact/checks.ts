@@ -1,22 +1,22 @@
-import { isAmong } from '../../../gateway/callers/consumers/grants.ts'
+import { isAmong } from '#gateway/callers/consumers/grants.ts'
 import {
   AUTHENTICATION,
   AUTHENTICATORS,
   enforcedRest,
   refusalOf,
   REFUSING,
-} from '../../../plugins/list.ts'
-import { roleGroupsOf } from '../../../plugins/roles/manifest.ts'
-import { Networks } from '../../../shared/addresses/networks.ts'
-import { entitledOf, type Entitled } from '../../../shared/callers/entitlements.ts'
-import { certificateName } from '../../../shared/callers/quota-count.ts'
-import { lostCredentials } from '../../../shared/definitions/consumers/consumer-access.ts'
-import { isEnforced } from '../../../shared/plugins/enforce.ts'
-import type { PluginSet } from '../../../shared/plugins/schema.ts'
-import { fixedResponseOf } from '../../../shared/routing/compile/plugin-rules.ts'
-import type { RouteEntry } from '../../../shared/routing/match/route-entry.ts'
-import { sameJson } from '../../../shared/routing/same-json.ts'
-import { pluginsOf } from '../../../shared/routing/table.ts'
+} from '#shared/plugins/catalog.ts'
+import { roleGroupsOf } from '#plugins/roles/manifest.ts'
+import { Networks } from '#shared/addresses/networks.ts'
+import { entitledOf, type Entitled } from '#shared/callers/entitlements.ts'
+import { certificateName } from '#shared/callers/quota-count.ts'
+import { lostCredentials } from '#shared/definitions/consumers/consumer-access.ts'
+import { isEnforced } from '#shared/plugins/enforce.ts'
+import type { PluginSet } from '#shared/plugins/schema.ts'
+import { fixedResponseOf } from '#shared/routing/compile/plugin-rules.ts'
+import type { RouteEntry } from '#shared/routing/match/route-entry.ts'
+import { sameJson } from '#shared/routing/same-json.ts'
+import { pluginsOf } from '#shared/routing/table.ts'
 import type { Effect } from '../contracts.ts'
 import type { Consumer, Proposal, Side } from './proposal.ts'
 

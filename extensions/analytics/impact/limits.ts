@@ -1,18 +1,13 @@
-import { isAmong } from '../../../gateway/callers/consumers/grants.ts'
-import {
-  count,
-  NUMBERS_PER_COUNTER,
-  waitMs,
-  type Rule,
-} from '../../../gateway/callers/limits/rules.ts'
-import { networkText } from '../../../gateway/request/limits/compiled-limit.ts'
-import { mergeLimits } from '../../../shared/callers/merge-limits.ts'
-import { countsQueryCost, isForModels } from '../../../shared/callers/model-counts.ts'
-import { holderOf, sharedName } from '../../../shared/callers/quota-count.ts'
-import { calendarStart, periodEnd } from '../../../shared/callers/quota-period.ts'
-import type { QuotaSpec } from '../../../shared/definitions/consumers/quota.ts'
-import type { RateLimitSpec } from '../../../shared/definitions/consumers/rate-limit.ts'
-import { sameJson } from '../../../shared/routing/same-json.ts'
+import { isAmong } from '#gateway/callers/consumers/grants.ts'
+import { count, NUMBERS_PER_COUNTER, waitMs, type Rule } from '#gateway/callers/limits/rules.ts'
+import { networkText } from '#gateway/request/limits/compiled-limit.ts'
+import { mergeLimits } from '#shared/callers/merge-limits.ts'
+import { countsQueryCost, isForModels } from '#shared/callers/model-counts.ts'
+import { holderOf, sharedName } from '#shared/callers/quota-count.ts'
+import { calendarStart, periodEnd } from '#shared/callers/quota-period.ts'
+import type { QuotaSpec } from '#shared/definitions/consumers/quota.ts'
+import type { RateLimitSpec } from '#shared/definitions/consumers/rate-limit.ts'
+import { sameJson } from '#shared/routing/same-json.ts'
 import { isWithin, type Sender, type Visit } from './checks.ts'
 
 /** Requests that are replayed between two pauses. */

@@ -1,12 +1,12 @@
-import type { Sees } from '../../../control-plane/api/definitions/shown.ts'
-import { Issues } from '../../../control-plane/api/input.ts'
-import type { AskedOperation, StateReader } from '../../../control-plane/ports.ts'
-import { definitionKey, type DefinitionChange } from '../../../shared/changes.ts'
-import { withStoredAccess } from '../../../shared/definitions/consumers/consumer-access.ts'
-import type { Definition } from '../../../shared/definitions/kinds.ts'
-import { RaftwayError } from '../../../shared/errors.ts'
-import { applyInSteps, type RoutingTable } from '../../../shared/routing/table.ts'
-import { referencedKeys } from '../../../shared/routing/groups/references.ts'
+import type { Sees } from '#control-plane/api/definitions/shown.ts'
+import { Issues } from '#control-plane/api/input.ts'
+import type { AskedOperation, StateReader } from '#control-plane/ports.ts'
+import { definitionKey, type DefinitionChange } from '#shared/changes.ts'
+import { withStoredAccess } from '#shared/definitions/consumers/consumer-access.ts'
+import type { Definition } from '#shared/definitions/kinds.ts'
+import { RaftwayError } from '#shared/errors.ts'
+import { applyInSteps, type RoutingTable } from '#shared/routing/table.ts'
+import { referencedKeys } from '#shared/routing/groups/references.ts'
 
 /** The definition of a Consumer. */
 export type Consumer = Extract<Definition, { kind: 'Consumer' }>

@@ -1,13 +1,8 @@
-import { tableOfGroup } from '../../../shared/routing/groups/group-table.ts'
-import { possibleRoutes } from '../../../shared/routing/match/explain.ts'
-import type { RouteEntry } from '../../../shared/routing/match/route-entry.ts'
-import {
-  isStricter,
-  matchRoute,
-  otherRoutes,
-  type RoutingTable,
-} from '../../../shared/routing/table.ts'
-import type { RequestView } from '../../../shared/routing/types.ts'
+import { tableOfGroup } from '#shared/routing/groups/group-table.ts'
+import { possibleRoutes } from '#shared/routing/match/explain.ts'
+import type { RouteEntry } from '#shared/routing/match/route-entry.ts'
+import { isStricter, matchRoute, otherRoutes, type RoutingTable } from '#shared/routing/table.ts'
+import type { RequestView } from '#shared/routing/types.ts'
 import type { ScanRows } from '../store/scans.ts'
 import { TEXT_CHARS_MAX } from '../store/traffic-query.ts'
 import type { Proposal } from './proposal.ts'

@@ -1,4 +1,4 @@
-import { calendarStart } from '../../../shared/callers/quota-period.ts'
+import { calendarStart } from '#shared/callers/quota-period.ts'
 import type { Effect } from '../contracts.ts'
 import { unknown, type Verdict } from './checks.ts'
 import { TOO_MANY, type Finding, type Subject } from './findings.ts'

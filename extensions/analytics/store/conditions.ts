@@ -1,4 +1,4 @@
-import { FIELDS_BY_NAME, type RecordField } from '../../../shared/records/access-record.ts'
+import { FIELDS_BY_NAME, type RecordField } from '#shared/records/access-record.ts'
 import { TOTAL_FIELDS, type Filter, type Selection } from './traffic-query.ts'
 
 /** Values by name. A condition refers to them as `$name`. */

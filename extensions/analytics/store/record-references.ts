@@ -1,5 +1,5 @@
-import { definitionKey } from '../../../shared/changes.ts'
-import type { RecordColumns } from '../../../shared/records/codec.ts'
+import { definitionKey } from '#shared/changes.ts'
+import type { RecordColumns } from '#shared/records/codec.ts'
 
 /** A number of records, and the keys of the definitions that they refer to, each once. */
 export type References = { readonly keys: readonly string[]; readonly count: number }

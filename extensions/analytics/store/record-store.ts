@@ -8,10 +8,10 @@ import {
   type DuckDBConnection,
   type DuckDBValue,
 } from '@duckdb/node-api'
-import { confinementSql } from '../../../shared/records/confinement-sql.ts'
-import { Networks } from '../../../shared/addresses/networks.ts'
-import { describeError, isRaftwayError } from '../../../shared/errors.ts'
-import type { RecordField } from '../../../shared/records/access-record.ts'
+import { confinementSql } from '#shared/records/confinement-sql.ts'
+import { Networks } from '#shared/addresses/networks.ts'
+import { describeError, isRaftwayError } from '#shared/errors.ts'
+import type { RecordField } from '#shared/records/access-record.ts'
 import { Archive, inTransaction, PARQUET_SQL } from './archive.ts'
 import { BatchWriter } from './batch-writer.ts'
 import type {

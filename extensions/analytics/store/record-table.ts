@@ -7,7 +7,7 @@ import {
   type DuckDBType,
   type DuckDBValue,
 } from '@duckdb/node-api'
-import { FIELDS_BY_NAME, type FieldType } from '../../../shared/records/access-record.ts'
+import { FIELDS_BY_NAME, type FieldType } from '#shared/records/access-record.ts'
 import { bucketOf } from './histogram.ts'
 import { shortenedText, type StoredColumns } from './record-filter.ts'
 import { STORED_FIELDS } from './traffic-query.ts'

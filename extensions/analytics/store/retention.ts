@@ -1,4 +1,4 @@
-import { ConfirmedTime } from '../../../control-plane/base/confirmed-time.ts'
+import { ConfirmedTime } from '#control-plane/base/confirmed-time.ts'
 import type { StoreOptions } from './protocol.ts'
 import type { ClosedFile } from './sources.ts'
 

@@ -1,11 +1,10 @@
 import { fork, type ChildProcess } from 'node:child_process'
 import { createRequire } from 'node:module'
 import { join } from 'node:path'
-import { fileURLToPath } from 'node:url'
-import type { Alarms } from '../../../shared/alarms.ts'
-import { RaftwayError } from '../../../shared/errors.ts'
-import type { Logger } from '../../../shared/logger.ts'
-import { entryFile } from '../../../shared/process/entry-file.ts'
+import type { Alarms } from '#shared/alarms.ts'
+import { RaftwayError } from '#shared/errors.ts'
+import type { Logger } from '#shared/logger.ts'
+import { entryFile, withModules } from '#shared/process/entry-file.ts'
 import type { FromStore, StoreCall, StoreCalls, StoreOptions, StoreReport } from './protocol.ts'
 
 /** Heap of the process. DuckDB has its own memory. */
@@ -171,8 +170,8 @@ export class StoreClient {
   }
 
   #start(): ChildProcess {
-    const file = fileURLToPath(entryFile('./store-process.ts', import.meta.url))
-    const started = fork(file, [], {
+    const { main, argv } = withModules(entryFile('./store-process.ts', import.meta.url))
+    const started = fork(main, argv, {
       serialization: 'advanced',
       // Otherwise, each thread of the C library keeps memory of its own.
       env: { ...process.env, MALLOC_ARENA_MAX: '2', STORE_OPTIONS: JSON.stringify(this.#options) },

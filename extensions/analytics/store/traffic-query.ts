@@ -3,7 +3,7 @@ import {
   type CoreRecord,
   type FieldValue,
   type RecordField,
-} from '../../../shared/records/access-record.ts'
+} from '#shared/records/access-record.ts'
 
 /**
  * Longer texts are cut off. Clients choose paths and headers, and thousands of long ones would outgrow DuckDB's memory in

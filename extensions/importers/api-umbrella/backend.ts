@@ -1,5 +1,5 @@
 import type { Remarks } from '../parts/remarks.ts'
-import type { ApiSpec, RouteSpec } from '../../../shared/definitions/api.ts'
+import type { ApiSpec, RouteSpec } from '#shared/definitions/api.ts'
 import { reachableRoutes } from '../parts/reachable-routes.ts'
 import { refusal } from '../parts/refusal.ts'
 import type { Backend, Placed } from './documents.ts'

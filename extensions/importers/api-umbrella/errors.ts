@@ -1,8 +1,8 @@
-import type { JsonObject } from '../../../shared/text/json.ts'
-import { xmlFault } from '../../../shared/text/xml-fault.ts'
-import type { ApiErrors } from '../../../shared/definitions/api-errors.ts'
-import type { ErrorCode } from '../../../shared/errors.ts'
-import { ERROR_VARIABLES, errorTemplateFault } from '../../../shared/text/error-template.ts'
+import type { JsonObject } from '#shared/text/json.ts'
+import { xmlFault } from '#shared/text/xml-fault.ts'
+import type { ApiErrors } from '#shared/definitions/api-errors.ts'
+import type { ErrorCode } from '#shared/errors.ts'
+import { ERROR_VARIABLES, errorTemplateFault } from '#shared/text/error-template.ts'
 import { says, type Settings } from './settings.ts'
 
 /** API Umbrella's errors: the matching Raftway codes, and the default responses. */

@@ -1,8 +1,4 @@
-import {
-  declaration,
-  type HeaderEdits,
-  type HeadersOptions,
-} from '../../../plugins/headers/options.ts'
+import { declaration, type HeaderEdits, type HeadersOptions } from '#plugins/headers/options.ts'
 import { says, type Settings } from './settings.ts'
 import { withoutEmpty } from '../parts/values.ts'
 

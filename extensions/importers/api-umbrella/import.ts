@@ -1,7 +1,7 @@
 import { targetUrl } from '../parts/network.ts'
 import { Remarks } from '../parts/remarks.ts'
-import type { ApiSpec } from '../../../shared/definitions/api.ts'
-import type { UpstreamSpec } from '../../../shared/definitions/upstreams/upstream.ts'
+import type { ApiSpec } from '#shared/definitions/api.ts'
+import type { UpstreamSpec } from '#shared/definitions/upstreams/upstream.ts'
 import { liftDefaults } from '../parts/lift-defaults.ts'
 import { Names } from '../parts/names.ts'
 import { shareUpstreams } from '../parts/share-upstreams.ts'
@@ -12,8 +12,8 @@ import {
   type ImportInput,
   type ImportOutput,
 } from '../source.ts'
-import { readRows } from '../../../cli/consumers/import/rows.ts'
-import type { PluginSet } from '../../../shared/plugins/schema.ts'
+import { readRows } from '#cli/consumers/import/rows.ts'
+import type { PluginSet } from '#shared/plugins/schema.ts'
 import { apiOf } from './backend.ts'
 import { readBackend } from './read-backend.ts'
 import type { Prefix } from './routes.ts'

@@ -1,5 +1,5 @@
 import { z } from 'zod'
-import type { RateLimitSpec } from '../../../shared/definitions/consumers/rate-limit.ts'
+import type { RateLimitSpec } from '#shared/definitions/consumers/rate-limit.ts'
 
 const LIMIT_BY = ['ip', 'apiKey', 'api_key'] as const
 

@@ -1,5 +1,5 @@
 import type { Remarks } from '../parts/remarks.ts'
-import type { UpstreamSpec } from '../../../shared/definitions/upstreams/upstream.ts'
+import type { UpstreamSpec } from '#shared/definitions/upstreams/upstream.ts'
 import type { Original } from './documents.ts'
 import type { KeyLocations } from './plugins.ts'
 

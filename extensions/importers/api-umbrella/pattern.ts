@@ -1,4 +1,4 @@
-import { allTerms, characterOf, parseRegex, type Term } from '../../../shared/text/regex-syntax.ts'
+import { allTerms, characterOf, parseRegex, type Term } from '#shared/text/regex-syntax.ts'
 import { parseExpression } from '../parts/expression.ts'
 import type { Pattern } from '../parts/regex-language.ts'
 

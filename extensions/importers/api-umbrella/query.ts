@@ -1,4 +1,4 @@
-import type { RouteSpec } from '../../../shared/definitions/api.ts'
+import type { RouteSpec } from '#shared/definitions/api.ts'
 
 type Query = Pick<NonNullable<RouteSpec['rewrite']>, 'query'>
 

@@ -1,5 +1,5 @@
-import type { RouteSpec } from '../../../shared/definitions/api.ts'
-import { compileRegex, quoteRegex } from '../../../shared/routing/compile/regex.ts'
+import type { RouteSpec } from '#shared/definitions/api.ts'
+import { compileRegex, quoteRegex } from '#shared/routing/compile/regex.ts'
 import { refusal } from '../parts/refusal.ts'
 import type { ReadBackend } from './read-backend.ts'
 import { pluginsOf, type PluginParts, type Plugins } from './plugins.ts'

@@ -1,4 +1,4 @@
-import { quoteRegex } from '../../../shared/routing/compile/regex.ts'
+import { quoteRegex } from '#shared/routing/compile/regex.ts'
 import { printPattern } from '../parts/regex-language.ts'
 import { parsePattern } from './pattern.ts'
 import { bothOf, covers, type Protection } from './protection.ts'

@@ -1,11 +1,10 @@
 import { once } from 'node:events'
 import { Worker } from 'node:worker_threads'
-import { localCall } from '../../../control-plane/api/calls.ts'
-import type { ApiContext } from '../../../control-plane/api/context.ts'
-import type { NodeExtension } from '../../../control-plane/api/extensions.ts'
-import { RaftwayError } from '../../../shared/errors.ts'
+import { localCall, type Call } from '#control-plane/api/calls.ts'
+import type { ApiContext } from '#control-plane/api/context.ts'
+import { RaftwayError } from '#shared/errors.ts'
 import { IMPORTS } from '../contracts.ts'
-import { entryFile } from '../../../shared/process/entry-file.ts'
+import { entryFile, withModules } from '#shared/process/entry-file.ts'
 import type { FromOpenApiThread } from './openapi-thread.ts'
 
 const CONVERSION_MS_MAX = 30_000
@@ -14,24 +13,24 @@ const CONVERSION_HEAP_MIB_MAX = 256
 /** Nodes that are converting a document. Each converts one at a time. */
 const busy = new WeakSet<ApiContext>()
 
-/** What importers add to a node. */
-export const NODE: NodeExtension = {
-  calls: [
-    localCall(IMPORTS.convertOpenApi, async ({ api }, body) => {
-      if (busy.has(api))
-        throw new RaftwayError('OVERLOADED', 'This node is converting another document. Try again.')
-      busy.add(api)
-      const result = await convert(body).finally(() => busy.delete(api))
-      if (!('fault' in result)) return result
-      throw new RaftwayError('INVALID_REQUEST', 'The OpenAPI document cannot be imported.', {
-        issues: [{ path: 'document', message: result.fault }],
-      })
-    }),
-  ],
-}
+/** The admin calls of this extension. */
+export const calls: readonly Call[] = [
+  localCall(IMPORTS.convertOpenApi, async ({ api }, body) => {
+    if (busy.has(api))
+      throw new RaftwayError('OVERLOADED', 'This node is converting another document. Try again.')
+    busy.add(api)
+    const result = await convert(body).finally(() => busy.delete(api))
+    if (!('fault' in result)) return result
+    throw new RaftwayError('INVALID_REQUEST', 'The OpenAPI document cannot be imported.', {
+      issues: [{ path: 'document', message: result.fault }],
+    })
+  }),
+]
 
 async function convert(workerData: object): Promise<FromOpenApiThread> {
-  const thread = new Worker(entryFile('./openapi-thread.ts', import.meta.url), {
+  const { main, argv } = withModules(entryFile('./openapi-thread.ts', import.meta.url))
+  const thread = new Worker(main, {
+    argv,
     name: 'raftway import',
     workerData,
     resourceLimits: { maxOldGenerationSizeMb: CONVERSION_HEAP_MIB_MAX },

@@ -1,6 +1,6 @@
 // Converts one OpenAPI document. A large one takes seconds, and must not block consensus. Started by `node.ts`.
 import { parentPort, workerData } from 'node:worker_threads'
-import type { BodyOf } from '../../../shared/api/contract.ts'
+import type { BodyOf } from '#shared/api/contract.ts'
 import type { Conversion, IMPORTS } from '../contracts.ts'
 import { keptCredentialNotes } from '../kept-credentials.ts'
 import { importOpenapi } from '../openapi/import.ts'

@@ -2,8 +2,8 @@ import { setTimeout as wait } from 'node:timers/promises'
 import { request as httpRequest, type IncomingMessage } from 'node:http'
 import { request as httpsRequest } from 'node:https'
 import { isIP } from 'node:net'
-import type { DefinitionInput } from '../../../shared/definitions/kinds.ts'
-import { describeError } from '../../../shared/errors.ts'
+import type { DefinitionInput } from '#shared/definitions/kinds.ts'
+import { describeError } from '#shared/errors.ts'
 import { requestsFor, type CheckRequest, type Uncompared } from './requests.ts'
 
 /** The parts of a response that are compared. */

@@ -1,10 +1,10 @@
-import type { ApiSpec, RouteSpec } from '../../../shared/definitions/api.ts'
-import type { DefinitionInput } from '../../../shared/definitions/kinds.ts'
-import type { PatternSpec } from '../../../shared/definitions/pattern.ts'
-import { DEFAULT_GROUP, hasGroup } from '../../../shared/groups.ts'
-import { isObject, type JsonObject } from '../../../shared/text/json.ts'
-import { compileRegex } from '../../../shared/routing/compile/regex.ts'
-import { parseRegex, type Alternatives, type Term } from '../../../shared/text/regex-syntax.ts'
+import type { ApiSpec, RouteSpec } from '#shared/definitions/api.ts'
+import type { DefinitionInput } from '#shared/definitions/kinds.ts'
+import type { PatternSpec } from '#shared/definitions/pattern.ts'
+import { DEFAULT_GROUP, hasGroup } from '#shared/groups.ts'
+import { isObject, type JsonObject } from '#shared/text/json.ts'
+import { compileRegex } from '#shared/routing/compile/regex.ts'
+import { parseRegex, type Alternatives, type Term } from '#shared/text/regex-syntax.ts'
 
 /** A read-only request to send to both gateways. */
 export type CheckRequest = {

@@ -2,8 +2,8 @@ import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as wait } from 'node:timers/promises'
-import { httpRequest } from '../../../shared/net/http-client.ts'
-import { SILENT } from '../../../shared/logger.ts'
+import { httpRequest } from '#shared/net/http-client.ts'
+import { SILENT } from '#shared/logger.ts'
 import type { ImportedDefinition } from '../source.ts'
 import { importedYaml } from '../yaml.ts'
 
@@ -26,7 +26,7 @@ export async function withTrialGateway<T>(
     await mkdir(definitionsDir)
     const served = definitions.filter(({ kind }) => !LEFT_OUT.includes(kind))
     await writeFile(join(definitionsDir, 'imported.yaml'), importedYaml(served), { mode: 0o600 })
-    const { startGateway } = await import('../../../gateway/main.ts')
+    const { startGateway } = await import('#gateway/main.ts')
     const ports = { http: '127.0.0.1:0', status: '127.0.0.1:0' }
     // The check acts as a proxy, and reports whether its client uses TLS.
     const network = { trustedProxies: ['127.0.0.1'] }

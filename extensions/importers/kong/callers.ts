@@ -1,6 +1,6 @@
 import { createPublicKey } from 'node:crypto'
-import type { PluginSet } from '../../../shared/plugins/schema.ts'
-import { METADATA_CHARS_MAX, ROLE_CHARS_MAX, SHARED_KEY_BYTES_MIN } from '../../../shared/limits.ts'
+import type { PluginSet } from '#shared/plugins/schema.ts'
+import { METADATA_CHARS_MAX, ROLE_CHARS_MAX, SHARED_KEY_BYTES_MIN } from '#shared/limits.ts'
 import { Names } from '../parts/names.ts'
 import { Fields, textAt } from './read/fields.ts'
 import type { KongConfig, KongConsumer, Owned } from './read/entities.ts'

@@ -1,5 +1,5 @@
-import type { PluginSet } from '../../../shared/plugins/schema.ts'
-import type { RouteSpec } from '../../../shared/definitions/api.ts'
+import type { PluginSet } from '#shared/plugins/schema.ts'
+import type { RouteSpec } from '#shared/definitions/api.ts'
 import type { KongConsumer } from './read/entities.ts'
 import { withoutEmpty } from '../parts/values.ts'
 

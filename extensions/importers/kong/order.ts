@@ -1,9 +1,9 @@
-import { compileRegex } from '../../../shared/routing/compile/regex.ts'
+import { compileRegex } from '#shared/routing/compile/regex.ts'
 import { below, parseExpression, type Expression } from '../parts/expression.ts'
 import { literalOf, placesOf, takesWhole, type KongPath, type RoutePath } from './paths.ts'
 import type { RoutePlan } from './routes.ts'
 import type { Remarks } from '../parts/remarks.ts'
-import { sameJson } from '../../../shared/routing/same-json.ts'
+import { sameJson } from '#shared/routing/same-json.ts'
 
 /** One path of a route on one host, as our routing table will have it. */
 export type Entry = {

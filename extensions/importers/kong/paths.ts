@@ -1,8 +1,8 @@
 import { literalPrefix } from '../parts/expression.ts'
-import { groupNames } from '../../../shared/text/regex-syntax.ts'
-import type { RouteSpec } from '../../../shared/definitions/api.ts'
-import { compileRegex, quoteRegex } from '../../../shared/routing/compile/regex.ts'
-import { parseTemplate } from '../../../shared/routing/compile/template.ts'
+import { groupNames } from '#shared/text/regex-syntax.ts'
+import type { RouteSpec } from '#shared/definitions/api.ts'
+import { compileRegex, quoteRegex } from '#shared/routing/compile/regex.ts'
+import { parseTemplate } from '#shared/routing/compile/template.ts'
 import type { RouteDraft } from './draft.ts'
 import { pathWithCaptures } from './read/lua.ts'
 

@@ -1,5 +1,5 @@
-import type { UpstreamSpec } from '../../../shared/definitions/upstreams/upstream.ts'
-import { RETRIES_MAX, TIMEOUT_MS_MAX } from '../../../shared/limits.ts'
+import type { UpstreamSpec } from '#shared/definitions/upstreams/upstream.ts'
+import { RETRIES_MAX, TIMEOUT_MS_MAX } from '#shared/limits.ts'
 import { Fields, textAt, words } from './read/fields.ts'
 import type { KongConfig, KongService } from './read/entities.ts'
 import type { Remarks } from '../parts/remarks.ts'

@@ -1,4 +1,4 @@
-import type { RouteSpec } from '../../../shared/definitions/api.ts'
+import type { RouteSpec } from '#shared/definitions/api.ts'
 import { Unsupported } from './conditions.ts'
 import type { Expression } from '../parts/expression.ts'
 import { templateOf } from './headers.ts'

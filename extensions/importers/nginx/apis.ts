@@ -1,5 +1,5 @@
-import type { PluginSet } from '../../../shared/plugins/schema.ts'
-import type { RouteSpec } from '../../../shared/definitions/api.ts'
+import type { PluginSet } from '#shared/plugins/schema.ts'
+import type { RouteSpec } from '#shared/definitions/api.ts'
 import type { Names } from '../parts/names.ts'
 import { PLACE, type WithLocation } from '../source.ts'
 import type { Piece } from './piece.ts'

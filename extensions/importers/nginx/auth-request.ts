@@ -1,5 +1,5 @@
 import type { FindLocation } from './piece.ts'
-import type { PluginSet } from '../../../shared/plugins/schema.ts'
+import type { PluginSet } from '#shared/plugins/schema.ts'
 import { isEditable } from '../parts/editable.ts'
 import { pluginIssue } from '../parts/plugin-issue.ts'
 import { withoutEmpty } from '../parts/values.ts'

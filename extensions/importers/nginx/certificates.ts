@@ -1,5 +1,5 @@
-import type { PluginSet } from '../../../shared/plugins/schema.ts'
-import type { CertificateSpec } from '../../../shared/definitions/certificate.ts'
+import type { PluginSet } from '#shared/plugins/schema.ts'
+import type { CertificateSpec } from '#shared/definitions/certificate.ts'
 import { Names } from '../parts/names.ts'
 import { PLACE, type ImportedDefinition } from '../source.ts'
 import { Unsupported } from './conditions.ts'

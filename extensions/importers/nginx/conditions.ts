@@ -1,5 +1,5 @@
-import type { RouteSpec } from '../../../shared/definitions/api.ts'
-import { compileRegex } from '../../../shared/routing/compile/regex.ts'
+import type { RouteSpec } from '#shared/definitions/api.ts'
+import { compileRegex } from '#shared/routing/compile/regex.ts'
 import type { Expression } from '../parts/expression.ts'
 import { same, withoutEmpty } from '../parts/values.ts'
 

@@ -1,13 +1,13 @@
-import type { PluginSet } from '../../../shared/plugins/schema.ts'
-import type { RouteSpec } from '../../../shared/definitions/api.ts'
-import { unreachable } from '../../../shared/assert.ts'
+import type { PluginSet } from '#shared/plugins/schema.ts'
+import type { RouteSpec } from '#shared/definitions/api.ts'
+import { unreachable } from '#shared/assert.ts'
 import { refusal } from '../parts/refusal.ts'
 import { PLACE } from '../source.ts'
 import { meaningOf } from './read/directives.ts'
 import type { Piece, Server } from './piece.ts'
 import type { Directive } from './read/parse.ts'
 import { closest, holding, ofLocation, setting, type Scope } from './read/scope.ts'
-import { isJson } from '../../../shared/text/json.ts'
+import { isJson } from '#shared/text/json.ts'
 import {
   addressIn,
   beginning,

@@ -1,5 +1,5 @@
 import { STATUS_CODES } from 'node:http'
-import type { ApiSpec } from '../../../shared/definitions/api.ts'
+import type { ApiSpec } from '#shared/definitions/api.ts'
 import type { ServerBlock } from './read/listeners.ts'
 import { setting, type Scope } from './read/scope.ts'
 

@@ -1,7 +1,7 @@
 import { hash } from 'node:crypto'
 import { posix } from 'node:path'
-import type { PluginSet } from '../../../shared/plugins/schema.ts'
-import { quoteRegex } from '../../../shared/routing/compile/regex.ts'
+import type { PluginSet } from '#shared/plugins/schema.ts'
+import { quoteRegex } from '#shared/routing/compile/regex.ts'
 import { same, withoutEmpty } from '../parts/values.ts'
 import { addressIn, rewriteOf, writtenValue } from './address.ts'
 import { Unsupported } from './conditions.ts'
@@ -12,7 +12,7 @@ import type { Directive } from './read/parse.ts'
 import { closest, ofLocation, setting, type Scope } from './read/scope.ts'
 import type { Decision, Region } from './script.ts'
 import { expand, textOf, type Run } from './values.ts'
-import type { HeadersOptions } from '../../../plugins/headers/options.ts'
+import type { HeadersOptions } from '#plugins/headers/options.ts'
 
 /** A location without a content handler, or with `try_files` before its handler. */
 type Serving = Extract<Decision, { type: 'serve' }> & {

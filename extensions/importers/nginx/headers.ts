@@ -1,6 +1,6 @@
 import { STATUS_CODES } from 'node:http'
-import type { HeadersOptions } from '../../../plugins/headers/options.ts'
-import type { PluginSet } from '../../../shared/plugins/schema.ts'
+import type { HeadersOptions } from '#plugins/headers/options.ts'
+import type { PluginSet } from '#shared/plugins/schema.ts'
 import { isEditable } from '../parts/editable.ts'
 import { Unsupported } from './conditions.ts'
 import type { Remarks } from '../parts/remarks.ts'

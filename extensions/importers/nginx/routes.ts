@@ -1,4 +1,4 @@
-import { quoteRegex } from '../../../shared/routing/compile/regex.ts'
+import { quoteRegex } from '#shared/routing/compile/regex.ts'
 import { PLACE } from '../source.ts'
 import { beginning, rewriteOf, wholePath, type Address } from './address.ts'
 import { certificateCheck } from './certificates.ts'

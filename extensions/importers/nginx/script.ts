@@ -1,7 +1,7 @@
 import { below, parseExpression, type Expression } from '../parts/expression.ts'
 import type { Directive } from './read/parse.ts'
 import { closest, partOf, type Scope } from './read/scope.ts'
-import { quoteRegex } from '../../../shared/routing/compile/regex.ts'
+import { quoteRegex } from '#shared/routing/compile/regex.ts'
 import { beginning, splitOrigin, type Address } from './address.ts'
 import { Unsupported } from './conditions.ts'
 import { expand, isEqual, scriptPattern, textOf, type Run, type Value } from './values.ts'

@@ -1,6 +1,6 @@
 import { basename, dirname } from 'node:path'
-import { SOCKET_URL_FORM, socketPathOf } from '../../../shared/addresses/socket-url.ts'
-import type { UpstreamSpec } from '../../../shared/definitions/upstreams/upstream.ts'
+import { SOCKET_URL_FORM, socketPathOf } from '#shared/addresses/socket-url.ts'
+import type { UpstreamSpec } from '#shared/definitions/upstreams/upstream.ts'
 import type { WithLocation } from '../source.ts'
 import type { Directive } from './read/parse.ts'
 import type { Remarks } from '../parts/remarks.ts'

@@ -1,4 +1,4 @@
-import { quoteRegex } from '../../../shared/routing/compile/regex.ts'
+import { quoteRegex } from '#shared/routing/compile/regex.ts'
 import { Unsupported, type Choose, type Conditions } from './conditions.ts'
 import { asRegExp, parseExpression, type Expression } from '../parts/expression.ts'
 import { wordsOf } from '../parts/regex-language.ts'

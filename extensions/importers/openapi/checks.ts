@@ -1,4 +1,4 @@
-import { isObject, type JsonObject } from '../../../shared/text/json.ts'
+import { isObject, type JsonObject } from '#shared/text/json.ts'
 import { listOf } from './servers.ts'
 import type { ApiDocument, Operation } from './document.ts'
 

@@ -1,7 +1,7 @@
 import { LineCounter, parseDocument } from 'yaml'
-import { describeError } from '../../../shared/errors.ts'
-import { isObject, memberOf, resolvePointer, type JsonObject } from '../../../shared/text/json.ts'
-import { withoutSource, yamlFaults } from '../../../shared/text/yaml-message.ts'
+import { describeError } from '#shared/errors.ts'
+import { isObject, memberOf, resolvePointer, type JsonObject } from '#shared/text/json.ts'
+import { withoutSource, yamlFaults } from '#shared/text/yaml-message.ts'
 import { ImportFault, type ImportInput } from '../source.ts'
 
 /** An OpenAPI document, of version 2.0 to 3.2. */

@@ -1,4 +1,4 @@
-import { parameterName } from '../../../shared/routing/match/query-parameters.ts'
+import { parameterName } from '#shared/routing/match/query-parameters.ts'
 
 /** A document path in the form that a route uses. */
 export type RoutePath = {

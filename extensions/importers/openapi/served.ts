@@ -1,4 +1,4 @@
-import type { JsonObject } from '../../../shared/text/json.ts'
+import type { JsonObject } from '#shared/text/json.ts'
 import type { Fault, Plugins } from './checks.ts'
 import type { RoutePath } from './route-path.ts'
 

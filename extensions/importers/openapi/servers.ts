@@ -1,4 +1,4 @@
-import { memberOf, type JsonObject } from '../../../shared/text/json.ts'
+import { memberOf, type JsonObject } from '#shared/text/json.ts'
 import type { ImportInput } from '../source.ts'
 import { addressOf, withoutFinalSlash, type Address } from './address.ts'
 import type { ApiDocument, Operation } from './document.ts'

@@ -1,11 +1,11 @@
-import { compileRegex, quoteRegex } from '../../../shared/routing/compile/regex.ts'
+import { compileRegex, quoteRegex } from '#shared/routing/compile/regex.ts'
 import {
   parseRegex,
   sourceOf,
   type Alternatives,
   type Group,
   type Term,
-} from '../../../shared/text/regex-syntax.ts'
+} from '#shared/text/regex-syntax.ts'
 import {
   ANY,
   ANYTHING,

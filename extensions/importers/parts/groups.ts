@@ -1,7 +1,7 @@
-import type { Definition } from '../../../shared/definitions/kinds.ts'
-import { DEFAULT_GROUP, unionOfGroups } from '../../../shared/groups.ts'
-import { groupsOf } from '../../../shared/routing/groups/references.ts'
-import { findGroupsNeedingSecrets } from '../../../shared/routing/groups/withheld-secrets.ts'
+import type { Definition } from '#shared/definitions/kinds.ts'
+import { DEFAULT_GROUP, unionOfGroups } from '#shared/groups.ts'
+import { groupsOf } from '#shared/routing/groups/references.ts'
+import { findGroupsNeedingSecrets } from '#shared/routing/groups/withheld-secrets.ts'
 import type { ImportedDefinition } from '../source.ts'
 
 /** Returns the `groups` of a spec. A person would omit the field for the default group. */

@@ -1,5 +1,5 @@
-import type { ApiSpec } from '../../../shared/definitions/api.ts'
-import { sameJson } from '../../../shared/routing/same-json.ts'
+import type { ApiSpec } from '#shared/definitions/api.ts'
+import { sameJson } from '#shared/routing/same-json.ts'
 import type { ImportedDefinition } from '../source.ts'
 
 /**

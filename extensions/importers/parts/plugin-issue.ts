@@ -1,5 +1,5 @@
-import { pluginsSchema } from '../../../shared/plugins/schema.ts'
-import { compileRegex } from '../../../shared/routing/compile/regex.ts'
+import { pluginsSchema } from '#shared/plugins/schema.ts'
+import { compileRegex } from '#shared/routing/compile/regex.ts'
 
 /** Returns why a node would refuse these options of a plugin, in words. Null: it accepts them. */
 export function pluginIssue(name: string, options: unknown): string | null {

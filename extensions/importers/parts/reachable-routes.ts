@@ -1,8 +1,8 @@
-import type { RouteSpec } from '../../../shared/definitions/api.ts'
-import { compileApi } from '../../../shared/routing/compile/compile-api.ts'
-import type { RouteEntry } from '../../../shared/routing/match/route-entry.ts'
-import { takesAllOf } from '../../../shared/routing/match/routes.ts'
-import { runToEnd } from '../../../shared/steps.ts'
+import type { RouteSpec } from '#shared/definitions/api.ts'
+import { compileApi } from '#shared/routing/compile/compile-api.ts'
+import type { RouteEntry } from '#shared/routing/match/route-entry.ts'
+import { takesAllOf } from '#shared/routing/match/routes.ts'
+import { runToEnd } from '#shared/steps.ts'
 
 type RouteMatch = Pick<RouteSpec, 'path' | 'match' | 'methods' | 'headers' | 'query' | 'priority'>
 

@@ -1,4 +1,4 @@
-import type { ReplyOptions } from '../../../plugins/reply/options.ts'
+import type { ReplyOptions } from '#plugins/reply/options.ts'
 
 /** Returns a fixed response as the options of a redirect. Null: it has no redirect status, or no `Location`. */
 export function redirectOf(

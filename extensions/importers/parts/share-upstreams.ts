@@ -1,5 +1,5 @@
-import type { ApiSpec } from '../../../shared/definitions/api.ts'
-import type { UpstreamSpec } from '../../../shared/definitions/upstreams/upstream.ts'
+import type { ApiSpec } from '#shared/definitions/api.ts'
+import type { UpstreamSpec } from '#shared/definitions/upstreams/upstream.ts'
 import type { ImportedDefinition } from '../source.ts'
 import { Names } from './names.ts'
 

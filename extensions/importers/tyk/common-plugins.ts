@@ -1,5 +1,5 @@
-import type { RateLimitSpec } from '../../../shared/definitions/consumers/rate-limit.ts'
-import { quoteRegex } from '../../../shared/routing/compile/regex.ts'
+import type { RateLimitSpec } from '#shared/definitions/consumers/rate-limit.ts'
+import { quoteRegex } from '#shared/routing/compile/regex.ts'
 import { networkOf } from '../parts/network.ts'
 import { refusal } from '../parts/refusal.ts'
 import type { Field } from './field.ts'

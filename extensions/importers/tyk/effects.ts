@@ -1,14 +1,14 @@
 import { stringify } from 'yaml'
-import { documentIssues } from '../../../shared/definitions/document-issues.ts'
-import { parseBodyTemplate } from '../../../plugins/transform/template/parse.ts'
-import { parseValueTemplate } from '../../../shared/text/value-template.ts'
+import { documentIssues } from '#shared/definitions/document-issues.ts'
+import { parseBodyTemplate } from '#plugins/transform/template/parse.ts'
+import { parseValueTemplate } from '#shared/text/value-template.ts'
 import { isEditable } from '../parts/editable.ts'
 import { redirectOf } from '../parts/redirect.ts'
 import { cacheFor, isLimit, limitOf, secondsOf, type Cache } from './common-plugins.ts'
 import type { Context } from './context.ts'
 import type { Field } from './field.ts'
 import type { Effect, Plugins } from './model.ts'
-import { runToEnd } from '../../../shared/steps.ts'
+import { runToEnd } from '#shared/steps.ts'
 import { headerEdits, type GivenHeaders } from './headers.ts'
 
 const REPLY_CHARS_MAX = 65_536

@@ -1,4 +1,4 @@
-import type { ApiErrors } from '../../../shared/definitions/api-errors.ts'
+import type { ApiErrors } from '#shared/definitions/api-errors.ts'
 import type { Plugins } from './model.ts'
 
 /** Tyk writes its errors like this. */

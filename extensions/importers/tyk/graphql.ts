@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util'
 import { parse } from 'graphql/language/parser.js'
-import { membersOf } from '../../../shared/text/json.ts'
+import { membersOf } from '#shared/text/json.ts'
 import { withoutEmpty } from '../parts/values.ts'
 import type { ImportedDefinition } from '../source.ts'
 import type { MadeApi } from './api.ts'

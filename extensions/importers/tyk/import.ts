@@ -14,7 +14,7 @@ import {
 import { Policies, type Policy } from './callers/policies.ts'
 import { certificateConsumers } from './callers/certificates.ts'
 import { Remarks } from '../parts/remarks.ts'
-import type { WebhookSpec } from '../../../shared/definitions/webhook.ts'
+import type { WebhookSpec } from '#shared/definitions/webhook.ts'
 import { Names } from '../parts/names.ts'
 import { apisOf, type ReadApis } from './apis.ts'
 import type { Context } from './context.ts'

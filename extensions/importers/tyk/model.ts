@@ -1,5 +1,5 @@
-import type { ApiSpec, RouteSpec } from '../../../shared/definitions/api.ts'
-import type { UpstreamSpec } from '../../../shared/definitions/upstreams/upstream.ts'
+import type { ApiSpec, RouteSpec } from '#shared/definitions/api.ts'
+import type { UpstreamSpec } from '#shared/definitions/upstreams/upstream.ts'
 import type { EndpointPath } from './routes/endpoint-path.ts'
 import type { Field } from './field.ts'
 

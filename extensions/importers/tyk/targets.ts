@@ -1,4 +1,4 @@
-import type { UpstreamSpec } from '../../../shared/definitions/upstreams/upstream.ts'
+import type { UpstreamSpec } from '#shared/definitions/upstreams/upstream.ts'
 import type { Target } from './model.ts'
 import type { Field } from './field.ts'
 import type { Remarks } from '../parts/remarks.ts'

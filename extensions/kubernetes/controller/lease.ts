@@ -1,8 +1,8 @@
 import { setTimeout as sleep } from 'node:timers/promises'
-import { describeError } from '../../../shared/errors.ts'
-import { hasStatus, type KubernetesClient } from '../../../shared/kubernetes/client.ts'
-import type { KubeObject } from '../../../shared/kubernetes/informer.ts'
-import type { Logger } from '../../../shared/logger.ts'
+import { describeError } from '#shared/errors.ts'
+import { hasStatus, type KubernetesClient } from '#shared/kubernetes/client.ts'
+import type { KubeObject } from '#shared/kubernetes/informer.ts'
+import type { Logger } from '#shared/logger.ts'
 import { pathOf } from '../objects.ts'
 
 const LEASES = ['coordination.k8s.io/v1', 'leases'] as const

@@ -1,10 +1,10 @@
 import { hash } from 'node:crypto'
-import type { Gateway } from '../../../shared/api/gateways.ts'
-import { describeError } from '../../../shared/errors.ts'
-import { hasStatus, type KubernetesClient } from '../../../shared/kubernetes/client.ts'
-import { keyOf, type KubeObject } from '../../../shared/kubernetes/informer.ts'
-import type { Logger } from '../../../shared/logger.ts'
-import { canonicalJson } from '../../../shared/text/canonical-json.ts'
+import type { Gateway } from '#shared/api/gateways.ts'
+import { describeError } from '#shared/errors.ts'
+import { hasStatus, type KubernetesClient } from '#shared/kubernetes/client.ts'
+import { keyOf, type KubeObject } from '#shared/kubernetes/informer.ts'
+import type { Logger } from '#shared/logger.ts'
+import { canonicalJson } from '#shared/text/canonical-json.ts'
 import { pathOf, RESOURCES, type Objects } from '../objects.ts'
 import {
   conditionOf,

@@ -1,5 +1,5 @@
-import { formatAddress, parseAddress } from '../../../shared/addresses/ip-address.ts'
-import { compileRegex } from '../../../shared/routing/compile/regex.ts'
+import { formatAddress, parseAddress } from '#shared/addresses/ip-address.ts'
+import { compileRegex } from '#shared/routing/compile/regex.ts'
 import { Fault } from '../translate/output.ts'
 import type { Annotations } from './annotations.ts'
 import { requestHeader, type HeaderEdit } from './headers.ts'

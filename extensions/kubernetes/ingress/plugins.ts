@@ -1,5 +1,5 @@
-import { AUTHENTICATORS } from '../../../plugins/list.ts'
-import { isEditable } from '../../../shared/http1/gateway-fields.ts'
+import { AUTHENTICATORS } from '#shared/plugins/catalog.ts'
+import { isEditable } from '#shared/http1/gateway-fields.ts'
 import { Fault } from '../translate/output.ts'
 import { resolvePlugins, type Plugins } from '../translate/plugins.ts'
 import { clientHeaders, type ExternalLogin } from './access.ts'

@@ -1,7 +1,7 @@
 // Reads the Secrets and ConfigMaps that annotations refer to. A key is `NAMESPACE/NAME`, and `Annotations` has checked its namespace.
-import { parseHtpasswd, type Htpasswd } from '../../../shared/callers/htpasswd.ts'
-import { pemFault } from '../../../shared/definitions/certificate-checks.ts'
-import { getOrCreate } from '../../../shared/get-or-create.ts'
+import { parseHtpasswd, type Htpasswd } from '#shared/callers/htpasswd.ts'
+import { pemFault } from '#shared/definitions/certificate-checks.ts'
+import { getOrCreate } from '#shared/get-or-create.ts'
 import type { DataObject, Objects } from '../objects.ts'
 import { Fault, nameOf } from '../translate/output.ts'
 import { resolvePair, valueOf } from '../translate/references.ts'

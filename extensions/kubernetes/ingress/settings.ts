@@ -1,13 +1,13 @@
-import { isNetwork } from '../../../shared/addresses/networks.ts'
-import { STICKY_SECONDS_MAX } from '../../../shared/definitions/upstreams/sticky.ts'
+import { isNetwork } from '#shared/addresses/networks.ts'
+import { STICKY_SECONDS_MAX } from '#shared/definitions/upstreams/sticky.ts'
 import {
   BODY_BYTES_BOUND_MAX,
   CORS_AGE_SECONDS_MAX,
   TARGET_WEIGHT_MAX,
   TIMEOUT_MS_MAX,
-} from '../../../shared/limits.ts'
-import { BUFFERED_BYTES_MAX } from '../../../plugins/buffer/options.ts'
-import { quoteRegex } from '../../../shared/routing/compile/regex.ts'
+} from '#shared/limits.ts'
+import { BUFFERED_BYTES_MAX } from '#plugins/buffer/options.ts'
+import { quoteRegex } from '#shared/routing/compile/regex.ts'
 import { Fault, nameOf } from '../translate/output.ts'
 import { CLIENT_VARIABLES, readAccess, readNetworks } from './access.ts'
 import { readRouting } from './addresses.ts'

@@ -1,6 +1,6 @@
-import { getOrCreate } from '../../../shared/get-or-create.ts'
-import { keyOf } from '../../../shared/kubernetes/informer.ts'
-import { TARGET_WEIGHT_MAX } from '../../../shared/limits.ts'
+import { getOrCreate } from '#shared/get-or-create.ts'
+import { keyOf } from '#shared/kubernetes/informer.ts'
+import { TARGET_WEIGHT_MAX } from '#shared/limits.ts'
 import {
   GATEWAY_API,
   type BackendRef,

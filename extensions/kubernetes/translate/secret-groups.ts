@@ -1,6 +1,6 @@
-import type { DefinitionInput } from '../../../shared/definitions/kinds.ts'
-import { referencedKeys } from '../../../shared/routing/groups/references.ts'
-import { findGroupsNeedingSecrets } from '../../../shared/routing/groups/withheld-secrets.ts'
+import type { DefinitionInput } from '#shared/definitions/kinds.ts'
+import { referencedKeys } from '#shared/routing/groups/references.ts'
+import { findGroupsNeedingSecrets } from '#shared/routing/groups/withheld-secrets.ts'
 import type { Translated } from './output.ts'
 
 /** Gives each Secret the groups of the Gateways whose routes use it, and leaves out those that none uses. */

@@ -1,4 +1,4 @@
-import { TIMEOUT_MS_MAX } from '../../../shared/limits.ts'
+import { TIMEOUT_MS_MAX } from '#shared/limits.ts'
 import type { Service, ServicePort } from '../objects.ts'
 import { nameOf, type Output } from './output.ts'
 

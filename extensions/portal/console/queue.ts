@@ -1,5 +1,5 @@
-import { useApi, type Loaded } from '../../../console/shell/api.ts'
-import type { ResponseOf } from '../../../shared/api/contract.ts'
+import { useApi, type Loaded } from '#console/shell/api.ts'
+import type { ResponseOf } from '#shared/api/contract.ts'
 import type { PORTAL } from '../contracts.ts'
 
 /** The developers who wait for approval. */

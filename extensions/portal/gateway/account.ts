@@ -1,4 +1,4 @@
-import type { Reply } from '../../../gateway/plugin.ts'
+import type { Reply } from '#gateway/plugin.ts'
 import type { Action } from '../contracts.ts'
 import { accountPage, keyPage } from './account-pages.ts'
 import { sessionLine, sessionOf, withForm, type Form } from './forms.ts'

@@ -1,6 +1,6 @@
 // `POST api-umbrella/v1/users`, for sign-up pages that were made for API Umbrella. They may be on any site, and send no cookie.
-import { JSON_LINE, type Reply } from '../../../gateway/plugin.ts'
-import { tryParseJson } from '../../../shared/text/json.ts'
+import { JSON_LINE, type Reply } from '#gateway/plugin.ts'
+import { tryParseJson } from '#shared/text/json.ts'
 import { formOf, type Form } from './forms.ts'
 import { askLeader, refusalOf } from './leader.ts'
 import { NO_STORE, notFound, SAFETY_LINES, type Handler, type Visit } from './page.ts'

@@ -1,5 +1,5 @@
 // What the login and the account pages have in common: forms, the session cookie and the protection against other sites.
-import { privateCookie, type Reply } from '../../../gateway/plugin.ts'
+import { privateCookie, type Reply } from '#gateway/plugin.ts'
 import { SESSION_COOKIE } from '../manifest.ts'
 import { SESSION_SECONDS } from '../settings.ts'
 import { html, type Content } from './html.ts'

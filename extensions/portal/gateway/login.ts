@@ -1,6 +1,6 @@
 // Logging in and signing up, which are the same steps: with a code from a mail, or with OpenID.
-import type { Reply } from '../../../gateway/plugin.ts'
-import { ID_TOKEN, type Claims } from '../../../shared/callers/claims.ts'
+import type { Reply } from '#gateway/plugin.ts'
+import { ID_TOKEN, type Claims } from '#shared/callers/claims.ts'
 import type { Result } from '../contracts.ts'
 import { CODE_MINUTES } from '../settings.ts'
 import { keyPage } from './account-pages.ts'

@@ -1,5 +1,5 @@
 import { hash } from 'node:crypto'
-import type { PluginServices, PluginSite, Reply, RequestContext } from '../../../gateway/plugin.ts'
+import type { PluginServices, PluginSite, Reply, RequestContext } from '#gateway/plugin.ts'
 import type { PortalOptions } from '../options.ts'
 import { html, type Content } from './html.ts'
 

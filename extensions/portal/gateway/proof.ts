@@ -2,7 +2,7 @@
 import { createChallenge, verifySolution } from 'altcha-lib'
 import { deriveKey } from 'altcha-lib/algorithms/pbkdf2'
 import { createHmac, randomInt } from 'node:crypto'
-import { JSON_LINE, type Reply } from '../../../gateway/plugin.ts'
+import { JSON_LINE, type Reply } from '#gateway/plugin.ts'
 import { PROOF_SECONDS } from '../settings.ts'
 import { admits, TOO_MANY } from './leader.ts'
 import { NO_STORE, SAFETY_LINES, type Handler, type Visit } from './page.ts'

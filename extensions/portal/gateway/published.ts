@@ -1,8 +1,8 @@
 // What the public sees of a Publication: its address, where the key goes, and its document.
-import { basePath, METHODS } from '../../../shared/openapi/document.ts'
-import { partsOf } from '../../../shared/openapi/documents.ts'
-import { apiOf, pluginsOf } from '../../../shared/routing/table.ts'
-import { isObject, memberOf, membersOf } from '../../../shared/text/json.ts'
+import { basePath, METHODS } from '#shared/openapi/document.ts'
+import { partsOf } from '#shared/openapi/documents.ts'
+import { apiOf, pluginsOf } from '#shared/routing/table.ts'
+import { isObject, memberOf, membersOf } from '#shared/text/json.ts'
 import type { PublicationSpec } from '../publication.ts'
 import type { Site } from './page.ts'
 

@@ -1,5 +1,5 @@
-import { defineService, type SupervisorHost } from '../../../gateway/plugin.ts'
-import { describeError } from '../../../shared/errors.ts'
+import { defineService, type SupervisorHost } from '#gateway/plugin.ts'
+import { describeError } from '#shared/errors.ts'
 import type { Action, Result } from '../contracts.ts'
 import { WindowCounts } from '../window-counts.ts'
 

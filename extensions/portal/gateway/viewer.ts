@@ -1,6 +1,6 @@
 // The viewer of OpenAPI documents is Swagger UI. It needs no inline styles, and it sanitizes descriptions with DOMPurify.
 import { readFile } from 'node:fs/promises'
-import { portal } from '../manifest.ts'
+import { VIEWER_FILES } from '../manifest.ts'
 import { fileOf, type CompressedFile } from './compressed-file.ts'
 
 type Viewer = { readonly script: CompressedFile; readonly style: CompressedFile }
@@ -17,7 +17,7 @@ export function loadViewer(): Promise<Viewer> {
 }
 
 async function readViewer(): Promise<Viewer> {
-  const [script, style] = portal.libraryFiles
+  const [script, style] = VIEWER_FILES
   return {
     script: await fileOf('text/javascript', `${await read(script)}\n;${START}`),
     style: await fileOf('text/css', `${await read(style)}\n${STYLE}`),

@@ -8,11 +8,11 @@ import {
   withRotatedKey,
   type ConsumerKey,
   type NewKey,
-} from '../../../control-plane/access/consumer-credentials.ts'
-import { nameSchema } from '../../../shared/definitions/common.ts'
-import type { ConsumerSpec } from '../../../shared/definitions/consumers/consumer.ts'
-import { MANAGED_BY_LABEL } from '../../../shared/definitions/managed-by.ts'
-import { METADATA_CHARS_MAX } from '../../../shared/limits.ts'
+} from '#control-plane/access/consumer-credentials.ts'
+import { nameSchema } from '#shared/definitions/common.ts'
+import type { ConsumerSpec } from '#shared/definitions/consumers/consumer.ts'
+import { MANAGED_BY_LABEL } from '#shared/definitions/managed-by.ts'
+import { METADATA_CHARS_MAX } from '#shared/limits.ts'
 import type { Account } from '../contracts.ts'
 import { KEY_DEFAULTS, offersOf, type Offer } from '../settings.ts'
 import { PENDING_LABEL, PORTAL_LABEL, Refusal, SITE_LABEL, type Portal } from './portals.ts'

@@ -1,5 +1,5 @@
 import { randomBytes, randomInt } from 'node:crypto'
-import { BoundedMap } from '../../../shared/bounded-map.ts'
+import { BoundedMap } from '#shared/bounded-map.ts'
 import type { Action } from '../contracts.ts'
 import { CODE_MINUTES, limitsOf } from '../settings.ts'
 import { networkOf, WindowCounts } from '../window-counts.ts'

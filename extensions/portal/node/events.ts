@@ -1,6 +1,6 @@
-import type { DerivedEvent } from '../../../control-plane/fleet/fleet-poster.ts'
-import type { HistoryRecord } from '../../../control-plane/ports.ts'
-import { isSelfService } from '../../../shared/changes.ts'
+import type { DerivedEvent } from '#control-plane/fleet/fleet-poster.ts'
+import type { HistoryRecord } from '#control-plane/ports.ts'
+import { isSelfService } from '#shared/changes.ts'
 import { emailOf, METADATA } from './account.ts'
 import { isDeveloper, PENDING_LABEL, PORTAL_LABEL } from './portals.ts'
 

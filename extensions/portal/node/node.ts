@@ -1,15 +1,15 @@
 import { isIP } from 'node:net'
-import { Counter } from 'prom-client'
-import { leaderCall, localCall, type Incoming } from '../../../control-plane/api/calls.ts'
-import type { ApiContext } from '../../../control-plane/api/context.ts'
-import { findShown, seenBy } from '../../../control-plane/api/definitions/shown.ts'
-import type { NodeExtension } from '../../../control-plane/api/extensions.ts'
-import { writeCall, type WritePlan } from '../../../control-plane/api/write.ts'
-import { assert } from '../../../shared/assert.ts'
-import type { ResponseOf } from '../../../shared/api/contract.ts'
-import { definitionKey } from '../../../shared/changes.ts'
-import { RaftwayError } from '../../../shared/errors.ts'
-import { DEFAULT_GROUP } from '../../../shared/groups.ts'
+import { Counter, type Registry } from 'prom-client'
+import { leaderCall, localCall, type Incoming, type Call } from '#control-plane/api/calls.ts'
+import type { ApiContext } from '#control-plane/api/context.ts'
+import { findShown, seenBy } from '#control-plane/api/definitions/shown.ts'
+import type { NodeHost } from '#control-plane/api/extensions.ts'
+import { writeCall, type WritePlan } from '#control-plane/api/write.ts'
+import { assert } from '#shared/assert.ts'
+import type { ResponseOf } from '#shared/api/contract.ts'
+import { definitionKey } from '#shared/changes.ts'
+import { RaftwayError } from '#shared/errors.ts'
+import { DEFAULT_GROUP } from '#shared/groups.ts'
 import { PORTAL, PORTAL_REQUESTS_MAX } from '../contracts.ts'
 import { offersOf } from '../settings.ts'
 import { emailOf, METADATA, withDecision, withoutPortalGroups } from './account.ts'
@@ -32,86 +32,84 @@ import { editOf } from './writes.ts'
 /** A new leader reviews the accounts at once, and then at this interval. */
 const REVIEW_MS = 3_600_000
 
-type Service = { readonly mailer: Mailer; readonly visits: Visits; reviewedAtMs: number }
+type Service = { readonly mailer: Mailer; readonly visits: Visits }
 
 const SERVICES = new WeakMap<ApiContext, Service>()
 
-/** What portals add to a node. */
-export const NODE: NodeExtension = {
-  calls: [
-    leaderCall(PORTAL.visitPortal, async ({ api, request }, { api: name, client, action }) => {
-      const { group = DEFAULT_GROUP } = api.authenticator.admitted(request).caller
-      await api.hub.groups.settled()
-      const portal = api.hub.groups.receives(group, definitionKey('Api', name))
-        ? findPortal(api.plane.state, name)
-        : null
-      if (portal === null)
-        throw new RaftwayError(
-          'FORBIDDEN',
-          `The group of this gateway does not serve a portal in an API ${name}.`,
-        )
-      // The history shows it, so a gateway must not be able to put other text there.
-      const address = isIP(client) === 0 ? 'unknown' : client
-      try {
-        return await serviceOf(api).visits.handle(portal, address, action)
-      } catch (error) {
-        if (!(error instanceof Refusal)) throw error
-        return { type: 'refused', status: error.status, message: error.message } as const
-      }
-    }),
-    localCall(PORTAL.listPortalRequests, async ({ api, request }) => {
-      const sees = seenBy(api, request)
-      const items = []
-      const renames = await loadRenames(api.plane.state)
-      for await (const each of developersIn(api.plane.state))
-        if (each.labels?.[PENDING_LABEL] && sees(each)) items.push(requestOf(each, renames))
-      items.sort((a, b) => (a.requestedAt < b.requestedAt ? -1 : 1))
-      return { items: items.slice(0, PORTAL_REQUESTS_MAX), count: items.length }
-    }),
-    writeCall(PORTAL.approvePortalRequest, (call, { plan }) =>
-      planDecision(call, 'approved', plan),
-    ),
-    writeCall(PORTAL.rejectPortalRequest, (call, { plan }) => planDecision(call, 'rejected', plan)),
-  ],
-  eventsOf,
-  leaderTasks: [
-    {
-      everyMs: 1_000,
-      async run(api) {
-        const service = serviceOf(api)
-        const nowMs = api.clock.monotonic()
-        if (nowMs - service.reviewedAtMs < Math.min(REVIEW_MS, api.plane.ledForMs)) return
-        await reviewAccounts(api, service.mailer, service.visits.signUps)
-        service.reviewedAtMs = nowMs
-      },
+/** The admin calls of this extension. */
+export const calls: readonly Call[] = [
+  leaderCall(PORTAL.visitPortal, async ({ api, request }, { api: name, client, action }) => {
+    const { group = DEFAULT_GROUP } = api.authenticator.admitted(request).caller
+    await api.hub.groups.settled()
+    const portal = api.hub.groups.receives(group, definitionKey('Api', name))
+      ? findPortal(api.plane.state, name)
+      : null
+    if (portal === null)
+      throw new RaftwayError(
+        'FORBIDDEN',
+        `The group of this gateway does not serve a portal in an API ${name}.`,
+      )
+    // The history shows it, so a gateway must not be able to put other text there.
+    const address = isIP(client) === 0 ? 'unknown' : client
+    try {
+      return await serviceOf(api).visits.handle(portal, address, action)
+    } catch (error) {
+      if (!(error instanceof Refusal)) throw error
+      return { type: 'refused', status: error.status, message: error.message } as const
+    }
+  }),
+  localCall(PORTAL.listPortalRequests, async ({ api, request }) => {
+    const sees = seenBy(api, request)
+    const items = []
+    const renames = await loadRenames(api.plane.state)
+    for await (const each of developersIn(api.plane.state))
+      if (each.labels?.[PENDING_LABEL] && sees(each)) items.push(requestOf(each, renames))
+    items.sort((a, b) => (a.requestedAt < b.requestedAt ? -1 : 1))
+    return { items: items.slice(0, PORTAL_REQUESTS_MAX), count: items.length }
+  }),
+  writeCall(PORTAL.approvePortalRequest, (call, { plan }) => planDecision(call, 'approved', plan)),
+  writeCall(PORTAL.rejectPortalRequest, (call, { plan }) => planDecision(call, 'rejected', plan)),
+]
+
+/** Registers the metrics of this extension. */
+export function addMetrics(registers: Registry[], api: ApiContext | null): void {
+  const counter = new Counter({
+    name: 'raftway_portal_mails_total',
+    help: 'Attempts of this node to send a mail of a portal. `rejected`: the mail server refuses the recipient.',
+    labelNames: ['result'],
+    registers,
+    collect() {
+      counter.reset()
+      for (const [result, count] of Object.entries(
+        api === null ? {} : serviceOf(api).mailer.counts,
+      ))
+        counter.inc({ result }, count)
     },
-  ],
-  addMetrics(registers, api) {
-    const counter = new Counter({
-      name: 'raftway_portal_mails_total',
-      help: 'Attempts of this node to send a mail of a portal. `rejected`: the mail server refuses the recipient.',
-      labelNames: ['result'],
-      registers,
-      collect() {
-        counter.reset()
-        for (const [result, count] of Object.entries(
-          api === null ? {} : serviceOf(api).mailer.counts,
-        ))
-          counter.inc({ result }, count)
-      },
-    })
-  },
-  start(api, { guard }) {
-    const mailer = new Mailer(api, guard)
-    SERVICES.set(api, { mailer, visits: new Visits(api, mailer, guard), reviewedAtMs: -Infinity })
-    const stop = api.plane.usage.onGrown((steps) =>
-      steps.forEach((step) => noticeQuota(api, mailer, step)),
-    )
-    return Promise.resolve(async () => {
+  })
+}
+
+/** What portals add to a node. */
+export function start({ api, services, guard, repeatAsLeader }: NodeHost): Disposable {
+  const mailer = new Mailer(api, guard)
+  const visits = new Visits(api, mailer, guard)
+  SERVICES.set(api, { mailer, visits })
+  services.provide('revisionEvents', eventsOf)
+  let reviewedAtMs = -Infinity
+  repeatAsLeader('review of portal accounts', 1_000, async () => {
+    const nowMs = api.clock.monotonic()
+    if (nowMs - reviewedAtMs < Math.min(REVIEW_MS, api.plane.ledForMs)) return
+    await reviewAccounts(api, mailer, visits.signUps)
+    reviewedAtMs = nowMs
+  })
+  const stop = api.plane.usage.onGrown((steps) =>
+    steps.forEach((step) => noticeQuota(api, mailer, step)),
+  )
+  return {
+    [Symbol.dispose]() {
       stop()
       mailer.close()
-    })
-  },
+    },
+  }
 }
 
 function serviceOf(api: ApiContext): Service {

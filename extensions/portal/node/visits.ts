@@ -1,10 +1,10 @@
-import type { ApiContext } from '../../../control-plane/api/context.ts'
-import { makeKey } from '../../../control-plane/api/definitions/consumer-credentials.ts'
+import type { ApiContext } from '#control-plane/api/context.ts'
+import { makeKey } from '#control-plane/api/definitions/consumer-credentials.ts'
 
-import { quotaUsage } from '../../../control-plane/fleet/consumer-usage.ts'
-import { isRaftwayError, RaftwayError } from '../../../shared/errors.ts'
-import { getOrCreate } from '../../../shared/get-or-create.ts'
-import type { TargetGuard } from '../../../shared/net/target-guard.ts'
+import { quotaUsage } from '#control-plane/fleet/consumer-usage.ts'
+import { isRaftwayError, RaftwayError } from '#shared/errors.ts'
+import { getOrCreate } from '#shared/get-or-create.ts'
+import type { TargetGuard } from '#shared/net/target-guard.ts'
 import type { Action, Result, Usage } from '../contracts.ts'
 import { limitsOf, PROOF_SECONDS } from '../settings.ts'
 import { WindowCounts } from '../window-counts.ts'
@@ -281,7 +281,7 @@ export class Visits {
   }
 
   async #trafficOf(name: string, fromMs: number): Promise<Usage['traffic']> {
-    const [read] = this.#api.trafficReaders
+    const read = this.#api.services.find('consumerTraffic')
     // The rest of the account is still useful.
     return (await read?.(name, fromMs).catch(() => null)) ?? null
   }

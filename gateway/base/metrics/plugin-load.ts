@@ -1,5 +1,5 @@
-import { PLUGIN_LOADS_MAX } from '../../../shared/limits.ts'
-import type { PluginLoad } from '../../../shared/protocols/watch-protocol.ts'
+import { PLUGIN_LOADS_MAX } from '#shared/limits.ts'
+import type { PluginLoad } from '#shared/protocols/watch-protocol.ts'
 import { sumSeries } from './series.ts'
 import { PLUGIN_TIME_SERIES, type MetricsMemory } from './slots.ts'
 

@@ -1,5 +1,5 @@
-import type { PluginManifest, PluginMetric } from '../../../shared/plugins/manifest.ts'
-import { declaredIn, isText, type Declared } from '../../../shared/plugins/manifests.ts'
+import type { PluginManifest, PluginMetric } from '#shared/plugins/manifest.ts'
+import { declaredIn, isText, type Declared } from '#shared/plugins/manifests.ts'
 import { COUNTERS } from './counters.ts'
 import { routeLabels, type Lines } from './lines.ts'
 import { OTHER, SERIES_NAME_BYTES_MAX, SeriesTable, sumSeries, type SeriesShape } from './series.ts'

@@ -1,4 +1,4 @@
-import { GRPC_STATUSES } from '../../../shared/records/grpc-status.ts'
+import { GRPC_STATUSES } from '#shared/records/grpc-status.ts'
 import { COUNTER_NAMES, COUNTERS, type Counter } from './counters.ts'
 import { Lines, routeLabels } from './lines.ts'
 import { pluginTimes } from './plugin-load.ts'

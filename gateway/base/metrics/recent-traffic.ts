@@ -7,7 +7,7 @@ import {
   type Measured,
   type ResultKind,
   type Traffic,
-} from '../../../shared/protocols/rollout-protocol.ts'
+} from '#shared/protocols/rollout-protocol.ts'
 
 /** The past consists of the last complete period and the current one. */
 const PERIOD_MS = 60_000

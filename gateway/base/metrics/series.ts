@@ -1,4 +1,4 @@
-import { assert } from '../../../shared/assert.ts'
+import { assert } from '#shared/assert.ts'
 
 /** Space for a route id or upstream key. A multiple of 8. */
 export const SERIES_NAME_BYTES_MAX = 80

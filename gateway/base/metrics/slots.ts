@@ -1,6 +1,6 @@
-import type { ErrorCode } from '../../../shared/errors.ts'
-import { GRPC_STATUSES } from '../../../shared/records/grpc-status.ts'
-import { outcomeOf } from '../../../shared/records/outcome.ts'
+import type { ErrorCode } from '#shared/errors.ts'
+import { GRPC_STATUSES } from '#shared/records/grpc-status.ts'
+import { outcomeOf } from '#shared/records/outcome.ts'
 import { COUNTER_NAMES, type Counter } from './counters.ts'
 import type { SeriesShape } from './series.ts'
 

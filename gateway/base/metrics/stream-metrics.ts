@@ -1,4 +1,4 @@
-import type { ErrorCode } from '../../../shared/errors.ts'
+import type { ErrorCode } from '#shared/errors.ts'
 import { SERIES_FORGET_MS } from '../limits.ts'
 import type { Lines } from './lines.ts'
 import { SeriesTable, sumSeries } from './series.ts'

@@ -1,6 +1,6 @@
-import type { ErrorCode } from '../../../shared/errors.ts'
+import type { ErrorCode } from '#shared/errors.ts'
 import { SERIES_FORGET_MS } from '../limits.ts'
-import type { PluginManifest } from '../../../shared/plugins/manifest.ts'
+import type { PluginManifest } from '#shared/plugins/manifest.ts'
 import type { Counter } from './counters.ts'
 import { MetricHandle, PLUGIN_METRICS, type MetricHandles } from './plugin-metrics.ts'
 import { makeSeries, SeriesTable } from './series.ts'

@@ -1,7 +1,7 @@
 import { randomInt } from 'node:crypto'
-import { assert } from '../../../shared/assert.ts'
-import { DEFINITIONS_MAX } from '../../../shared/limits.ts'
-import { packedBytesMax, packText, unpackBytes } from '../../../shared/callers/consumer-text.ts'
+import { assert } from '#shared/assert.ts'
+import { DEFINITIONS_MAX } from '#shared/limits.ts'
+import { packedBytesMax, packText, unpackBytes } from '#shared/callers/consumer-text.ts'
 import { hashesIn, hashOfShown, nameIn } from './consumer-hash.ts'
 import {
   BYTES,

@@ -1,6 +1,6 @@
-import type { ConsumerSpec } from '../../../shared/definitions/consumers/consumer.ts'
+import type { ConsumerSpec } from '#shared/definitions/consumers/consumer.ts'
 import type { Grants } from './grants.ts'
-import { Networks } from '../../../shared/addresses/networks.ts'
+import { Networks } from '#shared/addresses/networks.ts'
 import { Referers } from './referers.ts'
 
 /** A Consumer in the form that requests use. Immutable: a change of the definition creates a new one. */

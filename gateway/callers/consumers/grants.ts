@@ -1,9 +1,9 @@
-import type { ConsumerSpec } from '../../../shared/definitions/consumers/consumer.ts'
-import type { AccessRule } from '../../../shared/definitions/consumers/access-rule.ts'
-import type { PlanSpec } from '../../../shared/definitions/consumers/plan.ts'
-import type { QuotaSpec } from '../../../shared/definitions/consumers/quota.ts'
-import type { RateLimitSpec } from '../../../shared/definitions/consumers/rate-limit.ts'
-import { entitledOf } from '../../../shared/callers/entitlements.ts'
+import type { ConsumerSpec } from '#shared/definitions/consumers/consumer.ts'
+import type { AccessRule } from '#shared/definitions/consumers/access-rule.ts'
+import type { PlanSpec } from '#shared/definitions/consumers/plan.ts'
+import type { QuotaSpec } from '#shared/definitions/consumers/quota.ts'
+import type { RateLimitSpec } from '#shared/definitions/consumers/rate-limit.ts'
+import { entitledOf } from '#shared/callers/entitlements.ts'
 
 /** The combined entitlements of a client's Consumer and Plans. */
 export type Entitlements = {

@@ -1,4 +1,4 @@
-import type { PlanSpec } from '../../../shared/definitions/consumers/plan.ts'
+import type { PlanSpec } from '#shared/definitions/consumers/plan.ts'
 import type { Consumer } from './consumer.ts'
 import { Grants, type Entitlements } from './grants.ts'
 

@@ -1,4 +1,4 @@
-import { isClientChosen } from '../../../shared/client-chosen-keys.ts'
+import { isClientChosen } from '#shared/client-chosen-keys.ts'
 import {
   HOLDS_PER_WORKER_MAX,
   COUNTERS_PER_PAGE,
@@ -14,8 +14,8 @@ import {
   workersOf,
   type CounterMemory,
 } from './counter-memory.ts'
-import type { KeyHash } from '../../../shared/callers/key-hash.ts'
-import { PageLocks } from '../../../shared/process/page-locks.ts'
+import type { KeyHash } from '#shared/callers/key-hash.ts'
+import { PageLocks } from '#shared/process/page-locks.ts'
 import {
   count,
   NUMBERS_PER_COUNTER,

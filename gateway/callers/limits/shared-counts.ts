@@ -1,4 +1,4 @@
-import { type Counted, CountSum, SHARED_ALGORITHMS } from '../../../shared/protocols/count-sum.ts'
+import { type Counted, CountSum, SHARED_ALGORITHMS } from '#shared/protocols/count-sum.ts'
 import type { Rule } from './rules.ts'
 
 /** What a worker has counted for limits that all gateways share, until the next report. */

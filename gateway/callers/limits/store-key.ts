@@ -1,6 +1,6 @@
 import { hash } from 'node:crypto'
-import type { KeyParts } from '../../../shared/callers/key-hash.ts'
-import type { CountedLimit } from '../../../shared/protocols/reading-protocol.ts'
+import type { KeyParts } from '#shared/callers/key-hash.ts'
+import type { CountedLimit } from '#shared/protocols/reading-protocol.ts'
 
 /** Characters of the digest in a key: 132 bits. */
 const DIGEST_CHARS = 22

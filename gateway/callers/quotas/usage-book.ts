@@ -1,8 +1,8 @@
-import type { QuotaSpec } from '../../../shared/definitions/consumers/quota.ts'
-import { holderOf } from '../../../shared/callers/quota-count.ts'
-import { calendarStart, periodEnd } from '../../../shared/callers/quota-period.ts'
-import type { UsageCount, UsageTotal } from '../../../shared/protocols/usage-protocol.ts'
-import { KeyHash } from '../../../shared/callers/key-hash.ts'
+import type { QuotaSpec } from '#shared/definitions/consumers/quota.ts'
+import { holderOf } from '#shared/callers/quota-count.ts'
+import { calendarStart, periodEnd } from '#shared/callers/quota-period.ts'
+import type { UsageCount, UsageTotal } from '#shared/protocols/usage-protocol.ts'
+import { KeyHash } from '#shared/callers/key-hash.ts'
 import { EVERY, HANDED, KNOWN, PENDING, START, USED_AT, UsageTable } from './usage-table.ts'
 
 /** How often a worker asks for the total of an active quota. */

@@ -1,4 +1,4 @@
-import type { UsageCount, UsageTotal } from '../../../shared/protocols/usage-protocol.ts'
+import type { UsageCount, UsageTotal } from '#shared/protocols/usage-protocol.ts'
 
 /**
  * Counts or totals of one quota for many Consumers, packed for transfer between threads. An object or a string for each

@@ -1,15 +1,11 @@
 import { randomBytes } from 'node:crypto'
-import { backoffMs } from '../../../shared/backoff.ts'
-import { describeError } from '../../../shared/errors.ts'
-import { USAGE_COUNTS_MAX } from '../../../shared/limits.ts'
-import type { Logger } from '../../../shared/logger.ts'
-import type {
-  UsageCount,
-  UsageReport,
-  UsageResponse,
-} from '../../../shared/protocols/usage-protocol.ts'
+import { backoffMs } from '#shared/backoff.ts'
+import { describeError } from '#shared/errors.ts'
+import { USAGE_COUNTS_MAX } from '#shared/limits.ts'
+import type { Logger } from '#shared/logger.ts'
+import type { UsageCount, UsageReport, UsageResponse } from '#shared/protocols/usage-protocol.ts'
 import type { ControlAccess } from '../../control/control-access.ts'
-import type { KeptList } from '../../../shared/process/kept-list.ts'
+import type { KeptList } from '#shared/process/kept-list.ts'
 import type { NodeLink } from '../../control/node-link.ts'
 import { readUsageResponse, refusalText } from '../../control/node-responses.ts'
 import { NodeCalls } from '../../control/node-calls.ts'

@@ -1,5 +1,5 @@
-import { BoundedMap } from '../../../shared/bounded-map.ts'
-import { getOrCreate } from '../../../shared/get-or-create.ts'
+import { BoundedMap } from '#shared/bounded-map.ts'
+import { getOrCreate } from '#shared/get-or-create.ts'
 import type { LimitStore, StoreDecision, StoreCharge } from '../limits/limit-store.ts'
 import { RedisLink, SPLIT, type LinkDependencies } from './redis-link.ts'
 import type { RedisSettings } from './redis-settings.ts'

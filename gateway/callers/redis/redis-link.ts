@@ -1,16 +1,16 @@
 import type { Redis } from 'ioredis'
-import { backoffMs, withJitter } from '../../../shared/backoff.ts'
-import { describeError } from '../../../shared/errors.ts'
-import { connectRedis } from '../../../shared/net/redis-connection.ts'
+import { backoffMs, withJitter } from '#shared/backoff.ts'
+import { describeError } from '#shared/errors.ts'
+import { connectRedis } from '#shared/net/redis-connection.ts'
 import {
   primaryOf,
   RedisLocator,
   slotOf,
   SLOTS,
   type RedisTopology,
-} from '../../../shared/net/redis-topology.ts'
-import { hostPortText, type HostPort } from '../../../shared/process/options.ts'
-import type { Random } from '../../../shared/random.ts'
+} from '#shared/net/redis-topology.ts'
+import { hostPortText, type HostPort } from '#shared/process/options.ts'
+import type { Random } from '#shared/random.ts'
 import type { RedisSettings } from './redis-settings.ts'
 import { DECIDE, PROBE_ARGS, RENEW, type Script } from './scripts.ts'
 

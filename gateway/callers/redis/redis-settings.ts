@@ -1,5 +1,5 @@
-import { parseRedisUrl, type RedisLocation } from '../../../shared/net/redis-url.ts'
-import { Invalid } from '../../../shared/process/options.ts'
+import { parseRedisUrl, type RedisLocation } from '#shared/net/redis-url.ts'
+import { Invalid } from '#shared/process/options.ts'
 
 /** Where limits are counted, and how long a request waits for that. */
 export type RedisSettings = RedisLocation & { readonly answerMs: number }

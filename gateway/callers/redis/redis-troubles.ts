@@ -1,4 +1,4 @@
-import type { Alarms } from '../../../shared/alarms.ts'
+import type { Alarms } from '#shared/alarms.ts'
 
 /** Raises the alarm `redis` while any worker of a gateway cannot use Redis. */
 export class RedisTroubles {

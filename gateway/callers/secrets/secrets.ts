@@ -1,22 +1,22 @@
-import { DEFAULTS_KEY } from '../../../shared/changes.ts'
-import type { Definition } from '../../../shared/definitions/kinds.ts'
-import type { SealKeys } from '../../../shared/definitions/secrets/seal.ts'
-import { maySendTo, secretHostOf } from '../../../shared/definitions/secrets/secret-hosts.ts'
+import { DEFAULTS_KEY } from '#shared/changes.ts'
+import type { Definition } from '#shared/definitions/kinds.ts'
+import type { SealKeys } from '#shared/definitions/secrets/seal.ts'
+import { maySendTo, secretHostOf } from '#shared/definitions/secrets/secret-hosts.ts'
 import {
   gatewaySecretUsesOf,
   NAMED_UPSTREAM,
   type SecretUse,
-} from '../../../shared/definitions/secrets/secret-uses.ts'
-import type { SecretSpec } from '../../../shared/definitions/secrets/secret.ts'
-import { describeError } from '../../../shared/errors.ts'
-import { isolateRoute, referencedKeys } from '../../../shared/routing/groups/references.ts'
-import { apiOf, type RoutingTable } from '../../../shared/routing/table.ts'
-import { valuesOf } from '../../../shared/routing/hash-map.ts'
-import type { CompiledRoute, Quarantined } from '../../../shared/routing/types.ts'
-import type { ApiSpec, RouteSpec } from '../../../shared/definitions/api.ts'
-import { getOrCreate } from '../../../shared/get-or-create.ts'
+} from '#shared/definitions/secrets/secret-uses.ts'
+import type { SecretSpec } from '#shared/definitions/secrets/secret.ts'
+import { describeError } from '#shared/errors.ts'
+import { isolateRoute, referencedKeys } from '#shared/routing/groups/references.ts'
+import { apiOf, type RoutingTable } from '#shared/routing/table.ts'
+import { valuesOf } from '#shared/routing/hash-map.ts'
+import type { CompiledRoute, Quarantined } from '#shared/routing/types.ts'
+import type { ApiSpec, RouteSpec } from '#shared/definitions/api.ts'
+import { getOrCreate } from '#shared/get-or-create.ts'
 import { keyOf, nameOfKey, nameOfText, type DefinitionName } from '../../base/definition-text.ts'
-import { openedText } from '../../../shared/definitions/secrets/opened-secret.ts'
+import { openedText } from '#shared/definitions/secrets/opened-secret.ts'
 
 const KINDS_OF_TRAFFIC = ['Api', 'Defaults', 'Upstream', 'Stream']
 

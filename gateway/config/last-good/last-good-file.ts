@@ -14,11 +14,11 @@ import { rm } from 'node:fs/promises'
 import { text as streamText } from 'node:stream/consumers'
 import { join } from 'node:path'
 import { setImmediate as nextTurn } from 'node:timers/promises'
-import { ifExists, hasCode, syncDirectory } from '../../../shared/process/files.ts'
-import { describeError } from '../../../shared/errors.ts'
-import { Alarms } from '../../../shared/alarms.ts'
-import type { Logger } from '../../../shared/logger.ts'
-import { VERSION } from '../../../shared/version.ts'
+import { ifExists, hasCode, syncDirectory } from '#shared/process/files.ts'
+import { describeError } from '#shared/errors.ts'
+import { Alarms } from '#shared/alarms.ts'
+import type { Logger } from '#shared/logger.ts'
+import { VERSION } from '#shared/version.ts'
 import type { ConsumerStore } from '../../callers/consumers/consumer-store.ts'
 import { keyOf, nameOfText, type DefinitionName } from '../../base/definition-text.ts'
 import {
@@ -30,7 +30,7 @@ import {
   type LastGoodChange,
 } from './last-good-format.ts'
 import { readBase, readChanges } from './last-good-reading.ts'
-import { DEFAULT_GROUP } from '../../../shared/groups.ts'
+import { DEFAULT_GROUP } from '#shared/groups.ts'
 import type { LocalSecrets } from '../local-secrets.ts'
 
 /** Shortest time between two saves of the config. A new config is on disk after this time at the latest. */

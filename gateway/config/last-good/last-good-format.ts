@@ -1,7 +1,7 @@
 import { hash } from 'node:crypto'
 import type { DefinitionName } from '../../base/definition-text.ts'
-import { membersOf, tryParseJson } from '../../../shared/text/json.ts'
-import { detachText } from '../../../shared/detach.ts'
+import { membersOf, tryParseJson } from '#shared/text/json.ts'
+import { detachText } from '#shared/detach.ts'
 
 /**
  * The last-good file, one line each:

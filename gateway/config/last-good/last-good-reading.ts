@@ -1,8 +1,8 @@
 import { open } from 'node:fs/promises'
 import { createHash } from 'node:crypto'
-import { ifExists } from '../../../shared/process/files.ts'
+import { ifExists } from '#shared/process/files.ts'
 import type { ConsumerStore } from '../../callers/consumers/consumer-store.ts'
-import { LineSplitter } from '../../../shared/protocols/line-splitter.ts'
+import { LineSplitter } from '#shared/protocols/line-splitter.ts'
 import { isConsumerText } from '../../callers/consumers/consumer-hash.ts'
 import {
   blankHeader,

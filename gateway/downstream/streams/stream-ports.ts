@@ -1,16 +1,16 @@
 import type { Socket } from 'node:net'
-import { describeError } from '../../../shared/errors.ts'
-import { STREAM_CONNECTIONS_MAX } from '../../../shared/limits.ts'
-import { canShare, type ListenerDefinition } from '../../../shared/routing/listeners.ts'
+import { describeError } from '#shared/errors.ts'
+import { STREAM_CONNECTIONS_MAX } from '#shared/limits.ts'
+import { canShare, type ListenerDefinition } from '#shared/routing/listeners.ts'
 import {
   matchStream,
   streamPort,
   upstreamKeyAt,
   type CompiledStream,
   type StreamPort,
-} from '../../../shared/routing/streams.ts'
-import type { CompiledUpstream, Quarantined } from '../../../shared/routing/types.ts'
-import type { Networks } from '../../../shared/addresses/networks.ts'
+} from '#shared/routing/streams.ts'
+import type { CompiledUpstream, Quarantined } from '#shared/routing/types.ts'
+import type { Networks } from '#shared/addresses/networks.ts'
 import { queueOnPort } from '../listening-port.ts'
 import { PORT_RETRY_MS, whyNotOpen, type PortRules } from './port-rules.ts'
 import { StreamConnection, type StreamConnectionDependencies } from './stream-connection.ts'

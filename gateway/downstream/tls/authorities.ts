@@ -1,6 +1,6 @@
 import type { X509Certificate } from 'node:crypto'
-import { readCertificate } from '../../../shared/callers/certificate.ts'
-import { pemBodies } from '../../../shared/routing/client-rules.ts'
+import { readCertificate } from '#shared/callers/certificate.ts'
+import { pemBodies } from '#shared/routing/client-rules.ts'
 import type { ClientCertificateFacts } from '../../http/exchange.ts'
 
 /** Reads a client certificate. `verifiedBy`: see ClientCertificateFacts. */

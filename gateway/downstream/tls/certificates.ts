@@ -9,19 +9,19 @@ import {
   OTHER_PORTS,
   servedHosts,
   wildcardOf,
-} from '../../../shared/routing/client-rules.ts'
-import type { CertificateSpec } from '../../../shared/definitions/certificate.ts'
-import type { SealKeys } from '../../../shared/definitions/secrets/seal.ts'
-import { describeError } from '../../../shared/errors.ts'
-import { coversHost, hostsOfCertificate } from '../../../shared/definitions/certificate-hosts.ts'
-import { pairFault } from '../../../shared/definitions/certificate-checks.ts'
-import type { Quarantined } from '../../../shared/routing/types.ts'
+} from '#shared/routing/client-rules.ts'
+import type { CertificateSpec } from '#shared/definitions/certificate.ts'
+import type { SealKeys } from '#shared/definitions/secrets/seal.ts'
+import { describeError } from '#shared/errors.ts'
+import { coversHost, hostsOfCertificate } from '#shared/definitions/certificate-hosts.ts'
+import { pairFault } from '#shared/definitions/certificate-checks.ts'
+import type { Quarantined } from '#shared/routing/types.ts'
 import type { Exchange, TlsFacts } from '../../http/exchange.ts'
 import { nameOfText, type DefinitionName } from '../../base/definition-text.ts'
-import { openedText } from '../../../shared/definitions/secrets/opened-secret.ts'
+import { openedText } from '#shared/definitions/secrets/opened-secret.ts'
 import { Authorities } from './authorities.ts'
 import type { TicketKeys } from './ticket-keys.ts'
-import { detachBytes } from '../../../shared/detach.ts'
+import { detachBytes } from '#shared/detach.ts'
 
 /** Time to complete a TLS handshake. @limit Clients */
 export const TLS_HANDSHAKE_MS_MAX = 10_000

@@ -1,14 +1,14 @@
 import { TRAILER_BYTES_MAX } from '../../base/limits.ts'
-import { errorMessage } from '../../../shared/traffic-messages.ts'
-import { FIELD_TEXT, TOKEN } from '../../../shared/http1/bytes.ts'
-import { FIELD, fieldIdOfName, type FieldId } from '../../../shared/http1/field-names.ts'
-import { Fields } from '../../../shared/http1/fields.ts'
+import { errorMessage } from '#shared/traffic-messages.ts'
+import { FIELD_TEXT, TOKEN } from '#shared/http1/bytes.ts'
+import { FIELD, fieldIdOfName, type FieldId } from '#shared/http1/field-names.ts'
+import { Fields } from '#shared/http1/fields.ts'
 import {
   TOO_LARGE,
   USUAL_BOUNDS,
   type HeadBounds,
   type Refusal,
-} from '../../../shared/http1/head-bounds.ts'
+} from '#shared/http1/head-bounds.ts'
 
 /** HTTP/2 fields as a flat list: name, value, name, value, … */
 export type RawFields = readonly string[]

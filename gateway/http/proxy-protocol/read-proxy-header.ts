@@ -1,4 +1,4 @@
-import { formatAddress, narrowed, parseAddress } from '../../../shared/addresses/ip-address.ts'
+import { formatAddress, narrowed, parseAddress } from '#shared/addresses/ip-address.ts'
 import { HEAD_BYTES_V2, SIGNATURE, type Endpoint, type ProxyEndpoints } from './proxy-header.ts'
 
 /** A PROXY header of version 1, with its line end (PROXY protocol 2.1). */

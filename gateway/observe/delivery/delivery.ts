@@ -1,6 +1,6 @@
-import { backoffMs, withJitter } from '../../../shared/backoff.ts'
-import { describeError } from '../../../shared/errors.ts'
-import type { Logger } from '../../../shared/logger.ts'
+import { backoffMs, withJitter } from '#shared/backoff.ts'
+import { describeError } from '#shared/errors.ts'
+import type { Logger } from '#shared/logger.ts'
 import {
   BatchGroup,
   BatchRefused,

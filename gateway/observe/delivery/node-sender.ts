@@ -1,6 +1,6 @@
 import type { Agent } from 'node:http'
 import type { Socket } from 'node:net'
-import { encodeRecords } from '../../../shared/records/codec.ts'
+import { encodeRecords } from '#shared/records/codec.ts'
 import type { ControlAccess } from '../../control/control-access.ts'
 import { controlRequest } from '../../control/control-request.ts'
 import { refusalText } from '../../control/node-responses.ts'

@@ -1,8 +1,8 @@
 import { open, readdir, readFile, rename, rm, type FileHandle } from 'node:fs/promises'
 import { join } from 'node:path'
 import { crc32 } from 'node:zlib'
-import { makeDirectory } from '../../../shared/process/own-directory.ts'
-import { hasCode, replaceFile } from '../../../shared/process/files.ts'
+import { makeDirectory } from '#shared/process/own-directory.ts'
+import { hasCode, replaceFile } from '#shared/process/files.ts'
 import { BatchGroup, type Batch, type Batches, type GroupLimit } from './batch.ts'
 import type { DiskSpace } from './disk-space.ts'
 import {

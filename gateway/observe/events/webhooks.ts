@@ -1,16 +1,16 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { X509Certificate } from 'node:crypto'
-import type { TargetGuard } from '../../../shared/net/target-guard.ts'
-import type { CertificateSpec } from '../../../shared/definitions/certificate.ts'
-import type { SealKeys } from '../../../shared/definitions/secrets/seal.ts'
-import type { WebhookSpec } from '../../../shared/definitions/webhook.ts'
+import type { TargetGuard } from '#shared/net/target-guard.ts'
+import type { CertificateSpec } from '#shared/definitions/certificate.ts'
+import type { SealKeys } from '#shared/definitions/secrets/seal.ts'
+import type { WebhookSpec } from '#shared/definitions/webhook.ts'
 import {
   CERTIFICATE_EVENT,
   REQUEST_EVENTS,
   TARGET_EVENTS,
   type TargetEventName,
-} from '../../../shared/events.ts'
-import type { Logger } from '../../../shared/logger.ts'
+} from '#shared/events.ts'
+import type { Logger } from '#shared/logger.ts'
 import type { DefinitionName } from '../../base/definition-text.ts'
 import { Secrets } from '../../callers/secrets/secrets.ts'
 import type { UpstreamReport } from '../../upstream/report.ts'
@@ -20,9 +20,9 @@ import {
   type GatheredEvents,
   type RequestEvent,
 } from '../../request/request-events.ts'
-import { sendWebhook, type WebhookCall } from '../../../shared/net/webhook.ts'
-import { EVENTS_WAITING_MAX } from '../../../shared/limits.ts'
-import { describeError } from '../../../shared/errors.ts'
+import { sendWebhook, type WebhookCall } from '#shared/net/webhook.ts'
+import { EVENTS_WAITING_MAX } from '#shared/limits.ts'
+import { describeError } from '#shared/errors.ts'
 import type { CountersEvent } from './full-counters.ts'
 
 /** A Certificate expires soon or has expired. */

@@ -1,5 +1,5 @@
 import { isIP, type Socket } from 'node:net'
-import type { TargetGuard } from '../../../shared/net/target-guard.ts'
+import type { TargetGuard } from '#shared/net/target-guard.ts'
 
 /**
  * Closes a connection before anything is sent if `guard` denies its address. For libraries that open their own connections. Call it in

@@ -1,7 +1,7 @@
 import { isIP } from 'node:net'
-import type { UpstreamTls } from '../../../shared/definitions/upstreams/upstream-tls.ts'
-import { closePool, httpRequest } from '../../../shared/net/http-client.ts'
-import type { TargetGuard } from '../../../shared/net/target-guard.ts'
+import type { UpstreamTls } from '#shared/definitions/upstreams/upstream-tls.ts'
+import { closePool, httpRequest } from '#shared/net/http-client.ts'
+import type { TargetGuard } from '#shared/net/target-guard.ts'
 import { TlsSource } from '../../upstream/connections/target-tls.ts'
 import { RecordsRefused } from './sink.ts'
 

@@ -1,6 +1,6 @@
 import { promisify } from 'node:util'
 import { constants, gzip, zstdCompress } from 'node:zlib'
-import type { HttpDestination } from '../../../shared/definitions/sinks/destination-schemas.ts'
+import type { HttpDestination } from '#shared/definitions/sinks/destination-schemas.ts'
 import { SinkClient } from './http-client.ts'
 import type { DriverDependencies } from './open-sink.ts'
 import { authorizationFor } from './secrets-of-sink.ts'

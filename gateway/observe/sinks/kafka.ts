@@ -7,11 +7,11 @@ import {
   SASLMechanisms,
   type SASLOptions,
 } from '@platformatic/kafka'
-import { destinationsOf } from '../../../shared/definitions/sinks/destinations.ts'
-import type { KafkaDestination } from '../../../shared/definitions/sinks/destination-schemas.ts'
+import { destinationsOf } from '#shared/definitions/sinks/destinations.ts'
+import type { KafkaDestination } from '#shared/definitions/sinks/destination-schemas.ts'
 import { SINK_CONNECT_MS_MAX } from '../../base/limits.ts'
-import { describeError } from '../../../shared/errors.ts'
-import type { TargetGuard } from '../../../shared/net/target-guard.ts'
+import { describeError } from '#shared/errors.ts'
+import type { TargetGuard } from '#shared/net/target-guard.ts'
 import { guardSocket } from './guarded-socket.ts'
 import { SINK_RESPONSE_MS_MAX, tlsSourceOf } from './http-client.ts'
 import type { DriverDependencies } from './open-sink.ts'

@@ -1,5 +1,5 @@
-import type { SinkSpec } from '../../../shared/definitions/sinks/sink.ts'
-import type { TargetGuard } from '../../../shared/net/target-guard.ts'
+import type { SinkSpec } from '#shared/definitions/sinks/sink.ts'
+import type { TargetGuard } from '#shared/net/target-guard.ts'
 import type { BatchSender } from '../delivery/batch.ts'
 import { BisectingSender } from './bisecting-sender.ts'
 import { SecretsOfSink, type SinkSecrets } from './secrets-of-sink.ts'

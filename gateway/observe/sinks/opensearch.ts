@@ -1,4 +1,4 @@
-import type { OpensearchDestination } from '../../../shared/definitions/sinks/destination-schemas.ts'
+import type { OpensearchDestination } from '#shared/definitions/sinks/destination-schemas.ts'
 import { compressed } from './http.ts'
 import { SinkClient } from './http-client.ts'
 import type { DriverDependencies } from './open-sink.ts'

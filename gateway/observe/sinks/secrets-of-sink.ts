@@ -1,4 +1,4 @@
-import type { SinkSpec } from '../../../shared/definitions/sinks/sink.ts'
+import type { SinkSpec } from '#shared/definitions/sinks/sink.ts'
 import type { Secrets } from '../../callers/secrets/secrets.ts'
 
 /** A sender's access to Secrets. */

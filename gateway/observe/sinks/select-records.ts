@@ -1,10 +1,10 @@
-import type { SinkSelection, SinkSpec } from '../../../shared/definitions/sinks/sink.ts'
+import type { SinkSelection, SinkSpec } from '#shared/definitions/sinks/sink.ts'
 import {
   decodeRecords,
   encodeRecords,
   recordsOf,
   type RecordColumns,
-} from '../../../shared/records/codec.ts'
+} from '#shared/records/codec.ts'
 import type { Batch } from '../delivery/batch.ts'
 import type { SinkRecord } from './sink.ts'
 

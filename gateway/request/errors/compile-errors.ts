@@ -1,11 +1,11 @@
-import type { ApiErrors } from '../../../shared/definitions/api-errors.ts'
+import type { ApiErrors } from '#shared/definitions/api-errors.ts'
 import {
   ERROR_VARIABLES,
   errorTemplateFault,
   parseErrorTemplate,
   type ErrorFormat,
   type ErrorTemplate,
-} from '../../../shared/text/error-template.ts'
+} from '#shared/text/error-template.ts'
 
 /** The compiled error templates of an API. Invalid ones are skipped, so the default applies. */
 export type CompiledErrors = {

@@ -1,6 +1,6 @@
-import type { ErrorFormat } from '../../../shared/text/error-template.ts'
-import { listElements } from '../../../shared/text/quoted-lists.ts'
-import { queryValues } from '../../../shared/routing/match/query-parameters.ts'
+import type { ErrorFormat } from '#shared/text/error-template.ts'
+import { listElements } from '#shared/text/quoted-lists.ts'
+import { queryValues } from '#shared/routing/match/query-parameters.ts'
 
 /** The format of an error and its media type. */
 export type ChosenFormat = {

@@ -4,9 +4,9 @@ import {
   type ErrorFormat,
   type ErrorTemplate,
   type VariableOf,
-} from '../../../shared/text/error-template.ts'
-import { assert } from '../../../shared/assert.ts'
-import type { Issue } from '../../../shared/errors.ts'
+} from '#shared/text/error-template.ts'
+import { assert } from '#shared/assert.ts'
+import type { Issue } from '#shared/errors.ts'
 import type { CompiledErrors } from './compile-errors.ts'
 import type { ChosenFormat } from './format-of.ts'
 

@@ -1,7 +1,7 @@
-import { readLines } from '../../../shared/http1/read-lines.ts'
-import type { Fields } from '../../../shared/http1/fields.ts'
-import { API_CALLS_MAX } from '../../../shared/limits.ts'
-import { internalHost } from '../../../shared/routing/match/hosts.ts'
+import { readLines } from '#shared/http1/read-lines.ts'
+import type { Fields } from '#shared/http1/fields.ts'
+import { API_CALLS_MAX } from '#shared/limits.ts'
+import { internalHost } from '#shared/routing/match/hosts.ts'
 import type {
   UpstreamCall,
   UpstreamConnection,

@@ -1,5 +1,5 @@
-import { secretHostOf } from '../../../shared/definitions/secrets/secret-hosts.ts'
-import type { CompiledTarget, CompiledUpstream } from '../../../shared/routing/types.ts'
+import { secretHostOf } from '#shared/definitions/secrets/secret-hosts.ts'
+import type { CompiledTarget, CompiledUpstream } from '#shared/routing/types.ts'
 import { fieldText } from '../phases/header-edits.ts'
 import type {
   UpstreamCall,
@@ -7,7 +7,7 @@ import type {
   UpstreamRequest,
 } from '../../upstream/connections/upstream-connection.ts'
 import type { LiveTarget } from '../../upstream/live-upstreams.ts'
-import { encodeForUrl, encodingFor, Placeholders } from '../../../shared/process/placeholders.ts'
+import { encodeForUrl, encodingFor, Placeholders } from '#shared/process/placeholders.ts'
 import type { RequestSecrets, SecretUser, Used } from '../../callers/secrets/request-secrets.ts'
 import type { Secrets } from '../../callers/secrets/secrets.ts'
 import { withReason } from '../../http/reply.ts'

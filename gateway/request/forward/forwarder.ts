@@ -1,5 +1,5 @@
-import { assert } from '../../../shared/assert.ts'
-import type { CompiledUpstream } from '../../../shared/routing/types.ts'
+import { assert } from '#shared/assert.ts'
+import type { CompiledUpstream } from '#shared/routing/types.ts'
 import type { Forwarder, RequestContext } from '../context.ts'
 import { finalReply } from '../final-reply.ts'
 import { record } from '../record.ts'

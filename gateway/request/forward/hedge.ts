@@ -1,6 +1,6 @@
-import { outcomeOf } from '../../../shared/records/outcome.ts'
+import { outcomeOf } from '#shared/records/outcome.ts'
 import type { ByteStream } from '../../http/exchange.ts'
-import type { Fields } from '../../../shared/http1/fields.ts'
+import type { Fields } from '#shared/http1/fields.ts'
 import type { RequestContext } from '../context.ts'
 import type { LiveTarget } from '../../upstream/live-upstreams.ts'
 import { isIdempotent } from '../../upstream/retry-policy.ts'

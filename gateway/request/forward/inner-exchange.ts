@@ -1,6 +1,6 @@
-import { assert } from '../../../shared/assert.ts'
-import type { Fields } from '../../../shared/http1/fields.ts'
-import { readLines } from '../../../shared/http1/read-lines.ts'
+import { assert } from '#shared/assert.ts'
+import type { Fields } from '#shared/http1/fields.ts'
+import { readLines } from '#shared/http1/read-lines.ts'
 import type { ByteStream, Exchange, ExchangeHandler } from '../../http/exchange.ts'
 import type { SharedServices } from '../phases/plugin.ts'
 

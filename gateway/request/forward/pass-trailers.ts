@@ -1,5 +1,5 @@
-import { FIELD, type FieldId } from '../../../shared/http1/field-names.ts'
-import type { Fields } from '../../../shared/http1/fields.ts'
+import { FIELD, type FieldId } from '#shared/http1/field-names.ts'
+import type { Fields } from '#shared/http1/fields.ts'
 import type { RequestContext } from '../context.ts'
 import { namedByConnection, without } from '../../http/hop-by-hop.ts'
 import { ADDED } from './rewrite-request.ts'

@@ -1,5 +1,5 @@
-import type { StickyOptions } from '../../../shared/routing/types.ts'
-import type { Fields } from '../../../shared/http1/fields.ts'
+import type { StickyOptions } from '#shared/routing/types.ts'
+import type { Fields } from '#shared/http1/fields.ts'
 import type { RequestContext, ServedHead } from '../context.ts'
 import type { Exchange } from '../../http/exchange.ts'
 import { httpDate } from '../../http/http-date.ts'

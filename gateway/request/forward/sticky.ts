@@ -1,5 +1,5 @@
-import { cookieValue } from '../../../shared/text/cookies.ts'
-import type { StickyOptions } from '../../../shared/routing/types.ts'
+import { cookieValue } from '#shared/text/cookies.ts'
+import type { StickyOptions } from '#shared/routing/types.ts'
 import type { Exchange } from '../../http/exchange.ts'
 import { tokenOf, type LiveTarget, type LiveUpstream } from '../../upstream/live-upstreams.ts'
 

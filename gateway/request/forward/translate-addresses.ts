@@ -1,6 +1,6 @@
-import { hostNamed } from '../../../shared/definitions/upstreams/host-header.ts'
-import { isInternalHost } from '../../../shared/routing/match/hosts.ts'
-import type { CompiledTarget } from '../../../shared/routing/types.ts'
+import { hostNamed } from '#shared/definitions/upstreams/host-header.ts'
+import { isInternalHost } from '#shared/routing/match/hosts.ts'
+import type { CompiledTarget } from '#shared/routing/types.ts'
 import type { RequestContext } from '../context.ts'
 import { httpsUrl } from '../https-redirect.ts'
 

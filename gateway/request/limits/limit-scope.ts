@@ -1,4 +1,4 @@
-import type { AccessRule } from '../../../shared/definitions/consumers/access-rule.ts'
+import type { AccessRule } from '#shared/definitions/consumers/access-rule.ts'
 import { isAmong } from '../../callers/consumers/grants.ts'
 import type { RequestContext } from '../context.ts'
 

@@ -1,5 +1,5 @@
-import type { RateLimitSpec } from '../../../shared/definitions/consumers/rate-limit.ts'
-import { mergeLimits, type GivenLimits } from '../../../shared/callers/merge-limits.ts'
+import type { RateLimitSpec } from '#shared/definitions/consumers/rate-limit.ts'
+import { mergeLimits, type GivenLimits } from '#shared/callers/merge-limits.ts'
 import type { Entitlements } from '../../callers/consumers/grants.ts'
 import { compileLimit, type CompiledLimit, type LimitNamespace } from './compiled-limit.ts'
 import { isFor } from './limit-scope.ts'

@@ -1,7 +1,7 @@
-import type { CounterName, Readings } from '../../../shared/protocols/reading-protocol.ts'
+import type { CounterName, Readings } from '#shared/protocols/reading-protocol.ts'
 import { namedCounter } from './compiled-limit.ts'
 import type { Counters } from '../../callers/limits/counters.ts'
-import { KeyHash } from '../../../shared/callers/key-hash.ts'
+import { KeyHash } from '#shared/callers/key-hash.ts'
 import type { LimitStore } from '../../callers/limits/limit-store.ts'
 import { callerAtOf, StoreKey, STORE_SEED } from '../../callers/limits/store-key.ts'
 

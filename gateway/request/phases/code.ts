@@ -1,20 +1,19 @@
 import type { CompilePlugin, PluginService } from './plugin.ts'
-import { describeError, RaftwayError } from '../../../shared/errors.ts'
-import type { PluginDeclaration } from '../../../shared/plugins/declare.ts'
+import { describeError, RaftwayError } from '#shared/errors.ts'
+import type { PluginDeclaration } from '#shared/plugins/declare.ts'
 import {
   AUTHENTICATION,
   AUTHENTICATORS,
   PLUGIN_NAMES,
-  LINES,
-  UPSTREAM_PLUGINS,
+  ENTRIES,
   WITH_CALLERS,
-} from '../../../plugins/list.ts'
-import { OWN_NAMES, ownFile, findOwnFile } from '../../../shared/plugins/own.ts'
+} from '#shared/plugins/catalog.ts'
+import { OWN_NAMES, ownFile, findOwnFile } from '#shared/plugins/own.ts'
 
 /** The compile functions of the plugins that are loaded, by name. */
 export type PluginCode = ReadonlyMap<string, CompilePlugin<PluginDeclaration>>
 
-const BUILT_IN = [...Object.keys(UPSTREAM_PLUGINS), ...LINES.keys()]
+const BUILT_IN = [...ENTRIES.keys()]
 /** A key or a value that is the name of a plugin, or starts with it like the header `Mcp-Session-Id`. */
 const MENTION = new RegExp(
   `"(?:${BUILT_IN.toSorted((a, b) => b.length - a.length).join('|')})(?=["-])`,
@@ -27,6 +26,8 @@ export function mentionedPlugins(texts: readonly string[]): ReadonlySet<string> 
   for (const text of texts) {
     for (const found of text.match(MENTION) ?? []) names.add(found.slice(1).toLowerCase())
   }
+  // Without plugins, the pattern matches the empty name.
+  names.delete('')
   const hasCallers = [AUTHENTICATION, ...AUTHENTICATORS].some((name) => names.has(name))
   return hasCallers ? names.union(new Set(WITH_CALLERS)) : names
 }
@@ -36,8 +37,7 @@ export async function loadPluginCode(
   names: readonly string[] = [...BUILT_IN, ...OWN_NAMES],
 ): Promise<PluginCode> {
   const all = names.map(async (name) => {
-    const load =
-      UPSTREAM_PLUGINS[name] ?? LINES.get(name)?.code ?? (() => loadOwn(ownFile(name, 'plugin')))
+    const load = ENTRIES.get(name)?.code ?? (() => loadOwn(ownFile(name, 'plugin')))
     const { compile }: { compile?: CompilePlugin<PluginDeclaration> } = await load()
     if (compile !== undefined) return [name, compile] as const
     throw new RaftwayError('PLUGIN_UNUSABLE', `the plugin "${name}" must export \`compile\``)
@@ -49,7 +49,7 @@ export async function loadPluginCode(
 export async function loadPluginServices(): Promise<ReadonlyMap<string, PluginService>> {
   const all = PLUGIN_NAMES.map(async (name) => {
     const url = OWN_NAMES.includes(name) ? findOwnFile(name, 'service') : null
-    const loaded = await (url === null ? LINES.get(name)?.service?.() : loadOwn(url))
+    const loaded = await (url === null ? ENTRIES.get(name)?.service?.() : loadOwn(url))
     if (loaded === undefined) return []
     const { service }: { service?: PluginService } = loaded
     if (typeof service?.inWorker === 'function') return [[name, service] as const]

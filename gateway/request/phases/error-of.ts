@@ -1,6 +1,6 @@
 import { JSON_LINE, type Reply } from '../../http/reply.ts'
-import type { ErrorCode } from '../../../shared/errors.ts'
-import type { PluginManifest } from '../../../shared/plugins/manifest.ts'
+import type { ErrorCode } from '#shared/errors.ts'
+import type { PluginManifest } from '#shared/plugins/manifest.ts'
 
 /** Returns the reply for an error that a manifest declares. Throws for a code that it does not declare. */
 export function errorOf({ errors }: PluginManifest, code: string): Reply {

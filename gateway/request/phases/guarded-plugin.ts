@@ -1,6 +1,6 @@
 import type { AsyncResource } from 'node:async_hooks'
-import { OWN_NAMES } from '../../../shared/plugins/own.ts'
-import { describeError } from '../../../shared/errors.ts'
+import { OWN_NAMES } from '#shared/plugins/own.ts'
+import { describeError } from '#shared/errors.ts'
 import { Identity } from '../../callers/consumers/identity.ts'
 import type {
   Check,

@@ -1,5 +1,5 @@
-import { isEditable } from '../../../shared/http1/gateway-fields.ts'
-import type { Fields } from '../../../shared/http1/fields.ts'
+import { isEditable } from '#shared/http1/gateway-fields.ts'
+import type { Fields } from '#shared/http1/fields.ts'
 import type { HeadEdits, RequestContext } from '../context.ts'
 import { without } from '../../http/hop-by-hop.ts'
 import { dropFields, fieldLine } from './header-edits.ts'

@@ -1,5 +1,5 @@
-import { parameterName } from '../../../shared/routing/match/query-parameters.ts'
-import { withoutCookies } from '../../../shared/text/cookies.ts'
+import { parameterName } from '#shared/routing/match/query-parameters.ts'
+import { withoutCookies } from '#shared/text/cookies.ts'
 import type { RequestContext } from '../context.ts'
 
 /** Removes request headers. `names` are in lower case. Use a constant list: the result is cached by it. */

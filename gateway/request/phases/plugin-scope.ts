@@ -1,5 +1,5 @@
 import { AsyncLocalStorage, AsyncResource } from 'node:async_hooks'
-import { interceptStrayErrors } from '../../../shared/process/stray-errors.ts'
+import { interceptStrayErrors } from '#shared/process/stray-errors.ts'
 
 /** The plugin and the request that the running code belongs to. */
 export type PluginScope = {

@@ -1,7 +1,7 @@
-import type { TargetGuard } from '../../../shared/net/target-guard.ts'
+import type { TargetGuard } from '#shared/net/target-guard.ts'
 import type { z } from 'zod'
-import type { PluginSet } from '../../../shared/plugins/schema.ts'
-import type { SealKeys } from '../../../shared/definitions/secrets/seal.ts'
+import type { PluginSet } from '#shared/plugins/schema.ts'
+import type { SealKeys } from '#shared/definitions/secrets/seal.ts'
 import type { Consumers } from '../../callers/consumers/consumers.ts'
 import type { Identity } from '../../callers/consumers/identity.ts'
 import type { UsageBook } from '../../callers/quotas/usage-book.ts'
@@ -10,7 +10,7 @@ import type { LimitStore } from '../../callers/limits/limit-store.ts'
 import type { SharedCounts } from '../../callers/limits/shared-counts.ts'
 import type { Reply } from '../../http/reply.ts'
 import type { Check, PluginPhases, RequestContext, Effects } from '../context.ts'
-import type { Random } from '../../../shared/random.ts'
+import type { Random } from '#shared/random.ts'
 import type { Shedding } from '../../callers/limits/shedding.ts'
 import type { CurrentTable } from '../../base/current-table.ts'
 import type { WorkerMetrics } from '../../base/metrics/worker-metrics.ts'
@@ -19,9 +19,9 @@ import type { AffinityMemory } from '../../base/affinity-key.ts'
 import type { Calls, ServiceLink, SupervisorHost, SupervisorPart, WorkerEvents } from './service.ts'
 import type { ClientCertificateFacts, Exchange } from '../../http/exchange.ts'
 import type { Subrequest, Subresponse } from '../forward/subrequest.ts'
-import type { CompiledRoute, CompiledUpstream, Definition } from '../../../shared/routing/types.ts'
-import { definitionKey } from '../../../shared/changes.ts'
-import { upstreamOf } from '../../../shared/routing/table.ts'
+import type { CompiledRoute, CompiledUpstream, Definition } from '#shared/routing/types.ts'
+import { definitionKey } from '#shared/changes.ts'
+import { upstreamOf } from '#shared/routing/table.ts'
 
 /** The services that a worker provides to both the pipeline and plugins. */
 export type SharedServices = {
@@ -132,7 +132,7 @@ export type PluginSite = PluginWork & {
 
 /**
  * A compiled plugin. Each phase is optional, and costs nothing if no plugin has it. Phases run in this order, and plugins within
- * a phase in the order of `plugins/list.ts`. `RequestState` holds a plugin's own data about a request.
+ * a phase in the order of their registration. `RequestState` holds a plugin's own data about a request.
  */
 export type CompiledPlugin = PluginPhases & {
   /** Checks a request before it is forwarded. */

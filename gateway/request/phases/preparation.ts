@@ -1,5 +1,5 @@
 import type { RequestContext } from '../context.ts'
-import { runInSlices } from '../../../shared/process/slices.ts'
+import { runInSlices } from '#shared/process/slices.ts'
 
 /**
  * A value that takes too long to compute without blocking a worker, such as the rules of a large document. It is computed on first

@@ -1,26 +1,26 @@
 import type { PluginCode } from './code.ts'
 import {
   AUTHENTICATORS,
-  FIRST_TO_COUNT,
+  ACCESS_PLUGINS,
   PLUGIN_NAMES,
   AUTHENTICATION,
   enforcedRest,
   LIMITER,
   UPSTREAM_PLUGINS,
-  WITHOUT_ROUTE,
+  ENTRIES,
   WITH_CALLERS,
-} from '../../../plugins/list.ts'
-import { assert } from '../../../shared/assert.ts'
-import type { PluginDeclaration } from '../../../shared/plugins/declare.ts'
+} from '#shared/plugins/catalog.ts'
+import { assert } from '#shared/assert.ts'
+import type { PluginDeclaration } from '#shared/plugins/declare.ts'
 import {
   NO_IDENTITY_HEADERS,
   withIdentityHeaders,
   type IdentityHeaders,
-} from '../../../shared/plugins/identity-headers.ts'
-import type { PluginSet } from '../../../shared/plugins/schema.ts'
-import { pluginsOf } from '../../../shared/routing/table.ts'
-import { identityHeadersOf } from '../../../shared/routing/compile/compile-defaults.ts'
-import type { CompiledRoute, OwnPlugins } from '../../../shared/routing/types.ts'
+} from '#shared/plugins/identity-headers.ts'
+import type { PluginSet } from '#shared/plugins/schema.ts'
+import { pluginsOf } from '#shared/routing/table.ts'
+import { identityHeadersOf } from '#shared/routing/compile/compile-defaults.ts'
+import type { CompiledRoute, OwnPlugins } from '#shared/routing/types.ts'
 import type { Identity } from '../../callers/consumers/identity.ts'
 import { dropForged, identityHeaderRemover } from '../identity-fields.ts'
 import { guarded, pluginWork } from './guarded-plugin.ts'
@@ -34,8 +34,8 @@ import type {
   PluginWork,
 } from './plugin.ts'
 import { shedLoad } from './shed-load.ts'
-import { OWN_NAMES } from '../../../shared/plugins/own.ts'
-import { isEnforced } from '../../../shared/plugins/enforce.ts'
+import { OWN_NAMES } from '#shared/plugins/own.ts'
+import { isEnforced } from '#shared/plugins/enforce.ts'
 import { unenforced } from './unenforced.ts'
 import { Scheduler } from '../scheduling/scheduler.ts'
 
@@ -58,7 +58,8 @@ type Guards = Parameters<typeof guarded>[2]
 /** A site without what differs between its plugins. */
 type SharedSite = Omit<PluginSite, keyof PluginWork>
 
-const ORDER = [...Object.keys(UPSTREAM_PLUGINS), ...PLUGIN_NAMES]
+const ORDER = [...UPSTREAM_PLUGINS, ...PLUGIN_NAMES]
+const FIRST_TO_COUNT = UPSTREAM_PLUGINS.length + ACCESS_PLUGINS.length
 
 /** These plugins authenticate callers, or configure authentication. */
 const OF_CALLERS: readonly string[] = [AUTHENTICATION, ...AUTHENTICATORS]
@@ -160,7 +161,7 @@ export class Plugins {
     this.#use(plugins)
     if (this.#ofNoRoute === null) {
       const set = Object.fromEntries(
-        Object.entries(plugins ?? {}).filter(([name]) => WITHOUT_ROUTE.includes(name)),
+        Object.entries(plugins ?? {}).filter(([name]) => ENTRIES.get(name)?.appliesWithoutRoute),
       )
       const compiled = this.#compile({ plugins: set, api: '', bucket: '' }, undefined)
       this.#ofNoRoute = this.#byPhase(compiled, null)
@@ -310,10 +311,9 @@ function inOrder(
   compiled: ReadonlyMap<string, CompiledPlugin>,
   admission: readonly Check[],
 ): readonly Check[] {
-  const run = ORDER.flatMap((name) => {
-    const check = checks.get(name) ?? []
+  const run = ORDER.map((name): Check | readonly Check[] => checks.get(name) ?? [])
     // After authentication, which determines the priority and the caller, and before limits count the request.
-    return name === FIRST_TO_COUNT ? [...admission, check].flat() : check
-  }).flat()
+    .toSpliced(FIRST_TO_COUNT, 0, admission)
+    .flat()
   return compiled.has(AUTHENTICATION) ? run : [dropForged, ...run]
 }

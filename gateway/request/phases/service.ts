@@ -1,9 +1,9 @@
-import type { Logger } from '../../../shared/logger.ts'
-import type { TargetGuard } from '../../../shared/net/target-guard.ts'
-import type { CountSource } from '../../../shared/protocols/count-sum.ts'
+import type { Logger } from '#shared/logger.ts'
+import type { TargetGuard } from '#shared/net/target-guard.ts'
+import type { CountSource } from '#shared/protocols/count-sum.ts'
 import type { CounterMemory } from '../../callers/limits/counter-memory.ts'
 import type { NodeCalls } from '../../control/node-calls.ts'
-import { describeError } from '../../../shared/errors.ts'
+import { describeError } from '#shared/errors.ts'
 
 /** The services that the supervisor provides to a plugin's service. */
 export type SupervisorHost = {

@@ -1,5 +1,5 @@
-import { RULES } from '../../../shared/plugins/manifests.ts'
-import type { Definition } from '../../../shared/routing/types.ts'
+import { RULES } from '#shared/plugins/manifests.ts'
+import type { Definition } from '#shared/routing/types.ts'
 import { nameOfText, type DefinitionName } from '../../base/definition-text.ts'
 import { sharedScope } from './plugin-scope.ts'
 import type { PluginService, PluginServices } from './plugin.ts'

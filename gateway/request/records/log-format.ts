@@ -1,10 +1,6 @@
-import { RECORD_TEXT_CHARS_MAX } from '../../../shared/limits.ts'
-import {
-  RECORD_FIELDS,
-  type FieldType,
-  type FieldValue,
-} from '../../../shared/records/access-record.ts'
-import { suggest } from '../../../shared/text/suggest.ts'
+import { RECORD_TEXT_CHARS_MAX } from '#shared/limits.ts'
+import { RECORD_FIELDS, type FieldType, type FieldValue } from '#shared/records/access-record.ts'
+import { suggest } from '#shared/text/suggest.ts'
 import { partOf, type Part, type RecordLines } from './record-lines.ts'
 import {
   connectionOutcome,

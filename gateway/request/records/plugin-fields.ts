@@ -1,8 +1,4 @@
-import {
-  FIELDS_BY_NAME,
-  type FieldValue,
-  type FieldValues,
-} from '../../../shared/records/access-record.ts'
+import { FIELDS_BY_NAME, type FieldValue, type FieldValues } from '#shared/records/access-record.ts'
 
 /** The encoders need safe integers, also for microseconds. */
 const MILLIS_MAX = 1e12

@@ -1,5 +1,5 @@
-import type { Random } from '../../../shared/random.ts'
-import { RecordWriter } from '../../../shared/records/record-writer.ts'
+import type { Random } from '#shared/random.ts'
+import { RecordWriter } from '#shared/records/record-writer.ts'
 import type { CounterSink } from '../../base/metrics/counters.ts'
 import type { RefusedRequest } from '../../http/exchange.ts'
 import { LogFormat } from './log-format.ts'

@@ -1,5 +1,5 @@
-import type { TargetGuard } from '../../../shared/net/target-guard.ts'
-import type { CompiledTarget, CompiledUpstream } from '../../../shared/routing/types.ts'
+import type { TargetGuard } from '#shared/net/target-guard.ts'
+import type { CompiledTarget, CompiledUpstream } from '#shared/routing/types.ts'
 import type { Deadlines } from '../../base/deadlines.ts'
 import { EitherPool } from './either-pool.ts'
 import { TargetPool } from './target-pool.ts'

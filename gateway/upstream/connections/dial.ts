@@ -5,10 +5,10 @@ import {
   type SocketConstructorOpts,
 } from 'node:net'
 import type { ConnectionOptions } from 'node:tls'
-import { closedOnError } from '../../../shared/net/closed-on-error.ts'
-import type { TargetGuard } from '../../../shared/net/target-guard.ts'
-import { describeConnectionFailure } from '../../../shared/net/connection-failure.ts'
-import type { CompiledTarget } from '../../../shared/routing/types.ts'
+import { closedOnError } from '#shared/net/closed-on-error.ts'
+import type { TargetGuard } from '#shared/net/target-guard.ts'
+import { describeConnectionFailure } from '#shared/net/connection-failure.ts'
+import type { CompiledTarget } from '#shared/routing/types.ts'
 import type { TargetTls } from './target-tls.ts'
 import type { UpstreamFailure } from './upstream-connection.ts'
 

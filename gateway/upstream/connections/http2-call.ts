@@ -1,6 +1,6 @@
 import { CONTINUE_MS, INTERIM_RESPONSES_MAX } from '../../base/limits.ts'
 import type { Deadline } from '../../base/deadlines.ts'
-import { NO_FIELDS, type Fields } from '../../../shared/http1/fields.ts'
+import { NO_FIELDS, type Fields } from '#shared/http1/fields.ts'
 import { ERROR, type RawFields } from '../../http/http2/frames.ts'
 import type { CloseCause, Http2Stream, StreamHandler } from '../../http/http2/stream.ts'
 import { contentLength } from '../../http/http2/content-length.ts'

@@ -1,5 +1,5 @@
 import { CALLS_WAITING_PER_TARGET_MAX, REPLAYS_MAX } from '../../base/limits.ts'
-import type { CompiledTarget, CompiledUpstream } from '../../../shared/routing/types.ts'
+import type { CompiledTarget, CompiledUpstream } from '#shared/routing/types.ts'
 import { failureOf } from './dial.ts'
 import { PoolSettings, type PoolDependencies } from './pool-settings.ts'
 import { Http2Call } from './http2-call.ts'

@@ -1,7 +1,7 @@
 import type { ByteStream, Exchange } from '../../http/exchange.ts'
-import type { ErrorCode } from '../../../shared/errors.ts'
-import type { CompiledTarget, CompiledUpstream } from '../../../shared/routing/types.ts'
-import type { Fields } from '../../../shared/http1/fields.ts'
+import type { ErrorCode } from '#shared/errors.ts'
+import type { CompiledTarget, CompiledUpstream } from '#shared/routing/types.ts'
+import type { Fields } from '#shared/http1/fields.ts'
 
 /** One request for a target. */
 export type UpstreamRequest = {

@@ -1,7 +1,7 @@
-import { TARGETS_PER_UPSTREAM_MAX, TARGET_WEIGHT_MAX } from '../../../shared/limits.ts'
-import type { ListOptions } from '../../../shared/routing/types.ts'
+import { TARGETS_PER_UPSTREAM_MAX, TARGET_WEIGHT_MAX } from '#shared/limits.ts'
+import type { ListOptions } from '#shared/routing/types.ts'
 import type { Endpoint } from './known-endpoints.ts'
-import { tryParseJson } from '../../../shared/text/json.ts'
+import { tryParseJson } from '#shared/text/json.ts'
 
 /** Consul leaves the address of a service empty if it is that of its node. Its field → that of the node, in the health and catalog APIs. */
 const NODE_ADDRESS_FIELDS: ReadonlyMap<string, readonly string[]> = new Map([

@@ -1,6 +1,6 @@
-import type { KubeObject } from '../../../shared/kubernetes/informer.ts'
-import { TARGETS_PER_UPSTREAM_MAX } from '../../../shared/limits.ts'
-import type { ServiceOptions } from '../../../shared/routing/types.ts'
+import type { KubeObject } from '#shared/kubernetes/informer.ts'
+import { TARGETS_PER_UPSTREAM_MAX } from '#shared/limits.ts'
+import type { ServiceOptions } from '#shared/routing/types.ts'
 import type { Endpoint } from './known-endpoints.ts'
 
 /** The members of an EndpointSlice that gateways read. A Service without pods has null for `ports` and `endpoints`. */

@@ -1,4 +1,4 @@
-import { backoffMs } from '../../../shared/backoff.ts'
+import { backoffMs } from '#shared/backoff.ts'
 
 /** Delay after a failed discovery: the first one, and the longest. */
 const DISCOVERY_RETRY_MS_MIN = 250

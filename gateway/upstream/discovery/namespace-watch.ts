@@ -1,9 +1,9 @@
 // Loaded on demand: most gateways do not run in Kubernetes.
-import { describeError } from '../../../shared/errors.ts'
-import { getOrCreate } from '../../../shared/get-or-create.ts'
-import { KubernetesClient, readConnection } from '../../../shared/kubernetes/client.ts'
-import { Informer, keyOf } from '../../../shared/kubernetes/informer.ts'
-import type { ServiceOptions } from '../../../shared/routing/types.ts'
+import { describeError } from '#shared/errors.ts'
+import { getOrCreate } from '#shared/get-or-create.ts'
+import { KubernetesClient, readConnection } from '#shared/kubernetes/client.ts'
+import { Informer, keyOf } from '#shared/kubernetes/informer.ts'
+import type { ServiceOptions } from '#shared/routing/types.ts'
 import { joinSlices, type EndpointSlice } from './endpoint-slices.ts'
 import type { Finding } from './known-endpoints.ts'
 

@@ -2,7 +2,7 @@ import { randomInt } from 'node:crypto'
 import { createSocket } from 'node:dgram'
 import { connect, isIP } from 'node:net'
 import { decode, encode, RECURSION_DESIRED, type DecodedPacket } from 'dns-packet'
-import { describeError } from '../../../shared/errors.ts'
+import { describeError } from '#shared/errors.ts'
 import {
   isTruncated,
   readResponse,

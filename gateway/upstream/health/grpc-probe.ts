@@ -1,4 +1,4 @@
-import { envelope } from '../../../shared/net/grpc-envelope.ts'
+import { envelope } from '#shared/net/grpc-envelope.ts'
 import { askHttp2 } from './http2-probe.ts'
 import { connect, type Checked } from './probe-session.ts'
 

@@ -1,5 +1,5 @@
-import type { Random } from '../../../shared/random.ts'
-import type { ActiveCheck, CompiledTarget } from '../../../shared/routing/types.ts'
+import type { Random } from '#shared/random.ts'
+import type { ActiveCheck, CompiledTarget } from '#shared/routing/types.ts'
 import { takeVerdict } from './health-verdict.ts'
 import type { LiveTarget, LiveUpstream, WatchTargets } from '../live-upstreams.ts'
 

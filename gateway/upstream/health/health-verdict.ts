@@ -1,4 +1,4 @@
-import type { ActiveCheck } from '../../../shared/routing/types.ts'
+import type { ActiveCheck } from '#shared/routing/types.ts'
 import type { TargetState } from '../target-state.ts'
 
 /**

@@ -1,11 +1,11 @@
 import { once } from 'node:events'
 import type { Socket } from 'node:net'
-import { HEAD_BYTES_MAX } from '../../../shared/limits.ts'
-import type { ActiveCheck } from '../../../shared/routing/types.ts'
+import { HEAD_BYTES_MAX } from '#shared/limits.ts'
+import type { ActiveCheck } from '#shared/routing/types.ts'
 import { http } from '../../base/node-http.ts'
 import { CHECK_RESPONSE_BYTES_MAX, askHttp2 } from './http2-probe.ts'
 import { connect, isOnOtherPort, USER_AGENT, type Checked } from './probe-session.ts'
-import { RELAY_MARK } from '../../../shared/net/relay-mark.ts'
+import { RELAY_MARK } from '#shared/net/relay-mark.ts'
 
 /**
  * Checks a target with a GET in the target's own protocol. Returns null for a healthy status, or else the reason.

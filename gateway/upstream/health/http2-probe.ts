@@ -6,7 +6,7 @@ import { FrameSocket } from '../../http/http2/frame-socket.ts'
 import { UNREAD } from '../../http/http2/unread.ts'
 import { statusOf } from '../connections/http2-status.ts'
 import { USER_AGENT, type Checked } from './probe-session.ts'
-import { RELAY_MARK } from '../../../shared/net/relay-mark.ts'
+import { RELAY_MARK } from '#shared/net/relay-mark.ts'
 
 /** Bytes that a health check reads of a response body before it ends the check. */
 export const CHECK_RESPONSE_BYTES_MAX = 64 * 1024

@@ -1,6 +1,6 @@
 import type { Socket } from 'node:net'
-import type { TargetGuard } from '../../../shared/net/target-guard.ts'
-import type { ActiveCheck, CompiledTarget } from '../../../shared/routing/types.ts'
+import type { TargetGuard } from '#shared/net/target-guard.ts'
+import type { ActiveCheck, CompiledTarget } from '#shared/routing/types.ts'
 import { writeProxyHeader } from '../../http/proxy-protocol/write-proxy-header.ts'
 import { dial, type DialOptions } from '../connections/dial.ts'
 import { secretPairOf, targetTls, type TlsSecrets } from '../connections/target-tls.ts'

@@ -5,8 +5,8 @@ import {
   type Counters,
   type Identity,
   type Rule,
-} from '../../../gateway/plugin.ts'
-import { KeyHash } from '../../../shared/callers/key-hash.ts'
+} from '#gateway/plugin.ts'
+import { KeyHash } from '#shared/callers/key-hash.ts'
 
 /** Valid credentials that a worker remembers, with their client address. */
 const GOOD_CREDENTIALS_MAX = 10_000

@@ -1,9 +1,9 @@
 import { z } from 'zod'
-import { headerNameSchema } from '../../../shared/definitions/key-source.ts'
-import { nameSchema } from '../../../shared/definitions/common.ts'
-import { LIMIT_MAX, LIMIT_WINDOW_MS_MAX } from '../../../shared/limits.ts'
+import { headerNameSchema } from '#shared/definitions/key-source.ts'
+import { nameSchema } from '#shared/definitions/common.ts'
+import { LIMIT_MAX, LIMIT_WINDOW_MS_MAX } from '#shared/limits.ts'
 import { claimPathSchema } from '../tokens/options.ts'
-import { declarePlugin } from '../../../shared/plugins/declare.ts'
+import { declarePlugin } from '#shared/plugins/declare.ts'
 
 const fieldsSchema = z.strictObject({
   require: z

@@ -29,10 +29,10 @@ import {
   type RequestContext,
   type StageResult,
   type Validity,
-} from '../../../gateway/plugin.ts'
-import { sameJson } from '../../../shared/routing/same-json.ts'
-import { pluginsOf, type CompiledDefaults } from '../../../shared/routing/table.ts'
-import { claimText, type Claims } from '../../../shared/callers/claims.ts'
+} from '#gateway/plugin.ts'
+import { sameJson } from '#shared/routing/same-json.ts'
+import { pluginsOf, type CompiledDefaults } from '#shared/routing/table.ts'
+import { claimText, type Claims } from '#shared/callers/claims.ts'
 import { verifiedClaimAt } from '../tokens/claim-values.ts'
 import type { AuthenticationOptions, declaration } from './options.ts'
 import { Attempts } from './attempts.ts'

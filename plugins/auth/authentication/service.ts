@@ -1,4 +1,4 @@
-import { Counters, defineService } from '../../../gateway/plugin.ts'
+import { Counters, defineService } from '#gateway/plugin.ts'
 
 /** Addresses with failed logins that are counted individually. Further addresses are counted in groups. */
 const ATTEMPT_ADDRESSES_MAX = 65_536

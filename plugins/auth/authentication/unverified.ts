@@ -1,11 +1,6 @@
-import {
-  dropCookies,
-  dropFields,
-  RequestState,
-  type RequestContext,
-} from '../../../gateway/plugin.ts'
-import { parameterName } from '../../../shared/routing/match/query-parameters.ts'
-import { normalHeaderName, normalParameterName } from '../../../shared/text/name-spellings.ts'
+import { dropCookies, dropFields, RequestState, type RequestContext } from '#gateway/plugin.ts'
+import { parameterName } from '#shared/routing/match/query-parameters.ts'
+import { normalHeaderName, normalParameterName } from '#shared/text/name-spellings.ts'
 
 /** Where a request carries a credential. The name of a header is in lower case. */
 export type CredentialLocation = {

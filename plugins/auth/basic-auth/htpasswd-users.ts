@@ -1,8 +1,8 @@
 import { Worker } from 'node:worker_threads'
-import { Identity, type PluginServices } from '../../../gateway/plugin.ts'
-import { parseHtpasswd } from '../../../shared/callers/htpasswd.ts'
-import { getOrCreate } from '../../../shared/get-or-create.ts'
-import { entryFile } from '../../../shared/process/entry-file.ts'
+import { Identity, type PluginServices } from '#gateway/plugin.ts'
+import { parseHtpasswd } from '#shared/callers/htpasswd.ts'
+import { getOrCreate } from '#shared/get-or-create.ts'
+import { entryFile } from '#shared/process/entry-file.ts'
 import { PASSWORDS_WAITING_MAX } from './passwords.ts'
 import type { Login, Users } from './users.ts'
 

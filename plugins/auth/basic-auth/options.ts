@@ -1,6 +1,6 @@
 import { z } from 'zod'
-import { secretNameSchema } from '../../../shared/definitions/common.ts'
-import { declarePlugin } from '../../../shared/plugins/declare.ts'
+import { secretNameSchema } from '#shared/definitions/common.ts'
+import { declarePlugin } from '#shared/plugins/declare.ts'
 
 const REALM_CHARS_MAX = 128
 

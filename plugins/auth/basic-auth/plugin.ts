@@ -1,4 +1,4 @@
-import { BoundedMap } from '../../../shared/bounded-map.ts'
+import { BoundedMap } from '#shared/bounded-map.ts'
 import type { BasicAuthOptions, declaration } from './options.ts'
 import {
   dropFields,
@@ -11,7 +11,7 @@ import {
   type PluginServices,
   type Reply,
   type RequestContext,
-} from '../../../gateway/plugin.ts'
+} from '#gateway/plugin.ts'
 import { createHmac, randomBytes } from 'node:crypto'
 import { basicCredentials } from './basic-credentials.ts'
 import { keepCredential, unverifiedRemover } from '../authentication/unverified.ts'

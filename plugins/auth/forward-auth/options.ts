@@ -1,17 +1,17 @@
 import { z } from 'zod'
-import { methodSchema, remoteUrlSchema } from '../../../shared/definitions/common.ts'
-import { headerNameSchema } from '../../../shared/definitions/key-source.ts'
-import { isEditable } from '../../../shared/http1/gateway-fields.ts'
-import { URL_CHARS_MAX } from '../../../shared/limits.ts'
-import { declarePlugin } from '../../../shared/plugins/declare.ts'
-import { parseValueTemplate } from '../../../shared/text/value-template.ts'
+import { methodSchema, remoteUrlSchema } from '#shared/definitions/common.ts'
+import { headerNameSchema } from '#shared/definitions/key-source.ts'
+import { isEditable } from '#shared/http1/gateway-fields.ts'
+import { URL_CHARS_MAX } from '#shared/limits.ts'
+import { declarePlugin } from '#shared/plugins/declare.ts'
+import { parseValueTemplate } from '#shared/text/value-template.ts'
 import {
   claimUse,
   remoteCaSchema,
   remoteSecondsSchema,
   remoteTimeoutSchema,
 } from '../tokens/options.ts'
-import { normalHeaderName } from '../../../shared/text/name-spellings.ts'
+import { normalHeaderName } from '#shared/text/name-spellings.ts'
 import { maySend } from './header-names.ts'
 
 /** Headers in `copyHeaders`, `sendHeaders` or `setHeaders` of `forward-auth`. @limit Authentication */

@@ -19,9 +19,9 @@ import {
   type PluginServices,
   type Reply,
   type RequestContext,
-} from '../../../gateway/plugin.ts'
-import { sameJson } from '../../../shared/routing/same-json.ts'
-import { parseValueTemplate, type Variable } from '../../../shared/text/value-template.ts'
+} from '#gateway/plugin.ts'
+import { sameJson } from '#shared/routing/same-json.ts'
+import { parseValueTemplate, type Variable } from '#shared/text/value-template.ts'
 import { withoutSecrets } from '../tokens/remote-document.ts'
 import { identifier } from '../tokens/token-identity.ts'
 import {
@@ -31,7 +31,7 @@ import {
   type Header,
   type Permission,
 } from './auth-service.ts'
-import { normalHeaderName } from '../../../shared/text/name-spellings.ts'
+import { normalHeaderName } from '#shared/text/name-spellings.ts'
 import { selectHeaders } from './header-names.ts'
 import type { declaration, ForwardAuthOptions } from './options.ts'
 

@@ -1,4 +1,4 @@
-import type { PluginManifest } from '../../../shared/plugins/manifest.ts'
+import type { PluginManifest } from '#shared/plugins/manifest.ts'
 import type { HmacOptions } from './options.ts'
 
 /** Only gateways that verify signatures receive the secrets of Consumers. */

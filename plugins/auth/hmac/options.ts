@@ -1,8 +1,8 @@
 import { z } from 'zod'
-import { headerNameSchema } from '../../../shared/definitions/key-source.ts'
+import { headerNameSchema } from '#shared/definitions/key-source.ts'
 import { SIGNED_COMPONENTS_MAX } from '../limits.ts'
-import { SIGNATURE_AGE_SECONDS_MAX } from '../../../shared/limits.ts'
-import { declarePlugin } from '../../../shared/plugins/declare.ts'
+import { SIGNATURE_AGE_SECONDS_MAX } from '#shared/limits.ts'
+import { declarePlugin } from '#shared/plugins/declare.ts'
 
 /** Algorithm names, the same in both signature schemes. */
 const ALGORITHMS = ['hmac-sha256', 'hmac-sha384', 'hmac-sha512'] as const

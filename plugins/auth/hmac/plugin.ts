@@ -13,9 +13,9 @@ import {
   type Reply,
   type RequestContext,
   type StreamedBody,
-} from '../../../gateway/plugin.ts'
-import { openedText } from '../../../shared/definitions/secrets/opened-secret.ts'
-import { sameJson } from '../../../shared/routing/same-json.ts'
+} from '#gateway/plugin.ts'
+import { openedText } from '#shared/definitions/secrets/opened-secret.ts'
+import { sameJson } from '#shared/routing/same-json.ts'
 import { SIGNED_COMPONENTS_MAX } from '../limits.ts'
 import type { declaration, HmacAlgorithm, HmacOptions } from './options.ts'
 import { BodyDigest, readContentDigest, readDigest, type ExpectedDigest } from './body-digest.ts'

@@ -1,5 +1,5 @@
 import { Nonces } from './nonces.ts'
-import { defineService } from '../../../gateway/plugin.ts'
+import { defineService } from '#gateway/plugin.ts'
 
 /** Nonces that a gateway remembers. When the table is full, signatures with a new nonce are rejected. @limit Authentication */
 const NONCES_MAX = 100_000

@@ -1,5 +1,5 @@
 import type { JwtOptions } from './options.ts'
-import type { NamedSecret, PluginManifest } from '../../../shared/plugins/manifest.ts'
+import type { NamedSecret, PluginManifest } from '#shared/plugins/manifest.ts'
 import { keptHeaders } from '../tokens/kept-headers.ts'
 import { plansOfScopes } from '../tokens/scope-plans.ts'
 

@@ -1,11 +1,7 @@
 import { createPublicKey } from 'node:crypto'
 import { z } from 'zod'
-import {
-  nameSchema,
-  remoteUrlSchema,
-  secretNameSchema,
-} from '../../../shared/definitions/common.ts'
-import { CERTIFICATE_CHARS_MAX, TOKEN_KEYS_MAX, URL_CHARS_MAX } from '../../../shared/limits.ts'
+import { nameSchema, remoteUrlSchema, secretNameSchema } from '#shared/definitions/common.ts'
+import { CERTIFICATE_CHARS_MAX, TOKEN_KEYS_MAX, URL_CHARS_MAX } from '#shared/limits.ts'
 import {
   audiencesSchema,
   claimUse,
@@ -17,7 +13,7 @@ import {
   tokenLocations,
   tokenPurpose,
 } from '../tokens/options.ts'
-import { declarePlugin } from '../../../shared/plugins/declare.ts'
+import { declarePlugin } from '#shared/plugins/declare.ts'
 
 const KEY_ID_CHARS_MAX = 512
 const REVOKED_TOKENS_MAX = 10_000

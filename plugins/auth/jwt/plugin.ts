@@ -1,4 +1,4 @@
-import { SKEW_SECONDS_DEFAULT } from '../../../shared/limits.ts'
+import { SKEW_SECONDS_DEFAULT } from '#shared/limits.ts'
 import type { declaration, JwtOptions } from './options.ts'
 import {
   Identity,
@@ -8,9 +8,9 @@ import {
   type PluginSite,
   type Reply,
   type RequestContext,
-} from '../../../gateway/plugin.ts'
+} from '#gateway/plugin.ts'
 import { TOKEN_REPLIES, tokenLocations } from '../tokens/bearer.ts'
-import type { Claims } from '../../../shared/callers/claims.ts'
+import type { Claims } from '#shared/callers/claims.ts'
 import { secondsOf } from '../tokens/claim-values.ts'
 import { KnownTokens, tokenHash } from '../tokens/known-tokens.ts'
 import { isForRequest, listedAudiences } from '../tokens/resource-urls.ts'

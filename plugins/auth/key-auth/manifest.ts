@@ -1,4 +1,4 @@
-import type { PluginManifest } from '../../../shared/plugins/manifest.ts'
+import type { PluginManifest } from '#shared/plugins/manifest.ts'
 import { keptHeaders } from '../tokens/kept-headers.ts'
 import type { KeyAuthOptions } from './options.ts'
 

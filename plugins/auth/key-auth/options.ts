@@ -1,8 +1,8 @@
 import { z } from 'zod'
-import { momentSchema, nameSchema } from '../../../shared/definitions/common.ts'
-import { cookieNameSchema, headerNameSchema } from '../../../shared/definitions/key-source.ts'
-import { PLANS_PER_CONSUMER_MAX, REGEX_CHARS_MAX, URL_CHARS_MAX } from '../../../shared/limits.ts'
-import { declarePlugin } from '../../../shared/plugins/declare.ts'
+import { momentSchema, nameSchema } from '#shared/definitions/common.ts'
+import { cookieNameSchema, headerNameSchema } from '#shared/definitions/key-source.ts'
+import { PLANS_PER_CONSUMER_MAX, REGEX_CHARS_MAX, URL_CHARS_MAX } from '#shared/limits.ts'
+import { declarePlugin } from '#shared/plugins/declare.ts'
 
 /** Authenticates clients by an API key. Locations are checked in the order header, query, cookie, basic. */
 const keyAuthSchema = z.strictObject({

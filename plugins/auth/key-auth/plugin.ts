@@ -14,14 +14,14 @@ import {
   type PluginServices,
   type Reply,
   type RequestContext,
-} from '../../../gateway/plugin.ts'
-import { cookieValue } from '../../../shared/text/cookies.ts'
-import { queryValues } from '../../../shared/routing/match/query-parameters.ts'
+} from '#gateway/plugin.ts'
+import { cookieValue } from '#shared/text/cookies.ts'
+import { queryValues } from '#shared/routing/match/query-parameters.ts'
 import { keepCredential, unverifiedRemover } from '../authentication/unverified.ts'
 import { basicCredentials } from '../basic-auth/basic-credentials.ts'
-import { hashApiKey } from '../../../shared/definitions/consumers/api-key.ts'
-import { API_KEY_CHARS_MAX } from '../../../shared/limits.ts'
-import { compileRegex } from '../../../shared/routing/compile/regex.ts'
+import { hashApiKey } from '#shared/definitions/consumers/api-key.ts'
+import { API_KEY_CHARS_MAX } from '#shared/limits.ts'
+import { compileRegex } from '#shared/routing/compile/regex.ts'
 import type { declaration, KeyAuthOptions } from './options.ts'
 import { manifest } from './manifest.ts'
 import { service, type AdoptionRequest } from './service.ts'

@@ -13,18 +13,18 @@ import {
   type PluginServices,
   type RequestContext,
   type Validity,
-} from '../../../gateway/plugin.ts'
+} from '#gateway/plugin.ts'
 import { keepCredential, unverifiedRemover } from '../authentication/unverified.ts'
 import { proxyHeaderName } from './manifest.ts'
-import { Networks } from '../../../shared/addresses/networks.ts'
-import { compileRegex } from '../../../shared/routing/compile/regex.ts'
+import { Networks } from '#shared/addresses/networks.ts'
+import { compileRegex } from '#shared/routing/compile/regex.ts'
 import {
   clientCertificateOf,
   readCertificateHeader,
   readXfcc,
   type ClientCertificate,
 } from './client-certificate.ts'
-import { DecisionCache } from '../../../shared/decision-cache.ts'
+import { DecisionCache } from '#shared/decision-cache.ts'
 
 /** Client certificates from proxy headers that a plugin caches, and the longest header that it caches. */
 const CERTIFICATE_HEADERS_MAX = 100

@@ -1,6 +1,6 @@
 import { z } from 'zod'
-import { PATH_CHARS_MAX, URL_CHARS_MAX } from '../../../shared/limits.ts'
-import { declarePlugin } from '../../../shared/plugins/declare.ts'
+import { PATH_CHARS_MAX, URL_CHARS_MAX } from '#shared/limits.ts'
+import { declarePlugin } from '#shared/plugins/declare.ts'
 
 /** Issuers and scopes that `oauth-resource` lists. */
 const OAUTH_SERVERS_MAX = 16

@@ -6,10 +6,10 @@ import {
   type Exchange,
   type PluginSite,
   type Reply,
-} from '../../../gateway/plugin.ts'
+} from '#gateway/plugin.ts'
 import type { declaration } from './options.ts'
-import { detachBytes } from '../../../shared/detach.ts'
-import { matchRoute, pluginsOf, type RoutingTable } from '../../../shared/routing/table.ts'
+import { detachBytes } from '#shared/detach.ts'
+import { matchRoute, pluginsOf, type RoutingTable } from '#shared/routing/table.ts'
 import { isBelow, listedAudiences, originOf } from '../tokens/resource-urls.ts'
 
 type Plugins = PluginSite['plugins']

@@ -1,4 +1,4 @@
-import type { PluginManifest } from '../../../shared/plugins/manifest.ts'
+import type { PluginManifest } from '#shared/plugins/manifest.ts'
 import type { Oauth2IntrospectionOptions } from './options.ts'
 import { keptHeaders } from '../tokens/kept-headers.ts'
 import { plansOfScopes } from '../tokens/scope-plans.ts'

@@ -10,8 +10,8 @@ import {
   tokenLocations,
   tokenPurpose,
 } from '../tokens/options.ts'
-import { remoteUrlSchema, secretNameSchema } from '../../../shared/definitions/common.ts'
-import { declarePlugin } from '../../../shared/plugins/declare.ts'
+import { remoteUrlSchema, secretNameSchema } from '#shared/definitions/common.ts'
+import { declarePlugin } from '#shared/plugins/declare.ts'
 
 /** Authenticates clients by a token that an authorization server validates (RFC 7662). */
 const oauth2IntrospectionSchema = z.strictObject({

@@ -1,7 +1,7 @@
-import { SKEW_SECONDS_DEFAULT } from '../../../shared/limits.ts'
+import { SKEW_SECONDS_DEFAULT } from '#shared/limits.ts'
 import { transportOf, withJson } from '../tokens/discovery.ts'
-import { clientAuthentication, oauthClient } from '../../../shared/net/oauth-client.ts'
-import { BoundedMap } from '../../../shared/bounded-map.ts'
+import { clientAuthentication, oauthClient } from '#shared/net/oauth-client.ts'
+import { BoundedMap } from '#shared/bounded-map.ts'
 import type { declaration, Oauth2IntrospectionOptions } from './options.ts'
 import {
   Identity,
@@ -10,13 +10,13 @@ import {
   type CompilePlugin,
   type Reply,
   type RequestContext,
-} from '../../../gateway/plugin.ts'
-import type { TargetGuard } from '../../../shared/net/target-guard.ts'
+} from '#gateway/plugin.ts'
+import type { TargetGuard } from '#shared/net/target-guard.ts'
 import { TOKEN_REPLIES, tokenLocations, type TokenLocations } from '../tokens/bearer.ts'
-import type { Claims } from '../../../shared/callers/claims.ts'
+import type { Claims } from '#shared/callers/claims.ts'
 import { fitsClaim, otherClaim, secondsOf, timeText } from '../tokens/claim-values.ts'
 import { KnownTokens, tokenHash } from '../tokens/known-tokens.ts'
-import { describeConnectionFailure } from '../../../shared/net/connection-failure.ts'
+import { describeConnectionFailure } from '#shared/net/connection-failure.ts'
 import { isForRequest, withUrlsBelow } from '../tokens/resource-urls.ts'
 import { withoutSecrets } from '../tokens/remote-document.ts'
 import { identifier, type TokenDependencies } from '../tokens/token-identity.ts'

@@ -1,5 +1,5 @@
-import type { EndedSession } from '../../../shared/callers/ended-sessions.ts'
-import { Counters, type CounterMemory, type Rule } from '../../../gateway/plugin.ts'
+import type { EndedSession } from '#shared/callers/ended-sessions.ts'
+import { Counters, type CounterMemory, type Rule } from '#gateway/plugin.ts'
 
 /** Sessions that were ended by a logout, shared by all threads of a gateway. */
 export type EndedMemory = {

@@ -1,5 +1,5 @@
 import type { OidcOptions } from './options.ts'
-import type { PluginManifest } from '../../../shared/plugins/manifest.ts'
+import type { PluginManifest } from '#shared/plugins/manifest.ts'
 import { plansOfScopes } from '../tokens/scope-plans.ts'
 
 /** The definition rules of the plugin `oidc`. */

@@ -1,7 +1,7 @@
 import { z } from 'zod'
-import { cookieNameSchema } from '../../../shared/definitions/key-source.ts'
+import { cookieNameSchema } from '#shared/definitions/key-source.ts'
 import { CLIENT_ID_CHARS_MAX } from '../limits.ts'
-import { PATH_CHARS_MAX, URL_CHARS_MAX } from '../../../shared/limits.ts'
+import { PATH_CHARS_MAX, URL_CHARS_MAX } from '#shared/limits.ts'
 import {
   SCOPES_MAX,
   claimUse,
@@ -9,8 +9,8 @@ import {
   remoteTimeoutSchema,
   skewSchema,
 } from '../tokens/options.ts'
-import { remoteUrlSchema, secretNameSchema } from '../../../shared/definitions/common.ts'
-import { declarePlugin } from '../../../shared/plugins/declare.ts'
+import { remoteUrlSchema, secretNameSchema } from '#shared/definitions/common.ts'
+import { declarePlugin } from '#shared/plugins/declare.ts'
 
 /** Longest lifetime of an `oidc` session. @limit Authentication */
 const SESSION_SECONDS_MAX = 2_592_000

@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto'
-import { BoundedMap } from '../../../shared/bounded-map.ts'
+import { BoundedMap } from '#shared/bounded-map.ts'
 import {
   dropCookies,
   errorReply,
@@ -11,15 +11,15 @@ import {
   type PluginServices,
   type Reply,
   type RequestContext,
-} from '../../../gateway/plugin.ts'
-import { SHARED_KEY_BYTES_MIN } from '../../../shared/limits.ts'
-import { withRules } from '../../../shared/plugins/manifests.ts'
-import { queryValues } from '../../../shared/routing/match/query-parameters.ts'
-import { cookieValue } from '../../../shared/text/cookies.ts'
+} from '#gateway/plugin.ts'
+import { SHARED_KEY_BYTES_MIN } from '#shared/limits.ts'
+import { withRules } from '#shared/plugins/manifests.ts'
+import { queryValues } from '#shared/routing/match/query-parameters.ts'
+import { cookieValue } from '#shared/text/cookies.ts'
 import { TOKEN_REPLIES } from '../tokens/bearer.ts'
 import { KnownTokens, tokenHash } from '../tokens/known-tokens.ts'
 import { identifier, type TokenDependencies } from '../tokens/token-identity.ts'
-import type { EndedSession } from '../../../shared/callers/ended-sessions.ts'
+import type { EndedSession } from '#shared/callers/ended-sessions.ts'
 import type { declaration, OidcOptions } from './options.ts'
 import {
   clearCookies,

@@ -1,15 +1,15 @@
 import { join } from 'node:path'
-import type { Counted, CountSum } from '../../../shared/protocols/count-sum.ts'
+import type { Counted, CountSum } from '#shared/protocols/count-sum.ts'
 import {
   ENDED_SESSIONS_MAX,
   EndedSessions,
   endedSessionIn,
   type EndedSession,
-} from '../../../shared/callers/ended-sessions.ts'
-import { KeptList } from '../../../shared/process/kept-list.ts'
-import { steadyMs } from '../../../shared/process/steady-clock.ts'
+} from '#shared/callers/ended-sessions.ts'
+import { KeptList } from '#shared/process/kept-list.ts'
+import { steadyMs } from '#shared/process/steady-clock.ts'
 import { EndedTable, type EndedMemory } from './ended-table.ts'
-import type { SupervisorHost } from '../../../gateway/plugin.ts'
+import type { SupervisorHost } from '#gateway/plugin.ts'
 
 const SAVE_MS = 1_000
 

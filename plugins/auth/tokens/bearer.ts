@@ -1,14 +1,14 @@
 import type { TokenLocationOptions } from './options.ts'
-import { queryValues } from '../../../shared/routing/match/query-parameters.ts'
-import { cookieValue } from '../../../shared/text/cookies.ts'
-import { errorMessage, type ErrorMessage } from '../../../shared/traffic-messages.ts'
+import { queryValues } from '#shared/routing/match/query-parameters.ts'
+import { cookieValue } from '#shared/text/cookies.ts'
+import { errorMessage, type ErrorMessage } from '#shared/traffic-messages.ts'
 import {
   errorReply,
   messageReply,
   type Exchange,
   type Reply,
   type RequestContext,
-} from '../../../gateway/plugin.ts'
+} from '#gateway/plugin.ts'
 import {
   keepCredential,
   unverifiedRemover,

@@ -1,5 +1,5 @@
-import { BoundedMap } from '../../../shared/bounded-map.ts'
-import { describeConnectionFailure } from '../../../shared/net/connection-failure.ts'
+import { BoundedMap } from '#shared/bounded-map.ts'
+import { describeConnectionFailure } from '#shared/net/connection-failure.ts'
 import {
   getJson,
   metadataIn,

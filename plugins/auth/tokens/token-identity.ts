@@ -8,9 +8,9 @@ import {
   type PluginServices,
   type Reply,
   type Validity,
-} from '../../../gateway/plugin.ts'
+} from '#gateway/plugin.ts'
 import { insufficientScope, TOKEN_REPLIES } from './bearer.ts'
-import { claimAt, KEY_OWNER, type Claims } from '../../../shared/callers/claims.ts'
+import { claimAt, KEY_OWNER, type Claims } from '#shared/callers/claims.ts'
 import { fitsClaim, verifiedClaimAt, wordsOf } from './claim-values.ts'
 
 /** The dependencies of plugins that authenticate by token. */

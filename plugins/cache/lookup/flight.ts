@@ -5,10 +5,10 @@ import {
   type FetchHandler,
   type Fetching,
   type Reply,
-} from '../../../gateway/plugin.ts'
+} from '#gateway/plugin.ts'
 import { mayAnswerOnError } from '../policy/reuse.ts'
 import { validationLines } from '../policy/validation.ts'
-import { readerOf } from '../../../shared/http1/field-lines.ts'
+import { readerOf } from '#shared/http1/field-lines.ts'
 import type { LookupRequest } from './lookup-request.ts'
 import type { BodyKeeper, KeptBody } from './body-keeper.ts'
 import { CatchUp } from './catch-up.ts'

@@ -1,4 +1,4 @@
-import type { Reply } from '../../../gateway/plugin.ts'
+import type { Reply } from '#gateway/plugin.ts'
 import type { Body } from './stored-body.ts'
 import type { Reason, StoredHead } from './stored-entry.ts'
 

@@ -5,13 +5,13 @@ import {
   rewriteResponse,
   without,
   type FetchedHead,
-} from '../../../gateway/plugin.ts'
+} from '#gateway/plugin.ts'
 import { CONSUMED, directivesOf } from '../policy/directives.ts'
-import { only, readerOf } from '../../../shared/http1/field-lines.ts'
+import { only, readerOf } from '#shared/http1/field-lines.ts'
 import { bornAt } from '../policy/freshness.ts'
 import { isErrorStatus, mayAnswerOnError } from '../policy/reuse.ts'
 import { mayStore } from '../policy/storage.ts'
-import type { FieldReader } from '../../../shared/http1/field-lines.ts'
+import type { FieldReader } from '#shared/http1/field-lines.ts'
 import type { StorageDecision, TargetResponse } from '../policy/types.ts'
 import { isValidated, updatedLines } from '../policy/validation.ts'
 import type { LookupRequest } from './lookup-request.ts'

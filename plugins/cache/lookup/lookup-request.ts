@@ -5,10 +5,10 @@ import {
   type Forwarder,
   type RequestContext,
   type Value,
-} from '../../../gateway/plugin.ts'
+} from '#gateway/plugin.ts'
 import { overridesOf, routesOf } from '../key-parts.ts'
 import type { CacheSettings } from '../settings.ts'
-import { readerOf } from '../../../shared/http1/field-lines.ts'
+import { readerOf } from '#shared/http1/field-lines.ts'
 import type { CacheRequest } from '../policy/types.ts'
 import type { manifest } from '../manifest.ts'
 

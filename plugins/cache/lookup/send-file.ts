@@ -6,7 +6,7 @@ import {
   type RequestContext,
   type ResponseHandler,
   type ResponseWriter,
-} from '../../../gateway/plugin.ts'
+} from '#gateway/plugin.ts'
 import type { LookupRequest } from './lookup-request.ts'
 
 /** How much of a file is read at a time. */

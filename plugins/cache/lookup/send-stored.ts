@@ -5,9 +5,9 @@ import {
   type RequestContext,
   type ResponseHandler,
   type ResponseWriter,
-} from '../../../gateway/plugin.ts'
+} from '#gateway/plugin.ts'
 import { answerFor, notModifiedLines } from '../policy/conditions.ts'
-import { readerOf } from '../../../shared/http1/field-lines.ts'
+import { readerOf } from '#shared/http1/field-lines.ts'
 import { ageSeconds } from '../policy/reuse.ts'
 import type { LookupRequest } from './lookup-request.ts'
 import type { Outcome } from './follower.ts'

@@ -1,4 +1,4 @@
-import { namesAddresses, without } from '../../../gateway/plugin.ts'
+import { namesAddresses, without } from '#gateway/plugin.ts'
 import type { NotStored, StoredRules } from '../policy/types.ts'
 
 /** The head of a stored response. Its body is stored separately. */

@@ -5,9 +5,9 @@ import {
   type Reply,
   type ResponseHandler,
   type ResponseWriter,
-} from '../../../gateway/plugin.ts'
+} from '#gateway/plugin.ts'
 import { answerFor } from '../policy/conditions.ts'
-import { readerOf } from '../../../shared/http1/field-lines.ts'
+import { readerOf } from '#shared/http1/field-lines.ts'
 import { ageSeconds, isFor } from '../policy/reuse.ts'
 import { type LookupRequest, RESULTS } from './lookup-request.ts'
 import type { FirstFollower, Follower, Outcome, OwnHead } from './follower.ts'

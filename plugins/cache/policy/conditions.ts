@@ -1,9 +1,5 @@
-import { without } from '../../../gateway/plugin.ts'
-import {
-  meetsPreconditions,
-  selectAnswer,
-  type ClientAnswer,
-} from '../../../shared/http1/conditions.ts'
+import { without } from '#gateway/plugin.ts'
+import { meetsPreconditions, selectAnswer, type ClientAnswer } from '#shared/http1/conditions.ts'
 import type { CacheRequest, StoredResponse } from './types.ts'
 
 /** Applies a client's conditions, then its range, to a stored response. They only apply to a 200 (RFC 9110 13.2.1). */

@@ -1,6 +1,6 @@
-import { opaqueTag } from '../../../shared/http1/conditions.ts'
-import { without } from '../../../gateway/plugin.ts'
-import type { FieldReader } from '../../../shared/http1/field-lines.ts'
+import { opaqueTag } from '#shared/http1/conditions.ts'
+import { without } from '#gateway/plugin.ts'
+import type { FieldReader } from '#shared/http1/field-lines.ts'
 import type { StoredResponse } from './types.ts'
 
 const CONDITIONS: readonly string[] = [

@@ -1,6 +1,6 @@
 import { z } from 'zod'
-import { declarePlugin } from '../../../shared/plugins/declare.ts'
-import { enforceOption } from '../../../shared/plugins/enforce-option.ts'
+import { declarePlugin } from '#shared/plugins/declare.ts'
+import { enforceOption } from '#shared/plugins/enforce-option.ts'
 
 /** Highest value of a `concurrency-limit`. @limit Consumers and rate limits */
 const CONCURRENT_MAX = 100_000

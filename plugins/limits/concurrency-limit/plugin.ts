@@ -9,9 +9,9 @@ import {
   type Reply,
   type RequestContext,
   type Rule,
-} from '../../../gateway/plugin.ts'
-import { KeyHash } from '../../../shared/callers/key-hash.ts'
-import { isEnforced } from '../../../shared/plugins/enforce.ts'
+} from '#gateway/plugin.ts'
+import { KeyHash } from '#shared/callers/key-hash.ts'
+import { isEnforced } from '#shared/plugins/enforce.ts'
 
 /** How often a waiting request checks whether one in another worker has ended. */
 const CONCURRENT_LOOK_MS = 10

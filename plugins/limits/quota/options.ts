@@ -1,7 +1,7 @@
 import { z } from 'zod'
-import { quotasSchema } from '../../../shared/definitions/consumers/quota.ts'
-import { declarePlugin } from '../../../shared/plugins/declare.ts'
-import { enforceOption } from '../../../shared/plugins/enforce-option.ts'
+import { quotasSchema } from '#shared/definitions/consumers/quota.ts'
+import { declarePlugin } from '#shared/plugins/declare.ts'
+import { enforceOption } from '#shared/plugins/enforce-option.ts'
 
 /** Maximum quota cost of one request. */
 const QUOTA_COST_MAX = 1_000_000

@@ -9,12 +9,12 @@ import {
   type QuotaOwner,
   type Reply,
   type RequestContext,
-} from '../../../gateway/plugin.ts'
+} from '#gateway/plugin.ts'
 import { holds, mergedQuotas, ownerOf, type MergedQuota } from '../merged-quotas.ts'
-import { countsQueryCost, isForCall, tokensOf } from '../../../shared/callers/model-counts.ts'
+import { countsQueryCost, isForCall, tokensOf } from '#shared/callers/model-counts.ts'
 import type { declaration, QuotaOptions } from './options.ts'
-import type { QuotaSpec } from '../../../shared/definitions/consumers/quota.ts'
-import { isEnforced } from '../../../shared/plugins/enforce.ts'
+import type { QuotaSpec } from '#shared/definitions/consumers/quota.ts'
+import { isEnforced } from '#shared/plugins/enforce.ts'
 
 const OVER_QUOTA = errorReply('OVER_QUOTA')
 

@@ -1,7 +1,7 @@
 import { z } from 'zod'
-import { rateLimitsSchema } from '../../../shared/definitions/consumers/rate-limit.ts'
-import { declarePlugin } from '../../../shared/plugins/declare.ts'
-import { enforceOption } from '../../../shared/plugins/enforce-option.ts'
+import { rateLimitsSchema } from '#shared/definitions/consumers/rate-limit.ts'
+import { declarePlugin } from '#shared/plugins/declare.ts'
+import { enforceOption } from '#shared/plugins/enforce-option.ts'
 
 /** Limits the rate of requests. A request counts only if no limit refuses it. */
 const rateLimitPluginSchema = z.strictObject({

@@ -1,4 +1,4 @@
-import { rateLimit, type CompilePlugin } from '../../../gateway/plugin.ts'
+import { rateLimit, type CompilePlugin } from '#gateway/plugin.ts'
 import type { declaration } from './options.ts'
 
 export const compile: CompilePlugin<typeof declaration> = (options, services, site) => ({

@@ -1,5 +1,5 @@
 import { z } from 'zod'
-import { declarePlugin } from '../../../shared/plugins/declare.ts'
+import { declarePlugin } from '#shared/plugins/declare.ts'
 
 /** The gateway responds with the client's limits and quotas. The target gets no request. */
 const usageOptionsSchema = z.strictObject({})

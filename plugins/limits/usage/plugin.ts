@@ -15,13 +15,13 @@ import {
   type Reply,
   type RequestContext,
   type StoreCharge,
-} from '../../../gateway/plugin.ts'
+} from '#gateway/plugin.ts'
 import { holds, mergedQuotas, ownerOf } from '../merged-quotas.ts'
-import type { Counted } from '../../../shared/definitions/consumers/counted.ts'
-import type { QuotaSpec } from '../../../shared/definitions/consumers/quota.ts'
-import type { PluginSet } from '../../../shared/plugins/schema.ts'
-import { KeyHash } from '../../../shared/callers/key-hash.ts'
-import { ifEnforced } from '../../../shared/plugins/enforce.ts'
+import type { Counted } from '#shared/definitions/consumers/counted.ts'
+import type { QuotaSpec } from '#shared/definitions/consumers/quota.ts'
+import type { PluginSet } from '#shared/plugins/schema.ts'
+import { KeyHash } from '#shared/callers/key-hash.ts'
+import { ifEnforced } from '#shared/plugins/enforce.ts'
 
 /** How long a usage request waits for the cluster's counts. */
 const USAGE_TOLD_MS_MAX = 1_000

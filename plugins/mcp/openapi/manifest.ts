@@ -1,4 +1,4 @@
-import type { ApiToCheck, PluginManifest } from '../../../shared/plugins/manifest.ts'
+import type { ApiToCheck, PluginManifest } from '#shared/plugins/manifest.ts'
 import { explainMcp } from '../explain.ts'
 import type { McpToolsOptions } from '../tools/options.ts'
 

@@ -1,9 +1,9 @@
 import { hash } from 'node:crypto'
-import type { Issue } from '../../../shared/errors.ts'
-import { ISSUES_MAX } from '../../../shared/limits.ts'
-import { basePath, deref, type OpenApi, type Operation } from '../../../shared/openapi/document.ts'
-import { isJsonType } from '../../../shared/openapi/media-types.ts'
-import { memberOf, membersOf, type JsonObject } from '../../../shared/text/json.ts'
+import type { Issue } from '#shared/errors.ts'
+import { ISSUES_MAX } from '#shared/limits.ts'
+import { basePath, deref, type OpenApi, type Operation } from '#shared/openapi/document.ts'
+import { isJsonType } from '#shared/openapi/media-types.ts'
+import { memberOf, membersOf, type JsonObject } from '#shared/text/json.ts'
 import { toolMatcher } from '../operation.ts'
 
 /** An operation that becomes a tool. Its parameters and its body are as in the document, with references resolved. */

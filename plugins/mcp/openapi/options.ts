@@ -1,6 +1,6 @@
 import { z } from 'zod'
-import { declarePlugin } from '../../../shared/plugins/declare.ts'
-import { memberOf } from '../../../shared/text/json.ts'
+import { declarePlugin } from '#shared/plugins/declare.ts'
+import { memberOf } from '#shared/text/json.ts'
 import { selectedDocument } from './selected-document.ts'
 import { readTools } from './tools.ts'
 

@@ -11,13 +11,13 @@ import {
   type PluginSite,
   type Reply,
   type RequestContext,
-} from '../../../gateway/plugin.ts'
-import { readLines } from '../../../shared/http1/read-lines.ts'
-import { apiOf } from '../../../shared/routing/compile/draft.ts'
-import { pluginsOf } from '../../../shared/routing/table.ts'
-import { ifEnforced } from '../../../shared/plugins/enforce.ts'
-import { isObject } from '../../../shared/text/json.ts'
-import { VERSION } from '../../../shared/version.ts'
+} from '#gateway/plugin.ts'
+import { readLines } from '#shared/http1/read-lines.ts'
+import { apiOf } from '#shared/routing/compile/draft.ts'
+import { pluginsOf } from '#shared/routing/table.ts'
+import { ifEnforced } from '#shared/plugins/enforce.ts'
+import { isObject } from '#shared/text/json.ts'
+import { VERSION } from '#shared/version.ts'
 import { MCP_FREE_BYTES_MAX, MCP_NAME_CHARS_MAX } from '../call.ts'
 import type { McpOperation } from '../operation.ts'
 import { hasAllowedOrigin } from '../origin.ts'

@@ -1,7 +1,7 @@
-import { JSON_LINE, type Exchange, type Reply } from '../../../gateway/plugin.ts'
-import { BODY_DEPTH_MAX } from '../../../shared/limits.ts'
-import { sizeOfJson } from '../../../shared/text/json-size.ts'
-import { isObject, membersOf, type JsonObject } from '../../../shared/text/json.ts'
+import { JSON_LINE, type Exchange, type Reply } from '#gateway/plugin.ts'
+import { BODY_DEPTH_MAX } from '#shared/limits.ts'
+import { sizeOfJson } from '#shared/text/json-size.ts'
+import { isObject, membersOf, type JsonObject } from '#shared/text/json.ts'
 import { isPlainJson, parseExactly } from '../messages.ts'
 import { operationOfHeaders } from '../operation.ts'
 

@@ -1,12 +1,6 @@
-import { BODY_DEPTH_MAX } from '../../../shared/limits.ts'
-import { deref } from '../../../shared/openapi/document.ts'
-import {
-  isObject,
-  membersOf,
-  resolvePointer,
-  stepsOf,
-  type JsonObject,
-} from '../../../shared/text/json.ts'
+import { BODY_DEPTH_MAX } from '#shared/limits.ts'
+import { deref } from '#shared/openapi/document.ts'
+import { isObject, membersOf, resolvePointer, stepsOf, type JsonObject } from '#shared/text/json.ts'
 
 const words = (text: string): ReadonlySet<string> => new Set(text.split(/\s+/))
 

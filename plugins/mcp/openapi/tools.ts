@@ -1,11 +1,11 @@
-import type { Issue } from '../../../shared/errors.ts'
-import { FIELD, fieldIdOfName } from '../../../shared/http1/field-names.ts'
-import { normalParameterName } from '../../../shared/text/name-spellings.ts'
-import { METHOD_OVERRIDES } from '../../../shared/http1/method-overrides.ts'
-import { deref, readOpenApi } from '../../../shared/openapi/document.ts'
-import { compilePath, type PathTemplate } from '../../../shared/openapi/path-template.ts'
-import { mapInSteps } from '../../../shared/steps.ts'
-import { isObject, memberOf, membersOf, type JsonObject } from '../../../shared/text/json.ts'
+import type { Issue } from '#shared/errors.ts'
+import { FIELD, fieldIdOfName } from '#shared/http1/field-names.ts'
+import { normalParameterName } from '#shared/text/name-spellings.ts'
+import { METHOD_OVERRIDES } from '#shared/http1/method-overrides.ts'
+import { deref, readOpenApi } from '#shared/openapi/document.ts'
+import { compilePath, type PathTemplate } from '#shared/openapi/path-template.ts'
+import { mapInSteps } from '#shared/steps.ts'
+import { isObject, memberOf, membersOf, type JsonObject } from '#shared/text/json.ts'
 import {
   allOperations,
   NAME_CHARS_MAX,

@@ -1,8 +1,8 @@
 import { z } from 'zod'
-import { nameSchema, roleSchema } from '../../../shared/definitions/common.ts'
-import { rateLimitsSchema } from '../../../shared/definitions/consumers/rate-limit.ts'
-import { ROLES_MAX } from '../../../shared/limits.ts'
-import { declarePlugin } from '../../../shared/plugins/declare.ts'
+import { nameSchema, roleSchema } from '#shared/definitions/common.ts'
+import { rateLimitsSchema } from '#shared/definitions/consumers/rate-limit.ts'
+import { ROLES_MAX } from '#shared/limits.ts'
+import { declarePlugin } from '#shared/plugins/declare.ts'
 
 /** Tool names in one list of `mcp-tools`. @limit Other plugins */
 const MCP_TOOLS_MAX = 1_000

@@ -13,7 +13,7 @@ import {
   type RequestContext,
   type StreamedBody,
   type TakeBytes,
-} from '../../../gateway/plugin.ts'
+} from '#gateway/plugin.ts'
 import {
   asResponseTo,
   asToolResult,
@@ -24,8 +24,8 @@ import {
   readStrictly,
   type Header,
 } from '../messages.ts'
-import type { ErrorCode } from '../../../shared/errors.ts'
-import { readLines } from '../../../shared/http1/read-lines.ts'
+import type { ErrorCode } from '#shared/errors.ts'
+import { readLines } from '#shared/http1/read-lines.ts'
 import { toolMatcher } from '../operation.ts'
 import { CALLS } from '../call.ts'
 import { accessOf } from './access.ts'

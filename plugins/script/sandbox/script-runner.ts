@@ -1,9 +1,9 @@
 import { isUtf8 } from 'node:buffer'
 import { Worker } from 'node:worker_threads'
-import { FairQueue } from '../../../gateway/plugin.ts'
-import { BoundedMap } from '../../../shared/bounded-map.ts'
-import { describeError } from '../../../shared/errors.ts'
-import { entryFile } from '../../../shared/process/entry-file.ts'
+import { FairQueue } from '#gateway/plugin.ts'
+import { BoundedMap } from '#shared/bounded-map.ts'
+import { describeError } from '#shared/errors.ts'
+import { entryFile } from '#shared/process/entry-file.ts'
 import {
   OUT_OF_TIME,
   SCRIPT_CPU_MS_MAX,

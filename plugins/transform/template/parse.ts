@@ -1,5 +1,5 @@
-import { quotesAfter } from '../../../shared/text/error-template.ts'
-import { parseValueTemplate } from '../../../shared/text/value-template.ts'
+import { quotesAfter } from '#shared/text/error-template.ts'
+import { parseValueTemplate } from '#shared/text/value-template.ts'
 import {
   FUNCTIONS,
   type BodyTemplate,

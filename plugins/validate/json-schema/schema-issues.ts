@@ -1,7 +1,7 @@
-import type { Issue } from '../../../shared/errors.ts'
-import { ISSUES_MAX } from '../../../shared/limits.ts'
-import { isObject, type JsonObject } from '../../../shared/text/json.ts'
-import { suggest } from '../../../shared/text/suggest.ts'
+import type { Issue } from '#shared/errors.ts'
+import { ISSUES_MAX } from '#shared/limits.ts'
+import { isObject, type JsonObject } from '#shared/text/json.ts'
+import { suggest } from '#shared/text/suggest.ts'
 import type { PatternSet } from './pattern.ts'
 import { jsonSchema, KEYWORD_NAMES, reachableSchemas, type SchemaNode } from './schema.ts'
 

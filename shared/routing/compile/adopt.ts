@@ -1,4 +1,4 @@
-import { refusalOf, REFUSING } from '../../../plugins/list.ts'
+import { refusalOf, REFUSING } from '../../plugins/catalog.ts'
 import { DEFAULTS_KEY } from '../../changes.ts'
 import { QUARANTINE_REASON_CHARS_MAX } from '../../limits.ts'
 import { adoptStreams, streamsUsing } from './apply-streams.ts'

@@ -1,7 +1,7 @@
 import type { ApiErrors } from '../../definitions/api-errors.ts'
 import type { Definition } from '../../definitions/kinds.ts'
 import { REGEX_SIZE_PER_API_MAX } from '../../limits.ts'
-import { canRefuse } from '../../../plugins/list.ts'
+import { canRefuse } from '../../plugins/catalog.ts'
 import type { PluginSet } from '../../plugins/schema.ts'
 import { sameJson } from '../same-json.ts'
 import type { CompiledRoute, CompileIssue, OwnPlugins, Report } from '../types.ts'

@@ -1,5 +1,5 @@
 import type { ApiSpec, RouteSpec } from '../../definitions/api.ts'
-import { PLUGIN_NAMES } from '../../../plugins/list.ts'
+import { PLUGIN_NAMES } from '../../plugins/catalog.ts'
 import type { PluginSet, PluginsOrOff } from '../../plugins/schema.ts'
 import { suggest } from '../../text/suggest.ts'
 import { optionsOf, withRules } from '../../plugins/manifests.ts'

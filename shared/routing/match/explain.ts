@@ -15,7 +15,7 @@ import type {
 } from '../types.ts'
 import { runToEnd } from '../../steps.ts'
 import type { PluginsOrOff } from '../../plugins/schema.ts'
-import { PLUGIN_NAMES } from '../../../plugins/list.ts'
+import { PLUGIN_NAMES } from '../../plugins/catalog.ts'
 import { optionsOf, RULES } from '../../plugins/manifests.ts'
 import { endOfLiterals, endOfSegment, hashOfRange } from '../bytes.ts'
 import { find } from '../hash-map.ts'

@@ -1,4 +1,4 @@
-import { refusalOf, REFUSING } from '../../../plugins/list.ts'
+import { refusalOf, REFUSING } from '../../plugins/catalog.ts'
 import type { Leniency } from '../bytes.ts'
 import { pluginsOf } from '../compile/compile-defaults.ts'
 import { apiOf, type RoutingTable } from '../compile/draft.ts'

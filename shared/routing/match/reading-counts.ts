@@ -1,4 +1,4 @@
-import { canRefuse } from '../../../plugins/list.ts'
+import { canRefuse } from '../../plugins/catalog.ts'
 import type { HostPattern } from './hosts.ts'
 import { isOdd, isUnusual, mostLenient } from './normal-path.ts'
 import { RouteEntry } from './route-entry.ts'

@@ -3,8 +3,8 @@
 // each API: 5 (the default) make a body of 14 MB.
 import { setTimeout as pause } from 'node:timers/promises'
 import { Worker } from 'node:worker_threads'
-import { NODE_REST_MS } from '../../../cli/start/heap.ts'
-import { OPERATIONS_PER_TRANSACTION_MAX } from '../../../shared/limits.ts'
+import { NODE_REST_MS } from '#cli/start/heap.ts'
+import { OPERATIONS_PER_TRANSACTION_MAX } from '#shared/limits.ts'
 import { call, type Fleet } from '../../processes/processes.ts'
 import { printFigure } from '../figures.ts'
 import type { HealthThreadData } from '../hostile/health-thread.ts'

@@ -1,5 +1,5 @@
 import { setTimeout as pause } from 'node:timers/promises'
-import { NODE_REST_MS } from '../../../cli/start/heap.ts'
+import { NODE_REST_MS } from '#cli/start/heap.ts'
 import type { Fleet } from '../../processes/processes.ts'
 import { percentile, printFigure } from '../figures.ts'
 import { residentMb } from '../gateway/observed.ts'

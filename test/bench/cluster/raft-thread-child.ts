@@ -1,7 +1,8 @@
 // Loaded into nodes by raft-thread.ts. With BENCH_THREAD=on, each batch of committed entries travels to a worker thread
 // and back before it is applied.
+import '#bin/modules.ts'
 import { Worker } from 'node:worker_threads'
-import { Applier } from '../../../control-plane/node/applier.ts'
+import { Applier } from '#control-plane/node/applier.ts'
 
 const ECHO = `
   const { parentPort } = require('node:worker_threads')

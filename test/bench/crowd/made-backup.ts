@@ -3,19 +3,19 @@
 import { createWriteStream } from 'node:fs'
 import { Readable } from 'node:stream'
 import { pipeline } from 'node:stream/promises'
-import { encodeBackup } from '../../../control-plane/storage/backup/backup-format.ts'
-import { APPLIED_SUFFIX, definitionSuffix } from '../../../control-plane/storage/keys.ts'
-import { votersOnly } from '../../../control-plane/storage/backup/refounding.ts'
-import { seal, sealJson } from '../../../control-plane/storage/seal.ts'
+import { encodeBackup } from '#control-plane/storage/backup/backup-format.ts'
+import { APPLIED_SUFFIX, definitionSuffix } from '#control-plane/storage/keys.ts'
+import { votersOnly } from '#control-plane/storage/backup/refounding.ts'
+import { seal, sealJson } from '#control-plane/storage/seal.ts'
 import {
   encodeSnapshot,
   type SnapshotRecord,
-} from '../../../control-plane/storage/snapshots/snapshot-stream.ts'
-import type { AppliedMark } from '../../../control-plane/storage/state-records.ts'
-import { ConfigHash } from '../../../shared/config-hash.ts'
-import { hashApiKey } from '../../../shared/definitions/consumers/api-key.ts'
-import { SNAPSHOT_CHUNK_BYTES } from '../../../control-plane/storage/history/retention.ts'
-import { VERSION } from '../../../shared/version.ts'
+} from '#control-plane/storage/snapshots/snapshot-stream.ts'
+import type { AppliedMark } from '#control-plane/storage/state-records.ts'
+import { ConfigHash } from '#shared/config-hash.ts'
+import { hashApiKey } from '#shared/definitions/consumers/api-key.ts'
+import { SNAPSHOT_CHUNK_BYTES } from '#control-plane/storage/history/retention.ts'
+import { VERSION } from '#shared/version.ts'
 
 const REVISION = 1_000
 const PAGE = 1_000

@@ -3,13 +3,10 @@
 // snapshot: a real gateway does that on its own machine.
 import type { Socket } from 'node:net'
 import type { SecureContext } from 'node:tls'
-import { nodeOrder } from '../../../gateway/control/node-order.ts'
-import { reconnectMs } from '../../../gateway/control/reconnect.ts'
-import {
-  WATCH_CONNECT_MS_MAX,
-  WATCH_HANDSHAKE_MS_MAX,
-} from '../../../gateway/control/control-request.ts'
-import { LINK_PROTOCOL } from '../../../shared/protocols/link-protocol.ts'
+import { nodeOrder } from '#gateway/control/node-order.ts'
+import { reconnectMs } from '#gateway/control/reconnect.ts'
+import { WATCH_CONNECT_MS_MAX, WATCH_HANDSHAKE_MS_MAX } from '#gateway/control/control-request.ts'
+import { LINK_PROTOCOL } from '#shared/protocols/link-protocol.ts'
 import { dial, Poster, streamReader, type Address } from './wire.ts'
 
 const NO_BYTES = Buffer.alloc(0)

@@ -1,10 +1,10 @@
 // Measures metrics and access records alone in this process. On a busy machine, ratios of whole requests cannot show
 // nanoseconds.
-import type { MetricsLevel } from '../../../gateway/base/metrics/slots.ts'
-import { makeMetrics, WorkerMetrics } from '../../../gateway/base/metrics/worker-metrics.ts'
-import type { Recorder } from '../../../gateway/request/records/recorder.ts'
-import type { Recorded } from '../../../gateway/request/records/request-record.ts'
-import type { RequestContext } from '../../../gateway/request/context.ts'
+import type { MetricsLevel } from '#gateway/base/metrics/slots.ts'
+import { makeMetrics, WorkerMetrics } from '#gateway/base/metrics/worker-metrics.ts'
+import type { Recorder } from '#gateway/request/records/recorder.ts'
+import type { Recorded } from '#gateway/request/records/request-record.ts'
+import type { RequestContext } from '#gateway/request/context.ts'
 import { recorderWith } from '../../gateway/request/records/support.ts'
 import { percentile } from '../figures.ts'
 

@@ -1,9 +1,9 @@
 // A thread that offers requests to one limit at an even rate, and counts the admitted ones.
 import { parentPort, workerData } from 'node:worker_threads'
-import type { CounterMemory } from '../../../gateway/callers/limits/counter-memory.ts'
-import { Counters } from '../../../gateway/callers/limits/counters.ts'
-import { KeyHash } from '../../../shared/callers/key-hash.ts'
-import type { Rule } from '../../../gateway/callers/limits/rules.ts'
+import type { CounterMemory } from '#gateway/callers/limits/counter-memory.ts'
+import { Counters } from '#gateway/callers/limits/counters.ts'
+import { KeyHash } from '#shared/callers/key-hash.ts'
+import type { Rule } from '#gateway/callers/limits/rules.ts'
 
 const { memory, worker, rule, fromMs, seconds, perSecond } = workerData as {
   memory: CounterMemory

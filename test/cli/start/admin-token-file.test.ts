@@ -1,8 +1,8 @@
 import { readFile, stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import { beforeEach, expect, test } from 'vitest'
-import { adminTokenHandlers } from '../../../cli/start/admin-token-file.ts'
-import { SILENT } from '../../../shared/logger.ts'
+import { adminTokenHandlers } from '#cli/start/admin-token-file.ts'
+import { SILENT } from '#shared/logger.ts'
 import { temporaryFolder } from '../../kit/folders.ts'
 
 let folder = ''

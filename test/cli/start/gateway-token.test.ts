@@ -2,7 +2,7 @@
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { beforeEach, expect, test } from 'vitest'
-import { readGatewayToken } from '../../../cli/start/gateway-token.ts'
+import { readGatewayToken } from '#cli/start/gateway-token.ts'
 import { aToken } from '../../control-plane/tls/client.ts'
 import { LineLogger } from '../../nodes/line-logger.ts'
 import { temporaryFolder } from '../../kit/folders.ts'

@@ -2,7 +2,7 @@
 import { chmod, mkdir, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { beforeEach, expect, test } from 'vitest'
-import { warnOfReaders } from '../../../cli/start/secret-files.ts'
+import { warnOfReaders } from '#cli/start/secret-files.ts'
 import { LineLogger } from '../../nodes/line-logger.ts'
 import { temporaryFolder } from '../../kit/folders.ts'
 

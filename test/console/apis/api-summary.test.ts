@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { accessOf, addressText, targetText } from '../../../console/apis/api-summary.ts'
+import { accessOf, addressText, targetText } from '#console/apis/api-summary.ts'
 
 test('an API without a target does not claim a split', () => {
   expect(targetText({ routes: [{ path: '/' }], plugins: { reply: { status: 200 } } })).toBe(

@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest'
-import { curlText } from '../../../console/apis/curl-text.ts'
-import { draftApi, exampleOf, type NewApi } from '../../../console/apis/new-api.ts'
-import { accessOf, addressText, targetText } from '../../../console/apis/api-summary.ts'
-import { parseDefinition } from '../../../shared/definitions/parse.ts'
+import { curlText } from '#console/apis/curl-text.ts'
+import { draftApi, exampleOf, type NewApi } from '#console/apis/new-api.ts'
+import { accessOf, addressText, targetText } from '#console/apis/api-summary.ts'
+import { parseDefinition } from '#shared/definitions/parse.ts'
 
 const API: NewApi = { name: 'shop', address: '', target: 'http://10.0.0.7:9000', access: 'open' }
 

@@ -1,6 +1,6 @@
 // Goal: numbers are formatted consistently everywhere.
 import { expect, test } from 'vitest'
-import { formatCounted, formatFound, formatShort } from '../../../console/components/format.ts'
+import { formatCounted, formatFound, formatShort } from '#console/components/format.ts'
 
 test('a count of one uses the singular', () => {
   expect(formatCounted(1, 'definition')).toBe('1 definition')

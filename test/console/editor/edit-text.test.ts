@@ -3,8 +3,8 @@
 import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { parse, stringify } from 'yaml'
-import { readDraft } from '../../../console/editor/text/draft.ts'
-import { editText, rewriteText } from '../../../console/editor/text/edit-text.ts'
+import { readDraft } from '#console/editor/text/draft.ts'
+import { editText, rewriteText } from '#console/editor/text/edit-text.ts'
 
 const TEXT = `# Owned by the pets team.
 kind: Api

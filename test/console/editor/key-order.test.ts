@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest'
-import { inDocumentedOrder, placedEdit } from '../../../console/editor/schema/key-order.ts'
-import { readDraft } from '../../../console/editor/text/draft.ts'
-import { editText } from '../../../console/editor/text/edit-text.ts'
-import { canonical } from '../../../shared/text/canonical-json.ts'
+import { inDocumentedOrder, placedEdit } from '#console/editor/schema/key-order.ts'
+import { readDraft } from '#console/editor/text/draft.ts'
+import { editText } from '#console/editor/text/edit-text.ts'
+import { canonical } from '#shared/text/canonical-json.ts'
 import { API, SCHEMAS } from './schemas.ts'
 
 test('a stored definition is shown in the documented order, with unknown fields last', () => {

@@ -1,7 +1,7 @@
 // Goal: two users who edit the same definition lose nothing. Method: a table, then random changes of both.
 import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import { mergeChanges } from '../../../console/editor/merge.ts'
+import { mergeChanges } from '#console/editor/merge.ts'
 
 const BEFORE = {
   labels: { team: 'pets' },

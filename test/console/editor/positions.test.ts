@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { placeIssues } from '../../../console/editor/text/positions.ts'
+import { placeIssues } from '#console/editor/text/positions.ts'
 
 const TEXT =
   'kind: Api\nlabels:\n  a.b: 1\nspec:\n  routes:\n    - path: pets\n      match: exact\n'

@@ -1,5 +1,5 @@
-import { openApi } from '../../../control-plane/api/openapi/document.ts'
-import type { Schema, Schemas } from '../../../console/editor/schema/schema.ts'
+import { openApi } from '#control-plane/api/openapi/document.ts'
+import type { Schema, Schemas } from '#console/editor/schema/schema.ts'
 
 /** The schemas of definitions, as nodes publish them. */
 export const SCHEMAS = openApi([]).components.schemas as Schemas

@@ -1,9 +1,9 @@
 // Goal: every field of every kind has a usable input. Method: walk through all real schemas.
 import { expect, test } from 'vitest'
-import { formsOf, type Schema } from '../../../console/editor/schema/schema.ts'
-import { alternativesOf, firstValue, shapeOf } from '../../../console/editor/schema/shape.ts'
-import { KIND_NAMES, writerOf } from '../../../shared/definitions/kinds.ts'
-import { SPEC_SCHEMAS } from '../../../shared/definitions/spec-schemas.ts'
+import { formsOf, type Schema } from '#console/editor/schema/schema.ts'
+import { alternativesOf, firstValue, shapeOf } from '#console/editor/schema/shape.ts'
+import { KIND_NAMES, writerOf } from '#shared/definitions/kinds.ts'
+import { SPEC_SCHEMAS } from '#shared/definitions/spec-schemas.ts'
 import { SCHEMAS } from './schemas.ts'
 
 /** Calls `look` with every schema below one, each once. */

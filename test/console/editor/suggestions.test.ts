@@ -1,6 +1,6 @@
 // Goal: the editor suggests what is valid at the cursor. Method: texts of APIs with the cursor as `|`, and the real schemas.
 import { expect, test } from 'vitest'
-import { suggest } from '../../../console/editor/text/suggestions.ts'
+import { suggest } from '#console/editor/text/suggestions.ts'
 import { API, SCHEMAS } from './schemas.ts'
 
 function at(marked: string) {

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
-import { pluginText } from '../../../console/editor/compact/wording.ts'
-import { PLUGIN_GROUPS } from '../../../shared/plugins/declare.ts'
-import { DECLARATIONS } from '../../../shared/plugins/declared.ts'
+import { pluginText } from '#console/editor/compact/wording.ts'
+import { PLUGIN_GROUPS } from '#shared/plugins/declare.ts'
+import { DECLARATIONS } from '#shared/plugins/declared.ts'
 import { SCHEMAS } from './schemas.ts'
 
 test.each([

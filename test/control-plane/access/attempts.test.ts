@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { Attempts } from '../../../control-plane/access/attempts.ts'
+import { Attempts } from '#control-plane/access/attempts.ts'
 
 const BOUNDS = { burst: 3, perSecond: 2, addressesMax: 4 }
 

@@ -5,7 +5,7 @@ import {
   encodeCaller,
   localCaller,
   type Caller,
-} from '../../../control-plane/access/caller.ts'
+} from '#control-plane/access/caller.ts'
 
 const CALLER: Caller = {
   via: 'token',

@@ -1,10 +1,10 @@
 // The rule does not know that failing rows print their input.
 /* oxlint-disable vitest/valid-expect */
 import { expect, test } from 'vitest'
-import { mayRead, missingRight } from '../../../control-plane/access/rights.ts'
-import type { Need, Right } from '../../../shared/api/contract.ts'
-import { ROLES, type Role } from '../../../shared/definitions/consumers/access.ts'
-import { KIND_NAMES } from '../../../shared/definitions/kinds.ts'
+import { mayRead, missingRight } from '#control-plane/access/rights.ts'
+import type { Need, Right } from '#shared/api/contract.ts'
+import { ROLES, type Role } from '#shared/definitions/consumers/access.ts'
+import { KIND_NAMES } from '#shared/definitions/kinds.ts'
 
 /** The table of rights, written a second time by hand. */
 const TABLE: Readonly<Record<Right, readonly Role[]>> = {

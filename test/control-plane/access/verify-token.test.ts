@@ -7,10 +7,10 @@ import {
   stillHolds,
   verifyToken,
   type AccessView,
-} from '../../../control-plane/access/verify-token.ts'
-import type { TokenSpec } from '../../../shared/definitions/consumers/access.ts'
-import type { Definition } from '../../../shared/definitions/kinds.ts'
-import { formatToken, hashOfSecret } from '../../../shared/callers/token-text.ts'
+} from '#control-plane/access/verify-token.ts'
+import type { TokenSpec } from '#shared/definitions/consumers/access.ts'
+import type { Definition } from '#shared/definitions/kinds.ts'
+import { formatToken, hashOfSecret } from '#shared/callers/token-text.ts'
 
 const NOW_MS = Date.UTC(2030, 0, 1)
 

@@ -4,9 +4,9 @@
 /* oxlint-disable vitest/valid-expect, vitest/expect-expect */
 import { Agent, request } from 'undici'
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
-import { encodeCaller, type Caller } from '../../../control-plane/access/caller.ts'
-import { ATTEMPTS_BURST } from '../../../control-plane/access/attempts.ts'
-import { SILENT, type Logger } from '../../../shared/logger.ts'
+import { encodeCaller, type Caller } from '#control-plane/access/caller.ts'
+import { ATTEMPTS_BURST } from '#control-plane/access/attempts.ts'
+import { SILENT, type Logger } from '#shared/logger.ts'
 import { apiSpec, call, TestWatch, type Reply } from '../../conformance/api-client.ts'
 import { until } from '../../kit/until.ts'
 import { CALLS, EVERYBODY, MAY } from './rights-table.ts'

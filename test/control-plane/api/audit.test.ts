@@ -1,8 +1,8 @@
 // Goal: no caller avoids the audit log, neither by closing the connection early nor by pretending to be a node.
 import { connect } from 'node:net'
 import { afterEach, expect, test } from 'vitest'
-import { encodeCaller, type Caller } from '../../../control-plane/access/caller.ts'
-import { SILENT, type Logger } from '../../../shared/logger.ts'
+import { encodeCaller, type Caller } from '#control-plane/access/caller.ts'
+import { SILENT, type Logger } from '#shared/logger.ts'
 import { apiSpec, call, TestWatch } from '../../conformance/api-client.ts'
 import { startRelayed, type RelayedCluster } from '../../nodes/network.ts'
 import { until } from '../../kit/until.ts'

@@ -1,7 +1,7 @@
 // Goal: a gateway can only use a name that its token allows, in every call with a gateway name.
 import { generateKeyPairSync, randomUUID } from 'node:crypto'
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest'
-import { signEnrolment } from '../../../shared/protocols/enrolment.ts'
+import { signEnrolment } from '#shared/protocols/enrolment.ts'
 import { TestWatch } from '../../conformance/api-client.ts'
 import { tryPut } from '../../kit/put.ts'
 import { CALLS, GATEWAY_CALLS } from './rights-table.ts'

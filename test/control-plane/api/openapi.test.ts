@@ -1,8 +1,8 @@
 import { afterAll, beforeAll, expect, inject, test } from 'vitest'
 import { call, type Reply } from '../../conformance/api-client.ts'
 import { checkReply } from '../../conformance/described.ts'
-import { apiCalls } from '../../../control-plane/api/call-table.ts'
-import { openApi } from '../../../control-plane/api/openapi/document.ts'
+import { apiCalls } from '#control-plane/api/call-table.ts'
+import { openApi } from '#control-plane/api/openapi/document.ts'
 import { CALLS, GATEWAY_CALLS } from './rights-table.ts'
 import { startCluster, type Cluster } from '../../nodes/cluster.ts'
 

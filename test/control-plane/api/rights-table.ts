@@ -1,7 +1,7 @@
 // The rights for each API call, written a second time by hand, so that no new call is forgotten.
-import { apiCalls } from '../../../control-plane/api/call-table.ts'
-import { ROLES, type Role } from '../../../shared/definitions/consumers/access.ts'
-import { KIND_NAMES, KINDS } from '../../../shared/definitions/kinds.ts'
+import { apiCalls } from '#control-plane/api/call-table.ts'
+import { ROLES, type Role } from '#shared/definitions/consumers/access.ts'
+import { KIND_NAMES, KINDS } from '#shared/definitions/kinds.ts'
 
 const READERS: readonly Role[] = ['admin', 'editor', 'viewer']
 const WRITERS: readonly Role[] = ['admin', 'editor']

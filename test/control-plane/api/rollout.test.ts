@@ -1,8 +1,8 @@
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
-import { GatewayRegistry } from '../../../control-plane/fleet/gateway-registry.ts'
-import { RolloutBoard, type Rollout } from '../../../control-plane/fleet/rollout.ts'
-import { SILENT } from '../../../shared/logger.ts'
-import type { GatewayReport } from '../../../shared/protocols/watch-protocol.ts'
+import { GatewayRegistry } from '#control-plane/fleet/gateway-registry.ts'
+import { RolloutBoard, type Rollout } from '#control-plane/fleet/rollout.ts'
+import { SILENT } from '#shared/logger.ts'
+import type { GatewayReport } from '#shared/protocols/watch-protocol.ts'
 import { linkedExchanges, type LinkedExchange } from '../fleet/linked-exchanges.ts'
 
 // Gateway registries of several nodes that publish to each other, with fake timers.

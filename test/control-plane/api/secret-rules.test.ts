@@ -6,7 +6,7 @@
 /* oxlint-disable vitest/valid-expect */
 import { randomBytes } from 'node:crypto'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { readSealKeys } from '../../../shared/definitions/secrets/seal.ts'
+import { readSealKeys } from '#shared/definitions/secrets/seal.ts'
 import type { Reply } from '../../conformance/api-client.ts'
 import { startCluster, type Cluster } from '../../nodes/cluster.ts'
 import { addToken, callAs } from '../../nodes/tokens.ts'

@@ -8,7 +8,7 @@ import {
   readSealKeys,
   sealSecret,
   type SealKey,
-} from '../../../shared/definitions/secrets/seal.ts'
+} from '#shared/definitions/secrets/seal.ts'
 import { call, TestWatch } from '../../conformance/api-client.ts'
 import { startCluster, type Cluster } from '../../nodes/cluster.ts'
 import { ready } from '../../nodes/node.ts'

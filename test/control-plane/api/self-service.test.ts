@@ -1,9 +1,9 @@
 // Goal: self-service revisions, such as sign-ups, neither displace nor block the changes of operators. Method: real nodes that keep five
 // revisions, and writes with that role.
 import { expect, test, type TestContext } from 'vitest'
-import type { Server } from '../../../control-plane/main.ts'
-import { SELF_SERVICE_ROLE } from '../../../shared/changes.ts'
-import { MANAGED_BY_LABEL } from '../../../shared/definitions/managed-by.ts'
+import type { Server } from '#control-plane/main.ts'
+import { SELF_SERVICE_ROLE } from '#shared/changes.ts'
+import { MANAGED_BY_LABEL } from '#shared/definitions/managed-by.ts'
 import { raftway } from '../../cli/terminal.ts'
 import { call } from '../../conformance/api-client.ts'
 import { ready, type TestNode } from '../../nodes/node.ts'

@@ -3,7 +3,7 @@
 import { Readable } from 'node:stream'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { request } from 'undici'
-import { CONSOLE_LOGOUTS_MAX } from '../../../shared/definitions/consumers/access.ts'
+import { CONSOLE_LOGOUTS_MAX } from '#shared/definitions/consumers/access.ts'
 import { startCluster, type Cluster } from '../../nodes/cluster.ts'
 import { signIn as signInAt } from '../../nodes/sessions.ts'
 import { addToken, callAs, makeToken } from '../../nodes/tokens.ts'

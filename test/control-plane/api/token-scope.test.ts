@@ -4,7 +4,7 @@
 /* oxlint-disable vitest/valid-expect */
 import { randomBytes } from 'node:crypto'
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
-import { readSealKeys } from '../../../shared/definitions/secrets/seal.ts'
+import { readSealKeys } from '#shared/definitions/secrets/seal.ts'
 import type { Reply } from '../../conformance/api-client.ts'
 import { CALLS } from './rights-table.ts'
 import { startCluster, type Cluster } from '../../nodes/cluster.ts'

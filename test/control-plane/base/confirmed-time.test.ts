@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { ConfirmedTime } from '../../../control-plane/base/confirmed-time.ts'
+import { ConfirmedTime } from '#control-plane/base/confirmed-time.ts'
 import { ManualClock } from '../manual-clock.ts'
 
 test('after startup or a forward jump, a clock is trusted only once it has been stable for a while', () => {

@@ -1,6 +1,6 @@
 import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { RaftwayError } from '../../../shared/errors.ts'
+import { RaftwayError } from '#shared/errors.ts'
 import {
   FRAME_BYTES_MAX,
   encodeFrame,
@@ -8,7 +8,7 @@ import {
   FrameDecoder,
   sealFrame,
   type Frame,
-} from '../../../control-plane/base/framing.ts'
+} from '#control-plane/base/framing.ts'
 import { normalizedMs, processorMs } from '../../processor-time.ts'
 
 const frames = fc.array(

@@ -1,7 +1,7 @@
 // Goal: the task of a former leader sends no further request. Method: real nodes, and a plain HTTP server.
 import { expect, test } from 'vitest'
-import { runAsLeader } from '../../../control-plane/base/leader-task.ts'
-import { httpRequest } from '../../../shared/net/http-client.ts'
+import { runAsLeader } from '#control-plane/base/leader-task.ts'
+import { httpRequest } from '#shared/net/http-client.ts'
 import { startTarget } from '../../gateway/support/target.ts'
 import { clusterForTest } from '../../nodes/support.ts'
 

@@ -1,9 +1,9 @@
 import { hash } from 'node:crypto'
 import { expect, test } from 'vitest'
-import type { DefinitionInput } from '../../../shared/definitions/kinds.ts'
-import { parseDefinition } from '../../../shared/definitions/parse.ts'
-import { StoredDefinition, UnreadInput } from '../../../control-plane/base/stored-definition.ts'
-import { DEFINITION_TEXTS_CHARS_KEPT, inputText } from '../../../shared/definitions/text.ts'
+import type { DefinitionInput } from '#shared/definitions/kinds.ts'
+import { parseDefinition } from '#shared/definitions/parse.ts'
+import { StoredDefinition, UnreadInput } from '#control-plane/base/stored-definition.ts'
+import { DEFINITION_TEXTS_CHARS_KEPT, inputText } from '#shared/definitions/text.ts'
 
 function upstream(label: string): DefinitionInput {
   const parsed = parseDefinition({

@@ -1,11 +1,7 @@
 import { X509Certificate } from 'node:crypto'
 import { describe, expect, test } from 'vitest'
-import { openAuthority } from '../../../control-plane/cluster/authority.ts'
-import {
-  fingerprintOf,
-  judgeCertificate,
-  readCertificate,
-} from '../../../shared/callers/certificate.ts'
+import { openAuthority } from '#control-plane/cluster/authority.ts'
+import { fingerprintOf, judgeCertificate, readCertificate } from '#shared/callers/certificate.ts'
 import { anAuthority, aPair } from '../tls/certificates.ts'
 
 const NOW = Date.now()

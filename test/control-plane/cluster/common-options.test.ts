@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { differenceOf } from '../../../control-plane/cluster/common-options.ts'
+import { differenceOf } from '#control-plane/cluster/common-options.ts'
 
 test.each([
   { what: 'no keys at all', a: [], b: [], difference: null },

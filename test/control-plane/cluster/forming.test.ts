@@ -2,10 +2,10 @@
 // a simulated world. Each scenario comes from a seed, which is printed on failure. At the end of each scenario the test
 // checks safety over all decisions, and liveness within a minute without faults.
 import { describe, expect, test } from 'vitest'
-import { RaftwayError } from '../../../shared/errors.ts'
-import { SILENT } from '../../../shared/logger.ts'
-import { Random } from '../../../shared/random.ts'
-import { formOrJoin, FormingResponder } from '../../../control-plane/cluster/forming.ts'
+import { RaftwayError } from '#shared/errors.ts'
+import { SILENT } from '#shared/logger.ts'
+import { Random } from '#shared/random.ts'
+import { formOrJoin, FormingResponder } from '#control-plane/cluster/forming.ts'
 import { JumpingClock, World, type SimulatedNode } from './simulated-nodes.ts'
 
 const SCENARIOS = 150

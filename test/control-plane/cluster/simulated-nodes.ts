@@ -1,18 +1,13 @@
 // A small simulation for forming: nodes with disks, a network that delays, loses and partitions, and one clock that
 // jumps from event to event. One seed decides everything. The network implements Transport['call'].
-import { RaftwayError } from '../../../shared/errors.ts'
-import { SILENT } from '../../../shared/logger.ts'
-import { Random } from '../../../shared/random.ts'
-import { formOrJoin, FormingResponder } from '../../../control-plane/cluster/forming.ts'
-import type { Notes } from '../../../control-plane/cluster/forming-responder.ts'
-import type { Formation } from '../../../control-plane/cluster/formation-state.ts'
-import type { Clock } from '../../../control-plane/clock.ts'
-import type {
-  NodeAddress,
-  PeerIdentity,
-  PeerNote,
-  Transport,
-} from '../../../control-plane/ports.ts'
+import { RaftwayError } from '#shared/errors.ts'
+import { SILENT } from '#shared/logger.ts'
+import { Random } from '#shared/random.ts'
+import { formOrJoin, FormingResponder } from '#control-plane/cluster/forming.ts'
+import type { Notes } from '#control-plane/cluster/forming-responder.ts'
+import type { Formation } from '#control-plane/cluster/formation-state.ts'
+import type { Clock } from '#control-plane/clock.ts'
+import type { NodeAddress, PeerIdentity, PeerNote, Transport } from '#control-plane/ports.ts'
 
 type Timer = { readonly atMs: number; readonly order: number; readonly action: () => void }
 

@@ -1,8 +1,8 @@
 // Goal: every gateway receives the counts of all others, once. Method: two real nodes.
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { call } from '../../conformance/api-client.ts'
-import type { CountsResponse } from '../../../shared/protocols/count-protocol.ts'
-import type { Counted } from '../../../shared/protocols/count-sum.ts'
+import type { CountsResponse } from '#shared/protocols/count-protocol.ts'
+import type { Counted } from '#shared/protocols/count-sum.ts'
 import { startCluster, type Cluster } from '../../nodes/cluster.ts'
 import { Network } from '../../nodes/network.ts'
 import { putGuardedApi } from '../../nodes/support.ts'

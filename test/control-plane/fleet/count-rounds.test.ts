@@ -1,11 +1,11 @@
 // Goal: each gateway receives each count of the others once, at a cost that grows with the fleet and not with its square. Method: the
 // exchange of one node without a cluster, on a manual clock.
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
-import { COUNTS_ROUND_MS_MAX, CountExchange } from '../../../control-plane/fleet/count-exchange.ts'
-import { ControlPlaneProxy } from '../../../control-plane/node/control-plane-proxy.ts'
-import { COUNTS_FORGOTTEN_MS, COUNTS_MS } from '../../../shared/limits.ts'
-import { otherWork } from '../../../shared/process/turns.ts'
-import { CountSum, type Counted } from '../../../shared/protocols/count-sum.ts'
+import { COUNTS_ROUND_MS_MAX, CountExchange } from '#control-plane/fleet/count-exchange.ts'
+import { ControlPlaneProxy } from '#control-plane/node/control-plane-proxy.ts'
+import { COUNTS_FORGOTTEN_MS, COUNTS_MS } from '#shared/limits.ts'
+import { otherWork } from '#shared/process/turns.ts'
+import { CountSum, type Counted } from '#shared/protocols/count-sum.ts'
 import { ManualClock } from '../manual-clock.ts'
 
 let clock: ManualClock

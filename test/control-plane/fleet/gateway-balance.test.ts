@@ -1,9 +1,9 @@
 // Goal: gateways spread over the nodes without interruptions. Method: real APIs of nodes, and the followers that
 // gateways use.
 import { afterEach, expect, onTestFinished, test } from 'vitest'
-import { ConfigFollower } from '../../../gateway/config/follower.ts'
-import { ConfigReplica } from '../../../gateway/config/config-replica.ts'
-import { SILENT } from '../../../shared/logger.ts'
+import { ConfigFollower } from '#gateway/config/follower.ts'
+import { ConfigReplica } from '#gateway/config/config-replica.ts'
+import { SILENT } from '#shared/logger.ts'
 import { TestWatch } from '../../conformance/api-client.ts'
 import { startCluster, type Cluster } from '../../nodes/cluster.ts'
 import { until } from '../../kit/until.ts'

@@ -1,9 +1,9 @@
 // Goal: a node accepts all that an honest gateway reports, however late, and only that. Method: a real node, and tokens for two groups.
 import { randomUUID } from 'node:crypto'
 import { afterEach, expect, test } from 'vitest'
-import type { ApiBounds } from '../../../control-plane/api/bounds.ts'
-import { ENDED_SESSIONS_MAX } from '../../../shared/callers/ended-sessions.ts'
-import { COUNTS_MAX } from '../../../shared/protocols/count-sum.ts'
+import type { ApiBounds } from '#control-plane/api/bounds.ts'
+import { ENDED_SESSIONS_MAX } from '#shared/callers/ended-sessions.ts'
+import { COUNTS_MAX } from '#shared/protocols/count-sum.ts'
 import { TestWatch } from '../../conformance/api-client.ts'
 import { put } from '../../kit/put.ts'
 import { until } from '../../kit/until.ts'

@@ -1,9 +1,9 @@
 // Goal: nodes send each other only what has changed, and still agree after a loss. Method: registries of two nodes, with fake timers.
 // No test lasts until the regular list, which would hide a fault.
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
-import { GatewayRegistry } from '../../../control-plane/fleet/gateway-registry.ts'
-import { SILENT } from '../../../shared/logger.ts'
-import type { GatewayReport } from '../../../shared/protocols/watch-protocol.ts'
+import { GatewayRegistry } from '#control-plane/fleet/gateway-registry.ts'
+import { SILENT } from '#shared/logger.ts'
+import type { GatewayReport } from '#shared/protocols/watch-protocol.ts'
 import { linkedExchanges, type LinkedExchange } from './linked-exchanges.ts'
 
 const NAMES = Array.from({ length: 200 }, (_, at) => `gw-${at}`)

@@ -1,12 +1,12 @@
 // Goal: a Consumer's overview has every rate limit that applies to it, once, in the right bucket.
 // test/gateway/request/limits/readings.test.ts shows that gateways count there.
 import { expect, test } from 'vitest'
-import type { ApiSpec } from '../../../shared/definitions/api.ts'
-import type { ConsumerSpec } from '../../../shared/definitions/consumers/consumer.ts'
-import type { PlanSpec } from '../../../shared/definitions/consumers/plan.ts'
-import type { RateLimitSpec } from '../../../shared/definitions/consumers/rate-limit.ts'
-import { entitledOf } from '../../../shared/callers/entitlements.ts'
-import { HeldLimits } from '../../../control-plane/fleet/held-limits.ts'
+import type { ApiSpec } from '#shared/definitions/api.ts'
+import type { ConsumerSpec } from '#shared/definitions/consumers/consumer.ts'
+import type { PlanSpec } from '#shared/definitions/consumers/plan.ts'
+import type { RateLimitSpec } from '#shared/definitions/consumers/rate-limit.ts'
+import { entitledOf } from '#shared/callers/entitlements.ts'
+import { HeldLimits } from '#control-plane/fleet/held-limits.ts'
 
 const MINUTE = { name: 'minute', limit: 60, windowMs: 60_000 }
 const KNOWN = { 'key-auth': {} }

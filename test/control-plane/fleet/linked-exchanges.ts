@@ -1,6 +1,6 @@
-import type { GatewayRegistryOptions } from '../../../control-plane/fleet/gateway-registry.ts'
-import { GatewayExchange } from '../../../control-plane/node/gateway-exchange.ts'
-import type { NodeAddress, PeerNote } from '../../../control-plane/ports.ts'
+import type { GatewayRegistryOptions } from '#control-plane/fleet/gateway-registry.ts'
+import { GatewayExchange } from '#control-plane/node/gateway-exchange.ts'
+import type { NodeAddress, PeerNote } from '#control-plane/ports.ts'
 
 /** The part of a node that a registry of gateways uses. */
 export type LinkedExchange = GatewayRegistryOptions['plane'] & {

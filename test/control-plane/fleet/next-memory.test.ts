@@ -6,9 +6,9 @@ import {
   nextMemory,
   type Delivered,
   type FleetView,
-} from '../../../control-plane/fleet/next-memory.ts'
-import type { FleetEventState } from '../../../control-plane/ports.ts'
-import { FLEET_EVENTS } from '../../../shared/events.ts'
+} from '#control-plane/fleet/next-memory.ts'
+import type { FleetEventState } from '#control-plane/ports.ts'
+import { FLEET_EVENTS } from '#shared/events.ts'
 
 const AT = Date.parse('2026-12-24T18:00:00.000Z')
 const SINCE = '2026-12-24T17:59:50.000Z'

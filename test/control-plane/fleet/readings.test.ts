@@ -1,8 +1,8 @@
 // Goal: gateways that do not respond cost a bounded time and bounded memory. Method: the reading service of a node, and
 // a manual clock.
 import { expect, test } from 'vitest'
-import { READINGS_WAITING_MAX, ReadingService } from '../../../control-plane/fleet/readings.ts'
-import { READINGS_MS_MAX } from '../../../shared/limits.ts'
+import { READINGS_WAITING_MAX, ReadingService } from '#control-plane/fleet/readings.ts'
+import { READINGS_MS_MAX } from '#shared/limits.ts'
 import { linkedExchanges } from './linked-exchanges.ts'
 
 test('silent gateways are awaited until the timeout, with a bounded number of requests', async () => {

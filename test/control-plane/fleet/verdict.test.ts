@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
-import { judge, type Verdict } from '../../../control-plane/fleet/rollouts/verdict.ts'
-import type { RolloutSpec } from '../../../shared/definitions/rollout.ts'
-import { Random } from '../../../shared/random.ts'
+import { judge, type Verdict } from '#control-plane/fleet/rollouts/verdict.ts'
+import type { RolloutSpec } from '#shared/definitions/rollout.ts'
+import { Random } from '#shared/random.ts'
 import {
   BAD_CHANGES,
   ModelGateway,

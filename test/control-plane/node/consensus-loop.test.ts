@@ -1,7 +1,7 @@
 // Goal: the node sends no message or response before the data behind it is durable. Method: real nodes with paused
 // disks. The test waits for a full round trip on the links before it checks that no message came.
 import { afterEach, expect, test } from 'vitest'
-import { makeEntry } from '../../../control-plane/raft/entry.ts'
+import { makeEntry } from '#control-plane/raft/entry.ts'
 import { until } from '../../kit/until.ts'
 import { foundCluster, leaderOf, putApi, TestNode } from './cluster.ts'
 import { HeldLog } from './held-log.ts'

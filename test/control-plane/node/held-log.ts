@@ -1,4 +1,4 @@
-import type { SegmentFile, SegmentFiles } from '../../../control-plane/storage/log/segment-files.ts'
+import type { SegmentFile, SegmentFiles } from '#control-plane/storage/log/segment-files.ts'
 
 /** Real log files whose writes wait while a test pauses them, as on a busy machine. */
 export class HeldLog implements SegmentFiles {

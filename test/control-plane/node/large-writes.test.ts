@@ -1,17 +1,17 @@
 // Goal: no turn of the event loop handles much of a large write. Time is counted in work: each read of a definition's
 // routes takes 0.1 ms.
 import { expect, test } from 'vitest'
-import type { Clock } from '../../../control-plane/clock.ts'
-import { Applier } from '../../../control-plane/node/applier.ts'
-import { Proposals } from '../../../control-plane/node/proposals.ts'
-import type { WriteRequest } from '../../../control-plane/ports.ts'
-import { makeEntry } from '../../../control-plane/raft/entry.ts'
-import { decodeCommand, encodeCommand } from '../../../control-plane/state-machine/command.ts'
-import { ReplicatedState } from '../../../control-plane/state-machine/state.ts'
-import { EMPTY_MARK } from '../../../control-plane/storage/state-records.ts'
-import { SYSTEM_CLOCK } from '../../../control-plane/system-clock.ts'
-import type { DefinitionInput } from '../../../shared/definitions/kinds.ts'
-import { SILENT } from '../../../shared/logger.ts'
+import type { Clock } from '#control-plane/clock.ts'
+import { Applier } from '#control-plane/node/applier.ts'
+import { Proposals } from '#control-plane/node/proposals.ts'
+import type { WriteRequest } from '#control-plane/ports.ts'
+import { makeEntry } from '#control-plane/raft/entry.ts'
+import { decodeCommand, encodeCommand } from '#control-plane/state-machine/command.ts'
+import { ReplicatedState } from '#control-plane/state-machine/state.ts'
+import { EMPTY_MARK } from '#control-plane/storage/state-records.ts'
+import { SYSTEM_CLOCK } from '#control-plane/system-clock.ts'
+import type { DefinitionInput } from '#shared/definitions/kinds.ts'
+import { SILENT } from '#shared/logger.ts'
 import { del, put, request, write } from '../state-machine/samples.ts'
 
 const COUNT = 1_000

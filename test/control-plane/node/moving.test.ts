@@ -2,7 +2,7 @@
 // Method: real nodes on real ports. Each restart uses new ports.
 import { rm } from 'node:fs/promises'
 import { afterEach, expect, test } from 'vitest'
-import { assertNotRemoved } from '../../../control-plane/node/membership/removal.ts'
+import { assertNotRemoved } from '#control-plane/node/membership/removal.ts'
 import { until } from '../../kit/until.ts'
 import { foundCluster, leaderOf, putApi, TestNode } from './cluster.ts'
 

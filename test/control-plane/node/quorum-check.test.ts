@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { changeIssue } from '../../../control-plane/node/quorum-check.ts'
+import { changeIssue } from '#control-plane/node/quorum-check.ts'
 
 function issue(voters: readonly number[], heard: readonly number[], next: readonly number[]) {
   const isHeard = (id: number) => heard.includes(id)

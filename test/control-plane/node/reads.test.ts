@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { Reads } from '../../../control-plane/node/reads.ts'
+import { Reads } from '#control-plane/node/reads.ts'
 import { ManualClock } from '../manual-clock.ts'
 
 function setUp(): { clock: ManualClock; asked: string[]; reads: Reads } {

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { inSlices } from '../../../control-plane/node/slices.ts'
+import { inSlices } from '#control-plane/node/slices.ts'
 import { ManualClock } from '../manual-clock.ts'
 
 /** A computation of `steps` steps that each take `ms` of the clock. */

@@ -1,7 +1,7 @@
 // Goal: acknowledged usage is never lost and never counted twice. Method: real nodes, disks and links in one process.
 import { afterEach, expect, test } from 'vitest'
-import type { WriteRequest } from '../../../control-plane/ports.ts'
-import type { UsageReport } from '../../../shared/protocols/usage-protocol.ts'
+import type { WriteRequest } from '#control-plane/ports.ts'
+import type { UsageReport } from '#shared/protocols/usage-protocol.ts'
 import { until } from '../../kit/until.ts'
 import { foundCluster, leaderOf, putApi, type TestNode } from './cluster.ts'
 

@@ -3,9 +3,9 @@
 // writes that it counts as new.
 import { rm } from 'node:fs/promises'
 import { afterEach, expect, test } from 'vitest'
-import type { Command, WriteRequest } from '../../../control-plane/ports.ts'
-import { makeEntry } from '../../../control-plane/raft/entry.ts'
-import { OWN_RELEASE, type Release } from '../../../shared/features.ts'
+import type { Command, WriteRequest } from '#control-plane/ports.ts'
+import { makeEntry } from '#control-plane/raft/entry.ts'
+import { OWN_RELEASE, type Release } from '#shared/features.ts'
 import { until } from '../../kit/until.ts'
 import { foundCluster, leaderOf, putApi, TestNode } from './cluster.ts'
 import { HeldLog } from './held-log.ts'

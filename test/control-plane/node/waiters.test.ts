@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { Waiters } from '../../../control-plane/node/waiters.ts'
+import { Waiters } from '#control-plane/node/waiters.ts'
 import { ManualClock } from '../manual-clock.ts'
 
 test('a wait for a number that is already reached resolves immediately and sets no timer', async () => {

@@ -1,4 +1,4 @@
-import { makeEntry, NO_CONF_STATE } from '../../../control-plane/raft/entry.ts'
+import { makeEntry, NO_CONF_STATE } from '#control-plane/raft/entry.ts'
 import { MemoryLog } from './memory-log.ts'
 import type {
   ConfState,
@@ -8,14 +8,14 @@ import type {
   MessageOf,
   NodeId,
   SnapshotMeta,
-} from '../../../control-plane/raft/messages.ts'
+} from '#control-plane/raft/messages.ts'
 import {
   decodeConfChange,
   RawNode,
   type RaftOptions,
   type ReadState,
-} from '../../../control-plane/raft/raw-node.ts'
-import { Random } from '../../../shared/random.ts'
+} from '#control-plane/raft/raw-node.ts'
+import { Random } from '#shared/random.ts'
 
 export const DEFAULTS: Omit<RaftOptions, 'id' | 'storage' | 'applied' | 'random'> = {
   electionTicks: 10,

@@ -5,9 +5,9 @@ import {
   encodeConfChange,
   encodeSingleChange,
   type ConfChange,
-} from '../../../control-plane/raft/conf-change.ts'
-import { makeEntry } from '../../../control-plane/raft/entry.ts'
-import type { EntryType } from '../../../control-plane/raft/messages.ts'
+} from '#control-plane/raft/conf-change.ts'
+import { makeEntry } from '#control-plane/raft/entry.ts'
+import type { EntryType } from '#control-plane/raft/messages.ts'
 
 const ID = { term: 1, index: 1 }
 

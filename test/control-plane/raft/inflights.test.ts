@@ -1,6 +1,6 @@
 import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { Inflights } from '../../../control-plane/raft/inflights.ts'
+import { Inflights } from '#control-plane/raft/inflights.ts'
 
 test('the window is full at its maximum count', () => {
   const window = new Inflights(2, 0)

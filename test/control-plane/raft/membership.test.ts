@@ -1,7 +1,7 @@
 // Random membership changes, checked against the invariants of joint consensus, and restored from stored data.
 import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
-import type { MemberChange } from '../../../control-plane/raft/conf-change.ts'
+import type { MemberChange } from '#control-plane/raft/conf-change.ts'
 import {
   changeSimply,
   confStateOf,
@@ -11,7 +11,7 @@ import {
   restoreMembers,
   type Changed,
   type Members,
-} from '../../../control-plane/raft/membership.ts'
+} from '#control-plane/raft/membership.ts'
 
 const NEWCOMER = { lastIndex: 7, inflightMessagesMax: 10, inflightBytesMax: 0 }
 

@@ -1,8 +1,8 @@
 import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import { entriesBytes, makeEntry, NO_CONF_STATE } from '../../../control-plane/raft/entry.ts'
+import { entriesBytes, makeEntry, NO_CONF_STATE } from '#control-plane/raft/entry.ts'
 import { MemoryLog } from './memory-log.ts'
-import type { Entry } from '../../../control-plane/raft/messages.ts'
+import type { Entry } from '#control-plane/raft/messages.ts'
 
 const ALL = Number.MAX_SAFE_INTEGER
 

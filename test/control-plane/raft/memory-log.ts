@@ -1,13 +1,13 @@
-import { NO_CONF_STATE, ZERO_ID } from '../../../control-plane/raft/entry.ts'
-import type { LogStorage } from '../../../control-plane/raft/log/log-storage.ts'
+import { NO_CONF_STATE, ZERO_ID } from '#control-plane/raft/entry.ts'
+import type { LogStorage } from '#control-plane/raft/log/log-storage.ts'
 import type {
   ConfState,
   Entry,
   EntryId,
   HardState,
   SnapshotMeta,
-} from '../../../control-plane/raft/messages.ts'
-import { assert } from '../../../shared/assert.ts'
+} from '#control-plane/raft/messages.ts'
+import { assert } from '#shared/assert.ts'
 
 /**
  * A log in memory, for tests and benches of the Raft core. Nothing survives a restart of the process.

@@ -1,15 +1,9 @@
 // One test for each rule of Ongaro's dissertation "Consensus: Bridging Theory and Practice". Each name starts with the
 // section of the rule. Replicas start with a log whose first entry (index 1, term 1) is compacted.
 import { describe, expect, test } from 'vitest'
-import { makeEntry } from '../../../control-plane/raft/entry.ts'
-import type {
-  Entry,
-  EntryId,
-  Message,
-  MessageOf,
-  NodeId,
-} from '../../../control-plane/raft/messages.ts'
-import type { ConfChange } from '../../../control-plane/raft/raw-node.ts'
+import { makeEntry } from '#control-plane/raft/entry.ts'
+import type { Entry, EntryId, Message, MessageOf, NodeId } from '#control-plane/raft/messages.ts'
+import type { ConfChange } from '#control-plane/raft/raw-node.ts'
 import { Cluster, type Replica } from './cluster.ts'
 
 const NO_CONTEXT = new Uint8Array(0)

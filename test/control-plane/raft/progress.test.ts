@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest'
-import { Inflights } from '../../../control-plane/raft/inflights.ts'
-import { Progress } from '../../../control-plane/raft/progress.ts'
+import { Inflights } from '#control-plane/raft/inflights.ts'
+import { Progress } from '#control-plane/raft/progress.ts'
 
 function progress(match: number, next: number): Progress {
   return new Progress({ match, next, isLearner: false, inflights: new Inflights(2, 0) })

@@ -1,8 +1,8 @@
 // Quorum arithmetic against a simple second implementation that counts, with random voters and acknowledgements.
 import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
-import type { NodeId } from '../../../control-plane/raft/messages.ts'
-import { committedIndex, voteResult, type Voters } from '../../../control-plane/raft/quorum.ts'
+import type { NodeId } from '#control-plane/raft/messages.ts'
+import { committedIndex, voteResult, type Voters } from '#control-plane/raft/quorum.ts'
 
 const CASES = 50_000
 

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { ReadIndex } from '../../../control-plane/raft/read-index.ts'
+import { ReadIndex } from '#control-plane/raft/read-index.ts'
 
 const VOTERS = { incoming: [1, 2, 3], outgoing: [] }
 

@@ -1,7 +1,7 @@
-import { encodeSingleChange, type ConfChange } from '../../../control-plane/raft/conf-change.ts'
-import { EMPTY, makeEntry, NO_CONF_STATE, ZERO_ID } from '../../../control-plane/raft/entry.ts'
-import type { LogStorage } from '../../../control-plane/raft/log/log-storage.ts'
-import { MESSAGE_NAMES, ROLE_NAMES } from '../../../control-plane/raft/log/log-text.ts'
+import { encodeSingleChange, type ConfChange } from '#control-plane/raft/conf-change.ts'
+import { EMPTY, makeEntry, NO_CONF_STATE, ZERO_ID } from '#control-plane/raft/entry.ts'
+import type { LogStorage } from '#control-plane/raft/log/log-storage.ts'
+import { MESSAGE_NAMES, ROLE_NAMES } from '#control-plane/raft/log/log-text.ts'
 import { MemoryLog } from './memory-log.ts'
 import type {
   Entry,
@@ -10,14 +10,14 @@ import type {
   MessageOf,
   NodeId,
   SnapshotMeta,
-} from '../../../control-plane/raft/messages.ts'
+} from '#control-plane/raft/messages.ts'
 import {
   decodeConfChange,
   isLocalMessage,
   RawNode,
   type RaftOptions,
-} from '../../../control-plane/raft/raw-node.ts'
-import { Random } from '../../../shared/random.ts'
+} from '#control-plane/raft/raw-node.ts'
+import { Random } from '#shared/random.ts'
 import {
   describeEntries,
   describeMessage,

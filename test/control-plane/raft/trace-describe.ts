@@ -1,5 +1,5 @@
-import { decodeConfChange, type MemberChange } from '../../../control-plane/raft/conf-change.ts'
-import { hex, MESSAGE_NAMES, ROLE_NAMES } from '../../../control-plane/raft/log/log-text.ts'
+import { decodeConfChange, type MemberChange } from '#control-plane/raft/conf-change.ts'
+import { hex, MESSAGE_NAMES, ROLE_NAMES } from '#control-plane/raft/log/log-text.ts'
 import {
   APPEND_THREAD,
   APPLY_THREAD,
@@ -10,8 +10,8 @@ import {
   type Message,
   type NodeId,
   type SnapshotMeta,
-} from '../../../control-plane/raft/messages.ts'
-import type { ProgressStatus, Ready } from '../../../control-plane/raft/raw-node.ts'
+} from '#control-plane/raft/messages.ts'
+import type { ProgressStatus, Ready } from '#control-plane/raft/raw-node.ts'
 
 // Formats the inputs and outputs of a node as etcd's transcripts do.
 

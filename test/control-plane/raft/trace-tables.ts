@@ -1,4 +1,4 @@
-import { describeMembership, describeProgress } from '../../../control-plane/raft/log/log-text.ts'
+import { describeMembership, describeProgress } from '#control-plane/raft/log/log-text.ts'
 import {
   changeSimply,
   enterJoint,
@@ -6,15 +6,15 @@ import {
   NO_MEMBERS,
   type Changed,
   type Members,
-} from '../../../control-plane/raft/membership.ts'
-import type { NodeId } from '../../../control-plane/raft/messages.ts'
+} from '#control-plane/raft/membership.ts'
+import type { NodeId } from '#control-plane/raft/messages.ts'
 import {
   committedIndex,
   majorityIndex,
   majorityVote,
   voteResult,
   type VoteResult,
-} from '../../../control-plane/raft/quorum.ts'
+} from '#control-plane/raft/quorum.ts'
 import { parseChanges } from './trace-describe.ts'
 import type { TraceCase } from './trace-file.ts'
 

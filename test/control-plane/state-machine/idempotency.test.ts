@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest'
-import type { IdempotencyRecord } from '../../../control-plane/ports.ts'
-import { IdempotencyWindow } from '../../../control-plane/state-machine/idempotency.ts'
+import type { IdempotencyRecord } from '#control-plane/ports.ts'
+import { IdempotencyWindow } from '#control-plane/state-machine/idempotency.ts'
 import { hash } from 'node:crypto'
-import { KIND_NAMES } from '../../../shared/definitions/kinds.ts'
-import { NAME_CHARS_MAX } from '../../../shared/limits.ts'
-import { Random } from '../../../shared/random.ts'
+import { KIND_NAMES } from '#shared/definitions/kinds.ts'
+import { NAME_CHARS_MAX } from '#shared/limits.ts'
+import { Random } from '#shared/random.ts'
 
 const KEYS_MAX = 50
 const RESULTS_MAX = 200

@@ -1,7 +1,7 @@
 // Method: random changes, compared with a plain map.
 import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { NameTable } from '../../../control-plane/state-machine/name-table.ts'
+import { NameTable } from '#control-plane/state-machine/name-table.ts'
 
 test('the table equals a plain map under random changes', () => {
   // The table is small and mostly full, so searches and deletions meet long runs.

@@ -2,8 +2,8 @@
 // that all of them are often created and deleted.
 import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { PackedDefinitions } from '../../../control-plane/state-machine/packed-definitions.ts'
-import { TextStore } from '../../../control-plane/state-machine/text-store.ts'
+import { PackedDefinitions } from '#control-plane/state-machine/packed-definitions.ts'
+import { TextStore } from '#control-plane/state-machine/text-store.ts'
 
 /** Sizes of texts that share a segment, nearly fill one, or need their own. */
 const SIZES = [0, 7, 900, 20_000, 32_760, 300_000]

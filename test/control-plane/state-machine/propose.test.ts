@@ -1,11 +1,11 @@
 import { hash } from 'node:crypto'
 import { beforeEach, expect, test } from 'vitest'
-import { fingerprintOf, WritePlanner } from '../../../control-plane/state-machine/propose.ts'
-import { ReplicatedState } from '../../../control-plane/state-machine/state.ts'
-import type { Operation, WriteCommand, WriteRequest } from '../../../control-plane/ports.ts'
-import type { Definition } from '../../../shared/definitions/kinds.ts'
-import { isRaftwayError, type RaftwayError } from '../../../shared/errors.ts'
-import { OPERATIONS_PER_TRANSACTION_MAX } from '../../../shared/limits.ts'
+import { fingerprintOf, WritePlanner } from '#control-plane/state-machine/propose.ts'
+import { ReplicatedState } from '#control-plane/state-machine/state.ts'
+import type { Operation, WriteCommand, WriteRequest } from '#control-plane/ports.ts'
+import type { Definition } from '#shared/definitions/kinds.ts'
+import { isRaftwayError, type RaftwayError } from '#shared/errors.ts'
+import { OPERATIONS_PER_TRANSACTION_MAX } from '#shared/limits.ts'
 import { api, del, put, request, upstream, write } from './samples.ts'
 
 let state: ReplicatedState

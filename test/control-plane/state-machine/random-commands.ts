@@ -1,6 +1,6 @@
 import * as fc from 'fast-check'
-import type { Operation, WriteCommand } from '../../../control-plane/ports.ts'
-import type { DefinitionInput } from '../../../shared/definitions/kinds.ts'
+import type { Operation, WriteCommand } from '#control-plane/ports.ts'
+import type { DefinitionInput } from '#shared/definitions/kinds.ts'
 import { api, del, put, upstream } from './samples.ts'
 
 // There are few names, keys and revisions, so that they often repeat.

@@ -1,11 +1,6 @@
-import type { Definition, DefinitionInput } from '../../../shared/definitions/kinds.ts'
-import { parseDefinition } from '../../../shared/definitions/parse.ts'
-import type {
-  Operation,
-  RestoredState,
-  WriteCommand,
-  WriteRequest,
-} from '../../../control-plane/ports.ts'
+import type { Definition, DefinitionInput } from '#shared/definitions/kinds.ts'
+import { parseDefinition } from '#shared/definitions/parse.ts'
+import type { Operation, RestoredState, WriteCommand, WriteRequest } from '#control-plane/ports.ts'
 
 /** A validated definition. An invalid sample fails the test. */
 export function checked(input: unknown): DefinitionInput {

@@ -2,15 +2,11 @@
 // that is computed from scratch. Then the state is restored from its parts, and must equal the replayed one.
 import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { ReplicatedState } from '../../../control-plane/state-machine/state.ts'
-import type {
-  IdempotencyRecord,
-  LoggedOperation,
-  WriteCommand,
-} from '../../../control-plane/ports.ts'
-import { ConfigHash } from '../../../shared/config-hash.ts'
-import type { Definition } from '../../../shared/definitions/kinds.ts'
-import { readInput } from '../../../control-plane/base/stored-definition.ts'
+import { ReplicatedState } from '#control-plane/state-machine/state.ts'
+import type { IdempotencyRecord, LoggedOperation, WriteCommand } from '#control-plane/ports.ts'
+import { ConfigHash } from '#shared/config-hash.ts'
+import type { Definition } from '#shared/definitions/kinds.ts'
+import { readInput } from '#control-plane/base/stored-definition.ts'
 import { api, restoredOf, upstream } from './samples.ts'
 import { commands } from './random-commands.ts'
 

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest'
-import { IdempotencyWindow } from '../../../control-plane/state-machine/idempotency.ts'
-import { ReplicatedState } from '../../../control-plane/state-machine/state.ts'
-import type { WriteCommand } from '../../../control-plane/ports.ts'
-import { matchRoute } from '../../../shared/routing/table.ts'
+import { IdempotencyWindow } from '#control-plane/state-machine/idempotency.ts'
+import { ReplicatedState } from '#control-plane/state-machine/state.ts'
+import type { WriteCommand } from '#control-plane/ports.ts'
+import { matchRoute } from '#shared/routing/table.ts'
 import { api, del, put, restoredOf, upstream, write } from './samples.ts'
 
 function stateWith(...commands: readonly WriteCommand[]): ReplicatedState {

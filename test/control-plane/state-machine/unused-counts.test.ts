@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest'
-import type { QuotaUsage } from '../../../control-plane/ports.ts'
-import { ReplicatedState } from '../../../control-plane/state-machine/state.ts'
-import { UnusedCounts } from '../../../control-plane/state-machine/unused-counts.ts'
-import type { DefinitionInput } from '../../../shared/definitions/kinds.ts'
+import type { QuotaUsage } from '#control-plane/ports.ts'
+import { ReplicatedState } from '#control-plane/state-machine/state.ts'
+import { UnusedCounts } from '#control-plane/state-machine/unused-counts.ts'
+import type { DefinitionInput } from '#shared/definitions/kinds.ts'
 import { put, write } from './samples.ts'
 
 const HOUR_MS = 3_600_000

@@ -6,11 +6,11 @@ import type {
   UsageCommand,
   UsageRecord,
   UsageSource,
-} from '../../../control-plane/ports.ts'
-import { USAGE_SOURCES_MAX, Usage } from '../../../control-plane/state-machine/usage.ts'
-import { calendarStart, periodEnd } from '../../../shared/callers/quota-period.ts'
-import { QUOTA_PERIOD_MS_MAX } from '../../../shared/limits.ts'
-import type { UsageCount, UsageReport } from '../../../shared/protocols/usage-protocol.ts'
+} from '#control-plane/ports.ts'
+import { USAGE_SOURCES_MAX, Usage } from '#control-plane/state-machine/usage.ts'
+import { calendarStart, periodEnd } from '#shared/callers/quota-period.ts'
+import { QUOTA_PERIOD_MS_MAX } from '#shared/limits.ts'
+import type { UsageCount, UsageReport } from '#shared/protocols/usage-protocol.ts'
 
 function count(used: number, more: Partial<UsageCount> = {}): UsageCount {
   return { consumer: 'ada', quota: 'calls', used, startMs: 1_000, periodMs: 500, ...more }

@@ -4,16 +4,13 @@ import { constants } from 'node:fs'
 import { mkdir, readdir, readFile, readlink } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
-import type { Disk, WriteJob } from '../../../control-plane/storage/disk.ts'
-import { LevelDisk } from '../../../control-plane/storage/level-disk.ts'
-import { NodeStore } from '../../../control-plane/storage/node-store.ts'
-import { DEFAULT_RETENTION } from '../../../control-plane/storage/history/retention.ts'
-import {
-  SegmentDirectory,
-  type SegmentFile,
-} from '../../../control-plane/storage/log/segment-files.ts'
-import { SYSTEM_CLOCK } from '../../../control-plane/system-clock.ts'
-import { SILENT } from '../../../shared/logger.ts'
+import type { Disk, WriteJob } from '#control-plane/storage/disk.ts'
+import { LevelDisk } from '#control-plane/storage/level-disk.ts'
+import { NodeStore } from '#control-plane/storage/node-store.ts'
+import { DEFAULT_RETENTION } from '#control-plane/storage/history/retention.ts'
+import { SegmentDirectory, type SegmentFile } from '#control-plane/storage/log/segment-files.ts'
+import { SYSTEM_CLOCK } from '#control-plane/system-clock.ts'
+import { SILENT } from '#shared/logger.ts'
 import { needs } from '../../skips/needs.ts'
 import { temporaryFolder } from '../../kit/folders.ts'
 import {

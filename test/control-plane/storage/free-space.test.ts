@@ -1,8 +1,8 @@
 // Goal: a disk that fills up while applied batches are collected fails no write and no process. Method: a real
 // database, with a manual clock and free space that the test sets.
 import { expect, onTestFinished, test } from 'vitest'
-import { LevelDisk } from '../../../control-plane/storage/level-disk.ts'
-import { StateStore } from '../../../control-plane/storage/state-store.ts'
+import { LevelDisk } from '#control-plane/storage/level-disk.ts'
+import { StateStore } from '#control-plane/storage/state-store.ts'
 import { ManualClock } from '../manual-clock.ts'
 import { TestDiskSpace } from '../rooms.ts'
 import { temporaryFolder } from '../../kit/folders.ts'

@@ -12,9 +12,9 @@ import {
   openStore,
   segmentsOf,
 } from './samples.ts'
-import type { NodeStore } from '../../../control-plane/storage/node-store.ts'
-import { openStoreIn } from '../../../control-plane/storage/open-store.ts'
-import { SILENT } from '../../../shared/logger.ts'
+import type { NodeStore } from '#control-plane/storage/node-store.ts'
+import { openStoreIn } from '#control-plane/storage/open-store.ts'
+import { SILENT } from '#shared/logger.ts'
 
 test('a new store has a permanent node id and nothing else', async () => {
   const dir = temporaryFolder()

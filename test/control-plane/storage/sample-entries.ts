@@ -1,5 +1,5 @@
-import { makeEntry } from '../../../control-plane/raft/entry.ts'
-import type { ConfState, Entry } from '../../../control-plane/raft/messages.ts'
+import { makeEntry } from '#control-plane/raft/entry.ts'
+import type { ConfState, Entry } from '#control-plane/raft/messages.ts'
 
 export const CONF_STATE: ConfState = {
   voters: [1, 2, 3],

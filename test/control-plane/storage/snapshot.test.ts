@@ -1,13 +1,9 @@
 import { expect, test } from 'vitest'
-import type {
-  AppliedRecord,
-  IncomingSnapshot,
-  OutgoingSnapshot,
-} from '../../../control-plane/ports.ts'
-import { ReplicatedState } from '../../../control-plane/state-machine/state.ts'
-import type { NodeStore } from '../../../control-plane/storage/node-store.ts'
-import { OWN_RELEASE } from '../../../shared/features.ts'
-import { SNAPSHOT_CHUNK_BYTES } from '../../../control-plane/storage/history/retention.ts'
+import type { AppliedRecord, IncomingSnapshot, OutgoingSnapshot } from '#control-plane/ports.ts'
+import { ReplicatedState } from '#control-plane/state-machine/state.ts'
+import type { NodeStore } from '#control-plane/storage/node-store.ts'
+import { OWN_RELEASE } from '#shared/features.ts'
+import { SNAPSHOT_CHUNK_BYTES } from '#control-plane/storage/history/retention.ts'
 import { api, del, put, upstream, write } from '../state-machine/samples.ts'
 import { temporaryFolder } from '../../kit/folders.ts'
 import {

@@ -1,7 +1,8 @@
 // Writes and applies entries as fast as it can, and prints each acknowledged one, until it is killed.
-import { openStoreIn } from '../../../control-plane/storage/open-store.ts'
-import { ReplicatedState } from '../../../control-plane/state-machine/state.ts'
-import { SILENT } from '../../../shared/logger.ts'
+import '#bin/modules.ts'
+import { openStoreIn } from '#control-plane/storage/open-store.ts'
+import { ReplicatedState } from '#control-plane/state-machine/state.ts'
+import { SILENT } from '#shared/logger.ts'
 import { api, put, write } from '../state-machine/samples.ts'
 import { CONF_STATE, entry } from './sample-entries.ts'
 

@@ -1,12 +1,12 @@
 // Authorities, certificates and revocations for tests, and a logger that records its lines.
 import { generateKeyPairSync, randomBytes } from 'node:crypto'
-import { openAuthority, type Authority } from '../../../control-plane/cluster/authority.ts'
-import type { NodeCredentials, Revocations } from '../../../control-plane/ports.ts'
-import { tlsLinks } from '../../../control-plane/transport/tls-links.ts'
-import type { LinkPort } from '../../../control-plane/transport/links.ts'
-import { SYSTEM_CLOCK } from '../../../control-plane/system-clock.ts'
-import type { CertificateIdentity, CertificateRole } from '../../../shared/callers/certificate.ts'
-import { SILENT, type Logger } from '../../../shared/logger.ts'
+import { openAuthority, type Authority } from '#control-plane/cluster/authority.ts'
+import type { NodeCredentials, Revocations } from '#control-plane/ports.ts'
+import { tlsLinks } from '#control-plane/transport/tls-links.ts'
+import type { LinkPort } from '#control-plane/transport/links.ts'
+import { SYSTEM_CLOCK } from '#control-plane/system-clock.ts'
+import type { CertificateIdentity, CertificateRole } from '#shared/callers/certificate.ts'
+import { SILENT, type Logger } from '#shared/logger.ts'
 
 export function anAuthority(seed = randomBytes(32)): Promise<Authority> {
   return openAuthority(seed)

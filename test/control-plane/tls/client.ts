@@ -1,7 +1,7 @@
 // Calls to nodes with TLS, and tokens for them.
 import { randomBytes, randomUUID } from 'node:crypto'
 import { request as httpsRequest } from 'node:https'
-import { formatToken, hashOfSecret } from '../../../shared/callers/token-text.ts'
+import { formatToken, hashOfSecret } from '#shared/callers/token-text.ts'
 import { Cluster } from '../../nodes/cluster.ts'
 
 export type Answer = { readonly status: number; readonly body: Record<string, unknown> }

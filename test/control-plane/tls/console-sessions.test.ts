@@ -4,7 +4,7 @@ import { once } from 'node:events'
 import { connect } from 'node:tls'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { Agent, request } from 'undici'
-import type { ServerOptions } from '../../../control-plane/options.ts'
+import type { ServerOptions } from '#control-plane/options.ts'
 import {
   CLIENT_ID,
   CLIENT_SECRET,

@@ -1,8 +1,8 @@
 // Goal: clusters with the same founding token share an authority, but not their gateways.
 import { generateKeyPairSync } from 'node:crypto'
 import { expect, onTestFinished, test } from 'vitest'
-import { makeFoundingToken } from '../../../control-plane/founding-token.ts'
-import { signEnrolment } from '../../../shared/protocols/enrolment.ts'
+import { makeFoundingToken } from '#control-plane/founding-token.ts'
+import { signEnrolment } from '#shared/protocols/enrolment.ts'
 import { startCluster, type Cluster } from '../../nodes/cluster.ts'
 import { startRelayed } from '../../nodes/network.ts'
 import { callAs } from '../../nodes/tokens.ts'

@@ -1,11 +1,11 @@
 import { beforeEach, expect, test } from 'vitest'
-import type { Message } from '../../../control-plane/raft/messages.ts'
+import type { Message } from '#control-plane/raft/messages.ts'
 import {
   COMMIT_NOTICE_HELD_MS,
   COMMIT_NOTICE_HURRY_MS,
   CommitNotifier,
-} from '../../../control-plane/transport/commit-notifier.ts'
-import { makeEntry } from '../../../control-plane/raft/entry.ts'
+} from '#control-plane/transport/commit-notifier.ts'
+import { makeEntry } from '#control-plane/raft/entry.ts'
 import { ManualClock } from '../manual-clock.ts'
 
 let clock: ManualClock

@@ -1,14 +1,14 @@
 import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { AssertionError } from '../../../shared/assert.ts'
-import { RaftwayError } from '../../../shared/errors.ts'
-import { makeEntry } from '../../../control-plane/raft/entry.ts'
-import type { EntryType, Message } from '../../../control-plane/raft/messages.ts'
+import { AssertionError } from '#shared/assert.ts'
+import { RaftwayError } from '#shared/errors.ts'
+import { makeEntry } from '#control-plane/raft/entry.ts'
+import type { EntryType, Message } from '#control-plane/raft/messages.ts'
 import {
   decodeMessage,
   encodeMessage,
   isWireMessage,
-} from '../../../control-plane/transport/message-codec.ts'
+} from '#control-plane/transport/message-codec.ts'
 
 // All magnitudes are equally likely, so that every length of a varint occurs.
 const number = fc

@@ -1,17 +1,11 @@
 // Real transports on loopback, a handler that records its messages, and a relay that can damage bytes in between.
 import { connect, createServer, type AddressInfo, type Server, type Socket } from 'node:net'
-import { SILENT, type Logger } from '../../../shared/logger.ts'
-import { Random } from '../../../shared/random.ts'
-import type {
-  Message,
-  NodeId,
-  PeerHandler,
-  PeerIdentity,
-  PeerNote,
-} from '../../../control-plane/ports.ts'
-import { TCP_LINKS, type LinkPort } from '../../../control-plane/transport/links.ts'
-import { PROTOCOLS, type Protocols } from '../../../control-plane/transport/wire.ts'
-import { TcpTransport } from '../../../control-plane/transport/tcp-transport.ts'
+import { SILENT, type Logger } from '#shared/logger.ts'
+import { Random } from '#shared/random.ts'
+import type { Message, NodeId, PeerHandler, PeerIdentity, PeerNote } from '#control-plane/ports.ts'
+import { TCP_LINKS, type LinkPort } from '#control-plane/transport/links.ts'
+import { PROTOCOLS, type Protocols } from '#control-plane/transport/wire.ts'
+import { TcpTransport } from '#control-plane/transport/tcp-transport.ts'
 import { freePort } from '../../free-port.ts'
 
 /** A handler that records its messages. Tests can set its responses. */

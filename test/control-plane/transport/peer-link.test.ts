@@ -1,8 +1,8 @@
 import { afterEach, expect, test, vi } from 'vitest'
-import { PeerLink } from '../../../control-plane/transport/peer-link.ts'
-import { RaftwayError } from '../../../shared/errors.ts'
-import type { Logger } from '../../../shared/logger.ts'
-import { Random } from '../../../shared/random.ts'
+import { PeerLink } from '#control-plane/transport/peer-link.ts'
+import { RaftwayError } from '#shared/errors.ts'
+import type { Logger } from '#shared/logger.ts'
+import { Random } from '#shared/random.ts'
 
 afterEach(() => void vi.useRealTimers())
 

@@ -1,9 +1,9 @@
 // Goal: a silent peer is detected. In its own file, because each test takes seconds.
 import { connect } from 'node:net'
 import { afterAll, expect, test } from 'vitest'
-import { PEER_HELLO_MS_MAX } from '../../../control-plane/limits.ts'
-import { PEER_SILENT_MS_MAX } from '../../../control-plane/transport/connection.ts'
-import { PEER_PING_MS } from '../../../control-plane/transport/tcp-transport.ts'
+import { PEER_HELLO_MS_MAX } from '#control-plane/limits.ts'
+import { PEER_SILENT_MS_MAX } from '#control-plane/transport/connection.ts'
+import { PEER_PING_MS } from '#control-plane/transport/tcp-transport.ts'
 import { until } from '../../kit/until.ts'
 import { TestNodes } from './nodes.ts'
 

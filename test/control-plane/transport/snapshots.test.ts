@@ -1,11 +1,11 @@
 // Goal: a snapshot arrives complete or not at all, at the speed of the slower side, and is never in memory as a whole.
 import { createHash } from 'node:crypto'
 import { afterEach, expect, test } from 'vitest'
-import { RaftwayError } from '../../../shared/errors.ts'
-import { SNAPSHOT_CHUNK_BYTES } from '../../../control-plane/storage/history/retention.ts'
-import { SNAPSHOT_QUEUE_BYTES_MAX } from '../../../control-plane/transport/snapshot-receiver.ts'
-import type { MessageOf } from '../../../control-plane/raft/messages.ts'
-import type { OutgoingSnapshot } from '../../../control-plane/ports.ts'
+import { RaftwayError } from '#shared/errors.ts'
+import { SNAPSHOT_CHUNK_BYTES } from '#control-plane/storage/history/retention.ts'
+import { SNAPSHOT_QUEUE_BYTES_MAX } from '#control-plane/transport/snapshot-receiver.ts'
+import type { MessageOf } from '#control-plane/raft/messages.ts'
+import type { OutgoingSnapshot } from '#control-plane/ports.ts'
 import { until } from '../../kit/until.ts'
 import { TestNodes, type TestNode } from './nodes.ts'
 

@@ -3,9 +3,9 @@
 import { connect, type Socket } from 'node:net'
 import { once } from 'node:events'
 import { afterEach, expect, test } from 'vitest'
-import type { LinkPort } from '../../../control-plane/transport/links.ts'
-import { TCP_LINKS } from '../../../control-plane/transport/links.ts'
-import { PEER_CONNECTIONS_MAX } from '../../../control-plane/limits.ts'
+import type { LinkPort } from '#control-plane/transport/links.ts'
+import { TCP_LINKS } from '#control-plane/transport/links.ts'
+import { PEER_CONNECTIONS_MAX } from '#control-plane/limits.ts'
 import { anAuthority, aPair, linksOf, TestCredentials } from '../tls/certificates.ts'
 import { TestNodes, type TestNode } from './nodes.ts'
 

@@ -3,10 +3,10 @@
 import { connect as connectPlain } from 'node:net'
 import { connect as connectTls } from 'node:tls'
 import { afterEach, describe, expect, test } from 'vitest'
-import type { Authority } from '../../../control-plane/cluster/authority.ts'
-import { TCP_LINKS } from '../../../control-plane/transport/links.ts'
-import { fingerprintOf } from '../../../shared/callers/certificate.ts'
-import { RaftwayError } from '../../../shared/errors.ts'
+import type { Authority } from '#control-plane/cluster/authority.ts'
+import { TCP_LINKS } from '#control-plane/transport/links.ts'
+import { fingerprintOf } from '#shared/callers/certificate.ts'
+import { RaftwayError } from '#shared/errors.ts'
 import {
   anAuthority,
   aPair,
@@ -17,10 +17,10 @@ import {
 } from '../tls/certificates.ts'
 import { until } from '../../kit/until.ts'
 import { TestNodes, type TestNode } from './nodes.ts'
-import { CallClient } from '../../../control-plane/transport/call-client.ts'
-import { PEER_UNVERIFIED_BYTES_MAX, dial } from '../../../control-plane/transport/greeting.ts'
-import { pinnedLinks } from '../../../control-plane/transport/tls-links.ts'
-import { SYSTEM_CLOCK } from '../../../control-plane/system-clock.ts'
+import { CallClient } from '#control-plane/transport/call-client.ts'
+import { PEER_UNVERIFIED_BYTES_MAX, dial } from '#control-plane/transport/greeting.ts'
+import { pinnedLinks } from '#control-plane/transport/tls-links.ts'
+import { SYSTEM_CLOCK } from '#control-plane/system-clock.ts'
 import { LineLogger } from '../../nodes/line-logger.ts'
 
 const nodes = new TestNodes()

@@ -3,12 +3,8 @@
 import { mkdir, readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { beforeAll, describe, expect, test } from 'vitest'
-import {
-  OWN_ARCHITECTURE,
-  packageNames,
-  ARCHITECTURES,
-} from '../../../deploy/packages/architectures.ts'
-import { writeRepositories } from '../../../deploy/packages/repositories.ts'
+import { OWN_ARCHITECTURE, packageNames, ARCHITECTURES } from '#deploy/packages/architectures.ts'
+import { writeRepositories } from '#deploy/packages/repositories.ts'
 import { temporaryFolder } from '../../kit/folders.ts'
 import { paste, pasteWell } from '../../processes/command.ts'
 import { needs } from '../../skips/needs.ts'

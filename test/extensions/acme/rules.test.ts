@@ -6,10 +6,10 @@ import {
   renewalByLifetime,
   renewalInWindow,
   validityOf,
-} from '../../../extensions/acme/schedule.ts'
-import { serverNameOf } from '../../../extensions/acme/x509.ts'
-import { parseDefinition } from '../../../shared/definitions/parse.ts'
-import { createSelfSigned } from '../../../shared/net/self-signed.ts'
+} from '#extensions/acme/schedule.ts'
+import { serverNameOf } from '#extensions/acme/x509.ts'
+import { parseDefinition } from '#shared/definitions/parse.ts'
+import { createSelfSigned } from '#shared/net/self-signed.ts'
 
 const HOUR_MS = 3_600_000
 const DAY_MS = 24 * HOUR_MS

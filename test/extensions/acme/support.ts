@@ -6,8 +6,8 @@ import type { AddressInfo, Server } from 'node:net'
 import { json, text } from 'node:stream/consumers'
 import { connect } from 'node:tls'
 import { onTestFinished } from 'vitest'
-import { httpRequest, type HttpResponse } from '../../../shared/net/http-client.ts'
-import { createSelfSigned } from '../../../shared/net/self-signed.ts'
+import { httpRequest, type HttpResponse } from '#shared/net/http-client.ts'
+import { createSelfSigned } from '#shared/net/self-signed.ts'
 
 /** A request to an authority. `step` is the kind of resource, such as `new-order`. */
 export type AcmeCall = {

@@ -2,8 +2,8 @@
 // nodes, which get access records as gateways send them.
 import { randomUUID } from 'node:crypto'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import type { AccessRecord } from '../../../shared/records/access-record.ts'
-import { encodeRecords } from '../../../shared/records/codec.ts'
+import type { AccessRecord } from '#shared/records/access-record.ts'
+import { encodeRecords } from '#shared/records/codec.ts'
 import { raftway } from '../../cli/terminal.ts'
 import { startCluster, type Cluster } from '../../nodes/cluster.ts'
 import { addToken, callAs } from '../../nodes/tokens.ts'

@@ -1,8 +1,8 @@
 // Goal: requests can be followed as they arrive, and explained afterwards. Method: a real node and a real gateway.
 import { expect, test } from 'vitest'
-import { startGateway } from '../../../gateway/main.ts'
-import { SILENT } from '../../../shared/logger.ts'
-import { encodeRecords } from '../../../shared/records/codec.ts'
+import { startGateway } from '#gateway/main.ts'
+import { SILENT } from '#shared/logger.ts'
+import { encodeRecords } from '#shared/records/codec.ts'
 import { raftway } from '../../cli/terminal.ts'
 import { call } from '../../conformance/api-client.ts'
 import { deadUrl } from '../../gateway/support/target.ts'

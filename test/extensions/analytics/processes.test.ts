@@ -3,7 +3,7 @@
 import { mkdir, readdir, readFile, symlink } from 'node:fs/promises'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
-import { encodeRecords } from '../../../shared/records/codec.ts'
+import { encodeRecords } from '#shared/records/codec.ts'
 import { call } from '../../conformance/api-client.ts'
 import { freePort } from '../../free-port.ts'
 import { pathOf } from '../../programs.ts'

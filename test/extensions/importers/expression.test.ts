@@ -2,12 +2,8 @@
 // paths, against JavaScript's own regular expressions.
 import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
-import {
-  below,
-  expressionWords,
-  parseExpression,
-} from '../../../extensions/importers/parts/expression.ts'
-import { compileRegex } from '../../../shared/routing/compile/regex.ts'
+import { below, expressionWords, parseExpression } from '#extensions/importers/parts/expression.ts'
+import { compileRegex } from '#shared/routing/compile/regex.ts'
 
 function takes(source: string, prefix: string, path: string): boolean {
   const found = below(parseExpression(source, false), prefix)

@@ -1,12 +1,12 @@
 // Goal: forms that real configurations use behave after an import as they did before, or the import names the loss.
 import { stringify } from 'yaml'
 import { expect, test } from 'vitest'
-import { importApiUmbrella } from '../../../extensions/importers/api-umbrella/import.ts'
-import { importKong } from '../../../extensions/importers/kong/import.ts'
-import { importNginx } from '../../../extensions/importers/nginx/import.ts'
-import { importOpenapi } from '../../../extensions/importers/openapi/import.ts'
-import type { ImportSource } from '../../../extensions/importers/source.ts'
-import { importTyk } from '../../../extensions/importers/tyk/import.ts'
+import { importApiUmbrella } from '#extensions/importers/api-umbrella/import.ts'
+import { importKong } from '#extensions/importers/kong/import.ts'
+import { importNginx } from '#extensions/importers/nginx/import.ts'
+import { importOpenapi } from '#extensions/importers/openapi/import.ts'
+import type { ImportSource } from '#extensions/importers/source.ts'
+import { importTyk } from '#extensions/importers/tyk/import.ts'
 import { runCalls } from './support/run-calls.ts'
 
 function run(source: ImportSource, text: string) {

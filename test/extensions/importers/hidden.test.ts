@@ -1,8 +1,8 @@
 // Whatever the old gateway overwrote, filtered or hid is treated the same way after an import, even with `--partial`.
 import { expect, test } from 'vitest'
-import { importApiUmbrella } from '../../../extensions/importers/api-umbrella/import.ts'
-import { importKong } from '../../../extensions/importers/kong/import.ts'
-import { importTyk } from '../../../extensions/importers/tyk/import.ts'
+import { importApiUmbrella } from '#extensions/importers/api-umbrella/import.ts'
+import { importKong } from '#extensions/importers/kong/import.ts'
+import { importTyk } from '#extensions/importers/tyk/import.ts'
 import { importText, runCalls } from './support/run-calls.ts'
 import { importFiles } from './tyk/import-files.ts'
 

@@ -1,11 +1,11 @@
 // Goal: `--keep-errors` and `--defaults` work for API Umbrella, nginx and OpenAPI. Method: import a small configuration with both
 // options, and send requests to a gateway with the result.
 import { expect, test } from 'vitest'
-import { importApiUmbrella } from '../../../extensions/importers/api-umbrella/import.ts'
-import { importNginx } from '../../../extensions/importers/nginx/import.ts'
-import { importOpenapi } from '../../../extensions/importers/openapi/import.ts'
-import type { ImportedDefinition, ImportSource } from '../../../extensions/importers/source.ts'
-import { importedYaml } from '../../../extensions/importers/yaml.ts'
+import { importApiUmbrella } from '#extensions/importers/api-umbrella/import.ts'
+import { importNginx } from '#extensions/importers/nginx/import.ts'
+import { importOpenapi } from '#extensions/importers/openapi/import.ts'
+import type { ImportedDefinition, ImportSource } from '#extensions/importers/source.ts'
+import { importedYaml } from '#extensions/importers/yaml.ts'
 import { temporaryFolder } from '../../kit/folders.ts'
 import { runRequests, type Difference } from './support/run-requests.ts'
 import type { SampleRequest } from './support/sample.ts'

@@ -1,11 +1,11 @@
 // Goal: whatever a node would refuse becomes a loss, and no request gets less protection. Method: invalid definitions next to an open
 // API for all paths, and requests to a gateway with the repaired result.
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
-import { checkImported } from '../../../extensions/importers/command.ts'
-import { importKong } from '../../../extensions/importers/kong/import.ts'
-import { repairRefused } from '../../../extensions/importers/repair.ts'
-import { PLACE, type ImportedDefinition } from '../../../extensions/importers/source.ts'
-import { ROUTES_PER_API_MAX } from '../../../shared/limits.ts'
+import { checkImported } from '#extensions/importers/command.ts'
+import { importKong } from '#extensions/importers/kong/import.ts'
+import { repairRefused } from '#extensions/importers/repair.ts'
+import { PLACE, type ImportedDefinition } from '#extensions/importers/source.ts'
+import { ROUTES_PER_API_MAX } from '#shared/limits.ts'
 import { startOneWorker } from '../../gateway/support/one-worker.ts'
 import { sendRaw } from '../../gateway/support/raw-client.ts'
 import { startTarget, type TestTarget } from '../../gateway/support/target.ts'

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { parseDocument } from 'yaml'
-import { importedYaml } from '../../../extensions/importers/yaml.ts'
+import { importedYaml } from '#extensions/importers/yaml.ts'
 
 test('comments appear above the field that they describe', () => {
   const spec = { hosts: ['a.example'], routes: [{ path: '/a' }, { path: '/b', methods: ['GET'] }] }

@@ -1,12 +1,12 @@
 // Goal: a bad object affects only itself, and says why. Method: break each part of another namespace's objects, and compare the
 // definitions and statuses of a good route with those that it has alone.
 import { expect, onTestFinished, test } from 'vitest'
-import { ControlClient } from '../../../cli/client.ts'
-import { DefinitionWriter } from '../../../extensions/kubernetes/controller/definitions.ts'
-import type { Output } from '../../../extensions/kubernetes/translate/output.ts'
-import { Translator } from '../../../extensions/kubernetes/translate/translator.ts'
-import { withPart } from '../../../shared/openapi/foreign-documents.ts'
-import { matchRoute, pluginsOf } from '../../../shared/routing/table.ts'
+import { ControlClient } from '#cli/client.ts'
+import { DefinitionWriter } from '#extensions/kubernetes/controller/definitions.ts'
+import type { Output } from '#extensions/kubernetes/translate/output.ts'
+import { Translator } from '#extensions/kubernetes/translate/translator.ts'
+import { withPart } from '#shared/openapi/foreign-documents.ts'
+import { matchRoute, pluginsOf } from '#shared/routing/table.ts'
 import { startCluster } from '../../nodes/cluster.ts'
 import { request } from '../../shared/routing/samples.ts'
 import { BASE, manifestsOf, objectsOf, tableOf, type Manifest } from './support.ts'

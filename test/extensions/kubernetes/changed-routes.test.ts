@@ -2,7 +2,7 @@
 // hostnames overlap, of which some are then added, replaced or deleted.
 import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { translateChangedRoutes } from '../../../extensions/kubernetes/translate/changed-routes.ts'
+import { translateChangedRoutes } from '#extensions/kubernetes/translate/changed-routes.ts'
 import { BASE, manifestsOf, objectsOf, translated, type Manifest } from './support.ts'
 
 const GATEWAY = manifestsOf(`

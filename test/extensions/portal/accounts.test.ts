@@ -1,8 +1,8 @@
 // Goal: the leader keeps the accounts of developers by the rules of their portal, whatever a gateway asks for. Method: three nodes. The
 // tests call a follower as a gateway does, and use the keys on a real gateway.
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { startGateway, type RunningGateway } from '../../../gateway/main.ts'
-import { SILENT } from '../../../shared/logger.ts'
+import { startGateway, type RunningGateway } from '#gateway/main.ts'
+import { SILENT } from '#shared/logger.ts'
 import { ANALYTICS } from '../analytics/store/store-options.ts'
 import { call } from '../../conformance/api-client.ts'
 import { startCluster, type Cluster } from '../../nodes/cluster.ts'

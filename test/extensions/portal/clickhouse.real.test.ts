@@ -1,7 +1,7 @@
 // Goal: the portal reads a developer's usage from ClickHouse. Method: a node, a gateway, and ClickHouse.
 import { expect, onTestFinished, test } from 'vitest'
-import { startGateway } from '../../../gateway/main.ts'
-import { SILENT } from '../../../shared/logger.ts'
+import { startGateway } from '#gateway/main.ts'
+import { SILENT } from '#shared/logger.ts'
 import { call } from '../../conformance/api-client.ts'
 import { startCluster } from '../../nodes/cluster.ts'
 import { sharedServer } from '../../servers/shared-server.ts'

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { randomUUID } from 'node:crypto'
 import { expect, onTestFinished } from 'vitest'
-import type { Account, Action, Result } from '../../../extensions/portal/contracts.ts'
+import type { Account, Action, Result } from '#extensions/portal/contracts.ts'
 import { call } from '../../conformance/api-client.ts'
 import { json } from 'node:stream/consumers'
 import { createServer } from 'node:http'

@@ -3,7 +3,7 @@
 import * as fc from 'fast-check'
 import { randomUUID } from 'node:crypto'
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
-import { SpentTokens } from '../../../extensions/portal/node/spent-tokens.ts'
+import { SpentTokens } from '#extensions/portal/node/spent-tokens.ts'
 import {
   CLIENT_ID,
   CLIENT_SECRET,

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { readMailbox } from '../../../extensions/portal/node/mailbox.ts'
+import { readMailbox } from '#extensions/portal/node/mailbox.ts'
 
 test.each([
   ['ann@example.com', ' Ann+shop@EXAMPLE.com '],

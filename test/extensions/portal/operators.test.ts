@@ -5,7 +5,7 @@ import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { json } from 'node:stream/consumers'
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
-import { portal as manifest } from '../../../extensions/portal/manifest.ts'
+import { portal as manifest } from '#extensions/portal/manifest.ts'
 import { CommandBench } from '../../cli/command-bench.ts'
 import { call } from '../../conformance/api-client.ts'
 import { TestPortal } from './leader.ts'
@@ -80,7 +80,7 @@ test('a Webhook gets sign-ups, requests and decisions even after a failure, and 
   await once(server, 'listening')
   onTestFinished(() => server.close().closeAllConnections())
   const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}/`
-  const spec = { url, events: [...manifest.historyEvents, 'definition-changed'] }
+  const spec = { url, events: [...manifest.events, 'definition-changed'] }
   await call(bench.url, 'PUT /v1/webhooks/sales', { json: { spec } })
 
   const ann = await portal.signUp('ann@example.com')

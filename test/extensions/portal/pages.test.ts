@@ -1,6 +1,6 @@
 // Goal: gateways serve the login and the account safely, and shield the leader. Method: one node, two gateways, and plain HTTP requests.
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
-import type { RunningGateway } from '../../../gateway/main.ts'
+import type { RunningGateway } from '#gateway/main.ts'
 import { call } from '../../conformance/api-client.ts'
 import {
   CLIENT_ID,

@@ -1,8 +1,8 @@
 // Goal: a developer reads the reference of an API and calls it, and the page talks to nobody else. Method: Chromium and a real gateway.
 import { expect, onTestFinished, test } from 'vitest'
-import { startGateway } from '../../../gateway/main.ts'
-import { hashApiKey } from '../../../shared/definitions/consumers/api-key.ts'
-import { SILENT } from '../../../shared/logger.ts'
+import { startGateway } from '#gateway/main.ts'
+import { hashApiKey } from '#shared/definitions/consumers/api-key.ts'
+import { SILENT } from '#shared/logger.ts'
 import { call } from '../../conformance/api-client.ts'
 import {
   errorsOf,

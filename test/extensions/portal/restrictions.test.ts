@@ -2,7 +2,7 @@
 import * as fc from 'fast-check'
 import { randomUUID } from 'node:crypto'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import type { ConsumerSpec } from '../../../shared/definitions/consumers/consumer.ts'
+import type { ConsumerSpec } from '#shared/definitions/consumers/consumer.ts'
 import { call } from '../../conformance/api-client.ts'
 import { put } from '../../kit/put.ts'
 import { startCluster, type Cluster } from '../../nodes/cluster.ts'

@@ -3,20 +3,15 @@
 import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { expect, onTestFinished, test, type TestContext } from 'vitest'
-import { prepareSet } from '../../../extensions/stores/definition-set.ts'
-import { StoreFollower } from '../../../extensions/stores/follower.ts'
-import {
-  decodeHead,
-  encodeHead,
-  linesOf,
-  readChunk,
-} from '../../../extensions/stores/generation.ts'
-import { publish } from '../../../extensions/stores/publish.ts'
-import { HEAD, type Store, type Write } from '../../../extensions/stores/store.ts'
-import { Alarms } from '../../../shared/alarms.ts'
-import { hashApiKey } from '../../../shared/definitions/consumers/api-key.ts'
-import { parseDefinition } from '../../../shared/definitions/parse.ts'
-import { SILENT } from '../../../shared/logger.ts'
+import { prepareSet } from '#extensions/stores/definition-set.ts'
+import { StoreFollower } from '#extensions/stores/follower.ts'
+import { decodeHead, encodeHead, linesOf, readChunk } from '#extensions/stores/generation.ts'
+import { publish } from '#extensions/stores/publish.ts'
+import { HEAD, type Store, type Write } from '#extensions/stores/store.ts'
+import { Alarms } from '#shared/alarms.ts'
+import { hashApiKey } from '#shared/definitions/consumers/api-key.ts'
+import { parseDefinition } from '#shared/definitions/parse.ts'
+import { SILENT } from '#shared/logger.ts'
 import { freePort } from '../../free-port.ts'
 import { longWindowMs } from '../../gateway/support/redis-server.ts'
 import { startTarget } from '../../gateway/support/target.ts'

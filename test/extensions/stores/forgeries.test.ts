@@ -4,13 +4,8 @@ import { mkdirSync, readdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { gzipSync } from 'node:zlib'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import {
-  chunkName,
-  decodeHead,
-  encodeHead,
-  type Head,
-} from '../../../extensions/stores/generation.ts'
-import { HEAD, type Store } from '../../../extensions/stores/store.ts'
+import { chunkName, decodeHead, encodeHead, type Head } from '#extensions/stores/generation.ts'
+import { HEAD, type Store } from '#extensions/stores/store.ts'
 import { RedisServer } from '../../gateway/support/redis-server.ts'
 import { temporaryFolder } from '../../kit/folders.ts'
 import { needs } from '../../skips/needs.ts'

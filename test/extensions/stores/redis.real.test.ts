@@ -1,9 +1,9 @@
 // Goal: a gateway misses no change when Redis restarts or fails over, and the contract holds in a cluster. Method: real servers.
 import { describe, expect, onTestFinished, test, type TestContext } from 'vitest'
 import { Redis } from 'ioredis'
-import { primaryOf, RedisLocator, slotOf } from '../../../shared/net/redis-topology.ts'
-import { parseRedisUrl } from '../../../shared/net/redis-url.ts'
-import { Invalid } from '../../../shared/process/options.ts'
+import { primaryOf, RedisLocator, slotOf } from '#shared/net/redis-topology.ts'
+import { parseRedisUrl } from '#shared/net/redis-url.ts'
+import { Invalid } from '#shared/process/options.ts'
 import { freePort } from '../../free-port.ts'
 import { RedisServer } from '../../gateway/support/redis-server.ts'
 import { TestAuthority } from '../../gateway/support/test-authority.ts'

@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
-import { CatchUp } from '../../../gateway/config/catch-up.ts'
-import { SILENT } from '../../../shared/logger.ts'
+import { CatchUp } from '#gateway/config/catch-up.ts'
+import { SILENT } from '#shared/logger.ts'
 
 let isHeld: boolean
 let told: boolean[]

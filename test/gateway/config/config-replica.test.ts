@@ -1,10 +1,10 @@
 import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
-import type { DefinitionChange } from '../../../shared/changes.ts'
-import { ConfigHash } from '../../../shared/config-hash.ts'
-import type { Definition } from '../../../shared/definitions/kinds.ts'
-import { ConfigReplica } from '../../../gateway/config/config-replica.ts'
-import { nameOfText } from '../../../gateway/base/definition-text.ts'
+import type { DefinitionChange } from '#shared/changes.ts'
+import { ConfigHash } from '#shared/config-hash.ts'
+import type { Definition } from '#shared/definitions/kinds.ts'
+import { ConfigReplica } from '#gateway/config/config-replica.ts'
+import { nameOfText } from '#gateway/base/definition-text.ts'
 
 function definition(name: string, path: string, revision: number): Definition {
   return {

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest'
-import { ConfigHash } from '../../../shared/config-hash.ts'
-import { ServedConfig } from '../../../gateway/config/served-config.ts'
-import type { Delta } from '../../../gateway/config/config-replica.ts'
+import { ConfigHash } from '#shared/config-hash.ts'
+import { ServedConfig } from '#gateway/config/served-config.ts'
+import type { Delta } from '#gateway/config/config-replica.ts'
 
 const A1 = text('a', 1)
 const A2 = text('a', 2)

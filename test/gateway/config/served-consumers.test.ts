@@ -3,11 +3,11 @@
  * changes.
  */
 import { expect, test } from 'vitest'
-import { ServedConfig } from '../../../gateway/config/served-config.ts'
-import type { CheckText } from '../../../gateway/config/served-consumers.ts'
-import { Consumers } from '../../../gateway/callers/consumers/consumers.ts'
-import { readSealKeys, type SealKeys } from '../../../shared/definitions/secrets/seal.ts'
-import { ConfigHash } from '../../../shared/config-hash.ts'
+import { ServedConfig } from '#gateway/config/served-config.ts'
+import type { CheckText } from '#gateway/config/served-consumers.ts'
+import { Consumers } from '#gateway/callers/consumers/consumers.ts'
+import { readSealKeys, type SealKeys } from '#shared/definitions/secrets/seal.ts'
+import { ConfigHash } from '#shared/config-hash.ts'
 import { consumerText, hashOf } from '../callers/consumers/consumer-texts.ts'
 
 /** A gateway's config, and one worker that follows immediately. */

@@ -1,8 +1,8 @@
 // Goal: a stopped gateway cannot bring back a revoked key unnoticed, or for longer than its operator allows. Method: a whole gateway
 // that restarts without a way to its node.
 import { expect, onTestFinished, test } from 'vitest'
-import { startGateway, type RunningGateway } from '../../../gateway/main.ts'
-import { SILENT } from '../../../shared/logger.ts'
+import { startGateway, type RunningGateway } from '#gateway/main.ts'
+import { SILENT } from '#shared/logger.ts'
 import { raftway } from '../../cli/terminal.ts'
 import { call } from '../../conformance/api-client.ts'
 import { temporaryFolder } from '../../kit/folders.ts'

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { nodeOrder } from '../../../gateway/control/node-order.ts'
+import { nodeOrder } from '#gateway/control/node-order.ts'
 
 const URLS = ['http://a', 'http://b', 'http://c']
 

@@ -2,21 +2,18 @@
 // first, then a node.
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
-import { ControlAccess } from '../../../gateway/control/control-access.ts'
-import { CountReporter } from '../../../gateway/config/count-reporter.ts'
+import { ControlAccess } from '#gateway/control/control-access.ts'
+import { CountReporter } from '#gateway/config/count-reporter.ts'
 import {
   readCountsResponse,
   readReadingRequest,
   readUsageResponse,
-} from '../../../gateway/control/node-responses.ts'
-import { columnsOf, totalsOf } from '../../../gateway/callers/quotas/usage-columns.ts'
-import { KeptList } from '../../../shared/process/kept-list.ts'
-import {
-  UsageReporter,
-  type UsageReceiver,
-} from '../../../gateway/callers/quotas/usage-reporter.ts'
-import { SILENT } from '../../../shared/logger.ts'
-import type { UsageReport } from '../../../shared/protocols/usage-protocol.ts'
+} from '#gateway/control/node-responses.ts'
+import { columnsOf, totalsOf } from '#gateway/callers/quotas/usage-columns.ts'
+import { KeptList } from '#shared/process/kept-list.ts'
+import { UsageReporter, type UsageReceiver } from '#gateway/callers/quotas/usage-reporter.ts'
+import { SILENT } from '#shared/logger.ts'
+import type { UsageReport } from '#shared/protocols/usage-protocol.ts'
 import { startTarget, type TestTarget } from '../support/target.ts'
 import { until } from '../../kit/until.ts'
 import { temporaryFolder } from '../../kit/folders.ts'

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { reconnectMs } from '../../../gateway/control/reconnect.ts'
+import { reconnectMs } from '#gateway/control/reconnect.ts'
 
 const waits = (isRefused: boolean, failures: readonly number[]) =>
   failures.map((each) =>

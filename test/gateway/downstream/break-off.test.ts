@@ -1,7 +1,7 @@
 import { once } from 'node:events'
 import { connect, createServer, type AddressInfo, type Socket } from 'node:net'
 import { expect, onTestFinished, test } from 'vitest'
-import { breakOff } from '../../../gateway/http/break-off.ts'
+import { breakOff } from '#gateway/http/break-off.ts'
 import { until } from '../../kit/until.ts'
 
 test('a socket that is in the middle of ending is closed, and does not leak', async () => {

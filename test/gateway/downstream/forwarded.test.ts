@@ -3,8 +3,8 @@ import {
   FORWARDED_HOPS_MAX,
   clientBehind,
   type ClientField,
-} from '../../../gateway/downstream/forwarded.ts'
-import { Networks } from '../../../shared/addresses/networks.ts'
+} from '#gateway/downstream/forwarded.ts'
+import { Networks } from '#shared/addresses/networks.ts'
 
 const TRUSTED = new Networks(['10.0.0.0/8', '2001:db8:ffff::/48'])
 

@@ -2,9 +2,9 @@
 // Method: raw sockets on both sides, because the bytes matter.
 import type { Socket } from 'node:net'
 import { afterEach, expect, test } from 'vitest'
-import type { DefinitionInput } from '../../../shared/definitions/kinds.ts'
-import { CLIENT_DROPPED_BYTES_MAX } from '../../../gateway/base/limits.ts'
-import { SLOT } from '../../../gateway/base/metrics/slots.ts'
+import type { DefinitionInput } from '#shared/definitions/kinds.ts'
+import { CLIENT_DROPPED_BYTES_MAX } from '#gateway/base/limits.ts'
+import { SLOT } from '#gateway/base/metrics/slots.ts'
 import { api, targets } from '../support/definitions.ts'
 import { startImpatientWorker, startOneWorker, type OneWorker } from '../support/one-worker.ts'
 import { openRaw, readToEnd, readUntil, sendRaw } from '../support/raw-client.ts'

@@ -4,7 +4,7 @@ import { execFileSync } from 'node:child_process'
 import { once } from 'node:events'
 import { connect, createServer } from 'node:net'
 import { expect, onTestFinished, test } from 'vitest'
-import { ListeningPort } from '../../../gateway/downstream/listening-port.ts'
+import { ListeningPort } from '#gateway/downstream/listening-port.ts'
 import { freePort } from '../../free-port.ts'
 
 const CLIENTS = 200

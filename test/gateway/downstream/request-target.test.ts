@@ -1,14 +1,14 @@
 import { expect, test } from 'vitest'
-import { HostCache } from '../../../gateway/downstream/host-cache.ts'
+import { HostCache } from '#gateway/downstream/host-cache.ts'
 import {
   isRefusal,
   readHost,
   readTarget,
   type RequestTarget,
   type Scheme,
-} from '../../../gateway/downstream/request-target.ts'
-import { hasDotSegment } from '../../../gateway/request/dot-segments.ts'
-import type { Refusal } from '../../../shared/http1/head-bounds.ts'
+} from '#gateway/downstream/request-target.ts'
+import { hasDotSegment } from '#gateway/request/dot-segments.ts'
+import type { Refusal } from '#shared/http1/head-bounds.ts'
 
 const PEER = '192.0.2.1'
 

@@ -1,11 +1,11 @@
 // Goal: only a trusted proxy can name a client's address. Method: a whole worker with real sockets. The target returns
 // what it received, and the access record shows what the gateway saw.
 import { afterEach, describe, expect, test } from 'vitest'
-import type { ClientField } from '../../../gateway/downstream/forwarded.ts'
-import { Networks } from '../../../shared/addresses/networks.ts'
-import type { ProxyProtocol } from '../../../gateway/downstream/trusted-proxies.ts'
-import { writeProxyHeader } from '../../../gateway/http/proxy-protocol/write-proxy-header.ts'
-import { SLOT } from '../../../gateway/base/metrics/slots.ts'
+import type { ClientField } from '#gateway/downstream/forwarded.ts'
+import { Networks } from '#shared/addresses/networks.ts'
+import type { ProxyProtocol } from '#gateway/downstream/trusted-proxies.ts'
+import { writeProxyHeader } from '#gateway/http/proxy-protocol/write-proxy-header.ts'
+import { SLOT } from '#gateway/base/metrics/slots.ts'
 import { needs } from '../../skips/needs.ts'
 import { api, targets } from '../support/definitions.ts'
 import { startImpatientWorker, type OneWorker } from '../support/one-worker.ts'

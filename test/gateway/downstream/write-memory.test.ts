@@ -3,7 +3,7 @@ import { once } from 'node:events'
 import type { AddressInfo } from 'node:net'
 import { connect, createServer, type TLSSocket } from 'node:tls'
 import { expect, onTestFinished, test } from 'vitest'
-import { takeWriteBuffer, writeAndReuse } from '../../../gateway/http/write-batcher.ts'
+import { takeWriteBuffer, writeAndReuse } from '#gateway/http/write-batcher.ts'
 import { TestAuthority } from '../support/test-authority.ts'
 
 const PIECE_BYTES = 70_000

@@ -1,5 +1,5 @@
 import { expect, onTestFinished, test, vi } from 'vitest'
-import { DEADLINE_STEP_MS, Deadlines } from '../../../gateway/base/deadlines.ts'
+import { DEADLINE_STEP_MS, Deadlines } from '#gateway/base/deadlines.ts'
 import { until } from '../../kit/until.ts'
 
 const now = (): number => performance.now()

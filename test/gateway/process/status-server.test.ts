@@ -3,8 +3,8 @@
  */
 import { hostname, networkInterfaces } from 'node:os'
 import { afterEach, expect, test } from 'vitest'
-import { StatusServer } from '../../../gateway/process/status-server.ts'
-import { OwnHosts } from '../../../shared/addresses/own-hosts.ts'
+import { StatusServer } from '#gateway/process/status-server.ts'
+import { OwnHosts } from '#shared/addresses/own-hosts.ts'
 import { sendRaw } from '../support/raw-client.ts'
 
 const closing: (() => Promise<void>)[] = []

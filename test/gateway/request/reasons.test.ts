@@ -7,13 +7,13 @@ import { createServer } from 'node:https'
 import type { AddressInfo } from 'node:net'
 import { connect, type ConnectionOptions } from 'node:tls'
 import { describe, expect, onTestFinished, test } from 'vitest'
-import { errorOf, messageReply, withReason, type Reply } from '../../../gateway/plugin.ts'
-import { loadPluginCode } from '../../../gateway/request/phases/code.ts'
-import { reportUpstreams } from '../../../gateway/upstream/report.ts'
-import { LINES } from '../../../plugins/list.ts'
-import type { ApiSpec } from '../../../shared/definitions/api.ts'
-import type { PluginSet } from '../../../shared/plugins/schema.ts'
-import { errorMessage, TRAFFIC_MESSAGES } from '../../../shared/traffic-messages.ts'
+import { errorOf, messageReply, withReason, type Reply } from '#gateway/plugin.ts'
+import { loadPluginCode } from '#gateway/request/phases/code.ts'
+import { reportUpstreams } from '#gateway/upstream/report.ts'
+import { ENTRIES } from '#shared/plugins/catalog.ts'
+import type { ApiSpec } from '#shared/definitions/api.ts'
+import type { PluginSet } from '#shared/plugins/schema.ts'
+import { errorMessage, TRAFFIC_MESSAGES } from '#shared/traffic-messages.ts'
 import {
   benchOf,
   consumer,
@@ -52,7 +52,7 @@ test('every error of the gateway and of its plugins has a reason', async () => {
   const message = errorMessage as (name: string, values: object) => ReturnType<typeof errorMessage>
   const replies = [
     ...Object.keys(TRAFFIC_MESSAGES).map((name) => messageReply(message(name, values))),
-    ...[...LINES.values()].flatMap(({ manifest = {} }) =>
+    ...[...ENTRIES.values()].flatMap(({ manifest = {} }) =>
       Object.keys(manifest.errors ?? {}).map((code) => errorOf(manifest, code)),
     ),
   ]

@@ -2,9 +2,9 @@
 // Method: event streams, uploads and HTTP/2 calls through real sockets, while definitions are added and removed.
 import type { ServerResponse } from 'node:http'
 import { afterEach, expect, test } from 'vitest'
-import { SLOT } from '../../../gateway/base/metrics/slots.ts'
-import { ROUTE_CHECK_MS } from '../../../gateway/request/route-drain.ts'
-import type { DefinitionInput } from '../../../shared/definitions/kinds.ts'
+import { SLOT } from '#gateway/base/metrics/slots.ts'
+import { ROUTE_CHECK_MS } from '#gateway/request/route-drain.ts'
+import type { DefinitionInput } from '#shared/definitions/kinds.ts'
 import { api, targets } from '../support/definitions.ts'
 import { responseOf, connectHttp2 } from '../support/http2-client.ts'
 import { startImpatientWorker, type OneWorker } from '../support/one-worker.ts'

@@ -1,9 +1,9 @@
 // Goal: targets get the address and method that a route specifies, and every unedited byte as the client sent it. Method: one worker
 // and a raw target that records the heads. Each row has its own API, distinguished by its host.
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import type { ApiSpec } from '../../../shared/definitions/api.ts'
-import { hashApiKey } from '../../../shared/definitions/consumers/api-key.ts'
-import { parseDefinition } from '../../../shared/definitions/parse.ts'
+import type { ApiSpec } from '#shared/definitions/api.ts'
+import { hashApiKey } from '#shared/definitions/consumers/api-key.ts'
+import { parseDefinition } from '#shared/definitions/parse.ts'
 import { connectHttp2, fetchHttp2 } from '../support/http2-client.ts'
 import { startOneWorker, type OneWorker } from '../support/one-worker.ts'
 import { sendRaw } from '../support/raw-client.ts'

@@ -1,6 +1,6 @@
-import type { ApiSpec } from '../../../shared/definitions/api.ts'
-import type { DefinitionInput } from '../../../shared/definitions/kinds.ts'
-import type { UpstreamSpec } from '../../../shared/definitions/upstreams/upstream.ts'
+import type { ApiSpec } from '#shared/definitions/api.ts'
+import type { DefinitionInput } from '#shared/definitions/kinds.ts'
+import type { UpstreamSpec } from '#shared/definitions/upstreams/upstream.ts'
 
 /** An API that sends everything below a path to these targets. */
 export function api(

@@ -1,5 +1,5 @@
-import { Lines } from '../../../gateway/base/metrics/lines.ts'
-import { pluginLines } from '../../../gateway/base/metrics/plugin-metrics.ts'
+import { Lines } from '#gateway/base/metrics/lines.ts'
+import { pluginLines } from '#gateway/base/metrics/plugin-metrics.ts'
 import type { OneWorker } from './one-worker.ts'
 
 /** The metrics of plugins, by name and labels: `cache_requests_total{outcome="hit"}`. */

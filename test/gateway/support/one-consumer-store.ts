@@ -1,6 +1,6 @@
-import { nameOfText, type DefinitionName } from '../../../gateway/base/definition-text.ts'
-import { Consumers } from '../../../gateway/callers/consumers/consumers.ts'
-import { ConsumerStore } from '../../../gateway/callers/consumers/consumer-store.ts'
+import { nameOfText, type DefinitionName } from '#gateway/base/definition-text.ts'
+import { Consumers } from '#gateway/callers/consumers/consumers.ts'
+import { ConsumerStore } from '#gateway/callers/consumers/consumer-store.ts'
 
 /** The Consumers of a worker in this thread, with the supervisor's side. */
 export class OneConsumerStore {

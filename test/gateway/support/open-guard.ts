@@ -1,4 +1,4 @@
-import { TargetGuard } from '../../../shared/net/target-guard.ts'
+import { TargetGuard } from '#shared/net/target-guard.ts'
 
 /** Allows every target. */
 export const OPEN_GUARD = new TargetGuard(

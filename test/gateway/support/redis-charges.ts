@@ -1,6 +1,6 @@
 import { onTestFinished } from 'vitest'
-import type { StoreCharge } from '../../../gateway/callers/limits/limit-store.ts'
-import type { Rule } from '../../../gateway/callers/limits/rules.ts'
+import type { StoreCharge } from '#gateway/callers/limits/limit-store.ts'
+import type { Rule } from '#gateway/callers/limits/rules.ts'
 import { limitsOf, longWindowMs, settingsOf, type TestLimits } from './redis-server.ts'
 
 const WINDOW_MS = longWindowMs()

@@ -2,8 +2,8 @@ import {
   readGatewayOptions,
   type GatewayOptions,
   type GatewaySettings,
-} from '../../../gateway/process/options.ts'
-import { isRaftwayError } from '../../../shared/errors.ts'
+} from '#gateway/process/options.ts'
+import { isRaftwayError } from '#shared/errors.ts'
 
 /** The settings of a gateway with these options. */
 export function settingsWith(options: GatewayOptions): GatewaySettings {

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest'
-import type { BreakerOptions } from '../../../shared/routing/types.ts'
-import { Breaker, REFUSED, type BreakerOutcome } from '../../../gateway/upstream/breaker.ts'
+import type { BreakerOptions } from '#shared/routing/types.ts'
+import { Breaker, REFUSED, type BreakerOutcome } from '#gateway/upstream/breaker.ts'
 
 const OPTIONS: BreakerOptions = {
   failurePercent: 50,

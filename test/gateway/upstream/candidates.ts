@@ -1,6 +1,6 @@
-import { hashText } from '../../../gateway/upstream/balance.ts'
-import type { HealthCandidate } from '../../../gateway/upstream/selector.ts'
-import { LONG_AGO, newTargetState } from '../../../gateway/upstream/target-state.ts'
+import { hashText } from '#gateway/upstream/balance.ts'
+import type { HealthCandidate } from '#gateway/upstream/selector.ts'
+import { LONG_AGO, newTargetState } from '#gateway/upstream/target-state.ts'
 
 export type Named = HealthCandidate & { readonly name: string }
 

@@ -3,7 +3,7 @@
 import { once } from 'node:events'
 import { createServer, type AddressInfo, type Socket } from 'node:net'
 import { expect, onTestFinished, test } from 'vitest'
-import { ERROR, PREFACE } from '../../../gateway/http/http2/frames.ts'
+import { ERROR, PREFACE } from '#gateway/http/http2/frames.ts'
 import { api } from '../support/definitions.ts'
 import { END_HEADERS, END_STREAM, FRAME, frame, literals } from '../support/frames.ts'
 import { startOneWorker } from '../support/one-worker.ts'

@@ -2,11 +2,11 @@
 // and loads.
 import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import type { Balance } from '../../../shared/definitions/upstreams/upstream.ts'
-import { Random } from '../../../shared/random.ts'
-import { load, type Selection } from '../../../gateway/upstream/balance.ts'
-import { largeSet } from '../../../gateway/upstream/large-set.ts'
-import { callBegan, callEnded } from '../../../gateway/upstream/target-state.ts'
+import type { Balance } from '#shared/definitions/upstreams/upstream.ts'
+import { Random } from '#shared/random.ts'
+import { load, type Selection } from '#gateway/upstream/balance.ts'
+import { largeSet } from '#gateway/upstream/large-set.ts'
+import { callBegan, callEnded } from '#gateway/upstream/target-state.ts'
 import { candidates, type Named } from './candidates.ts'
 
 function selection(key = 'client', seed = 1): Selection<Named> {

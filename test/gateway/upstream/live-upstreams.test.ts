@@ -1,9 +1,9 @@
 import { afterEach, expect, test } from 'vitest'
-import type { DefinitionInput } from '../../../shared/definitions/kinds.ts'
+import type { DefinitionInput } from '#shared/definitions/kinds.ts'
 import { api, targets } from '../support/definitions.ts'
 import { startOneWorker, type OneWorker } from '../support/one-worker.ts'
 import { startTarget, type TestTarget } from '../support/target.ts'
-import { SLOT } from '../../../gateway/base/metrics/slots.ts'
+import { SLOT } from '#gateway/base/metrics/slots.ts'
 import { until } from '../../kit/until.ts'
 
 const closing: (() => Promise<void>)[] = []

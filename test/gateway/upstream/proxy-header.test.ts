@@ -4,12 +4,9 @@
  */
 import type { Socket } from 'node:net'
 import { afterEach, expect, test } from 'vitest'
-import { Networks } from '../../../shared/addresses/networks.ts'
-import {
-  upstreamSpecSchema,
-  type UpstreamSpec,
-} from '../../../shared/definitions/upstreams/upstream.ts'
-import { readProxyHeader } from '../../../gateway/http/proxy-protocol/read-proxy-header.ts'
+import { Networks } from '#shared/addresses/networks.ts'
+import { upstreamSpecSchema, type UpstreamSpec } from '#shared/definitions/upstreams/upstream.ts'
+import { readProxyHeader } from '#gateway/http/proxy-protocol/read-proxy-header.ts'
 import { pathOf } from '../../programs.ts'
 import { needs } from '../../skips/needs.ts'
 import { startSecureNginx } from '../smuggling/fronts.ts'

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest'
-import { Random } from '../../../shared/random.ts'
-import { compileUpstream } from '../../../shared/routing/compile/compile-upstream.ts'
-import { LiveUpstreams } from '../../../gateway/upstream/live-upstreams.ts'
-import { TARGETS_SHOWN_MAX, reportUpstreams } from '../../../gateway/upstream/report.ts'
+import { Random } from '#shared/random.ts'
+import { compileUpstream } from '#shared/routing/compile/compile-upstream.ts'
+import { LiveUpstreams } from '#gateway/upstream/live-upstreams.ts'
+import { TARGETS_SHOWN_MAX, reportUpstreams } from '#gateway/upstream/report.ts'
 
 test('a worker with very many targets reports them up to the limit, and aggregates the rest', () => {
   const upstreams = new LiveUpstreams(

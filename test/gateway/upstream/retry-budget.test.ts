@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest'
-import { Random } from '../../../shared/random.ts'
-import { compileRetry } from '../../../shared/routing/compile/compile-retries.ts'
-import { RetryBudget } from '../../../gateway/upstream/retry-budget.ts'
-import { retryDelayMs, mayRetryStatus } from '../../../gateway/upstream/retry-policy.ts'
+import { Random } from '#shared/random.ts'
+import { compileRetry } from '#shared/routing/compile/compile-retries.ts'
+import { RetryBudget } from '#gateway/upstream/retry-budget.ts'
+import { retryDelayMs, mayRetryStatus } from '#gateway/upstream/retry-policy.ts'
 
 function taken(budget: RetryBudget, asked: number, nowMs: number): number {
   let count = 0

@@ -1,9 +1,5 @@
 import { expect, test } from 'vitest'
-import {
-  isIdempotent,
-  mayRetry,
-  type FailedAttempt,
-} from '../../../gateway/upstream/retry-policy.ts'
+import { isIdempotent, mayRetry, type FailedAttempt } from '#gateway/upstream/retry-policy.ts'
 
 const ATTEMPT: Omit<FailedAttempt, 'isRepeatable'> & { readonly method: string } = {
   method: 'GET',

@@ -1,9 +1,9 @@
 import { describe, expect, test } from 'vitest'
-import type { Balance } from '../../../shared/definitions/upstreams/upstream.ts'
-import { Random } from '../../../shared/random.ts'
-import type { CompiledHealth } from '../../../shared/routing/types.ts'
-import { Selector } from '../../../gateway/upstream/selector.ts'
-import { callBegan, callEnded } from '../../../gateway/upstream/target-state.ts'
+import type { Balance } from '#shared/definitions/upstreams/upstream.ts'
+import { Random } from '#shared/random.ts'
+import type { CompiledHealth } from '#shared/routing/types.ts'
+import { Selector } from '#gateway/upstream/selector.ts'
+import { callBegan, callEnded } from '#gateway/upstream/target-state.ts'
 import { candidate, candidates, type Named } from './candidates.ts'
 
 const NO_HEALTH_CHECKS: CompiledHealth = {

@@ -1,11 +1,8 @@
 // Goal: guessing is limited even when the address table is full. Method: a table of one page, in this thread.
 import { expect, test } from 'vitest'
-import { Attempts } from '../../../plugins/auth/authentication/attempts.ts'
-import {
-  COUNTERS_PER_PAGE,
-  makeCounterMemory,
-} from '../../../gateway/callers/limits/counter-memory.ts'
-import { Counters } from '../../../gateway/callers/limits/counters.ts'
+import { Attempts } from '#plugins/auth/authentication/attempts.ts'
+import { COUNTERS_PER_PAGE, makeCounterMemory } from '#gateway/callers/limits/counter-memory.ts'
+import { Counters } from '#gateway/callers/limits/counters.ts'
 
 test('an attacker who fills the table blocks only their own network, and hardly any other client', () => {
   let full = 0

@@ -3,7 +3,7 @@
  * Method: a worker with a real socket, a target that keeps the received bytes, and a test clock.
  */
 import { describe, expect, test } from 'vitest'
-import type { PluginSet } from '../../../shared/plugins/schema.ts'
+import type { PluginSet } from '#shared/plugins/schema.ts'
 import { benchOf, consumer, plan, pluginBench, T0, withKey } from '../support.ts'
 
 const KEY = 'k'

@@ -4,24 +4,24 @@
  */
 import { argon2Sync } from 'node:crypto'
 import { describe, expect, test } from 'vitest'
-import { readArgon2Hash } from '../../../shared/callers/argon2-hash.ts'
-import type { DefinitionInput } from '../../../shared/definitions/kinds.ts'
-import { withRevision } from '../../../shared/definitions/parse.ts'
-import { consumerSpecSchema } from '../../../shared/definitions/consumers/consumer.ts'
-import type { Consumers } from '../../../gateway/callers/consumers/consumers.ts'
-import { Secrets } from '../../../gateway/callers/secrets/secrets.ts'
-import { basicAuth } from '../../../plugins/auth/basic-auth/plugin.ts'
+import { readArgon2Hash } from '#shared/callers/argon2-hash.ts'
+import type { DefinitionInput } from '#shared/definitions/kinds.ts'
+import { withRevision } from '#shared/definitions/parse.ts'
+import { consumerSpecSchema } from '#shared/definitions/consumers/consumer.ts'
+import type { Consumers } from '#gateway/callers/consumers/consumers.ts'
+import { Secrets } from '#gateway/callers/secrets/secrets.ts'
+import { basicAuth } from '#plugins/auth/basic-auth/plugin.ts'
 import {
   PASSWORDS_AT_ONCE_MAX,
   PASSWORDS_WAITING_MAX,
   Passwords,
-} from '../../../plugins/auth/basic-auth/passwords.ts'
-import type { Lockout } from '../../../gateway/request/phases/plugin.ts'
-import { errorReply } from '../../../gateway/http/reply.ts'
-import { RequestContext } from '../../../gateway/request/context.ts'
+} from '#plugins/auth/basic-auth/passwords.ts'
+import type { Lockout } from '#gateway/request/phases/plugin.ts'
+import { errorReply } from '#gateway/http/reply.ts'
+import { RequestContext } from '#gateway/request/context.ts'
 import { OneConsumerStore } from '../../gateway/support/one-consumer-store.ts'
 import { consumer, golden, pluginBench } from '../support.ts'
-import type { Exchange } from '../../../gateway/http/exchange.ts'
+import type { Exchange } from '#gateway/http/exchange.ts'
 
 function hashed(password: string, { memory = 64, passes = 1 } = {}): string {
   const nonce = Buffer.from('0123456789abcdef')

@@ -5,9 +5,9 @@
  */
 import { createHash, createHmac, randomBytes } from 'node:crypto'
 import { afterEach, describe, expect, test } from 'vitest'
-import type { DefinitionInput } from '../../../shared/definitions/kinds.ts'
-import { readSealKeys, sealSecret } from '../../../shared/definitions/secrets/seal.ts'
-import type { HmacOptions } from '../../../plugins/auth/hmac/options.ts'
+import type { DefinitionInput } from '#shared/definitions/kinds.ts'
+import { readSealKeys, sealSecret } from '#shared/definitions/secrets/seal.ts'
+import type { HmacOptions } from '#plugins/auth/hmac/options.ts'
 import { api, targets } from '../../gateway/support/definitions.ts'
 import { startTarget } from '../../gateway/support/target.ts'
 import { benchOf, consumer, golden, pluginBench, T0, type PluginBench } from '../support.ts'

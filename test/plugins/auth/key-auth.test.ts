@@ -5,7 +5,7 @@
 import { argon2Sync, randomBytes } from 'node:crypto'
 import { describe, expect, test } from 'vitest'
 import { api, targets } from '../../gateway/support/definitions.ts'
-import { argon2Call } from '../../../shared/callers/argon2-hash.ts'
+import { argon2Call } from '#shared/callers/argon2-hash.ts'
 import { consumer, golden, plan, pluginBench, T0, withKey, type PluginBench } from '../support.ts'
 
 const KEY = 'rwk_0123456789'

@@ -6,9 +6,9 @@ import { randomBytes } from 'node:crypto'
 import { join } from 'node:path'
 import { request } from 'undici'
 import { afterEach, beforeEach, expect, test } from 'vitest'
-import { startGateway, type RunningGateway } from '../../../gateway/main.ts'
-import { readSealKeys } from '../../../shared/definitions/secrets/seal.ts'
-import { SILENT } from '../../../shared/logger.ts'
+import { startGateway, type RunningGateway } from '#gateway/main.ts'
+import { readSealKeys } from '#shared/definitions/secrets/seal.ts'
+import { SILENT } from '#shared/logger.ts'
 import {
   CLIENT_ID,
   CLIENT_SECRET,

@@ -11,10 +11,10 @@ import {
   clientCertificateOf,
   readCertificateHeader,
   readXfcc,
-} from '../../../plugins/auth/mtls/client-certificate.ts'
-import type { CertificateSpec } from '../../../shared/definitions/certificate.ts'
-import type { DefinitionInput } from '../../../shared/definitions/kinds.ts'
-import { declaration, type MtlsOptions } from '../../../plugins/auth/mtls/options.ts'
+} from '#plugins/auth/mtls/client-certificate.ts'
+import type { CertificateSpec } from '#shared/definitions/certificate.ts'
+import type { DefinitionInput } from '#shared/definitions/kinds.ts'
+import { declaration, type MtlsOptions } from '#plugins/auth/mtls/options.ts'
 import { fetchHttp2 } from '../../gateway/support/http2-client.ts'
 import { readUntil } from '../../gateway/support/raw-client.ts'
 import { sharedToken } from '../../gateway/support/tokens.ts'

@@ -8,7 +8,7 @@ import {
 } from '@modelcontextprotocol/client'
 import { text } from 'node:stream/consumers'
 import { afterEach, expect, test } from 'vitest'
-import type { PluginSet } from '../../../shared/plugins/schema.ts'
+import type { PluginSet } from '#shared/plugins/schema.ts'
 import { api, targets } from '../../gateway/support/definitions.ts'
 import { startOneWorker, type OneWorker } from '../../gateway/support/one-worker.ts'
 import { mcpClient, startNewMcpServer } from '../../gateway/support/real-mcp.ts'

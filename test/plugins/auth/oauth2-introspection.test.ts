@@ -4,8 +4,8 @@
  */
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { afterEach, describe, expect, test } from 'vitest'
-import type { DefinitionInput } from '../../../shared/definitions/kinds.ts'
-import type { Oauth2IntrospectionOptions } from '../../../plugins/auth/oauth2-introspection/options.ts'
+import type { DefinitionInput } from '#shared/definitions/kinds.ts'
+import type { Oauth2IntrospectionOptions } from '#plugins/auth/oauth2-introspection/options.ts'
 import { basic, CLIENT_ID, CLIENT_SECRET, textOf } from '../../gateway/support/openid-provider.ts'
 import { startTarget } from '../../gateway/support/target.ts'
 import { newSigner, token } from '../../gateway/support/tokens.ts'

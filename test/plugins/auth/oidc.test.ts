@@ -4,10 +4,10 @@
  * browser, and a test clock.
  */
 import { afterEach, describe, expect, test } from 'vitest'
-import type { DefinitionInput } from '../../../shared/definitions/kinds.ts'
-import { PROVIDER_CACHE_MS } from '../../../plugins/auth/oidc/provider.ts'
-import { declaration, type OidcOptions } from '../../../plugins/auth/oidc/options.ts'
-import type { PluginSet } from '../../../shared/plugins/schema.ts'
+import type { DefinitionInput } from '#shared/definitions/kinds.ts'
+import { PROVIDER_CACHE_MS } from '#plugins/auth/oidc/provider.ts'
+import { declaration, type OidcOptions } from '#plugins/auth/oidc/options.ts'
+import type { PluginSet } from '#shared/plugins/schema.ts'
 import { api, targets } from '../../gateway/support/definitions.ts'
 import {
   CLIENT_ID,

@@ -2,8 +2,8 @@
 import { createSecretKey, generateKeyPairSync, type KeyObject } from 'node:crypto'
 import { jwtVerify } from 'jose'
 import { expect, test } from 'vitest'
-import type { KeySource } from '../../../plugins/auth/tokens/token-sources.ts'
-import { verifyToken, type TokenRules } from '../../../plugins/auth/tokens/verify-token.ts'
+import type { KeySource } from '#plugins/auth/tokens/token-sources.ts'
+import { verifyToken, type TokenRules } from '#plugins/auth/tokens/verify-token.ts'
 import { inputOf, newSigner, sharedToken, token } from '../../gateway/support/tokens.ts'
 
 const NOW = 1_800_000_000

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
-import { Identity } from '../../../gateway/callers/consumers/identity.ts'
-import { Grants } from '../../../gateway/callers/consumers/grants.ts'
-import { callerOf } from '../../../plugins/cache/caller.ts'
+import { Identity } from '#gateway/callers/consumers/identity.ts'
+import { Grants } from '#gateway/callers/consumers/grants.ts'
+import { callerOf } from '#plugins/cache/caller.ts'
 
 function identity(key: string, claims: Record<string, unknown> = {}, told = ''): Identity {
   const parts = { consumer: null, credential: null, key, claims, validity: () => Infinity }

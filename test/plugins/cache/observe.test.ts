@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { manifest } from '../../../plugins/cache/manifest.ts'
+import { manifest } from '#plugins/cache/manifest.ts'
 import { pluginMetrics } from '../../gateway/support/metric-values.ts'
 import { benchOf } from '../support.ts'
 

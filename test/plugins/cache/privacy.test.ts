@@ -4,7 +4,7 @@
  * concurrently, with purges in between.
  */
 import { expect, test } from 'vitest'
-import { Random } from '../../../shared/random.ts'
+import { Random } from '#shared/random.ts'
 import { api, targets } from '../../gateway/support/definitions.ts'
 import { consumer, withKey } from '../support.ts'
 import { cacheBench } from '../cache-support.ts'

@@ -1,8 +1,8 @@
 /** Goal: after a purge no client gets an old response, whatever the gateway was doing. Method: whole gateways with two workers. */
 import type { ServerResponse } from 'node:http'
 import { expect, test } from 'vitest'
-import type { DefinitionInput } from '../../../shared/definitions/kinds.ts'
-import type { PurgeSpec } from '../../../shared/definitions/purge.ts'
+import type { DefinitionInput } from '#shared/definitions/kinds.ts'
+import type { PurgeSpec } from '#shared/definitions/purge.ts'
 import { cacheBench, type CacheBench } from '../cache-support.ts'
 import { until } from '../../kit/until.ts'
 

@@ -1,7 +1,7 @@
 // Goal: a route that protects a path also protects its file under every other name. Method: for each name of a file, protect only that
 // one, and request all others without a key.
 import { expect, test } from 'vitest'
-import type { ApiSpec } from '../../../shared/definitions/api.ts'
+import type { ApiSpec } from '#shared/definitions/api.ts'
 import { consumer, withKey } from '../support.ts'
 import { startSite } from './site.ts'
 

@@ -4,8 +4,8 @@ import { request, type IncomingHttpHeaders, type IncomingMessage } from 'node:ht
 import { dirname, join } from 'node:path'
 import { buffer } from 'node:stream/consumers'
 import { onTestFinished } from 'vitest'
-import type { ApiSpec } from '../../../shared/definitions/api.ts'
-import type { DefinitionInput } from '../../../shared/definitions/kinds.ts'
+import type { ApiSpec } from '#shared/definitions/api.ts'
+import type { DefinitionInput } from '#shared/definitions/kinds.ts'
 import { startImpatientWorker, type OneWorker } from '../../gateway/support/one-worker.ts'
 import { temporaryFolder } from '../../kit/folders.ts'
 

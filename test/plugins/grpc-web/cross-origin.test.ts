@@ -1,7 +1,7 @@
 // Goal: without `cors`, pages of other origins cannot call. Method: requests with the headers that browsers send.
 import { connect } from 'node:http2'
 import { expect, onTestFinished, test } from 'vitest'
-import type { ApiSpec } from '../../../shared/definitions/api.ts'
+import type { ApiSpec } from '#shared/definitions/api.ts'
 import { api } from '../../gateway/support/definitions.ts'
 import { fetchHttp2 } from '../../gateway/support/http2-client.ts'
 import { startImpatientWorker, type OneWorker } from '../../gateway/support/one-worker.ts'

@@ -6,9 +6,9 @@
 import { Ajv2020 } from 'ajv/dist/2020.js'
 import { assert, asyncProperty, uniqueArray } from 'fast-check'
 import { test } from 'vitest'
-import { jsonSchema } from '../../../plugins/validate/json-schema/schema.ts'
-import { compileSchemas } from '../../../plugins/validate/json-schema/evaluation.ts'
-import { Run } from '../../../plugins/validate/json-schema/run.ts'
+import { jsonSchema } from '#plugins/validate/json-schema/schema.ts'
+import { compileSchemas } from '#plugins/validate/json-schema/evaluation.ts'
+import { Run } from '#plugins/validate/json-schema/run.ts'
 import { schemasWith, value } from './random-schemas.ts'
 
 const schema = schemasWith(() => [])

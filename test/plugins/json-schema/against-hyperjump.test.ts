@@ -8,9 +8,9 @@ import {
 } from '@hyperjump/json-schema/draft-2020-12'
 import { array, assert, asyncProperty, constant, constantFrom, tuple } from 'fast-check'
 import { expect, test } from 'vitest'
-import { compileSchemas } from '../../../plugins/validate/json-schema/evaluation.ts'
-import { Run } from '../../../plugins/validate/json-schema/run.ts'
-import { jsonSchema } from '../../../plugins/validate/json-schema/schema.ts'
+import { compileSchemas } from '#plugins/validate/json-schema/evaluation.ts'
+import { Run } from '#plugins/validate/json-schema/run.ts'
+import { jsonSchema } from '#plugins/validate/json-schema/schema.ts'
 import { object, schemasWith, value } from './random-schemas.ts'
 
 const URI = 'https://shop.example/random'

@@ -2,10 +2,10 @@
 // expressions and texts on both engines, and a backtracking matcher that counts its steps.
 import { array, assert, constantFrom, letrec, oneof, property, tuple } from 'fast-check'
 import { expect, test } from 'vitest'
-import { nativePattern } from '../../../plugins/validate/json-schema/native-pattern.ts'
-import { compilePattern } from '../../../plugins/validate/json-schema/pattern.ts'
-import { Run } from '../../../plugins/validate/json-schema/run.ts'
-import { parseRegex, type Term } from '../../../shared/text/regex-syntax.ts'
+import { nativePattern } from '#plugins/validate/json-schema/native-pattern.ts'
+import { compilePattern } from '#plugins/validate/json-schema/pattern.ts'
+import { Run } from '#plugins/validate/json-schema/run.ts'
+import { parseRegex, type Term } from '#shared/text/regex-syntax.ts'
 
 const CHARACTERS =
   String.raw`a b 1 - , . \. \- \\ \/ \_ \d \D \w \W \s \S \n \t [ab] [^a] [^,] [a-c-] [-a] [+-.] [a-b-1] [--1] [\w-] [\w-.]

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
-import { OutOfTime } from '../../../plugins/validate/json-schema/matching.ts'
-import { compilePattern } from '../../../plugins/validate/json-schema/pattern.ts'
-import { Run } from '../../../plugins/validate/json-schema/run.ts'
+import { OutOfTime } from '#plugins/validate/json-schema/matching.ts'
+import { compilePattern } from '#plugins/validate/json-schema/pattern.ts'
+import { Run } from '#plugins/validate/json-schema/run.ts'
 import { processorMs } from '../../processor-time.ts'
 
 function matcherOf(source: string): (text: string) => boolean {

@@ -1,16 +1,12 @@
 import { getAllRegisteredSchemaUris } from '@hyperjump/json-schema/draft-2020-12'
 import { describe, expect, test } from 'vitest'
-import {
-  DRAFT_2020,
-  OPENAPI_30,
-  type Dialect,
-} from '../../../plugins/validate/json-schema/dialect.ts'
-import { jsonSchemaIssues } from '../../../plugins/validate/json-schema/schema-issues.ts'
-import { compileSchemas } from '../../../plugins/validate/json-schema/evaluation.ts'
-import { PatternSet } from '../../../plugins/validate/json-schema/pattern.ts'
-import { runToEnd } from '../../../shared/steps.ts'
-import { Run, TooMuchToCheck } from '../../../plugins/validate/json-schema/run.ts'
-import { jsonSchema, SchemaSet } from '../../../plugins/validate/json-schema/schema.ts'
+import { DRAFT_2020, OPENAPI_30, type Dialect } from '#plugins/validate/json-schema/dialect.ts'
+import { jsonSchemaIssues } from '#plugins/validate/json-schema/schema-issues.ts'
+import { compileSchemas } from '#plugins/validate/json-schema/evaluation.ts'
+import { PatternSet } from '#plugins/validate/json-schema/pattern.ts'
+import { runToEnd } from '#shared/steps.ts'
+import { Run, TooMuchToCheck } from '#plugins/validate/json-schema/run.ts'
+import { jsonSchema, SchemaSet } from '#plugins/validate/json-schema/schema.ts'
 
 type Schema = Readonly<Record<string, unknown>>
 

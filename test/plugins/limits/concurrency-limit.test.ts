@@ -4,8 +4,8 @@
  */
 import type { Socket } from 'node:net'
 import { afterEach, expect, test } from 'vitest'
-import type { ConcurrencyLimitOptions } from '../../../plugins/limits/concurrency-limit/options.ts'
-import { SLOT } from '../../../gateway/base/metrics/slots.ts'
+import type { ConcurrencyLimitOptions } from '#plugins/limits/concurrency-limit/options.ts'
+import { SLOT } from '#gateway/base/metrics/slots.ts'
 import { api, targets } from '../../gateway/support/definitions.ts'
 import { startOneWorker, type OneWorker } from '../../gateway/support/one-worker.ts'
 import { openRaw, readToEnd } from '../../gateway/support/raw-client.ts'

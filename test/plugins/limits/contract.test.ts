@@ -3,8 +3,8 @@
  * memory, in one Redis, in a cluster, and behind a Sentinel. The worker gets only the address of one server.
  */
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
-import { SLOT } from '../../../gateway/base/metrics/slots.ts'
-import type { RateLimitSpec } from '../../../shared/definitions/consumers/rate-limit.ts'
+import { SLOT } from '#gateway/base/metrics/slots.ts'
+import type { RateLimitSpec } from '#shared/definitions/consumers/rate-limit.ts'
 import { api, targets } from '../../gateway/support/definitions.ts'
 import {
   openCluster,

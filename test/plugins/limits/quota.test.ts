@@ -4,9 +4,9 @@
  * that the cluster keeps the counts.
  */
 import { expect, test } from 'vitest'
-import type { ApiSpec } from '../../../shared/definitions/api.ts'
-import type { DefinitionInput } from '../../../shared/definitions/kinds.ts'
-import type { QuotaSpec } from '../../../shared/definitions/consumers/quota.ts'
+import type { ApiSpec } from '#shared/definitions/api.ts'
+import type { DefinitionInput } from '#shared/definitions/kinds.ts'
+import type { QuotaSpec } from '#shared/definitions/consumers/quota.ts'
 import { api, targets } from '../../gateway/support/definitions.ts'
 import { benchOf, consumer, golden, plan, pluginBench, T0, withKey } from '../support.ts'
 

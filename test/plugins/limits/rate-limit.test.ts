@@ -3,8 +3,8 @@
  * socket, a target that keeps the received bytes, and a test clock.
  */
 import { describe, expect, test } from 'vitest'
-import type { ConsumerSpec } from '../../../shared/definitions/consumers/consumer.ts'
-import type { RateLimitOptions } from '../../../plugins/limits/rate-limit/options.ts'
+import type { ConsumerSpec } from '#shared/definitions/consumers/consumer.ts'
+import type { RateLimitOptions } from '#plugins/limits/rate-limit/options.ts'
 import { api, targets } from '../../gateway/support/definitions.ts'
 import { startOneWorker } from '../../gateway/support/one-worker.ts'
 import { sendRaw } from '../../gateway/support/raw-client.ts'

@@ -3,9 +3,9 @@
  * redis-server, whose clock they use.
  */
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
-import type { DefinitionInput } from '../../../shared/definitions/kinds.ts'
-import type { PluginSet } from '../../../shared/plugins/schema.ts'
-import { SLOT } from '../../../gateway/base/metrics/slots.ts'
+import type { DefinitionInput } from '#shared/definitions/kinds.ts'
+import type { PluginSet } from '#shared/plugins/schema.ts'
+import { SLOT } from '#gateway/base/metrics/slots.ts'
 import { api, targets } from '../../gateway/support/definitions.ts'
 import { limitsOf, longWindowMs, RedisServer } from '../../gateway/support/redis-server.ts'
 import { needs } from '../../skips/needs.ts'

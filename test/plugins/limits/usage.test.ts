@@ -4,8 +4,8 @@
  * each other's use.
  */
 import { expect, test } from 'vitest'
-import type { DefinitionInput } from '../../../shared/definitions/kinds.ts'
-import type { PluginSet } from '../../../shared/plugins/schema.ts'
+import type { DefinitionInput } from '#shared/definitions/kinds.ts'
+import type { PluginSet } from '#shared/plugins/schema.ts'
 import { limitsOf, RedisServer } from '../../gateway/support/redis-server.ts'
 import { needs } from '../../skips/needs.ts'
 import { benchOf, consumer, plan, T0, withKey, type PluginBench } from '../support.ts'

@@ -3,11 +3,11 @@
  * worker, or two with the key of one cluster, in front of servers with sessions.
  */
 import { afterEach, describe, expect, test } from 'vitest'
-import { makeAffinityMemory } from '../../../gateway/base/affinity-key.ts'
-import { Lines } from '../../../gateway/base/metrics/lines.ts'
-import { pluginLines } from '../../../gateway/base/metrics/plugin-metrics.ts'
-import type { DefinitionInput } from '../../../shared/definitions/kinds.ts'
-import type { UpstreamSpec } from '../../../shared/definitions/upstreams/upstream.ts'
+import { makeAffinityMemory } from '#gateway/base/affinity-key.ts'
+import { Lines } from '#gateway/base/metrics/lines.ts'
+import { pluginLines } from '#gateway/base/metrics/plugin-metrics.ts'
+import type { DefinitionInput } from '#shared/definitions/kinds.ts'
+import type { UpstreamSpec } from '#shared/definitions/upstreams/upstream.ts'
 import { api, targets } from '../../gateway/support/definitions.ts'
 import { startMcpServer, type McpServer } from '../../gateway/support/mcp-server.ts'
 import { startImpatientWorker, type OneWorker } from '../../gateway/support/one-worker.ts'

@@ -1,13 +1,13 @@
 /** Goal: definitions for models are refused with a path and a reason if they could not work, or would leak a key. */
 import { expect, test } from 'vitest'
-import { secretRuleIssues } from '../../../control-plane/state-machine/secret-rules.ts'
-import { declaration } from '../../../plugins/model/options.ts'
-import type { PluginSet } from '../../../shared/plugins/schema.ts'
-import { rateLimitsSchema } from '../../../shared/definitions/consumers/rate-limit.ts'
-import type { Definition, DefinitionInput } from '../../../shared/definitions/kinds.ts'
-import { withRevision } from '../../../shared/definitions/parse.ts'
-import { compileTable } from '../../../shared/routing/table.ts'
-import { runToEnd } from '../../../shared/steps.ts'
+import { secretRuleIssues } from '#control-plane/state-machine/secret-rules.ts'
+import { declaration } from '#plugins/model/options.ts'
+import type { PluginSet } from '#shared/plugins/schema.ts'
+import { rateLimitsSchema } from '#shared/definitions/consumers/rate-limit.ts'
+import type { Definition, DefinitionInput } from '#shared/definitions/kinds.ts'
+import { withRevision } from '#shared/definitions/parse.ts'
+import { compileTable } from '#shared/routing/table.ts'
+import { runToEnd } from '#shared/steps.ts'
 import { api, targets } from '../../gateway/support/definitions.ts'
 
 const OPENAI = targets('https://api.openai.com')

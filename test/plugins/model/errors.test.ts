@@ -3,7 +3,7 @@
  * Node, and stand-ins that fail before or after their first output.
  */
 import { describe, expect, test } from 'vitest'
-import type { ModelOptions } from '../../../plugins/model/options.ts'
+import type { ModelOptions } from '#plugins/model/options.ts'
 import { MESSAGES, modelBench, STREAMED, STREAMS, WHOLE } from './bench.ts'
 import { failsAfter, respondWell, TEXT, USED, WORDS, type Respond } from './stand-in.ts'
 

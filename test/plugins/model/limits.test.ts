@@ -3,8 +3,8 @@
  * real clients, a worker with a clock of its own, and a stand-in whose calls use 30 + 12 tokens.
  */
 import { describe, expect, onTestFinished, test } from 'vitest'
-import type { PluginSet } from '../../../shared/plugins/schema.ts'
-import type { RateLimitSpec } from '../../../shared/definitions/consumers/rate-limit.ts'
+import type { PluginSet } from '#shared/plugins/schema.ts'
+import type { RateLimitSpec } from '#shared/definitions/consumers/rate-limit.ts'
 import { api } from '../../gateway/support/definitions.ts'
 import { limitsOf, longWindowMs, RedisServer } from '../../gateway/support/redis-server.ts'
 import { needs } from '../../skips/needs.ts'

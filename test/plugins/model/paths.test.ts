@@ -1,7 +1,7 @@
 // A provider must read the same endpoint and model as the gateway, and bill no more than the gateway estimates.
 import { expect, test } from 'vitest'
-import { estimateInput } from '../../../plugins/model/usage.ts'
-import type { RouteSpec } from '../../../shared/definitions/api.ts'
+import { estimateInput } from '#plugins/model/usage.ts'
+import type { RouteSpec } from '#shared/definitions/api.ts'
 import { api } from '../../gateway/support/definitions.ts'
 import { MESSAGES, modelBench } from './bench.ts'
 

@@ -1,9 +1,9 @@
 /** Goal: bodies are read the same way wherever the network splits them. Method: every split, and JSON.parse as the judge. */
 import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { JsonMembers } from '../../../plugins/model/json-members.ts'
-import { JsonStrings } from '../../../plugins/model/json-strings.ts'
-import { streamReader } from '../../../plugins/model/response-reader.ts'
+import { JsonMembers } from '#plugins/model/json-members.ts'
+import { JsonStrings } from '#plugins/model/json-strings.ts'
+import { streamReader } from '#plugins/model/response-reader.ts'
 import { answerTo, chatEvents, messageEvents, USED } from './stand-in.ts'
 
 function scan(body: Buffer, pieceBytes: number): JsonMembers {

@@ -4,8 +4,8 @@
  */
 import { gzipSync } from 'node:zlib'
 import { expect, test } from 'vitest'
-import type { ModelOptions } from '../../../plugins/model/options.ts'
-import type { DefinitionInput } from '../../../shared/definitions/kinds.ts'
+import type { ModelOptions } from '#plugins/model/options.ts'
+import type { DefinitionInput } from '#shared/definitions/kinds.ts'
 import { anthropic, MESSAGES, modelBench, openai, type ModelBench } from './bench.ts'
 import { failWith, respondWell } from './stand-in.ts'
 

@@ -1,7 +1,7 @@
 // Goal: tokens count for all gateways together, and analytics show what each team costs. Method: a real node, two gateways, and a
 // stand-in for the provider whose calls use 42 tokens.
 import { expect, onTestFinished, test } from 'vitest'
-import { hashApiKey } from '../../../shared/definitions/consumers/api-key.ts'
+import { hashApiKey } from '#shared/definitions/consumers/api-key.ts'
 import { longWindowMs } from '../../gateway/support/redis-server.ts'
 import { eventually } from '../../kit/until.ts'
 import { startStandIn } from './stand-in.ts'

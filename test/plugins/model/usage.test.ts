@@ -1,6 +1,6 @@
 // Providers report usage in many dialects, and some report too little.
 import { expect, test } from 'vitest'
-import { NO_USAGE, readUsage } from '../../../plugins/model/usage.ts'
+import { NO_USAGE, readUsage } from '#plugins/model/usage.ts'
 import { MESSAGES, modelBench } from './bench.ts'
 
 const COMPACTION = { type: 'compaction', input_tokens: 150_000, output_tokens: 3_000 }

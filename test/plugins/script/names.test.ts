@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { secretsInScript, upstreamsInScript } from '../../../plugins/script/names.ts'
+import { secretsInScript, upstreamsInScript } from '#plugins/script/names.ts'
 
 test('finds the Secrets and Upstreams that a script names as plain text', () => {
   const source = `

@@ -1,7 +1,7 @@
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { text } from 'node:stream/consumers'
 import { afterEach, expect, test } from 'vitest'
-import type { DefinitionInput } from '../../../shared/definitions/kinds.ts'
+import type { DefinitionInput } from '#shared/definitions/kinds.ts'
 import { startTarget } from '../../gateway/support/target.ts'
 import { pluginBench } from '../support.ts'
 import { shareEngine } from './shared-engine.ts'

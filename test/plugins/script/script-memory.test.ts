@@ -1,7 +1,7 @@
 // Goal: scripts that keep changing do not fill a gateway's memory. Method: compile many in one sandbox, and keep them all.
 import { expect, test } from 'vitest'
-import { SCRIPT_IMAGES_MAX } from '../../../plugins/script/sandbox/bounds.ts'
-import { Sandbox } from '../../../plugins/script/sandbox/sandbox.ts'
+import { SCRIPT_IMAGES_MAX } from '#plugins/script/sandbox/bounds.ts'
+import { Sandbox } from '#plugins/script/sandbox/sandbox.ts'
 
 test('a small script allocates far less than a copy of the engine', async () => {
   const sandbox = await Sandbox.open()

@@ -1,6 +1,6 @@
 import { afterEach, expect, test } from 'vitest'
-import { SCRIPT_CPU_MS_MAX, WARM_UP_MS } from '../../../plugins/script/sandbox/bounds.ts'
-import { ScriptRunner, type CallResult } from '../../../plugins/script/sandbox/script-runner.ts'
+import { SCRIPT_CPU_MS_MAX, WARM_UP_MS } from '#plugins/script/sandbox/bounds.ts'
+import { ScriptRunner, type CallResult } from '#plugins/script/sandbox/script-runner.ts'
 
 const runners: ScriptRunner[] = []
 

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { syntaxFault } from '../../../plugins/script/options.ts'
+import { syntaxFault } from '#plugins/script/options.ts'
 
 const FAULTS = {
   'function request( {\n}': 'line 2, column 2: ',

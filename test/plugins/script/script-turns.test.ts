@@ -1,8 +1,8 @@
 // Goal: APIs share the script thread by time. Method: count the calls that finish, not how long they take.
 import { constants } from 'node:http2'
 import { expect, onTestFinished, test } from 'vitest'
-import { prometheusText } from '../../../gateway/base/metrics/prometheus.ts'
-import { ScriptRunner } from '../../../plugins/script/sandbox/script-runner.ts'
+import { prometheusText } from '#gateway/base/metrics/prometheus.ts'
+import { ScriptRunner } from '#plugins/script/sandbox/script-runner.ts'
 import { connectHttp2 } from '../../gateway/support/http2-client.ts'
 import { bodyBench } from '../body-bench.ts'
 import { shareEngine } from './shared-engine.ts'

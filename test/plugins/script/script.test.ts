@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import type { DefinitionInput } from '../../../shared/definitions/kinds.ts'
+import type { DefinitionInput } from '#shared/definitions/kinds.ts'
 import { benchOf, pluginBench } from '../support.ts'
 import { shareEngine } from './shared-engine.ts'
 

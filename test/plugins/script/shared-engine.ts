@@ -1,4 +1,4 @@
-import { Sandbox } from '../../../plugins/script/sandbox/sandbox.ts'
+import { Sandbox } from '#plugins/script/sandbox/sandbox.ts'
 
 let sandbox: Promise<Sandbox> | undefined
 

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
-import type { DefinitionInput } from '../../../shared/definitions/kinds.ts'
-import type { PluginSet } from '../../../shared/plugins/schema.ts'
+import type { DefinitionInput } from '#shared/definitions/kinds.ts'
+import type { PluginSet } from '#shared/plugins/schema.ts'
 import { api, targets } from '../../gateway/support/definitions.ts'
 import { sendRaw } from '../../gateway/support/raw-client.ts'
 import {

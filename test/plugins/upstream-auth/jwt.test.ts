@@ -1,7 +1,7 @@
 import { generateKeyPairSync, type KeyObject } from 'node:crypto'
 import { calculateJwkThumbprint, createLocalJWKSet, jwtVerify } from 'jose'
 import { expect, test } from 'vitest'
-import type { JwtOptions } from '../../../plugins/upstream-auth/options.ts'
+import type { JwtOptions } from '#plugins/upstream-auth/options.ts'
 import { api, targets } from '../../gateway/support/definitions.ts'
 import { sharedToken } from '../../gateway/support/tokens.ts'
 import { consumer, T0, withKey } from '../support.ts'

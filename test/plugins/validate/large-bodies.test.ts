@@ -2,7 +2,7 @@
 // through a real worker.
 import { gzipSync } from 'node:zlib'
 import { expect, test } from 'vitest'
-import type { PluginSet } from '../../../shared/plugins/schema.ts'
+import type { PluginSet } from '#shared/plugins/schema.ts'
 import { bodyBench } from '../body-bench.ts'
 
 type Schema = Record<string, unknown>

@@ -1,5 +1,5 @@
-import { FrameDecoder } from '../../../control-plane/base/framing.ts'
-import { PEER_HELLO_BYTES_MAX } from '../../../control-plane/transport/connection.ts'
+import { FrameDecoder } from '#control-plane/base/framing.ts'
+import { PEER_HELLO_BYTES_MAX } from '#control-plane/transport/connection.ts'
 
 /** Returns who opened a connection, from its first bytes. Null while there are too few. */
 export type NameDialler = (bytes: Buffer) => string | null

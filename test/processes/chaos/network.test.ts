@@ -3,7 +3,7 @@
 import { once } from 'node:events'
 import { connect, createServer, type AddressInfo, type Server, type Socket } from 'node:net'
 import { afterEach, beforeEach, expect, test } from 'vitest'
-import { encodeFrame } from '../../../control-plane/base/framing.ts'
+import { encodeFrame } from '#control-plane/base/framing.ts'
 import { eventually } from '../../kit/until.ts'
 import { nameOfForwarder, nameOfPeer } from './dialler.ts'
 import { Network } from './network.ts'

@@ -4,7 +4,7 @@ import type { Operation } from '../../checkers/history.ts'
 import { checkRevisions, type CommittedRevision } from '../../checkers/revisions.ts'
 import { checkWatch, type WatchEvent } from '../../checkers/watch-history.ts'
 import type { CommittedChange } from './watchers.ts'
-import type { Definition } from '../../../shared/definitions/kinds.ts'
+import type { Definition } from '#shared/definitions/kinds.ts'
 
 /** Maximum number of problems reported per type. The first ones suffice. */
 const TOLD_MAX = 10

@@ -1,7 +1,7 @@
 import { setTimeout as pause } from 'node:timers/promises'
 import { Agent, request } from 'undici'
-import { Random } from '../../../shared/random.ts'
-import type { WatchLine } from '../../../shared/protocols/watch-protocol.ts'
+import { Random } from '#shared/random.ts'
+import type { WatchLine } from '#shared/protocols/watch-protocol.ts'
 import type { Truth, WatchEvent } from '../../checkers/watch-history.ts'
 
 const RETRY_PAUSE_MS = 50

@@ -3,7 +3,7 @@ import { createHmac } from 'node:crypto'
 import { once } from 'node:events'
 import { createServer, type Server } from 'node:http'
 import { request } from 'undici'
-import { hashApiKey } from '../../../shared/definitions/consumers/api-key.ts'
+import { hashApiKey } from '#shared/definitions/consumers/api-key.ts'
 import { freePort } from '../../free-port.ts'
 import { call, type Json } from '../processes.ts'
 

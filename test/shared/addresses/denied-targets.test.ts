@@ -1,6 +1,6 @@
 // Goal: denied targets are recognized, however their address is written. Method: tables.
 import { expect, test } from 'vitest'
-import { DeniedTargets, DENIED_NETWORKS } from '../../../shared/addresses/denied-targets.ts'
+import { DeniedTargets, DENIED_NETWORKS } from '#shared/addresses/denied-targets.ts'
 
 const machine = {
   networkInterfaces: () => ({ eth0: [{ address: '10.1.2.3' }, { address: 'fe80::1' }] }),

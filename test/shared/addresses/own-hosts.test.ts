@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { isHostPattern, OwnHosts } from '../../../shared/addresses/own-hosts.ts'
+import { isHostPattern, OwnHosts } from '#shared/addresses/own-hosts.ts'
 
 const MACHINE = {
   hostname: () => 'GW1',

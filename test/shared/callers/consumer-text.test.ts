@@ -1,11 +1,6 @@
 import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
-import {
-  keyHashesIn,
-  packedBytesMax,
-  packText,
-  unpackText,
-} from '../../../shared/callers/consumer-text.ts'
+import { keyHashesIn, packedBytesMax, packText, unpackText } from '#shared/callers/consumer-text.ts'
 import { consumerText } from '../../gateway/callers/consumers/consumer-texts.ts'
 
 function roundTrip(text: string): { readonly text: string; readonly packed: number } {

@@ -1,11 +1,11 @@
 import { expect, test } from 'vitest'
-import { COUNTS_MAX, CountSum } from '../../../shared/protocols/count-sum.ts'
-import { countsReportSchema } from '../../../shared/protocols/count-protocol.ts'
+import { COUNTS_MAX, CountSum } from '#shared/protocols/count-sum.ts'
+import { countsReportSchema } from '#shared/protocols/count-protocol.ts'
 import {
   ENDED_SESSIONS_MAX,
   EndedSessions,
   endedSessionIn,
-} from '../../../shared/callers/ended-sessions.ts'
+} from '#shared/callers/ended-sessions.ts'
 
 const NOW = 1_000
 

@@ -2,8 +2,8 @@
 // second merge that looks up each item separately.
 import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
-import type { PlanSpec } from '../../../shared/definitions/consumers/plan.ts'
-import { entitledOf } from '../../../shared/callers/entitlements.ts'
+import type { PlanSpec } from '#shared/definitions/consumers/plan.ts'
+import { entitledOf } from '#shared/callers/entitlements.ts'
 
 const limit = (name: string, most: number) => ({ name, limit: most, windowMs: 1_000 })
 

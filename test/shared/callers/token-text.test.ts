@@ -8,7 +8,7 @@ import {
   parseToken,
   TOKEN_SECRET_BYTES,
   type TokenLetter,
-} from '../../../shared/callers/token-text.ts'
+} from '#shared/callers/token-text.ts'
 
 const secret = randomBytes(TOKEN_SECRET_BYTES).toString('base64url')
 

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest'
-import type { TokenSpec } from '../../../shared/definitions/consumers/access.ts'
-import { tokenResponse, namesOfToken, withUses } from '../../../shared/callers/token-uses.ts'
+import type { TokenSpec } from '#shared/definitions/consumers/access.ts'
+import { tokenResponse, namesOfToken, withUses } from '#shared/callers/token-uses.ts'
 
 const HASH = 'ab'.repeat(32)
 const [K1, K2] = ['1'.repeat(64), '2'.repeat(64)]

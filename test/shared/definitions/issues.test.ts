@@ -1,8 +1,8 @@
 // A caller may send a definition full of errors. Checking it must cost the size of the text, not errors times known
 // names.
 import { expect, test } from 'vitest'
-import { parseDefinition } from '../../../shared/definitions/parse.ts'
-import { ISSUES_MAX } from '../../../shared/limits.ts'
+import { parseDefinition } from '#shared/definitions/parse.ts'
+import { ISSUES_MAX } from '#shared/limits.ts'
 import { normalizedMs, processorMs } from '../../processor-time.ts'
 
 /** Just within BODY_MEMBERS_MAX. A larger object is refused before the search begins. */

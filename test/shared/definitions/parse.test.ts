@@ -1,12 +1,8 @@
 import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { KIND_NAMES, kindOf, KINDS } from '../../../shared/definitions/kinds.ts'
-import { parseDefinition, withRevision } from '../../../shared/definitions/parse.ts'
-import {
-  DEFINITION_BYTES_MAX,
-  HOSTS_PER_API_MAX,
-  ROUTES_PER_API_MAX,
-} from '../../../shared/limits.ts'
+import { KIND_NAMES, kindOf, KINDS } from '#shared/definitions/kinds.ts'
+import { parseDefinition, withRevision } from '#shared/definitions/parse.ts'
+import { DEFINITION_BYTES_MAX, HOSTS_PER_API_MAX, ROUTES_PER_API_MAX } from '#shared/limits.ts'
 
 const TARGETS = [{ url: 'http://127.0.0.1:9001' }]
 

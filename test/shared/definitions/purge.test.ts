@@ -6,7 +6,7 @@ import {
   purgeSpecSchema,
   withPurge,
   type PurgeSpec,
-} from '../../../shared/definitions/purge.ts'
+} from '#shared/definitions/purge.ts'
 
 const NOTHING: PurgeSpec = { forgotten: 0, purges: [] }
 

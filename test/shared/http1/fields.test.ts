@@ -1,9 +1,9 @@
-import { USUAL_BOUNDS } from '../../../shared/http1/head-bounds.ts'
+import { USUAL_BOUNDS } from '#shared/http1/head-bounds.ts'
 import { expect, test } from 'vitest'
-import { FIELD, fieldIdOf } from '../../../shared/http1/field-names.ts'
-import type { Fields } from '../../../shared/http1/fields.ts'
-import { HeadReader } from '../../../shared/http1/head-reader.ts'
-import { RequestHead } from '../../../shared/http1/request-head.ts'
+import { FIELD, fieldIdOf } from '#shared/http1/field-names.ts'
+import type { Fields } from '#shared/http1/fields.ts'
+import { HeadReader } from '#shared/http1/head-reader.ts'
+import { RequestHead } from '#shared/http1/request-head.ts'
 
 function fieldsOf(lines: string): Fields {
   const head = new RequestHead(USUAL_BOUNDS)

@@ -1,11 +1,11 @@
-import { USUAL_BOUNDS, type Refusal } from '../../../shared/http1/head-bounds.ts'
-import { BODY, BodyReader } from '../../../gateway/http/body-reader.ts'
-import type { Fields } from '../../../shared/http1/fields.ts'
-import { HostCache } from '../../../gateway/downstream/host-cache.ts'
-import { isRefusal, readTargetFor } from '../../../gateway/downstream/request-target.ts'
-import { HeadReader, MORE, REFUSED } from '../../../shared/http1/head-reader.ts'
-import { RequestHead } from '../../../shared/http1/request-head.ts'
-import { ResponseHead, type ResponseFault } from '../../../gateway/http/response-head.ts'
+import { USUAL_BOUNDS, type Refusal } from '#shared/http1/head-bounds.ts'
+import { BODY, BodyReader } from '#gateway/http/body-reader.ts'
+import type { Fields } from '#shared/http1/fields.ts'
+import { HostCache } from '#gateway/downstream/host-cache.ts'
+import { isRefusal, readTargetFor } from '#gateway/downstream/request-target.ts'
+import { HeadReader, MORE, REFUSED } from '#shared/http1/head-reader.ts'
+import { RequestHead } from '#shared/http1/request-head.ts'
+import { ResponseHead, type ResponseFault } from '#gateway/http/response-head.ts'
 
 /** A parsed message. */
 export type ReadMessage = {

@@ -2,7 +2,7 @@
 // whole, byte by byte and with random splits. All results must be equal.
 import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { HEAD_BYTES_MAX, TARGET_LINE_BYTES_MAX } from '../../../shared/limits.ts'
+import { HEAD_BYTES_MAX, TARGET_LINE_BYTES_MAX } from '#shared/limits.ts'
 import { damaged, request, response } from './messages.ts'
 import { bytewise, readRequests, readResponses, split, type Reading } from './reading.ts'
 

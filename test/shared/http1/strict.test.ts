@@ -1,6 +1,6 @@
 // Goal: follow RFC 9112 exactly, and accept nothing that two parsers could read in two ways. Each case is one rule.
 import { describe, expect, test } from 'vitest'
-import { HEAD_FIELDS_MAX, METHOD_BYTES_MAX } from '../../../shared/limits.ts'
+import { HEAD_FIELDS_MAX, METHOD_BYTES_MAX } from '#shared/limits.ts'
 import { readRequests, readResponses } from './reading.ts'
 
 function requests(text: string) {

@@ -10,16 +10,12 @@ import { join } from 'node:path'
 import { pipeline } from 'node:stream/promises'
 import { pino } from 'pino'
 import { describe, expect, onTestFinished, test, type TestContext } from 'vitest'
-import { startGateway } from '../../../gateway/main.ts'
-import { reportUpstreams } from '../../../gateway/upstream/report.ts'
-import type { DefinitionInput } from '../../../shared/definitions/kinds.ts'
-import { hasStatus, KubernetesClient, readConnection } from '../../../shared/kubernetes/client.ts'
-import {
-  Informer,
-  type InformerOptions,
-  type KubeObject,
-} from '../../../shared/kubernetes/informer.ts'
-import { TargetGuard } from '../../../shared/net/target-guard.ts'
+import { startGateway } from '#gateway/main.ts'
+import { reportUpstreams } from '#gateway/upstream/report.ts'
+import type { DefinitionInput } from '#shared/definitions/kinds.ts'
+import { hasStatus, KubernetesClient, readConnection } from '#shared/kubernetes/client.ts'
+import { Informer, type InformerOptions, type KubeObject } from '#shared/kubernetes/informer.ts'
+import { TargetGuard } from '#shared/net/target-guard.ts'
 import { freePort } from '../../free-port.ts'
 import { api } from '../../gateway/support/definitions.ts'
 import { startImpatientWorker, type OneWorker } from '../../gateway/support/one-worker.ts'

@@ -4,7 +4,7 @@ import { once } from 'node:events'
 import { createServer as createHttpsServer, get } from 'node:https'
 import { createServer, type AddressInfo, type Socket } from 'node:net'
 import { expect, onTestFinished, test } from 'vitest'
-import { connectWithin } from '../../../shared/net/connect-within.ts'
+import { connectWithin } from '#shared/net/connect-within.ts'
 import { TestAuthority } from '../../gateway/support/test-authority.ts'
 
 async function busyServer() {

@@ -2,8 +2,8 @@ import { once } from 'node:events'
 import { createServer } from 'node:http'
 import { createServer as createTcpServer, type AddressInfo, type Server } from 'node:net'
 import { expect, onTestFinished, test } from 'vitest'
-import { closePool, httpRequest } from '../../../shared/net/http-client.ts'
-import { withPrecondition } from '../../../shared/process/precondition.ts'
+import { closePool, httpRequest } from '#shared/net/http-client.ts'
+import { withPrecondition } from '#shared/process/precondition.ts'
 
 const CALL = { guard: null, timeoutMs: 30_000, responseBytesMax: 100 }
 

@@ -1,6 +1,6 @@
 import { createServer as createMuteServer, type AddressInfo } from 'node:net'
 import { expect, test } from 'vitest'
-import { fetchAuthority } from '../../../shared/net/pinned-authority.ts'
+import { fetchAuthority } from '#shared/net/pinned-authority.ts'
 import { anAuthority, aPair } from '../../control-plane/tls/certificates.ts'
 import { startSecureTarget } from '../../gateway/support/secure-target.ts'
 

@@ -1,6 +1,6 @@
 import { Worker } from 'node:worker_threads'
 import { expect, test } from 'vitest'
-import { SETTLE_GROWTH_BYTES } from '../../../shared/process/settle-heap.ts'
+import { SETTLE_GROWTH_BYTES } from '#shared/process/settle-heap.ts'
 import { until } from '../../kit/until.ts'
 
 const LEFT_BEHIND = 300_000

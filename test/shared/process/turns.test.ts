@@ -1,7 +1,7 @@
 import { performance } from 'node:perf_hooks'
 import { expect, test } from 'vitest'
-import { parseBody } from '../../../control-plane/api/bodies/body-syntax.ts'
-import { otherWork, takeTurn } from '../../../shared/process/turns.ts'
+import { parseBody } from '#control-plane/api/bodies/body-syntax.ts'
+import { otherWork, takeTurn } from '#shared/process/turns.ts'
 
 const WORK_MS = 3
 /** Calls that fit into one event-loop turn, plus the one that begins just before its end. */

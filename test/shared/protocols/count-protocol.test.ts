@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
-import { countsReportSchema } from '../../../shared/protocols/count-protocol.ts'
-import { COUNTS_MAX, type Counted, CountSum } from '../../../shared/protocols/count-sum.ts'
-import { asMadeUp } from '../../../shared/client-chosen-keys.ts'
+import { countsReportSchema } from '#shared/protocols/count-protocol.ts'
+import { COUNTS_MAX, type Counted, CountSum } from '#shared/protocols/count-sum.ts'
+import { asMadeUp } from '#shared/client-chosen-keys.ts'
 
 function counted(a: number, count = 1): Counted {
   return [a, 0, 0, 10, 1_000, 10, count]

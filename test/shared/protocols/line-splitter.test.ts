@@ -1,6 +1,6 @@
 import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { LineSplitter } from '../../../shared/protocols/line-splitter.ts'
+import { LineSplitter } from '#shared/protocols/line-splitter.ts'
 
 test('lines are complete, however the bytes were split', () => {
   const lines = fc.array(

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
-import { isSameButProgress } from '../../../shared/protocols/link-protocol.ts'
-import type { GatewayReport } from '../../../shared/protocols/watch-protocol.ts'
-import { sumTraffic } from '../../../shared/protocols/rollout-protocol.ts'
+import { isSameButProgress } from '#shared/protocols/link-protocol.ts'
+import type { GatewayReport } from '#shared/protocols/watch-protocol.ts'
+import { sumTraffic } from '#shared/protocols/rollout-protocol.ts'
 
 const REPORT: GatewayReport = { revision: 1, hash: 'a', version: '1', quarantined: [] }
 

@@ -1,5 +1,5 @@
-import type { AccessRecord } from '../../../shared/records/access-record.ts'
-import { outcomeOf } from '../../../shared/records/outcome.ts'
+import type { AccessRecord } from '#shared/records/access-record.ts'
+import { outcomeOf } from '#shared/records/outcome.ts'
 
 /** Some fields of a record. Those of a plugin need no type, so that tests compile without the plugin. */
 export type WithFields<Fields> = Partial<Fields> & Readonly<Record<string, unknown>>

@@ -1,16 +1,16 @@
 import { zstdCompressSync, zstdDecompressSync } from 'node:zlib'
 import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import { isRaftwayError } from '../../../shared/errors.ts'
-import { RECORD_TEXT_CHARS_MAX } from '../../../shared/limits.ts'
-import { RECORD_FIELDS, type AccessRecord } from '../../../shared/records/access-record.ts'
-import { decodeRecords, encodeRecords, recordsOf } from '../../../shared/records/codec.ts'
+import { isRaftwayError } from '#shared/errors.ts'
+import { RECORD_TEXT_CHARS_MAX } from '#shared/limits.ts'
+import { RECORD_FIELDS, type AccessRecord } from '#shared/records/access-record.ts'
+import { decodeRecords, encodeRecords, recordsOf } from '#shared/records/codec.ts'
 import {
   BLOCK_HEAD_BYTES,
   FIRST_KNOWN,
   TEXT_NEW,
   WIRE_KINDS,
-} from '../../../shared/records/record-writer.ts'
+} from '#shared/records/record-writer.ts'
 import { accessRecord } from './access-record.ts'
 
 const text = fc.string({ unit: 'grapheme', maxLength: 40 })

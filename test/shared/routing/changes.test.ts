@@ -1,7 +1,7 @@
 import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { definitionKey } from '../../../shared/changes.ts'
-import type { Definition } from '../../../shared/definitions/kinds.ts'
+import { definitionKey } from '#shared/changes.ts'
+import type { Definition } from '#shared/definitions/kinds.ts'
 import {
   adoptChanges,
   applyChanges,
@@ -10,9 +10,9 @@ import {
   matchRoute,
   upstreamOf,
   upstreams,
-} from '../../../shared/routing/table.ts'
+} from '#shared/routing/table.ts'
 import { printTable } from './print-table.ts'
-import type { DefinitionChange } from '../../../shared/routing/types.ts'
+import type { DefinitionChange } from '#shared/routing/types.ts'
 import { anyChange, anyRequest } from './arbitraries.ts'
 import { api, put, remove, request, tableOf, upstream } from './samples.ts'
 

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
-import { compileUpstream } from '../../../shared/routing/compile/compile-upstream.ts'
-import { compileRegex } from '../../../shared/routing/compile/regex.ts'
+import { compileUpstream } from '#shared/routing/compile/compile-upstream.ts'
+import { compileRegex } from '#shared/routing/compile/regex.ts'
 
 test.each([
   ['http://10.0.0.1:9001', 'http://10.0.0.1:9001', false, '10.0.0.1', 9001, '10.0.0.1:9001'],

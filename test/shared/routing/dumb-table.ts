@@ -1,9 +1,9 @@
 // The second implementation. It compares every route with every request in turn, and shares only types with the first.
 // Templates and patterns use JavaScript's RegExp.
-import type { RouteSpec } from '../../../shared/definitions/api.ts'
-import type { PatternSpec } from '../../../shared/definitions/pattern.ts'
-import type { Definition } from '../../../shared/definitions/kinds.ts'
-import type { RequestView } from '../../../shared/routing/types.ts'
+import type { RouteSpec } from '#shared/definitions/api.ts'
+import type { PatternSpec } from '#shared/definitions/pattern.ts'
+import type { Definition } from '#shared/definitions/kinds.ts'
+import type { RequestView } from '#shared/routing/types.ts'
 
 type DumbRoute = { api: string; at: number; host: string; spec: RouteSpec }
 

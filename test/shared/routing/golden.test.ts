@@ -3,11 +3,11 @@
 // UPDATE_GOLDEN=1 rewrites the results. Review the diff.
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { expect, test } from 'vitest'
-import { parseDefinition, withRevision } from '../../../shared/definitions/parse.ts'
-import type { Definition } from '../../../shared/definitions/kinds.ts'
-import { compileTable, explain } from '../../../shared/routing/table.ts'
+import { parseDefinition, withRevision } from '#shared/definitions/parse.ts'
+import type { Definition } from '#shared/definitions/kinds.ts'
+import { compileTable, explain } from '#shared/routing/table.ts'
 import { printTable } from './print-table.ts'
-import type { Explanation } from '../../../shared/routing/types.ts'
+import type { Explanation } from '#shared/routing/types.ts'
 import { request } from './samples.ts'
 
 type GoldenRequest = {

@@ -1,20 +1,16 @@
 // Goal: each group receives exactly what it uses. Method: random changes, compared with a second implementation; then the cases that
 // it does not cover.
 import { expect, test } from 'vitest'
-import type { DefinitionChange } from '../../../shared/changes.ts'
-import type { Definition, Kind } from '../../../shared/definitions/kinds.ts'
-import { withPurge, type PurgeSpec } from '../../../shared/definitions/purge.ts'
-import { hasGroup } from '../../../shared/groups.ts'
-import { Random } from '../../../shared/random.ts'
-import {
-  GroupIndex,
-  hashed,
-  type HashedDefinition,
-} from '../../../shared/routing/groups/group-index.ts'
-import { tableOfGroup } from '../../../shared/routing/groups/group-table.ts'
-import { CONSUMER_SECRETS, CONSUMERS } from '../../../shared/routing/groups/references.ts'
-import { applyChanges, compileTable, explain } from '../../../shared/routing/table.ts'
-import { runToEnd } from '../../../shared/steps.ts'
+import type { DefinitionChange } from '#shared/changes.ts'
+import type { Definition, Kind } from '#shared/definitions/kinds.ts'
+import { withPurge, type PurgeSpec } from '#shared/definitions/purge.ts'
+import { hasGroup } from '#shared/groups.ts'
+import { Random } from '#shared/random.ts'
+import { GroupIndex, hashed, type HashedDefinition } from '#shared/routing/groups/group-index.ts'
+import { tableOfGroup } from '#shared/routing/groups/group-table.ts'
+import { CONSUMER_SECRETS, CONSUMERS } from '#shared/routing/groups/references.ts'
+import { applyChanges, compileTable, explain } from '#shared/routing/table.ts'
+import { runToEnd } from '#shared/steps.ts'
 import { groupView, hashOfView, PLACED_GROUPS, placementOf } from '../../checkers/group-view.ts'
 import { indexOf, storedAt } from './group-indexes.ts'
 

@@ -1,7 +1,7 @@
-import type { Definition, DefinitionInput } from '../../../shared/definitions/kinds.ts'
-import { parseDefinition, withRevision } from '../../../shared/definitions/parse.ts'
-import { GroupIndex, hashed } from '../../../shared/routing/groups/group-index.ts'
-import { runToEnd } from '../../../shared/steps.ts'
+import type { Definition, DefinitionInput } from '#shared/definitions/kinds.ts'
+import { parseDefinition, withRevision } from '#shared/definitions/parse.ts'
+import { GroupIndex, hashed } from '#shared/routing/groups/group-index.ts'
+import { runToEnd } from '#shared/steps.ts'
 
 /** With this API, the group `default` receives the Consumers. */
 export const AUTHENTICATING_API = {

@@ -1,6 +1,6 @@
 import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { hashOf } from '../../../shared/routing/bytes.ts'
+import { hashOf } from '#shared/routing/bytes.ts'
 import {
   find,
   newEdit,
@@ -9,7 +9,7 @@ import {
   valuesOf,
   type Edit,
   type HashMap,
-} from '../../../shared/routing/hash-map.ts'
+} from '#shared/routing/hash-map.ts'
 
 type Named = { readonly name: string; readonly value: number }
 

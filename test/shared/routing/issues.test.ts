@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest'
-import type { ApiSpec, RouteSpec } from '../../../shared/definitions/api.ts'
-import type { PluginSet } from '../../../shared/plugins/schema.ts'
-import type { Definition } from '../../../shared/definitions/kinds.ts'
-import { applyChanges, compileTable, EMPTY_TABLE } from '../../../shared/routing/table.ts'
+import type { ApiSpec, RouteSpec } from '#shared/definitions/api.ts'
+import type { PluginSet } from '#shared/plugins/schema.ts'
+import type { Definition } from '#shared/definitions/kinds.ts'
+import { applyChanges, compileTable, EMPTY_TABLE } from '#shared/routing/table.ts'
 import { api, bareApi, put, remove, tableOf, upstream } from './samples.ts'
 
 /** The issues of invalid definitions, one per line. */

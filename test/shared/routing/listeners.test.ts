@@ -1,14 +1,14 @@
 import { expect, test } from 'vitest'
-import type { Definition, DefinitionInput } from '../../../shared/definitions/kinds.ts'
-import { portOfUrl } from '../../../shared/routing/listeners.ts'
-import { outsideOf, readPlaces } from '../../../shared/routing/served-paths.ts'
+import type { Definition, DefinitionInput } from '#shared/definitions/kinds.ts'
+import { portOfUrl } from '#shared/routing/listeners.ts'
+import { outsideOf, readPlaces } from '#shared/routing/served-paths.ts'
 import {
   applyChanges,
   compileTable,
   explain,
   matchRoute,
   otherRoutes,
-} from '../../../shared/routing/table.ts'
+} from '#shared/routing/table.ts'
 import { put, tableOf } from './samples.ts'
 
 const upstream = { targets: [{ url: 'http://127.0.0.1:9001' }] }

@@ -1,21 +1,13 @@
-import {
-  allUpstreams,
-  pendingOf,
-  type RoutingTable,
-} from '../../../shared/routing/compile/draft.ts'
-import { hostsOf } from '../../../shared/routing/match/host-index.ts'
-import {
-  describePattern,
-  type Pattern,
-  type Predicate,
-} from '../../../shared/routing/match/predicates.ts'
-import { routesIn } from '../../../shared/routing/match/path-index.ts'
-import type { RouteEntry } from '../../../shared/routing/match/route-entry.ts'
-import { compareRoutes } from '../../../shared/routing/match/routes.ts'
-import { describeSplit } from '../../../shared/routing/split.ts'
-import { describeUpstreams, type CompiledStream } from '../../../shared/routing/streams.ts'
-import type { CompiledUpstream } from '../../../shared/routing/types.ts'
-import { unreachable } from '../../../shared/assert.ts'
+import { allUpstreams, pendingOf, type RoutingTable } from '#shared/routing/compile/draft.ts'
+import { hostsOf } from '#shared/routing/match/host-index.ts'
+import { describePattern, type Pattern, type Predicate } from '#shared/routing/match/predicates.ts'
+import { routesIn } from '#shared/routing/match/path-index.ts'
+import type { RouteEntry } from '#shared/routing/match/route-entry.ts'
+import { compareRoutes } from '#shared/routing/match/routes.ts'
+import { describeSplit } from '#shared/routing/split.ts'
+import { describeUpstreams, type CompiledStream } from '#shared/routing/streams.ts'
+import type { CompiledUpstream } from '#shared/routing/types.ts'
+import { unreachable } from '#shared/assert.ts'
 
 /** Prints the whole table for golden files and debugging: hosts with their routes in order, then upstreams. */
 export function printTable(table: RoutingTable): string {

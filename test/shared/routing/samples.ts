@@ -1,8 +1,8 @@
-import type { ApiSpec, RouteSpec } from '../../../shared/definitions/api.ts'
-import type { Definition } from '../../../shared/definitions/kinds.ts'
-import type { UpstreamSpec } from '../../../shared/definitions/upstreams/upstream.ts'
-import { adoptChanges, compileTable, type RoutingTable } from '../../../shared/routing/table.ts'
-import type { DefinitionChange, RequestView } from '../../../shared/routing/types.ts'
+import type { ApiSpec, RouteSpec } from '#shared/definitions/api.ts'
+import type { Definition } from '#shared/definitions/kinds.ts'
+import type { UpstreamSpec } from '#shared/definitions/upstreams/upstream.ts'
+import { adoptChanges, compileTable, type RoutingTable } from '#shared/routing/table.ts'
+import type { DefinitionChange, RequestView } from '#shared/routing/types.ts'
 
 const UPSTREAM: UpstreamSpec = { targets: [{ url: 'http://127.0.0.1:9001' }] }
 

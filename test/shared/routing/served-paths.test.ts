@@ -2,12 +2,12 @@
 // by hand, then random routes and random requests, compared with the gateway's own matching.
 import * as fc from 'fast-check'
 import { beforeAll, describe, expect, test } from 'vitest'
-import { outsideOf, readPlaces } from '../../../shared/routing/served-paths.ts'
-import { MATCHES, type RouteSpec } from '../../../shared/definitions/api.ts'
-import type { DefinitionInput } from '../../../shared/definitions/kinds.ts'
-import { parseDefinition } from '../../../shared/definitions/parse.ts'
-import { compileTable, matchRoute, otherRoutes } from '../../../shared/routing/table.ts'
-import { api, request } from '../../shared/routing/samples.ts'
+import { outsideOf, readPlaces } from '#shared/routing/served-paths.ts'
+import { MATCHES, type RouteSpec } from '#shared/definitions/api.ts'
+import type { DefinitionInput } from '#shared/definitions/kinds.ts'
+import { parseDefinition } from '#shared/definitions/parse.ts'
+import { compileTable, matchRoute, otherRoutes } from '#shared/routing/table.ts'
+import { api, request } from './samples.ts'
 import { anAuthority, aPair } from '../../control-plane/tls/certificates.ts'
 
 function pathsOutside(definition: DefinitionInput, hosts: readonly string[]): readonly string[] {

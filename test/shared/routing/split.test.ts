@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest'
-import type { RouteSpec } from '../../../shared/definitions/api.ts'
-import { compileKeySource, keyOf } from '../../../shared/routing/match/request-key.ts'
-import { branchByCondition, branchByWeight } from '../../../shared/routing/split.ts'
+import type { RouteSpec } from '#shared/definitions/api.ts'
+import { compileKeySource, keyOf } from '#shared/routing/match/request-key.ts'
+import { branchByCondition, branchByWeight } from '#shared/routing/split.ts'
 import {
   applyChanges,
   compileTable,
@@ -9,8 +9,8 @@ import {
   explain,
   matchRoute,
   upstreamOf,
-} from '../../../shared/routing/table.ts'
-import type { CompiledRoute, Definition, RequestView } from '../../../shared/routing/types.ts'
+} from '#shared/routing/table.ts'
+import type { CompiledRoute, Definition, RequestView } from '#shared/routing/types.ts'
 
 const INLINE = { targets: [{ url: 'http://127.0.0.1:1' }] }
 

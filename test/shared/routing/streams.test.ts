@@ -1,15 +1,15 @@
 import { describe, expect, test } from 'vitest'
-import type { Definition } from '../../../shared/definitions/kinds.ts'
-import { parseDefinition } from '../../../shared/definitions/parse.ts'
-import type { StreamSpec } from '../../../shared/definitions/stream.ts'
+import type { Definition } from '#shared/definitions/kinds.ts'
+import { parseDefinition } from '#shared/definitions/parse.ts'
+import type { StreamSpec } from '#shared/definitions/stream.ts'
 import {
   applyChanges,
   compileTable,
   EMPTY_TABLE,
   upstreamOf,
   type RoutingTable,
-} from '../../../shared/routing/table.ts'
-import { matchStream, streamPort } from '../../../shared/routing/streams.ts'
+} from '#shared/routing/table.ts'
+import { matchStream, streamPort } from '#shared/routing/streams.ts'
 import { adopt, put, tableOf, upstream } from './samples.ts'
 
 const TARGETS = { targets: [{ url: 'tcp://127.0.0.1:9001' }] }

@@ -1,6 +1,6 @@
 import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { canonical, canonicalJson, readableJson } from '../../../shared/text/canonical-json.ts'
+import { canonical, canonicalJson, readableJson } from '#shared/text/canonical-json.ts'
 
 test('equal values give equal text, whatever the order of their members', () => {
   expect(canonicalJson({ b: 1, a: { d: [1, { z: 1, y: 2 }], c: null } })).toBe(

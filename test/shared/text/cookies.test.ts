@@ -1,6 +1,6 @@
 import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { cookieValue, withoutCookies } from '../../../shared/text/cookies.ts'
+import { cookieValue, withoutCookies } from '#shared/text/cookies.ts'
 
 test.for([
   ['a=1', '1'],

@@ -3,9 +3,9 @@ import {
   errorTemplateFault,
   parseErrorTemplate,
   renderErrorTemplate,
-} from '../../../shared/text/error-template.ts'
-import { xmlFault } from '../../../shared/text/xml-fault.ts'
-import { apiErrorsSchema } from '../../../shared/definitions/api-errors.ts'
+} from '#shared/text/error-template.ts'
+import { xmlFault } from '#shared/text/xml-fault.ts'
+import { apiErrorsSchema } from '#shared/definitions/api-errors.ts'
 
 const HOSTILE = `<a href="x">&'\\\n,`
 

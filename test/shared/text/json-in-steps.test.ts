@@ -2,9 +2,9 @@
 // values, intact and with one damaged character, are compared with JSON.parse and with the scanner that locates errors.
 import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { runToEnd } from '../../../shared/steps.ts'
-import { findJsonFault } from '../../../shared/text/json-fault.ts'
-import { BODY_MEMBERS_MAX, BadJson, parseJsonInSteps } from '../../../shared/text/json-in-steps.ts'
+import { runToEnd } from '#shared/steps.ts'
+import { findJsonFault } from '#shared/text/json-fault.ts'
+import { BODY_MEMBERS_MAX, BadJson, parseJsonInSteps } from '#shared/text/json-in-steps.ts'
 
 const PIECES_CHARS = 150_000
 

@@ -1,6 +1,6 @@
 import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import { DIFF_EDITS_MAX, diffLines, withContext } from '../../../shared/text/line-diff.ts'
+import { DIFF_EDITS_MAX, diffLines, withContext } from '#shared/text/line-diff.ts'
 
 describe('a line diff', () => {
   const text = fc.array(fc.constantFrom('a', 'b', 'c', ''), { maxLength: 12 })

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { listElements } from '../../../shared/text/quoted-lists.ts'
+import { listElements } from '#shared/text/quoted-lists.ts'
 
 test.for([
   ['', ['']],

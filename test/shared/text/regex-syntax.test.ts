@@ -1,6 +1,6 @@
 import { assert, constantFrom, property, string } from 'fast-check'
 import { expect, test } from 'vitest'
-import { groupNames, parseRegex, sourceOf } from '../../../shared/text/regex-syntax.ts'
+import { groupNames, parseRegex, sourceOf } from '#shared/text/regex-syntax.ts'
 
 test('the tree of any text has that text as its source', () => {
   const unit = constantFrom(...Array.from('ab()[]{}|?*+^$\\<>:=!,1P👍'))

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { suggest } from '../../../shared/text/suggest.ts'
+import { suggest } from '#shared/text/suggest.ts'
 
 const KNOWN = ['path', 'match', 'methods', 'headers', 'upstream']
 

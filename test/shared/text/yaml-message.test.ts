@@ -1,6 +1,6 @@
 import { parseDocument } from 'yaml'
 import { expect, test } from 'vitest'
-import { withoutSource } from '../../../shared/text/yaml-message.ts'
+import { withoutSource } from '#shared/text/yaml-message.ts'
 
 test.each([
   'a: *hunter2\n',

@@ -1,6 +1,6 @@
 import { mkdir, readdir, rm, stat } from 'node:fs/promises'
 import { join, resolve } from 'node:path'
-import type { FreeSpace } from '../../../ports.ts'
+import type { FreeSpace } from '#control-plane/ports.ts'
 import { assertRoom } from '../../disk-space.ts'
 import { BackupCheck } from '../backup-contents.ts'
 import { saveBackup } from '../save-backup.ts'

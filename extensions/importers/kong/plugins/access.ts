@@ -1,4 +1,4 @@
-import { BODY_BYTES_BOUND_MAX, TOKEN_KEYS_MAX } from '../../../../shared/limits.ts'
+import { BODY_BYTES_BOUND_MAX, TOKEN_KEYS_MAX } from '#shared/limits.ts'
 import { networkOf } from '../../parts/network.ts'
 import type { Login } from '../draft.ts'
 import { textAt, type Fields } from '../read/fields.ts'

@@ -1,6 +1,6 @@
-import { isObject, memberOf, membersOf, type JsonObject } from '../../../../shared/text/json.ts'
+import { isObject, memberOf, membersOf, type JsonObject } from '#shared/text/json.ts'
 import { parseAllDocuments } from 'yaml'
-import { describeError } from '../../../../shared/errors.ts'
+import { describeError } from '#shared/errors.ts'
 import { ImportFault, type ImportInput } from '../../source.ts'
 import { textAt, words, type Item } from './fields.ts'
 import { fillPlaceholders, protectDeck } from './placeholders.ts'

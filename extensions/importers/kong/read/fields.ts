@@ -1,4 +1,4 @@
-import { isObject, type JsonObject } from '../../../../shared/text/json.ts'
+import { isObject, type JsonObject } from '#shared/text/json.ts'
 import { missingIn } from './placeholders.ts'
 import type { Remarks } from '../../parts/remarks.ts'
 

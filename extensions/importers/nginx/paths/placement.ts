@@ -1,5 +1,5 @@
-import type { RouteSpec } from '../../../../shared/definitions/api.ts'
-import { quoteRegex } from '../../../../shared/routing/compile/regex.ts'
+import type { RouteSpec } from '#shared/definitions/api.ts'
+import { quoteRegex } from '#shared/routing/compile/regex.ts'
 import { both, Unsupported, weightOf, type Conditions } from '../conditions.ts'
 import { asRegExp, below, literalPrefix, type Expression } from '../../parts/expression.ts'
 import { same } from '../../parts/values.ts'

@@ -1,6 +1,6 @@
 // A `map` compares several variables at once by joining them: `"$request_method:$http_accept"` with the key `~^POST:`. Routes compare
 // one at a time, so the key is split at the same separator.
-import { parseRegex, sourceOf, type Term } from '../../../../shared/text/regex-syntax.ts'
+import { parseRegex, sourceOf, type Term } from '#shared/text/regex-syntax.ts'
 
 /** A text, or a variable. */
 type Part = string | { readonly variable: string }

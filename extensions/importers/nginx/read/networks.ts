@@ -1,4 +1,4 @@
-import { formatAddress, parseAddress } from '../../../../shared/addresses/ip-address.ts'
+import { formatAddress, parseAddress } from '#shared/addresses/ip-address.ts'
 import type { Directive } from './parse.ts'
 
 type Network = { readonly address: bigint; readonly prefix: number; readonly bits: 32 | 128 }

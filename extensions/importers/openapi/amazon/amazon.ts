@@ -1,4 +1,4 @@
-import { membersOf, type JsonObject } from '../../../../shared/text/json.ts'
+import { membersOf, type JsonObject } from '#shared/text/json.ts'
 import type { ImportInput } from '../../source.ts'
 import { addressOf, upstreamOf, type Address } from '../address.ts'
 import { checksOf, type Fault, type Plugins, type Scheme } from '../checks.ts'

@@ -1,4 +1,4 @@
-import { isObject, memberOf, membersOf, type JsonObject } from '../../../../shared/text/json.ts'
+import { isObject, memberOf, membersOf, type JsonObject } from '#shared/text/json.ts'
 import type { ImportInput } from '../../source.ts'
 import { checksOf, type Fault, type Plugins } from '../checks.ts'
 import type { ApiDocument, Operation } from '../document.ts'

@@ -1,4 +1,4 @@
-import { memberOf, membersOf, type JsonObject } from '../../../../shared/text/json.ts'
+import { memberOf, membersOf, type JsonObject } from '#shared/text/json.ts'
 import type { ImportInput } from '../../source.ts'
 import type { Scheme } from '../checks.ts'
 import { schemeAt, type ApiDocument } from '../document.ts'

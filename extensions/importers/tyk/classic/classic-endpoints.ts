@@ -1,4 +1,4 @@
-import { tryParseJson, isObject, type JsonObject } from '../../../../shared/text/json.ts'
+import { tryParseJson, isObject, type JsonObject } from '#shared/text/json.ts'
 import type { Context } from '../context.ts'
 import type { Cache } from '../common-plugins.ts'
 import {

@@ -21,7 +21,7 @@ import type { Field } from '../field.ts'
 import type { Effect, Endpoint, Plugins } from '../model.ts'
 import { rewriteEffect, type GivenTrigger } from '../routes/url-rewrite.ts'
 import type { Refusals } from '../refusals.ts'
-import { membersOf } from '../../../../shared/text/json.ts'
+import { membersOf } from '#shared/text/json.ts'
 
 /** An operation of the document. */
 type Operation = {

@@ -1,4 +1,4 @@
-import { compileRegex } from '../../../../shared/routing/compile/regex.ts'
+import { compileRegex } from '#shared/routing/compile/regex.ts'
 import { isAnySegment, textSegment, type EndpointPath, type Segment } from './endpoint-path.ts'
 import { expressionOfSegments, type Region } from './region.ts'
 

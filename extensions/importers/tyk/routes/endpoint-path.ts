@@ -1,5 +1,5 @@
-import { tokenize } from '../../../../shared/text/regex-syntax.ts'
-import { compileRegex, quoteRegex, type Regex } from '../../../../shared/routing/compile/regex.ts'
+import { tokenize } from '#shared/text/regex-syntax.ts'
+import { compileRegex, quoteRegex, type Regex } from '#shared/routing/compile/regex.ts'
 
 /** Settings of `tyk.conf` and of a definition that change how Tyk reads the paths of endpoints. */
 export type PathReading = {

@@ -1,5 +1,5 @@
 import type { EndpointPath } from './endpoint-path.ts'
-import { compileRegex } from '../../../../shared/routing/compile/regex.ts'
+import { compileRegex } from '#shared/routing/compile/regex.ts'
 import type { Effect, Endpoint, UrlRewrite } from '../model.ts'
 
 /** The rules that apply to requests to an API's paths. */

@@ -1,5 +1,5 @@
-import type { RouteSpec } from '../../../../shared/definitions/api.ts'
-import { compileRegex, quoteRegex } from '../../../../shared/routing/compile/regex.ts'
+import type { RouteSpec } from '#shared/definitions/api.ts'
+import { compileRegex, quoteRegex } from '#shared/routing/compile/regex.ts'
 import { isAnySegment, textSegment, type EndpointPath, type Segment } from './endpoint-path.ts'
 
 /** The paths that one route matches. */

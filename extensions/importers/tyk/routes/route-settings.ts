@@ -1,5 +1,5 @@
-import type { RouteSpec } from '../../../../shared/definitions/api.ts'
-import type { UpstreamSpec } from '../../../../shared/definitions/upstreams/upstream.ts'
+import type { RouteSpec } from '#shared/definitions/api.ts'
+import type { UpstreamSpec } from '#shared/definitions/upstreams/upstream.ts'
 import type { Effect, Endpoint, Plugins, UrlRewrite } from '../model.ts'
 import { expressionOfSegments, isLiteral, literalOf, type Region } from './region.ts'
 

@@ -1,5 +1,5 @@
-import type { RouteSpec } from '../../../../shared/definitions/api.ts'
-import { compileRegex } from '../../../../shared/routing/compile/regex.ts'
+import type { RouteSpec } from '#shared/definitions/api.ts'
+import { compileRegex } from '#shared/routing/compile/regex.ts'
 import type { Context } from '../context.ts'
 import type { Field } from '../field.ts'
 import { valueTemplate } from '../headers.ts'

@@ -3,8 +3,8 @@ import {
   API_BODY_BYTES_PER_SECOND_MIN,
   API_BODY_GRACE_MS,
   BodyBudget,
-} from '../../../../control-plane/api/bodies/body-budget.ts'
-import { isRaftwayError } from '../../../../shared/errors.ts'
+} from '#control-plane/api/bodies/body-budget.ts'
+import { isRaftwayError } from '#shared/errors.ts'
 
 const KIB = 1024
 

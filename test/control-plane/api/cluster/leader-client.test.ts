@@ -3,13 +3,10 @@ import { createServer as createPlainServer, type Server } from 'node:http'
 import { createServer } from 'node:https'
 import type { AddressInfo } from 'node:net'
 import { afterEach, expect, test } from 'vitest'
-import { LeaderClient } from '../../../../control-plane/api/cluster/leader-client.ts'
-import {
-  NOT_CONNECTED,
-  type ForwardedRequest,
-} from '../../../../control-plane/api/cluster/forward.ts'
-import { SYSTEM_CLOCK } from '../../../../control-plane/system-clock.ts'
-import { freePort } from '../../../free-port.ts'
+import { LeaderClient } from '#control-plane/api/cluster/leader-client.ts'
+import { NOT_CONNECTED, type ForwardedRequest } from '#control-plane/api/cluster/forward.ts'
+import { SYSTEM_CLOCK } from '#control-plane/system-clock.ts'
+import { freePort } from '#test/free-port.ts'
 import { anAuthority, aPair, TestCredentials, TestRevocations } from '../../tls/certificates.ts'
 
 const closing: (() => unknown)[] = []

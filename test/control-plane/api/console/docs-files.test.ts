@@ -4,9 +4,9 @@ import { createServer, get, type IncomingMessage } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { createConsoleServer } from '../../../../control-plane/api/console/console-files.ts'
-import { renderDocsPage } from '../../../../control-plane/api/console/docs-page.ts'
-import { readPage } from '../../../pages.ts'
+import { createConsoleServer } from '#control-plane/api/console/console-files.ts'
+import { renderDocsPage } from '#control-plane/api/console/docs-page.ts'
+import { readPage } from '#test/pages.ts'
 
 const serve = createConsoleServer({ otherNodes: () => [] })
 const server = createServer((request, response) => {

@@ -1,9 +1,9 @@
 // Goal: the calls that the console's lists depend on say what happened, and hide nothing that was asked for.
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { createSelfSigned } from '../../../../shared/net/self-signed.ts'
-import { readSealKeys } from '../../../../shared/definitions/secrets/seal.ts'
-import { call, type Reply } from '../../../conformance/api-client.ts'
-import { startCluster, type Cluster } from '../../../nodes/cluster.ts'
+import { createSelfSigned } from '#shared/net/self-signed.ts'
+import { readSealKeys } from '#shared/definitions/secrets/seal.ts'
+import { call, type Reply } from '#test/conformance/api-client.ts'
+import { startCluster, type Cluster } from '#test/nodes/cluster.ts'
 
 const SEAL_KEYS = readSealKeys('5'.repeat(64))
 const DAY_MS = 86_400_000

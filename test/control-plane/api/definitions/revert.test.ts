@@ -1,9 +1,9 @@
 // Goal: a change can be undone without touching what others changed since. It never restores access.
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest'
-import { call, type Reply } from '../../../conformance/api-client.ts'
-import { startCluster, type Cluster } from '../../../nodes/cluster.ts'
-import { readSealKeys } from '../../../../shared/definitions/secrets/seal.ts'
-import { emptyConfig } from '../../../kit/put.ts'
+import { call, type Reply } from '#test/conformance/api-client.ts'
+import { startCluster, type Cluster } from '#test/nodes/cluster.ts'
+import { readSealKeys } from '#shared/definitions/secrets/seal.ts'
+import { emptyConfig } from '#test/kit/put.ts'
 
 const SEAL_KEYS = readSealKeys('5'.repeat(64))
 

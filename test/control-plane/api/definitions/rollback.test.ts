@@ -1,10 +1,10 @@
 // Goal: a rollback does not restore removed access, unless the request asks for it. Then the response names the
 // restored credentials.
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
-import { readSealKeys } from '../../../../shared/definitions/secrets/seal.ts'
-import { call, type Reply } from '../../../conformance/api-client.ts'
-import { startCluster, type Cluster } from '../../../nodes/cluster.ts'
-import { emptyConfig } from '../../../kit/put.ts'
+import { readSealKeys } from '#shared/definitions/secrets/seal.ts'
+import { call, type Reply } from '#test/conformance/api-client.ts'
+import { startCluster, type Cluster } from '#test/nodes/cluster.ts'
+import { emptyConfig } from '#test/kit/put.ts'
 
 const SEAL_KEYS = readSealKeys('5'.repeat(64))
 const HOUR_MS = 3_600_000

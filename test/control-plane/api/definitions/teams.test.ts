@@ -1,8 +1,8 @@
 // Goal: a token for one team cannot reach anything of other teams through internal APIs, names or reverts.
 import { afterEach, beforeEach, expect, test } from 'vitest'
-import type { Reply } from '../../../conformance/api-client.ts'
-import { startCluster, type Cluster } from '../../../nodes/cluster.ts'
-import { addToken, callAs } from '../../../nodes/tokens.ts'
+import type { Reply } from '#test/conformance/api-client.ts'
+import { startCluster, type Cluster } from '#test/nodes/cluster.ts'
+import { addToken, callAs } from '#test/nodes/tokens.ts'
 
 const A = { team: 'a' }
 const B = { team: 'b' }

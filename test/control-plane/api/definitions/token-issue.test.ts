@@ -1,7 +1,7 @@
 // Goal: a token that a node issues works, and is shown once. Method: a cluster without consensus whose APIs require tokens.
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { startCluster, type Cluster } from '../../../nodes/cluster.ts'
-import { callAs } from '../../../nodes/tokens.ts'
+import { startCluster, type Cluster } from '#test/nodes/cluster.ts'
+import { callAs } from '#test/nodes/tokens.ts'
 
 let running: Cluster
 

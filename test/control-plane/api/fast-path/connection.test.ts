@@ -2,8 +2,8 @@ import { once } from 'node:events'
 import { connect, createServer, type Socket } from 'node:net'
 import type { AddressInfo } from 'node:net'
 import { expect, onTestFinished, test } from 'vitest'
-import { FastConnection } from '../../../../control-plane/api/fast-path/connection.ts'
-import { API_HEADERS_MS_MAX } from '../../../../control-plane/limits.ts'
+import { FastConnection } from '#control-plane/api/fast-path/connection.ts'
+import { API_HEADERS_MS_MAX } from '#control-plane/limits.ts'
 
 test('a connection without a first request is kept until the request header timeout', async () => {
   const server = createServer().listen(0, '127.0.0.1')

@@ -4,8 +4,8 @@ import { once } from 'node:events'
 import { subscribe, unsubscribe } from 'node:diagnostics_channel'
 import { connect, type Socket } from 'node:net'
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
-import { readFastRequest } from '../../../../control-plane/api/fast-path/request.ts'
-import { startCluster, type Cluster } from '../../../nodes/cluster.ts'
+import { readFastRequest } from '#control-plane/api/fast-path/request.ts'
+import { startCluster, type Cluster } from '#test/nodes/cluster.ts'
 
 const SPEC = JSON.stringify({
   spec: { routes: [{ path: '/a/' }], upstream: { targets: [{ url: 'http://127.0.0.1:9' }] } },

@@ -3,13 +3,13 @@
 import { once } from 'node:events'
 import { connect } from 'node:net'
 import { afterEach, beforeEach, expect, onTestFinished, test } from 'vitest'
-import { LINK_LINE_BYTES_MAX } from '../../../../shared/limits.ts'
-import { LINK_PROTOCOL } from '../../../../shared/protocols/link-protocol.ts'
-import { apiSpec, type Line } from '../../../conformance/api-client.ts'
-import { startCluster, type Cluster } from '../../../nodes/cluster.ts'
-import { addToken, callAs } from '../../../nodes/tokens.ts'
-import { AUTHENTICATING_API } from '../../../shared/routing/group-indexes.ts'
-import { until } from '../../../kit/until.ts'
+import { LINK_LINE_BYTES_MAX } from '#shared/limits.ts'
+import { LINK_PROTOCOL } from '#shared/protocols/link-protocol.ts'
+import { apiSpec, type Line } from '#test/conformance/api-client.ts'
+import { startCluster, type Cluster } from '#test/nodes/cluster.ts'
+import { addToken, callAs } from '#test/nodes/tokens.ts'
+import { AUTHENTICATING_API } from '#test/shared/routing/group-indexes.ts'
+import { until } from '#test/kit/until.ts'
 
 const WAIT_MS = 20_000
 

@@ -1,17 +1,17 @@
 // Goal: a follower passes many usage reports to the leader in few calls. Method: two real nodes.
 // The relay of the follower runs on a manual clock.
 import { afterEach, beforeEach, expect, test } from 'vitest'
-import { Forwarder } from '../../../../control-plane/api/cluster/forward.ts'
-import { LeaderClient } from '../../../../control-plane/api/cluster/leader-client.ts'
+import { Forwarder } from '#control-plane/api/cluster/forward.ts'
+import { LeaderClient } from '#control-plane/api/cluster/leader-client.ts'
 import {
   USAGE_REPORTS_PER_SECOND_MAX,
   UsageRelay,
-} from '../../../../control-plane/api/gateways/usage-relay.ts'
-import { SYSTEM_CLOCK } from '../../../../control-plane/system-clock.ts'
-import { SILENT } from '../../../../shared/logger.ts'
-import { call } from '../../../conformance/api-client.ts'
+} from '#control-plane/api/gateways/usage-relay.ts'
+import { SYSTEM_CLOCK } from '#control-plane/system-clock.ts'
+import { SILENT } from '#shared/logger.ts'
+import { call } from '#test/conformance/api-client.ts'
 import { ManualClock } from '../../manual-clock.ts'
-import { startCluster, type Cluster } from '../../../nodes/cluster.ts'
+import { startCluster, type Cluster } from '#test/nodes/cluster.ts'
 
 let running: Cluster
 let clock: ManualClock

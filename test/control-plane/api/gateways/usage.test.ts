@@ -1,11 +1,11 @@
 // Goal: usage over HTTP: reports of gateways, and reads and changes by operators. Method: real APIs of nodes without consensus.
 import { afterEach, beforeEach, expect, test } from 'vitest'
-import { periodEnd } from '../../../../shared/callers/quota-period.ts'
-import { NAME_CHARS_MAX, USERNAME_CHARS_MAX } from '../../../../shared/limits.ts'
-import { call, TestWatch } from '../../../conformance/api-client.ts'
-import { startCluster, type Cluster } from '../../../nodes/cluster.ts'
-import { put } from '../../../kit/put.ts'
-import { putApi, putGuardedApi } from '../../../nodes/support.ts'
+import { periodEnd } from '#shared/callers/quota-period.ts'
+import { NAME_CHARS_MAX, USERNAME_CHARS_MAX } from '#shared/limits.ts'
+import { call, TestWatch } from '#test/conformance/api-client.ts'
+import { startCluster, type Cluster } from '#test/nodes/cluster.ts'
+import { put } from '#test/kit/put.ts'
+import { putApi, putGuardedApi } from '#test/nodes/support.ts'
 
 let running: Cluster
 const watches: TestWatch[] = []

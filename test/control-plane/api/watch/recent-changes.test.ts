@@ -1,13 +1,9 @@
 import { expect, test } from 'vitest'
-import { encodeChange, RecentChanges } from '../../../../control-plane/api/watch/recent-changes.ts'
-import {
-  readChange,
-  StoredDefinition,
-  UnreadInput,
-} from '../../../../control-plane/base/stored-definition.ts'
-import { encodeLine } from '../../../../shared/protocols/watch-protocol.ts'
-import { Random } from '../../../../shared/random.ts'
-import type { AppliedChange } from '../../../../control-plane/ports.ts'
+import { encodeChange, RecentChanges } from '#control-plane/api/watch/recent-changes.ts'
+import { readChange, StoredDefinition, UnreadInput } from '#control-plane/base/stored-definition.ts'
+import { encodeLine } from '#shared/protocols/watch-protocol.ts'
+import { Random } from '#shared/random.ts'
+import type { AppliedChange } from '#control-plane/ports.ts'
 
 function changeAt(revision: number): AppliedChange {
   const hash = revision.toString(16).padStart(64, '0')

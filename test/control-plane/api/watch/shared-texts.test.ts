@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest'
-import { DEFAULT_BOUNDS } from '../../../../control-plane/api/bounds.ts'
-import { SharedTexts } from '../../../../control-plane/api/watch/shared-texts.ts'
-import { apiSpec } from '../../../conformance/api-client.ts'
+import { DEFAULT_BOUNDS } from '#control-plane/api/bounds.ts'
+import { SharedTexts } from '#control-plane/api/watch/shared-texts.ts'
+import { apiSpec } from '#test/conformance/api-client.ts'
 import { ManualClock } from '../../manual-clock.ts'
-import { startCluster } from '../../../nodes/cluster.ts'
-import { put } from '../../../kit/put.ts'
+import { startCluster } from '#test/nodes/cluster.ts'
+import { put } from '#test/kit/put.ts'
 
 test('watchers of an older snapshot keep sharing its text, which is freed after the last of them', async (context) => {
   const running = await startCluster(1)

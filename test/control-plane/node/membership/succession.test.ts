@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { Succession } from '../../../../control-plane/node/membership/succession.ts'
+import { Succession } from '#control-plane/node/membership/succession.ts'
 import { ManualClock } from '../../manual-clock.ts'
 import { Cluster } from '../../raft/cluster.ts'
 

@@ -3,11 +3,11 @@
 import { join } from 'node:path'
 import { Level } from 'level'
 import { expect, onTestFinished, test } from 'vitest'
-import { seal, sealJson, SEAL_BYTES } from '../../../../control-plane/storage/seal.ts'
-import { suffixOf } from '../../../../control-plane/storage/keys.ts'
-import { ConfigHash } from '../../../../shared/config-hash.ts'
+import { seal, sealJson, SEAL_BYTES } from '#control-plane/storage/seal.ts'
+import { suffixOf } from '#control-plane/storage/keys.ts'
+import { ConfigHash } from '#shared/config-hash.ts'
 import { foundCluster, leaderOf, putApi, TestNode } from '../cluster.ts'
-import { until } from '../../../kit/until.ts'
+import { until } from '#test/kit/until.ts'
 
 /** Changes every definition of a stopped node, as if it had applied other entries. */
 async function forge(dir: string): Promise<void> {

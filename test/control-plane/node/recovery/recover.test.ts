@@ -1,13 +1,13 @@
 import { expect, test } from 'vitest'
-import { forceNewCluster } from '../../../../control-plane/offline.ts'
-import type { Command } from '../../../../control-plane/ports.ts'
-import { makeEntry } from '../../../../control-plane/raft/entry.ts'
-import { encodeCommand } from '../../../../control-plane/state-machine/command.ts'
-import { hashOfSecret } from '../../../../shared/callers/token-text.ts'
-import { SILENT } from '../../../../shared/logger.ts'
+import { forceNewCluster } from '#control-plane/offline.ts'
+import type { Command } from '#control-plane/ports.ts'
+import { makeEntry } from '#control-plane/raft/entry.ts'
+import { encodeCommand } from '#control-plane/state-machine/command.ts'
+import { hashOfSecret } from '#shared/callers/token-text.ts'
+import { SILENT } from '#shared/logger.ts'
 import { api, checked, del, put, write } from '../../state-machine/samples.ts'
 import { bootstrapped, openStore } from '../../storage/samples.ts'
-import { temporaryFolder } from '../../../kit/folders.ts'
+import { temporaryFolder } from '#test/kit/folders.ts'
 
 test('a crashed survivor keeps entries that only its log had: definitions, tokens, revocations and the first admin', async () => {
   const dataDir = temporaryFolder()

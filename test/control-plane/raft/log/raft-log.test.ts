@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest'
-import { makeEntry, NO_CONF_STATE } from '../../../../control-plane/raft/entry.ts'
+import { makeEntry, NO_CONF_STATE } from '#control-plane/raft/entry.ts'
 import { MemoryLog } from '../memory-log.ts'
-import type { Entry, MessageOf } from '../../../../control-plane/raft/messages.ts'
-import { RaftLog } from '../../../../control-plane/raft/log/raft-log.ts'
+import type { Entry, MessageOf } from '#control-plane/raft/messages.ts'
+import { RaftLog } from '#control-plane/raft/log/raft-log.ts'
 
 const ALL = Number.MAX_SAFE_INTEGER
 

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest'
-import { makeEntry, NO_CONF_STATE } from '../../../../control-plane/raft/entry.ts'
-import type { Entry } from '../../../../control-plane/raft/messages.ts'
-import { UnstableLog } from '../../../../control-plane/raft/log/unstable-log.ts'
+import { makeEntry, NO_CONF_STATE } from '#control-plane/raft/entry.ts'
+import type { Entry } from '#control-plane/raft/messages.ts'
+import { UnstableLog } from '#control-plane/raft/log/unstable-log.ts'
 
 const SNAPSHOT = { term: 1, index: 4, confState: NO_CONF_STATE }
 

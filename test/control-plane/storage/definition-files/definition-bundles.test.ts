@@ -3,20 +3,20 @@
 import { readdir, readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { beforeEach, expect, test } from 'vitest'
-import type { AppliedChange, Operation } from '../../../../control-plane/ports.ts'
-import { ReplicatedState } from '../../../../control-plane/state-machine/state.ts'
-import { bundleOf } from '../../../../control-plane/storage/definition-files/definition-bundles.ts'
+import type { AppliedChange, Operation } from '#control-plane/ports.ts'
+import { ReplicatedState } from '#control-plane/state-machine/state.ts'
+import { bundleOf } from '#control-plane/storage/definition-files/definition-bundles.ts'
 import {
   DefinitionFiles,
   type Followed,
-} from '../../../../control-plane/storage/definition-files/definition-files.ts'
-import { DefinitionsDirectory } from '../../../../gateway/config/definitions-dir.ts'
-import { SILENT } from '../../../../shared/logger.ts'
+} from '#control-plane/storage/definition-files/definition-files.ts'
+import { DefinitionsDirectory } from '#gateway/config/definitions-dir.ts'
+import { SILENT } from '#shared/logger.ts'
 import { TestDiskSpace } from '../../rooms.ts'
 import { put, upstream, write } from '../../state-machine/samples.ts'
-import { AUTHENTICATING_API, storedAt } from '../../../shared/routing/group-indexes.ts'
-import { inputOf } from '../../../../shared/definitions/kinds.ts'
-import { temporaryFolder } from '../../../kit/folders.ts'
+import { AUTHENTICATING_API, storedAt } from '#test/shared/routing/group-indexes.ts'
+import { inputOf } from '#shared/definitions/kinds.ts'
+import { temporaryFolder } from '#test/kit/folders.ts'
 
 const OWN_FILES_MAX = 100
 const MANY = OWN_FILES_MAX + 1

@@ -1,17 +1,17 @@
 import { mkdir, readdir, readFile, rm, stat, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { beforeEach, expect, test } from 'vitest'
-import { ReplicatedState } from '../../../../control-plane/state-machine/state.ts'
-import type { AppliedChange, Operation } from '../../../../control-plane/ports.ts'
+import { ReplicatedState } from '#control-plane/state-machine/state.ts'
+import type { AppliedChange, Operation } from '#control-plane/ports.ts'
 import {
   DefinitionFiles,
   restMs,
   type Followed,
-} from '../../../../control-plane/storage/definition-files/definition-files.ts'
-import { SILENT, type Logger } from '../../../../shared/logger.ts'
+} from '#control-plane/storage/definition-files/definition-files.ts'
+import { SILENT, type Logger } from '#shared/logger.ts'
 import { TestDiskSpace } from '../../rooms.ts'
 import { api, del, put, upstream, write } from '../../state-machine/samples.ts'
-import { temporaryFolder } from '../../../kit/folders.ts'
+import { temporaryFolder } from '#test/kit/folders.ts'
 
 /** The part of a node that files follow: its state, and events for every change. */
 class Plane implements Followed {

@@ -1,14 +1,14 @@
 // Goal: history returns each revision exactly as it was written, for all kinds of changes, and takes little space.
 import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
-import type { HistoryChange, HistoryRecord } from '../../../../control-plane/ports.ts'
+import type { HistoryChange, HistoryRecord } from '#control-plane/ports.ts'
 import {
   historyHead,
   historyPart,
   historyTexts,
-} from '../../../../control-plane/storage/history/history-values.ts'
-import type { Definition } from '../../../../shared/definitions/kinds.ts'
-import { StoredDefinition } from '../../../../control-plane/base/stored-definition.ts'
+} from '#control-plane/storage/history/history-values.ts'
+import type { Definition } from '#shared/definitions/kinds.ts'
+import { StoredDefinition } from '#control-plane/base/stored-definition.ts'
 import { api } from '../../state-machine/samples.ts'
 
 type Numbers = Pick<Definition, 'revision' | 'createdRevision'>

@@ -9,14 +9,14 @@ import {
   findSurplus,
   NO_CUT,
   DEFAULT_RETENTION,
-} from '../../../../control-plane/storage/history/retention.ts'
-import type { NodeStore } from '../../../../control-plane/storage/node-store.ts'
-import { Random } from '../../../../shared/random.ts'
-import type { Definition } from '../../../../shared/definitions/kinds.ts'
+} from '#control-plane/storage/history/retention.ts'
+import type { NodeStore } from '#control-plane/storage/node-store.ts'
+import { Random } from '#shared/random.ts'
+import type { Definition } from '#shared/definitions/kinds.ts'
 import { api, del, put, upstream, write } from '../../state-machine/samples.ts'
 import { storedKeys } from '../damage.ts'
 import { Applying, bootstrapped, crashCopy, openStore } from '../samples.ts'
-import { temporaryFolder } from '../../../kit/folders.ts'
+import { temporaryFolder } from '#test/kit/folders.ts'
 
 let dir: string
 let store: NodeStore

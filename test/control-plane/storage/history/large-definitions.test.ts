@@ -2,8 +2,8 @@
 // compress.
 import { randomBytes } from 'node:crypto'
 import { expect, test } from 'vitest'
-import { call } from '../../../conformance/api-client.ts'
-import { configOf, clusterForTest, putApi } from '../../../nodes/support.ts'
+import { call } from '#test/conformance/api-client.ts'
+import { configOf, clusterForTest, putApi } from '#test/nodes/support.ts'
 
 const MIB = 1_024 * 1_024
 

@@ -3,17 +3,14 @@
 import { cp, readFile, rm, stat, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
-import type { LogRecord } from '../../../../control-plane/storage/log/log-record.ts'
-import {
-  LogSegments,
-  type SegmentOptions,
-} from '../../../../control-plane/storage/log/log-segments.ts'
-import { SegmentDirectory } from '../../../../control-plane/storage/log/segment-files.ts'
-import { isRaftwayError } from '../../../../shared/errors.ts'
-import { Random } from '../../../../shared/random.ts'
+import type { LogRecord } from '#control-plane/storage/log/log-record.ts'
+import { LogSegments, type SegmentOptions } from '#control-plane/storage/log/log-segments.ts'
+import { SegmentDirectory } from '#control-plane/storage/log/segment-files.ts'
+import { isRaftwayError } from '#shared/errors.ts'
+import { Random } from '#shared/random.ts'
 import { flipFileBit } from '../damage.ts'
 import { entry } from '../samples.ts'
-import { temporaryFolder } from '../../../kit/folders.ts'
+import { temporaryFolder } from '#test/kit/folders.ts'
 
 const SECTOR = 512
 const SMALL: SegmentOptions = { segmentBytes: 4 * SECTOR, hasRoom: () => true }

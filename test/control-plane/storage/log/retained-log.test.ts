@@ -2,10 +2,10 @@
 // compared. Segments are buffers here.
 import { expect, test } from 'vitest'
 import { MemoryLog } from '../../raft/memory-log.ts'
-import type { Entry, SnapshotMeta } from '../../../../control-plane/raft/messages.ts'
-import { encodeRecord, recordBytes } from '../../../../control-plane/storage/log/log-record.ts'
-import { RetainedLog } from '../../../../control-plane/storage/log/retained-log.ts'
-import { Random } from '../../../../shared/random.ts'
+import type { Entry, SnapshotMeta } from '#control-plane/raft/messages.ts'
+import { encodeRecord, recordBytes } from '#control-plane/storage/log/log-record.ts'
+import { RetainedLog } from '#control-plane/storage/log/retained-log.ts'
+import { Random } from '#shared/random.ts'
 import { CONF_STATE, entry } from '../samples.ts'
 
 /** A retained log whose segments contain one record each. */

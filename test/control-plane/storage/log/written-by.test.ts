@@ -1,14 +1,14 @@
 import { mkdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
-import { LevelDisk } from '../../../../control-plane/storage/level-disk.ts'
-import { putMeta } from '../../../../control-plane/storage/meta.ts'
-import { openStoreIn } from '../../../../control-plane/storage/open-store.ts'
-import { writerOf } from '../../../../control-plane/storage/log/written-by.ts'
-import { SILENT } from '../../../../shared/logger.ts'
-import { VERSION } from '../../../../shared/version.ts'
+import { LevelDisk } from '#control-plane/storage/level-disk.ts'
+import { putMeta } from '#control-plane/storage/meta.ts'
+import { openStoreIn } from '#control-plane/storage/open-store.ts'
+import { writerOf } from '#control-plane/storage/log/written-by.ts'
+import { SILENT } from '#shared/logger.ts'
+import { VERSION } from '#shared/version.ts'
 import { bootstrapped } from '../samples.ts'
-import { temporaryFolder } from '../../../kit/folders.ts'
+import { temporaryFolder } from '#test/kit/folders.ts'
 
 const EVERYTHING = { gte: Buffer.alloc(0), lt: Buffer.of(255) }
 

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest'
 import {
   SnapshotDecoder,
   encodeSnapshot,
-} from '../../../../control-plane/storage/snapshots/snapshot-stream.ts'
+} from '#control-plane/storage/snapshots/snapshot-stream.ts'
 import { CONF_STATE } from '../sample-entries.ts'
 
 const META = { index: 9, term: 2, confState: CONF_STATE }

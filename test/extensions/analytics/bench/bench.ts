@@ -1,11 +1,11 @@
 // Goal: measure what analytics cost a gateway. Method: gateways that watch a node with analytics and one without, loaded
 // in turns, so that other work on the machine affects both. Processor time of all threads comes from /proc.
-import { BareTarget, benchApi, BenchGateway, load } from '../../../bench/gateway/load.ts'
+import { BareTarget, benchApi, BenchGateway, load } from '#test/bench/gateway/load.ts'
 import { run as benchClickhouse } from './clickhouse-bench.ts'
 import { benchNode } from './node.ts'
-import { blockCost } from '../../../bench/gateway/in-process.ts'
-import { percentile, printFigure } from '../../../bench/figures.ts'
-import { WatchedNode } from '../../../nodes/watched-node.ts'
+import { blockCost } from '#test/bench/gateway/in-process.ts'
+import { percentile, printFigure } from '#test/bench/figures.ts'
+import { WatchedNode } from '#test/nodes/watched-node.ts'
 import { ANALYTICS } from '../store/store-options.ts'
 
 const ROUNDS = Number(process.env['BENCH_ROUNDS'] ?? 15)

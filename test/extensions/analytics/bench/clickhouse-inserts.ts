@@ -2,10 +2,10 @@
 // to three real nodes, for BENCH_SECONDS (default 30). The baseline is one insert for each batch, into the same tables.
 import { readFileSync } from 'node:fs'
 import { setTimeout as delay } from 'node:timers/promises'
-import { encodeRecords } from '../../../../shared/records/codec.ts'
-import { printFigure } from '../../../bench/figures.ts'
-import { startCluster } from '../../../nodes/cluster.ts'
-import { accessRecord } from '../../../shared/records/access-record.ts'
+import { encodeRecords } from '#shared/records/codec.ts'
+import { printFigure } from '#test/bench/figures.ts'
+import { startCluster } from '#test/nodes/cluster.ts'
+import { accessRecord } from '#test/shared/records/access-record.ts'
 import { newDatabase, sql, urlOf, type ServerInfo } from '../clickhouse/support.ts'
 import { ANALYTICS } from '../store/store-options.ts'
 

@@ -2,8 +2,8 @@
 // process, whose store has the generated records of one day. BENCH_RECORDS sets their number.
 import { join } from 'node:path'
 import { monitorEventLoopDelay } from 'node:perf_hooks'
-import { percentile, printFigure } from '../../../bench/figures.ts'
-import { startCluster } from '../../../nodes/cluster.ts'
+import { percentile, printFigure } from '#test/bench/figures.ts'
+import { startCluster } from '#test/nodes/cluster.ts'
 import { ANALYTICS } from '../store/store-options.ts'
 import { fill, RECORDS } from './node.ts'
 

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
-import { ANALYTICS_OPTIONS, clickhouseOf } from '../../../../extensions/analytics/options.ts'
-import type { Issue } from '../../../../shared/errors.ts'
-import { readOptions } from '../../../../shared/process/options.ts'
+import { ANALYTICS_OPTIONS, clickhouseOf } from '#extensions/analytics/options.ts'
+import type { Issue } from '#shared/errors.ts'
+import { readOptions } from '#shared/process/options.ts'
 
 function read(given: object) {
   const issues: Issue[] = []

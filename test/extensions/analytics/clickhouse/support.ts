@@ -1,5 +1,5 @@
 import { randomBytes } from 'node:crypto'
-import type { ClickhouseSettings } from '../../../../extensions/analytics/clickhouse/settings.ts'
+import type { ClickhouseSettings } from '#extensions/analytics/clickhouse/settings.ts'
 
 /** What the server `clickhouse` reports when it is ready. */
 export type ServerInfo = Readonly<Record<string, string>>

@@ -1,17 +1,17 @@
 // Goal: drill down from a chart to the one request that failed. Method: records as gateways send them, a real node and a real browser.
 import { request } from 'undici'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { encodeRecords } from '../../../../shared/records/codec.ts'
-import { Fleet } from '../../../processes/processes.ts'
-import { accessRecord } from '../../../shared/records/access-record.ts'
-import { needs } from '../../../skips/needs.ts'
+import { encodeRecords } from '#shared/records/codec.ts'
+import { Fleet } from '#test/processes/processes.ts'
+import { accessRecord } from '#test/shared/records/access-record.ts'
+import { needs } from '#test/skips/needs.ts'
 import {
   errorsOf,
   expectAccessible,
   expectFits,
   shoot,
   useBrowser,
-} from '../../../console/support/browser.ts'
+} from '#test/console/support/browser.ts'
 import { putRecordedDefinitions } from '../recorded-definitions.ts'
 
 const browser = useBrowser()

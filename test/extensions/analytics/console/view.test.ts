@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { stepsOf } from '../../../../extensions/analytics/console/view.ts'
+import { stepsOf } from '#extensions/analytics/console/view.ts'
 
 function stepsBetween(from: string, to: string, everySeconds: number) {
   const totals = { from: `2026-01-01T${from}Z`, to: `2026-01-01T${to}Z`, rows: [], missing: [] }

@@ -2,9 +2,9 @@ import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { DuckDBInstance } from '@duckdb/node-api'
 import { expect, onTestFinished, test } from 'vitest'
-import { RecordStore } from '../../../../extensions/analytics/store/record-store.ts'
-import { confinementSql } from '../../../../shared/records/confinement-sql.ts'
-import { temporaryFolder } from '../../../kit/folders.ts'
+import { RecordStore } from '#extensions/analytics/store/record-store.ts'
+import { confinementSql } from '#shared/records/confinement-sql.ts'
+import { temporaryFolder } from '#test/kit/folders.ts'
 import { storeOptions } from './store-options.ts'
 
 test('SQL reads no file outside the folder, and cannot allow itself to', async () => {

@@ -1,4 +1,4 @@
-import { parseAddress } from '../../../../shared/addresses/ip-address.ts'
+import { parseAddress } from '#shared/addresses/ip-address.ts'
 
 type Value = string | number | { readonly [key: string]: Value }
 /** What follows a bit: another node, a country, or nothing. */

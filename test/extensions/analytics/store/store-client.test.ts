@@ -1,10 +1,10 @@
 import { afterEach, beforeEach, expect, test } from 'vitest'
-import { StoreClient } from '../../../../extensions/analytics/store/store-client.ts'
-import { Alarms } from '../../../../shared/alarms.ts'
-import { SILENT } from '../../../../shared/logger.ts'
-import { encodeRecords } from '../../../../shared/records/codec.ts'
-import { accessRecord } from '../../../shared/records/access-record.ts'
-import { temporaryFolder } from '../../../kit/folders.ts'
+import { StoreClient } from '#extensions/analytics/store/store-client.ts'
+import { Alarms } from '#shared/alarms.ts'
+import { SILENT } from '#shared/logger.ts'
+import { encodeRecords } from '#shared/records/codec.ts'
+import { accessRecord } from '#test/shared/records/access-record.ts'
+import { temporaryFolder } from '#test/kit/folders.ts'
 import { storeOptions } from './store-options.ts'
 
 let dir: string

@@ -1,8 +1,8 @@
-import type { StoreOptions } from '../../../../extensions/analytics/store/protocol.ts'
-import type { AnalyticsOptions } from '../../../../extensions/analytics/options.ts'
+import type { StoreOptions } from '#extensions/analytics/store/protocol.ts'
+import type { AnalyticsOptions } from '#extensions/analytics/options.ts'
 
 /** The usual options of a node that keeps access records. */
-export const ANALYTICS: AnalyticsOptions = {
+export const ANALYTICS: AnalyticsOptions & { readonly store: 'on' } = {
   store: 'on',
   keepMs: 100 * 365 * 24 * 3_600_000,
   bytesMax: 2 ** 40,

@@ -1,7 +1,7 @@
 // Goal: `raftway consumer import` reads the users of API Umbrella. Method: run the command against a real node.
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest'
-import { hashApiKey } from '../../../../shared/definitions/consumers/api-key.ts'
-import { CommandBench } from '../../../cli/command-bench.ts'
+import { hashApiKey } from '#shared/definitions/consumers/api-key.ts'
+import { CommandBench } from '#test/cli/command-bench.ts'
 
 let node: CommandBench
 

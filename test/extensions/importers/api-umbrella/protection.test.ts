@@ -3,8 +3,8 @@
 // also pass what the model passes, to the same address.
 import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { importApiUmbrella } from '../../../../extensions/importers/api-umbrella/import.ts'
-import { SEED } from '../../../seed.ts'
+import { importApiUmbrella } from '#extensions/importers/api-umbrella/import.ts'
+import { SEED } from '#test/seed.ts'
 import { runCalls, type KnownCall } from '../support/run-calls.ts'
 
 // More of them: IMPORT_RUNS=300 vitest run test/extensions/importers/api-umbrella/protection.test.ts

@@ -1,8 +1,8 @@
 // Goal: a node converts an OpenAPI document, and fetches nothing that it references. Method: a real node.
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
-import { call } from '../../../conformance/api-client.ts'
-import { startTarget } from '../../../gateway/support/target.ts'
-import { startCluster, type Cluster } from '../../../nodes/cluster.ts'
+import { call } from '#test/conformance/api-client.ts'
+import { startTarget } from '#test/gateway/support/target.ts'
+import { startCluster, type Cluster } from '#test/nodes/cluster.ts'
 
 let cluster: Cluster
 

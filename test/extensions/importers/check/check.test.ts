@@ -6,12 +6,12 @@ import { writeFile } from 'node:fs/promises'
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
-import { startNginx } from '../../../gateway/smuggling/fronts.ts'
-import { deadUrl, startTarget, type TestTarget } from '../../../gateway/support/target.ts'
-import { pathOf } from '../../../programs.ts'
-import { needs } from '../../../skips/needs.ts'
-import { raftway, type Ran } from '../../../cli/terminal.ts'
-import { temporaryFolder } from '../../../kit/folders.ts'
+import { startNginx } from '#test/gateway/smuggling/fronts.ts'
+import { deadUrl, startTarget, type TestTarget } from '#test/gateway/support/target.ts'
+import { pathOf } from '#test/programs.ts'
+import { needs } from '#test/skips/needs.ts'
+import { raftway, type Ran } from '#test/cli/terminal.ts'
+import { temporaryFolder } from '#test/kit/folders.ts'
 
 const closing: (() => Promise<void>)[] = []
 

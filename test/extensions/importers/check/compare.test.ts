@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { changesBetween, type CheckResponse } from '../../../../extensions/importers/check/check.ts'
+import { changesBetween, type CheckResponse } from '#extensions/importers/check/check.ts'
 
 function response(
   status: number,

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
-import { pathFor, requestsFor } from '../../../../extensions/importers/check/requests.ts'
-import type { ApiSpec } from '../../../../shared/definitions/api.ts'
-import type { DefinitionInput } from '../../../../shared/definitions/kinds.ts'
+import { pathFor, requestsFor } from '#extensions/importers/check/requests.ts'
+import type { ApiSpec } from '#shared/definitions/api.ts'
+import type { DefinitionInput } from '#shared/definitions/kinds.ts'
 
 function api(spec: ApiSpec, name = 'shop'): DefinitionInput {
   return { kind: 'Api', name, spec }

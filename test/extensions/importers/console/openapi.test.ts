@@ -7,9 +7,9 @@ import {
   expectFits,
   shoot,
   useBrowser,
-} from '../../../console/support/browser.ts'
-import { Fleet } from '../../../processes/processes.ts'
-import { needs } from '../../../skips/needs.ts'
+} from '#test/console/support/browser.ts'
+import { Fleet } from '#test/processes/processes.ts'
+import { needs } from '#test/skips/needs.ts'
 
 const browser = useBrowser()
 

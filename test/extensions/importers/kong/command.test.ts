@@ -6,10 +6,10 @@ import { mkdir, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest'
 import { parseAllDocuments } from 'yaml'
-import type { DefinitionInput } from '../../../../shared/definitions/kinds.ts'
-import { startOneWorker } from '../../../gateway/support/one-worker.ts'
-import { CommandBench } from '../../../cli/command-bench.ts'
-import { temporaryFolder } from '../../../kit/folders.ts'
+import type { DefinitionInput } from '#shared/definitions/kinds.ts'
+import { startOneWorker } from '#test/gateway/support/one-worker.ts'
+import { CommandBench } from '#test/cli/command-bench.ts'
+import { temporaryFolder } from '#test/kit/folders.ts'
 
 const service = (name: string, ...plugins: readonly object[]): object => ({
   name,

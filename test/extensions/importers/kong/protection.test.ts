@@ -5,10 +5,10 @@
  */
 import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { importKong } from '../../../../extensions/importers/kong/import.ts'
-import { checkImported } from '../../../../extensions/importers/command.ts'
-import { explain } from '../../../../shared/routing/match/explain.ts'
-import { compileTable } from '../../../../shared/routing/table.ts'
+import { importKong } from '#extensions/importers/kong/import.ts'
+import { checkImported } from '#extensions/importers/command.ts'
+import { explain } from '#shared/routing/match/explain.ts'
+import { compileTable } from '#shared/routing/table.ts'
 import { importText, runCalls, type KnownCall } from '../support/run-calls.ts'
 import { decide, type Call, type Plugin, type Route, type Service } from './model.ts'
 

@@ -1,12 +1,8 @@
 /** Goal: real-world OpenAPI documents are accepted, and problems are reported with their location. */
 import { expect, test } from 'vitest'
-import { importOpenapi } from '../../../../extensions/importers/openapi/import.ts'
-import {
-  ImportFault,
-  type ImportInput,
-  type ImportOutput,
-} from '../../../../extensions/importers/source.ts'
-import type { ApiSpec } from '../../../../shared/definitions/api.ts'
+import { importOpenapi } from '#extensions/importers/openapi/import.ts'
+import { ImportFault, type ImportInput, type ImportOutput } from '#extensions/importers/source.ts'
+import type { ApiSpec } from '#shared/definitions/api.ts'
 
 const GET = { '/a': { get: {} } }
 

@@ -1,6 +1,6 @@
-import type { ImportedDefinition, ImportSource } from '../../../../extensions/importers/source.ts'
-import { importedYaml } from '../../../../extensions/importers/yaml.ts'
-import { temporaryFolder } from '../../../kit/folders.ts'
+import type { ImportedDefinition, ImportSource } from '#extensions/importers/source.ts'
+import { importedYaml } from '#extensions/importers/yaml.ts'
+import { temporaryFolder } from '#test/kit/folders.ts'
 import { runRequests, type Difference } from './run-requests.ts'
 import type { SampleRequest } from './sample.ts'
 

@@ -1,6 +1,6 @@
 import { Agent, MockAgent } from 'undici'
 import { vi } from 'vitest'
-import { raftway } from '../../../cli/terminal.ts'
+import { raftway } from '#test/cli/terminal.ts'
 import { runRequests, type Difference } from './run-requests.ts'
 import { readRequestFile, type RequestFile, type Sample } from './sample.ts'
 

@@ -18,9 +18,9 @@ import {
 } from 'node:net'
 import { join } from 'node:path'
 import { getCACertificates, setDefaultCACertificates } from 'node:tls'
-import { RaftwayError } from '../../../../shared/errors.ts'
-import { TargetGuard } from '../../../../shared/net/target-guard.ts'
-import { TestAuthority, type Pair } from '../../../gateway/support/test-authority.ts'
+import { RaftwayError } from '#shared/errors.ts'
+import { TargetGuard } from '#shared/net/target-guard.ts'
+import { TestAuthority, type Pair } from '#test/gateway/support/test-authority.ts'
 import type { RequestFile, SampleRequest } from './sample.ts'
 
 /** A request that a stand-in has seen. Header names are in lower case. */

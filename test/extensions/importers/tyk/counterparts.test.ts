@@ -1,6 +1,6 @@
 import { createHmac } from 'node:crypto'
 import { expect, test } from 'vitest'
-import { importTyk } from '../../../../extensions/importers/tyk/import.ts'
+import { importTyk } from '#extensions/importers/tyk/import.ts'
 import { importText, runCalls } from '../support/run-calls.ts'
 import { importFiles } from './import-files.ts'
 

@@ -1,6 +1,6 @@
 /** Goal: with --keep-errors, clients of Tyk get the statuses and texts that they know. Method: a real gateway. */
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { startOneWorker, type OneWorker } from '../../../gateway/support/one-worker.ts'
+import { startOneWorker, type OneWorker } from '#test/gateway/support/one-worker.ts'
 import { importFiles } from './import-files.ts'
 
 const KEY = 'orgkey00000000000000000000000001'

@@ -1,7 +1,7 @@
 import { expect, onTestFinished, test } from 'vitest'
-import { startOneWorker } from '../../../gateway/support/one-worker.ts'
-import { startTarget } from '../../../gateway/support/target.ts'
-import { sharedToken } from '../../../gateway/support/tokens.ts'
+import { startOneWorker } from '#test/gateway/support/one-worker.ts'
+import { startTarget } from '#test/gateway/support/target.ts'
+import { sharedToken } from '#test/gateway/support/tokens.ts'
 import { importFiles } from './import-files.ts'
 
 const SCHEMA = `

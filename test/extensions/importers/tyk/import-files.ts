@@ -1,6 +1,6 @@
-import { importTyk } from '../../../../extensions/importers/tyk/import.ts'
-import type { DefinitionInput } from '../../../../shared/definitions/kinds.ts'
-import { parseDefinition } from '../../../../shared/definitions/parse.ts'
+import { importTyk } from '#extensions/importers/tyk/import.ts'
+import type { DefinitionInput } from '#shared/definitions/kinds.ts'
+import { parseDefinition } from '#shared/definitions/parse.ts'
 
 /** Imports files of Tyk, given as JSON by name. Returns the definitions as nodes check them. */
 export function importFiles(

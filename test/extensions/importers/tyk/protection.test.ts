@@ -6,9 +6,9 @@
 import * as fc from 'fast-check'
 import { exportJWK, generateKeyPair, SignJWT } from 'jose'
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
-import type { DefinitionInput } from '../../../../shared/definitions/kinds.ts'
-import { startOneWorker, type OneWorker } from '../../../gateway/support/one-worker.ts'
-import { startTarget, type TestTarget } from '../../../gateway/support/target.ts'
+import type { DefinitionInput } from '#shared/definitions/kinds.ts'
+import { startOneWorker, type OneWorker } from '#test/gateway/support/one-worker.ts'
+import { startTarget, type TestTarget } from '#test/gateway/support/target.ts'
 import { importFiles } from './import-files.ts'
 
 const RUNS = Number(process.env['IMPORT_RUNS'] ?? 150)

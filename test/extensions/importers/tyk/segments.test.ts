@@ -1,10 +1,10 @@
 // Goal: an imported API is served only by the gateways that served it in Tyk, and with the same protection.
 import { expect, test } from 'vitest'
-import { repairRefused } from '../../../../extensions/importers/repair.ts'
-import { importTyk } from '../../../../extensions/importers/tyk/import.ts'
-import { validate } from '../../../../extensions/importers/validate.ts'
-import { requestsFor } from '../../../../extensions/importers/check/requests.ts'
-import type { ApiSpec } from '../../../../shared/definitions/api.ts'
+import { repairRefused } from '#extensions/importers/repair.ts'
+import { importTyk } from '#extensions/importers/tyk/import.ts'
+import { validate } from '#extensions/importers/validate.ts'
+import { requestsFor } from '#extensions/importers/check/requests.ts'
+import type { ApiSpec } from '#shared/definitions/api.ts'
 
 function classic(name: string, tags: readonly string[], more: object = {}, path = `/${name}/`) {
   const proxy = { listen_path: path, target_url: `http://${name}:80` }

@@ -2,13 +2,9 @@
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { dirname, join } from 'node:path'
-import { MANIFEST } from '../../../../deploy/packages/program.ts'
-import {
-  importImage,
-  installChart,
-  type Kubernetes,
-} from '../../../deploy/kubernetes/installation.ts'
-import { pathOf } from '../../../programs.ts'
+import { MANIFEST } from '#deploy/packages/program.ts'
+import { importImage, installChart, type Kubernetes } from '#test/deploy/kubernetes/installation.ts'
+import { pathOf } from '#test/programs.ts'
 
 /** The profiles that the report covers. */
 export const PROFILES = ['GATEWAY-GRPC', 'GATEWAY-HTTP', 'GATEWAY-TCP', 'GATEWAY-TLS']

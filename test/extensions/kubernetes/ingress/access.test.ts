@@ -2,8 +2,8 @@
 // Goal: logins and TLS settings protect exactly their own Ingress. Method: as in ingresses.test.ts.
 import { hash } from 'node:crypto'
 import { describe, expect, onTestFinished, test } from 'vitest'
-import { startSecureTarget } from '../../../gateway/support/secure-target.ts'
-import { TestAuthority } from '../../../gateway/support/test-authority.ts'
+import { startSecureTarget } from '#test/gateway/support/secure-target.ts'
+import { TestAuthority } from '#test/gateway/support/test-authority.ts'
 import {
   authority,
   dataObject,

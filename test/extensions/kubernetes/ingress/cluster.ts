@@ -3,21 +3,17 @@ import { request, type IncomingHttpHeaders } from 'node:http'
 import { request as secureRequest } from 'node:https'
 import { text } from 'node:stream/consumers'
 import { afterAll, expect, onTestFinished } from 'vitest'
-import { translateIngresses } from '../../../../extensions/kubernetes/ingress/ingresses.ts'
-import {
-  INGRESS_CONTROLLER,
-  RESOURCES,
-  type Objects,
-} from '../../../../extensions/kubernetes/objects.ts'
-import { Output } from '../../../../extensions/kubernetes/translate/output.ts'
-import { withSecretGroups } from '../../../../extensions/kubernetes/translate/secret-groups.ts'
-import type { DefinitionInput } from '../../../../shared/definitions/kinds.ts'
-import { parseDefinition, withRevision } from '../../../../shared/definitions/parse.ts'
-import { keyOf, type KubeObject } from '../../../../shared/kubernetes/informer.ts'
-import { compileTable } from '../../../../shared/routing/table.ts'
-import { startImpatientWorker } from '../../../gateway/support/one-worker.ts'
-import { startTarget } from '../../../gateway/support/target.ts'
-import { TestAuthority, type Pair } from '../../../gateway/support/test-authority.ts'
+import { translateIngresses } from '#extensions/kubernetes/ingress/ingresses.ts'
+import { INGRESS_CONTROLLER, RESOURCES, type Objects } from '#extensions/kubernetes/objects.ts'
+import { Output } from '#extensions/kubernetes/translate/output.ts'
+import { withSecretGroups } from '#extensions/kubernetes/translate/secret-groups.ts'
+import type { DefinitionInput } from '#shared/definitions/kinds.ts'
+import { parseDefinition, withRevision } from '#shared/definitions/parse.ts'
+import { keyOf, type KubeObject } from '#shared/kubernetes/informer.ts'
+import { compileTable } from '#shared/routing/table.ts'
+import { startImpatientWorker } from '#test/gateway/support/one-worker.ts'
+import { startTarget } from '#test/gateway/support/target.ts'
+import { TestAuthority, type Pair } from '#test/gateway/support/test-authority.ts'
 
 export type Given = KubeObject & { readonly kind: string; readonly [member: string]: unknown }
 export type Texts = Readonly<Record<string, string>>

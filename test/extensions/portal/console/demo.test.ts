@@ -1,9 +1,9 @@
 // Goal: `raftway dev --demo` has a portal in which a visitor gets a working key, without a mail server. Method: the command and a real browser.
 import { expect, onTestFinished, test } from 'vitest'
-import { shoot, useBrowser } from '../../../console/support/browser.ts'
-import { Command, LAUNCHER, ROOT } from '../../../processes/command.ts'
-import { needs } from '../../../skips/needs.ts'
-import { temporaryFolder } from '../../../kit/folders.ts'
+import { shoot, useBrowser } from '#test/console/support/browser.ts'
+import { Command, LAUNCHER, ROOT } from '#test/processes/command.ts'
+import { needs } from '#test/skips/needs.ts'
+import { temporaryFolder } from '#test/kit/folders.ts'
 
 const browser = useBrowser()
 

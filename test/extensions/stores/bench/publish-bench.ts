@@ -5,10 +5,10 @@ import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { request } from 'undici'
-import { percentile, printFigure } from '../../../bench/figures.ts'
-import { Command, LAUNCHER, ROOT } from '../../../processes/command.ts'
-import { Fleet } from '../../../processes/processes.ts'
-import { eventually } from '../../../kit/until.ts'
+import { percentile, printFigure } from '#test/bench/figures.ts'
+import { Command, LAUNCHER, ROOT } from '#test/processes/command.ts'
+import { Fleet } from '#test/processes/processes.ts'
+import { eventually } from '#test/kit/until.ts'
 
 const APIS = Number(process.env['BENCH_APIS'] ?? 20_000)
 const ROUNDS = Number(process.env['BENCH_ROUNDS'] ?? 3)

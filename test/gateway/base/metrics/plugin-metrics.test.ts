@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
-import { metricFamilies } from '../../../../docs/generator/metrics.ts'
-import { COUNTERS } from '../../../../gateway/base/metrics/counters.ts'
-import { PLUGIN_METRICS, RESERVED_NAMES } from '../../../../gateway/base/metrics/plugin-metrics.ts'
+import { metricFamilies } from '#docs/generator/metrics.ts'
+import { COUNTERS } from '#gateway/base/metrics/counters.ts'
+import { PLUGIN_METRICS, RESERVED_NAMES } from '#gateway/base/metrics/plugin-metrics.ts'
 
 test("a plugin cannot use the name of any of the gateway's own metrics", async () => {
   const declared = new Set([

@@ -8,7 +8,7 @@ import {
   OTHER,
   SeriesTable,
   sumSeries,
-} from '../../../../gateway/base/metrics/series.ts'
+} from '#gateway/base/metrics/series.ts'
 
 const SHAPE = { seriesMax: 5, slots: 2 }
 

@@ -1,10 +1,6 @@
 import { expect, test } from 'vitest'
-import { TARGET_SERIES_MAX, targetSeries } from '../../../../gateway/observe/target-series.ts'
-import {
-  mergeReports,
-  type TargetReport,
-  type UpstreamReport,
-} from '../../../../gateway/upstream/report.ts'
+import { TARGET_SERIES_MAX, targetSeries } from '#gateway/observe/target-series.ts'
+import { mergeReports, type TargetReport, type UpstreamReport } from '#gateway/upstream/report.ts'
 
 function target(url: string, more: Partial<TargetReport> = {}): TargetReport {
   return {

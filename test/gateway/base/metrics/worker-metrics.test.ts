@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest'
-import { prometheusText } from '../../../../gateway/base/metrics/prometheus.ts'
-import { ROUTE_SERIES_MAX, type MetricsLevel } from '../../../../gateway/base/metrics/slots.ts'
-import { makeMetrics, WorkerMetrics } from '../../../../gateway/base/metrics/worker-metrics.ts'
-import { SERIES_GONE_LOOKS } from '../../../../gateway/base/metrics/series.ts'
+import { prometheusText } from '#gateway/base/metrics/prometheus.ts'
+import { ROUTE_SERIES_MAX, type MetricsLevel } from '#gateway/base/metrics/slots.ts'
+import { makeMetrics, WorkerMetrics } from '#gateway/base/metrics/worker-metrics.ts'
+import { SERIES_GONE_LOOKS } from '#gateway/base/metrics/series.ts'
 
 const GAUGES = {
   version: '1.0.0',

@@ -5,9 +5,9 @@
  */
 import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { Consumers } from '../../../../gateway/callers/consumers/consumers.ts'
-import { ConsumerStore } from '../../../../gateway/callers/consumers/consumer-store.ts'
-import type { ConsumerSlots } from '../../../../gateway/callers/consumers/consumer-index.ts'
+import { Consumers } from '#gateway/callers/consumers/consumers.ts'
+import { ConsumerStore } from '#gateway/callers/consumers/consumer-store.ts'
+import type { ConsumerSlots } from '#gateway/callers/consumers/consumer-index.ts'
 import { OneConsumerStore } from '../../support/one-consumer-store.ts'
 import { consumerText, hashOf } from './consumer-texts.ts'
 

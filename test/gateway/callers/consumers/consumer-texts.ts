@@ -1,5 +1,5 @@
-import { canonical } from '../../../../shared/text/canonical-json.ts'
-import { hashApiKey } from '../../../../shared/definitions/consumers/api-key.ts'
+import { canonical } from '#shared/text/canonical-json.ts'
+import { hashApiKey } from '#shared/definitions/consumers/api-key.ts'
 
 /** Credentials of a test Consumer, as texts. */
 export type Shows = {

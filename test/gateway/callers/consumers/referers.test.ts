@@ -1,7 +1,7 @@
 /** Goal: a page passes only by its own host and path, not by other parts of its URL. */
 import { assert, constantFrom, property } from 'fast-check'
 import { expect, test } from 'vitest'
-import { Referers } from '../../../../gateway/callers/consumers/referers.ts'
+import { Referers } from '#gateway/callers/consumers/referers.ts'
 
 const FOREIGN = [
   'https://evil.test/?x=https://app.example.com/',

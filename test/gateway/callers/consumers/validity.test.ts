@@ -1,12 +1,12 @@
 // Goal: a credential is valid exactly as long as it and its Consumer are. Method: looks up each type of credential,
 // then changes the definitions.
 import { expect, test } from 'vitest'
-import type { Consumers } from '../../../../gateway/callers/consumers/consumers.ts'
-import type { Identity } from '../../../../gateway/callers/consumers/identity.ts'
-import { hashApiKey } from '../../../../shared/definitions/consumers/api-key.ts'
-import type { ConsumerSpec } from '../../../../shared/definitions/consumers/consumer.ts'
-import { withRevision } from '../../../../shared/definitions/parse.ts'
-import { consumer } from '../../../plugins/support.ts'
+import type { Consumers } from '#gateway/callers/consumers/consumers.ts'
+import type { Identity } from '#gateway/callers/consumers/identity.ts'
+import { hashApiKey } from '#shared/definitions/consumers/api-key.ts'
+import type { ConsumerSpec } from '#shared/definitions/consumers/consumer.ts'
+import { withRevision } from '#shared/definitions/parse.ts'
+import { consumer } from '#test/plugins/support.ts'
 import { OneConsumerStore } from '../../support/one-consumer-store.ts'
 
 type Credentials = NonNullable<ConsumerSpec['credentials']>

@@ -10,11 +10,11 @@ import {
   CLIENT_CHOSEN_PER_PAGE,
   makeCounterMemory,
   type CounterMemory,
-} from '../../../../gateway/callers/limits/counter-memory.ts'
-import { Counters, PAGE_FULL, releaseWorker } from '../../../../gateway/callers/limits/counters.ts'
-import { KeyHash } from '../../../../shared/callers/key-hash.ts'
-import type { Rule } from '../../../../gateway/callers/limits/rules.ts'
-import { isClientChosen } from '../../../../shared/client-chosen-keys.ts'
+} from '#gateway/callers/limits/counter-memory.ts'
+import { Counters, PAGE_FULL, releaseWorker } from '#gateway/callers/limits/counters.ts'
+import { KeyHash } from '#shared/callers/key-hash.ts'
+import type { Rule } from '#gateway/callers/limits/rules.ts'
+import { isClientChosen } from '#shared/client-chosen-keys.ts'
 
 const NOW = 1_000_000_000
 

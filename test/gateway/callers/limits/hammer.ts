@@ -1,9 +1,9 @@
 // A thread that charges one limit, and another that is never reached, as fast as possible.
 import { parentPort, workerData } from 'node:worker_threads'
-import type { CounterMemory } from '../../../../gateway/callers/limits/counter-memory.ts'
-import { Counters } from '../../../../gateway/callers/limits/counters.ts'
-import { KeyHash } from '../../../../shared/callers/key-hash.ts'
-import type { Rule } from '../../../../gateway/callers/limits/rules.ts'
+import type { CounterMemory } from '#gateway/callers/limits/counter-memory.ts'
+import { Counters } from '#gateway/callers/limits/counters.ts'
+import { KeyHash } from '#shared/callers/key-hash.ts'
+import type { Rule } from '#gateway/callers/limits/rules.ts'
 
 const THREADS = 4
 

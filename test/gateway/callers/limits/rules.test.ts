@@ -14,7 +14,7 @@ import {
   uncount,
   waitMs,
   type Rule,
-} from '../../../../gateway/callers/limits/rules.ts'
+} from '#gateway/callers/limits/rules.ts'
 
 /** One counter, used as a request uses it. */
 class Counter {

@@ -3,7 +3,7 @@
  * fewer.
  */
 import { expect, test } from 'vitest'
-import { Shedding } from '../../../../gateway/callers/limits/shedding.ts'
+import { Shedding } from '#gateway/callers/limits/shedding.ts'
 
 /** Reports several timers, each with this delay. */
 function after(looks: number, lateMs: number, shedding = new Shedding(50)): Shedding {

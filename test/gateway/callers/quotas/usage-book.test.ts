@@ -1,11 +1,7 @@
 import { expect, test } from 'vitest'
-import {
-  USAGE_ASK_MS,
-  USAGE_KEPT_MS,
-  UsageBook,
-} from '../../../../gateway/callers/quotas/usage-book.ts'
-import type { QuotaSpec } from '../../../../shared/definitions/consumers/quota.ts'
-import { QUOTA_ENTRIES_MAX } from '../../../../gateway/callers/quotas/usage-table.ts'
+import { USAGE_ASK_MS, USAGE_KEPT_MS, UsageBook } from '#gateway/callers/quotas/usage-book.ts'
+import type { QuotaSpec } from '#shared/definitions/consumers/quota.ts'
+import { QUOTA_ENTRIES_MAX } from '#gateway/callers/quotas/usage-table.ts'
 
 const HOUR_MS = 3_600_000
 const SEED = [1, 2] as const

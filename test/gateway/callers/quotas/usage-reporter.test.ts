@@ -1,15 +1,15 @@
 // Goal: while no node is reachable, usage is kept without growing over time. Method: a node that does not listen.
 import { join } from 'node:path'
 import { beforeEach, expect, test } from 'vitest'
-import { ControlAccess } from '../../../../gateway/control/control-access.ts'
-import { columnsOf } from '../../../../gateway/callers/quotas/usage-columns.ts'
-import { KeptList } from '../../../../shared/process/kept-list.ts'
-import { UsageReporter } from '../../../../gateway/callers/quotas/usage-reporter.ts'
-import { SILENT } from '../../../../shared/logger.ts'
-import type { UsageReport } from '../../../../shared/protocols/usage-protocol.ts'
+import { ControlAccess } from '#gateway/control/control-access.ts'
+import { columnsOf } from '#gateway/callers/quotas/usage-columns.ts'
+import { KeptList } from '#shared/process/kept-list.ts'
+import { UsageReporter } from '#gateway/callers/quotas/usage-reporter.ts'
+import { SILENT } from '#shared/logger.ts'
+import type { UsageReport } from '#shared/protocols/usage-protocol.ts'
 import { deadUrl } from '../../support/target.ts'
-import { until } from '../../../kit/until.ts'
-import { temporaryFolder } from '../../../kit/folders.ts'
+import { until } from '#test/kit/until.ts'
+import { temporaryFolder } from '#test/kit/folders.ts'
 
 let dir: string
 

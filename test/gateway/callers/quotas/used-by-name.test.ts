@@ -1,6 +1,6 @@
 import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { UsedByName } from '../../../../gateway/callers/quotas/usage-reporter.ts'
+import { UsedByName } from '#gateway/callers/quotas/usage-reporter.ts'
 
 test('adds up by name like a Map, for any names and any number of them', () => {
   const names = fc.oneof(

@@ -5,15 +5,15 @@
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { describe, expect, onTestFinished, test } from 'vitest'
-import { slotOf } from '../../../../shared/net/redis-topology.ts'
-import { freePort } from '../../../free-port.ts'
-import { needs } from '../../../skips/needs.ts'
+import { slotOf } from '#shared/net/redis-topology.ts'
+import { freePort } from '#test/free-port.ts'
+import { needs } from '#test/skips/needs.ts'
 import { admitted, charge, connectTo } from '../../support/redis-charges.ts'
 import { openSentinel } from '../../support/redis-deployments.ts'
 import { RedisServer } from '../../support/redis-server.ts'
 import { TestAuthority } from '../../support/test-authority.ts'
-import { until } from '../../../kit/until.ts'
-import { temporaryFolder } from '../../../kit/folders.ts'
+import { until } from '#test/kit/until.ts'
+import { temporaryFolder } from '#test/kit/folders.ts'
 
 async function kept(opening: Promise<RedisServer>): Promise<RedisServer> {
   const server = await opening

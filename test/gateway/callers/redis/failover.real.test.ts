@@ -7,11 +7,11 @@ import { once } from 'node:events'
 import { readFile } from 'node:fs/promises'
 import { connect, createServer, type AddressInfo } from 'node:net'
 import { describe, expect, onTestFinished, test } from 'vitest'
-import { SLOT } from '../../../../gateway/base/metrics/slots.ts'
-import type { StoreCharge } from '../../../../gateway/callers/limits/limit-store.ts'
-import { slotOf } from '../../../../shared/net/redis-topology.ts'
-import { benchOf } from '../../../plugins/support.ts'
-import { needs } from '../../../skips/needs.ts'
+import { SLOT } from '#gateway/base/metrics/slots.ts'
+import type { StoreCharge } from '#gateway/callers/limits/limit-store.ts'
+import { slotOf } from '#shared/net/redis-topology.ts'
+import { benchOf } from '#test/plugins/support.ts'
+import { needs } from '#test/skips/needs.ts'
 import {
   keyOnShard,
   openCluster,
@@ -22,7 +22,7 @@ import {
 } from '../../support/redis-deployments.ts'
 import { admitted, charge, CONCURRENT, connectTo } from '../../support/redis-charges.ts'
 import { longWindowMs, RedisServer, type TestLimits } from '../../support/redis-server.ts'
-import { until } from '../../../kit/until.ts'
+import { until } from '#test/kit/until.ts'
 
 const MANY = 1e9
 /** Short, so that a frozen primary is noticed before its failover. */

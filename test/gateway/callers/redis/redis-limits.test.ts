@@ -8,13 +8,13 @@ import { join } from 'node:path'
 import { setImmediate } from 'node:timers/promises'
 import { getCACertificates, setDefaultCACertificates } from 'node:tls'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
-import { freePort } from '../../../free-port.ts'
-import { needs } from '../../../skips/needs.ts'
+import { freePort } from '#test/free-port.ts'
+import { needs } from '#test/skips/needs.ts'
 import { admitted, charge, CONCURRENT } from '../../support/redis-charges.ts'
 import { limitsOf, RedisServer, settingsOf, type TestLimits } from '../../support/redis-server.ts'
 import { TestAuthority } from '../../support/test-authority.ts'
-import { until } from '../../../kit/until.ts'
-import { temporaryFolder } from '../../../kit/folders.ts'
+import { until } from '#test/kit/until.ts'
+import { temporaryFolder } from '#test/kit/folders.ts'
 
 const closing: (() => unknown)[] = []
 

@@ -12,8 +12,8 @@ import {
   uncount,
   waitMs,
   type Rule,
-} from '../../../../gateway/callers/limits/rules.ts'
-import { needs } from '../../../skips/needs.ts'
+} from '#gateway/callers/limits/rules.ts'
+import { needs } from '#test/skips/needs.ts'
 import { limitsOf, RedisServer, type TestLimits } from '../../support/redis-server.ts'
 
 const T0 = 1_790_000_000_000

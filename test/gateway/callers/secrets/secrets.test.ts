@@ -4,12 +4,8 @@
  */
 import { randomBytes } from 'node:crypto'
 import { expect, test } from 'vitest'
-import { Secrets } from '../../../../gateway/callers/secrets/secrets.ts'
-import {
-  readSealKeys,
-  sealSecret,
-  type SealKeys,
-} from '../../../../shared/definitions/secrets/seal.ts'
+import { Secrets } from '#gateway/callers/secrets/secrets.ts'
+import { readSealKeys, sealSecret, type SealKeys } from '#shared/definitions/secrets/seal.ts'
 
 const KEYS = newKeys()
 const OTHERS = newKeys()

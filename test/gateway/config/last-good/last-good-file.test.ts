@@ -5,14 +5,14 @@ import {
   LAST_GOOD_SMALL_BYTES,
   LastGoodFile,
   type SavedConfig,
-} from '../../../../gateway/config/last-good/last-good-file.ts'
-import { LastGoodDecoder } from '../../../../gateway/config/last-good/last-good-reading.ts'
-import { ConsumerStore } from '../../../../gateway/callers/consumers/consumer-store.ts'
-import { ConfigHash } from '../../../../shared/config-hash.ts'
-import { Alarms } from '../../../../shared/alarms.ts'
-import { SILENT } from '../../../../shared/logger.ts'
+} from '#gateway/config/last-good/last-good-file.ts'
+import { LastGoodDecoder } from '#gateway/config/last-good/last-good-reading.ts'
+import { ConsumerStore } from '#gateway/callers/consumers/consumer-store.ts'
+import { ConfigHash } from '#shared/config-hash.ts'
+import { Alarms } from '#shared/alarms.ts'
+import { SILENT } from '#shared/logger.ts'
 import { consumerText } from '../../callers/consumers/consumer-texts.ts'
-import { temporaryFolder } from '../../../kit/folders.ts'
+import { temporaryFolder } from '#test/kit/folders.ts'
 
 let directory: string
 

@@ -1,6 +1,6 @@
 // Goal: a client reads an early response before its upload is reset. curl 7.88 drops a response that comes with the reset.
 import { expect, onTestFinished, test } from 'vitest'
-import { CLIENT_LINGER_MS } from '../../../../gateway/base/limits.ts'
+import { CLIENT_LINGER_MS } from '#gateway/base/limits.ts'
 import { api, targets } from '../../support/definitions.ts'
 import {
   END_HEADERS,

@@ -1,8 +1,8 @@
 // Goal: the gateway passes h2spec, the conformance suite of HTTP/2 and HPACK. Method: h2spec against a worker with a real target.
 import { execFile } from 'node:child_process'
 import { expect, onTestFinished, test } from 'vitest'
-import { pathOf } from '../../../programs.ts'
-import { needs } from '../../../skips/needs.ts'
+import { pathOf } from '#test/programs.ts'
+import { needs } from '#test/skips/needs.ts'
 import { api, targets } from '../../support/definitions.ts'
 import { startImpatientWorker, type OneWorker } from '../../support/one-worker.ts'
 import { startTarget } from '../../support/target.ts'

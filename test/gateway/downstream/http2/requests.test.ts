@@ -2,9 +2,9 @@
 // `--http2` switches the protocol off. Method: hand-written frames to a real gateway with a real target.
 import { connect } from 'node:tls'
 import { afterEach, expect, test } from 'vitest'
-import type { Http2Mode } from '../../../../gateway/downstream/http2-dependencies.ts'
-import { SLOT } from '../../../../gateway/base/metrics/slots.ts'
-import { ERROR, PREFACE } from '../../../../gateway/http/http2/frames.ts'
+import type { Http2Mode } from '#gateway/downstream/http2-dependencies.ts'
+import { SLOT } from '#gateway/base/metrics/slots.ts'
+import { ERROR, PREFACE } from '#gateway/http/http2/frames.ts'
 import { api, targets } from '../../support/definitions.ts'
 import {
   END_HEADERS,
@@ -18,7 +18,7 @@ import { startImpatientWorker } from '../../support/one-worker.ts'
 import { openRaw, readUntil } from '../../support/raw-client.ts'
 import { startTarget } from '../../support/target.ts'
 import { TestAuthority } from '../../support/test-authority.ts'
-import { until } from '../../../kit/until.ts'
+import { until } from '#test/kit/until.ts'
 
 type Head = readonly (readonly [string, string])[]
 

@@ -4,7 +4,7 @@ import { connect as connectTls } from 'node:tls'
 import { createServer, type AddressInfo } from 'node:net'
 import { assert, property, uint8Array } from 'fast-check'
 import { expect, test } from 'vitest'
-import { readClientHello } from '../../../../gateway/downstream/tls/client-hello.ts'
+import { readClientHello } from '#gateway/downstream/tls/client-hello.ts'
 
 /** The first bytes of a client. */
 async function helloOf(servername: string): Promise<Buffer> {

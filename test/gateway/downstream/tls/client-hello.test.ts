@@ -5,7 +5,7 @@ import {
   CLIENT_HELLO_RECORDS_MAX,
   readClientHello,
   type HelloRead,
-} from '../../../../gateway/downstream/tls/client-hello.ts'
+} from '#gateway/downstream/tls/client-hello.ts'
 
 function sized(bytes: number, ...parts: readonly Uint8Array[]): Buffer {
   const body = Buffer.concat(parts)

@@ -1,7 +1,7 @@
 import { afterEach, expect, test } from 'vitest'
-import { TicketKeyMaker, TicketKeys } from '../../../../gateway/downstream/tls/ticket-keys.ts'
-import { TICKET_KEY_MS } from '../../../../gateway/process/worker-pool.ts'
-import { until } from '../../../kit/until.ts'
+import { TicketKeyMaker, TicketKeys } from '#gateway/downstream/tls/ticket-keys.ts'
+import { TICKET_KEY_MS } from '#gateway/process/worker-pool.ts'
+import { until } from '#test/kit/until.ts'
 
 const makers: TicketKeyMaker[] = []
 

@@ -3,7 +3,7 @@ import {
   HTTP2_ABUSE_BUDGET_MAX,
   HTTP2_ABUSE_BUDGET_PER_SECOND,
   AbuseBudget,
-} from '../../../../gateway/http/http2/abuse-budget.ts'
+} from '#gateway/http/http2/abuse-budget.ts'
 
 test('the budget can be used up, and refills with time', () => {
   const budget = new AbuseBudget(0)

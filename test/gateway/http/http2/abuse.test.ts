@@ -1,9 +1,9 @@
 // Goal: each way to waste our time ends the connection after bounded work, and is reported by name (RFC 9113 10.5). Ordinary peers
 // stay far from the bounds. Method: floods of frames to an engine whose clock is frozen.
 import { expect, test } from 'vitest'
-import type { Abuse } from '../../../../gateway/http/http2/abuse-budget.ts'
-import { FLAG, FRAME } from '../../../../gateway/http/http2/frames.ts'
-import { SETTING } from '../../../../gateway/http/http2/settings.ts'
+import type { Abuse } from '#gateway/http/http2/abuse-budget.ts'
+import { FLAG, FRAME } from '#gateway/http/http2/frames.ts'
+import { SETTING } from '#gateway/http/http2/settings.ts'
 import { literals } from '../../support/frames.ts'
 import { data, frame, headers, Peer, reset, settings, WHOLE, windowUpdate, words } from './peer.ts'
 

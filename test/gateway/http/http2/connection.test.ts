@@ -1,10 +1,10 @@
 // Goal: streams pass through the states of RFC 9113 5.1, in both roles, and connections end as 5.4 and 6.8 specify. Method:
 // hand-written frames to an engine, without sockets.
 import { describe, expect, test } from 'vitest'
-import { ERROR, FLAG, FRAME, STREAM_ID_MAX } from '../../../../gateway/http/http2/frames.ts'
-import { HpackDecoder } from '../../../../gateway/http/http2/hpack/decoder.ts'
-import { SETTING } from '../../../../gateway/http/http2/settings.ts'
-import { HTTP2_STREAMS_MAX } from '../../../../gateway/http/http2/connection.ts'
+import { ERROR, FLAG, FRAME, STREAM_ID_MAX } from '#gateway/http/http2/frames.ts'
+import { HpackDecoder } from '#gateway/http/http2/hpack/decoder.ts'
+import { SETTING } from '#gateway/http/http2/settings.ts'
+import { HTTP2_STREAMS_MAX } from '#gateway/http/http2/connection.ts'
 import { literals } from '../../support/frames.ts'
 import { data, frame, headers, Peer, reset, settings, WHOLE, windowUpdate, words } from './peer.ts'
 

@@ -2,14 +2,14 @@
 // have one bound. Method: an engine without sockets, a sender that counts round trips, and a clock that the test sets.
 import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import { ByteQueue } from '../../../../gateway/http/http2/byte-queue.ts'
-import { ERROR, FLAG, FRAME, WINDOW_BYTES_MAX } from '../../../../gateway/http/http2/frames.ts'
-import { SETTING } from '../../../../gateway/http/http2/settings.ts'
-import { UnreadBytes } from '../../../../gateway/http/http2/unread-bytes.ts'
+import { ByteQueue } from '#gateway/http/http2/byte-queue.ts'
+import { ERROR, FLAG, FRAME, WINDOW_BYTES_MAX } from '#gateway/http/http2/frames.ts'
+import { SETTING } from '#gateway/http/http2/settings.ts'
+import { UnreadBytes } from '#gateway/http/http2/unread-bytes.ts'
 import {
   HTTP2_STREAM_WINDOW_BYTES,
   HTTP2_STREAM_WINDOW_BYTES_MAX,
-} from '../../../../gateway/http/http2/receive-windows.ts'
+} from '#gateway/http/http2/receive-windows.ts'
 import { data, frame, headers, Peer, reset, settings, WHOLE, windowUpdate } from './peer.ts'
 
 const MIB = 1024 * 1024

@@ -1,8 +1,8 @@
 // Goal: every rule about the form of a frame holds (RFC 9113 3.4, 4 and 6). Method: tables of hand-written frames, each
 // sent in one read and again byte by byte.
 import { describe, expect, test } from 'vitest'
-import { FLAG, FRAME, PREFACE } from '../../../../gateway/http/http2/frames.ts'
-import { SETTING } from '../../../../gateway/http/http2/settings.ts'
+import { FLAG, FRAME, PREFACE } from '#gateway/http/http2/frames.ts'
+import { SETTING } from '#gateway/http/http2/settings.ts'
 import {
   data,
   frame,

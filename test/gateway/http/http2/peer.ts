@@ -1,9 +1,9 @@
 // The other end of an engine, with hand-written frames.
-import type { Abuse } from '../../../../gateway/http/http2/abuse-budget.ts'
-import { Http2Engine } from '../../../../gateway/http/http2/connection.ts'
-import { ERROR, FLAG, FRAME, PREFACE, type Role } from '../../../../gateway/http/http2/frames.ts'
-import type { Http2Stream, StreamHandler } from '../../../../gateway/http/http2/stream.ts'
-import { UnreadBytes } from '../../../../gateway/http/http2/unread-bytes.ts'
+import type { Abuse } from '#gateway/http/http2/abuse-budget.ts'
+import { Http2Engine } from '#gateway/http/http2/connection.ts'
+import { ERROR, FLAG, FRAME, PREFACE, type Role } from '#gateway/http/http2/frames.ts'
+import type { Http2Stream, StreamHandler } from '#gateway/http/http2/stream.ts'
+import { UnreadBytes } from '#gateway/http/http2/unread-bytes.ts'
 import { frame, literals, type Frame } from '../../support/frames.ts'
 
 export { frame }

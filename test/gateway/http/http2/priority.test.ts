@@ -1,7 +1,7 @@
 // Goal: responses share a connection as RFC 9218 specifies. Method: streams whose data waits for the connection's window.
 import { expect, test } from 'vitest'
-import { FRAME } from '../../../../gateway/http/http2/frames.ts'
-import { readPriority } from '../../../../gateway/http/http2/priority.ts'
+import { FRAME } from '#gateway/http/http2/frames.ts'
+import { readPriority } from '#gateway/http/http2/priority.ts'
 import { literals } from '../../support/frames.ts'
 import { frame, headers, Peer, WHOLE, windowUpdate, words } from './peer.ts'
 

@@ -2,10 +2,10 @@
 // engine and a server engine, random steps, then both run until they are idle.
 import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { Http2Engine } from '../../../../gateway/http/http2/connection.ts'
-import { ERROR, type Role } from '../../../../gateway/http/http2/frames.ts'
-import type { Http2Stream, StreamHandler } from '../../../../gateway/http/http2/stream.ts'
-import { UnreadBytes } from '../../../../gateway/http/http2/unread-bytes.ts'
+import { Http2Engine } from '#gateway/http/http2/connection.ts'
+import { ERROR, type Role } from '#gateway/http/http2/frames.ts'
+import type { Http2Stream, StreamHandler } from '#gateway/http/http2/stream.ts'
+import { UnreadBytes } from '#gateway/http/http2/unread-bytes.ts'
 
 const PERIOD = 251
 const SIZE_MAX = 200_000

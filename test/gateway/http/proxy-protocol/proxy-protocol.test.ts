@@ -1,13 +1,13 @@
 import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import type { ProxyEndpoints } from '../../../../gateway/http/proxy-protocol/proxy-header.ts'
+import type { ProxyEndpoints } from '#gateway/http/proxy-protocol/proxy-header.ts'
 import {
   PROXY_HEADER_BYTES_MAX,
   PROXY_LINE_BYTES_MAX,
   readProxyHeader,
   type ProxyRead,
-} from '../../../../gateway/http/proxy-protocol/read-proxy-header.ts'
-import { writeProxyHeader } from '../../../../gateway/http/proxy-protocol/write-proxy-header.ts'
+} from '#gateway/http/proxy-protocol/read-proxy-header.ts'
+import { writeProxyHeader } from '#gateway/http/proxy-protocol/write-proxy-header.ts'
 
 const SIGNATURE = '0d0a0d0a000d0a515549540a'
 

@@ -1,4 +1,4 @@
-import type { Batch } from '../../../../gateway/observe/delivery/batch.ts'
+import type { Batch } from '#gateway/observe/delivery/batch.ts'
 
 /** Far enough ahead that no batch is late. */
 const AT_MS = Date.UTC(2100, 0, 1)

@@ -3,18 +3,14 @@
 import { mkdir, readdir, rename, rm, symlink, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { beforeEach, expect, test, vi } from 'vitest'
-import {
-  BatchRefused,
-  type Batches,
-  type BatchSender,
-} from '../../../../gateway/observe/delivery/batch.ts'
-import { Delivery, type Gather } from '../../../../gateway/observe/delivery/delivery.ts'
-import { DeliveryAlarm } from '../../../../gateway/observe/delivery/delivery-alarm.ts'
-import { DiskSpace } from '../../../../gateway/observe/delivery/disk-space.ts'
-import { Alarms } from '../../../../shared/alarms.ts'
-import { SILENT } from '../../../../shared/logger.ts'
-import { until } from '../../../kit/until.ts'
-import { temporaryFolder } from '../../../kit/folders.ts'
+import { BatchRefused, type Batches, type BatchSender } from '#gateway/observe/delivery/batch.ts'
+import { Delivery, type Gather } from '#gateway/observe/delivery/delivery.ts'
+import { DeliveryAlarm } from '#gateway/observe/delivery/delivery-alarm.ts'
+import { DiskSpace } from '#gateway/observe/delivery/disk-space.ts'
+import { Alarms } from '#shared/alarms.ts'
+import { SILENT } from '#shared/logger.ts'
+import { until } from '#test/kit/until.ts'
+import { temporaryFolder } from '#test/kit/folders.ts'
 import { batchOf } from './batches.ts'
 
 let directory: string

@@ -2,9 +2,9 @@
 import { readdir, readFile, rm, stat, truncate, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { beforeEach, expect, test } from 'vitest'
-import { DiskSpace } from '../../../../gateway/observe/delivery/disk-space.ts'
-import { Spool } from '../../../../gateway/observe/delivery/spool.ts'
-import { temporaryFolder } from '../../../kit/folders.ts'
+import { DiskSpace } from '#gateway/observe/delivery/disk-space.ts'
+import { Spool } from '#gateway/observe/delivery/spool.ts'
+import { temporaryFolder } from '#test/kit/folders.ts'
 import { batchOf } from './batches.ts'
 
 let root: string

@@ -1,6 +1,6 @@
 import { X509Certificate } from 'node:crypto'
 import { expect, test } from 'vitest'
-import { CertificateEvents } from '../../../../gateway/observe/events/webhooks.ts'
+import { CertificateEvents } from '#gateway/observe/events/webhooks.ts'
 import { TestAuthority } from '../../support/test-authority.ts'
 
 const DAY = 86_400_000

@@ -7,8 +7,8 @@ import {
   EVENTS_GATHERED_MAX,
   makeWantedEvents,
   RequestEvents,
-} from '../../../../gateway/request/request-events.ts'
-import { consumer, pluginBench, withKey } from '../../../plugins/support.ts'
+} from '#gateway/request/request-events.ts'
+import { consumer, pluginBench, withKey } from '#test/plugins/support.ts'
 
 test('each kind of refusal becomes one event, with a count and the credentials', async () => {
   const bench = await pluginBench(

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
-import { TargetEvents } from '../../../../gateway/observe/events/webhooks.ts'
-import type { TargetReport, UpstreamReport } from '../../../../gateway/upstream/report.ts'
+import { TargetEvents } from '#gateway/observe/events/webhooks.ts'
+import type { TargetReport, UpstreamReport } from '#gateway/upstream/report.ts'
 
 const URL = 'http://10.0.0.1:80'
 

@@ -1,14 +1,14 @@
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { afterEach, beforeEach, expect, test } from 'vitest'
-import { startGateway, type RunningGateway } from '../../../../gateway/main.ts'
-import type { WebhookSpec } from '../../../../shared/definitions/webhook.ts'
-import { SILENT } from '../../../../shared/logger.ts'
+import { startGateway, type RunningGateway } from '#gateway/main.ts'
+import type { WebhookSpec } from '#shared/definitions/webhook.ts'
+import { SILENT } from '#shared/logger.ts'
 import { api, targets } from '../../support/definitions.ts'
 import { textOf } from '../../support/openid-provider.ts'
 import { startTarget, type TestTarget } from '../../support/target.ts'
-import { WatchedNode } from '../../../nodes/watched-node.ts'
-import { until } from '../../../kit/until.ts'
-import { temporaryFolder } from '../../../kit/folders.ts'
+import { WatchedNode } from '#test/nodes/watched-node.ts'
+import { until } from '#test/kit/until.ts'
+import { temporaryFolder } from '#test/kit/folders.ts'
 
 type Told = {
   readonly gateway: string

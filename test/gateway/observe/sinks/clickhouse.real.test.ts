@@ -1,8 +1,8 @@
 // Goal: ClickHouse has each record once. Method: a real server, queried over HTTP.
 // @module-tag smoke
 import { afterEach, expect, test, type TestContext } from 'vitest'
-import type { ClickhouseDestination } from '../../../../shared/definitions/sinks/destination-schemas.ts'
-import { sharedServer } from '../../../servers/shared-server.ts'
+import type { ClickhouseDestination } from '#shared/definitions/sinks/destination-schemas.ts'
+import { sharedServer } from '#test/servers/shared-server.ts'
 import { startTarget } from '../../support/target.ts'
 import { batchOf, manyRecords, openTestSink, type TestSender } from './support.ts'
 

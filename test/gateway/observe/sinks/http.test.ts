@@ -4,8 +4,8 @@
  */
 import { gunzipSync, zstdDecompressSync } from 'node:zlib'
 import { afterEach, beforeEach, expect, test } from 'vitest'
-import { RECORD_FIELD_NAMES } from '../../../../shared/definitions/sinks/destination-schemas.ts'
-import type { SinkSpec } from '../../../../shared/definitions/sinks/sink.ts'
+import { RECORD_FIELD_NAMES } from '#shared/definitions/sinks/destination-schemas.ts'
+import type { SinkSpec } from '#shared/definitions/sinks/sink.ts'
 import { startTarget, type TestTarget } from '../../support/target.ts'
 import { batchOf, manyRecords, openTestSink, type LineRecord, type TestSender } from './support.ts'
 

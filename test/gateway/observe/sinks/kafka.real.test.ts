@@ -2,9 +2,9 @@
 import { execFile } from 'node:child_process'
 import { promisify } from 'node:util'
 import { expect, test, type TestContext } from 'vitest'
-import type { KafkaDestination } from '../../../../shared/definitions/sinks/destination-schemas.ts'
-import { QUICK_JAVA } from '../../../install/recipe.ts'
-import { sharedServer } from '../../../servers/shared-server.ts'
+import type { KafkaDestination } from '#shared/definitions/sinks/destination-schemas.ts'
+import { QUICK_JAVA } from '#test/install/recipe.ts'
+import { sharedServer } from '#test/servers/shared-server.ts'
 import { batchOf, openTestSink, type LineRecord, type TestSender } from './support.ts'
 
 const server = sharedServer('kafka')

@@ -1,6 +1,6 @@
 // Goal: OpenSearch has each record once. Method: a real node, queried over HTTP.
 import { afterEach, expect, test, type TestContext } from 'vitest'
-import { sharedServer } from '../../../servers/shared-server.ts'
+import { sharedServer } from '#test/servers/shared-server.ts'
 import { batchOf, manyRecords, openTestSink, type LineRecord, type TestSender } from './support.ts'
 
 const server = sharedServer('opensearch')

@@ -1,8 +1,8 @@
 // Goal: an OpenTelemetry collector accepts each record as a log. Method: a real collector.
 import { readFile } from 'node:fs/promises'
 import { expect, test } from 'vitest'
-import { sharedServer } from '../../../servers/shared-server.ts'
-import { until } from '../../../kit/until.ts'
+import { sharedServer } from '#test/servers/shared-server.ts'
+import { until } from '#test/kit/until.ts'
 import { batchOf, openTestSink } from './support.ts'
 
 const server = sharedServer('otel-collector')

@@ -2,8 +2,8 @@
 // @module-tag smoke
 import { Client } from 'pg'
 import { afterEach, expect, test, type TestContext } from 'vitest'
-import type { PostgresDestination } from '../../../../shared/definitions/sinks/destination-schemas.ts'
-import { sharedServer } from '../../../servers/shared-server.ts'
+import type { PostgresDestination } from '#shared/definitions/sinks/destination-schemas.ts'
+import { sharedServer } from '#test/servers/shared-server.ts'
 import { batchOf, manyRecords, openTestSink, type TestSender } from './support.ts'
 
 const server = sharedServer('postgres')

@@ -4,8 +4,8 @@ import { readdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import { DuckDBInstance } from '@duckdb/node-api'
 import { expect, test } from 'vitest'
-import { sharedServer } from '../../../servers/shared-server.ts'
-import { temporaryFolder } from '../../../kit/folders.ts'
+import { sharedServer } from '#test/servers/shared-server.ts'
+import { temporaryFolder } from '#test/kit/folders.ts'
 import { batchOf, openTestSink } from './support.ts'
 
 const directory = temporaryFolder()

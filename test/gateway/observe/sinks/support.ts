@@ -1,10 +1,10 @@
 import { randomUUID } from 'node:crypto'
-import { openSink } from '../../../../gateway/observe/sinks/open-sink.ts'
-import type { Batch, Batches } from '../../../../gateway/observe/delivery/batch.ts'
-import type { SinkSpec } from '../../../../shared/definitions/sinks/sink.ts'
-import type { AccessRecord } from '../../../../shared/records/access-record.ts'
-import { encodeRecords } from '../../../../shared/records/codec.ts'
-import { accessRecord, type WithFields } from '../../../shared/records/access-record.ts'
+import { openSink } from '#gateway/observe/sinks/open-sink.ts'
+import type { Batch, Batches } from '#gateway/observe/delivery/batch.ts'
+import type { SinkSpec } from '#shared/definitions/sinks/sink.ts'
+import type { AccessRecord } from '#shared/records/access-record.ts'
+import { encodeRecords } from '#shared/records/codec.ts'
+import { accessRecord, type WithFields } from '#test/shared/records/access-record.ts'
 import { OPEN_GUARD } from '../../support/open-guard.ts'
 
 /** A record in its JSON lines form. */

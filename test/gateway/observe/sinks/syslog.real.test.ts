@@ -2,8 +2,8 @@
 // @module-tag smoke
 import { readFile } from 'node:fs/promises'
 import { expect, test, type TestContext } from 'vitest'
-import { sharedServer } from '../../../servers/shared-server.ts'
-import { until } from '../../../kit/until.ts'
+import { sharedServer } from '#test/servers/shared-server.ts'
+import { until } from '#test/kit/until.ts'
 import { batchOf, openTestSink, type LineRecord } from './support.ts'
 
 const server = sharedServer('syslog')

@@ -3,11 +3,11 @@
  * with a real socket whose API refuses callers without a key.
  */
 import { describe, expect, test } from 'vitest'
-import { compileErrors } from '../../../../gateway/request/errors/compile-errors.ts'
-import { writeError } from '../../../../gateway/request/errors/write-error.ts'
-import type { ApiErrors } from '../../../../shared/definitions/api-errors.ts'
+import { compileErrors } from '#gateway/request/errors/compile-errors.ts'
+import { writeError } from '#gateway/request/errors/write-error.ts'
+import type { ApiErrors } from '#shared/definitions/api-errors.ts'
 import { startTarget } from '../../support/target.ts'
-import { benchOf, pluginBench, type PluginBench } from '../../../plugins/support.ts'
+import { benchOf, pluginBench, type PluginBench } from '#test/plugins/support.ts'
 import { connectHttp2, fetchHttp2 } from '../../support/http2-client.ts'
 import { sendRaw } from '../../support/raw-client.ts'
 

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { formatOf } from '../../../../gateway/request/errors/format-of.ts'
+import { formatOf } from '#gateway/request/errors/format-of.ts'
 
 test.each<[string, string, string | undefined, string]>([
   ['/a', '', undefined, 'application/json'],

@@ -1,8 +1,8 @@
 // Goal: targets get the Host that their upstream specifies. Method: one worker, and real targets that keep the heads.
 import { afterEach, expect, test } from 'vitest'
-import type { DefinitionInput } from '../../../../shared/definitions/kinds.ts'
-import type { UpstreamSpec } from '../../../../shared/definitions/upstreams/upstream.ts'
-import { parseDefinition } from '../../../../shared/definitions/parse.ts'
+import type { DefinitionInput } from '#shared/definitions/kinds.ts'
+import type { UpstreamSpec } from '#shared/definitions/upstreams/upstream.ts'
+import { parseDefinition } from '#shared/definitions/parse.ts'
 import { api, targets } from '../../support/definitions.ts'
 import { startHttp2Target } from '../../support/http2-target.ts'
 import { startOneWorker, type OneWorker } from '../../support/one-worker.ts'
@@ -10,7 +10,7 @@ import { sendRaw } from '../../support/raw-client.ts'
 import { startSecureTarget } from '../../support/secure-target.ts'
 import { startTarget, type TestTarget } from '../../support/target.ts'
 import { TestAuthority } from '../../support/test-authority.ts'
-import { until } from '../../../kit/until.ts'
+import { until } from '#test/kit/until.ts'
 
 const closing: (() => Promise<void>)[] = []
 

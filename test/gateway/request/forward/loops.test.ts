@@ -1,6 +1,6 @@
 // Goal: a request that comes back to the gateway again and again gets an error. A chain of gateways still works.
 import { expect, onTestFinished, test } from 'vitest'
-import { GATEWAY_HOPS_MAX } from '../../../../gateway/request/forward/rewrite-request.ts'
+import { GATEWAY_HOPS_MAX } from '#gateway/request/forward/rewrite-request.ts'
 import { api, targets } from '../../support/definitions.ts'
 import { startOneWorker } from '../../support/one-worker.ts'
 import { startTarget } from '../../support/target.ts'

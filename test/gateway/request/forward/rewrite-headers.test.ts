@@ -1,16 +1,13 @@
 import { expect, test } from 'vitest'
-import type { Exchange } from '../../../../gateway/http/exchange.ts'
-import type { Fields } from '../../../../shared/http1/fields.ts'
-import { HeadReader } from '../../../../shared/http1/head-reader.ts'
-import { ResponseHead, type ResponseFault } from '../../../../gateway/http/response-head.ts'
-import { HostCache } from '../../../../gateway/downstream/host-cache.ts'
-import { RequestIds } from '../../../../gateway/request/request-id.ts'
-import { removeNamedByConnection } from '../../../../gateway/http/hop-by-hop.ts'
-import { rewriteRequest } from '../../../../gateway/request/forward/rewrite-request.ts'
-import {
-  rewriteResponse,
-  rewriteUpgrade,
-} from '../../../../gateway/request/forward/rewrite-response.ts'
+import type { Exchange } from '#gateway/http/exchange.ts'
+import type { Fields } from '#shared/http1/fields.ts'
+import { HeadReader } from '#shared/http1/head-reader.ts'
+import { ResponseHead, type ResponseFault } from '#gateway/http/response-head.ts'
+import { HostCache } from '#gateway/downstream/host-cache.ts'
+import { RequestIds } from '#gateway/request/request-id.ts'
+import { removeNamedByConnection } from '#gateway/http/hop-by-hop.ts'
+import { rewriteRequest } from '#gateway/request/forward/rewrite-request.ts'
+import { rewriteResponse, rewriteUpgrade } from '#gateway/request/forward/rewrite-response.ts'
 
 const MOMENT = 'Tue, 15 Nov 1994 08:12:31 GMT'
 const httpDate = (): string => MOMENT

@@ -3,15 +3,15 @@
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { Networks } from '../../../../shared/addresses/networks.ts'
-import type { ApiSpec } from '../../../../shared/definitions/api.ts'
-import type { UpstreamSpec } from '../../../../shared/definitions/upstreams/upstream.ts'
+import { Networks } from '#shared/addresses/networks.ts'
+import type { ApiSpec } from '#shared/definitions/api.ts'
+import type { UpstreamSpec } from '#shared/definitions/upstreams/upstream.ts'
 import { connectHttp2, fetchHttp2 } from '../../support/http2-client.ts'
 import { startImpatientWorker, type OneWorker } from '../../support/one-worker.ts'
 import { openRaw, readUntil, sendRaw } from '../../support/raw-client.ts'
 import { startRawTarget, type TestTarget } from '../../support/target.ts'
-import { normalizedMs, processorMs } from '../../../processor-time.ts'
-import { temporaryFolder } from '../../../kit/folders.ts'
+import { normalizedMs, processorMs } from '#test/processor-time.ts'
+import { temporaryFolder } from '#test/kit/folders.ts'
 
 type Route = ApiSpec['routes'][number]
 

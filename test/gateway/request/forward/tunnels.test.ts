@@ -3,14 +3,14 @@
 import { createHash, randomBytes } from 'node:crypto'
 import type { Socket } from 'node:net'
 import { afterEach, expect, test } from 'vitest'
-import { Networks } from '../../../../shared/addresses/networks.ts'
-import type { DefinitionInput } from '../../../../shared/definitions/kinds.ts'
-import { SLOT } from '../../../../gateway/base/metrics/slots.ts'
+import { Networks } from '#shared/addresses/networks.ts'
+import type { DefinitionInput } from '#shared/definitions/kinds.ts'
+import { SLOT } from '#gateway/base/metrics/slots.ts'
 import { api, targets } from '../../support/definitions.ts'
 import { startImpatientWorker, startOneWorker, type OneWorker } from '../../support/one-worker.ts'
 import { openRaw, readToEnd, readUntil, sendRaw } from '../../support/raw-client.ts'
 import { startRawTarget, type TestTarget } from '../../support/target.ts'
-import { until } from '../../../kit/until.ts'
+import { until } from '#test/kit/until.ts'
 
 const closing: (() => Promise<void>)[] = []
 

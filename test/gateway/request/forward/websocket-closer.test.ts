@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { WebSocketCloser } from '../../../../gateway/request/forward/websocket-closer.ts'
+import { WebSocketCloser } from '#gateway/request/forward/websocket-closer.ts'
 
 const GOING_AWAY = '880203e9'
 /** Frames with each form of length, in hex. */

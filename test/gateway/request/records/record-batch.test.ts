@@ -1,12 +1,9 @@
 import { expect, test } from 'vitest'
-import {
-  RECORD_BYTES_WAITING_MAX,
-  type Recorder,
-} from '../../../../gateway/request/records/recorder.ts'
-import { RequestContext } from '../../../../gateway/request/context.ts'
-import { RECORD_BATCH_BYTES } from '../../../../gateway/request/records/record-lines.ts'
+import { RECORD_BYTES_WAITING_MAX, type Recorder } from '#gateway/request/records/recorder.ts'
+import { RequestContext } from '#gateway/request/context.ts'
+import { RECORD_BATCH_BYTES } from '#gateway/request/records/record-lines.ts'
 import { recorderWith } from './support.ts'
-import type { Exchange } from '../../../../gateway/http/exchange.ts'
+import type { Exchange } from '#gateway/http/exchange.ts'
 
 /** A batch whose clock and output the test controls. */
 function batchOf(sample: number): {

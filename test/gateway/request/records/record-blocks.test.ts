@@ -4,14 +4,14 @@ import { afterEach, expect, test } from 'vitest'
 import {
   RECORD_BLOCK_BYTES_WAITING_MAX,
   type RecordBlock,
-} from '../../../../gateway/request/records/recorder.ts'
-import type { RefusedRequest } from '../../../../gateway/http/exchange.ts'
-import { consumer, withKey } from '../../../plugins/support.ts'
+} from '#gateway/request/records/recorder.ts'
+import type { RefusedRequest } from '#gateway/http/exchange.ts'
+import { consumer, withKey } from '#test/plugins/support.ts'
 import { api, targets } from '../../support/definitions.ts'
 import { startImpatientWorker, type OneWorker } from '../../support/one-worker.ts'
 import { sendRaw } from '../../support/raw-client.ts'
 import { deadUrl, startTarget } from '../../support/target.ts'
-import { until } from '../../../kit/until.ts'
+import { until } from '#test/kit/until.ts'
 import { recorderWith } from './support.ts'
 
 const closing: (() => Promise<void>)[] = []

@@ -3,18 +3,18 @@
  * and non-ASCII characters, compared with a second implementation that uses strings.
  */
 import { expect, test } from 'vitest'
-import { LogFormat } from '../../../../gateway/request/records/log-format.ts'
+import { LogFormat } from '#gateway/request/records/log-format.ts'
 import {
   recordedQuery,
   requestRecord,
   type Recorded,
-} from '../../../../gateway/request/records/request-record.ts'
-import { RecordLines } from '../../../../gateway/request/records/record-lines.ts'
-import type { BlockSettings } from '../../../../gateway/request/records/settings.ts'
-import type { RequestContext } from '../../../../gateway/request/context.ts'
-import { Random } from '../../../../shared/random.ts'
+} from '#gateway/request/records/request-record.ts'
+import { RecordLines } from '#gateway/request/records/record-lines.ts'
+import type { BlockSettings } from '#gateway/request/records/settings.ts'
+import type { RequestContext } from '#gateway/request/context.ts'
+import { Random } from '#shared/random.ts'
 import { referenceJson, referenceMillis, referenceShown } from './reference-format.ts'
-import type { Identity } from '../../../../gateway/callers/consumers/identity.ts'
+import type { Identity } from '#gateway/callers/consumers/identity.ts'
 
 const SEED = Number(process.env['RAFTWAY_RECORDS_SEED'] ?? 1)
 const RECORDS = Number(process.env['RAFTWAY_RECORDS'] ?? 5_000)

@@ -3,17 +3,17 @@
  * targets. Records are read where the worker sends them.
  */
 import { afterEach, expect, test } from 'vitest'
-import { SLOT } from '../../../../gateway/base/metrics/slots.ts'
-import type { RecordSettings } from '../../../../gateway/request/records/settings.ts'
-import type { DefinitionInput } from '../../../../shared/definitions/kinds.ts'
-import { readPage } from '../../../pages.ts'
-import { consumer, withKey } from '../../../plugins/support.ts'
+import { SLOT } from '#gateway/base/metrics/slots.ts'
+import type { RecordSettings } from '#gateway/request/records/settings.ts'
+import type { DefinitionInput } from '#shared/definitions/kinds.ts'
+import { readPage } from '#test/pages.ts'
+import { consumer, withKey } from '#test/plugins/support.ts'
 import { api, targets } from '../../support/definitions.ts'
 import { connectHttp2, fetchHttp2 } from '../../support/http2-client.ts'
 import { startImpatientWorker, type OneWorker } from '../../support/one-worker.ts'
 import { openRaw, readUntil, sendRaw } from '../../support/raw-client.ts'
 import { deadUrl, startTarget, type TestTarget } from '../../support/target.ts'
-import { until } from '../../../kit/until.ts'
+import { until } from '#test/kit/until.ts'
 
 const closing: (() => Promise<void>)[] = []
 

@@ -3,11 +3,11 @@ import {
   recordedQuery,
   recordedReferer,
   type Timing,
-} from '../../../../gateway/request/records/request-record.ts'
-import type { BlockSettings } from '../../../../gateway/request/records/settings.ts'
-import type { RequestContext } from '../../../../gateway/request/context.ts'
-import { RECORD_TEXT_CHARS_MAX } from '../../../../shared/limits.ts'
-import { usualReason } from '../../../../shared/traffic-messages.ts'
+} from '#gateway/request/records/request-record.ts'
+import type { BlockSettings } from '#gateway/request/records/settings.ts'
+import type { RequestContext } from '#gateway/request/context.ts'
+import { RECORD_TEXT_CHARS_MAX } from '#shared/limits.ts'
+import { usualReason } from '#shared/traffic-messages.ts'
 
 /** The JSON format for a finished request. */
 export function referenceJson(

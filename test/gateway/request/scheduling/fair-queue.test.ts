@@ -1,6 +1,6 @@
 import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { FairQueue } from '../../../../gateway/request/scheduling/fair-queue.ts'
+import { FairQueue } from '#gateway/request/scheduling/fair-queue.ts'
 
 type Item = { readonly party: number; readonly bytes: number }
 

@@ -1,8 +1,8 @@
 // Method: the test controls clock and timers, so it need not wait ten seconds.
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
-import { Deadlines } from '../../../../gateway/base/deadlines.ts'
-import type { UpstreamFailure } from '../../../../gateway/upstream/connections/upstream-connection.ts'
-import { CALL_WAIT_MS_MAX, WaitQueue } from '../../../../gateway/upstream/connections/wait-queue.ts'
+import { Deadlines } from '#gateway/base/deadlines.ts'
+import type { UpstreamFailure } from '#gateway/upstream/connections/upstream-connection.ts'
+import { CALL_WAIT_MS_MAX, WaitQueue } from '#gateway/upstream/connections/wait-queue.ts'
 
 class Call {
   waitingSince = 0

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest'
-import { compileDiscovery } from '../../../../shared/routing/compile/compile-discovery.ts'
-import type { ListOptions } from '../../../../shared/routing/types.ts'
-import { readEndpointList } from '../../../../gateway/upstream/discovery/endpoint-list.ts'
+import { compileDiscovery } from '#shared/routing/compile/compile-discovery.ts'
+import type { ListOptions } from '#shared/routing/types.ts'
+import { readEndpointList } from '#gateway/upstream/discovery/endpoint-list.ts'
 
 function options(more: object = {}, port?: number): ListOptions {
   const compiled = compileDiscovery({

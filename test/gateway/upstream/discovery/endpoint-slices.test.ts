@@ -1,8 +1,5 @@
 import { expect, test } from 'vitest'
-import {
-  joinSlices,
-  type EndpointSlice,
-} from '../../../../gateway/upstream/discovery/endpoint-slices.ts'
+import { joinSlices, type EndpointSlice } from '#gateway/upstream/discovery/endpoint-slices.ts'
 
 type Pod = NonNullable<EndpointSlice['endpoints']>[number]
 

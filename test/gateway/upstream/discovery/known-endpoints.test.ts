@@ -1,8 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import {
-  KnownEndpoints,
-  type Finding,
-} from '../../../../gateway/upstream/discovery/known-endpoints.ts'
+import { KnownEndpoints, type Finding } from '#gateway/upstream/discovery/known-endpoints.ts'
 
 const MOMENT = { nowMs: 1_000, ttlMsMin: 100 }
 

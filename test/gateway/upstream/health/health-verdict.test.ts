@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest'
-import { compileHealth } from '../../../../shared/routing/compile/compile-upstream.ts'
-import type { ActiveCheck } from '../../../../shared/routing/types.ts'
-import { takeVerdict } from '../../../../gateway/upstream/health/health-verdict.ts'
-import { LONG_AGO, newTargetState } from '../../../../gateway/upstream/target-state.ts'
+import { compileHealth } from '#shared/routing/compile/compile-upstream.ts'
+import type { ActiveCheck } from '#shared/routing/types.ts'
+import { takeVerdict } from '#gateway/upstream/health/health-verdict.ts'
+import { LONG_AGO, newTargetState } from '#gateway/upstream/target-state.ts'
 
 const CHECK = compileHealth({ active: { unhealthyAfter: 3, healthyAfter: 2 } }, {})
   .active as ActiveCheck

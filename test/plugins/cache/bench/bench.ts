@@ -4,13 +4,13 @@
 // BENCH_ROUNDS, BENCH_ROUND_MS (whole seconds) and BENCH_SERVERS (prefixes of servers, ours is always included) make the run shorter.
 import { mkdir, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { makeCacheMemory } from '../../../../plugins/cache/store/cache-memory.ts'
-import { CacheStore } from '../../../../plugins/cache/store/cache-store.ts'
-import { programOf } from '../../../programs.ts'
-import { BenchServer } from '../../../bench/proxy/bench-server.ts'
-import { printFigure, percentile } from '../../../bench/figures.ts'
-import { apply, type Answered } from '../../../bench/proxy/loads.ts'
-import { RivalCache } from '../../../bench/cache/rival-cache.ts'
+import { makeCacheMemory } from '#plugins/cache/store/cache-memory.ts'
+import { CacheStore } from '#plugins/cache/store/cache-store.ts'
+import { programOf } from '#test/programs.ts'
+import { BenchServer } from '#test/bench/proxy/bench-server.ts'
+import { printFigure, percentile } from '#test/bench/figures.ts'
+import { apply, type Answered } from '#test/bench/proxy/loads.ts'
+import { RivalCache } from '#test/bench/cache/rival-cache.ts'
 
 const ROOT = join(import.meta.dirname, '../..')
 const RIVALS = ['nginx-cache', 'varnish', 'trafficserver']

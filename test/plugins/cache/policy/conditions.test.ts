@@ -1,9 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import {
-  answerFor,
-  meetsDemands,
-  notModifiedLines,
-} from '../../../../plugins/cache/policy/conditions.ts'
+import { answerFor, meetsDemands, notModifiedLines } from '#plugins/cache/policy/conditions.ts'
 import { linesOf, request, stored } from './support.ts'
 
 const MODIFIED = 'Thu, 01 Jan 2026 10:00:00 GMT'

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { outdatedUrls } from '../../../../plugins/cache/policy/invalidation.ts'
+import { outdatedUrls } from '#plugins/cache/policy/invalidation.ts'
 import { fields, OPTIONS } from './support.ts'
 
 const URL = 'https://a.example/x?y=1'

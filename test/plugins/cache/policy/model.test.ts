@@ -2,9 +2,9 @@
 // requests, evaluated by the policy and by a second model that works only on the text.
 import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { reuse } from '../../../../plugins/cache/policy/reuse.ts'
-import { mayStore } from '../../../../plugins/cache/policy/storage.ts'
-import type { PolicyOptions } from '../../../../plugins/cache/policy/types.ts'
+import { reuse } from '#plugins/cache/policy/reuse.ts'
+import { mayStore } from '#plugins/cache/policy/storage.ts'
+import type { PolicyOptions } from '#plugins/cache/policy/types.ts'
 import { NOW, OPTIONS, request, response } from './support.ts'
 
 const directive = fc.constantFrom(

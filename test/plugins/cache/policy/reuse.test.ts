@@ -7,13 +7,9 @@ import {
   mayLookUp,
   reuse,
   wantsOnlyStored,
-} from '../../../../plugins/cache/policy/reuse.ts'
-import { mayStore } from '../../../../plugins/cache/policy/storage.ts'
-import type {
-  CacheRequest,
-  PolicyOptions,
-  StoredRules,
-} from '../../../../plugins/cache/policy/types.ts'
+} from '#plugins/cache/policy/reuse.ts'
+import { mayStore } from '#plugins/cache/policy/storage.ts'
+import type { CacheRequest, PolicyOptions, StoredRules } from '#plugins/cache/policy/types.ts'
 import { NOW, OPTIONS, request, response } from './support.ts'
 
 function rulesOf(text: string, asked = request(), options: PolicyOptions = OPTIONS): StoredRules {

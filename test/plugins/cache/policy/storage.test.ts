@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest'
-import { settingsOf } from '../../../../plugins/cache/settings.ts'
-import { mayStore } from '../../../../plugins/cache/policy/storage.ts'
+import { settingsOf } from '#plugins/cache/settings.ts'
+import { mayStore } from '#plugins/cache/policy/storage.ts'
 import { DATE, fate, NOW, OPTIONS, request, response } from './support.ts'
 
 /** Section of a specification, the fields of a response, and the expected outcome. */

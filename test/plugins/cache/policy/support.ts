@@ -1,14 +1,14 @@
-import { readerOf } from '../../../../shared/http1/field-lines.ts'
-import { reuse } from '../../../../plugins/cache/policy/reuse.ts'
-import { mayStore } from '../../../../plugins/cache/policy/storage.ts'
-import { settingsOf } from '../../../../plugins/cache/settings.ts'
-import type { FieldReader } from '../../../../shared/http1/field-lines.ts'
+import { readerOf } from '#shared/http1/field-lines.ts'
+import { reuse } from '#plugins/cache/policy/reuse.ts'
+import { mayStore } from '#plugins/cache/policy/storage.ts'
+import { settingsOf } from '#plugins/cache/settings.ts'
+import type { FieldReader } from '#shared/http1/field-lines.ts'
 import type {
   CacheRequest,
   PolicyOptions,
   StoredResponse,
   TargetResponse,
-} from '../../../../plugins/cache/policy/types.ts'
+} from '#plugins/cache/policy/types.ts'
 
 /** The arrival time of responses in these tests, on the store's clock and in milliseconds since 1970. */
 export const NOW = 5_000_000

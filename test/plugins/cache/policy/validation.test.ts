@@ -1,9 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import {
-  isValidated,
-  updatedLines,
-  validationLines,
-} from '../../../../plugins/cache/policy/validation.ts'
+import { isValidated, updatedLines, validationLines } from '#plugins/cache/policy/validation.ts'
 import { fields, linesOf } from './support.ts'
 
 const MODIFIED = 'Thu, 01 Jan 2026 10:00:00 GMT'

@@ -1,16 +1,12 @@
 import { readdir, readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { beforeEach, expect, test } from 'vitest'
-import {
-  CacheFiles,
-  clearFiles,
-  fileStorageOf,
-} from '../../../../plugins/cache/store/cache-files.ts'
-import { makeCacheMemory } from '../../../../plugins/cache/store/cache-memory.ts'
-import { normalizedMs } from '../../../processor-time.ts'
-import { releaseCache } from '../../../../plugins/cache/service.ts'
-import { until } from '../../../kit/until.ts'
-import { temporaryFolder } from '../../../kit/folders.ts'
+import { CacheFiles, clearFiles, fileStorageOf } from '#plugins/cache/store/cache-files.ts'
+import { makeCacheMemory } from '#plugins/cache/store/cache-memory.ts'
+import { normalizedMs } from '#test/processor-time.ts'
+import { releaseCache } from '#plugins/cache/service.ts'
+import { until } from '#test/kit/until.ts'
+import { temporaryFolder } from '#test/kit/folders.ts'
 
 const MIB = 1_048_576
 

@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest'
-import { makeCacheMemory } from '../../../../plugins/cache/store/cache-memory.ts'
-import { CacheStore } from '../../../../plugins/cache/store/cache-store.ts'
-import { Random } from '../../../../shared/random.ts'
-import { SEED } from '../../../seed.ts'
-import { releaseCache } from '../../../../plugins/cache/service.ts'
+import { makeCacheMemory } from '#plugins/cache/store/cache-memory.ts'
+import { CacheStore } from '#plugins/cache/store/cache-store.ts'
+import { Random } from '#shared/random.ts'
+import { SEED } from '#test/seed.ts'
+import { releaseCache } from '#plugins/cache/service.ts'
 
 const MIB = 1_048_576
 

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
-import { makeCacheMemory } from '../../../../plugins/cache/store/cache-memory.ts'
-import { FetchClaims, releaseClaims } from '../../../../plugins/cache/store/fetch-claims.ts'
+import { makeCacheMemory } from '#plugins/cache/store/cache-memory.ts'
+import { FetchClaims, releaseClaims } from '#plugins/cache/store/fetch-claims.ts'
 
 test('one worker holds a key until it releases it or dies', () => {
   const memory = makeCacheMemory(1_048_576, [1, 2])

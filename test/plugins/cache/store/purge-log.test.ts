@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest'
-import { PurgeLog, PURGES_KNOWN_MAX } from '../../../../plugins/cache/store/worker-cache.ts'
-import { type PurgeSpec, withPurge } from '../../../../shared/definitions/purge.ts'
-import { AUTHENTICATING_API, indexOf, storedAt } from '../../../shared/routing/group-indexes.ts'
-import { hashed } from '../../../../shared/routing/groups/group-index.ts'
-import { runToEnd } from '../../../../shared/steps.ts'
+import { PurgeLog, PURGES_KNOWN_MAX } from '#plugins/cache/store/worker-cache.ts'
+import { type PurgeSpec, withPurge } from '#shared/definitions/purge.ts'
+import { AUTHENTICATING_API, indexOf, storedAt } from '#test/shared/routing/group-indexes.ts'
+import { hashed } from '#shared/routing/groups/group-index.ts'
+import { runToEnd } from '#shared/steps.ts'
 
 function told(log: PurgeLog, purges: PurgeSpec['purges'], forgotten = 0): PurgeLog {
   const spec = { forgotten, purges }

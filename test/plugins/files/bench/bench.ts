@@ -4,12 +4,12 @@
 import { mkdir, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
-import { SETTLE_LOOK_MS } from '../../../../shared/process/settle-heap.ts'
-import { percentile, printFigure } from '../../../bench/figures.ts'
-import { BenchServer } from '../../../bench/proxy/bench-server.ts'
-import { apply, type Load } from '../../../bench/proxy/loads.ts'
-import { nginx } from '../../../bench/proxy/peers.ts'
-import { programOf } from '../../../programs.ts'
+import { SETTLE_LOOK_MS } from '#shared/process/settle-heap.ts'
+import { percentile, printFigure } from '#test/bench/figures.ts'
+import { BenchServer } from '#test/bench/proxy/bench-server.ts'
+import { apply, type Load } from '#test/bench/proxy/loads.ts'
+import { nginx } from '#test/bench/proxy/peers.ts'
+import { programOf } from '#test/programs.ts'
 
 const LAUNCHER = join(import.meta.dirname, '../../../../bin/raftway.js')
 const PATH = '/app.css'

@@ -3,8 +3,8 @@
 // new to the gateway: the processor time of the worker's thread bounds how long they hold it. BENCH_ROUNDS (default 41) changes the size.
 import { once } from 'node:events'
 import { connect, createServer, type AddressInfo } from 'node:net'
-import { percentile, printFigure } from '../../../bench/figures.ts'
-import { BenchGateway } from '../../../bench/gateway/load.ts'
+import { percentile, printFigure } from '#test/bench/figures.ts'
+import { BenchGateway } from '#test/bench/gateway/load.ts'
 
 const ROUNDS = Number(process.env['BENCH_ROUNDS'] ?? 41)
 const CONNECTIONS = 32

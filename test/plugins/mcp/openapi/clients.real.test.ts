@@ -1,6 +1,6 @@
 // Goal: the official clients accept the tools, in both versions of the protocol.
 import { describe, expect, test } from 'vitest'
-import { NEW, OLD, realSdks, SDKS } from '../../../clients/mcp/sdks.ts'
+import { NEW, OLD, realSdks, SDKS } from '#test/clients/mcp/sdks.ts'
 import { toolBench } from './support.ts'
 
 const sdks = realSdks()

@@ -2,7 +2,7 @@
 import { Client } from '@modelcontextprotocol/sdk/client/index.js'
 import { StreamableHTTPClientTransport } from '@modelcontextprotocol/sdk/client/streamableHttp.js'
 import { expect, onTestFinished, test } from 'vitest'
-import { mcpClient } from '../../../gateway/support/real-mcp.ts'
+import { mcpClient } from '#test/gateway/support/real-mcp.ts'
 import { toolBench } from './support.ts'
 
 async function firstClient(url: string): Promise<Client> {

@@ -3,9 +3,9 @@ import { gzipSync } from 'node:zlib'
 import { Ajv2020 } from 'ajv/dist/2020.js'
 import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { selectedDocument } from '../../../../plugins/mcp/openapi/selected-document.ts'
-import { readTools } from '../../../../plugins/mcp/openapi/tools.ts'
-import { runToEnd } from '../../../../shared/steps.ts'
+import { selectedDocument } from '#plugins/mcp/openapi/selected-document.ts'
+import { readTools } from '#plugins/mcp/openapi/tools.ts'
+import { runToEnd } from '#shared/steps.ts'
 import { PETS, toolBench } from './support.ts'
 
 type Listed = { name: string; inputSchema: { properties: object }; annotations: object }

@@ -4,8 +4,8 @@
 import { once } from 'node:events'
 import { connect, createServer, type AddressInfo, type Socket } from 'node:net'
 import { chatEvents, messageEvents } from '../stand-in.ts'
-import { percentile, printFigure } from '../../../bench/figures.ts'
-import { BenchGateway } from '../../../bench/gateway/load.ts'
+import { percentile, printFigure } from '#test/bench/figures.ts'
+import { BenchGateway } from '#test/bench/gateway/load.ts'
 
 const ROUNDS = Number(process.env['BENCH_ROUNDS'] ?? 9)
 const WORDS = Array.from({ length: 500 }, (_, at) => [' the', ' gateway', ' counts'][at % 3] ?? '')

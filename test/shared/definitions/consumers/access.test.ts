@@ -1,14 +1,14 @@
 // Failing table rows are named, which the lint rule does not recognize.
 /* oxlint-disable vitest/valid-expect */
 import { expect, test } from 'vitest'
-import { isAccessKind, KIND_NAMES, secretPathsOf } from '../../../../shared/definitions/kinds.ts'
-import { parseDefinition } from '../../../../shared/definitions/parse.ts'
+import { isAccessKind, KIND_NAMES, secretPathsOf } from '#shared/definitions/kinds.ts'
+import { parseDefinition } from '#shared/definitions/parse.ts'
 import {
   fingerprintOf,
   isRedacted,
   isSealed,
   mapSecrets,
-} from '../../../../shared/definitions/secrets/secret-values.ts'
+} from '#shared/definitions/secrets/secret-values.ts'
 
 const HASH = 'ab'.repeat(32)
 

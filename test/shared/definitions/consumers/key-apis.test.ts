@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { regainedCredentials } from '../../../../shared/definitions/consumers/consumer-access.ts'
+import { regainedCredentials } from '#shared/definitions/consumers/consumer-access.ts'
 
 const withKeyFor = (apis: string[] | null) => ({
   credentials: { keys: [{ name: 'main', hash: '0'.repeat(64), ...(apis && { apis }) }] },

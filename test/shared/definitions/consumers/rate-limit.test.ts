@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { rateLimitsSchema } from '../../../../shared/definitions/consumers/rate-limit.ts'
+import { rateLimitsSchema } from '#shared/definitions/consumers/rate-limit.ts'
 
 const PLAIN = { name: 'a', limit: 10, windowMs: 1_000 }
 

@@ -10,7 +10,7 @@ import {
   sealSecret,
   type SealKey,
   type SealKeys,
-} from '../../../../shared/definitions/secrets/seal.ts'
+} from '#shared/definitions/secrets/seal.ts'
 
 const PLACE = { kind: 'Secret', name: 'db', path: 'spec.value' }
 

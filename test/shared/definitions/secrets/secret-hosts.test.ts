@@ -4,7 +4,7 @@ import {
   maySendTo,
   readSecretHost,
   secretHostOf,
-} from '../../../../shared/definitions/secrets/secret-hosts.ts'
+} from '#shared/definitions/secrets/secret-hosts.ts'
 
 test.each([
   ['id.example.com', 'https://id.example.com/introspect?x=1'],

@@ -4,19 +4,11 @@
  */
 import { expect, test } from 'vitest'
 import { z } from 'zod'
-import {
-  KIND_NAMES,
-  writerOf,
-  type DefinitionInput,
-  type Kind,
-} from '../../../../shared/definitions/kinds.ts'
-import { secretUsesOf } from '../../../../shared/definitions/secrets/secret-uses.ts'
-import {
-  KINDS_NAMING_SECRETS,
-  isSecretSchema,
-} from '../../../../shared/definitions/secrets/secret.ts'
-import { SPEC_SCHEMAS } from '../../../../shared/definitions/spec-schemas.ts'
-import { secretNameSchema } from '../../../../shared/definitions/common.ts'
+import { KIND_NAMES, writerOf, type DefinitionInput, type Kind } from '#shared/definitions/kinds.ts'
+import { secretUsesOf } from '#shared/definitions/secrets/secret-uses.ts'
+import { KINDS_NAMING_SECRETS, isSecretSchema } from '#shared/definitions/secrets/secret.ts'
+import { SPEC_SCHEMAS } from '#shared/definitions/spec-schemas.ts'
+import { secretNameSchema } from '#shared/definitions/common.ts'
 
 const SECRET_NAME = secretNameSchema.shape.secret
 

@@ -1,6 +1,6 @@
 // Goal: a Sink specifies exactly one destination, and every error has a path. Method: a table of definitions.
 import { expect, test } from 'vitest'
-import { parseDefinition } from '../../../../shared/definitions/parse.ts'
+import { parseDefinition } from '#shared/definitions/parse.ts'
 
 const PLACES = {
   http: { url: 'https://logs.example.com/in', authorization: { secret: 's' }, compression: 'zstd' },

@@ -1,7 +1,7 @@
 // Compares two parsers on the same bytes. Either both accept with the same meaning, or ours is stricter for a known
 // reason.
 import { readRequests, readResponses, split, type Reading } from '../reading.ts'
-import type { Random } from '../../../../shared/random.ts'
+import type { Random } from '#shared/random.ts'
 import { stream } from './generate.ts'
 import { oracle, type Verdict } from './oracle.ts'
 

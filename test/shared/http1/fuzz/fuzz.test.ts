@@ -1,7 +1,7 @@
 // Goal: node:http's parser understands every accepted message in the same way, and each stricter rule has a stated
 // reason. Method: generated and damaged streams with a new seed each time. `npm run fuzz` runs the same for longer.
 import { expect, test } from 'vitest'
-import { Random } from '../../../../shared/random.ts'
+import { Random } from '#shared/random.ts'
 import { newTally, step } from './compare.ts'
 
 const STREAMS = 60_000

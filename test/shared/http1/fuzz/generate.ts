@@ -1,6 +1,6 @@
 // Generates streams of requests and responses from a seed. Most are legal, with details that parsers disagree about,
 // and some bytes are damaged afterwards.
-import type { Random } from '../../../../shared/random.ts'
+import type { Random } from '#shared/random.ts'
 
 const METHODS = ['GET', 'POST', 'HEAD', 'PUT', 'DELETE', 'OPTIONS', 'PATCH'] as const
 const TARGETS = [

@@ -2,7 +2,7 @@
 // that of node:http.
 // Prints where ours was stricter and why. Exits 1 if the two disagree.
 import { parseArgs } from 'node:util'
-import { Random } from '../../../../shared/random.ts'
+import { Random } from '#shared/random.ts'
 import { newTally, step } from './compare.ts'
 
 const { values } = parseArgs({

@@ -1,10 +1,5 @@
 import { expect, test } from 'vitest'
-import {
-  EMPTY_TABLE,
-  matchRoute,
-  upstreamOf,
-  type RoutingTable,
-} from '../../../../shared/routing/table.ts'
+import { EMPTY_TABLE, matchRoute, upstreamOf, type RoutingTable } from '#shared/routing/table.ts'
 import { adopt, api, put, remove, request, upstream } from '../samples.ts'
 
 const good = put(api('a', { routes: [{ path: '/old' }] }))

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
-import { API_CALLS_MAX } from '../../../../shared/limits.ts'
-import { applyChanges, explain } from '../../../../shared/routing/table.ts'
-import type { DefinitionChange } from '../../../../shared/routing/types.ts'
+import { API_CALLS_MAX } from '#shared/limits.ts'
+import { applyChanges, explain } from '#shared/routing/table.ts'
+import type { DefinitionChange } from '#shared/routing/types.ts'
 import { bareApi, put, remove, request, tableOf, upstream } from '../samples.ts'
 
 const ROUTES = [{ path: '/' }]

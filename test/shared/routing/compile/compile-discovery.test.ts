@@ -1,8 +1,5 @@
 import { expect, test } from 'vitest'
-import {
-  compileDiscovery,
-  discoveredTarget,
-} from '../../../../shared/routing/compile/compile-discovery.ts'
+import { compileDiscovery, discoveredTarget } from '#shared/routing/compile/compile-discovery.ts'
 
 test.for([
   [{ host: '10.0.0.1', port: 80, name: 'db.example' }, false, 'http://10.0.0.1', 'db.example'],

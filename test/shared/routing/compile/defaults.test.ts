@@ -1,8 +1,8 @@
 // Goal: every route has the plugins of Defaults that it and its API do not replace, and a change of Defaults touches no route.
 import { describe, expect, test } from 'vitest'
-import type { DefaultsSpec } from '../../../../shared/definitions/defaults.ts'
-import type { Definition } from '../../../../shared/definitions/kinds.ts'
-import type { PluginsOrOff, PluginSet } from '../../../../shared/plugins/schema.ts'
+import type { DefaultsSpec } from '#shared/definitions/defaults.ts'
+import type { Definition } from '#shared/definitions/kinds.ts'
+import type { PluginsOrOff, PluginSet } from '#shared/plugins/schema.ts'
 import {
   applyChanges,
   compileTable,
@@ -12,7 +12,7 @@ import {
   otherRoutes,
   pluginsOf,
   type RoutingTable,
-} from '../../../../shared/routing/table.ts'
+} from '#shared/routing/table.ts'
 import { adopt, api, put, request, tableOf } from '../samples.ts'
 
 const CLIENT = { issuer: 'https://id.example', clientId: 'a', clientSecret: { secret: 'a' } }

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest'
-import { parseDefinition, withRevision } from '../../../../shared/definitions/parse.ts'
-import { REGEX_SIZE_MAX, compileRegex } from '../../../../shared/routing/compile/regex.ts'
-import { sizeOfRegex } from '../../../../shared/routing/compile/regex-size.ts'
-import { compileTable } from '../../../../shared/routing/table.ts'
+import { parseDefinition, withRevision } from '#shared/definitions/parse.ts'
+import { REGEX_SIZE_MAX, compileRegex } from '#shared/routing/compile/regex.ts'
+import { sizeOfRegex } from '#shared/routing/compile/regex-size.ts'
+import { compileTable } from '#shared/routing/table.ts'
 
 test.each([
   ['', 0],

@@ -1,8 +1,8 @@
 import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
-import type { Match } from '../../../../shared/definitions/api.ts'
-import { matchRoute } from '../../../../shared/routing/table.ts'
-import { normalPath } from '../../../../shared/routing/match/normal-path.ts'
+import type { Match } from '#shared/definitions/api.ts'
+import { matchRoute } from '#shared/routing/table.ts'
+import { normalPath } from '#shared/routing/match/normal-path.ts'
 import { request, routes } from '../samples.ts'
 
 // The prefix rows come from the table of ReplacePrefixMatch in the Kubernetes Gateway API, with some of ours.

@@ -1,12 +1,7 @@
 import { expect, test } from 'vitest'
-import type { ApiSpec } from '../../../../shared/definitions/api.ts'
-import type { Definition } from '../../../../shared/definitions/kinds.ts'
-import {
-  adoptChanges,
-  applyChanges,
-  compileTable,
-  EMPTY_TABLE,
-} from '../../../../shared/routing/table.ts'
+import type { ApiSpec } from '#shared/definitions/api.ts'
+import type { Definition } from '#shared/definitions/kinds.ts'
+import { adoptChanges, applyChanges, compileTable, EMPTY_TABLE } from '#shared/routing/table.ts'
 import { put } from '../samples.ts'
 
 const TCP = { targets: [{ url: 'http://127.0.0.1:1' }, { url: 'TCP://127.0.0.1:2' }] }

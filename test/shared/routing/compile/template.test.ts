@@ -1,6 +1,6 @@
 import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { pathValue, rawPathValue } from '../../../../shared/routing/compile/template.ts'
+import { pathValue, rawPathValue } from '#shared/routing/compile/template.ts'
 
 test.each([
   ['/users/{id}', '/users/7', 'id', '7'],

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { compileTable, explain, matchRoute } from '../../../../shared/routing/table.ts'
+import { compileTable, explain, matchRoute } from '#shared/routing/table.ts'
 import { adopt, api, put, request, tableOf } from '../samples.ts'
 
 const ROUTES = [{ path: '/' }]

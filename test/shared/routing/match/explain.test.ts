@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
-import type { ApiSpec, RouteSpec } from '../../../../shared/definitions/api.ts'
-import { EXPLAIN_CANDIDATES_MAX } from '../../../../shared/limits.ts'
-import { explain } from '../../../../shared/routing/table.ts'
+import type { ApiSpec, RouteSpec } from '#shared/definitions/api.ts'
+import { EXPLAIN_CANDIDATES_MAX } from '#shared/limits.ts'
+import { explain } from '#shared/routing/table.ts'
 import { api, request, routes, tableOf, upstream } from '../samples.ts'
 
 test('the decision names the route, its upstream and the path for the target', () => {

@@ -1,12 +1,12 @@
 import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { HOST_MEMO_MAX } from '../../../../shared/routing/match/match.ts'
-import { hashOf } from '../../../../shared/routing/bytes.ts'
-import { adoptChanges, EMPTY_TABLE, explain, matchRoute } from '../../../../shared/routing/table.ts'
+import { HOST_MEMO_MAX } from '#shared/routing/match/match.ts'
+import { hashOf } from '#shared/routing/bytes.ts'
+import { adoptChanges, EMPTY_TABLE, explain, matchRoute } from '#shared/routing/table.ts'
 import { anyRequest, apiDefinition } from '../arbitraries.ts'
 import { dumbMatch } from '../dumb-table.ts'
 import { api, put, request, routes, tableOf, upstream } from '../samples.ts'
-import { normalizedMs, processorMs } from '../../../processor-time.ts'
+import { normalizedMs, processorMs } from '#test/processor-time.ts'
 
 // Goal: the index decides exactly like a linear search, for every type of match, host and predicate, and `explain`
 // always agrees with `matchRoute`.

@@ -1,8 +1,8 @@
 // Goal: the gateway recognizes every spelling that a target could read as a protected path.
 import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import type { RouteSpec } from '../../../../shared/definitions/api.ts'
-import { isStricter, matchRoute, otherRoutes, pluginsOf } from '../../../../shared/routing/table.ts'
+import type { RouteSpec } from '#shared/definitions/api.ts'
+import { isStricter, matchRoute, otherRoutes, pluginsOf } from '#shared/routing/table.ts'
 import { api, request, routes, tableOf } from '../samples.ts'
 
 const KEY: RouteSpec['plugins'] = { 'key-auth': {} }

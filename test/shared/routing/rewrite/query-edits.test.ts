@@ -2,9 +2,9 @@
 // implementation that works on decoded lists of names and values.
 import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
-import type { RouteSpec } from '../../../../shared/definitions/api.ts'
-import { rewriteAddress } from '../../../../shared/routing/rewrite/address-rewrite.ts'
-import { compileRewrite } from '../../../../shared/routing/rewrite/compile-rewrite.ts'
+import type { RouteSpec } from '#shared/definitions/api.ts'
+import { rewriteAddress } from '#shared/routing/rewrite/address-rewrite.ts'
+import { compileRewrite } from '#shared/routing/rewrite/compile-rewrite.ts'
 
 type Edits = NonNullable<NonNullable<RouteSpec['rewrite']>['query']>
 type Parameter = readonly [name: string, value: string]

@@ -2,16 +2,13 @@
 import { readdir, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, test, type TestContext } from 'vitest'
-import { backupFolder } from '../../../../../control-plane/storage/backup/kept/backup-folder.ts'
-import {
-  backupName,
-  BackupSchedule,
-} from '../../../../../control-plane/storage/backup/kept/backup-schedule.ts'
-import { SILENT } from '../../../../../shared/logger.ts'
-import { clusterForTest } from '../../../../nodes/support.ts'
-import { ManualClock } from '../../../manual-clock.ts'
-import { until } from '../../../../kit/until.ts'
-import { temporaryFolder } from '../../../../kit/folders.ts'
+import { backupFolder } from '#control-plane/storage/backup/kept/backup-folder.ts'
+import { backupName, BackupSchedule } from '#control-plane/storage/backup/kept/backup-schedule.ts'
+import { SILENT } from '#shared/logger.ts'
+import { clusterForTest } from '#test/nodes/support.ts'
+import { ManualClock } from '#test/control-plane/manual-clock.ts'
+import { until } from '#test/kit/until.ts'
+import { temporaryFolder } from '#test/kit/folders.ts'
 
 const HOUR_MS = 3_600_000
 const SPACE = { freeBytes: Infinity, look: () => 'plenty' as const, onRoom: () => () => {} }

@@ -1,11 +1,11 @@
 import { expect } from 'vitest'
-import type { Server } from '../../../../../control-plane/main.ts'
-import { call } from '../../../../conformance/api-client.ts'
-import { raftway } from '../../../../cli/terminal.ts'
-import type { Cluster } from '../../../../nodes/cluster.ts'
-import { ready } from '../../../../nodes/node.ts'
-import { configOf } from '../../../../nodes/support.ts'
-import { until } from '../../../../kit/until.ts'
+import type { Server } from '#control-plane/main.ts'
+import { call } from '#test/conformance/api-client.ts'
+import { raftway } from '#test/cli/terminal.ts'
+import type { Cluster } from '#test/nodes/cluster.ts'
+import { ready } from '#test/nodes/node.ts'
+import { configOf } from '#test/nodes/support.ts'
+import { until } from '#test/kit/until.ts'
 
 /** Options for a backup every second. */
 export const OFTEN = { backupEveryMs: 1_000, backupKeep: 3 }

@@ -1,16 +1,10 @@
 // Our engine and node:http2 read the same frames, of which the last message is damaged. Whatever we accept, node:http2 must accept in
 // the same way, unless the RFC allows a difference.
 import { setImmediate as nextTurn } from 'node:timers/promises'
-import {
-  FLAG,
-  FRAME,
-  PAYLOAD_BYTES_MAX,
-  PREFACE,
-  type Role,
-} from '../../../../../gateway/http/http2/frames.ts'
-import { encodedBytesMax, HpackEncoder } from '../../../../../gateway/http/http2/hpack/encoder.ts'
-import type { Random } from '../../../../../shared/random.ts'
-import { frame } from '../../../support/frames.ts'
+import { FLAG, FRAME, PAYLOAD_BYTES_MAX, PREFACE, type Role } from '#gateway/http/http2/frames.ts'
+import { encodedBytesMax, HpackEncoder } from '#gateway/http/http2/hpack/encoder.ts'
+import type { Random } from '#shared/random.ts'
+import { frame } from '#test/gateway/support/frames.ts'
 import { OurEndpoint, type Endpoint } from './endpoint.ts'
 import { pick, randomMessage, textOfMessage, type Message, type Tally } from './messages.ts'
 import { NodeEndpoint } from './node-endpoint.ts'

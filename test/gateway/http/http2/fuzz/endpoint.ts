@@ -1,19 +1,15 @@
 // One end of a connection without a socket, on our engine. It validates fields with the gateway's own functions.
-import { HostCache } from '../../../../../gateway/downstream/host-cache.ts'
-import { readHttp2Request } from '../../../../../gateway/downstream/http2-request.ts'
-import { contentLength } from '../../../../../gateway/http/http2/content-length.ts'
-import {
-  isRefused,
-  readFields,
-  readTrailers,
-} from '../../../../../gateway/http/http2/raw-fields.ts'
-import { statusOf } from '../../../../../gateway/upstream/connections/http2-status.ts'
-import { headBounds } from '../../../../../shared/http1/head-bounds.ts'
-import { Http2Engine } from '../../../../../gateway/http/http2/connection.ts'
-import { ERROR, type RawFields, type Role } from '../../../../../gateway/http/http2/frames.ts'
-import type { Http2Stream, StreamHandler } from '../../../../../gateway/http/http2/stream.ts'
-import { UnreadBytes } from '../../../../../gateway/http/http2/unread-bytes.ts'
-import type { Random } from '../../../../../shared/random.ts'
+import { HostCache } from '#gateway/downstream/host-cache.ts'
+import { readHttp2Request } from '#gateway/downstream/http2-request.ts'
+import { contentLength } from '#gateway/http/http2/content-length.ts'
+import { isRefused, readFields, readTrailers } from '#gateway/http/http2/raw-fields.ts'
+import { statusOf } from '#gateway/upstream/connections/http2-status.ts'
+import { headBounds } from '#shared/http1/head-bounds.ts'
+import { Http2Engine } from '#gateway/http/http2/connection.ts'
+import { ERROR, type RawFields, type Role } from '#gateway/http/http2/frames.ts'
+import type { Http2Stream, StreamHandler } from '#gateway/http/http2/stream.ts'
+import { UnreadBytes } from '#gateway/http/http2/unread-bytes.ts'
+import type { Random } from '#shared/random.ts'
 import type { Message } from './messages.ts'
 
 /** What both implementations offer to the fuzzer. */

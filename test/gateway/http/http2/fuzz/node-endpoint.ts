@@ -9,7 +9,7 @@ import {
   type Settings,
 } from 'node:http2'
 import { Duplex } from 'node:stream'
-import type { Role } from '../../../../../gateway/http/http2/frames.ts'
+import type { Role } from '#gateway/http/http2/frames.ts'
 import type { Endpoint, OnHead } from './endpoint.ts'
 import type { Message } from './messages.ts'
 

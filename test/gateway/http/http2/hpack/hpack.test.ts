@@ -1,13 +1,9 @@
 // Goal: every rule of RFC 7541 holds, by section. Method: blocks written by hand, and the examples of appendix C.
 // ../fuzz/ compares with node:http2.
 import { describe, expect, test } from 'vitest'
-import { HpackDecoder } from '../../../../../gateway/http/http2/hpack/decoder.ts'
-import { encodedBytesMax, HpackEncoder } from '../../../../../gateway/http/http2/hpack/encoder.ts'
-import {
-  huffmanLength,
-  readHuffman,
-  writeHuffman,
-} from '../../../../../gateway/http/http2/hpack/huffman.ts'
+import { HpackDecoder } from '#gateway/http/http2/hpack/decoder.ts'
+import { encodedBytesMax, HpackEncoder } from '#gateway/http/http2/hpack/encoder.ts'
+import { huffmanLength, readHuffman, writeHuffman } from '#gateway/http/http2/hpack/huffman.ts'
 
 const fresh = (tableBytes?: number) => new HpackDecoder(65_536, tableBytes)
 const hex = (text: string) => Buffer.from(text, 'latin1').toString('hex')

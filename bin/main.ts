@@ -1,5 +1,5 @@
 import { readFileSync } from 'node:fs'
-import { hasOneWorker, restartLight } from './start/one-worker.ts'
+import { hasOneWorker, restartLight } from '#cli/start/one-worker.ts'
 
 /** npm's lifecycle events that mean npm runs this command directly. */
 const RUN_BY_NPM = new Set(['npx', 'start'])
@@ -17,8 +17,9 @@ followParent()
 // Everything that a command writes may hold secrets: data, keys, logs. So files are private by default.
 process.umask(process.umask() | 0o077)
 // These load only now, because a restart would load them twice.
-const { runCommandLine } = await import('./run.ts')
-const { ownTerminal } = await import('./terminal.ts')
+await import('./modules.ts')
+const { runCommandLine } = await import('#cli/run.ts')
+const { ownTerminal } = await import('#cli/terminal.ts')
 process.exitCode = await runCommandLine(argv, ownTerminal())
 // No thread ends with a single worker, so a timer or a socket of a plugin would keep the process running.
 if (isOneWorker) setTimeout(() => process.exit(), EXIT_MS).unref()

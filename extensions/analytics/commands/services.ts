@@ -1,0 +1,11 @@
+import type { CliHost } from '#cli/extensions.ts'
+
+/** Adds what stored access records reveal to the commands of the core. */
+export function start({ services }: CliHost): void {
+  services.provide('diffReport', async () => (await import('./impact.ts')).IMPACT_REPORT)
+  services.provide('keyUses', async (...args) => (await import('./impact.ts')).KEY_USES(...args))
+  services.provide('findRequest', async (...args) =>
+    (await import('./find-request.ts')).findRequest(...args),
+  )
+  services.provide('devNodeFlags', { analytics: 'on' })
+}

@@ -1,0 +1,46 @@
+import type { z } from 'zod'
+import type { Feature } from '../features.ts'
+import type { SecretPath } from './secrets/secret-values.ts'
+
+/** Metadata for one kind of definition. */
+export type KindSpec = {
+  /** The feature that members need before a definition of this kind may be written. Default `base`. */
+  readonly since?: Feature
+  /** The collection's name in the HTTP API: `PUT /v1/apis/{name}`. */
+  readonly plural: string
+  /** One sentence for `raftway schema` and the reference. */
+  readonly summary: string
+  /** Paths of the secrets in `spec`. Default none. */
+  readonly secrets?: readonly SecretPath[]
+  /**
+   * Paths of the hashes of keys and passwords in `spec`. Only callers who may write the kind see them. Default none.
+   */
+  readonly hashes?: readonly SecretPath[]
+  /**
+   * Whether the kind grants or revokes rights. Only admins write such definitions, and only individually. Replacing the whole config
+   * or rolling back leaves them alone. Otherwise a rollback would revive a revoked token.
+   */
+  readonly isAccess?: true
+  /**
+   * The only call that writes such definitions. Replacing the whole config, rolling back, exports and pruning leave them
+   * alone.
+   */
+  readonly writtenBy?: string
+  /** Names that no definition of the kind may have. */
+  readonly reservedNames?: readonly string[]
+  /** The only name that a definition of the kind may have. */
+  readonly onlyName?: string
+  /** Size of one definition as JSON. Default DEFINITION_BYTES_MAX. It must fit into a transaction. */
+  readonly bytesMax?: number
+  /** Each definition belongs to the API in `spec.api`. That API must exist, and only a caller who may write it may write them. */
+  readonly belongsToApi?: true
+}
+
+/** The type of `spec` for each kind of an extension. The extension adds it with `declare module`. */
+export interface Specs {}
+
+/** A kind of an extension. `schema` loads the zod schema of `spec`. */
+export type ExtensionKindSpec = KindSpec & { readonly schema: () => Promise<z.ZodType> }
+
+/** The kinds of one extension, by name. */
+export type ExtensionKinds = Readonly<Record<string, ExtensionKindSpec>>

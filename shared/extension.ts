@@ -1,0 +1,86 @@
+import type { Command } from './command/command.ts'
+import type { ExtensionKinds } from './definitions/kind-spec.ts'
+import type { PluginEntry } from './plugins/entry.ts'
+
+/**
+ * A large optional part of Raftway. Every process loads its manifest, so all code is loaded on demand. The folders that run its parts add
+ * their members: `node` and `nodeOptions`, `supervisor`, `worker` and `gatewayOptions`, and `cli`.
+ */
+export interface Extension {
+  /** The name of its folder. */
+  readonly name: string
+  /** The extensions whose services or kinds it cannot work without. They start before it, and stop after it. */
+  readonly needs?: readonly string[]
+  /** Kinds of definitions. Add the type of each `spec` to the interface `Specs`. */
+  readonly kinds?: ExtensionKinds
+  /** Add their types to the interface `Plugins`. */
+  readonly plugins?: Readonly<Record<string, PluginEntry>>
+  /** Commands, by their first word. */
+  readonly commands?: Readonly<Record<string, () => Promise<readonly Command[]>>>
+  /** The events that it derives from revisions, with the service `revisionEvents`. Add them to the interface `RevisionEvents`. */
+  readonly events?: readonly string[]
+  /** Files of libraries that it reads, such as scripts for browsers. The bundle gets them in its folder `files`. */
+  readonly libraryFiles?: readonly string[]
+}
+
+/**
+ * Defines an extension. `manifest.ts` in its folder exports the result.
+ *
+ * @example
+ * export const notes = defineExtension({
+ *   name: 'notes',
+ *   kinds: { Note: { plural: 'notes', summary: 'A note.', schema: async () => (await import('./note.ts')).noteSchema } },
+ *   node: () => import('./node.ts'),
+ * })
+ */
+export function defineExtension(extension: Extension): Extension {
+  return extension
+}
+
+/** The type of each service, by name. Whoever defines the contract of a service adds it with `declare module`. */
+export interface Services {}
+
+/** The services of one node, supervisor, worker or command. Extensions provide them to the core, and to each other. */
+export class ServiceRegistry {
+  readonly #providers = new Map<unknown, unknown[]>()
+
+  /** Adds an implementation. Call it in `start`. */
+  provide<Name extends keyof Services>(name: Name, service: Services[Name]): void {
+    this.#providers.set(name, [...this.findAll(name), service])
+  }
+
+  /** Returns the first implementation. Null: no extension that has started provides one. */
+  find<Name extends keyof Services>(name: Name): Services[Name] | null {
+    return this.findAll(name)[0] ?? null
+  }
+
+  /** Returns all implementations, in the order of their extensions. */
+  findAll<Name extends keyof Services>(name: Name): readonly Services[Name][] {
+    return (this.#providers.get(name) ?? []) as Services[Name][] // Only `provide` writes it.
+  }
+}
+
+/** What `start` returns. It is disposed when the process stops. */
+type Running = AsyncDisposable | Disposable | void
+
+/** The code of an extension for one type of process: usually a module that exports `start`. */
+export type ExtensionPart<Host> = {
+  /** Runs once, before the process serves. If it throws, the process does not start. */
+  start?(host: Host): Running | Promise<Running>
+}
+
+/** Loads a part. Null: it is not needed with these options, so its code costs nothing. */
+export type LoadPart<Host> = (
+  host: Host,
+) => ExtensionPart<Host> | null | Promise<ExtensionPart<Host> | null>
+
+/** Starts parts in order. Disposing the result stops them in reverse order. If one throws, those before it are stopped. */
+export async function startParts<Host>(
+  loaders: readonly (LoadPart<Host> | undefined)[],
+  host: Host,
+): Promise<AsyncDisposable> {
+  await using running = new AsyncDisposableStack()
+  for (const part of await Promise.all(loaders.map(async (load) => load?.(host))))
+    running.use((await part?.start?.(host)) ?? null)
+  return running.move()
+}

@@ -1,0 +1,50 @@
+// The plugins and extensions of this build. The core imports none of them: the entry points in `bin/` register them, and then load the
+// core, whose tables and schemas are derived from them.
+import { assert } from './assert.ts'
+import type { Extension } from './extension.ts'
+import type { PluginEntry } from './plugins/entry.ts'
+
+/** The type of each registered plugin, by name. Add to it with `declare module`, and definitions get the types of its options. */
+export interface Plugins {}
+
+/** What a build consists of, besides the core. */
+export type Modules = {
+  /** Within a stage, plugins handle a request in this order, after those of extensions. */
+  readonly plugins: Readonly<Record<string, PluginEntry>>
+  readonly extensions: readonly Extension[]
+  /** Returns the file that starts threads and child processes. It registers the same modules, and then runs its last argument. */
+  readonly threadMain?: () => URL
+  /** Returns the URL of the module that operators' plugins import as `raftway/plugin`. */
+  readonly pluginApi?: () => string
+}
+
+let modules: Modules | null = null
+
+/** Call it once in each thread, before any other module of the core loads. Throws if an extension needs one that is missing. */
+export function register(given: Modules): void {
+  assert(modules === null, 'modules are registered once')
+  modules = { ...given, extensions: sortByNeeds(given.extensions) }
+}
+
+/** Returns the modules of this build. Each extension comes after those that it needs. */
+export function registered(): Modules {
+  assert(modules !== null, 'bin/modules.ts is imported before the core')
+  return modules
+}
+
+/** Returns the extensions, each after those that it needs, and otherwise in their order. Throws for a missing one, and for a cycle. */
+export function sortByNeeds(extensions: readonly Extension[]): readonly Extension[] {
+  const sorted = new Set<Extension>()
+  const add = (extension: Extension, path: readonly string[]): void => {
+    const { name, needs = [] } = extension
+    assert(!path.includes(name), `extensions do not need each other: ${[...path, name].join(', ')}`)
+    for (const need of needs) {
+      const needed = extensions.find((each) => each.name === need)
+      assert(needed !== undefined, `the extension "${need}" is listed, because "${name}" needs it`)
+      add(needed, [...path, name])
+    }
+    sorted.add(extension)
+  }
+  for (const extension of extensions) add(extension, [])
+  return [...sorted]
+}

@@ -7,7 +7,7 @@ import { secretUsesOf } from '#shared/definitions/secrets/secret-uses.ts'
 import { placesOf } from '#shared/definitions/upstreams/upstream-locations.ts'
 import type { UpstreamSpec } from '#shared/definitions/upstreams/upstream.ts'
 import { isEnforced } from '#shared/plugins/enforce.ts'
-import { optionsOf, RULES } from '#shared/plugins/manifests.ts'
+import { optionsOf, RULES, withRules } from '#shared/plugins/manifests.ts'
 import { mergePlugins } from '#shared/routing/compile/compile-plugins.ts'
 
 /** APIs that get their own warning. The rest are counted. */
@@ -84,9 +84,10 @@ function lentCredentials(
   const plugins = mergePlugins(mergePlugins(inherited ?? null, api.plugins), route.plugins) ?? {}
   const has = (name: string): boolean =>
     Boolean(optionsOf(plugins, name)) && isEnforced(optionsOf(plugins, name))
-  const { require, anonymous } = plugins.authentication ?? {}
-  const needsLogin = AUTHENTICATORS.some(has) && require !== 'none' && anonymous === undefined
-  if (needsLogin || has('ip-allow')) return []
+  const enforced = withRules(plugins).filter(({ name }) => has(name))
+  const isOpen = enforced.some(({ rules, options }) => rules.admitsAnonymous?.(options))
+  if (AUTHENTICATORS.some(has) && !isOpen) return []
+  if (enforced.some(({ rules }) => rules.restrictsNetworks)) return []
   // The Secrets of these plugins check callers, or serve the leader.
   const acting = Object.entries(plugins).filter(
     ([name]) => !AUTHENTICATORS.some((each) => each === name) && !RULES.get(name)?.createsConsumers,
@@ -99,7 +100,9 @@ function lentCredentials(
     ...placesOf(route).map(({ upstream }) => upstream),
   ]
   return [
-    ...(has('upstream-auth') ? ['the credentials of upstream-auth'] : []),
+    ...enforced.flatMap(({ name, rules }) =>
+      rules.addsCredential ? `the credentials of ${name}` : [],
+    ),
     ...secrets.map(({ secret }) => `the Secret "${secret}"`),
     ...upstreams.flatMap((upstream) => credentialsOfUpstream(upstream, config, depth)),
   ]

@@ -25,10 +25,15 @@ import { manifest as model } from './model/manifest.ts'
 import { manifest as script } from './script/manifest.ts'
 import { manifest as transform } from './transform/manifest.ts'
 import { manifest as upstreamAuth } from './upstream-auth/manifest.ts'
+import { manifest as mcpProtocol } from './mcp/protocol.ts'
+import { manifest as rateLimit } from './limits/rate-limit/manifest.ts'
+import { manifest as quota } from './limits/quota/manifest.ts'
+import { manifest as usage } from './limits/usage/manifest.ts'
+import { manifest as ipAllow } from './ip-allow/manifest.ts'
 
 /** Every plugin, in the order in which they handle a request. To add a plugin, add its entry here. Only `bin/` imports this file. */
 export const PLUGINS = {
-  mcp: { code: () => import('./mcp/plugin.ts') },
+  mcp: { code: () => import('./mcp/plugin.ts'), manifest: mcpProtocol },
   cors: {
     declared: () => import('./cors/options.ts'),
     code: () => import('./cors/plugin.ts'),
@@ -57,6 +62,7 @@ export const PLUGINS = {
   'ip-allow': {
     declared: () => import('./ip-allow/options.ts'),
     code: () => import('./ip-allow/plugin.ts'),
+    manifest: ipAllow,
   },
   'referer-allow': {
     declared: () => import('./referer-allow/options.ts'),
@@ -154,6 +160,7 @@ export const PLUGINS = {
   usage: {
     declared: () => import('./limits/usage/options.ts'),
     code: () => import('./limits/usage/plugin.ts'),
+    manifest: usage,
     refuses: false,
     stage: 'processing',
   },
@@ -170,6 +177,7 @@ export const PLUGINS = {
   'rate-limit': {
     declared: () => import('./limits/rate-limit/options.ts'),
     code: () => import('./limits/rate-limit/plugin.ts'),
+    manifest: rateLimit,
     ownLimits: 'limits',
     stage: 'processing',
     role: 'limiter',
@@ -177,6 +185,7 @@ export const PLUGINS = {
   quota: {
     declared: () => import('./limits/quota/options.ts'),
     code: () => import('./limits/quota/plugin.ts'),
+    manifest: quota,
     ownLimits: 'quotas',
     stage: 'processing',
   },

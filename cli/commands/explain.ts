@@ -302,8 +302,8 @@ function decision(explanation: RouteExplanation, colours: Colours): readonly str
       printable(`  ${destination(matched)}`),
     )
     lines.push(...matched.settings.map((each) => printable(`  ${settingText(each)}`)))
-    const { mcp, stricter } = matched
-    if (mcp !== undefined) lines.push(printable(`  ${mcpText(mcp)}`))
+    const { notes = [], stricter } = matched
+    lines.push(...notes.map((note) => printable(`  ${note}`)))
     if (stricter !== undefined) {
       const { api, route, path } = stricter
       const other =
@@ -334,13 +334,6 @@ function destination(matched: Matched): string {
   if (response === undefined) return `goes to ${upstream} as ${addressText(matched)}`
   const { plugin, status } = response
   return `the gateway responds itself${status === undefined ? '' : ` with ${status}`}, by plugins.${plugin}`
-}
-
-function mcpText({ method, name, repeatable, allowed }: NonNullable<Matched['mcp']>): string {
-  const call = name === undefined ? method : `${method} ${name}`
-  const retries = repeatable ? 'retried after a failure' : 'never retried'
-  if (allowed === undefined) return `MCP ${call}: ${retries}`
-  return `MCP ${call}: ${retries}, allowed for ${allowed.join(', ') || 'nobody'}`
 }
 
 function settingText({ name, from, off }: Matched['settings'][number]): string {

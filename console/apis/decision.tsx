@@ -43,8 +43,17 @@ export function Decision({ explained }: { readonly explained: RouteExplanation }
 }
 
 function Steps({ matched }: { readonly matched: Matched }) {
-  const { api, mcp, route, settings, stricter, upstream, targetMethod, targetPath, targetQuery } =
-    matched
+  const {
+    api,
+    notes = [],
+    route,
+    settings,
+    stricter,
+    upstream,
+    targetMethod,
+    targetPath,
+    targetQuery,
+  } = matched
   const active = settings.filter(({ off }) => off !== true)
   const query = targetQuery === undefined || targetQuery === '' ? '' : `?${targetQuery}`
   return (
@@ -82,21 +91,11 @@ function Steps({ matched }: { readonly matched: Matched }) {
           ))}
         </ul>
       </li>
-      {mcp === undefined ? null : (
-        <li>
-          <strong>
-            It is the MCP call <code>{[mcp.method, mcp.name].join(' ').trim()}</code>
-          </strong>
-          <div>
-            {mcp.repeatable
-              ? 'The gateway retries it after a failure.'
-              : 'The gateway never retries it.'}{' '}
-            {mcp.allowed === undefined
-              ? null
-              : `Allowed for ${mcp.allowed.join(', ') || 'nobody'}.`}
-          </div>
+      {notes.map((note) => (
+        <li key={note}>
+          <strong>{note}</strong>
         </li>
-      )}
+      ))}
       <li>
         <strong>It is forwarded to {upstreamWords(upstream)}</strong>
         <div>

@@ -1,3 +1,5 @@
+import { listRateLimits } from '#shared/callers/plugin-limits.ts'
+import { optionsOf, withRules } from '#shared/plugins/manifests.ts'
 import type { AccessRule } from '#shared/definitions/consumers/access-rule.ts'
 import type { ApiSpec } from '#shared/definitions/api.ts'
 import type { ConsumerSpec } from '#shared/definitions/consumers/consumer.ts'
@@ -9,10 +11,10 @@ import {
   type GivenLimits,
   type MergedLimit,
 } from '#shared/callers/merge-limits.ts'
-import { AUTHENTICATORS } from '#shared/plugins/catalog.ts'
+import { AUTHENTICATORS, LIMITER } from '#shared/plugins/catalog.ts'
 import type { PluginSet } from '#shared/plugins/schema.ts'
 import { mergePlugins } from '#shared/routing/compile/compile-plugins.ts'
-import { ifEnforced } from '#shared/plugins/enforce.ts'
+import { isEnforced } from '#shared/plugins/enforce.ts'
 
 /** The Consumer whose limits are requested. */
 type Caller = {
@@ -77,7 +79,7 @@ export class HeldLimits {
   addApi(api: string, spec: ApiSpec, defaults: PluginSet | null): void {
     const access = this.#entitled.access?.map(({ rule }) => rule)
     const ofApi = mergePlugins(defaults, spec.plugins)
-    const isTold = this.#tellsRoutes || ofApi?.['rate-limit']?.limits?.some(countsByRoute) === true
+    const isTold = this.#tellsRoutes || listRateLimits(ofApi).some(countsByRoute)
     let isPlainDone = false
     for (const [at, route] of spec.routes.entries()) {
       // Most routes inherit everything from their API. We check one of them for all, because there may be a million.
@@ -87,10 +89,11 @@ export class HeldLimits {
       const place = { api, path: route.path, id: `${api}/${at}` }
       if (!isNamed(access, place)) continue
       const plugins = mergePlugins(ofApi, route.plugins)
-      // Without authentication there is no Consumer. Where the `usage` plugin is on, nothing is counted.
-      if (!AUTHENTICATORS.some((name) => plugins?.[name]) || plugins?.usage !== undefined) continue
-      const isOwn = route.plugins?.['rate-limit'] !== undefined
-      const own = ifEnforced(plugins?.['rate-limit'])?.limits ?? []
+      // Without authentication there is no Consumer.
+      if (!AUTHENTICATORS.some((name) => optionsOf(plugins, name))) continue
+      if (withRules(plugins).some(({ rules }) => rules.exemptsFromLimits)) continue
+      const isOwn = optionsOf(route.plugins, LIMITER) !== undefined
+      const own = isEnforced(optionsOf(plugins, LIMITER)) ? listRateLimits(plugins) : []
       for (const merged of mergeLimits(own, this.#given, isOwn ? place.id : api))
         this.#add(merged, place)
     }

@@ -196,9 +196,6 @@ export function mayOutliveSecret(
   )
 }
 
-/** Anyone who sets the value of these Secrets can log in as any user. */
-const LOGIN_KEY = /\.plugins\.(?:jwt\.keys|oidc\.sessionSecret|upstream-auth\.(?:.+\.)?jwt\.key)\b/
-
 /** `secret` is the new Secret, or null if it is deleted. The names of other teams' definitions are not revealed. */
 function referrerIssue(
   secret: Secret | null,
@@ -212,7 +209,7 @@ function referrerIssue(
     : 'a definition that this token may not see'
   if (secret === null)
     return `is still used by ${who}: remove the reference first, or in the same request`
-  const isShared = referenceIssue(secret, referrer) === null && !LOGIN_KEY.test(use.path)
+  const isShared = referenceIssue(secret, referrer) === null && use.signsLogins !== true
   const writesOnly = (a: Definition, b: Definition): boolean =>
     teams.some((team) => isInScope(team, a) && !isInScope(team, b))
   const isOfOtherTeam =
@@ -233,7 +230,7 @@ function faultOf(use: SecretUse, definition: Definition, rules: Rules): Fault | 
       'Secret who else may reference it'
     return { path, message }
   }
-  const isForAll = definition.kind === 'Defaults' && path.startsWith('spec.plugins.headers.')
+  const isForAll = definition.kind === 'Defaults' && use.isForTargets === true
   if (isForAll && found?.spec.hosts === undefined) {
     const message =
       `would send the Secret "${secret}" to the targets of every API, including those that others write: specify in \`hosts\` of ` +

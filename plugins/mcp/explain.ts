@@ -6,13 +6,14 @@ import type { McpToolsOptions } from './tools/options.ts'
 export function explainMcp(
   options: McpToolsOptions | undefined,
   request: RequestToExplain,
-): { readonly mcp: object } | null {
+): string | null {
   if (!request.upstreamPlugins.includes('mcp')) return null
   const { method, name } = operationOfHeaders(request)
   if (method === null) return null
-  const call = { method, ...(name !== null && { name }), repeatable: isRepeatableMethod(method) }
+  const retries = isRepeatableMethod(method) ? 'retried after a failure' : 'never retried'
+  const call = `MCP ${name === null ? method : `${method} ${name}`}: ${retries}`
   const rules = options?.allow
-  if (rules === undefined || method !== 'tools/call' || name === null) return { mcp: call }
+  if (rules === undefined || method !== 'tools/call' || name === null) return call
   const callers = rules
     .filter(({ tools }) => toolMatcher(tools)(name))
     .flatMap(({ consumers = [], roles = [], plans = [] }) => {
@@ -24,7 +25,7 @@ export function explainMcp(
       return named.length === 0 ? [EVERYBODY] : named
     })
   const allowed = callers.includes(EVERYBODY) ? [EVERYBODY] : [...new Set(callers)]
-  return { mcp: { ...call, allowed } }
+  return `${call}, allowed for ${allowed.join(', ') || 'nobody'}`
 }
 
 const EVERYBODY = 'everybody'

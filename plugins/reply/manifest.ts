@@ -7,6 +7,7 @@ export const manifest = {
     // The example that a mock chooses depends on the client's headers.
     fixedResponse: ({ openapi, redirect, status }: ReplyOptions) =>
       openapi === undefined ? { status: status ?? (redirect === undefined ? 200 : 307) } : {},
+    redirects: ({ redirect }: ReplyOptions) => redirect !== undefined,
     needsUpstream: () => false,
   },
 } as const satisfies PluginManifest

@@ -49,6 +49,7 @@ export const manifest = {
         jwt === undefined ? (oauth?.header ?? []) : (jwt.header ?? 'Authorization'),
       ),
     }),
+    addsCredential: true,
     notInDefaults:
       'is for APIs and routes: in Defaults, it would send the credential to the targets of every API',
   },
@@ -68,6 +69,6 @@ function secretsOf(
     { path: `${at}aws.accessKeyId`, secret: keyId, sentTo },
     { path: `${at}aws.secretAccessKey`, secret: aws?.secretAccessKey?.secret, sentTo },
     { path: `${at}aws.sessionToken`, secret: aws?.sessionToken?.secret, sentTo },
-    { path: `${at}jwt.key`, secret: jwt?.key.secret, sentTo },
+    { path: `${at}jwt.key`, secret: jwt?.key.secret, sentTo, signsLogins: true },
   ]
 }

@@ -217,15 +217,10 @@ const matchedSchema = z.strictObject({
     .describe(
       'Where the plugins and errors of the route are configured. If there are several, their options are merged.',
     ),
-  mcp: z
-    .strictObject({
-      method: z.string(),
-      name: z.string().optional().describe('The tool, prompt or resource.'),
-      repeatable: z.boolean().describe('The gateway retries it after a failure.'),
-      allowed: z.array(z.string()).optional().describe('Who may call the tool, by `mcp-tools`.'),
-    })
+  notes: z
+    .array(z.string())
     .optional()
-    .describe('The call to an MCP server that `Mcp-Method` and `Mcp-Name` describe.'),
+    .describe('What plugins do with the request, one line each.'),
   stricter: stricterSchema.optional(),
 })
 

@@ -1,3 +1,4 @@
+import { listQuotas } from './plugin-limits.ts'
 import type { ConsumerSpec } from '../definitions/consumers/consumer.ts'
 import type { QuotaSpec } from '../definitions/consumers/quota.ts'
 import type { DefinitionInput } from '../definitions/kinds.ts'
@@ -45,12 +46,10 @@ export function readCounted(counted: string): {
 /** The quotas of a Plan, or of the routes of an API or of Defaults. */
 export function quotasGivenBy(definition: DefinitionInput | undefined): readonly QuotaSpec[] {
   if (definition?.kind === 'Plan') return definition.spec.quotas ?? []
-  if (definition?.kind === 'Defaults') return definition.spec.plugins?.quota?.quotas ?? []
+  if (definition?.kind === 'Defaults') return listQuotas(definition.spec.plugins)
   if (definition?.kind !== 'Api') return []
   const { plugins, routes } = definition.spec
-  return [plugins, ...routes.map((route) => route.plugins)].flatMap((given) =>
-    given?.quota ? (given.quota.quotas ?? []) : [],
-  )
+  return [plugins, ...routes.map((route) => route.plugins)].flatMap(listQuotas)
 }
 
 /** The names that gateways use when they count each credential separately. */

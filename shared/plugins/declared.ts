@@ -10,7 +10,9 @@ export type PluginName = {
   [Name in keyof Plugins]: Plugins[Name] extends { declared: unknown } ? Name : never
 }[keyof Plugins]
 
-type DeclarationOf<Entry> = Entry extends { declared: () => Promise<{ declaration: infer Own }> }
+type DeclarationOf<Entry> = Entry extends {
+  declared: () => Promise<{ declaration: infer Own extends PluginDeclaration }>
+}
   ? Own
   : never
 
@@ -22,7 +24,7 @@ export const OWN_DECLARATIONS: ReadonlyMap<string, PluginDeclaration> = new Map(
   await Promise.all(OWN_NAMES.map(async (name) => [name, await loadOwn(name)] as const)),
 )
 
-/** The declarations of this release's plugins. */
+/** The declarations of this build's plugins, by name. */
 export const DECLARATIONS = Object.fromEntries(
   await Promise.all(
     [...ENTRIES].flatMap(

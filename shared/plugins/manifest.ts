@@ -1,3 +1,6 @@
+import type { QuotaSpec } from '../definitions/consumers/quota.ts'
+import type { RateLimitSpec } from '../definitions/consumers/rate-limit.ts'
+
 /**
  * What every process must know about a plugin, whether or not it runs the plugin. `manifest.ts` in the plugin's folder exports it
  * as `manifest`. All threads and nodes load that file at start, so it must import no schemas and no gateway code.
@@ -17,6 +20,29 @@ export type PluginManifest = {
    */
   readonly cookies?: Readonly<Record<string, { readonly description: string }>>
   readonly definition?: DefinitionRules
+  /** For a built-in plugin without options. An Upstream selects it with `NAME: true`, and it then runs for all requests to that Upstream. */
+  readonly protocol?: UpstreamProtocol
+}
+
+/** An application protocol of targets, on top of HTTP. */
+export type UpstreamProtocol = {
+  /** Describes the option of the Upstream. */
+  readonly description: string
+  /**
+   * The header in which targets return the id of a new session. The plugin keeps these sessions with their target. So it replaces `sticky`,
+   * and an Upstream that has this header in `sticky` or `hashOn` selects it too.
+   */
+  readonly sessionHeader: string
+  /** Replace the usual defaults of the Upstream. */
+  readonly defaults: {
+    readonly firstByteMs: number
+    readonly hostHeader: 'client' | 'target'
+    readonly retries: {
+      readonly attempts: number
+      readonly statuses: number[]
+      readonly backoff: { readonly baseMs: number }
+    }
+  }
 }
 
 /** What a plugin's options mean for the rest of a definition. Each function gets the options, and paths are relative to them. */
@@ -49,6 +75,20 @@ export type DefinitionRules = {
   readonly kinds?: readonly string[]
   /** The Plans that it may add to those of a Consumer. Nodes accept the usage of their quotas from the gateways of its APIs. */
   readonly assignsPlans?: (options: never) => readonly string[]
+  /** The rate limits in its options, which are at the path `ownLimits` of its entry. */
+  readonly rateLimits?: (options: never) => readonly RateLimitSpec[] | undefined
+  /** The same for quotas. */
+  readonly quotas?: (options: never) => readonly QuotaSpec[] | undefined
+  /** Requests to its routes count against no limit or quota. */
+  readonly exemptsFromLimits?: true
+  /** Whether it lets clients without credentials pass, although the route has authenticators. */
+  readonly admitsAnonymous?: (options: never) => boolean
+  /** It admits only clients from known networks, which protects a route as authentication does. */
+  readonly restrictsNetworks?: true
+  /** It authenticates the gateway to targets, so a route without protection would lend that credential to anyone. */
+  readonly addsCredential?: true
+  /** Whether it redirects every request. Such a route forwards nothing, so no other spelling of its path needs a check. */
+  readonly redirects?: (options: never) => boolean
   /** It sets `context.metering`, so limits and quotas on its routes may count tokens. */
   readonly countsTokens?: true
   /** It sets `context.access.queryCost`, so limits and quotas on its routes may count that. */
@@ -99,8 +139,8 @@ export type DefinitionRules = {
    * The response that the plugin sends to every client at a time, or at all times if `atMs` is undefined. Null: requests may pass.
    */
   readonly fixedResponse?: (options: never, atMs?: number) => { readonly status?: number } | null
-  /** Fields to add to the output of `raftway explain`. Also called for routes without the plugin, with undefined options. */
-  readonly explain?: (options: never, request: RequestToExplain) => object | null
+  /** Returns a line for `raftway explain`, or null. Also called for routes without the plugin, with undefined options. */
+  readonly explain?: (options: never, request: RequestToExplain) => string | null
 }
 
 /** The part of an API's spec that `checkApi` can read. `plugins` contains options by name, or false for a disabled plugin. */
@@ -130,6 +170,8 @@ export type NamedSecret = {
   readonly secret: string | undefined
   /** Only nodes use the value, so gateways do not receive it. */
   readonly isForNodes?: true
+  /** Anyone who sets the value can log in as any user, so a write of the Secret must not take over the references of others. */
+  readonly signsLogins?: true
   /** The recipient of the value: the route's targets, a URL, or an Upstream. Omitted: it stays in the gateway, or is checked when sent. */
   readonly sentTo?:
     | 'targets'

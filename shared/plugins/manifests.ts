@@ -1,11 +1,11 @@
 import type { Plugins } from '../registry.ts'
 import { ENTRIES } from './catalog.ts'
 import { describeError, RaftwayError } from '../errors.ts'
-import type { PluginManifest, DefinitionRules } from './manifest.ts'
+import type { PluginManifest, DefinitionRules, UpstreamProtocol } from './manifest.ts'
 import { findOwnFile, OWN_NAMES } from './own.ts'
 
 type Line = Plugins[keyof Plugins]
-type Sections = Exclude<keyof PluginManifest, 'definition'>
+type Sections = Exclude<keyof PluginManifest, 'definition' | 'protocol'>
 type Intersection<Union> = (Union extends unknown ? (each: Union) => void : never) extends (
   all: infer All,
 ) => void
@@ -52,6 +52,13 @@ export function declaredIn<Section extends Sections>(
 export const RULES: ReadonlyMap<string, DefinitionRules> = new Map(
   [...MANIFESTS].flatMap(([name, { definition }]) =>
     definition === undefined ? [] : [[name, definition]],
+  ),
+)
+
+/** The protocols that Upstreams can select, by the name of their plugin. */
+export const PROTOCOLS: ReadonlyMap<string, UpstreamProtocol> = new Map(
+  [...MANIFESTS].flatMap(([name, { protocol }]) =>
+    protocol === undefined ? [] : [[name, protocol]],
   ),
 )
 

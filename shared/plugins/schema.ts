@@ -1,11 +1,14 @@
 import { z } from 'zod'
+import type { PluginDeclaration } from './declare.ts'
 import { DECLARATIONS, OWN_DECLARATIONS, type Declared } from './declared.ts'
 
-type Options = { readonly [Name in keyof Declared]: Declared[Name]['options'] }
+type Options = {
+  readonly [Name in keyof Declared]: Extract<Declared[Name], { options: z.ZodType }>['options']
+}
 
 /** The options schema of every plugin. */
 const OPTIONS = Object.fromEntries(
-  [...Object.entries(DECLARATIONS), ...OWN_DECLARATIONS].map(
+  [...Object.entries<PluginDeclaration>(DECLARATIONS), ...OWN_DECLARATIONS].map(
     ([name, { options, summary, example, group = 'Other' }]) => [
       name,
       options.meta({ description: summary, examples: [example], 'x-group': group }),
@@ -21,7 +24,7 @@ type OrOff<T extends Readonly<Record<string, z.ZodType>>> = {
 export const pluginsSchema = open(z.strictObject(OPTIONS).partial())
 
 const OPTIONS_OR_OFF = Object.fromEntries(
-  Object.entries(OPTIONS).map(([name, schema]) => [
+  Object.entries<z.ZodType>(OPTIONS).map(([name, schema]) => [
     name,
     z.union([schema, z.literal(false)]).describe(schema.description ?? ''),
   ]),

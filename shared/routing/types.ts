@@ -386,8 +386,8 @@ export type Explanation = {
         readonly settings: readonly ExplainedSetting[]
         /** Set if the gateway responds in place of the target. */
         readonly response?: ExplainedResponse
-        /** Set for a request with `Mcp-Method` to an MCP server. */
-        readonly mcp?: ExplainedMcpCall
+        /** What plugins do with the request, one line each. */
+        readonly notes?: readonly string[]
         /** Set if a target could interpret the path as belonging to this route. */
         readonly stricter?: StricterRoute
         /** The decision in the internal API that receives the request next. */
@@ -395,17 +395,6 @@ export type Explanation = {
       })
     | null
   readonly candidates: readonly ExplainedCandidate[]
-}
-
-/** A call to an MCP server. */
-type ExplainedMcpCall = {
-  readonly method: string
-  /** The tool, prompt or resource. */
-  readonly name?: string
-  /** Whether the gateway retries it after a failure. */
-  readonly repeatable: boolean
-  /** Who may call the tool, if the route has `mcp-tools`: `everybody`, `Consumer/anna`, `role editor`, `Plan/gold`. */
-  readonly allowed?: readonly string[]
 }
 
 /** A response that the gateway sends instead of the target. */

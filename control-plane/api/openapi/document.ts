@@ -89,7 +89,9 @@ class Components {
 
   constructor() {
     this.#registry.add(problemSchema, { id: 'Problem' })
-    for (const [name, options] of Object.entries(defaultsSpecSchema.shape.plugins.unwrap().shape)) {
+    for (const [name, options] of Object.entries<z.ZodOptional>(
+      defaultsSpecSchema.shape.plugins.unwrap().shape,
+    )) {
       this.#registry.add(options.unwrap(), { id: `plugin.${name}` })
     }
     this.#registry.add(routeExplanationSchema, { id: 'RouteExplanation' })

@@ -22,7 +22,7 @@ export const manifest = {
         secret: clientSecret?.secret,
         sentTo: { path: 'issuer', url: issuer },
       },
-      { path: 'sessionSecret', secret: sessionSecret?.secret },
+      { path: 'sessionSecret', secret: sessionSecret?.secret, signsLogins: true },
     ],
   },
 } as const satisfies PluginManifest

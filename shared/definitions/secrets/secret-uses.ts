@@ -19,6 +19,10 @@ export type SecretUse = {
   readonly sentTo: SentTo | null
   /** Only nodes use the value, so no gateway receives it for this reference. */
   readonly isForNodes?: true
+  /** Anyone who sets the value can log in as any user. */
+  readonly signsLogins?: true
+  /** A plugin sends the value to the targets of whichever route it runs on. */
+  readonly isForTargets?: true
 }
 
 /** Prefix for the name of an Upstream, used in place of its target URLs. */
@@ -145,11 +149,11 @@ function collectPlugins(
     const at = `${path}.${name}`
     const named = value ? RULES.get(name)?.secrets?.(value as never) : undefined
     if (named === undefined) collectAll({ value, path: at }, uses)
-    for (const { path: inner, secret, sentTo, isForNodes } of named ?? []) {
+    for (const { path: inner, secret, sentTo, ...traits } of named ?? []) {
       if (secret === undefined) continue
       const servers = sentTo === 'targets' ? targets : serversOf(sentTo, at)
-      const use = { secret, path: `${at}.${inner}`, sentTo: null }
-      sendTo(servers, [isForNodes === true ? { ...use, isForNodes } : use], uses)
+      const use = { secret, path: `${at}.${inner}`, sentTo: null, ...traits }
+      sendTo(servers, [sentTo === 'targets' ? { ...use, isForTargets: true } : use], uses)
     }
   }
 }

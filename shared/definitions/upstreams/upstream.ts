@@ -13,6 +13,21 @@ import { keySourceSchema } from '../key-source.ts'
 import { breakerSchema, hedgeSchema, retriesSchema } from './retries.ts'
 import { stickySchema } from './sticky.ts'
 import { upstreamTlsSchema } from './upstream-tls.ts'
+import { PROTOCOLS } from '../../plugins/manifests.ts'
+import type { Plugins } from '../../registry.ts'
+import { memberOf } from '../../text/json.ts'
+
+/** The options that select the plugin for a protocol. */
+const PROTOCOL_OPTIONS = Object.fromEntries(
+  [...PROTOCOLS].map(([name, { description }]) => [
+    name,
+    z.boolean().optional().describe(description),
+  ]),
+) as {
+  [
+    Name in keyof Plugins as Plugins[Name] extends { manifest: { protocol: object } } ? Name : never
+  ]: z.ZodOptional<z.ZodBoolean>
+}
 
 /** Highest connection limit that can be configured for a target. @limit Upstreams */
 const CONNECTIONS_PER_TARGET_MAX = 10_000
@@ -133,13 +148,7 @@ export const upstreamSpecSchema = z
       .describe(
         'For `balance: hash`: requests with the same value go to the same target. Default {client: true}.',
       ),
-    mcp: z
-      .boolean()
-      .optional()
-      .describe(
-        'The targets are MCP servers (Model Context Protocol). Sessions stay with their target, calls that change nothing are sent ' +
-          'again after a failure, and streams stay open. Also sets `hostHeader: target`, unless it is set. Default false.',
-      ),
+    ...PROTOCOL_OPTIONS,
     sticky: stickySchema
       .optional()
       .describe('Sends each client to the same target, as long as that is healthy.'),
@@ -251,9 +260,12 @@ export const upstreamSpecSchema = z
       health?.active?.port === undefined || !targets.some(({ url }) => url.startsWith('unix:')),
     { path: ['health', 'active', 'port'], message: 'does not apply to Unix sockets: remove it' },
   )
-  .refine(({ mcp, sticky }) => mcp !== true || sticky === undefined, {
-    path: ['sticky'],
-    message: 'cannot be combined with `mcp: true`, which already keeps sessions with their target',
+  .superRefine((spec, context) => {
+    for (const name of spec.sticky === undefined ? [] : PROTOCOLS.keys()) {
+      const message = `cannot be combined with \`${name}: true\`, which already keeps sessions with their target`
+      if (memberOf(spec, name) === true)
+        context.addIssue({ code: 'custom', path: ['sticky'], message })
+    }
   })
   .refine(
     ({ proxyProtocol = 'none', protocol = 'http1' }) =>

@@ -1,3 +1,5 @@
+import { PROTOCOLS } from '../../plugins/manifests.ts'
+import { memberOf } from '../../text/json.ts'
 import { socketPathOf } from '../../addresses/socket-url.ts'
 import type { TargetSpec, UpstreamSpec } from '../../definitions/upstreams/upstream.ts'
 import { CONNECT_MS_DEFAULT } from '../../limits.ts'
@@ -27,42 +29,37 @@ const KEEP_ALIVE_MS_DEFAULT = 60_000
 const CONNECTION_AGE_MS_DEFAULT = 300_000
 const CONNECTIONS_PER_TARGET_DEFAULT = 256
 const RETRIES_DEFAULT = 1
-/** Some servers send the first byte of a long call after 30 s. */
-const MCP_FIRST_BYTE_MS = 60_000
-/** For read-only calls. A client that gets a single 503 while connecting permanently falls back to an old version. */
-const MCP_RETRIES = { attempts: 3, statuses: [502, 503], backoff: { baseMs: 100 } }
 
 /** Compiles an upstream. Cannot fail, because the schema has checked every URL. */
 export function compileUpstream(key: string, spec: UpstreamSpec): CompiledUpstream {
-  const isMcp = spec.mcp === true
-  // The server creates this id after the first request has been load-balanced, so only the tag of `mcp: true` can provide session
-  // affinity for it.
-  const isBySession = [spec.sticky?.header, spec.hashOn?.header].some(
-    (name) => name?.toLowerCase() === 'mcp-session-id',
-  )
+  const selected = [...PROTOCOLS].find(([name]) => memberOf(spec, name) === true)
+  const defaults = selected?.[1].defaults
+  // A target creates such an id after the first request has been load-balanced, so only the plugin can provide session affinity for it.
+  const headers = [spec.sticky?.header, spec.hashOn?.header].map((name) => name?.toLowerCase())
+  const bySession = [...PROTOCOLS].find(([, { sessionHeader }]) => headers.includes(sessionHeader))
   return {
     key,
     balance: spec.balance ?? 'round-robin',
     hashOn: compileKeySource(spec.hashOn),
-    sticky: isBySession ? null : compileSticky(spec.sticky),
-    plugin: isMcp || isBySession ? 'mcp' : null,
+    sticky: bySession === undefined ? compileSticky(spec.sticky) : null,
+    plugin: (selected ?? bySession)?.[0] ?? null,
     targets:
       spec.api === undefined ? (spec.targets ?? []).map(compileTarget) : [apiTarget(spec.api)],
     discovery: compileDiscovery(spec.discover),
     protocol: spec.protocol ?? 'http1',
     connectMs: spec.timeouts?.connectMs ?? CONNECT_MS_DEFAULT,
-    firstByteMs: spec.timeouts?.firstByteMs ?? (isMcp ? MCP_FIRST_BYTE_MS : FIRST_BYTE_MS_DEFAULT),
+    firstByteMs: spec.timeouts?.firstByteMs ?? defaults?.firstByteMs ?? FIRST_BYTE_MS_DEFAULT,
     idleMs: spec.timeouts?.idleMs ?? UPSTREAM_IDLE_MS_DEFAULT,
     requestMs: spec.timeouts?.requestMs ?? 0,
     // An internal API retries its own targets.
     retries:
       spec.api === undefined
-        ? (spec.retries?.attempts ?? (isMcp ? MCP_RETRIES.attempts : RETRIES_DEFAULT))
+        ? (spec.retries?.attempts ?? defaults?.retries.attempts ?? RETRIES_DEFAULT)
         : 0,
     connectionsMax: spec.keepAlive?.connectionsMax ?? CONNECTIONS_PER_TARGET_DEFAULT,
     keepAliveMs: spec.keepAlive?.idleMs ?? KEEP_ALIVE_MS_DEFAULT,
     connectionAgeMs: spec.keepAlive?.maxAgeMs ?? CONNECTION_AGE_MS_DEFAULT,
-    hostHeader: spec.hostHeader ?? (isMcp ? 'target' : 'client'),
+    hostHeader: spec.hostHeader ?? defaults?.hostHeader ?? 'client',
     redirects: spec.redirects ?? 'translate',
     cookieFlags: cookieFlagsOf(spec),
     proxyProtocol: spec.proxyProtocol ?? 'none',
@@ -73,7 +70,10 @@ export function compileUpstream(key: string, spec: UpstreamSpec): CompiledUpstre
     },
     earlyHints: spec.earlyHints ?? 'http2',
     sendsVia: spec.via ?? true,
-    retry: compileRetry(isMcp ? { ...MCP_RETRIES, ...spec.retries } : spec.retries, spec.hedge),
+    retry: compileRetry(
+      defaults === undefined ? spec.retries : { ...defaults.retries, ...spec.retries },
+      spec.hedge,
+    ),
     breaker: compileBreaker(spec.breaker),
     tls: spec.tls ?? null,
     health: compileHealth(spec.health, spec),

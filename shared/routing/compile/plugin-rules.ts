@@ -1,3 +1,4 @@
+import { ENTRIES } from '../../plugins/catalog.ts'
 import type { PluginSet, PluginsOrOff } from '../../plugins/schema.ts'
 import { countsQueryCost, isForModels } from '../../callers/model-counts.ts'
 import type { ApiSpec } from '../../definitions/api.ts'
@@ -39,17 +40,16 @@ export function fixedResponseOf(
   return response
 }
 
-/** Returns the fields that plugins add to the explanation of a request. */
-export function explainedByPlugins(
+/** Returns the lines that plugins add to the explanation of a request. */
+export function notesByPlugins(
   plugins: PluginSet | null,
   given: Omit<RequestToExplain, 'plugins'>,
-): object {
+): readonly string[] {
   const request = { ...given, plugins: plugins ?? {} }
-  const fields = {}
-  for (const [name, { explain }] of RULES) {
-    Object.assign(fields, explain?.(optionsOf(plugins, name) as never, request))
-  }
-  return fields
+  const notes = [...RULES].map(([name, { explain }]) =>
+    explain?.(optionsOf(plugins, name) as never, request),
+  )
+  return [...new Set(notes)].filter((note) => typeof note === 'string')
 }
 
 /** Lists the Upstreams that some plugins call. `at` is the path of the plugins. */
@@ -89,14 +89,10 @@ function checkMeteredLimits(
     return names.some((name) => all[name])
   }
   const check = (own: PluginsOrOff, path: string, isServed: () => boolean): void => {
-    const { quota, 'rate-limit': rateLimit } = own
-    const lists = {
-      'rate-limit.limits': rateLimit ? rateLimit.limits : undefined,
-      'quota.quotas': quota ? quota.quotas : undefined,
-    }
-    for (const [name, list] of Object.entries(lists)) {
-      const at = list?.findIndex(isMeant) ?? -1
-      if (at >= 0 && !isServed()) report(`${path}.${name}.${at}`, message)
+    for (const { name, rules, options } of withRules(own)) {
+      const at = (rules.rateLimits ?? rules.quotas)?.(options)?.findIndex(isMeant) ?? -1
+      if (at >= 0 && !isServed())
+        report(`${path}.${name}.${ENTRIES.get(name)?.ownLimits}.${at}`, message)
     }
   }
   if (plugins !== undefined) {

@@ -1,3 +1,4 @@
+import { listRateLimits } from '../../callers/plugin-limits.ts'
 import { definitionKey } from '../../changes.ts'
 import type { ApiSpec, RouteSpec } from '../../definitions/api.ts'
 import type { DefinitionInput } from '../../definitions/kinds.ts'
@@ -110,7 +111,7 @@ export function keysOfPlugins(spec: ApiSpec, defaults: ApiSpec['plugins']): stri
         keys.push(CONSUMERS)
       if (consumers === 'with-secrets') keys.push(CONSUMER_SECRETS)
     }
-    for (const { bucket } of (plugins['rate-limit'] || {}).limits ?? [])
+    for (const { bucket } of listRateLimits(plugins))
       if (bucket !== undefined) keys.push(bucketKey(bucket))
   }
   return keys

@@ -1,7 +1,7 @@
 import { EXPLAIN_CANDIDATES_MAX, PATH_CHARS_MAX } from '../../limits.ts'
 import { upstreamAt, type RoutingTable } from '../compile/draft.ts'
 import { pluginsOf, type CompiledDefaults } from '../compile/compile-defaults.ts'
-import { explainedByPlugins, fixedResponseOf } from '../compile/plugin-rules.ts'
+import { notesByPlugins, fixedResponseOf } from '../compile/plugin-rules.ts'
 import { branchByCondition, describeSplit } from '../split.ts'
 import type {
   CompiledRoute,
@@ -86,6 +86,7 @@ export function* explainInSteps(
   const response = fixedResponseOf(plugins, request.atMs)
   const keys = route.traits.split?.branches.map(({ upstreamKey }) => upstreamKey) ?? [upstream]
   const upstreamPlugins = keys.flatMap((key) => upstreamAt(table, key)?.plugin ?? [])
+  const notes = notesByPlugins(plugins, { header: (name) => request.header(name), upstreamPlugins })
   const next =
     called === undefined || response !== null
       ? null
@@ -97,7 +98,7 @@ export function* explainInSteps(
       ...address,
       settings,
       ...(response && { response }),
-      ...explainedByPlugins(plugins, { header: (name) => request.header(name), upstreamPlugins }),
+      ...(notes.length > 0 && { notes }),
       ...(stricter && { stricter }),
       ...(next && { next }),
     },

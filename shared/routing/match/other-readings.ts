@@ -1,3 +1,4 @@
+import { withRules } from '../../plugins/manifests.ts'
 import { refusalOf, REFUSING } from '../../plugins/catalog.ts'
 import type { Leniency } from '../bytes.ts'
 import { pluginsOf } from '../compile/compile-defaults.ts'
@@ -91,7 +92,7 @@ export function isStricter(
   const { defaults } = table
   const own = pluginsOf(defaults, chosen)
   // A redirect forwards no request, so `/admin` may redirect to a protected `/admin/`.
-  if (own?.reply?.redirect !== undefined) return false
+  if (withRules(own).some(({ rules, options }) => rules.redirects?.(options))) return false
   if (other.traits.isHttpsOnly && !chosen.traits.isHttpsOnly) return true
   if (
     other.traits.bodyBytesMax !== null &&

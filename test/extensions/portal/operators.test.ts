@@ -80,7 +80,7 @@ test('a Webhook gets sign-ups, requests and decisions even after a failure, and 
   await once(server, 'listening')
   onTestFinished(() => server.close().closeAllConnections())
   const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}/`
-  const spec = { url, events: [...manifest.events, 'definition-changed'] }
+  const spec = { url, events: [...(manifest.events ?? []), 'definition-changed'] }
   await call(bench.url, 'PUT /v1/webhooks/sales', { json: { spec } })
 
   const ann = await portal.signUp('ann@example.com')

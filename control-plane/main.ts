@@ -23,7 +23,6 @@ import { ControlPlaneProxy } from './node/control-plane-proxy.ts'
 import { Node } from './node/node.ts'
 import { PeerSwitch } from './node/membership/peer-switch.ts'
 import { assertNotRemoved, isRemoved } from './node/membership/removal.ts'
-import { BackupSchedule } from './storage/backup/kept/backup-schedule.ts'
 import { DefinitionFiles } from './storage/definition-files/definition-files.ts'
 import { DiskSpace, raiseWhileFull } from './storage/disk-space.ts'
 import { isEmptyClusterOfOne } from './storage/empty-cluster.ts'
@@ -32,9 +31,6 @@ import type { Scrub } from './storage/scrub.ts'
 import { tcpLinks } from './transport/links.ts'
 import { TcpTransport } from './transport/tcp-transport.ts'
 import { deniedNetworks, type DenyList } from '#shared/addresses/denied-targets.ts'
-import { backupBucket } from './storage/backup/kept/backup-bucket.ts'
-import { backupFolder } from './storage/backup/kept/backup-folder.ts'
-import { isS3Address } from './storage/backup/s3-address.ts'
 import { TRANSFER_MS_MAX } from './limits.ts'
 import { openOrReplace, type OpenedStore } from './damage.ts'
 import { FaultBarrier, outsideBarriers } from './base/fault-barrier.ts'
@@ -184,7 +180,6 @@ class ServerProcess {
   #self: NodeAddress
   #node: Node | null = null
   #scrub: Scrub | null = null
-  #backups: BackupSchedule | null = null
   #security: Security | null = null
   #api: ApiServer | null = null
   #transport: TcpTransport | null = null
@@ -273,7 +268,6 @@ class ServerProcess {
         sealKeys: this.#sealKeys,
         scrub: () => this.#scrub?.report ?? null,
         node: this.#options,
-        backupFailures: () => this.#backups?.failures ?? 0,
         disk: { space: this.#space, onSynced: (listener) => this.#store.onSynced(listener) },
         clusterName: this.#options.clusterName,
         openId: this.#options.openId,
@@ -338,7 +332,7 @@ class ServerProcess {
       electionMs: this.#options.electionMs,
       auth: this.#common.auth,
       staysLearner: this.#options.learner,
-      backup: () => this.#backups?.report ?? null,
+      backup: () => this.#api?.services.find('backupStatus')?.() ?? null,
       alarms: this.#alarms,
       admission: new Admission({
         plane: this.#proxy,
@@ -368,12 +362,6 @@ class ServerProcess {
       plane: node,
       logger: this.#logger,
       onFatal: (error) => this.#ended.resolve(error),
-    })
-    this.#backups = beginBackups({
-      options: this.#options,
-      space: this.#space,
-      plane: node,
-      logger: this.#logger,
     })
     // Must come last: a certificate for a changed address may have to wait for a member with the authority.
     await this.#security?.onFormed(identity, (...call) => transport.call(...call))
@@ -508,7 +496,7 @@ class ServerProcess {
     this.#api?.drain()
     await Promise.all([this.#node?.handOver(TRANSFER_MS_MAX), pause(this.#bounds.drainMs)])
     await this.#api?.close()
-    await Promise.all([this.#scrub?.stop(), this.#backups?.stop()])
+    await this.#scrub?.stop()
     await this.#node?.stop(TRANSFER_MS_MAX)
     await this.#transport?.close()
     await this.#security?.close()
@@ -525,29 +513,4 @@ export function denyList(options: CheckedServerOptions, peer: string): DenyList 
   const port = Number(peer.slice(peer.lastIndexOf(':') + 1))
   const links = { host: options.peer.host, port, name: 'the peer port of this node' }
   return { networks: deniedNetworks(options.denyTargets), ownPorts: [links] }
-}
-
-/** Starts scheduled backups. Returns null without `backupTo`. */
-function beginBackups({
-  options,
-  space,
-  plane,
-  logger,
-}: {
-  readonly options: {
-    readonly dataDir: string
-    readonly backupTo: string | null
-    readonly backupEveryMs: number
-    readonly backupKeep: number
-  }
-  readonly space: DiskSpace
-  readonly plane: ControlPlane
-  readonly logger: Logger
-}): BackupSchedule | null {
-  const { backupTo, backupEveryMs: everyMs, backupKeep: keep, dataDir } = options
-  if (backupTo === null) return null
-  const place = isS3Address(backupTo)
-    ? backupBucket(backupTo)
-    : backupFolder(backupTo, { dataDir, space })
-  return new BackupSchedule({ plane, place, everyMs, keep, clock: SYSTEM_CLOCK, logger })
 }

@@ -21,7 +21,6 @@ import {
 } from '#shared/process/options.ts'
 import type { ApiBounds } from './api/bounds.ts'
 import type { OpenIdOptions } from './ports.ts'
-import { isS3Address, parseS3Address } from './storage/backup/s3-address.ts'
 import type { Retention } from './storage/history/retention.ts'
 
 export const TICK_MS_DEFAULT = 20
@@ -30,9 +29,6 @@ export const HEARTBEAT_MS_DEFAULT = 60
 /** A join list entry that is resolved through SRV records: `srv+NAME`, or a service name that starts with `_`. */
 const SERVICE = /^(srv\+[^:\s/]+|_[^:\s/]+)$/
 const ROLE_RULE = /^(?:\*|([^:=]+):(.+))=(admin|editor|viewer)$/
-const BACKUP_DESTINATION =
-  'a folder or s3://BUCKET/PREFIX, with ?path-style=true if the server needs it. ' +
-  'The name of a bucket has 3 to 63 lower-case letters, digits, "-" and "."'
 
 /** Addresses for all interfaces. A node can listen on them, but others cannot connect to them. */
 const WILDCARDS = ['0.0.0.0', '::', '[::]']
@@ -164,29 +160,6 @@ const OWN_OPTIONS = {
     min: 1,
     max: MEMBERS_MAX,
     description: '--remove-dead-after leaves at least this many voters',
-  },
-  backupTo: {
-    type: 'text',
-    parse: mustBe(BACKUP_DESTINATION, (to) => !isS3Address(to) || parseS3Address(to) !== null),
-    description:
-      'create scheduled backups: each node into this folder, or the leader to s3://BUCKET/PREFIX',
-  },
-  backupEveryMs: {
-    flag: 'backup-every',
-    needs: 'backup-to',
-    type: 'duration',
-    default: '1h',
-    min: '1s',
-    max: '7d',
-    description: 'time between two backups',
-  },
-  backupKeep: {
-    needs: 'backup-to',
-    type: 'integer',
-    default: 48,
-    min: 1,
-    max: 10_000,
-    description: 'how many backups to keep',
   },
   forgetGatewaysAfterMs: {
     flag: 'forget-gateways-after',

@@ -1,6 +1,7 @@
 // Every extension, one line each. Only `bin/` imports this file.
 export { acme } from './acme/manifest.ts'
 export { analytics } from './analytics/manifest.ts'
+export { backups } from './backups/manifest.ts'
 export { importers } from './importers/manifest.ts'
 export { kubernetes } from './kubernetes/manifest.ts'
 export { portal } from './portal/manifest.ts'

@@ -105,6 +105,8 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     'control-plane/fleet/',
     // To validate definitions by the rules of nodes.
     'control-plane/state-machine/',
+    // To write and verify backups.
+    'control-plane/storage/',
   ],
   'control-plane/api/': [
     'control-plane/fleet/',

@@ -67,14 +67,7 @@ const START = defineCommand({
     ],
     TLS: ['tls', 'api-cert', 'api-key', 'cert-lifetime'],
     'Single sign-on': ['openid-issuer', 'openid-client-id', 'openid-client-secret', 'openid-roles'],
-    'Backups and disk': [
-      'backup-to',
-      'backup-every',
-      'backup-keep',
-      'heal-corrupt',
-      'disk-reserve',
-      'scrub-rate',
-    ],
+    Disk: ['heal-corrupt', 'disk-reserve', 'scrub-rate'],
     'Raft timing': ['tick-ms', 'heartbeat-ms', 'election-ms'],
   },
   options: {

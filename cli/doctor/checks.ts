@@ -5,6 +5,7 @@ import { counted } from '#shared/command/output.ts'
 import type { DefinitionInput } from '#shared/definitions/kinds.ts'
 import { isUntrusted } from '../client.ts'
 import { isOfUse } from '../cluster/inspect.ts'
+import { SERVICES } from '../extensions.ts'
 import { findLentCredentials, LENDING_REMEDY } from '../lent-credentials.ts'
 import { findUnserved } from '../unserved.ts'
 import type { Installation, Outcome } from './examine.ts'
@@ -15,6 +16,13 @@ export type Problem = {
   readonly severity: 'error' | 'warning'
   readonly message: string
   readonly remedy: string
+}
+
+declare module '#shared/extension.ts' {
+  interface Services {
+    /** In commands: a further check of `raftway doctor`. It must be pure. */
+    doctorCheck: (installation: Installation) => Iterable<Problem>
+  }
 }
 
 /** Quota periods tolerate a minute. */
@@ -37,7 +45,7 @@ export function findProblems(installation: Installation): Problem[] {
     ...checkEndpoints(installation),
     ...checkMembers(installation),
     ...checkClocks(installation),
-    ...checkBackups(installation),
+    ...SERVICES.findAll('doctorCheck').flatMap((check) => [...check(installation)]),
     ...checkVersions(installation),
     ...members.flatMap(({ name, alarms }) => reportAlarms(`Node ${name}`, alarms)),
     ...ifRead('gateways', fleet, checkGateways),
@@ -179,34 +187,6 @@ function* checkClocks({ members }: Installation): Generator<Problem> {
       message,
       'Synchronize the clocks of all machines, for example with NTP.',
     )
-  }
-}
-
-function* checkBackups({ members, nowMs }: Installation): Generator<Problem> {
-  const backups = members.flatMap(({ name, backup }) =>
-    backup === null ? [] : { name, ...backup },
-  )
-  if (backups.length === 0)
-    yield warning('NO_BACKUP', 'No node creates backups.', 'Start the nodes with --backup-to.')
-  const remedy = 'Check that the nodes can write to the destination.'
-  for (const [to, writers] of Map.groupBy(backups, (each) => each.to)) {
-    const failures = writers.flatMap(({ name, failure }) =>
-      failure === null
-        ? []
-        : `Node ${name} has failed to back up to ${to} since ${failure.since}: ${failure.reason}`,
-    )
-    yield* failures.map((message) => error('BACKUP_FAILING', message, remedy))
-    const latest = writers
-      .flatMap(({ last }) => last?.at ?? [])
-      .toSorted()
-      .at(-1)
-    const everyMs = Math.max(...writers.map((each) => each.everyMs))
-    if (
-      failures.length === 0 &&
-      latest !== undefined &&
-      nowMs - Date.parse(latest) > 2 * everyMs + SKEW_MS.error
-    )
-      yield error('BACKUP_OVERDUE', `The last backup in ${to} is from ${latest}.`, remedy)
   }
 }
 

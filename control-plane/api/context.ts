@@ -5,7 +5,7 @@ import type { ComparisonReport } from '#shared/protocols/comparison-protocol.ts'
 import type { Logger } from '#shared/logger.ts'
 import type { Clock } from '../clock.ts'
 import type { ApiBounds } from './bounds.ts'
-import type { ControlPlane, ScrubReport } from '../ports.ts'
+import type { BackupReport, ControlPlane, ScrubReport } from '../ports.ts'
 import type { BodyBudgets } from './bodies/body-budget.ts'
 import type { CountExchange } from '../fleet/count-exchange.ts'
 import type { OpenIdClient } from './console/openid-client.ts'
@@ -71,8 +71,6 @@ export type ApiContext = {
   /** Whether the disk is so full that this node applies no writes. */
   readonly isDiskFull: () => boolean
   scrub(): ScrubReport
-  /** Number of failed automatic backups. */
-  backupFailures(): number
   /**
    * The server is about to close. It reports that it is not ready and refuses new watches, but serves all other calls.
    */
@@ -83,6 +81,8 @@ export type ApiContext = {
 
 declare module '#shared/extension.ts' {
   interface Services {
+    /** In nodes: the state of this node's backups, which it reports to the other members. Null: it creates none. */
+    backupStatus: () => BackupReport | null
     /** In nodes: reads a Consumer's requests from stored access records. `fromMs` is in milliseconds since 1970. */
     consumerTraffic: (consumer: string, fromMs: number) => Promise<ConsumerTraffic>
   }

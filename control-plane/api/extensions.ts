@@ -6,6 +6,7 @@ import type { TargetGuard } from '#shared/net/target-guard.ts'
 import { registered } from '#shared/registry.ts'
 import { runAsLeader } from '../base/leader-task.ts'
 import type { CheckedServerOptions } from '../options.ts'
+import type { FreeSpace } from '../ports.ts'
 import type { Call } from './calls.ts'
 import type { ApiContext } from './context.ts'
 
@@ -19,6 +20,8 @@ export type NodeHost = {
   readonly alarms: Alarms
   /** Decides which URLs from definitions the node may call. */
   readonly guard: TargetGuard
+  /** The free space on the disk of the data directory. */
+  readonly space: FreeSpace
   /**
    * Runs a task every `everyMs` while this node leads, until it stops. Runs never overlap on a node. A RaftwayError is logged, and any
    * other exception also raises an alarm.

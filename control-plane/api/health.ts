@@ -58,8 +58,6 @@ export function metricsSource(api: Omit<ApiContext, 'metrics' | 'forwarder'>): M
     deadMembersRemoved: plane.deadMembersRemoved,
     alarms: members.find(({ name }) => name === node)?.alarms.length ?? 0,
     scrub: api.scrub(),
-    backup: members.find(({ name }) => name === node)?.backup ?? null,
-    backupFailures: api.backupFailures(),
   }
 }
 

@@ -1,5 +1,5 @@
 import { collectDefaultMetrics, Counter, Gauge, Histogram, Registry } from 'prom-client'
-import type { BackupReport, FreeSpace, SpaceLevel, ScrubReport } from '../ports.ts'
+import type { FreeSpace, SpaceLevel, ScrubReport } from '../ports.ts'
 
 /** Values that `/metrics` reads on each scrape. */
 export type MetricsSource = {
@@ -20,9 +20,6 @@ export type MetricsSource = {
   readonly deadMembersRemoved: number
   readonly alarms: number
   readonly scrub: ScrubReport
-  /** This node's automatic backups. */
-  readonly backup: BackupReport | null
-  readonly backupFailures: number
   readonly members: readonly {
     readonly name: string
     readonly healthy: boolean
@@ -97,7 +94,6 @@ export class Metrics {
       })
     }
     addLabelledGauges(registers, read)
-    addBackupMetrics(registers, read)
     if (disk !== undefined) addDiskMetrics(registers, disk)
   }
 
@@ -208,41 +204,6 @@ function addLabelledGauges(registers: Registry[], read: () => MetricsSource): vo
     registers,
     collect() {
       build.set({ version: read().version }, 1)
-    },
-  })
-}
-
-/** Absent on a node that has no automatic backups, or leaves them to the leader. */
-function addBackupMetrics(registers: Registry[], read: () => MetricsSource): void {
-  const last = new Gauge({
-    name: 'raftway_backup_last_success_timestamp_seconds',
-    help: 'Unix time of the last successful backup, by destination; 0 if there is none.',
-    labelNames: ['to'],
-    registers,
-    collect() {
-      last.reset()
-      const { backup } = read()
-      if (backup !== null) last.set({ to: backup.to }, (backup.last?.atMs ?? 0) / 1_000)
-    },
-  })
-  const every = new Gauge({
-    name: 'raftway_backup_interval_seconds',
-    help: 'Interval between backups.',
-    labelNames: ['to'],
-    registers,
-    collect() {
-      every.reset()
-      const { backup } = read()
-      if (backup !== null) every.set({ to: backup.to }, backup.everyMs / 1_000)
-    },
-  })
-  const failures = new Counter({
-    name: 'raftway_backup_failures_total',
-    help: 'Backups that failed.',
-    registers,
-    collect() {
-      failures.reset()
-      failures.inc(read().backupFailures)
     },
   })
 }

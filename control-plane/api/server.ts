@@ -92,10 +92,8 @@ export type ApiOptions = {
   readonly scrub?: () => ScrubReport | null
   /** All options of the node, for extensions. */
   readonly node: NodeHost['options']
-  /** Number of failed automatic backups. */
-  readonly backupFailures?: () => number
-  /** The disk of the node's data. Without it, its metrics are missing. */
-  readonly disk?: DiskSource & { readonly space: FreeSpace }
+  /** The disk of the node's data. */
+  readonly disk: DiskSource & { readonly space: FreeSpace }
   readonly clusterName?: string | null
   /** The OpenID provider for console logins. If omitted, users log in with tokens only. */
   readonly openId?: OpenIdOptions | null
@@ -106,6 +104,8 @@ export type ApiServer = {
   /** `http://127.0.0.1:7400`, or https. */
   readonly url: string
   readonly port: number
+  /** What the extensions of this node provide. */
+  readonly services: ServiceRegistry
   /**
    * Reports that the node is not ready, refuses new watches, and asks clients to reconnect elsewhere. Still serves all
    * other calls.
@@ -182,6 +182,7 @@ async function serve(options: ApiOptions): Promise<ApiServer> {
   return {
     url: `${allowsPlainHttp ? 'http' : 'https'}://${host}:${port}`,
     port,
+    services: api.services,
     drain: () => room.drain(),
     close() {
       closing ??= closeAll({ server, fastPath, room })
@@ -247,16 +248,21 @@ function createRoom(options: ApiOptions, guard: TargetGuard): ApiResources {
     renewals: new RenewalTable(),
     services,
     metrics,
-    isDiskFull: () => options.disk?.space.look() === 'none',
+    isDiskFull: () => options.disk.space.look() === 'none',
     scrub: () => options.scrub?.() ?? NOT_SCRUBBED,
-    backupFailures: () => options.backupFailures?.() ?? 0,
     clusterName: options.clusterName ?? null,
     openId: openIdClient(options),
     isStopping: () => isStopping,
     isClosed: () => isClosed,
   }
   const extensions = new AsyncDisposableStack()
-  const host = { api, options: options.node, alarms: options.alarms, guard }
+  const host = {
+    api,
+    options: options.node,
+    alarms: options.alarms,
+    guard,
+    space: options.disk.space,
+  }
   return {
     api,
     certificates,

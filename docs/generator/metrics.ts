@@ -154,7 +154,5 @@ const NODE: MetricsSource = {
   deadMembersRemoved: 0,
   alarms: 0,
   scrub: { bytes: 0, passes: 0, damages: 0, isDamaged: false },
-  backup: { to: '/var/backups', everyMs: 0, last: null, failure: null },
-  backupFailures: 0,
   members: [{ name: 'a', healthy: true, disk: null, sameConfig: true, lastHeardMs: 0 }],
 }

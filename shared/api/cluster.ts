@@ -41,7 +41,7 @@ const clusterSchema = z.strictObject({
           failure: z.object({ since: z.iso.datetime(), reason: z.string() }).nullable(),
         })
         .nullable()
-        .describe('The scheduled backups of the member (--backup-to).'),
+        .describe('The scheduled backups of the member.'),
       alarms: alarmsSchema.describe('Its ongoing faults, such as a full disk.'),
       version: z.string().nullable(),
       featureLevel: z.int(),

@@ -134,11 +134,6 @@ describe('wrong command lines', () => {
       '--expect: must be more than half of the 4 addresses of --join: two clusters could form by accident; expect 3 or more',
     ],
     [
-      'server start --backup-to s3://Bad_Bucket',
-      'The name of a bucket has 3 to 63 lower-case letters',
-    ],
-    ['server start --backup-to /no/such --backup-keep 0', '--backup-keep: must be at least 1\n'],
-    [
       'server start --analytics on --analytics-countries /no/such',
       '--analytics-countries: cannot read /no/such: no such file or directory',
     ],

@@ -1,53 +1,20 @@
 // Goal: `raftway doctor` finds each kind of problem, and none in a sound installation. Method: real nodes and gateways.
-import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { ControlClient } from '#cli/client.ts'
-import { findProblems, type Problem } from '#cli/doctor/checks.ts'
+import { findProblems } from '#cli/doctor/checks.ts'
 import { examine } from '#cli/doctor/examine.ts'
-import { startGateway } from '#gateway/main.ts'
-import { SILENT } from '#shared/logger.ts'
 import { call, TestWatch } from '../conformance/api-client.ts'
 import { freePort } from '../free-port.ts'
 import { TestAuthority } from '../gateway/support/test-authority.ts'
 import { put } from '../kit/put.ts'
-import { until } from '../kit/until.ts'
 import { ready } from '../nodes/node.ts'
 import { clusterForTest } from '../nodes/support.ts'
 import { addToken } from '../nodes/tokens.ts'
 import { SEAL_KEYS } from '../nodes/watched-node.ts'
-import { raftway } from './terminal.ts'
+import { doctor } from './doctor-report.ts'
 
-async function doctor(control: string, token?: string) {
-  const env = { RAFTWAY_CONTROL: control, ...(token && { RAFTWAY_TOKEN: token }) }
-  const { exit, out } = await raftway(['doctor', '-o', 'json'], { env })
-  const { problems } = JSON.parse(out) as { problems: Problem[] }
-  for (const { remedy } of problems) expect(remedy).not.toBe('')
-  return { exit, problems, codes: problems.map(({ severity, code }) => `${severity} ${code}`) }
-}
-
-test('a sound installation has no problems, until its nodes fail one by one', async (context) => {
-  const cluster = clusterForTest(context)
-  await cluster.found(3, ({ dataDir }) => ({ backupTo: `${dataDir}-backups` }))
-  const ports = { http: '127.0.0.1:0', status: '127.0.0.1:0' }
-  const options = { name: 'gw', workers: 1, drainMs: 0, dataDir: join(cluster.dir, 'gw'), ...ports }
-  const gateway = await startGateway({ ...options, controlUrls: [cluster.url(0)] }, SILENT)
-  context.onTestFinished(() => gateway.stop())
-  const control = cluster.nodes.map(({ url }) => url).join()
-  await until('no problems', async () => (await doctor(control)).problems.length === 0)
-  const run = () => raftway(['doctor', '--control', control], {})
-  expect(await run()).toMatchObject({ exit: 0, out: 'no problems found\n' })
-
-  await cluster.node(2).stop()
-  const { out } = await until('the loss', () => run().then((ran) => ran.exit === 1 && ran))
-  expect(out).toMatch(
-    /^error NODE_DOWN: Node n3 is down.\n {2}remedy: .*raftway cluster remove n3.*\n\n1 error, 0 warnings\n$/,
-  )
-  await cluster.node(1).stop()
-  await until('no leader', () => cluster.node(0).plane.leader() === null)
-  expect((await doctor(control)).codes).toEqual(
-    expect.arrayContaining(['error NO_LEADER', 'warning NOT_CHECKED']),
-  )
-})
+/** Extensions add checks, which have their own tests. */
+const isOfCore = (code: string): boolean => !code.includes('BACKUP')
 
 test.for(['off', 'on'] as const)(
   'separate clusters are an error, with --auth %s',
@@ -86,9 +53,8 @@ test('risks are warnings, and do not change the exit code', async (context) => {
   })
   const { exit, problems } = await doctor(url, token)
   expect(exit).toBe(0)
-  expect(problems.map(({ code }) => code)).toEqual([
+  expect(problems.map(({ code }) => code).filter(isOfCore)).toEqual([
     'NO_REDUNDANCY',
-    'NO_BACKUP',
     'NO_GATEWAY',
     'CERTIFICATE_EXPIRING',
     'CREDENTIAL_LENT',
@@ -100,9 +66,9 @@ test('risks are warnings, and do not change the exit code', async (context) => {
   expect((await doctor(url, team)).codes).toContain('warning NOT_CHECKED')
 })
 
-test('a failing backup, and a gateway of another version that lags and has an alarm', async (context) => {
+test('a gateway of another version that lags and has an alarm', async (context) => {
   const cluster = clusterForTest(context)
-  await cluster.found(1, { backupTo: '/dev/null/backups', backupEveryMs: 1_000 })
+  await cluster.found(1)
   const url = cluster.url(0)
   const watch = await TestWatch.open(url, '?gateway=old')
   context.onTestFinished(() => watch.close())
@@ -111,12 +77,7 @@ test('a failing backup, and a gateway of another version that lags and has an al
   const json = { revision, hash, version: '0.0.1', status: 'serving', quarantined: [], alarms }
   await call(url, 'POST /v1/gateways/old/report', { json })
   await put(url, 'apis/shop', { routes: [{ path: '/' }], upstream: 'http://127.0.0.1:9' })
-  await until(
-    'the backup to fail',
-    () => cluster.node(0).plane.status().members[0]?.backup?.failure,
-  )
-  expect((await doctor(url)).codes).toEqual([
-    'error BACKUP_FAILING',
+  expect((await doctor(url)).codes.filter(isOfCore)).toEqual([
     'error ALARM',
     'error GATEWAY_LAGS',
     'warning NO_REDUNDANCY',

@@ -11,6 +11,7 @@ const PARTS = [
   'plugins/script',
   'extensions/acme',
   'extensions/analytics',
+  'extensions/backups',
   'extensions/importers',
   'extensions/kubernetes',
   'extensions/portal',

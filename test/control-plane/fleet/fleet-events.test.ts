@@ -99,7 +99,7 @@ test.concurrent('an event that the last leader could not deliver comes from the 
 
 test.concurrent('a gateway that disappears and a failed backup are reported, but a graceful stop is not', async (context) => {
   const cluster = clusterForTest(context)
-  const servers = await cluster.found(1, { backupTo: '/dev/null/backups', backupEveryMs: 1_000 })
+  const servers = await cluster.found(1, { backups: { to: '/dev/null/backups', everyMs: 1_000 } })
   const [server] = servers
   if (!server) throw new Error('no node')
   const hook = await receiver(context)

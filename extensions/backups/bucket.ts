@@ -1,9 +1,9 @@
 import type * as S3 from '@aws-sdk/client-s3'
 import { RaftwayError } from '#shared/errors.ts'
-import { BackupCheck } from '../backup-contents.ts'
-import { openS3, type OpenedS3 } from '../s3-client.ts'
-import { readS3Address } from '../s3-address.ts'
-import type { BackupDestination } from './backup-destination.ts'
+import { BackupCheck } from '#control-plane/storage/backup/backup-contents.ts'
+import { openS3, type OpenedS3 } from '#control-plane/storage/backup/s3-client.ts'
+import { readS3Address } from '#control-plane/storage/backup/s3-address.ts'
+import type { BackupDestination } from './destination.ts'
 
 /** Every part but the last must be at least 5 MiB. An upload has at most 10,000 parts. */
 const PART_BYTES = 16 * 1024 * 1024

@@ -1,14 +1,14 @@
 import { expect } from 'vitest'
 import type { Server } from '#control-plane/main.ts'
-import { call } from '#test/conformance/api-client.ts'
-import { raftway } from '#test/cli/terminal.ts'
-import type { Cluster } from '#test/nodes/cluster.ts'
-import { ready } from '#test/nodes/node.ts'
-import { configOf } from '#test/nodes/support.ts'
-import { until } from '#test/kit/until.ts'
+import { call } from '../../conformance/api-client.ts'
+import { raftway } from '../../cli/terminal.ts'
+import type { Cluster } from '../../nodes/cluster.ts'
+import { ready } from '../../nodes/node.ts'
+import { configOf } from '../../nodes/support.ts'
+import { until } from '../../kit/until.ts'
 
 /** Options for a backup every second. */
-export const OFTEN = { backupEveryMs: 1_000, backupKeep: 3 }
+export const OFTEN = { everyMs: 1_000, keep: 3 }
 
 /** Returns the backup status of the member `name`, as `server` reports it. */
 export async function backupOf(server: Server, name: string) {

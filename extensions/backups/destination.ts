@@ -1,4 +1,4 @@
-import type { BackupContents } from '../backup-contents.ts'
+import type { BackupContents } from '#control-plane/storage/backup/backup-contents.ts'
 
 /** A backup destination: a folder or a bucket. Calls reject when their signal is aborted, or after a long stall. */
 export type BackupDestination = {

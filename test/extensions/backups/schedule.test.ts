@@ -2,13 +2,13 @@
 import { readdir, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, test, type TestContext } from 'vitest'
-import { backupFolder } from '#control-plane/storage/backup/kept/backup-folder.ts'
-import { backupName, BackupSchedule } from '#control-plane/storage/backup/kept/backup-schedule.ts'
+import { backupFolder } from '#extensions/backups/folder.ts'
+import { backupName, BackupSchedule } from '#extensions/backups/schedule.ts'
 import { SILENT } from '#shared/logger.ts'
-import { clusterForTest } from '#test/nodes/support.ts'
-import { ManualClock } from '#test/control-plane/manual-clock.ts'
-import { until } from '#test/kit/until.ts'
-import { temporaryFolder } from '#test/kit/folders.ts'
+import { clusterForTest } from '../../nodes/support.ts'
+import { ManualClock } from '../../control-plane/manual-clock.ts'
+import { until } from '../../kit/until.ts'
+import { temporaryFolder } from '../../kit/folders.ts'
 
 const HOUR_MS = 3_600_000
 const SPACE = { freeBytes: Infinity, look: () => 'plenty' as const, onRoom: () => () => {} }
@@ -66,7 +66,7 @@ test('a backup that is due while the clock is behind deletes no newer one', asyn
 
 test('a new leader that saw the last backup being made waits for the interval, whatever its clock shows', async (context) => {
   const cluster = clusterForTest(context)
-  await cluster.found(2, { backupTo: temporaryFolder(), backupEveryMs: 1_000 })
+  await cluster.found(2, { backups: { to: temporaryFolder(), everyMs: 1_000 } })
   const { plane, dataDir } = cluster.node(1)
   const [clock, folder] = [new ManualClock(), temporaryFolder()]
   const place = { ...backupFolder(folder, { dataDir, space: SPACE }), isOfCluster: true }

@@ -5,11 +5,11 @@ import { once } from 'node:events'
 import { createServer, type AddressInfo } from 'node:net'
 import { join } from 'node:path'
 import { afterEach, expect, onTestFinished, test, vi } from 'vitest'
-import { call } from '#test/conformance/api-client.ts'
-import { raftway } from '#test/cli/terminal.ts'
-import { ready } from '#test/nodes/node.ts'
-import { clusterForTest, putUpstream } from '#test/nodes/support.ts'
-import { until } from '#test/kit/until.ts'
+import { call } from '../../conformance/api-client.ts'
+import { raftway } from '../../cli/terminal.ts'
+import { ready } from '../../nodes/node.ts'
+import { clusterForTest, putUpstream } from '../../nodes/support.ts'
+import { until } from '../../kit/until.ts'
 import { backupOf, definitionsOf, OFTEN, restored, untilSaved } from './support.ts'
 
 afterEach(() => vi.unstubAllEnvs())
@@ -24,7 +24,7 @@ test.concurrent('each node keeps its newest backups in a folder, touches no othe
     'raftway.backup',
   ]
   for (const name of foreign) await writeFile(join(folder, name), 'not ours')
-  const servers = await cluster.found(3, { backupTo: folder, ...OFTEN })
+  const servers = await cluster.found(3, { backups: { to: folder, ...OFTEN } })
   const [first, second] = servers
   if (!first || !second) throw new Error('no node')
   const { body } = await putUpstream(first.apiUrl, 'kept', 1)
@@ -41,7 +41,7 @@ test.concurrent('each node keeps its newest backups in a folder, touches no othe
   await until(async () => {
     const files = (await readdir(folder)).filter((file) => !foreign.includes(file))
     const counts = names.map((name) => files.filter((file) => file.includes(`-${name}-2`)).length)
-    return !files.includes(saved[0] ?? '') && counts.every((count) => count === OFTEN.backupKeep)
+    return !files.includes(saved[0] ?? '') && counts.every((count) => count === OFTEN.keep)
   })
   for (const server of servers) await server.stop()
   const files = await readdir(folder)
@@ -54,7 +54,7 @@ test.concurrent('a failed backup is reported and counted, deletes nothing, and i
   const folder = join(cluster.dir, 'backups')
   // A file where the folder should be.
   await writeFile(folder, '')
-  const servers = await cluster.found(1, { backupTo: folder, ...OFTEN })
+  const servers = await cluster.found(1, { backups: { to: folder, ...OFTEN } })
   const [server] = servers
   if (!server) throw new Error('no node')
   await until(async () => (await backupOf(server, 'n1'))?.failure !== null)
@@ -81,7 +81,7 @@ test.concurrent('a failed backup is reported and counted, deletes nothing, and i
 test.concurrent('a restarted node continues the schedule, and removes what a killed process left unfinished', async (context) => {
   const cluster = clusterForTest(context)
   const folder = join(cluster.dir, 'backups')
-  const options = { backupTo: folder, backupEveryMs: 3_600_000 }
+  const options = { backups: { to: folder, everyMs: 3_600_000 } }
   const servers = await cluster.found(1, options)
   const nodes = [...cluster.nodes]
   const [server] = servers
@@ -107,7 +107,7 @@ test('a node stops in time, although the server of its backups accepts calls and
   vi.stubEnv('AWS_ACCESS_KEY_ID', 'a')
   vi.stubEnv('AWS_SECRET_ACCESS_KEY', 'b')
   const cluster = clusterForTest(context)
-  const servers = await cluster.found(1, { backupTo: 's3://silent', ...OFTEN })
+  const servers = await cluster.found(1, { backups: { to: 's3://silent', ...OFTEN } })
   await connected.promise
   await expect(servers[0]?.stop()).resolves.toBeUndefined()
 })

@@ -4,8 +4,8 @@ import type { Logger } from '#shared/logger.ts'
 import { otherWork } from '#shared/process/turns.ts'
 import type { Clock } from '#control-plane/clock.ts'
 import type { BackupReport, ControlPlane, OutgoingBackup } from '#control-plane/ports.ts'
-import { unfinishedBackup } from '../save-backup.ts'
-import type { BackupDestination } from './backup-destination.ts'
+import { unfinishedBackup } from '#control-plane/storage/backup/save-backup.ts'
+import type { BackupDestination } from './destination.ts'
 
 /** The owner of a backup. A null `node` means the whole cluster. */
 type BackupOwner = { readonly clusterId: string; readonly node: string | null }

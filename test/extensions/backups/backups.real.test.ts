@@ -1,9 +1,9 @@
 // Goal: nodes keep their backups in S3, and restore from there. Method: complete nodes with short intervals, and real S3 servers.
 import { afterEach, expect, test, vi } from 'vitest'
 import type { Server } from '#control-plane/main.ts'
-import { call } from '#test/conformance/api-client.ts'
-import { sharedServer } from '#test/servers/shared-server.ts'
-import { clusterForTest, putUpstream } from '#test/nodes/support.ts'
+import { call } from '../../conformance/api-client.ts'
+import { sharedServer } from '../../servers/shared-server.ts'
+import { clusterForTest, putUpstream } from '../../nodes/support.ts'
 import { backupOf, definitionsOf, OFTEN, restored, untilSaved } from './support.ts'
 
 const STORES = ['s3', 's3-versity'].map((name) => [name, sharedServer(name)] as const)
@@ -20,7 +20,7 @@ test.for(STORES)(
     vi.stubEnv('AWS_SECRET_ACCESS_KEY', s3['secretAccessKey'])
     const cluster = clusterForTest(context)
     const to = `s3://${s3['bucket']}/fleet/one`
-    const options = { backupTo: `${to}?path-style=true`, ...OFTEN }
+    const options = { backups: { to: `${to}?path-style=true`, ...OFTEN } }
     const servers = await cluster.found(3, options)
     const leaderOf = async (server: Server): Promise<string> =>
       (await call(server.apiUrl, 'GET /v1/cluster')).body.leader

@@ -1,10 +1,10 @@
 import { mkdir, readdir, rm, stat } from 'node:fs/promises'
 import { join, resolve } from 'node:path'
 import type { FreeSpace } from '#control-plane/ports.ts'
-import { assertRoom } from '../../disk-space.ts'
-import { BackupCheck } from '../backup-contents.ts'
-import { saveBackup } from '../save-backup.ts'
-import type { BackupDestination } from './backup-destination.ts'
+import { assertRoom } from '#control-plane/storage/disk-space.ts'
+import { BackupCheck } from '#control-plane/storage/backup/backup-contents.ts'
+import { saveBackup } from '#control-plane/storage/backup/save-backup.ts'
+import type { BackupDestination } from './destination.ts'
 
 /**
  * Backups in a folder. Creates it if necessary, readable by its owner only. A folder on the disk of the node's data never uses the

@@ -269,8 +269,6 @@ class ServerProcess {
         scrub: () => this.#scrub?.report ?? null,
         node: this.#options,
         disk: { space: this.#space, onSynced: (listener) => this.#store.onSynced(listener) },
-        clusterName: this.#options.clusterName,
-        openId: this.#options.openId,
         denied: denyList(this.#options, transport.address),
         access: apiAccessOf(this.#options),
         ...(security === null

@@ -1,5 +1,6 @@
 import { registered } from '#shared/registry.ts'
 import { DENY_TARGETS_OPTION } from '#shared/addresses/denied-targets.ts'
+import { isLoopbackHost } from '#shared/addresses/loopback-host.ts'
 import { isHostPattern } from '#shared/addresses/own-hosts.ts'
 import { NAME_PATTERN } from '#shared/definitions/common.ts'
 import type { SealKeys } from '#shared/definitions/secrets/seal.ts'
@@ -20,7 +21,6 @@ import {
   type SettingsOf,
 } from '#shared/process/options.ts'
 import type { ApiBounds } from './api/bounds.ts'
-import type { OpenIdOptions } from './ports.ts'
 import type { Retention } from './storage/history/retention.ts'
 
 export const TICK_MS_DEFAULT = 20
@@ -28,7 +28,6 @@ export const HEARTBEAT_MS_DEFAULT = 60
 
 /** A join list entry that is resolved through SRV records: `srv+NAME`, or a service name that starts with `_`. */
 const SERVICE = /^(srv\+[^:\s/]+|_[^:\s/]+)$/
-const ROLE_RULE = /^(?:\*|([^:=]+):(.+))=(admin|editor|viewer)$/
 
 /** Addresses for all interfaces. A node can listen on them, but others cannot connect to them. */
 const WILDCARDS = ['0.0.0.0', '::', '[::]']
@@ -47,12 +46,6 @@ const OWN_OPTIONS = {
       (name) => NAME_PATTERN.test(name),
     ),
     description: 'name of the node; default the host name',
-  },
-  clusterName: {
-    type: 'text',
-    parse: mustBe('1 to 63 characters', (name) => /^.{1,63}$/u.test(name)),
-    description:
-      'name of the cluster in the web console, such as production; use the same on all nodes',
   },
   dataDir: { type: 'text', default: './raftway-data', description: 'directory for its state' },
   api: { type: 'address', default: '127.0.0.1:7400', description: 'HOST:PORT of the HTTP API' },
@@ -226,33 +219,6 @@ const OWN_OPTIONS = {
     min: '1ms',
     description: 'pause between two passes',
   },
-  openId: {
-    issuer: {
-      flag: 'openid-issuer',
-      type: 'text',
-      parse: mustBe('a URL that begins with https://', isSafeIssuer),
-      description:
-        'URL of an OpenID provider for console logins; register URL/v1/openid of each node there',
-    },
-    clientId: {
-      flag: 'openid-client-id',
-      type: 'text',
-      description: 'the client id of this cluster at the provider',
-    },
-    clientSecret: {
-      flag: 'openid-client-secret',
-      type: 'text',
-      description: '@FILE with the secret of that client; default: a public client',
-    },
-    roles: {
-      flag: 'openid-roles',
-      type: 'list',
-      max: 100,
-      parse: mustBe('CLAIM:VALUE=ROLE, such as groups:ops=admin, or *=viewer', roleRuleOf),
-      description:
-        'who may do what: CLAIM:VALUE=ROLE, separated by commas, such as groups:ops=admin,*=viewer; the first match counts',
-    },
-  },
 } as const satisfies OptionTable
 
 /** The table of `nodeOptions` of each extension, by its name. The extension adds it with `declare module`. */
@@ -294,10 +260,8 @@ export type ServerOptions = OptionsOf<typeof NODE_OPTIONS> & {
   readonly retention?: Partial<Retention>
 }
 
-/** The validated options, with defaults. `openId` is null if users log in with tokens only. */
-export type CheckedServerOptions = Omit<SettingsOf<typeof NODE_OPTIONS>, 'openId'> & {
-  readonly openId: OpenIdOptions | null
-}
+/** The validated options, with defaults. */
+export type CheckedServerOptions = SettingsOf<typeof NODE_OPTIONS>
 
 /** Validates the options. Returns the issues if there are any. */
 export function checkServerOptions(
@@ -309,10 +273,7 @@ export function checkServerOptions(
   const read = readOptions(NODE_OPTIONS, given, issues)
   if (issues.length === 0)
     issues.push(...brokenRules([...clusterRules(read), ...accessRules(read)]))
-  if (issues.length > 0) return { ok: false, issues }
-  const { issuer, clientId } = read.openId
-  const openId = issuer === null || clientId === null ? null : { ...read.openId, issuer, clientId }
-  return { ok: true, options: { ...read, openId } }
+  return issues.length > 0 ? { ok: false, issues } : { ok: true, options: read }
 }
 
 function clusterRules(options: SettingsOf<typeof OWN_OPTIONS>): readonly OptionRule[] {
@@ -348,7 +309,7 @@ function clusterRules(options: SettingsOf<typeof OWN_OPTIONS>): readonly OptionR
 }
 
 function accessRules(options: SettingsOf<typeof OWN_OPTIONS>): readonly OptionRule[] {
-  const { auth, tls, apiCert, apiKey, joinToken, advertiseApi, openId } = options
+  const { auth, tls, apiCert, apiKey, joinToken, advertiseApi } = options
   const hasTls = usesTls(options)
   const isOpenAllowed = mayBeOpen(options)
   return [
@@ -381,22 +342,7 @@ function accessRules(options: SettingsOf<typeof OWN_OPTIONS>): readonly OptionRu
       advertiseApi === null || isSecure(advertiseApi) || servesPlainHttp(options),
       'must begin with https://: this node uses TLS',
     ],
-    [
-      'openId.issuer',
-      openId.issuer === null || (openId.clientId !== null && openId.roles.length > 0),
-      'needs --openid-client-id and --openid-roles',
-    ],
   ]
-}
-
-function isSafeIssuer(text: string): boolean {
-  const url = URL.parse(text)
-  return url !== null && (isSecure(text) || isLoopbackHost(url.hostname))
-}
-
-function roleRuleOf(text: string): OpenIdOptions['roles'][number] | null {
-  const [, claim = null, value = '', role] = ROLE_RULE.exec(text) ?? []
-  return role === 'admin' || role === 'editor' || role === 'viewer' ? { claim, value, role } : null
 }
 
 /** Whether calls need a token. They do not if only this machine can reach the node and no TLS option is given. */
@@ -466,11 +412,4 @@ type Endpoints = {
 /** Whether only this machine can reach both ports of a node. */
 function isLoopbackOnly({ api, peer }: Endpoints): boolean {
   return isLoopbackHost(api.host) && isLoopbackHost(peer.host)
-}
-
-/** Whether a host name or address refers to this machine. */
-export function isLoopbackHost(host: string): boolean {
-  return (
-    host === 'localhost' || host === '::1' || host === '[::1]' || /^127(\.\d{1,3}){3}$/.test(host)
-  )
 }

@@ -23,7 +23,8 @@ import {
   handOverAuthority,
   type VerifyToken,
 } from './cluster/peer-enrolment.ts'
-import { isLoopbackHost, servesPlainHttp, type CheckedServerOptions } from './options.ts'
+import { isLoopbackHost } from '#shared/addresses/loopback-host.ts'
+import { servesPlainHttp, type CheckedServerOptions } from './options.ts'
 import type {
   ControlPlane,
   Identity,

@@ -2,6 +2,7 @@
 export { acme } from './acme/manifest.ts'
 export { analytics } from './analytics/manifest.ts'
 export { backups } from './backups/manifest.ts'
+export { webConsole } from './console/manifest.ts'
 export { importers } from './importers/manifest.ts'
 export { kubernetes } from './kubernetes/manifest.ts'
 export { portal } from './portal/manifest.ts'

@@ -19,6 +19,8 @@ export interface Extension {
   readonly commands?: Readonly<Record<string, () => Promise<readonly Command[]>>>
   /** The events that it derives from revisions, with the service `revisionEvents`. Add them to the interface `RevisionEvents`. */
   readonly events?: readonly string[]
+  /** Gateways remove the cookies with these prefixes from all requests. Each prefix starts with `raftway-`. */
+  readonly privateCookiePrefixes?: readonly string[]
   /** Files of libraries that it reads, such as scripts for browsers. The bundle gets them in its folder `files`. */
   readonly libraryFiles?: readonly string[]
 }

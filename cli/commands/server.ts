@@ -25,7 +25,7 @@ import { flagsOf, readFlags, refuseOptions } from '../start/option-values.ts'
 import {
   readJoinToken,
   readSealKeyOption,
-  readSecret,
+  readSecretFlags,
   SEAL_KEY_OPTION,
   warnOfReaders,
 } from '../start/secret-files.ts'
@@ -66,7 +66,6 @@ const START = defineCommand({
       'deny-targets',
     ],
     TLS: ['tls', 'api-cert', 'api-key', 'cert-lifetime'],
-    'Single sign-on': ['openid-issuer', 'openid-client-id', 'openid-client-secret', 'openid-roles'],
     Disk: ['heal-corrupt', 'disk-reserve', 'scrub-rate'],
     'Raft timing': ['tick-ms', 'heartbeat-ms', 'election-ms'],
   },
@@ -78,25 +77,21 @@ const START = defineCommand({
     ...LOG_OPTION,
   },
   run: async (args, terminal) => {
-    const given = readFlags(NODE_OPTIONS, args)
-    const { dataDir, joinToken, apiKey, openId } = given
+    const secrets = await readSecretFlags(NODE_OPTIONS, args)
+    const given = readFlags(NODE_OPTIONS, { ...args, ...secrets.values })
+    const { dataDir, joinToken, apiKey } = given
     const logger = processLogger(args['log-level'], { node: given.name ?? nameOfHost() })
     const token = joinToken && (await readJoinToken(joinToken, dataDir ?? ''))
     const options = {
       ...given,
       joinToken: token,
-      openId: {
-        ...openId,
-        clientSecret:
-          openId?.clientSecret && (await readSecret('--openid-client-secret', openId.clientSecret)),
-      },
       logger,
       sealKeys: await readSealKeyOption(args['seal-key'], terminal.env),
       ...adminTokenHandlers(args['admin-token-file'], terminal, logger),
       ...(args['derive-admin-token'] === true && derivedAdminToken(token)),
     }
     const sealKeyFile = args['seal-key'] ?? terminal.env['RAFTWAY_SEAL_KEY_FILE']
-    await warnOfReaders([sealKeyFile, joinToken, apiKey, openId?.clientSecret], logger)
+    await warnOfReaders([sealKeyFile, joinToken, apiKey, ...secrets.files], logger)
     const { containBackgroundErrors } = await import('#control-plane/main.ts')
     using stack = new DisposableStack()
     stack.defer(containBackgroundErrors())

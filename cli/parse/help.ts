@@ -45,7 +45,7 @@ export function optionSections({
   const headingOf = (name: string): string => {
     if (sections === undefined)
       return 'context' in options && CONNECTION.has(name) ? 'Connection' : 'Options'
-    const heading = listed.find(([, names]) => names.includes(name))?.[0]
+    const heading = listed.find(([, names]) => names.includes(name))?.[0] ?? options[name]?.section
     if (heading !== undefined) return heading
     const [word = ''] = name.split('-')
     const isShared = rest.filter((other) => other.split('-')[0] === word).length > 1

@@ -71,7 +71,11 @@ const FLAG_TYPES: Partial<Record<OptionRow['type'], OptionSpec['type']>> = {
 function specOf(row: OptionRow): OptionSpec {
   const given = 'choices' in row ? row.choices : undefined
   const choices = given ?? (row.type === 'switch' ? ['on', 'off'] : undefined)
-  const spec = { type: FLAG_TYPES[row.type] ?? 'string', ...(choices && { choices }) }
+  const spec = {
+    type: FLAG_TYPES[row.type] ?? 'string',
+    section: row.section,
+    ...(choices && { choices }),
+  }
   const usual = row.type === 'list' ? undefined : row.default
   if (usual === undefined || typeof usual === 'function')
     return { ...spec, describe: row.description }

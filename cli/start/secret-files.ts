@@ -3,6 +3,7 @@ import { stat, readFile } from 'node:fs/promises'
 import { dirname, resolve } from 'node:path'
 import { parseToken } from '#shared/callers/token-text.ts'
 import type { Logger } from '#shared/logger.ts'
+import { rowsOf, type OptionTable } from '#shared/process/options.ts'
 import { readSealKeys, type SealKeys } from '#shared/definitions/secrets/seal.ts'
 import { describeError } from '#shared/errors.ts'
 import type { OptionSpecs, Terminal } from '#shared/command/command.ts'
@@ -94,6 +95,25 @@ export async function readSecret(option: string, given: string): Promise<string>
   } catch (error) {
     throw new UsageError(`the file of ${option} cannot be read: ${describeError(error)}`)
   }
+}
+
+/** Reads the options with `isSecret` like `readSecret`. Returns their values by flag, and what was given, for `warnOfReaders`. */
+export async function readSecretFlags(
+  table: OptionTable,
+  args: Readonly<Record<string, unknown>>,
+): Promise<{
+  readonly values: Readonly<Record<string, string>>
+  readonly files: readonly string[]
+}> {
+  const values: Record<string, string> = {}
+  const files: string[] = []
+  for (const { flag, row } of rowsOf(table)) {
+    const given = flag === null ? undefined : args[flag]
+    if (row.isSecret !== true || flag === null || typeof given !== 'string') continue
+    values[flag] = await readSecret(`--${flag}`, given)
+    files.push(given)
+  }
+  return { values, files }
 }
 
 /**

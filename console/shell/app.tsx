@@ -1,6 +1,7 @@
 import { Fragment, type FunctionComponent } from 'preact'
 import { useEffect, useRef, useState } from 'preact/hooks'
-import type { Cluster, Session } from '#shared/api/cluster.ts'
+import type { Cluster } from '#shared/api/cluster.ts'
+import type { Session } from './session-protocol.ts'
 import { Notice, Waiting } from '../components/notice.tsx'
 import { Toasts } from '../components/toast.tsx'
 import { PAGES } from '../pages.ts'

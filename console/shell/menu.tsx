@@ -1,6 +1,6 @@
 import { BookOpen, Menu as MenuIcon, Search } from 'lucide-preact'
 import { useEffect, useState } from 'preact/hooks'
-import type { Session } from '#shared/api/cluster.ts'
+import type { Session } from './session-protocol.ts'
 import { useLoaded } from '../components/hooks.ts'
 import logo from '../icon.svg'
 import { PAGES } from '../pages.ts'

@@ -1,4 +1,4 @@
-import { SESSION_KEY_HEADER } from '#shared/protocols/console-session.ts'
+import { SESSION_KEY_HEADER } from './session-protocol.ts'
 
 // The session's cookie goes to every port of this host, but local storage belongs to this origin alone. Several
 // consoles may be behind one proxy, each below its own path.

@@ -1,6 +1,6 @@
 import { createContext } from 'preact'
 import { useCallback, useContext, useEffect, useState } from 'preact/hooks'
-import type { Session } from '#shared/api/cluster.ts'
+import type { Session } from './session-protocol.ts'
 import { TextField } from '../components/field.tsx'
 import { Notice, Problem } from '../components/notice.tsx'
 import logo from '../icon.svg'

@@ -27,7 +27,7 @@ const callerSchema = z.strictObject({
   group: z.string().max(NAME_CHARS_MAX).optional(),
   /** For a gateway with a certificate: the token that it enrolled with. */
   token: z.string().max(NAME_CHARS_MAX).optional(),
-  /** The console session in which the call was made. */
+  /** The session in which the call was made, if its credential has one. A Revocation can end it. */
   session: sessionMarkSchema.optional(),
   /** For a gateway's token: the valid certificate that was presented with it, and the token that it came with. */
   certified: z

@@ -1,4 +1,4 @@
-import type { IncomingMessage } from 'node:http'
+import type { IncomingMessage, ServerResponse } from 'node:http'
 import type { Socket } from 'node:net'
 import express, { type Express, type NextFunction, type Request, type Response } from 'express'
 import { methodAndPath } from '#shared/api/contract.ts'
@@ -7,7 +7,6 @@ import { suggest } from '#shared/text/suggest.ts'
 import { takeTurn } from '#shared/process/turns.ts'
 import { lingerAfterRefusal } from './bodies/body.ts'
 import { type Call, runCall } from './calls.ts'
-import { createConsoleServer } from './console/console-files.ts'
 import type { ApiContext } from './context.ts'
 import type { ApiRequest, ApiResponse } from './exchange.ts'
 import { FastCalls, type CallFrame } from './fast-path/calls.ts'
@@ -15,6 +14,13 @@ import { FastRequest } from './fast-path/request.ts'
 import { FastResponse } from './fast-path/response.ts'
 import { asApiError, logFailure, problemOf, sendProblem } from './problem.ts'
 import { linkCall } from './watch/watch.ts'
+
+declare module '#shared/extension.ts' {
+  interface Services {
+    /** In nodes: serves web pages on the API port, without authentication. Returns false, and does nothing, for other requests. */
+    pageServer: (request: IncomingMessage, response: ServerResponse) => boolean
+  }
+}
 
 /** Paths that a node serves before it belongs to a cluster. */
 const ALWAYS_ANSWERED = new Set([
@@ -38,9 +44,8 @@ export function createApp(api: ApiContext, calls: readonly Call[]): Express {
   app.enable('case sensitive routing')
   // The calls parse their queries themselves, strictly.
   app.set('query parser', false)
-  const serveConsole = createConsoleServer({ otherNodes: () => otherNodes(api) })
   app.use((request: Request, response: Response, next: NextFunction) => {
-    if (!serveConsole(request, response)) next()
+    if (!api.services.findAll('pageServer').some((serve) => serve(request, response))) next()
   })
   app.use((request: Request, response: Response, next: NextFunction) => {
     response.set(PROTECTION)
@@ -80,12 +85,6 @@ function mountCalls(app: Express, api: ApiContext, calls: readonly Call[]): void
     const path = request.path.slice(0, PATH_CHARS_TOLD)
     throw new RaftwayError('UNKNOWN_CALL', `There is no endpoint ${path}${hint}`)
   })
-}
-
-/** Origins of the APIs of the other members. */
-function otherNodes({ plane }: ApiContext): readonly string[] {
-  const others = plane.status().members.filter(({ name }) => name !== plane.self.name)
-  return others.flatMap(({ api }) => URL.parse(api)?.origin ?? [])
 }
 
 /** Creates the handler for frequent calls, which bypass the web framework. */

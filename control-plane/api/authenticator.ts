@@ -1,4 +1,4 @@
-import { createHmac, randomUUID } from 'node:crypto'
+import { createHmac } from 'node:crypto'
 import type { Need } from '#shared/api/contract.ts'
 import type { TokenMark } from '#shared/callers/certificate.ts'
 import { isRaftwayError, RaftwayError, type ErrorCode } from '#shared/errors.ts'
@@ -21,17 +21,6 @@ import {
 } from '../access/gateway-names.ts'
 import { missingRight } from '../access/rights.ts'
 import {
-  callerNameOf,
-  isEnded,
-  markOfToken,
-  readSignedSession,
-  SESSION_MS,
-  sessionSecretWith,
-  signSession,
-  type SessionSubject,
-  type SignedSession,
-} from '../access/signed-session.ts'
-import {
   holderOf,
   revocationSpecOf,
   stillHolds,
@@ -43,7 +32,6 @@ import {
 } from '../access/verify-token.ts'
 import type { Clock } from '../clock.ts'
 import type { ControlPlane, AppliedChange } from '../ports.ts'
-import { sessionOf } from './console/session-cookie.ts'
 import type { RequestHead } from './exchange.ts'
 import { PageGuard, type PageGuardOptions } from './page-guard.ts'
 import { FORWARDED_HEADER } from './cluster/forward.ts'
@@ -52,6 +40,19 @@ import { ALL_GROUPS } from '#shared/groups.ts'
 
 /** How often open streams are checked for expired tokens. */
 const STREAM_EXPIRY_CHECK_MS = 250
+
+/**
+ * Authenticates a request by a kind of credential that the core does not know. Returns null if the request has none, and throws a
+ * RaftwayError if it is invalid. The authenticator then checks the caller's permissions.
+ */
+type AuthenticationScheme = (request: RequestHead) => Admitted | null
+
+declare module '#shared/extension.ts' {
+  interface Services {
+    /** In nodes: tried for requests without an Authorization header, before their client certificate. */
+    authenticationScheme: AuthenticationScheme
+  }
+}
 
 /** Options for authentication. */
 export type AccessOptions = PageGuardOptions & {
@@ -64,8 +65,8 @@ export type AccessOptions = PageGuardOptions & {
   readonly isMutual?: boolean
   /** With TLS: returns the authority's seed, or null while this node lacks it. */
   readonly seedOf?: () => Uint8Array | null
-  /** Whether OpenID login is enabled. If not, OpenID sessions are invalid. */
-  readonly hasOpenId?: boolean
+  /** Returns the further kinds of credentials that the API accepts. */
+  readonly schemes?: () => readonly AuthenticationScheme[]
   /** Records that a gateway with this name uses the caller's token. Resolves when this node has applied it. */
   readonly enrolBearer?: (caller: Caller, gateway: string) => Promise<void>
   /** The token with which a listed gateway last connected; null if it is not listed. */
@@ -123,16 +124,14 @@ export function isIdentified({ caller }: Admitted): boolean {
 }
 
 /**
- * Authenticates and authorises every call of the API. A caller is identified by a forwarding node, a token or a
- * certificate. If the API is open, callers without any of these are admitted too.
+ * Authenticates and authorises every call of the API. A caller is identified by a forwarding node, a token, the scheme of
+ * an extension, or a certificate. If the API is open, callers without any of these are admitted too.
  */
 export class Authenticator {
   readonly #plane: ControlPlane
   readonly #clock: Clock
   readonly #options: AccessOptions
   readonly #attempts = new Attempts()
-  /** Keyed by caller. Each session can end in a sign-out, which creates a revision. Viewers cannot create revisions in any other way. */
-  readonly #signIns = new Attempts({ burst: 100, perSecond: 1 / 60, addressesMax: 10_000 })
   readonly #streams = new Set<Stream>()
   readonly #stops: (() => void)[]
   /** Names of revoked tokens; null after a change of the revocations. */
@@ -180,9 +179,11 @@ export class Authenticator {
     }
     const { authorization } = request.headers
     if (authorization !== undefined) return this.#byToken(request, need, bearerOf(authorization))
-    // An open API needs no session, and a leftover cookie must not lock a user out.
-    const session = this.#options.isOpen ? null : sessionOf(request, this.#plane.identity)
-    if (session !== null) return this.#allow(request, need, this.#bySession(request, session))
+    // An open API needs no credential, and a leftover one must not lock a user out.
+    for (const authenticate of this.#options.isOpen ? [] : (this.#options.schemes?.() ?? [])) {
+      const admitted = authenticate(request)
+      if (admitted !== null) return this.#allow(request, need, admitted)
+    }
     return this.#allow(request, need, this.#byConnection(request, isForAll))
   }
 
@@ -191,29 +192,31 @@ export class Authenticator {
     return this.#byToken(request, { right: 'discover' }, token)
   }
 
-  /** Starts a console session. Null if the API is open and needs no session. Throws NOT_FORMED or TOO_MANY_ATTEMPTS. */
-  beginSession(subject: SessionSubject): SignedSession | null {
-    if (this.#options.isOpen) return null
-    const [caller, nowMs] = [callerNameOf(subject), this.#clock.monotonic()]
-    const retryAfterSeconds = Math.ceil(this.#signIns.waitMs(caller, nowMs) / 1_000)
-    if (retryAfterSeconds > 0) {
-      const detail = `${caller} has signed in too often. Try again in ${retryAfterSeconds} s.`
-      throw new RaftwayError('TOO_MANY_ATTEMPTS', detail, { extra: { retryAfterSeconds } })
-    }
-    this.#signIns.fail(caller, nowMs)
-    const session = {
-      id: randomUUID(),
-      untilMs: Math.round(this.#clock.now()) + SESSION_MS,
-      subject,
-    }
-    return signSession(session, this.#sessionSecret())
+  /** Whether callers need no credentials. */
+  get isOpen(): boolean {
+    return this.#options.isOpen
   }
 
-  /** Like `beginSession`, for the holder of the token with this name. */
-  beginTokenSession(name: string): SignedSession | null {
-    if (this.#options.isOpen) return null
-    const mark = markOfToken(holderOf(this.#view, name)?.hash ?? '', this.#sessionSecret())
-    return this.beginSession({ type: 'token', name, mark })
+  /** The hash of the token with this name, or null. A credential that stands for a token must end when it changes. */
+  findTokenHash(name: string): string | null {
+    return holderOf(this.#view, name)?.hash ?? null
+  }
+
+  /**
+   * Authenticates a request whose credential stands for the token `name`, if `isSameToken` accepts its hash. Throws UNAUTHENTICATED
+   * if the token is unknown, revoked or expired.
+   */
+  authenticateAsToken(
+    request: RequestHead,
+    name: string,
+    isSameToken: (hash: string) => boolean,
+  ): Admitted {
+    const holder = holderOf(this.#view, name)
+    if (holder === null || !isSameToken(holder.hash))
+      throw new RaftwayError('UNAUTHENTICATED', `${wordsFor('unknown', null)}.`)
+    const reason = stillHolds(this.#view, holder, this.#clock.now())
+    if (reason !== null) throw this.#failed(request, reason)
+    return this.#holding(request, holder)
   }
 
   /**
@@ -402,47 +405,20 @@ export class Authenticator {
   keyFor(purpose: string): Uint8Array {
     const { state, identity } = this.#plane
     const withoutTls = state.access?.clusterSecret ?? identity?.clusterId
-    const secret = (this.#options.seedOf === undefined && withoutTls) || this.#sessionSecret()
+    const secret = (this.#options.seedOf === undefined && withoutTls) || this.signingSecret()
     return createHmac('sha256', secret).update(`key for ${purpose}`).digest()
   }
 
-  #sessionSecret(): string {
+  /**
+   * The secret from which nodes with TLS derive their keys. No backup contains the authority's seed, and a restored cluster has a new
+   * id. Throws NOT_FORMED.
+   */
+  signingSecret(): string {
     const { identity } = this.#plane
     const seed = this.#options.seedOf?.() ?? null
-    if (identity !== null && seed !== null) return sessionSecretWith(seed, identity.clusterId)
-    throw new RaftwayError('NOT_FORMED', 'This node is still joining its cluster. Try again.')
-  }
-
-  /** Admits a user who has signed in to the console. */
-  #bySession(request: RequestHead, signed: SignedSession): Admitted {
-    const secret = this.#sessionSecret()
-    const session = readSignedSession(signed, secret)
-    const isOver = (): boolean =>
-      session === null || isEnded(session, this.#plane.state.view('Revocation'), this.#clock.now())
-    if (session === null || isOver()) throw sessionEnded()
-    const { subject, ...mark } = session
-    const { caller, refusal } = this.#signedIn(request, subject, secret)
-    return {
-      caller: { ...caller, session: mark },
-      vouchedBy: null,
-      refusal: () => (isOver() ? 'the session has ended' : (refusal?.() ?? null)),
-    }
-  }
-
-  /** A token session has the current rights of its token. An OpenID session has the rights of a token with the same role. */
-  #signedIn(request: RequestHead, subject: SessionSubject, secret: string): Admitted {
-    if (subject.type === 'login') {
-      if (this.#options.hasOpenId !== true) throw sessionEnded()
-      const rights = { name: callerNameOf(subject), role: subject.role, kinds: null }
-      const caller = { via: 'token', ...rights, address: addressOf(request) } as const
-      return { caller, vouchedBy: null, refusal: null }
-    }
-    const holder = holderOf(this.#view, subject.name)
-    if (holder === null || markOfToken(holder.hash, secret) !== subject.mark)
-      throw new RaftwayError('UNAUTHENTICATED', `${wordsFor('unknown', null)}.`)
-    const reason = stillHolds(this.#view, holder, this.#clock.now())
-    if (reason !== null) throw this.#failed(request, reason)
-    return this.#holding(request, holder)
+    if (identity === null || seed === null)
+      throw new RaftwayError('NOT_FORMED', 'This node is still joining its cluster. Try again.')
+    return createHmac('sha256', seed).update(`raftway-session\n${identity.clusterId}`).digest('hex')
   }
 
   /** `isForAll`: the call needs no token, even if others do. */
@@ -544,10 +520,6 @@ export class Authenticator {
 /** The client's address. An IPv4 address is returned in its usual form, even on a dual-stack socket. */
 export function addressOf(request: Pick<RequestHead, 'socket'>): string {
   return (request.socket.remoteAddress ?? '').replace(/^::ffff:(?=[\d.]+$)/, '')
-}
-
-function sessionEnded(): RaftwayError {
-  return new RaftwayError('UNAUTHENTICATED', 'The session has ended. Sign in again.')
 }
 
 function bearerOf(authorization: string): string | null {

@@ -1,4 +1,5 @@
 import { CERTIFICATE_STATUS_CALL, SECRET_STATUS_CALL } from './definitions/certificate-status.ts'
+import { CALLER_INFO_CALL } from './caller-info.ts'
 import { CLUSTER_CALLS } from './cluster/cluster.ts'
 import { CONFIRMATION_CALLS } from './gateways/confirmation.ts'
 import { CREDENTIAL_CALLS } from './definitions/consumer-credentials.ts'
@@ -11,22 +12,19 @@ import { HEALTH_CALLS } from './health.ts'
 import { HISTORY_CALLS } from './definitions/history.ts'
 import { NODE_PARTS } from './extensions.ts'
 import { OPENAPI_CALL } from './openapi/openapi.ts'
-import { OPENID_CALLS } from './console/openid.ts'
 import { PURGE_CALL } from './definitions/purge.ts'
 import { REPORT_CALLS } from './gateways/reports.ts'
 import { RESEAL_CALL } from './definitions/reseal.ts'
-import { SESSION_CALLS } from './console/session.ts'
 import { TOKEN_CALL } from './definitions/token-issue.ts'
 import { TRANSACTION_CALLS } from './definitions/transactions.ts'
 import { USAGE_CALLS } from './gateways/usage.ts'
 import { WATCH_CALL } from './watch/watch.ts'
-import { liveCall } from './console/live.ts'
 import { snapshotCall } from './cluster/snapshot.ts'
 import { ROLLOUT_CALLS } from './definitions/rollouts.ts'
 
 /** Creates all calls of one node. The router tries them in this order, so the most frequent come first. */
 export function apiCalls(): readonly Call[] {
-  return [
+  const calls = [
     ...DEFINITION_CALLS,
     ...TRANSACTION_CALLS,
     ...REPORT_CALLS,
@@ -38,8 +36,7 @@ export function apiCalls(): readonly Call[] {
     ...ROLLOUT_CALLS,
     ...CLUSTER_CALLS,
     ...ENROLMENT_CALLS,
-    ...SESSION_CALLS,
-    ...OPENID_CALLS,
+    CALLER_INFO_CALL,
     ...HEALTH_CALLS,
     WATCH_CALL,
     EXPLAIN_CALL,
@@ -50,7 +47,8 @@ export function apiCalls(): readonly Call[] {
     TOKEN_CALL,
     OPENAPI_CALL,
     snapshotCall(),
-    liveCall(),
     ...NODE_PARTS.flatMap(({ calls = [] }) => calls),
   ]
+  // A later call replaces an earlier one with the same route.
+  return [...new Map(calls.map((call) => [call.contract.route, call])).values()]
 }

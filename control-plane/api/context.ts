@@ -8,7 +8,6 @@ import type { ApiBounds } from './bounds.ts'
 import type { BackupReport, ControlPlane, ScrubReport } from '../ports.ts'
 import type { BodyBudgets } from './bodies/body-budget.ts'
 import type { CountExchange } from '../fleet/count-exchange.ts'
-import type { OpenIdClient } from './console/openid-client.ts'
 import type { Forwarder } from './cluster/forward.ts'
 import type { Admitted, Authenticator } from './authenticator.ts'
 import type { FaultBarrier } from '../base/fault-barrier.ts'
@@ -64,10 +63,6 @@ export type ApiContext = {
   readonly metrics: Metrics
   /** What extensions provide to this node, and to each other. */
   readonly services: ServiceRegistry
-  /** The value of `--cluster-name`. */
-  readonly clusterName: string | null
-  /** Null if users log in with tokens only. */
-  readonly openId: OpenIdClient | null
   /** Whether the disk is so full that this node applies no writes. */
   readonly isDiskFull: () => boolean
   scrub(): ScrubReport

@@ -31,6 +31,7 @@ export type NodeHost = {
 
 /** The module of an extension for nodes. The reference pages list its calls and metrics, so they are known without starting it. */
 type NodePart = ExtensionPart<NodeHost> & {
+  /** A call with the route of a call of the core replaces it. Its response must contain everything that the core's does. */
   readonly calls?: readonly Call[]
   /** Called after `start`. `api` is null when the reference page is generated. */
   addMetrics?(registers: Registry[], api: ApiContext | null): void

@@ -15,7 +15,7 @@ import { seenByName } from './definitions/shown.ts'
 /** Calls for health, readiness and metrics. */
 export const HEALTH_CALLS: readonly Call[] = [
   localCall(NODE.getHealth, ({ api, response }) => {
-    // The console of another node may detect that this one responds, but cannot read the response.
+    // A web page from another node may detect that this one responds, but cannot read the response.
     response.setHeader('Cross-Origin-Resource-Policy', 'cross-origin')
     return { status: 'up', version: api.version } as const
   }),

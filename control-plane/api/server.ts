@@ -9,7 +9,7 @@ import { API_HEADERS_MS_MAX, API_LINGER_MS_MAX, ELECTION_MS_DEFAULT } from '../l
 import type { SealKeys } from '#shared/definitions/secrets/seal.ts'
 import type { Logger } from '#shared/logger.ts'
 import type { Clock } from '../clock.ts'
-import type { ControlPlane, FreeSpace, OpenIdOptions, ScrubReport } from '../ports.ts'
+import type { ControlPlane, FreeSpace, ScrubReport } from '../ports.ts'
 import { createApp, createFastCalls, createUpgradeListener } from './app.ts'
 import type { ApiContext, CertificateService } from './context.ts'
 import { DEFAULT_BOUNDS, type ApiBounds } from './bounds.ts'
@@ -26,7 +26,6 @@ import { GatewayBalance } from '../fleet/gateway-balance.ts'
 import { GatewayRegistry } from '../fleet/gateway-registry.ts'
 import { LeaderlessPeriod } from '../fleet/leaderless-period.ts'
 import { metricsSource } from './health.ts'
-import { openIdClient } from './console/openid-client.ts'
 import { KeptGateways } from '../fleet/kept-gateways.ts'
 import { API_FAST_BODY_BYTES_MAX, LeaderClient } from './cluster/leader-client.ts'
 import { Metrics, type DiskSource } from './metrics.ts'
@@ -94,9 +93,6 @@ export type ApiOptions = {
   readonly node: NodeHost['options']
   /** The disk of the node's data. */
   readonly disk: DiskSource & { readonly space: FreeSpace }
-  readonly clusterName?: string | null
-  /** The OpenID provider for console logins. If omitted, users log in with tokens only. */
-  readonly openId?: OpenIdOptions | null
 }
 
 /** The running HTTP API of a node. */
@@ -250,8 +246,6 @@ function createRoom(options: ApiOptions, guard: TargetGuard): ApiResources {
     metrics,
     isDiskFull: () => options.disk.space.look() === 'none',
     scrub: () => options.scrub?.() ?? NOT_SCRUBBED,
-    clusterName: options.clusterName ?? null,
-    openId: openIdClient(options),
     isStopping: () => isStopping,
     isClosed: () => isClosed,
   }
@@ -367,8 +361,8 @@ function createAuthenticator(
     tokenOfGateway: (name) => api().gateways.status(name)?.token ?? null,
     groupOfGateway: (name) => api().gateways.status(name)?.group,
   }
-  const hasOpenId = (options.openId ?? null) !== null
-  const access = { ...OPEN_ACCESS, ...gateways, hasOpenId, ...options.access }
+  const schemes = () => api().services.findAll('authenticationScheme')
+  const access = { ...OPEN_ACCESS, ...gateways, schemes, ...options.access }
   if (certificates === null) return new Authenticator(options.plane, options.clock, access)
   const peerOf: AccessOptions['peerOf'] = (request) => certificates.peerOf(request)
   const seedOf = () => options.tls?.credentials.seed ?? null

@@ -1,6 +1,6 @@
 import type { Fields } from '#shared/http1/fields.ts'
 import { declaredIn } from '#shared/plugins/manifests.ts'
-import { CONSOLE_COOKIE_PREFIX } from '#shared/protocols/console-session.ts'
+import { registered } from '#shared/registry.ts'
 import { cookieValue, withoutCookies } from '#shared/text/cookies.ts'
 import type { RequestContext } from './context.ts'
 
@@ -10,10 +10,12 @@ const PREFIX = 'raftway-'
 const DECLARED = declaredIn('cookies', ({ key }) =>
   key.startsWith(PREFIX) ? null : `the name must start with ${PREFIX}`,
 ).map(({ key }) => key)
+const DECLARED_PREFIXES = registered().extensions.flatMap(
+  (each) => each.privateCookiePrefixes ?? [],
+)
 
 /**
- * Removes the cookies of the console and those that manifests declare, before any route, plugin or target sees the request. Browsers
- * send cookies to every port of a host, so a gateway gets the console's if it shares a host name with a node. Returns the
+ * Removes the cookies that plugins and extensions declare as private, before any route, plugin or target sees the request. Returns the
  * Cookie header as received, or undefined if it has no such cookie.
  */
 export function removePrivateCookies(fields: Fields): string | undefined {
@@ -33,5 +35,5 @@ export function privateCookie(context: RequestContext, name: string): string | u
 }
 
 function isPrivate(name: string): boolean {
-  return name.startsWith(CONSOLE_COOKIE_PREFIX) || DECLARED.includes(name)
+  return DECLARED_PREFIXES.some((prefix) => name.startsWith(prefix)) || DECLARED.includes(name)
 }

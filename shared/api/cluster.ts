@@ -2,7 +2,7 @@ import { z } from 'zod'
 import { releaseSchema } from '../features.ts'
 import { alarmsSchema } from '../protocols/watch-protocol.ts'
 import { READ_QUERY, revisionSchema, WRITE_OUTCOME, WRITE } from './common.ts'
-import { HOST_CHARS_MAX, NAME_CHARS_MAX, TOKEN_CHARS_MAX, URL_CHARS_MAX } from '../limits.ts'
+import { HOST_CHARS_MAX, NAME_CHARS_MAX } from '../limits.ts'
 import { type ResponseOf, defineContracts, documentedAs } from './contract.ts'
 
 const clusterSchema = z.strictObject({
@@ -62,13 +62,10 @@ const setByNode = z
   .refine((value) => value === undefined, 'is set by the node')
   .optional()
 
-/** The rights that decide what the console offers. */
+/** The rights that `GET /v1/session` reports. */
 export const SHOWN_RIGHTS = ['read', 'write', 'replace', 'rollback', 'operate'] as const
 
-const sessionSchema = z.strictObject({
-  clusterName: z
-    .string()
-    .describe('`--cluster-name` of the node, or else a part of the cluster id.'),
+const callerInfoSchema = z.strictObject({
   node: z.string().describe('The node that responds.'),
   version: z.string(),
   caller: z
@@ -80,12 +77,6 @@ const sessionSchema = z.strictObject({
     })
     .nullable()
     .describe('Null if the caller has to sign in.'),
-  reason: z.string().nullable().describe('Why an earlier session has ended.'),
-  key: z
-    .string()
-    .optional()
-    .describe('After signing in: send it in Raftway-Session-Key, with the cookie.'),
-  openId: z.string().nullable().describe('The host where users can log in with OpenID.'),
 })
 
 /** Calls for members, leadership, certificates and tokens. */
@@ -197,62 +188,13 @@ export const CLUSTER = defineContracts('Cluster', {
   },
 })
 
-/** Calls about the node that responds, and the sessions of its console. */
+/** Calls about the node that responds. */
 export const NODE = defineContracts('Node', {
   getSession: {
     route: 'GET /v1/session',
     need: 'open',
     summary: 'Get the identity and permissions of the caller',
-    response: sessionSchema,
-  },
-  signIn: {
-    route: 'POST /v1/session',
-    need: 'open',
-    summary: 'Sign in to the console: sets a cookie, which is valid with the returned key',
-    body: z.strictObject({ token: z.string().min(1).max(TOKEN_CHARS_MAX) }),
-    response: sessionSchema,
-  },
-  signOut: {
-    route: 'DELETE /v1/session',
-    need: 'open',
-    summary: 'Sign out of the console: ends the session on every node',
-    response: null,
-  },
-  startLogin: {
-    route: 'GET /v1/openid/start',
-    need: 'open',
-    summary: 'Log in to the console with OpenID',
-    query: {
-      base: z
-        .string()
-        .max(URL_CHARS_MAX)
-        .describe('The address of this API, as the browser sees it.'),
-      view: z
-        .string()
-        .max(URL_CHARS_MAX)
-        .default('')
-        .describe('The view of the console to return to.'),
-    },
-    status: 303,
-    response: null,
-    errors: ['IDENTITY_UNAVAILABLE'],
-  },
-  finishLogin: {
-    route: 'GET /v1/openid',
-    need: 'open',
-    isLenient: true,
-    summary: 'The redirect endpoint for the OpenID provider',
-    status: 303,
-    response: null,
-    errors: ['LOGIN_FAILED', 'IDENTITY_UNAVAILABLE'],
-  },
-  followChanges: {
-    route: 'GET /v1/live',
-    need: { right: 'read' },
-    isOpenEnded: true,
-    summary: 'Get change notifications as a stream of JSON lines',
-    response: { mediaTypes: ['application/x-ndjson'] },
-    errors: ['OVERLOADED'],
+    response: callerInfoSchema,
   },
   getHealth: {
     route: 'GET /healthz',
@@ -294,5 +236,5 @@ export const NODE = defineContracts('Node', {
 export type Cluster = ResponseOf<typeof CLUSTER.getCluster>
 /** A member of the cluster. */
 export type Member = Cluster['members'][number]
-/** The caller of the console. */
-export type Session = ResponseOf<typeof NODE.getSession>
+/** The identity and the permissions of a caller. */
+export type CallerInfo = ResponseOf<typeof NODE.getSession>

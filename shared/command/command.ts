@@ -12,6 +12,8 @@ export type OptionSpec = {
   readonly choices?: readonly string[]
   readonly required?: true
   readonly completes?: Completes
+  /** Its heading in the help, unless `sections` of the command lists it. */
+  readonly section?: string | undefined
   /** It has no variable, because an option of nodes has the same name and another meaning. */
   readonly isFlagOnly?: true
 }

@@ -14,6 +14,10 @@ export type OptionRow = OptionType & {
   readonly description: string
   /** The flag without which this one has no effect. The command line then rejects it. */
   readonly needs?: string
+  /** Its heading in the help, for an option that its command does not list. */
+  readonly section?: string
+  /** `server start` also accepts `@FILE`, and warns if other users can read that file. */
+  readonly isSecret?: true
 }
 
 type OptionType =

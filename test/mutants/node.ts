@@ -138,10 +138,10 @@ export const NODE_MUTANTS: readonly Mutant[] = [
   {
     name: 'session-with-any-key',
     fatal: 'a target that receives the cookie of the console is an admin',
-    file: 'control-plane/access/signed-session.ts',
+    file: 'extensions/console/signed-session.ts',
     text: `!timingSafeEqual(given, wanted)`,
     replacement: `!timingSafeEqual(given.subarray(0, text.length), wanted.subarray(0, text.length))`,
-    suites: ['test/control-plane/api/session.test.ts'],
+    suites: ['test/extensions/console/session.test.ts'],
   },
   {
     name: 'a-gateway-acts-as-another',

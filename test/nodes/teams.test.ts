@@ -3,7 +3,6 @@ import { expect, onTestFinished, test } from 'vitest'
 import { hashApiKey } from '#shared/definitions/consumers/api-key.ts'
 import { TestAuthority } from '../gateway/support/test-authority.ts'
 import { startCluster } from './cluster.ts'
-import { signIn } from './sessions.ts'
 import { addToken, callAs } from './tokens.ts'
 import { SEAL_KEYS } from './watched-node.ts'
 
@@ -99,12 +98,3 @@ test.for([{ default: true }, { hosts: ['*.shop.test'] }])(
     expect(await write(a, { ...ownClients, hosts: ['a.shop.test', 'b.shop.test'] })).toBe(403)
   },
 )
-
-test('a viewer cannot begin sessions without limit, because each sign-out is a revision', async () => {
-  const { cluster } = await start()
-  const viewer = await addToken(cluster, 'v', { role: 'viewer' })
-  const statuses = new Set<number>()
-  for (let i = 0; i < 120; i++) statuses.add((await signIn(cluster.url(0), viewer)).status)
-  expect([...statuses]).toEqual([200, 429])
-  expect((await signIn(cluster.url(0), cluster.adminToken)).status).toBe(200)
-})

@@ -12,6 +12,7 @@ const PARTS = [
   'extensions/acme',
   'extensions/analytics',
   'extensions/backups',
+  'extensions/console',
   'extensions/importers',
   'extensions/kubernetes',
   'extensions/portal',

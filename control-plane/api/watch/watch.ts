@@ -24,7 +24,7 @@ import { catchUpForGateway, watchStart } from '../definitions/reads.ts'
 import { parametersOf } from '../input.ts'
 import { boundedLabels } from '../../fleet/gateway-gate.ts'
 import { addressOf } from '../authenticator.ts'
-import { isLoopbackHost } from '../../options.ts'
+import { isLoopbackHost } from '#shared/addresses/loopback-host.ts'
 import type { WatchStart } from './recent-changes.ts'
 
 /** `GET /v1/watch`: newline-delimited JSON, defined in `shared/protocols/watch-protocol.ts`. */

@@ -3,12 +3,10 @@
 // does not matter.
 import { generateKeyPairSync } from 'node:crypto'
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest'
-import { Agent, request } from 'undici'
-import { encodeCaller, type Caller } from '#control-plane/access/caller.ts'
 import type { Role } from '#shared/definitions/consumers/access.ts'
 import { signEnrolment } from '#shared/protocols/enrolment.ts'
-import { signIn } from '../../nodes/sessions.ts'
 import { CALLS, MAY } from '../api/rights-table.ts'
+import { findAllowedCalls, type CallerCredentials } from './allowed-calls.ts'
 import { aPair, anAuthority } from './certificates.ts'
 import { aToken, call, tlsCluster } from './client.ts'
 import {
@@ -21,25 +19,13 @@ import {
   type Pair,
 } from './stolen-credentials.ts'
 
-/**
- * How a caller authenticates: with a token, with a certificate, or by a forwarded caller that claims to be an admin.
- */
-type CallerCredentials = {
-  readonly token?: string
-  readonly pair?: Pair
-  readonly speaksForAdmin?: true
-  readonly headers?: Readonly<Record<string, string>>
-}
-
 const nodes = tlsCluster()
-const agents: Agent[] = []
 let cluster: Lone
 
 beforeAll(async () => {
   cluster = await lone(nodes)
 })
 afterAll(async () => {
-  await Promise.all(agents.map((agent) => agent.destroy()))
   await nodes.close()
 })
 
@@ -49,51 +35,7 @@ afterEach(async () => {
   await call(`${node.url}/v1/gateways/some-name`, { ca, token: admin, method: 'DELETE' })
 })
 
-const ROOT: Caller = { via: 'token', name: 'root', role: 'admin', kinds: null, address: '10.9.9.9' }
-
-/** The calls that a caller is authorized for, without those that are open to everyone. */
-async function callsOf({
-  token,
-  pair,
-  speaksForAdmin,
-  headers: more,
-}: CallerCredentials): Promise<readonly string[]> {
-  const { ca, node } = cluster
-  const agent = new Agent({ connect: { ca, ...pair }, connections: 4 })
-  agents.push(agent)
-  const mayCall = async (line: string): Promise<boolean> => {
-    const [method = '', path = ''] = line.split(' ')
-    const target = path.replace('{name}', 'some-name')
-    const headers = {
-      ...more,
-      ...(token === undefined ? {} : { authorization: `Bearer ${token}` }),
-      ...(speaksForAdmin === undefined
-        ? {}
-        : {
-            'raftway-caller': encodeCaller(ROOT),
-            'raftway-forwarded': 'n1',
-          }),
-    }
-    const url = node.server.apiUrl + target
-    const answer = await request(url, { method, headers, dispatcher: agent }).catch(hungUp)
-    if (answer === null) return false
-    const { statusCode, body } = answer
-    // A watch does not end by itself.
-    body.on('error', () => {})
-    if (answer.headers['content-length'] === undefined) body.destroy()
-    else await body.dump()
-    return ![401, 403, 429].includes(statusCode)
-  }
-  const guarded = CALLS.filter((line) => MAY[line] !== 'open')
-  const isLetIn = await Promise.all(guarded.map(mayCall))
-  return guarded.filter((_, at) => isLetIn[at])
-}
-
-/** An untrusted connection gets no response. */
-function hungUp(error: unknown): null {
-  if (error instanceof Error && 'code' in error && error.code === 'ECONNRESET') return null
-  throw error
-}
+const callsOf = (credentials: CallerCredentials) => findAllowedCalls(cluster, credentials)
 
 const callsOfRole = (role: Role): readonly string[] =>
   CALLS.filter((line) => MAY[line] !== 'open' && MAY[line]?.includes(role))
@@ -232,20 +174,6 @@ test('gateway token for a name that belongs to another token: no call under that
 
 test('headers of a node without its certificate: no call', async () => {
   expect(await callsOf({ speaksForAdmin: true })).toEqual([])
-})
-
-test('session of the console: the calls of its token; one of its parts alone, or after signing out: no call', async () => {
-  const { ca, node } = cluster
-  const dispatcher = new Agent({ connect: { ca } })
-  agents.push(dispatcher)
-  const token = await tokenOf({ role: 'editor', kinds: ['Api'] })
-  const { session } = await signIn(node.url, token, { dispatcher })
-  const { cookie, ...key } = session
-  expect(await callsOf({ headers: session })).toEqual(callsForApis('editor'))
-  expect(await callsOf({ headers: { cookie } })).toEqual([])
-  expect(await callsOf({ headers: key })).toEqual([])
-  await call(`${node.url}/v1/session`, { ca, method: 'DELETE', headers: session })
-  expect(await callsOf({ headers: session })).toEqual([])
 })
 
 test('node that enrolled but never joined: no forwarded callers', async () => {

@@ -5,8 +5,8 @@ import type { AddressInfo } from 'node:net'
 import { join } from 'node:path'
 import { request } from 'undici'
 import { afterEach, beforeEach, expect, test } from 'vitest'
-import { createConsoleServer } from '#control-plane/api/console/console-files.ts'
-import { temporaryFolder } from '#test/kit/folders.ts'
+import { createConsoleServer } from '#extensions/console/console-files.ts'
+import { temporaryFolder } from '../../kit/folders.ts'
 
 let dir = ''
 let server: Server

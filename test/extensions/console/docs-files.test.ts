@@ -4,9 +4,9 @@ import { createServer, get, type IncomingMessage } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { createConsoleServer } from '#control-plane/api/console/console-files.ts'
-import { renderDocsPage } from '#control-plane/api/console/docs-page.ts'
-import { readPage } from '#test/pages.ts'
+import { createConsoleServer } from '#extensions/console/console-files.ts'
+import { renderDocsPage } from '#extensions/console/docs-page.ts'
+import { readPage } from '../../pages.ts'
 
 const serve = createConsoleServer({ otherNodes: () => [] })
 const server = createServer((request, response) => {
@@ -23,7 +23,7 @@ afterAll(() => void server.close())
 
 test('every link, anchor and image that can be reached from the console works', async () => {
   const sources = globSync('{.,extensions/*}/console/**/*.{ts,tsx}', {
-    cwd: join(import.meta.dirname, '../../../..'),
+    cwd: join(import.meta.dirname, '../../..'),
   })
   const pages = sources.flatMap(
     (file) => readPage(file).match(/(?<=docs: '|docs="|docsHref\(')[\w/-]+/g) ?? [],

@@ -1,11 +1,11 @@
 // Goal: a session of the console has the rights of its token, for the console's own page alone. Method: real APIs that require tokens,
 // and the headers that browsers send.
 import { Readable } from 'node:stream'
-import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
 import { request } from 'undici'
 import { CONSOLE_LOGOUTS_MAX } from '#shared/definitions/consumers/access.ts'
 import { startCluster, type Cluster } from '../../nodes/cluster.ts'
-import { signIn as signInAt } from '../../nodes/sessions.ts'
+import { signIn as signInAt } from './sessions.ts'
 import { addToken, callAs, makeToken } from '../../nodes/tokens.ts'
 
 let running: Cluster
@@ -141,4 +141,14 @@ describe('a session', () => {
     const wrong = await signIn(`${running.adminToken.slice(0, -1)}_`)
     expect(wrong).toMatchObject({ status: 401, cookies: [] })
   })
+})
+
+test('a viewer cannot begin sessions without limit, because each sign-out is a revision', async () => {
+  const cluster = await startCluster(1, { auth: 'on' })
+  onTestFinished(() => cluster.close())
+  const viewer = await addToken(cluster, 'v', { role: 'viewer' })
+  const statuses = new Set<number>()
+  for (let i = 0; i < 120; i++) statuses.add((await signInAt(cluster.url(0), viewer)).status)
+  expect([...statuses]).toEqual([200, 429])
+  expect((await signInAt(cluster.url(0), cluster.adminToken)).status).toBe(200)
 })

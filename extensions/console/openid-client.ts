@@ -3,7 +3,7 @@ import { z } from 'zod'
 import { clientAuthentication, oauthClient, type OAuthClient } from '#shared/net/oauth-client.ts'
 import { describeError, RaftwayError } from '#shared/errors.ts'
 import { HOST_CHARS_MAX, SKEW_SECONDS_DEFAULT } from '#shared/limits.ts'
-import type { OpenIdOptions } from '../../ports.ts'
+import type { OpenIdOptions } from './options.ts'
 import { tryParseJson } from '#shared/text/json.ts'
 
 const PROVIDER_MS_MAX = 5_000
@@ -152,14 +152,6 @@ export class OpenIdClient {
     await oauth.validateApplicationLevelSignature(server, response, options)
     return oauth.getValidatedIdTokenClaims(tokens)
   }
-}
-
-/** The client of a node; null without an OpenID provider. */
-export function openIdClient(given: {
-  readonly openId?: OpenIdOptions | null
-}): OpenIdClient | null {
-  const { openId = null } = given
-  return openId === null ? null : new OpenIdClient(openId)
 }
 
 /** Parses the state that the browser stored. Null if it is malformed. */

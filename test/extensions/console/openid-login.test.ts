@@ -10,7 +10,7 @@ import {
 } from '../../gateway/support/openid-provider.ts'
 import { newSigner } from '../../gateway/support/tokens.ts'
 import { startCluster, type Cluster } from '../../nodes/cluster.ts'
-import { sessionOfLogin, type SessionHeaders } from '../../nodes/sessions.ts'
+import { sessionOfLogin, type SessionHeaders } from './sessions.ts'
 
 let provider: OpenIdProvider
 let running: Cluster
@@ -28,7 +28,7 @@ beforeAll(async () => {
       'phone_number:+1555=admin',
     ],
   }
-  running = await startCluster(2, { auth: 'on', openId })
+  running = await startCluster(2, { auth: 'on', console: { openId } })
 })
 
 afterAll(async () => {

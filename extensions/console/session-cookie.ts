@@ -1,9 +1,10 @@
 import type { Request, Response } from 'express'
 import { RaftwayError } from '#shared/errors.ts'
-import { CONSOLE_COOKIE_PREFIX, SESSION_KEY_HEADER } from '#shared/protocols/console-session.ts'
-import type { SignedSession } from '../../access/signed-session.ts'
-import type { Identity } from '../../ports.ts'
-import type { RequestHead } from '../exchange.ts'
+import { SESSION_KEY_HEADER } from '#console/shell/session-protocol.ts'
+import { COOKIE_PREFIX } from './manifest.ts'
+import type { SignedSession } from './signed-session.ts'
+import type { Identity } from '#control-plane/ports.ts'
+import type { RequestHead } from '#control-plane/api/exchange.ts'
 
 /**
  * Returns the session that a call presents, or null unless it has both parts. Throws UNAUTHENTICATED if a page of another
@@ -73,7 +74,7 @@ export function sessionCookies(
 
 /** Browsers share cookies among the ports of a host, where several clusters may have nodes. */
 function cookieName(identity: Identity | null): string {
-  return `${CONSOLE_COOKIE_PREFIX}${(identity?.clusterId ?? 'none').replace(/[^\w-]/g, '').slice(0, 12)}`
+  return `${COOKIE_PREFIX}${(identity?.clusterId ?? 'none').replace(/[^\w-]/g, '').slice(0, 12)}`
 }
 
 /** Returns the value of a cookie, or null. */

@@ -2,7 +2,7 @@
 import type { X509Certificate } from 'node:crypto'
 import { once } from 'node:events'
 import { connect } from 'node:tls'
-import { afterEach, beforeEach, expect, test } from 'vitest'
+import { afterEach, beforeEach, expect, onTestFinished, test } from 'vitest'
 import { Agent, request } from 'undici'
 import type { ServerOptions } from '#control-plane/options.ts'
 import {
@@ -11,10 +11,11 @@ import {
   startOpenIdProvider,
   type OpenIdProvider,
 } from '../../gateway/support/openid-provider.ts'
-import { sessionOfLogin, type SessionHeaders } from '../../nodes/sessions.ts'
+import { sessionOfLogin, signIn, type SessionHeaders } from './sessions.ts'
 import { until } from '../../kit/until.ts'
-import { call, tlsCluster } from './client.ts'
-import { lone, two, type Lone } from './stolen-credentials.ts'
+import { findAllowedCalls } from '../../control-plane/tls/allowed-calls.ts'
+import { aToken, call, tlsCluster } from '../../control-plane/tls/client.ts'
+import { lone, two, type Lone } from '../../control-plane/tls/stolen-credentials.ts'
 
 const nodes = tlsCluster()
 let provider: OpenIdProvider
@@ -31,7 +32,7 @@ afterEach(async () => {
 function withOpenId(): Partial<ServerOptions> {
   const roles = ['groups:ops=admin']
   const client = { clientId: CLIENT_ID, clientSecret: CLIENT_SECRET }
-  return { openId: { issuer: provider.issuer, ...client, roles } }
+  return { console: { openId: { issuer: provider.issuer, ...client, roles } } }
 }
 
 /** Logs in as a browser does. */
@@ -107,4 +108,26 @@ test('a client without Ed25519 gets an ECDSA certificate that survives a restart
   await node.stop()
   await node.start({ auth: 'on' })
   expect((await certificateFor(browser)).fingerprint256).toBe(first.fingerprint256)
+})
+
+test('a session may make the calls of its token; one of its parts alone, or after signing out: no call', async () => {
+  const cluster = await lone(nodes)
+  const { ca, node } = cluster
+  const dispatcher = new Agent({ connect: { ca } })
+  onTestFinished(() => dispatcher.destroy())
+  const made = aToken('t', { role: 'editor', kinds: ['Api'] }, node.server.fingerprint ?? '')
+  const put = { ca, token: cluster.admin, method: 'PUT', body: { spec: made.spec } }
+  expect((await call(`${node.url}/v1/tokens/${made.name}`, put)).status).toBe(201)
+  const token = made.text
+  const { session } = await signIn(node.url, token, { dispatcher })
+  const { cookie, ...key } = session
+  const callsOf = (headers: Readonly<Record<string, string>>) =>
+    findAllowedCalls(cluster, { headers })
+  const ofToken = await findAllowedCalls(cluster, { token })
+  expect(ofToken).toContain('PUT /v1/apis/{name}')
+  expect(await callsOf(session)).toEqual(ofToken)
+  expect(await callsOf({ cookie })).toEqual([])
+  expect(await callsOf(key)).toEqual([])
+  await call(`${node.url}/v1/session`, { ca, method: 'DELETE', headers: session })
+  expect(await callsOf(session)).toEqual([])
 })

@@ -188,6 +188,6 @@ function protection({ otherNodes }: ConsolePolicy): Readonly<Record<string, stri
 /** `dist/console`. The bundle is beside it. */
 function buildDir(): string {
   const isCheckout = extname(import.meta.url) === '.ts'
-  const path = isCheckout ? '../../../dist/console/' : '../console/'
+  const path = isCheckout ? '../../dist/console/' : '../console/'
   return fileURLToPath(new URL(path, import.meta.url))
 }

@@ -42,11 +42,6 @@ export type Session = Readonly<z.infer<typeof sessionSchema>>
  */
 export type SignedSession = { readonly text: string; readonly key: string }
 
-/** Returns the secret that signs sessions. No backup contains the authority's seed, and a restored cluster has a new id. */
-export function sessionSecretWith(seed: Uint8Array, clusterId: string): string {
-  return createHmac('sha256', seed).update(`raftway-session\n${clusterId}`).digest('hex')
-}
-
 /** Identifies a token by its hash, without revealing it. */
 export function markOfToken(tokenHash: string, secret: string): string {
   return macOf('token', tokenHash, secret)

@@ -1,11 +1,12 @@
 import type { Response } from 'express'
-import { NODE } from '#shared/api/cluster.ts'
 import { ERROR_CODES, isRaftwayError, RaftwayError } from '#shared/errors.ts'
-import { type Call, type Incoming, rawCall } from '../calls.ts'
-import type { ApiContext } from '../context.ts'
+import { type Call, type Incoming, rawCall } from '#control-plane/api/calls.ts'
+import type { ApiContext } from '#control-plane/api/context.ts'
 import { readLogin, writeLogin, type OpenIdClient } from './openid-client.ts'
 import { deliverSession, readCookie } from './session-cookie.ts'
-import { invalidParameter, parametersOf } from '../input.ts'
+import { invalidParameter, parametersOf } from '#control-plane/api/input.ts'
+import { CONSOLE } from './contracts.ts'
+import { stateOf } from './state.ts'
 
 const LOGIN_COOKIE = 'raftway-login'
 const LOGIN_SECONDS_MAX = 600
@@ -15,12 +16,12 @@ const LOGIN_SECONDS_MAX = 600
  * browsers automatically scope each cookie to the right folder, under any path prefix.
  */
 export const OPENID_CALLS: readonly Call[] = [
-  rawCall(NODE.startLogin, start),
-  rawCall(NODE.finishLogin, finish),
+  rawCall(CONSOLE.startLogin, start),
+  rawCall(CONSOLE.finishLogin, finish),
 ]
 
 /** `base`: the address of the API, as the browser sees it. `view`: the console view that the user came from. */
-async function start({ api, response, query }: Incoming<typeof NODE.startLogin>): Promise<void> {
+async function start({ api, response, query }: Incoming<typeof CONSOLE.startLogin>): Promise<void> {
   const client = clientOf(api)
   const base = URL.parse(query.base)
   if (base === null || !/^https?:$/.test(base.protocol))
@@ -35,7 +36,7 @@ async function finish({
   api,
   request,
   response,
-}: Incoming<typeof NODE.finishLogin>): Promise<void> {
+}: Incoming<typeof CONSOLE.finishLogin>): Promise<void> {
   const client = clientOf(api)
   const login = readLogin(readCookie(request.headers.cookie, LOGIN_COOKIE) ?? '')
   try {
@@ -43,7 +44,7 @@ async function finish({
       throw new RaftwayError('LOGIN_FAILED', 'The login took too long. Sign in again.')
     const { name, role } = await client.finish(login, parametersOf(request.url))
     const { identity, state } = api.plane
-    const session = api.authenticator.beginSession({
+    const session = stateOf(api).sessions.begin({
       type: 'login',
       name,
       role,
@@ -73,9 +74,10 @@ function sendFailure(response: Response, error: RaftwayError): void {
   )
 }
 
-function clientOf({ openId, plane }: ApiContext): OpenIdClient {
+function clientOf(api: ApiContext): OpenIdClient {
+  const { openId } = stateOf(api)
   if (openId !== null) return openId
-  const detail = `${plane.self.name} has no OpenID login configured. Start it with --openid-issuer.`
+  const detail = `${api.plane.self.name} has no OpenID login configured. Start it with --openid-issuer.`
   throw new RaftwayError('UNKNOWN_CALL', detail)
 }
 

@@ -1,8 +1,9 @@
 import type { Request, Response } from 'express'
-import { NODE } from '#shared/api/cluster.ts'
 import { RaftwayError } from '#shared/errors.ts'
-import { type Call, rawCall } from '../calls.ts'
-import type { ApiContext } from '../context.ts'
+import { rawCall } from '#control-plane/api/calls.ts'
+import type { ApiContext } from '#control-plane/api/context.ts'
+import { CONSOLE } from './contracts.ts'
+import { stateOf } from './state.ts'
 
 /** Open live streams of the console on one node. A browser has one for all its tabs. */
 const LIVE_STREAMS_MAX = 200
@@ -20,24 +21,22 @@ const CHANGES_TOLD_MAX = 200
  * `gateways`, without a name. The console then reloads the data it displays. A caller who may see only some definitions receives no
  * names.
  */
-export function liveCall(): Call {
-  let open = 0
-  return rawCall(NODE.followChanges, ({ api, request, response }) => {
-    if (api.isStopping()) throw new RaftwayError('STOPPING', 'This node is stopping.')
-    if (open >= LIVE_STREAMS_MAX) {
-      const detail = `This node already serves ${LIVE_STREAMS_MAX} consoles (LIVE_STREAMS_MAX).`
-      throw new RaftwayError('OVERLOADED', detail)
-    }
-    open++
-    response.once('close', () => open--)
-    response.statusCode = 200
-    response.setHeader('Content-Type', 'application/x-ndjson; charset=utf-8')
-    // Otherwise nginx buffers some kilobytes of lines.
-    response.setHeader('X-Accel-Buffering', 'no')
-    if (request.method === 'HEAD') response.end()
-    else tellChanges(api, request, response)
-  })
-}
+export const LIVE_CALL = rawCall(CONSOLE.followChanges, ({ api, request, response }) => {
+  const { liveStreams } = stateOf(api)
+  if (api.isStopping()) throw new RaftwayError('STOPPING', 'This node is stopping.')
+  if (liveStreams.size >= LIVE_STREAMS_MAX) {
+    const detail = `This node already serves ${LIVE_STREAMS_MAX} consoles (LIVE_STREAMS_MAX).`
+    throw new RaftwayError('OVERLOADED', detail)
+  }
+  liveStreams.add(response)
+  response.once('close', () => liveStreams.delete(response))
+  response.statusCode = 200
+  response.setHeader('Content-Type', 'application/x-ndjson; charset=utf-8')
+  // Otherwise nginx buffers some kilobytes of lines.
+  response.setHeader('X-Accel-Buffering', 'no')
+  if (request.method === 'HEAD') response.end()
+  else tellChanges(api, request, response)
+})
 
 function tellChanges(api: ApiContext, request: Request, response: Response): void {
   const { plane, clock } = api

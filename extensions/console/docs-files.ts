@@ -2,8 +2,8 @@ import { readFile } from 'node:fs/promises'
 import { extname } from 'node:path'
 import { ifExists } from '#shared/process/files.ts'
 
-/** The checkout or the package. The bundle is in its folder `dist/raftway`. */
-const ROOT = new URL(extname(import.meta.url) === '.ts' ? '../../../' : '../../', import.meta.url)
+/** The checkout or the package. This file and the bundle are both two folders below it. */
+const ROOT = new URL('../../', import.meta.url)
 
 /** Folder names contain no dots, so no path leaves docs/. */
 const PAGE_OR_IMAGE = /^docs\/([a-z-]{1,50}\/){0,3}([a-z\d-]{1,100}|README)\.(md|svg|png)$/

@@ -1,40 +1,48 @@
 import type { Request } from 'express'
-import { NODE, SHOWN_RIGHTS, type Session } from '#shared/api/cluster.ts'
-import { isRaftwayError } from '#shared/errors.ts'
-import type { Caller } from '../../access/caller.ts'
-import { missingRight } from '../../access/rights.ts'
-import { signOutWrite } from '../../access/signed-session.ts'
-import { type Call, type Incoming, localCall, rawCall, readInput, runOnLeader } from '../calls.ts'
-import type { ApiContext } from '../context.ts'
-import { sendResponse } from '../response.ts'
+import type { Session } from '#console/shell/session-protocol.ts'
+import type { Caller } from '#control-plane/access/caller.ts'
+import { describeCaller, identifyCaller } from '#control-plane/api/caller-info.ts'
+import { signOutWrite } from './signed-session.ts'
+import {
+  type Call,
+  type Incoming,
+  localCall,
+  rawCall,
+  readInput,
+  runOnLeader,
+} from '#control-plane/api/calls.ts'
+import type { ApiContext } from '#control-plane/api/context.ts'
+import { sendResponse } from '#control-plane/api/response.ts'
 import { assertOwnPage, deliverSession, sessionCookies, sessionOf } from './session-cookie.ts'
+import { CONSOLE } from './contracts.ts'
+import { stateOf } from './state.ts'
 
 /** Calls with which the console signs in and out. */
 export const SESSION_CALLS: readonly Call[] = [
-  localCall(NODE.getSession, async ({ api, request }) =>
-    shownSession(api, await whoCalls(api, request)),
+  localCall(CONSOLE.getSession, async ({ api, request }) =>
+    shownSession(api, await identifyVisitor(api, request)),
   ),
-  rawCall(NODE.signIn, signIn),
-  rawCall(NODE.signOut, signOut),
+  rawCall(CONSOLE.signIn, signIn),
+  rawCall(CONSOLE.signOut, signOut),
 ]
 
-async function signIn(call: Incoming<typeof NODE.signIn>): Promise<void> {
+async function signIn(call: Incoming<typeof CONSOLE.signIn>): Promise<void> {
   const { api, request, response } = call
   assertOwnPage(request)
   const { token } = await readInput(call)
   const { caller } = await api.authenticator.admitToken(request, token.trim())
-  const session = api.authenticator.beginTokenSession(caller.name)
+  const session = stateOf(api).sessions.beginForToken(caller.name)
   const to = { request, response, identity: api.plane.identity, isSecure: isSecure(request) }
   const key = session === null ? undefined : deliverSession(session, to)
   const body = { ...shownSession(api, { caller, reason: null }), key }
   sendResponse(response, { status: 200, revision: api.plane.state.revision, body })
 }
 
-async function signOut(call: Incoming<typeof NODE.signOut>): Promise<void> {
+async function signOut(call: Incoming<typeof CONSOLE.signOut>): Promise<void> {
   const { api, request, response } = call
   assertOwnPage(request)
   const { plane } = api
-  const { caller } = await whoCalls(api, request)
+  const { caller } = await identifyVisitor(api, request)
   if (caller?.session !== undefined) {
     const write = signOutWrite(caller.name, caller.session)
     const answer = await runOnLeader(call, async () => void (await plane.write(write)))
@@ -56,15 +64,10 @@ type Visitor = {
   readonly reason: string | null
 }
 
-async function whoCalls(api: ApiContext, request: Request): Promise<Visitor> {
-  try {
-    const { caller } = await api.authenticator.admit(request, { right: 'discover' })
-    return { caller, reason: null }
-  } catch (error) {
-    if (!isRaftwayError(error)) throw error
-    const isFirst = isRaftwayError(error, 'UNAUTHENTICATED') && !hasSession(api, request)
-    return { caller: null, reason: isFirst ? null : error.message }
-  }
+async function identifyVisitor(api: ApiContext, request: Request): Promise<Visitor> {
+  const { caller, refusal } = await identifyCaller(api, request)
+  const isFirst = refusal?.code === 'UNAUTHENTICATED' && !hasSession(api, request)
+  return { caller, reason: isFirst ? null : (refusal?.message ?? null) }
 }
 
 function hasSession(api: ApiContext, request: Request): boolean {
@@ -76,21 +79,11 @@ function hasSession(api: ApiContext, request: Request): boolean {
 }
 
 function shownSession(api: ApiContext, { caller, reason }: Visitor): Session {
-  const { plane, version, openId } = api
-  const id = caller === null ? '' : (plane.identity?.clusterId.slice(0, 8) ?? '')
+  const { clusterName, openId } = stateOf(api)
+  const id = caller === null ? '' : (api.plane.identity?.clusterId.slice(0, 8) ?? '')
   return {
-    clusterName: api.clusterName ?? `Cluster ${id}`.trim(),
-    node: plane.self.name,
-    version,
-    caller:
-      caller === null
-        ? null
-        : {
-            name: caller.name,
-            via: caller.via,
-            role: caller.role,
-            rights: SHOWN_RIGHTS.filter((right) => missingRight(caller, { right }) === null),
-          },
+    clusterName: clusterName ?? `Cluster ${id}`.trim(),
+    ...describeCaller(api, caller),
     reason,
     openId: openId?.host ?? null,
   }

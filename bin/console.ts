@@ -3,7 +3,10 @@ import type { ConsoleExtension } from '#console/shell/extensions.tsx'
 import * as extensions from '#extensions/list.ts'
 import { register } from '#shared/registry.ts'
 
-register({ plugins: {}, extensions: Object.values(extensions) })
+register({
+  plugins: {},
+  extensions: Object.values(extensions).map((each) => ({ ...each, needsPlugins: [] })),
+})
 
 // Manifests cannot import these files, because nodes are compiled without the types of browsers.
 const FOUND = import.meta.glob<ConsoleExtension>('../extensions/*/console/extension.ts', {

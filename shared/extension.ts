@@ -11,6 +11,8 @@ export interface Extension {
   readonly name: string
   /** The extensions whose services or kinds it cannot work without. They start before it, and stop after it. */
   readonly needs?: readonly string[]
+  /** The plugins that it cannot work without. It may import their folders, and is deleted with them. */
+  readonly needsPlugins?: readonly string[]
   /** Kinds of definitions. Add the type of each `spec` to the interface `Specs`. */
   readonly kinds?: ExtensionKinds
   /** Add their types to the interface `Plugins`. */

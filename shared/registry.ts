@@ -20,9 +20,16 @@ export type Modules = {
 
 let modules: Modules | null = null
 
-/** Call it once in each thread, before any other module of the core loads. Throws if an extension needs one that is missing. */
+/** Call it once in each thread, before any other module of the core loads. Throws if an extension needs an extension or a plugin that is missing. */
 export function register(given: Modules): void {
   assert(modules === null, 'modules are registered once')
+  for (const { name, needsPlugins = [] } of given.extensions) {
+    for (const need of needsPlugins)
+      assert(
+        need in given.plugins,
+        `the plugin "${need}" is listed, because the extension "${name}" needs it`,
+      )
+  }
   modules = { ...given, extensions: sortByNeeds(given.extensions) }
 }
 

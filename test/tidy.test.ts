@@ -364,6 +364,25 @@ test('an extension imports only the extensions that it needs, and the list has a
   ).toEqual([])
 })
 
+test('an extension imports only the folders of the plugins that it needs', () => {
+  // Related plugins share a folder, such as plugins/auth/.
+  const folderOfPlugin = (name: string) =>
+    sources
+      .find(({ path }) => topOf(path) === 'plugins' && path.includes(`/${name}/`))
+      ?.path.split('/')[1]
+  const broken = registered().extensions.flatMap(({ name, needsPlugins = [] }) =>
+    sources
+      .filter(({ path }) => path.startsWith(`extensions/${name}/`))
+      .flatMap((source) =>
+        referencesOf(source)
+          .filter(([target]) => topOf(target) === 'plugins')
+          .filter(([target]) => !needsPlugins.map(folderOfPlugin).includes(target.split('/')[1]))
+          .map(([target]) => `${source.path} → ${target}`),
+      ),
+  )
+  expect(broken).toEqual([])
+})
+
 /** The layers of the gateway, lowest first. */
 const LAYERS = [
   'base',

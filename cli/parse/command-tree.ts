@@ -34,7 +34,6 @@ const FAMILIES: Readonly<Record<string, Family>> = {
   cluster: async () => (await import('../commands/cluster.ts')).CLUSTER_COMMANDS,
   snapshot: async () => (await import('../commands/snapshot.ts')).SNAPSHOT_COMMANDS,
   token: async () => (await import('../commands/token.ts')).TOKEN_COMMANDS,
-  cache: async () => (await import('../commands/cache.ts')).CACHE_COMMANDS,
   secret: async () => (await import('../commands/secret.ts')).SECRET_COMMANDS,
   gateways: async () => (await import('../commands/gateways.ts')).GATEWAYS_COMMANDS,
   targets: async () => (await import('../commands/targets.ts')).TARGETS_COMMANDS,
@@ -57,7 +56,7 @@ export const SECTIONS: Readonly<Record<string, readonly string[]>> = {
   Definitions: ['apply', 'get', 'edit', 'delete', 'export', 'validate', 'schema'],
   Changes: ['diff', 'history', 'watch', 'rollout', 'rollback', 'revert'],
   Consumers: ['consumer', 'key', 'password', 'hmac', 'plan', 'usage'],
-  Traffic: ['explain', 'targets', 'cache'],
+  Traffic: ['explain', 'targets'],
   Cluster: ['cluster', 'gateways', 'doctor', 'health', 'token', 'secret', 'snapshot'],
 }
 
@@ -74,7 +73,6 @@ const GROUPS: Readonly<Record<string, string>> = {
   cluster: 'Show and change the control plane',
   token: 'Manage who may call the API',
   secret: 'Manage the encryption of secrets',
-  cache: 'Manage the HTTP caches of gateways',
   snapshot: 'Back up, check and restore',
   context: 'Switch between clusters',
 }

@@ -12,7 +12,6 @@ import { HEALTH_CALLS } from './health.ts'
 import { HISTORY_CALLS } from './definitions/history.ts'
 import { NODE_PARTS } from './extensions.ts'
 import { OPENAPI_CALL } from './openapi/openapi.ts'
-import { PURGE_CALL } from './definitions/purge.ts'
 import { REPORT_CALLS } from './gateways/reports.ts'
 import { RESEAL_CALL } from './definitions/reseal.ts'
 import { TOKEN_CALL } from './definitions/token-issue.ts'
@@ -42,7 +41,6 @@ export function apiCalls(): readonly Call[] {
     EXPLAIN_CALL,
     CERTIFICATE_STATUS_CALL,
     SECRET_STATUS_CALL,
-    PURGE_CALL,
     RESEAL_CALL,
     TOKEN_CALL,
     OPENAPI_CALL,

@@ -1,6 +1,5 @@
 import type { X509Certificate } from 'node:crypto'
 import type { SealKeys } from '#shared/definitions/secrets/seal.ts'
-import type { RenewalTable } from '#shared/callers/renewal-table.ts'
 import type { ComparisonReport } from '#shared/protocols/comparison-protocol.ts'
 import type { Logger } from '#shared/logger.ts'
 import type { Clock } from '../clock.ts'
@@ -59,7 +58,6 @@ export type ApiContext = {
   readonly comparisons: Map<string, (report: ComparisonReport) => void>
   /** Null without TLS. */
   readonly tls: ApiTls | null
-  readonly renewals: RenewalTable
   readonly metrics: Metrics
   /** What extensions provide to this node, and to each other. */
   readonly services: ServiceRegistry

@@ -33,7 +33,6 @@ import { problemOf } from './problem.ts'
 import { QuotaAlerts } from '../fleet/quota-alerts.ts'
 import { ReadingService } from '../fleet/readings.ts'
 import { RolloutBoard } from '../fleet/rollout.ts'
-import { RenewalTable } from '#shared/callers/renewal-table.ts'
 import { KeptList } from '#shared/process/kept-list.ts'
 import { UnauthenticatedConnections } from '../base/unauthenticated-connections.ts'
 import { otherWork } from '#shared/process/turns.ts'
@@ -213,10 +212,10 @@ function createRoom(options: ApiOptions, guard: TargetGuard): ApiResources {
   const authenticator = createAuthenticator(options, certificates, () => api)
   const hub = new WatchHub({ plane, clock, logger, bounds, metrics, otherWork, sealKeys })
   const leaderWaitMs = Math.max(1_000, 2 * (options.electionMs ?? ELECTION_MS_DEFAULT))
-  const fleet = createFleet(options, { hub, bounds, metrics, leaderWaitMs })
+  const services = new ServiceRegistry()
+  const fleet = createFleet(options, { hub, bounds, metrics, leaderWaitMs, services })
   const { gateways, gate, balance, rollouts, counts } = fleet
   const files = fleetFiles(options, fleet)
-  const services = new ServiceRegistry()
   const webhooks = webhookEvents(options, { services, guard, gateways, groups: hub.groups })
   const forwarder = createForwarder(options, { metrics, leaderWaitMs })
   const usage = new UsageRelay({ plane, clock, forwarder })
@@ -241,7 +240,6 @@ function createRoom(options: ApiOptions, guard: TargetGuard): ApiResources {
     ...fleet,
     forwarder,
     usage,
-    renewals: new RenewalTable(),
     services,
     metrics,
     isDiskFull: () => options.disk.space.look() === 'none',
@@ -284,12 +282,14 @@ function createFleet(
     bounds,
     metrics,
     leaderWaitMs,
-  }: Pick<ApiContext, 'hub' | 'bounds' | 'metrics' | 'leaderWaitMs'>,
+    services,
+  }: Pick<ApiContext, 'hub' | 'bounds' | 'metrics' | 'leaderWaitMs' | 'services'>,
 ) {
   const { plane, clock, alarms, logger } = options
   const { graceMs, file: path } = options.leaderless
   const file = new KeptList<number>(path, 'last leader', logger)
   const { groups } = hub
+  const markers = () => services.find('countMarkers')
   const hashAt = (revision: number, group: string) => groups.pointAt(group, revision)?.hash ?? null
   const gateways = new GatewayRegistry({
     ...options,
@@ -301,7 +301,7 @@ function createFleet(
     gate: new GatewayGate({ plane, clock, bounds, groups, gateways, metrics }),
     balance: new GatewayBalance({ gateways, clock }),
     rollouts: new RolloutBoard({ gateways, hashAt }),
-    counts: new CountExchange({ plane, clock, groups, metrics }),
+    counts: new CountExchange({ plane, clock, groups, metrics, markers }),
     readings: new ReadingService({ plane, clock, gateways }),
     leaderless: new LeaderlessPeriod({ plane, clock, alarms, graceMs, leaderWaitMs, file }),
     testRequests: new Map(),

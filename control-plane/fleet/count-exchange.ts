@@ -1,18 +1,11 @@
 import { createHmac } from 'node:crypto'
 import { CountSum, type Counted } from '#shared/protocols/count-sum.ts'
 import type { CountsResponse } from '#shared/protocols/count-protocol.ts'
-import {
-  ENDED_SESSIONS_MAX,
-  endedSessionIn,
-  EndedSessions,
-  type EndedSession,
-} from '#shared/callers/ended-sessions.ts'
 import { COUNTS_FORGOTTEN_MS, COUNTS_MS } from '#shared/limits.ts'
 import { takeTurn } from '#shared/process/turns.ts'
 import type { OwnNotices } from '#shared/protocols/link-protocol.ts'
 import type { Clock } from '../clock.ts'
 import type { ControlPlane } from '../ports.ts'
-import { FairShares } from '#shared/fair-shares.ts'
 import { ALL_GROUPS } from '#shared/groups.ts'
 import { ownerOf, type Dropped } from './gateway-gate.ts'
 import type { Sender } from './rate-budget.ts'
@@ -27,7 +20,27 @@ const COUNTS_BYTES_PER_SECOND_MAX = 64 * 1024 * 1024
 const COUNTS_LINES_PER_SECOND_MAX = 6_000
 /** Longest time between two rounds of shared counts. */
 export const COUNTS_ROUND_MS_MAX = 5_000
-const ENDED_SESSIONS_AGAIN_MS = 60_000
+const MARKERS_RESEND_MS = 60_000
+
+/**
+ * Keeps markers: counts with a limit of 0, which are never summed. Each one revokes a credential, identified by its hash, for the length
+ * of its window. Its last element is the account of the gateway that reported it. Times are from a monotonic clock.
+ */
+export type MarkerStore = {
+  /** The position after the newest marker. */
+  readonly end: number
+  /** Returns false if its account has no room for it. */
+  add(marker: Counted, nowMs: number): boolean
+  /** Adds the markers from `position` on to `sum`, as many as fit. Returns the position to continue from. 0 is the beginning. */
+  read(position: number, sum: Pick<CountSum, 'add'>, nowMs: number): number
+}
+
+declare module '#shared/extension.ts' {
+  interface Services {
+    /** In nodes. */
+    countMarkers: MarkerStore
+  }
+}
 
 type CountExchangeOptions = {
   readonly plane: Pick<ControlPlane, 'gateways' | 'state'>
@@ -36,10 +49,12 @@ type CountExchangeOptions = {
     receives(group: string, key: string): boolean
     groupsSharing(group: string, bucket: string): readonly string[]
   }
+  /** Null: markers are dropped. */
+  readonly markers: () => MarkerStore | null
   readonly metrics: { onDropped(what: Dropped, count: number): void }
 }
 
-/** The progress of a receiver of ended sessions: its next position, and when it started. */
+/** The progress of a receiver of markers: its next position, and when it started. */
 type Listening = { next: number; beganMs: number }
 
 /** The gateways of one group that exchange counts with this node, and the counts that they get. */
@@ -72,16 +87,13 @@ export type CountSubscription = { add(counts: readonly Counted[]): void; end(): 
  * buckets that the group uses. It encodes that sum once per round, and sends it to the group's gateways with a link. Other gateways poll.
  *
  * The counts stay in memory and are never written to the log. If a node stops, the counts that it has not passed on are lost, which
- * never causes a request to be rejected wrongly. Ended sessions are remembered, and also sent to gateways that connect later.
+ * never causes a request to be rejected wrongly. Markers are remembered, and also sent to gateways that connect later.
  */
 export class CountExchange {
   readonly #options: CountExchangeOptions
   readonly #audiences = new Map<string, Audience>()
   /** Counts for the other nodes, by the sender's group, so that no group can displace or alter those of another. */
   readonly #outgoing = new Map<string, CountSum>()
-  readonly #ended = new EndedSessions()
-  /** Nothing is evicted to make room, so invented logouts cannot displace real ones, here or on gateways. */
-  readonly #endedShares = new FairShares(ENDED_SESSIONS_MAX)
   readonly #others: Listening = { next: 0, beganMs: 0 }
   readonly #stops: readonly (() => void)[]
   /** The open round lasts at least until this time. */
@@ -93,10 +105,6 @@ export class CountExchange {
     this.#stops = [
       options.plane.gateways.onCounts((counts) => void this.#take(counts)),
       options.clock.every(COUNTS_MS, () => this.#passOn()),
-      options.clock.every(ENDED_SESSIONS_AGAIN_MS, () => {
-        for (const { account = '' } of this.#ended.expire(options.clock.monotonic()))
-          this.#endedShares.add(account, -1)
-      }),
     ]
   }
 
@@ -111,7 +119,7 @@ export class CountExchange {
     const { next = 0, beganMs = nowMs } = before ?? {}
     const polling = { next, beganMs, position: rounds.position(), askedMs: nowMs }
     all.set(gateway, polling)
-    if (this.#hasSessions(group)) this.#addEnded(polling, withoutAccounts(others), nowMs)
+    if (this.#usesMarkers(group)) this.#addMarkers(polling, withoutAccounts(others), nowMs)
     return { seed: this.#seed(), counts: others.take() }
   }
 
@@ -127,7 +135,7 @@ export class CountExchange {
         subscriber.notices++
         this.#audienceOf(group).subscribers.add(subscriber)
         if (counts.length > 0) this.#takeOwn(counts, sender)
-        else this.#sendEnded(subscriber, group, subscriber.askedMs)
+        else this.#sendMarkers(subscriber, group, subscriber.askedMs)
       },
       end: () => void this.#audiences.get(group)?.subscribers.delete(subscriber),
     }
@@ -150,8 +158,8 @@ export class CountExchange {
     return audience
   }
 
-  /** Only groups that authenticate clients have login sessions. */
-  #hasSessions(group: string): boolean {
+  /** Only groups that authenticate clients exchange markers. */
+  #usesMarkers(group: string): boolean {
     return this.#options.groups.receives(group, CONSUMERS)
   }
 
@@ -160,10 +168,10 @@ export class CountExchange {
     const { group } = sender
     const { metrics } = this.#options
     const withGroup = memoized((bucket) => `${group} ${bucket}`)
-    const all = this.#hasSessions(group) ? given : given.filter((each) => !isLogout(each))
+    const all = this.#usesMarkers(group) ? given : given.filter((each) => !isMarker(each))
     if (all.length < given.length) metrics.onDropped('logouts', given.length - all.length)
     for (const counted of all)
-      counted[7] = isLogout(counted) ? ownerOf(sender) : withGroup(counted[7] ?? '')
+      counted[7] = isMarker(counted) ? ownerOf(sender) : withGroup(counted[7] ?? '')
     const outgoing = this.#outgoing.get(group) ?? new CountSum()
     this.#outgoing.set(group, outgoing)
     for (const counted of this.#take(all)) outgoing.add(counted)
@@ -176,13 +184,14 @@ export class CountExchange {
     return [...new Set(groups)].flatMap((group) => this.#audiences.get(group) ?? [])
   }
 
-  /** Records counts and ended sessions. Returns the counts. */
+  /** Records counts and markers. Returns the counts. */
   #take(all: readonly Counted[]): readonly Counted[] {
     const nowMs = this.#options.clock.monotonic()
+    const markers = this.#options.markers()
     const counts = all.filter((counted) => {
-      const ended = endedSessionIn(counted, nowMs)
-      if (ended !== null) this.#endSession({ ...ended, account: counted[7] ?? '' })
-      return ended === null
+      if (!isMarker(counted)) return true
+      if (markers?.add(counted, nowMs) !== true) this.#options.metrics.onDropped('logouts', 1)
+      return false
     })
     const audiencesOf = memoized((bucket) => this.#audiencesOf(bucket))
     for (const [a, b, algorithm, limit, windowMs, burst, count, bucket = ''] of counts)
@@ -191,40 +200,32 @@ export class CountExchange {
     return counts
   }
 
-  #endSession(session: Required<EndedSession>): void {
-    if (this.#ended.has(session)) return
-    if (!this.#endedShares.hasRoom(session.account, 1))
-      return this.#options.metrics.onDropped('logouts', 1)
-    this.#endedShares.add(session.account, 1)
-    this.#ended.add(session)
-  }
-
   /** Restarts from the beginning periodically, so that lost messages are resent. */
   #rewind(listening: Listening, nowMs: number): void {
-    if (nowMs - listening.beganMs < ENDED_SESSIONS_AGAIN_MS) return
+    if (nowMs - listening.beganMs < MARKERS_RESEND_MS) return
     listening.next = 0
     listening.beganMs = nowMs
   }
 
-  #addEnded(listening: Listening, sum: Pick<CountSum, 'add'>, nowMs: number): void {
+  #addMarkers(listening: Listening, sum: Pick<CountSum, 'add'>, nowMs: number): void {
     this.#rewind(listening, nowMs)
-    listening.next = this.#ended.tell(listening.next, sum, nowMs)
+    listening.next = this.#options.markers()?.read(listening.next, sum, nowMs) ?? 0
   }
 
-  /** Sends the seed, and the ended sessions that the gateway lacks. */
-  #sendEnded(subscriber: Subscriber, group: string, nowMs: number): void {
+  /** Sends the seed, and the markers that the gateway lacks. */
+  #sendMarkers(subscriber: Subscriber, group: string, nowMs: number): void {
     const sum = new CountSum()
-    const next = this.#hasSessions(group)
-      ? this.#ended.tell(subscriber.next, withoutAccounts(sum), nowMs)
+    const next = this.#usesMarkers(group)
+      ? (this.#options.markers()?.read(subscriber.next, withoutAccounts(sum), nowMs) ?? 0)
       : 0
     if (subscriber.send(headOf([0, 0]), this.#restOf(sum.take()))) subscriber.next = next
   }
 
   #passOn(): void {
     const nowMs = this.#options.clock.monotonic()
-    const ended = new CountSum()
-    this.#addEnded(this.#others, ended, nowMs)
-    const outgoing = [ended, ...this.#outgoing.values()].flatMap((sum) => sum.take())
+    const markers = new CountSum()
+    this.#addMarkers(this.#others, markers, nowMs)
+    const outgoing = [markers, ...this.#outgoing.values()].flatMap((sum) => sum.take())
     this.#outgoing.clear()
     if (outgoing.length > 0) this.#options.plane.gateways.publishCounts(outgoing)
     const isDue = nowMs >= this.#roundEndMs
@@ -240,8 +241,8 @@ export class CountExchange {
       for (const subscriber of subscribers) {
         this.#rewind(subscriber, nowMs)
         if (nowMs - subscriber.askedMs > COUNTS_FORGOTTEN_MS) subscribers.delete(subscriber)
-        else if (subscriber.next < this.#ended.end && this.#hasSessions(group))
-          takeTurn(() => this.#sendEnded(subscriber, group, nowMs))
+        else if (subscriber.next < (this.#options.markers()?.end ?? 0) && this.#usesMarkers(group))
+          takeTurn(() => this.#sendMarkers(subscriber, group, nowMs))
       }
       if (polling.size + subscribers.size === 0) this.#audiences.delete(group)
     }
@@ -282,11 +283,11 @@ export class CountExchange {
   }
 }
 
-function isLogout(counted: Counted): boolean {
-  return endedSessionIn(counted, 0) !== null
+function isMarker(counted: Counted): boolean {
+  return counted[3] === 0
 }
 
-/** Gateways do not learn which token has reported a logout. */
+/** Gateways do not learn which token has reported a marker. */
 function withoutAccounts(sum: CountSum): Pick<CountSum, 'add'> {
   return {
     add: ([a, b, algorithm, limit, windowMs, burst, count]) =>

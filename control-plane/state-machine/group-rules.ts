@@ -1,5 +1,5 @@
 import { definitionKey } from '#shared/changes.ts'
-import { owningApiOf, type Definition, type Kind } from '#shared/definitions/kinds.ts'
+import { owningApiOf, splitterOf, type Definition, type Kind } from '#shared/definitions/kinds.ts'
 import { secretUsesOf } from '#shared/definitions/secrets/secret-uses.ts'
 import { ALL_GROUPS, shareGroup, groupsOutside, groupsText } from '#shared/groups.ts'
 import {
@@ -56,8 +56,8 @@ export function* groupRuleIssues(
   for (const change of config.changes) {
     yield
     const { kind, name, before, after } = change
-    // The call that purges checks the groups of its API.
-    if (kind === 'Purge') continue
+    // The call that writes it checks the groups of the API.
+    if (splitterOf(kind) !== null) continue
     const check = isCredential((after ?? before)?.value) ? credentialIssueOf : issueOf
     const issue = check(change, rules)
     if (issue === null) continue

@@ -3,6 +3,7 @@ import { defineExtension } from '#shared/extension.ts'
 /** Converts the configuration of other gateways to definitions. */
 export const importers = defineExtension({
   name: 'importers',
+  needsPlugins: ['headers', 'reply', 'transform'],
   commands: { import: async () => (await import('./command.ts')).IMPORT_COMMANDS },
   node: () => import('./api/node.ts'),
   cli: () => ({

@@ -3,5 +3,6 @@ import { defineExtension } from '#shared/extension.ts'
 /** A controller for the Gateway API and for Ingress. It is a client of the nodes, and adds nothing to them. */
 export const kubernetes = defineExtension({
   name: 'kubernetes',
+  needsPlugins: ['buffer'],
   commands: { controller: async () => (await import('./command.ts')).COMMANDS },
 })

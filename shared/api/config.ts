@@ -1,7 +1,6 @@
 import { z } from 'zod'
 import { nameSchema, groupSchema } from '../definitions/common.ts'
 import { KIND_NAMES, kindOf } from '../definitions/kinds.ts'
-import { purgeSelectionSchema } from '../definitions/purge.ts'
 import { NAME_CHARS_MAX, OPERATIONS_PER_TRANSACTION_MAX, TARGET_LINE_BYTES_MAX } from '../limits.ts'
 import {
   anyDefinitionSchema,
@@ -11,7 +10,6 @@ import {
   timeSchema,
   READ_QUERY,
   revisionSchema,
-  WRITE_OUTCOME,
   WRITE,
   WRITE_ERRORS,
   limitSchema,
@@ -367,15 +365,6 @@ export const CONFIG = defineContracts('Config', {
       }),
     response: revertedSchema,
     errors: ['REVISION_NOT_FOUND', 'REVISION_COMPACTED', ...WRITE_ERRORS],
-  },
-  purgeCache: {
-    ...WRITE,
-    route: 'POST /v1/cache/purge',
-    need: { right: 'write', kind: 'Api' },
-    summary: 'Purge responses from the HTTP caches of all gateways. An empty object purges all',
-    body: purgeSelectionSchema,
-    response: z.strictObject({ revision: revisionSchema, ...WRITE_OUTCOME }),
-    errors: ['DEFINITION_NOT_FOUND', 'WRITE_UNCERTAIN', 'IDEMPOTENCY_KEY_REUSED'],
   },
   reseal: {
     ...WRITE,

@@ -2,7 +2,6 @@ import { z } from 'zod'
 import { adoptionSchema } from '../protocols/adoption-protocol.ts'
 import { countsReportSchema } from '../protocols/count-protocol.ts'
 import { readingsResponseSchema } from '../protocols/reading-protocol.ts'
-import { renewalCallSchema, renewalStateSchema } from '../protocols/renewal-protocol.ts'
 import { usageReportSchema, usageResponseSchema } from '../protocols/usage-protocol.ts'
 import { alarmsSchema, gatewayReportSchema } from '../protocols/watch-protocol.ts'
 import { revisionSchema, timeSchema } from './common.ts'
@@ -166,14 +165,6 @@ export const GATEWAYS = defineContracts('Gateways', {
         .describe('Gateways with this revision know the key. Null: it was revoked here.'),
     }),
     errors: ['INVALID_DEFINITION', 'WRITE_UNCERTAIN', 'FEATURE_UNAVAILABLE'],
-  },
-  renewSession: {
-    ...FROM_GATEWAY,
-    route: 'POST /v1/gateways/{name}/renewals',
-    summary: 'Decide which gateway renews a session of the plugin oidc',
-    body: renewalCallSchema,
-    response: renewalStateSchema,
-    errors: ['WRITE_UNCERTAIN'],
   },
   exchangeCounters: {
     ...FROM_GATEWAY,

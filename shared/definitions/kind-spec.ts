@@ -34,6 +34,13 @@ export type KindSpec = {
   readonly bytesMax?: number
   /** Each definition belongs to the API in `spec.api`. That API must exist, and only a caller who may write it may write them. */
   readonly belongsToApi?: true
+  /**
+   * For a kind with one definition that concerns many APIs: divides its `spec`, so that a gateway group receives only the parts for
+   * its APIs, and the one without an API. The call in `writtenBy` must check the groups of the caller.
+   */
+  readonly splitByApi?: (
+    spec: never,
+  ) => readonly { readonly api: string | undefined; readonly spec: object }[]
 }
 
 /** The type of `spec` for each kind of an extension. The extension adds it with `declare module`. */

@@ -7,7 +7,6 @@ import type { DefaultsSpec } from './defaults.ts'
 import type { ConsumerSpec } from './consumers/consumer.ts'
 import type { ListenerSpec } from './listener.ts'
 import type { PlanSpec } from './consumers/plan.ts'
-import type { PurgeSpec } from './purge.ts'
 import type { RolloutSpec, StagedChangeSpec } from './rollout.ts'
 import type { SecretPath } from './secrets/secret-values.ts'
 import type { SecretSpec } from './secrets/secret.ts'
@@ -94,12 +93,6 @@ export const KINDS = {
     summary: 'A token or certificate that is refused from now on.',
     isAccess: true,
   },
-  Purge: {
-    plural: 'purges',
-    summary:
-      'Responses that gateways must purge from their HTTP caches; written by `raftway cache purge`.',
-    writtenBy: 'POST /v1/cache/purge',
-  },
   Rollout: {
     plural: 'rollouts',
     summary: 'A change that reaches gateways in steps; written by `raftway apply --rollout`.',
@@ -144,7 +137,6 @@ export type DefinitionInput =
   | Named<'Sink', SinkSpec>
   | Named<'Token', TokenSpec>
   | Named<'Revocation', RevocationSpec>
-  | Named<'Purge', PurgeSpec>
   | Named<'Rollout', RolloutSpec>
   | Named<'StagedChange', StagedChangeSpec>
   | { [K in keyof Specs]: Named<K, Specs[K]> }[keyof Specs]
@@ -175,6 +167,13 @@ export function writerOf(kind: Kind): string | null {
 /** Whether replacing the whole config, rolling back, exports and pruning leave definitions of the kind alone. */
 export function isLeftAlone(kind: Kind): boolean {
   return isAccessKind(kind) || writerOf(kind) !== null
+}
+
+/** The function that divides definitions of the kind among gateway groups. Null: they are not divided. */
+export function splitterOf(kind: Kind): NonNullable<KindSpec['splitByApi']> | null {
+  // A newer node may have written a kind that this build lacks.
+  const spec: KindSpec | undefined = KINDS[kind]
+  return spec?.splitByApi ?? null
 }
 
 /** The API that a definition belongs to. Null if its kind has no `belongsToApi`. */

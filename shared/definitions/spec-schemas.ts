@@ -6,7 +6,6 @@ import { consumerSpecSchema } from './consumers/consumer.ts'
 import { defaultsSpecSchema } from './defaults.ts'
 import { listenerSpecSchema } from './listener.ts'
 import { planSpecSchema } from './consumers/plan.ts'
-import { purgeSpecSchema } from './purge.ts'
 import { secretSpecSchema } from './secrets/secret.ts'
 import { sinkSpecSchema } from './sinks/sink.ts'
 import { streamSpecSchema } from './stream.ts'
@@ -32,7 +31,6 @@ export const SPEC_SCHEMAS: Readonly<Record<Kind, z.ZodType>> = {
   Sink: sinkSpecSchema,
   Token: tokenSpecSchema,
   Revocation: revocationSpecSchema,
-  Purge: purgeSpecSchema,
   Rollout: rolloutSpecSchema,
   StagedChange: stagedChangeSpecSchema,
   ...Object.fromEntries(

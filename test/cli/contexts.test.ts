@@ -170,6 +170,5 @@ test.for([
 
 test('the address of a node in RAFTWAY_API is not taken for the name of an API', async () => {
   const env = { RAFTWAY_API: '0.0.0.0:7400' }
-  expect(await run('cache purge --all', { env })).toMatchObject({ exit: 0 })
   expect(await run('plan create gold', { env })).toMatchObject({ exit: 0 })
 })

@@ -19,6 +19,7 @@ const MESSAGE_FILES = [
   'control-plane/{cluster,node,ports,transport}/**/*.ts',
   'control-plane/raft/messages.ts',
   'shared/protocols/*.ts',
+  'plugins/auth/*/*-protocol.ts',
 ]
 /** Messages that are declared only as types. The types that they refer to are frozen with them. */
 const MESSAGE_TYPES = [

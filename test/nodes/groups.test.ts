@@ -78,7 +78,6 @@ test('no snapshot, change, replay, call or file shows a gateway the definitions 
     { kind: 'Revocation', name: 'marker', spec: { token: 'marker' } },
   )
   await addToken(cluster, 'marker-token', { role: 'viewer' })
-  expect((await admin('POST /v1/cache/purge', { api: 'marker' })).status).toBe(200)
   await admin('GET /v1/consumers/marker/usage')
   // The plain watch never reports, so this write must not wait for it.
   const { body } = await admin('PUT /v1/apis/mine', {
@@ -127,13 +126,6 @@ test('two sidecars serve the same path, and a change concerns only its own group
   ])
   expect((await admin('GET /v1/explain?url=/&group=b')).body.matched.api).toBe('cart')
   expect((await admin('GET /v1/explain?url=/')).body.matched).toBeNull()
-  expect(
-    (await admin('POST /v1/cache/purge?wait=applied', { api: 'cart' })).body.rollout,
-  ).toMatchObject({ gateways: 1, applied: 1 })
-  expect((await admin('POST /v1/cache/purge?wait=applied', {})).body.rollout).toMatchObject({
-    gateways: 2,
-    applied: 2,
-  })
   expect((await admin('DELETE /v1/apis/cart?wait=applied')).body.rollout).toMatchObject({
     gateways: 1,
     applied: 1,
@@ -400,9 +392,6 @@ test('an editor who is limited to groups can neither change nor borrow what othe
     ['DELETE /v1/apis/mine', undefined, 403],
     ['PUT /v1/config', { definitions: [] }, 403],
     ['POST /v1/rollback', { revision: 0 }, 403],
-    ['POST /v1/cache/purge', {}, 403],
-    ['POST /v1/cache/purge', { api: 'theirs' }, 403],
-    ['POST /v1/cache/purge', { api: 'mine' }, 200],
   ] as const
   for (const [line, body, status] of calls)
     expect([line, (await editor(line, body)).status]).toEqual([line, status])

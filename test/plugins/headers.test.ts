@@ -229,17 +229,3 @@ test('success-only headers are not added to errors of the target or the gateway'
     ['X-Always: 1'],
   ])
 })
-
-test('neither a plugin nor the target sees a cookie of the console', async () => {
-  const bench = await pluginBench({
-    headers: { request: { set: { 'X-Copy': '{{header.cookie}}' } } },
-  })
-  await bench.get(
-    'Cookie: a=1; raftway-console-0a1b=secret; b=2',
-    'cookie: raftway-console-2c=secret',
-    'X-After: 1',
-  )
-  expect(bench.reached[0]).not.toContain('secret')
-  const sent = ['cookie', 'x-copy', 'x-after'].flatMap((name) => lines(bench.reached[0], name))
-  expect(sent).toEqual(['Cookie: a=1; b=2', 'X-Copy: a=1; b=2', 'X-After: 1'])
-})

@@ -9,7 +9,7 @@ import {
   symlinkSync,
   writeFileSync,
 } from 'node:fs'
-import { basename, join } from 'node:path'
+import { basename, dirname, join } from 'node:path'
 import { call, type Fleet } from '../processes/processes.ts'
 import { temporaryFolder } from '../kit/folders.ts'
 
@@ -39,6 +39,7 @@ export class Checkout {
     for (const file of globSync(join(this.dir, 'test/extensions/*/*.test.ts'))) {
       if (readFileSync(file, 'utf8').includes(`from '../${basename(part)}/`)) rmSync(file)
     }
+    if (folder === 'plugins') this.#removeExtensionsOf(basename(part))
     const list = join(this.dir, folder, 'list.ts')
     // An entry of PLUGINS with its comments, on one line or several. Or any other line.
     const pieces = /(?:^ {2}\/[/*].*\n)*^ {2}\S+: (?:.*,|.*\{\n(?: {4}.*\n)* {2}\}\)?,)\n|^.*\n/gm
@@ -47,6 +48,13 @@ export class Checkout {
       list,
       readFileSync(list, 'utf8').replace(pieces, (piece) => (piece.includes(mention) ? '' : piece)),
     )
+  }
+
+  #removeExtensionsOf(plugin: string): void {
+    const needsIt = new RegExp(String.raw`needsPlugins: \[[^\]]*'${plugin}'`)
+    for (const file of globSync('extensions/*/manifest.ts', { cwd: this.dir })) {
+      if (needsIt.test(readFileSync(join(this.dir, file), 'utf8'))) this.remove(dirname(file))
+    }
   }
 
   /** Type-checks the product, the console and the tests. Prints the errors, and throws if there are any. */

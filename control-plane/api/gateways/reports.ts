@@ -1,6 +1,5 @@
 import { GATEWAYS } from '#shared/api/gateways.ts'
 import { RaftwayError } from '#shared/errors.ts'
-import type { RenewalCall, RenewalState } from '#shared/protocols/renewal-protocol.ts'
 import type { GatewayReport } from '#shared/protocols/watch-protocol.ts'
 import { FLEET_SIZE_HEADER } from '#shared/protocols/watch-format.ts'
 import type { Caller } from '../../access/caller.ts'
@@ -19,8 +18,6 @@ import { ownerOf, REVISION_WRITES } from '../../fleet/gateway-gate.ts'
 import type { Sender } from '../../fleet/rate-budget.ts'
 
 const NO_BODY = Buffer.alloc(0)
-/** How long a new leader grants no renewal that the previous leader may have granted. */
-const RENEWAL_HANDOVER_MS = 10_000
 
 /** The calls that gateways make, directly or through another node. */
 export const REPORT_CALLS: readonly Call[] = [
@@ -60,9 +57,6 @@ export const REPORT_CALLS: readonly Call[] = [
     api.gate.admitWrites(sender, REVISION_WRITES)
     return { revision: await adoptKey(api, sender, adoption) }
   }),
-  leaderCall(GATEWAYS.renewSession, ({ api, request, params }, call) =>
-    decideRenewal(api, call, ownerOf(senderOf(api, request, params.name))),
-  ),
 ]
 
 /** Records what the gate accepts of a gateway's report, and returns that. */
@@ -91,27 +85,6 @@ export function reachable(report: GatewayReport, remote: string | undefined): Ga
   if (port === undefined || remote === undefined) return report
   const host = remote.replace(/^::ffff:/, '')
   return { ...report, http: (host.includes(':') ? `[${host}]` : host) + port }
-}
-
-/**
- * Decides which worker in the fleet renews a login session, and passes the encrypted result to the others. Nothing is
- * written to the log or the disk.
- */
-async function decideRenewal(
-  api: ApiContext,
-  call: RenewalCall,
-  account: string,
-): Promise<RenewalState> {
-  const { clock, plane, renewals } = api
-  if (call.type === 'claim' && renewals.find(call, clock.monotonic()) === null) {
-    // A leader that was replaced without noticing must not grant anything.
-    await plane.readBarrier(api.leaderWaitMs)
-    const { ledForMs } = plane
-    // The previous leader may have granted this renewal, and its table is lost.
-    const isInDoubt = ledForMs < Math.min(call.dueForMs, RENEWAL_HANDOVER_MS)
-    if (isInDoubt || !plane.isLeader) return { type: 'unknown' }
-  }
-  return renewals.apply(call, clock.monotonic(), account)
 }
 
 /**

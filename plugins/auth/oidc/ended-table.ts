@@ -1,4 +1,4 @@
-import type { EndedSession } from '#shared/callers/ended-sessions.ts'
+import type { EndedSession } from './ended-sessions.ts'
 import { Counters, type CounterMemory, type Rule } from '#gateway/plugin.ts'
 
 /** Sessions that were ended by a logout, shared by all threads of a gateway. */

@@ -19,7 +19,7 @@ import { cookieValue } from '#shared/text/cookies.ts'
 import { TOKEN_REPLIES } from '../tokens/bearer.ts'
 import { KnownTokens, tokenHash } from '../tokens/known-tokens.ts'
 import { identifier, type TokenDependencies } from '../tokens/token-identity.ts'
-import type { EndedSession } from '#shared/callers/ended-sessions.ts'
+import type { EndedSession } from './ended-sessions.ts'
 import type { declaration, OidcOptions } from './options.ts'
 import {
   clearCookies,

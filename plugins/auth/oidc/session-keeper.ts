@@ -5,7 +5,7 @@ import {
   EndedSessions,
   endedSessionIn,
   type EndedSession,
-} from '#shared/callers/ended-sessions.ts'
+} from './ended-sessions.ts'
 import { KeptList } from '#shared/process/kept-list.ts'
 import { steadyMs } from '#shared/process/steady-clock.ts'
 import { EndedTable, type EndedMemory } from './ended-table.ts'

@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto'
-import type { EndedSession } from '#shared/callers/ended-sessions.ts'
+import type { EndedSession } from './ended-sessions.ts'
 import { isClientChosen } from '#shared/client-chosen-keys.ts'
 import { fitsInCookies } from './cookies.ts'
 import type { OidcOptions } from './options.ts'

@@ -1,6 +1,6 @@
 import { MessageChannel, type MessagePort } from 'node:worker_threads'
 import { KeyHash } from '#shared/callers/key-hash.ts'
-import type { PurgeSelection, PurgeSpec } from '#shared/definitions/purge.ts'
+import type { PurgeSelection, PurgeSpec } from '../purge.ts'
 import { normalPath } from '#shared/routing/match/normal-path.ts'
 import { nameOfText } from '#gateway/plugin.ts'
 import type { CacheMemory } from './cache-memory.ts'

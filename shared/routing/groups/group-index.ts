@@ -1,8 +1,12 @@
 import { hash } from 'node:crypto'
 import { DEFAULTS_KEY, definitionKey, type DefinitionChange } from '../../changes.ts'
 import { ConfigHash } from '../../config-hash.ts'
-import type { Definition, DefinitionInput, Kind } from '../../definitions/kinds.ts'
-import type { PurgeSpec } from '../../definitions/purge.ts'
+import {
+  splitterOf,
+  type Definition,
+  type DefinitionInput,
+  type Kind,
+} from '../../definitions/kinds.ts'
 import { ALL_GROUPS, commonGroups } from '../../groups.ts'
 import { RULES } from '../../plugins/manifests.ts'
 import {
@@ -81,8 +85,8 @@ export class GroupIndex {
   /** The keys of the kinds that a group may need as a whole. */
   readonly #keysByKind = new Map(WHOLE_KINDS.map((kind) => [kind, new Set<string>()]))
   readonly #dirty = new Set<Entry>()
-  /** The keys of the parts of the Purge. */
-  #purges: readonly string[] = NONE
+  /** The keys of the parts of divided definitions, by kind. */
+  readonly #partKeys = new Map<Kind, readonly string[]>()
 
   constructor() {
     this.#setNeeds(this.#entry(CONSUMERS), [kindKey('Plan')])
@@ -131,7 +135,7 @@ export class GroupIndex {
       if (entry.definition !== null) this.total.removeDigest(entry.definition.digest)
       if (definition !== null) this.total.addDigest(definition.digest)
       yield* this.#put(entry, definition, definition && selectorOf(definition.value))
-      if (kind === 'Purge') yield* this.#putPurges(definition?.value)
+      if (splitterOf(kind) !== null) yield* this.#putParts(kind, definition?.value)
       const keys = this.#keysByKind.get(kind)
       keys?.[definition === null ? 'delete' : 'add'](entry.key)
       if (keys !== undefined) this.#setNeeds(this.#entry(kindKey(kind)), [...keys])
@@ -181,15 +185,15 @@ export class GroupIndex {
     })
   }
 
-  /** The cluster has one Purge for all APIs. A group receives one part for each of its APIs, and one for the rest. */
-  *#putPurges(purge: Definition | undefined): Generator<undefined, void> {
-    const parts = new Map(purge?.kind === 'Purge' ? partsOfPurge(purge.spec) : [])
-    for (const key of new Set([...this.#purges, ...parts.keys()])) {
+  /** Replaces the parts of the definition of a kind with `splitByApi`. */
+  *#putParts(kind: Kind, whole: Definition | undefined): Generator<undefined, void> {
+    const parts = new Map(whole === undefined ? [] : split(whole))
+    for (const key of new Set([...(this.#partKeys.get(kind) ?? NONE), ...parts.keys()])) {
       const entry = this.#entry(key)
       const { definition = null, selector = null } = parts.get(key) ?? {}
       if (definition?.text !== entry.definition?.text) yield* this.#put(entry, definition, selector)
     }
-    this.#purges = [...parts.keys()]
+    this.#partKeys.set(kind, [...parts.keys()])
   }
 
   #needsOf(definition: Definition | undefined): readonly string[] {
@@ -315,15 +319,14 @@ function stagedNeeds(definition: Definition | undefined): readonly (readonly [st
   return needs.flatMap(([key, groups]) => groups.map((group) => [key, group] as const))
 }
 
-/** A part has no revision, so that its text changes only with its own purges. */
-function partsOfPurge({ purges, ...rest }: PurgeSpec) {
-  const byApi = Map.groupBy(purges, ({ api }) => api)
-  if (rest.known !== undefined) byApi.set(undefined, byApi.get(undefined) ?? [])
-  return Array.from(byApi, ([api, own]) => {
+/** Returns the parts of a definition by key. A part has no revision, so that its text changes only with its own contents. */
+function split({ kind, spec: whole }: Definition) {
+  const parts = splitterOf(kind)?.(whole as never) ?? [] // The function of a kind accepts its spec.
+  return parts.map(({ api, spec }) => {
     const name = api === undefined ? 'all' : `api-${hash('sha256', api).slice(0, 32)}`
-    const spec = { ...(api === undefined ? rest : { forgotten: 0 }), purges: own }
-    const definition = hashed({ kind: 'Purge', name, spec, revision: 1, createdRevision: 1 })
+    // Each part is a valid spec of the kind.
+    const definition = hashed({ kind, name, spec, revision: 1, createdRevision: 1 } as Definition)
     const selector: ApiSelector | 'all' = api === undefined ? 'all' : { apis: [api] }
-    return [definitionKey('Purge', name), { definition, selector }] as const
+    return [definitionKey(kind, name), { definition, selector }] as const
   })
 }

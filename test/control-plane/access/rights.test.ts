@@ -52,13 +52,6 @@ test('only an admin writes tokens and revocations', () => {
   }
 })
 
-test('no role can write a Purge as a definition', () => {
-  const need = { right: 'write', kind: 'Purge' } as const
-  expect(missingRight({ role: 'admin', kinds: null }, need)).toBe(
-    'only POST /v1/cache/purge writes a Purge',
-  )
-})
-
 test('kinds limit what an editor may write and what a viewer may read', () => {
   const editor = { role: 'editor', kinds: ['Api'] } as const
   expect(missingRight(editor, { right: 'write', kind: 'Api' })).toBeNull()

@@ -417,19 +417,18 @@ describe('headers between nodes', () => {
 })
 
 describe('replacing the whole config', () => {
-  test('tokens, revocations and purges that the new config does not contain stay', async () => {
+  test('tokens and revocations that the new config does not contain stay', async () => {
     const base = running.url(0)
     const token = await addToken(running, 'survivor', { role: 'viewer' })
     await callAs(running.adminToken, base, 'PUT /v1/revocations/survives', {
       json: { spec: { token: 'gone-for-good' } },
     })
-    await callAs(tokens.editor, base, 'POST /v1/cache/purge', { json: {} })
     const { body: before } = await callAs(running.adminToken, base, 'GET /v1/config')
     const reply = await callAs(tokens.editor, base, 'PUT /v1/config', { json: { definitions: [] } })
     expect(reply.status, reply.text).toBe(200)
     const { body } = await callAs(token, base, 'GET /v1/config')
     const kinds = new Set(body.definitions.map(({ kind }: { kind: string }) => kind))
-    expect(kinds).toEqual(new Set(['Token', 'Revocation', 'Purge']))
+    expect(kinds).toEqual(new Set(['Token', 'Revocation']))
     // Rolls back to before the revocation. The revocation stays.
     const { body: history } = await callAs(
       token,

@@ -90,7 +90,7 @@ function expectForbidden(reply: Reply, path: string, ...texts: readonly string[]
 async function names(): Promise<readonly string[]> {
   const { body } = await as('admin', 'GET /v1/config')
   return (body.definitions as { kind: string; name: string }[])
-    .filter(({ kind }) => kind !== 'Token' && kind !== 'Purge')
+    .filter(({ kind }) => kind !== 'Token')
     .map(({ name }) => name)
 }
 
@@ -272,18 +272,6 @@ describe('a token for some labels writes', () => {
     expectForbidden(await as('a', 'DELETE /v1/defaults/default'), '', 'APIs of all teams')
     await as('a', 'PUT /v1/config', { definitions: [] })
     expect((await as('admin', 'GET /v1/defaults/default')).status).toBe(200)
-  })
-
-  test('and purges only what gateways stored of those', async () => {
-    const purge = (who: Who, json: object) => as(who, 'POST /v1/cache/purge', json)
-    expect(await purge('a', { api: 'shop', tag: 'x' })).toMatchObject({ status: 200 })
-    expect(await purge('forApis', { api: 'shop' })).toMatchObject({ status: 200 })
-    expect((await purge('a', { api: 'payroll' })).body.code).toBe('DEFINITION_NOT_FOUND')
-    for (const json of [{}, { tag: 'x' }, { prefix: '/' }]) {
-      const { body } = await purge('a', json)
-      expect(body).toMatchObject({ status: 403, detail: expect.stringContaining('specify an API') })
-    }
-    expect((await purge('viewer', { api: 'shop' })).status).toBe(403)
   })
 
   test('and prunes only those', async () => {

@@ -5,7 +5,6 @@ import type { CountsResponse } from '#shared/protocols/count-protocol.ts'
 import type { Counted } from '#shared/protocols/count-sum.ts'
 import { startCluster, type Cluster } from '../../nodes/cluster.ts'
 import { Network } from '../../nodes/network.ts'
-import { putGuardedApi } from '../../nodes/support.ts'
 import { until } from '../../kit/until.ts'
 
 let running: Cluster
@@ -54,20 +53,6 @@ test('gateways of another node receive them with the next message between nodes'
   await tell(1, 'far')
   await tell(0, 'near', counted(7, 4))
   expect(await heard(1, 'far')).toEqual([counted(7, 4)])
-})
-
-test('an ended session is sent to all gateways that authenticate, also to those that connect later', async () => {
-  await putGuardedApi(running.url(0))
-  await running.settled()
-  const ended: Counted = [5, 6, 0, 0, 60_000, 0, 1]
-  const about = ({ counts }: CountsResponse): readonly number[][] =>
-    counts.map(([a, b, , limit]) => [a, b, limit])
-  await tell(1, 'far')
-  await tell(0, 'one', ended, counted(1, 3))
-  expect(new Set((await heard(1, 'far')).map(([a]) => a))).toEqual(new Set([1, 5]))
-  expect(about(await tell(0, 'late'))).toEqual([[5, 6, 0]])
-  expect(about(await tell(1, 'later'))).toEqual([[5, 6, 0]])
-  expect(about(await tell(1, 'later'))).toEqual([])
 })
 
 test('all gateways receive the same hash seed once the cluster has a secret', async () => {

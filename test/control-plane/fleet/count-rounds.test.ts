@@ -18,6 +18,7 @@ beforeEach(() => {
     plane,
     clock,
     groups: { receives: () => true, groupsSharing: (group) => [group] },
+    markers: () => null,
     metrics: { onDropped() {} },
   })
 })

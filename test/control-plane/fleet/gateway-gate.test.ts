@@ -2,8 +2,6 @@
 import { randomUUID } from 'node:crypto'
 import { afterEach, expect, test } from 'vitest'
 import type { ApiBounds } from '#control-plane/api/bounds.ts'
-import { ENDED_SESSIONS_MAX } from '#shared/callers/ended-sessions.ts'
-import { COUNTS_MAX } from '#shared/protocols/count-sum.ts'
 import { TestWatch } from '../../conformance/api-client.ts'
 import { put } from '../../kit/put.ts'
 import { until } from '../../kit/until.ts'
@@ -193,23 +191,6 @@ test('a node keeps only a bounded part of a large report', async () => {
   await post('a-1', 'report', { ...REPORT, failing, labels })
   const [listed] = (await asAdmin('GET /v1/gateways')).body.items
   expect([listed.failing.length, Object.keys(listed.labels).length]).toEqual([32, 32])
-})
-
-test('invented logouts displace no real ones, and leave room for later ones', async () => {
-  await start()
-  const logout = (a: number, b: number) => [a, b, 0, 0, DAY_MS, 0, 1]
-  await post('b-1', 'counters', { counts: [logout(1, -1)] })
-  for (let from = 0; from <= ENDED_SESSIONS_MAX; from += COUNTS_MAX)
-    await post('a-1', 'counters', {
-      counts: Array.from({ length: COUNTS_MAX }, (_, at) => logout(from + at, 0)),
-    })
-  await post('b-1', 'counters', { counts: [logout(2, -1)] })
-  const real: number[] = []
-  for (let counts: number[][] = [[]]; counts.length > 0;) {
-    counts = (await post('b-2', 'counters', { counts: [] })).body.counts
-    real.push(...counts.filter(([, b]) => b === -1).map(([a = 0]) => a))
-  }
-  expect(real).toEqual([1, 2])
 })
 
 test('an editor of one group cannot reset a quota that also counts in another', async () => {

@@ -3,8 +3,6 @@
 import { expect, test } from 'vitest'
 import type { DefinitionChange } from '#shared/changes.ts'
 import type { Definition, Kind } from '#shared/definitions/kinds.ts'
-import { withPurge, type PurgeSpec } from '#shared/definitions/purge.ts'
-import { hasGroup } from '#shared/groups.ts'
 import { Random } from '#shared/random.ts'
 import { GroupIndex, hashed, type HashedDefinition } from '#shared/routing/groups/group-index.ts'
 import { tableOfGroup } from '#shared/routing/groups/group-table.ts'
@@ -142,21 +140,6 @@ test('a bucket of rate limits belongs to the groups whose routes count in it', (
   ])
   const groupsOf = (bucket: string) => index.groupsOfBucket(bucket).toSorted()
   expect(['one', 'two/0', '*', 'shared'].map(groupsOf)).toEqual([['a'], ['b'], [], ['a', 'b']])
-})
-
-test('hundreds of purges of one API reach another group only a few times, and never by name', () => {
-  const index = indexOf([api('mine', { groups: ['a'] }), api('theirs', { groups: ['b'] })])
-  let spec: PurgeSpec = { forgotten: 0, purges: [] }
-  let told = 0
-  for (let at = 1; at <= 450; at++) {
-    spec = withPurge(spec, { api: 'theirs', tag: `t${at}` }, at)
-    const definition = hashed(storedAt({ kind: 'Purge', name: 'recent', spec }, at))
-    const moved = runToEnd(index.apply([{ op: 'put', definition }]))
-    if (moved.some(({ after }) => hasGroup(after.groups, 'a'))) told++
-    expect(JSON.stringify(index.definitionsOf('a'))).not.toContain('theirs')
-    expect(JSON.stringify(index.definitionsOf('b'))).toContain(`t${at}`)
-  }
-  expect(told).toBe(4)
 })
 
 test.each([

@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { z } from 'zod'
-import { CommandBench } from './command-bench.ts'
+import { CommandBench } from '../../cli/command-bench.ts'
 
 let node: CommandBench
 beforeAll(async () => {

@@ -1,22 +1,25 @@
-import { CONFIG } from '#shared/api/config.ts'
 import { definitionKey } from '#shared/changes.ts'
-import { PURGE_NAME, withPurge, type PurgeSelection } from '#shared/definitions/purge.ts'
+import type { PurgeSelection } from '#plugins/cache/purge.ts'
 import { isInScope, labelsText } from '#shared/definitions/token-scope.ts'
 import { RaftwayError } from '#shared/errors.ts'
-import { rawCall } from '../calls.ts'
-import type { ApiContext } from '../context.ts'
-import type { ApiRequest } from '../exchange.ts'
-import { type Planner, runWrite } from '../write.ts'
-import { findShown } from './shown.ts'
-import { parseBodyOf } from '../input.ts'
+import { rawCall } from '#control-plane/api/calls.ts'
+import type { ApiContext } from '#control-plane/api/context.ts'
+import type { ApiRequest } from '#control-plane/api/exchange.ts'
+import { type Planner, runWrite } from '#control-plane/api/write.ts'
+import { findShown } from '#control-plane/api/definitions/shown.ts'
+import { parseBodyOf } from '#control-plane/api/input.ts'
 import { groupsText } from '#shared/groups.ts'
+import { CACHE } from './contracts.ts'
+import { PURGE_NAME, withPurge } from './purge-list.ts'
 
 /** `POST /v1/cache/purge`. A caller who may write an API may purge it. */
-export const PURGE_CALL = rawCall(CONFIG.purgeCache, (call) =>
-  runWrite(call, planPurge, definitionKey('Purge', PURGE_NAME)),
-)
+export const calls = [
+  rawCall(CACHE.purgeCache, (call) =>
+    runWrite(call, planPurge, definitionKey('Purge', PURGE_NAME)),
+  ),
+]
 
-const planPurge: Planner<typeof CONFIG.purgeCache, unknown> = async (
+const planPurge: Planner<typeof CACHE.purgeCache, unknown> = async (
   { api, contract, request },
   body,
 ) => {
@@ -35,7 +38,7 @@ const planPurge: Planner<typeof CONFIG.purgeCache, unknown> = async (
         return { kind: 'Purge', name: PURGE_NAME, spec }
       },
     },
-    message: `purge ${wordsFor(selection)}`,
+    message: `purge ${describeSelection(selection)}`,
     isAllowed: true,
     answer: ({ revision }) => ({ status: 200, revision, body: { revision } }),
   }
@@ -70,7 +73,7 @@ async function assertMayPurge(
   throw new RaftwayError('FORBIDDEN', `The API ${found.name} does not have ${labelsText(scope)}.`)
 }
 
-function wordsFor(selection: PurgeSelection): string {
+function describeSelection(selection: PurgeSelection): string {
   const words = Object.entries(selection).map(([name, value]) => `${name} ${value}`)
   return words.length === 0 ? 'all' : words.join(', ')
 }

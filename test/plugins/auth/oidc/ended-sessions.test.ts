@@ -5,7 +5,7 @@ import {
   ENDED_SESSIONS_MAX,
   EndedSessions,
   endedSessionIn,
-} from '#shared/callers/ended-sessions.ts'
+} from '#plugins/auth/oidc/ended-sessions.ts'
 
 const NOW = 1_000
 

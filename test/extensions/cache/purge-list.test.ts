@@ -1,12 +1,11 @@
 import { expect, test } from 'vitest'
+import { PURGES_KEPT_CHARS_MAX, withPurge } from '#extensions/cache/purge-list.ts'
 import {
-  PURGES_KEPT_CHARS_MAX,
   PURGES_KEPT_MAX,
   purgeSelectionSchema,
   purgeSpecSchema,
-  withPurge,
   type PurgeSpec,
-} from '#shared/definitions/purge.ts'
+} from '#plugins/cache/purge.ts'
 
 const NOTHING: PurgeSpec = { forgotten: 0, purges: [] }
 

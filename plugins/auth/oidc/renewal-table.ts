@@ -1,6 +1,6 @@
-import { FairShares } from '../fair-shares.ts'
-import { SESSION_OVERLAP_MS } from '../limits.ts'
-import type { RenewalCall, RenewalState } from '../protocols/renewal-protocol.ts'
+import { FairShares } from '#shared/fair-shares.ts'
+import { SESSION_OVERLAP_MS } from './limits.ts'
+import type { RenewalCall, RenewalState } from './renewal-protocol.ts'
 
 export const RENEWALS_CHARS_MAX = 64_000_000
 

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
-import { RENEWALS_CHARS_MAX, RenewalTable } from '#shared/callers/renewal-table.ts'
-import { SESSION_OVERLAP_MS } from '#shared/limits.ts'
+import { RENEWALS_CHARS_MAX, RenewalTable } from '#plugins/auth/oidc/renewal-table.ts'
+import { SESSION_OVERLAP_MS } from '#plugins/auth/oidc/limits.ts'
 
 const claim = (owner: string, key = 'k') =>
   ({ type: 'claim', key, owner, forMs: 100, dueForMs: 0 }) as const

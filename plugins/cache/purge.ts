@@ -1,11 +1,10 @@
 import { z } from 'zod'
-import { nameSchema } from './common.ts'
+import { nameSchema } from '#shared/definitions/common.ts'
 
 const PURGE_PREFIX_CHARS_MAX = 1_024
 const PURGE_TAG_CHARS_MAX = 256
 /** Purges that the cluster keeps for disconnected gateways. A gateway that missed more than half of them may clear its cache. @limit Other plugins */
 export const PURGES_KEPT_MAX = 200
-export const PURGES_KEPT_CHARS_MAX = 16 * 1_024
 
 const LINE = /^[\x21-\x7e]+$/
 
@@ -60,23 +59,3 @@ export const purgeSpecSchema = z.strictObject({
 })
 
 export type PurgeSpec = z.infer<typeof purgeSpecSchema>
-
-/** The name of that definition. */
-export const PURGE_NAME = 'recent'
-
-/**
- * The spec after one more purge. Old purges are dropped half a list at a time, because every gateway must be notified of that,
- * whereas a purge concerns only the groups of its API.
- */
-export function withPurge(before: PurgeSpec, selection: PurgeSelection, nowMs: number): PurgeSpec {
-  const { forgotten, known = forgotten } = before
-  // Later purges have larger numbers, even if the clock of a new leader is behind.
-  const at = Math.max(nowMs, known + 1, (before.purges.at(-1)?.at ?? 0) + 1)
-  const purge = { at, ...selection }
-  const newer = before.purges.filter((each) => each.at > known)
-  const fits =
-    newer.length < PURGES_KEPT_MAX / 2 &&
-    JSON.stringify([...newer, purge]).length <= PURGES_KEPT_CHARS_MAX / 2
-  if (fits) return { ...before, purges: [...before.purges, purge] }
-  return { forgotten: known, known: newer.at(-1)?.at ?? known, purges: [...newer, purge] }
-}

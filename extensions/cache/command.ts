@@ -1,13 +1,15 @@
-import { CONFIG } from '#shared/api/config.ts'
 import { defineCommand } from '#shared/command/command.ts'
 import { UsageError } from '#shared/command/failures.ts'
 import { printJson } from '#shared/command/output.ts'
-import { reportRollout, writeOnce, WRITE_OPTIONS } from '../rollout.ts'
+import { reportRollout, writeOnce, WRITE_OPTIONS } from '#cli/rollout.ts'
+import { CACHE } from './contracts.ts'
 
 /** `raftway cache purge`. */
 export const CACHE_COMMANDS = [
   defineCommand({
     usage: 'cache purge',
+    group: 'Manage the HTTP caches of gateways',
+    section: 'Traffic',
     summary: 'Purge cached responses on all gateways',
     examples: [
       [
@@ -34,7 +36,7 @@ export const CACHE_COMMANDS = [
       if (isNamed === (args.all === true)) {
         throw new UsageError('specify what to purge: --api, --prefix and --tag, or --all')
       }
-      const done = await writeOnce(args, terminal, CONFIG.purgeCache, {
+      const done = await writeOnce(args, terminal, CACHE.purgeCache, {
         body: { api, prefix, tag },
       })
       if (args.output === 'json') printJson(terminal, done)

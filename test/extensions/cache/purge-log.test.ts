@@ -1,7 +1,8 @@
 import { expect, test } from 'vitest'
 import { PurgeLog, PURGES_KNOWN_MAX } from '#plugins/cache/store/worker-cache.ts'
-import { type PurgeSpec, withPurge } from '#shared/definitions/purge.ts'
-import { AUTHENTICATING_API, indexOf, storedAt } from '#test/shared/routing/group-indexes.ts'
+import { withPurge } from '#extensions/cache/purge-list.ts'
+import { type PurgeSpec } from '#plugins/cache/purge.ts'
+import { AUTHENTICATING_API, indexOf, storedAt } from '../../shared/routing/group-indexes.ts'
 import { hashed } from '#shared/routing/groups/group-index.ts'
 import { runToEnd } from '#shared/steps.ts'
 

@@ -1,0 +1,36 @@
+import type { PurgeSpec } from '#plugins/cache/purge.ts'
+import { defineExtension } from '#shared/extension.ts'
+
+declare module '#shared/definitions/kind-spec.ts' {
+  interface Specs {
+    Purge: PurgeSpec
+  }
+}
+
+/** Purges responses from the plugin `cache` on all gateways. */
+export const cache = defineExtension({
+  name: 'cache',
+  needsPlugins: ['cache'],
+  commands: { cache: async () => (await import('./command.ts')).CACHE_COMMANDS },
+  kinds: {
+    Purge: {
+      plural: 'purges',
+      summary:
+        'Responses that gateways must purge from their HTTP caches; written by `raftway cache purge`.',
+      writtenBy: 'POST /v1/cache/purge',
+      splitByApi,
+      schema: async () => (await import('#plugins/cache/purge.ts')).purgeSpecSchema,
+    },
+  },
+  node: () => import('./node.ts'),
+})
+
+/** The cluster has one Purge for all APIs. A group receives one part for each of its APIs, and one for the rest. */
+function splitByApi({ purges, ...rest }: PurgeSpec) {
+  const byApi = Map.groupBy(purges, ({ api }) => api)
+  if (rest.known !== undefined) byApi.set(undefined, byApi.get(undefined) ?? [])
+  return Array.from(byApi, ([api, own]) => ({
+    api,
+    spec: { ...(api === undefined ? rest : { forgotten: 0 }), purges: own },
+  }))
+}

@@ -14,8 +14,11 @@ const ROOT = join(import.meta.dirname, '..')
 const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   'shared/': ['shared/command/', 'shared/routing/', 'shared/definitions/'],
   'shared/definitions/': ['shared/'],
+  // Libraries for plugins and extensions.
+  'sdk/': ['shared/', 'shared/routing/'],
   // What a route can do: options for nodes, code for gateways.
   'plugins/': [
+    'sdk/',
     'shared/command/',
     'shared/',
     'shared/http1/',
@@ -88,6 +91,7 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     'control-plane/access/',
   ],
   'extensions/': [
+    'sdk/',
     'shared/command/',
     'shared/net/',
     'shared/',
@@ -181,6 +185,7 @@ const PORTS = [
 
 /** Folders without clock, randomness or I/O. */
 const PURE = [
+  'sdk/openapi/',
   'shared/',
   'control-plane/access/',
   'control-plane/raft/',
@@ -282,6 +287,7 @@ const LEVELS = [
   ['shared'],
   ['control-plane', 'gateway'],
   ['cli', 'console'],
+  ['sdk'],
   ['plugins'],
   ['extensions'],
   ['bin'],
@@ -418,9 +424,10 @@ test('a layer of the gateway imports only the layers below it', () => {
   ).toEqual([])
 })
 
-test('a plugin imports only its own folder, gateway/plugin.ts and shared/', () => {
+test('a plugin imports only its own folder, gateway/plugin.ts, sdk/ and shared/', () => {
   const isAllowed = (from: string, to: string): boolean =>
     to === 'gateway/plugin.ts' ||
+    to.startsWith('sdk/') ||
     to.startsWith('shared/') ||
     to.startsWith(`plugins/${from.split('/')[1]}/`)
   expect(importsWhere((from, to) => /^plugins\/.+\//.test(from) && !isAllowed(from, to))).toEqual(

@@ -27,7 +27,7 @@ const LIMIT =
 
 /** Returns the page of the limits that users can reach. Throws for an unknown section, or a value that is not a product of numbers. */
 export function limitsPage(): string {
-  const files = globSync('{cli,control-plane,extensions,gateway,plugins,shared}/**/*.ts', {
+  const files = globSync('{cli,control-plane,extensions,gateway,plugins,sdk,shared}/**/*.ts', {
     cwd: ROOT,
   })
   const rows = new Map(SECTIONS.map((section) => [section, new Array<string[]>()]))

@@ -9,7 +9,7 @@ import {
 } from '#shared/documents/placed-definitions.ts'
 import { findFiles, holdsNothing, readText } from '#shared/documents/read-files.ts'
 import { splitText } from '#shared/documents/split-text.ts'
-import { withJsonDocuments } from '#shared/openapi/json-text.ts'
+import { withJsonDocuments } from '#shared/definitions/embedded/json-text.ts'
 import { ConfigHash } from '#shared/config-hash.ts'
 import { managedFieldsOf, managerOf, withManaged } from '#shared/definitions/managed.ts'
 import { membersOf } from '#shared/text/json.ts'

@@ -4,6 +4,7 @@ import type { ReplyOptions } from './options.ts'
 /** The definition rules of the plugin `reply`. */
 export const manifest = {
   definition: {
+    documentOptions: ['openapi'],
     // The example that a mock chooses depends on the client's headers.
     fixedResponse: ({ openapi, redirect, status }: ReplyOptions) =>
       openapi === undefined ? { status: status ?? (redirect === undefined ? 200 : 307) } : {},

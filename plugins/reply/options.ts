@@ -1,6 +1,6 @@
 import { z } from 'zod'
 import { headerNameSchema } from '#shared/definitions/key-source.ts'
-import { readOpenApi } from '#shared/openapi/document.ts'
+import { readOpenApi } from '#sdk/openapi/document.ts'
 import { openTemplateSchema } from '#shared/text/value-template-schema.ts'
 import { isEditable } from '#shared/http1/gateway-fields.ts'
 import { EDITED_HEADERS_MAX } from '#shared/limits.ts'

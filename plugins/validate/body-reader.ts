@@ -1,7 +1,7 @@
 import { isUtf8 } from 'node:buffer'
 import type { Run } from './json-schema/run.ts'
 import { typesOf } from './json-schema/text-values.ts'
-import { isJsonType, type MediaType } from '#shared/openapi/media-types.ts'
+import { isJsonType, type MediaType } from '#shared/text/media-types.ts'
 import type { BodyMedia } from './openapi/request-body.ts'
 import { parseJsonBody, type JsonBody } from '#shared/text/json-body.ts'
 import { splitMultipart } from '#shared/text/multipart.ts'

@@ -16,7 +16,7 @@ import {
 import type { Issue } from '#shared/errors.ts'
 import { Matching, OutOfTime } from './json-schema/matching.ts'
 import { Run, SCHEMA_STEPS_MAX, TooMuchToCheck } from './json-schema/run.ts'
-import { parseMediaType } from '#shared/openapi/media-types.ts'
+import { parseMediaType } from '#shared/text/media-types.ts'
 import type { BodyMedia } from './openapi/request-body.ts'
 import { codingOf, isKnownCoding, unpackedOrFault } from '#shared/plugins/unpack.ts'
 import { workScale } from '#shared/plugins/work-scale.ts'

@@ -9,9 +9,9 @@ import {
   valueOfTexts,
   type Texts,
 } from './json-schema/text-values.ts'
-import { readOpenApi, type OpenApi, type Operation } from '#shared/openapi/document.ts'
-import { findOperation, methodsOf, type FoundOperation } from '#shared/openapi/find-operation.ts'
-import { closestRange, isJsonType } from '#shared/openapi/media-types.ts'
+import { readOpenApi, type OpenApi, type Operation } from '#sdk/openapi/document.ts'
+import { findOperation, methodsOf, type FoundOperation } from '#sdk/openapi/find-operation.ts'
+import { closestRange, isJsonType } from '#shared/text/media-types.ts'
 import { RulesOfDocument } from './openapi/operation-rules.ts'
 import { decodeText } from './openapi/parameter-styles.ts'
 import type { Parameter } from './openapi/parameters.ts'

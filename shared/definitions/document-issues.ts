@@ -1,11 +1,16 @@
 import type { Issue } from '../errors.ts'
-import { syntaxIssues } from '../openapi/document.ts'
-import { documentsIn } from '../openapi/documents.ts'
+import { documentsIn, KIND_DOCUMENTS } from './embedded/documents.ts'
 import type { DocumentCheck } from '../plugins/declare.ts'
 import { declarationOf } from '../plugins/declared.ts'
 
+const KIND_CHECKS = new Map(
+  await Promise.all(
+    Array.from(KIND_DOCUMENTS, async ([name, load]) => [name, await load()] as const),
+  ),
+)
+
 /**
- * Lets the plugins of a definition check their OpenAPI documents and JSON Schemas. `at` is the path of its `spec`. Yields, because
+ * Lets the kind and the plugins of a definition check their documents and JSON Schemas. `at` is the path of its `spec`. Yields, because
  * large documents would block a node for too long. Tolerated flaws are added to `notes`.
  */
 export function* documentIssues(
@@ -14,10 +19,13 @@ export function* documentIssues(
   notes: Issue[] = [],
 ): Generator<undefined, readonly Issue[]> {
   const issues: Issue[] = []
-  const checks = new Map<string, DocumentCheck | undefined>([['', syntaxIssues]])
+  const checks = new Map<string, DocumentCheck>()
   for (const document of documentsIn(spec, [at])) {
     const { path, plugin } = document
-    const check = checks.get(plugin) ?? declarationOf(plugin)?.createDocumentCheck?.()
+    const check =
+      plugin === ''
+        ? KIND_CHECKS.get(path.at(-1) ?? '')
+        : (checks.get(plugin) ?? declarationOf(plugin)?.createDocumentCheck?.())
     if (check === undefined) continue
     checks.set(plugin, check)
     const flaws: Issue[] = []

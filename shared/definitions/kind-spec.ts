@@ -1,5 +1,6 @@
 import type { z } from 'zod'
 import type { Feature } from '../features.ts'
+import type { DocumentCheck } from '../plugins/declare.ts'
 import type { SecretPath } from './secrets/secret-values.ts'
 
 /** Metadata for one kind of definition. */
@@ -26,6 +27,11 @@ export type KindSpec = {
    * alone.
    */
   readonly writtenBy?: string
+  /**
+   * The members of `spec` that contain the text of a JSON document, each with a loader of its check. YAML text is converted before it
+   * is stored. No kind may use these names for anything else, because the body of a write need not state its kind.
+   */
+  readonly documents?: Readonly<Record<string, () => Promise<DocumentCheck>>>
   /** Names that no definition of the kind may have. */
   readonly reservedNames?: readonly string[]
   /** The only name that a definition of the kind may have. */

@@ -30,7 +30,7 @@ export function parseDefinition(input: unknown, at = ''): Checked<DefinitionInpu
 
 /**
  * Validates one untrusted definition, from any source: structure, types, bounds. **Never throws.** The compiler checks references between definitions. Yields
- * while it checks OpenAPI documents and JSON Schemas, which may take seconds.
+ * while it checks embedded documents and JSON Schemas, which may take seconds.
  *
  * Reports up to ISSUES_MAX issues, with paths below `at` (such as `operations.3`). The result is canonical. It may
  * share parts of `input`, so the caller must not change `input` any more.

@@ -31,11 +31,11 @@ export type PluginDeclaration<Options extends z.ZodType = z.ZodType> = {
    * with the code.
    */
   readonly codes?: readonly ErrorCode[]
-  /** Creates the check for the option `openapi` and the manifest's `schemaOptions`. Called once per definition. */
+  /** Creates the check for the manifest's `documentOptions` and `schemaOptions`. Called once per definition. */
   readonly createDocumentCheck?: () => DocumentCheck
-  /** Removes what the plugin does not need from the JSON text of `openapi`. Called if the definition is too large. May throw. */
+  /** Removes what the plugin does not need from the JSON text of a document. Called if the definition is too large. May throw. */
   readonly shrinkDocument?: (text: string) => string
-  /** The option whose text `selectFromDocument` gets. Default: `openapi`. */
+  /** The option whose text `selectFromDocument` gets. Default: the first of the manifest's `documentOptions`. */
   readonly documentOption?: string
   /**
    * Like `shrinkDocument`, but always called, with the options as they were written. Returns the new text and a description of what

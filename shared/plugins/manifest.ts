@@ -126,6 +126,8 @@ export type DefinitionRules = {
   readonly regexes?: (
     options: never,
   ) => readonly { readonly path: string; readonly regex: string }[]
+  /** The options that contain the text of a JSON document, such as an API description. YAML text is converted before it is stored. */
+  readonly documentOptions?: readonly string[]
   /** The options that contain a JSON Schema. They may be written as YAML or JSON text. */
   readonly schemaOptions?: readonly string[]
   /** Merges options with those inherited from Defaults or the Api. Default, or if it returns `own`: they replace them. */

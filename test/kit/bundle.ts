@@ -25,6 +25,7 @@ const SOURCES = [
   'extensions',
   'gateway',
   'plugins',
+  'sdk',
   'shared',
   'package.json',
   'package-lock.json',

@@ -4,12 +4,20 @@ import { Worker } from 'node:worker_threads'
 import { RaftwayError, type Issue } from '#shared/errors.ts'
 import { runInSlices } from '#shared/process/slices.ts'
 import { BadJson, parseJsonInSteps } from '#shared/text/json-in-steps.ts'
-import { foreignDocumentsIn, withPart } from '#shared/openapi/foreign-documents.ts'
+import { KIND_DOCUMENTS } from '#shared/definitions/embedded/documents.ts'
+import { RULES } from '#shared/plugins/manifests.ts'
+import { foreignDocumentsIn, withPart } from '#shared/definitions/embedded/foreign-documents.ts'
 import { entryFile } from '#shared/process/entry-file.ts'
 import type { FromYamlThread, ToYamlThread } from './yaml-thread.ts'
 
-/** Few bodies contain OpenAPI documents or schemas, and only those are searched. */
-const DOCUMENTS = /"(openapi|validate)"/
+/** Few bodies contain documents or schemas, and only those are searched. The text of every body that does contains one of these names. */
+const DOCUMENT_NAMES = [
+  ...KIND_DOCUMENTS.keys(),
+  ...RULES.entries().flatMap(([plugin, { documentOptions = [], schemaOptions }]) =>
+    schemaOptions === undefined ? documentOptions : [plugin],
+  ),
+]
+const DOCUMENTS = new RegExp(`"(${[...new Set(DOCUMENT_NAMES)].map(RegExp.escape).join('|')})"`)
 
 export type BodySyntax = 'json' | 'yaml'
 
@@ -70,7 +78,7 @@ function refused(message: string): RaftwayError {
 }
 
 /**
- * Turns the OpenAPI documents and JSON Schemas in a body from YAML into JSON, in another thread. Rejects with INVALID_DEFINITION if one is
+ * Turns the documents and JSON Schemas in a body from YAML into JSON, in another thread. Rejects with INVALID_DEFINITION if one is
  * not well-formed, and with BODY_TOO_LARGE if one is too long for YAML.
  */
 async function withJsonDocuments(body: unknown): Promise<unknown> {

@@ -1,6 +1,6 @@
 // What the public sees of a Publication: its address, where the key goes, and its document.
-import { basePath, METHODS } from '#shared/openapi/document.ts'
-import { partsOf } from '#shared/openapi/documents.ts'
+import { basePath, METHODS } from '#sdk/openapi/document.ts'
+import { partsOf } from '#shared/definitions/embedded/documents.ts'
 import { apiOf, pluginsOf } from '#shared/routing/table.ts'
 import { isObject, memberOf, membersOf } from '#shared/text/json.ts'
 import type { PublicationSpec } from '../publication.ts'

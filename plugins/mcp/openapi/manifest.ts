@@ -7,6 +7,7 @@ const NAME = 'mcp-from-openapi'
 /** The definition rules of the plugin `mcp-from-openapi`. */
 export const manifest = {
   definition: {
+    documentOptions: ['openapi'],
     notInDefaults: 'its tools belong to one API: set it on a route of that API',
     needsUpstream: () => false,
     fixedResponse: () => ({}),

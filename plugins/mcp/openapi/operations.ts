@@ -1,8 +1,8 @@
 import { hash } from 'node:crypto'
 import type { Issue } from '#shared/errors.ts'
 import { ISSUES_MAX } from '#shared/limits.ts'
-import { basePath, deref, type OpenApi, type Operation } from '#shared/openapi/document.ts'
-import { isJsonType } from '#shared/openapi/media-types.ts'
+import { basePath, deref, type OpenApi, type Operation } from '#sdk/openapi/document.ts'
+import { isJsonType } from '#shared/text/media-types.ts'
 import { memberOf, membersOf, type JsonObject } from '#shared/text/json.ts'
 import { toolMatcher } from '../operation.ts'
 

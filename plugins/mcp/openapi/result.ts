@@ -1,6 +1,6 @@
 import { STATUS_CODES } from 'node:http'
 import type { InnerResponse } from '#gateway/plugin.ts'
-import { parseMediaType } from '#shared/openapi/media-types.ts'
+import { parseMediaType } from '#shared/text/media-types.ts'
 import { codingOf, unpacked } from '#shared/plugins/unpack.ts'
 
 /** The result of `tools/call`. It has no `structuredContent`: clients throw if it differs from a schema, after the call was made. */

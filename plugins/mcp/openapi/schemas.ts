@@ -1,5 +1,5 @@
 import { BODY_DEPTH_MAX } from '#shared/limits.ts'
-import { deref } from '#shared/openapi/document.ts'
+import { deref } from '#sdk/openapi/document.ts'
 import { isObject, membersOf, resolvePointer, stepsOf, type JsonObject } from '#shared/text/json.ts'
 
 const words = (text: string): ReadonlySet<string> => new Set(text.split(/\s+/))

@@ -1,4 +1,4 @@
-import { METHODS, readOpenApi, deref, type OpenApi } from '#shared/openapi/document.ts'
+import { METHODS, readOpenApi, deref, type OpenApi } from '#sdk/openapi/document.ts'
 import { runToEnd } from '#shared/steps.ts'
 import { memberOf, membersOf, type JsonObject } from '#shared/text/json.ts'
 import {

@@ -10,7 +10,7 @@ import {
   type Texts,
 } from '../json-schema/text-values.ts'
 import { deepTexts, stepsAfter } from './deep-object.ts'
-import { deref, type OpenApi, type Operation } from '#shared/openapi/document.ts'
+import { deref, type OpenApi, type Operation } from '#sdk/openapi/document.ts'
 import { tryParseJson, isObject, memberOf, type JsonObject } from '#shared/text/json.ts'
 import {
   decodeText,

@@ -1,7 +1,7 @@
 import { KEYWORD_NAMES } from '../json-schema/schema.ts'
 import { DEFINITION_BYTES_MAX } from '#shared/limits.ts'
 import { setOwn } from '#shared/text/canonical-json.ts'
-import { METHODS } from '#shared/openapi/document.ts'
+import { METHODS } from '#sdk/openapi/document.ts'
 import { isObject, memberOf, resolvePointer, stepsOf, type JsonObject } from '#shared/text/json.ts'
 
 /** The kinds of objects that describe requests. `data` is copied as it is. */

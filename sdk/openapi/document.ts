@@ -1,8 +1,8 @@
-import type { Issue } from '../errors.ts'
-import { sizeOfJson } from '../text/json-size.ts'
-import { ISSUES_MAX, PATH_CHARS_MAX } from '../limits.ts'
-import { BadJson, parseJsonInSteps } from '../text/json-in-steps.ts'
-import { isObject, memberOf, resolvePointer, type JsonObject } from '../text/json.ts'
+import type { Issue } from '#shared/errors.ts'
+import { sizeOfJson } from '#shared/text/json-size.ts'
+import { ISSUES_MAX, PATH_CHARS_MAX } from '#shared/limits.ts'
+import { BadJson, parseJsonInSteps } from '#shared/text/json-in-steps.ts'
+import { isObject, memberOf, resolvePointer, type JsonObject } from '#shared/text/json.ts'
 import { compilePath, type PathTemplate } from './path-template.ts'
 
 /** Arrays and objects in an OpenAPI document. @limit Request validation */

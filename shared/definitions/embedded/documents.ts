@@ -1,7 +1,13 @@
-import { RULES } from '../plugins/manifests.ts'
-import { memberOf } from '../text/json.ts'
+import { RULES } from '../../plugins/manifests.ts'
+import { memberOf } from '../../text/json.ts'
+import { EXTENSION_KINDS } from '../kinds.ts'
 
-/** An OpenAPI document or a JSON Schema in a definition. */
+/** The loaders of the checks in `documents` of all kinds, by the name of the member. */
+export const KIND_DOCUMENTS = new Map(
+  EXTENSION_KINDS.flatMap(([, { documents = {} }]) => Object.entries(documents)),
+)
+
+/** A JSON document or a JSON Schema in a definition. */
 type GivenDocument = {
   readonly path: readonly string[]
   /** Empty: the document is a member of `spec` itself. */
@@ -13,18 +19,19 @@ type GivenDocument = {
   readonly isSchema: boolean
 }
 
-/** Finds the OpenAPI documents (the member `openapi` of any kind or plugin) and JSON Schemas in the `spec` of a definition. */
+/** Finds the JSON documents and JSON Schemas that kinds and plugins declare, in the `spec` of a definition. */
 export function documentsIn(
   spec: unknown,
   path: readonly string[] = ['spec'],
 ): readonly GivenDocument[] {
   const ofPlugins = pluginsIn(spec, path).flatMap(documentsOf)
-  const value = memberOf(spec, 'openapi')
-  if (value === undefined) return ofPlugins
-  return [
-    { path: [...path, 'openapi'], plugin: '', value, options: spec, isSchema: false },
-    ...ofPlugins,
-  ]
+  const ofKind = [...KIND_DOCUMENTS.keys()].flatMap((name) => {
+    const value = memberOf(spec, name)
+    return value === undefined
+      ? []
+      : [{ path: [...path, name], plugin: '', value, options: spec, isSchema: false }]
+  })
+  return [...ofKind, ...ofPlugins]
 }
 
 type Part = { readonly value: unknown; readonly path: readonly string[] }
@@ -38,9 +45,10 @@ export function pluginsIn(spec: unknown, path: readonly string[] = ['spec']): re
 
 function documentsOf({ value, path }: Part): readonly GivenDocument[] {
   const plugin = path.at(-1) ?? ''
-  return ['openapi', ...(RULES.get(plugin)?.schemaOptions ?? [])].flatMap((name) => {
+  const { documentOptions = [], schemaOptions = [] } = RULES.get(plugin) ?? {}
+  return [...documentOptions, ...schemaOptions].flatMap((name) => {
     const given = memberOf(value, name)
-    const isSchema = name !== 'openapi'
+    const isSchema = schemaOptions.includes(name)
     return given === undefined
       ? []
       : [{ path: [...path, name], plugin, value: given, options: value, isSchema }]

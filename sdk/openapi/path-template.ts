@@ -1,4 +1,4 @@
-import { normalPath } from '../routing/match/normal-path.ts'
+import { normalPath } from '#shared/routing/match/normal-path.ts'
 
 /** A path of an OpenAPI document, such as `/reports/{month}.{format}`. */
 export type PathTemplate = {

@@ -1,12 +1,13 @@
 import { LineCounter, parseDocument } from 'yaml'
-import { describeError, type Issue } from '../errors.ts'
-import { BODY_DEPTH_MAX, DEFINITION_BYTES_MAX } from '../limits.ts'
-import { boundsIssue } from '../definitions/bounds.ts'
+import { describeError, type Issue } from '../../errors.ts'
+import { BODY_DEPTH_MAX, DEFINITION_BYTES_MAX } from '../../limits.ts'
+import { boundsIssue } from '../bounds.ts'
 import { documentsIn, pluginsIn } from './documents.ts'
-import { memberOf } from '../text/json.ts'
-import { declarationOf } from '../plugins/declared.ts'
+import { memberOf } from '../../text/json.ts'
+import { declarationOf } from '../../plugins/declared.ts'
+import { RULES } from '../../plugins/manifests.ts'
 import { foreignDocumentsIn, withPart } from './foreign-documents.ts'
-import { withoutSource, yamlFaults } from '../text/yaml-message.ts'
+import { withoutSource, yamlFaults } from '../../text/yaml-message.ts'
 
 /** The JSON text of a YAML text, or why there is none. */
 type JsonText =
@@ -14,7 +15,7 @@ type JsonText =
   | { readonly ok: false; readonly reason: string }
 
 /**
- * Returns a definition whose OpenAPI documents are JSON, as clusters and gateways need them. Issues list the documents that are not
+ * Returns a definition whose embedded documents are JSON, as clusters and gateways need them. Issues list the documents that are not
  * well-formed. Notes list those that were stripped to make the definition fit.
  */
 export function withJsonDocuments(definition: unknown): {
@@ -43,10 +44,12 @@ function withSelections(definition: unknown): Reduced {
   let value = definition
   const notes: Issue[] = []
   for (const { path: at, value: options } of pluginsIn(memberOf(definition, 'spec'))) {
-    const { selectFromDocument: select, documentOption = 'openapi' } =
-      declarationOf(at.at(-1) ?? '') ?? {}
+    const plugin = at.at(-1) ?? ''
+    const { selectFromDocument: select, documentOption = RULES.get(plugin)?.documentOptions?.[0] } =
+      declarationOf(plugin) ?? {}
+    if (select === undefined || documentOption === undefined) continue
     const [path, text] = [[...at, documentOption], memberOf(options, documentOption)]
-    if (select === undefined || typeof text !== 'string') continue
+    if (typeof text !== 'string') continue
     const selection = select(text, options)
     if (selection === null || selection.text === text) continue
     value = withPart(value, path, selection.text)

@@ -1,5 +1,5 @@
 import { documentsIn, partsOf } from './documents.ts'
-import { isJsonLike, memberOf } from '../text/json.ts'
+import { isJsonLike, memberOf } from '../../text/json.ts'
 
 /** A document in a definition that gateways cannot use yet. */
 type ForeignDocument = {
@@ -10,7 +10,7 @@ type ForeignDocument = {
 }
 
 /**
- * Finds OpenAPI documents that are written in YAML, and JSON Schemas that are given as strings. Clusters and gateways keep documents
+ * Finds JSON documents that are written in YAML, and JSON Schemas that are given as strings. Clusters and gateways keep documents
  * as JSON, because YAML takes a hundred times as long to read. `value` is a definition, or the body of a call with several.
  */
 export function foreignDocumentsIn(value: unknown): readonly ForeignDocument[] {

@@ -7,8 +7,7 @@ import { unreachable } from '#shared/assert.ts'
 import { writerOf, type DefinitionInput, type Kind } from '#shared/definitions/kinds.ts'
 import { isRaftwayError, RaftwayError } from '#shared/errors.ts'
 import { authorOf, callerName, type Caller } from '../access/caller.ts'
-import { createsConsumers } from '#shared/plugins/creates-consumers.ts'
-import { adoptionsIn } from '#shared/plugins/adopted-keys.ts'
+import { createsConsumers, findConsumerGrants } from '#shared/plugins/creates-consumers.ts'
 import { missingRight } from '../access/rights.ts'
 import type {
   ControlPlane,
@@ -263,10 +262,10 @@ function kindsOf(action: WritePlan['action']): ReadonlySet<Kind> {
   }
 }
 
-/** An API that adopts keys or serves a sign-up creates Consumers with Plans of its choice, so its author must be allowed to create them. */
+/** An API whose plugins create Consumers chooses their Plans, so its author must be allowed to create them. */
 function kindsWrittenBy(definition: DefinitionInput): readonly Kind[] {
   const { kind } = definition
-  return adoptionsIn(definition).length > 0 || createsConsumers(definition)
+  return findConsumerGrants(definition).length > 0 || createsConsumers(definition)
     ? [kind, 'Consumer']
     : [kind]
 }

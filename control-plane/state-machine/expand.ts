@@ -15,7 +15,7 @@ import { ISSUES_MAX, OPERATIONS_PER_TRANSACTION_MAX } from '#shared/limits.ts'
 import { withUses } from '#shared/callers/token-uses.ts'
 import { isInScope } from '#shared/definitions/token-scope.ts'
 import { mapInSteps } from '#shared/steps.ts'
-import { ADOPTED_PREFIX } from '#shared/protocols/adoption-protocol.ts'
+import { isCreatedByGateway } from '#shared/plugins/creates-consumers.ts'
 import type { AskedOperation, Operation, WriteRequest } from '../ports.ts'
 import { hasManager } from '#shared/definitions/managed-by.ts'
 
@@ -272,7 +272,7 @@ function mayPrune(definition: Definition, scope: WriteRequest['scope']): boolean
   // It affects the APIs of all teams, regardless of its labels.
   if (definition.kind === 'Defaults') return false
   // Gateways create these, so they do not appear in any team's files.
-  if (definition.kind === 'Consumer' && definition.name.startsWith(ADOPTED_PREFIX)) return false
+  if (definition.kind === 'Consumer' && isCreatedByGateway(definition.name)) return false
   return isInScope(scope, definition) && scope.kinds?.includes(definition.kind) !== false
 }
 

@@ -24,7 +24,7 @@ import { managedByIssues, orphanedNameIssues, refuseOutOfScope } from './scope-r
 import { missingSecretIssues, referredSecretIssues, secretRuleIssues } from './secret-rules.ts'
 import { definitionChange, ROUTES_AT_ONCE, type ReplicatedState } from './state.ts'
 import { runTransaction, type Refusal } from './transaction.ts'
-import { adoptionIssues, offeredPlanIssues } from './sign-up-rules.ts'
+import { consumerGrantIssues, offeredPlanIssues } from './sign-up-rules.ts'
 import { targetIssues } from './target-rules.ts'
 import { ownerIssues } from './owner-rules.ts'
 import { groupRuleIssues } from './group-rules.ts'
@@ -303,7 +303,7 @@ export class WritePlanner {
       ...(groups === undefined ? [] : yield* groupRuleIssues(config, groups, this.#overlay)),
       ...((request.origin?.role ?? 'admin') === 'admin'
         ? []
-        : [...adoptionIssues(changes), ...credentialGroupsIssues(config)]),
+        : [...consumerGrantIssues(changes), ...credentialGroupsIssues(config)]),
       ...(yield* targetIssues(changes, request, this.#overlay)),
     ]
     if (ofOthers.length > 0) throw forbiddenError(ofOthers, expanded)

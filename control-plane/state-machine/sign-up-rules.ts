@@ -3,8 +3,7 @@ import { definitionKey } from '#shared/changes.ts'
 import type { DefinitionInput, Kind } from '#shared/definitions/kinds.ts'
 import { MANAGED_BY_LABEL } from '#shared/definitions/managed-by.ts'
 import { RULES } from '#shared/plugins/manifests.ts'
-import { adoptionsIn } from '#shared/plugins/adopted-keys.ts'
-import { offeredPlans } from '#shared/plugins/creates-consumers.ts'
+import { offeredPlans, findConsumerGrants } from '#shared/plugins/creates-consumers.ts'
 import { parseAudience } from '#shared/routing/groups/credential-groups.ts'
 import type { CompileIssue } from '#shared/routing/types.ts'
 import type { StoredChange } from '../ports.ts'
@@ -91,23 +90,24 @@ function allowsAll(definition: DefinitionInput | undefined): boolean {
 }
 
 /**
- * Issues of a write by a caller who is not an admin. Gateways create Consumers with the Plans of `adopt` and the labels of its API, so
- * such a caller may keep or remove `adopt`, but not change what it grants, or to which groups.
+ * Issues of a write by a caller who is not an admin. Gateways create Consumers with what a plugin grants and the labels of its API, so
+ * such a caller may keep or remove a grant, but not change it, or its groups.
  */
-export function adoptionIssues(changes: readonly StoredChange[]): readonly CompileIssue[] {
-  const message =
-    'adopts keys, and only an admin may add or change `adopt`, or change the labels or groups of an API that has it: ' +
-    'use the token of an admin, or remove `adopt`'
+export function consumerGrantIssues(changes: readonly StoredChange[]): readonly CompileIssue[] {
   return changes.flatMap(({ kind, name, before, after }) => {
     if (kind !== 'Api' && kind !== 'Defaults') return []
-    const isGranted = (grant: string): boolean => grantsOf(before?.value).includes(grant)
-    return grantsOf(after?.value).every(isGranted) ? [] : [{ kind, name, path: '', message }]
+    const granted = listGrants(before?.value).map(({ text }) => text)
+    const added = listGrants(after?.value).find(({ text }) => !granted.includes(text))
+    return added === undefined ? [] : [{ kind, name, path: '', message: added.message }]
   })
 }
 
 /** Definitions are canonical, so equal settings give equal text. */
-function grantsOf(definition: DefinitionInput | undefined): readonly string[] {
+function listGrants(definition: DefinitionInput | undefined) {
   if (definition === undefined) return []
   const ofApi = definition.kind === 'Api' ? [definition.labels, definition.spec.groups] : null
-  return adoptionsIn(definition).map((each) => JSON.stringify([each, ofApi]))
+  return findConsumerGrants(definition).map(({ plugin, grant, adminOnlyMessage }) => ({
+    text: JSON.stringify([plugin, grant, ofApi]),
+    message: adminOnlyMessage,
+  }))
 }

@@ -1,5 +1,4 @@
 import { compileLoaded } from '#cli/documents/load-definitions.ts'
-import { adoptionsIn } from '#shared/plugins/adopted-keys.ts'
 import { StoredDefinition } from '#control-plane/base/stored-definition.ts'
 import { clashesOf } from '#control-plane/state-machine/credentials.ts'
 import { missingSecretIssues, secretRuleIssues } from '#control-plane/state-machine/secret-rules.ts'
@@ -19,7 +18,7 @@ import { withRevision } from '#shared/definitions/parse.ts'
 import { openSecret, sealSecret, type SealKeys } from '#shared/definitions/secrets/seal.ts'
 import { isRedacted, isSealed, mapSecrets } from '#shared/definitions/secrets/secret-values.ts'
 import { placeIssues, type PlacedDefinition } from '#shared/documents/placed-definitions.ts'
-import { createsConsumers } from '#shared/plugins/creates-consumers.ts'
+import { createsConsumers, findConsumerGrants } from '#shared/plugins/creates-consumers.ts'
 import { checkSecretDelivery } from '#control-plane/state-machine/delivery-rules.ts'
 import { proposeChanges } from '#control-plane/state-machine/proposed-config.ts'
 import { GroupIndex, hashed } from '#shared/routing/groups/group-index.ts'
@@ -63,7 +62,7 @@ function checkWithoutNodes(definition: DefinitionInput, report: Report): boolean
       manager === 'acme' ? 'spec.acme' : 'spec.from',
       'needs nodes: provide the contents instead, as {file: PATH} or with --env',
     )
-  else if (createsConsumers(definition) || adoptionsIn(definition).length > 0)
+  else if (createsConsumers(definition) || findConsumerGrants(definition).length > 0)
     report(
       'spec',
       'has a portal or adopts keys, which needs nodes to store Consumers: remove that, and list the Consumers in files',

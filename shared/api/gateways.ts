@@ -1,5 +1,4 @@
 import { z } from 'zod'
-import { adoptionSchema } from '../protocols/adoption-protocol.ts'
 import { countsReportSchema } from '../protocols/count-protocol.ts'
 import { readingsResponseSchema } from '../protocols/reading-protocol.ts'
 import { usageReportSchema, usageResponseSchema } from '../protocols/usage-protocol.ts'
@@ -152,19 +151,6 @@ export const GATEWAYS = defineContracts('Gateways', {
     body: z.strictObject({ reports: z.array(usageReportSchema).max(GATEWAYS_MAX) }),
     response: z.strictObject({ responses: z.array(usageResponseSchema) }),
     errors: ['WRITE_UNCERTAIN', 'FEATURE_UNAVAILABLE'],
-  },
-  adoptKey: {
-    ...FROM_GATEWAY,
-    route: 'POST /v1/gateways/{name}/adoptions',
-    summary: 'Store a key that an old gateway accepts: see `adopt` of the plugin key-auth',
-    body: adoptionSchema,
-    response: z.strictObject({
-      revision: z
-        .int()
-        .nullable()
-        .describe('Gateways with this revision know the key. Null: it was revoked here.'),
-    }),
-    errors: ['INVALID_DEFINITION', 'WRITE_UNCERTAIN', 'FEATURE_UNAVAILABLE'],
   },
   exchangeCounters: {
     ...FROM_GATEWAY,

@@ -1,5 +1,5 @@
 import type { DefinitionInput } from '../definitions/kinds.ts'
-import { withRules } from './manifests.ts'
+import { RULES, withRules } from './manifests.ts'
 
 /** Whether a definition is an API with a plugin that makes the leader write Consumers. */
 export function createsConsumers(definition: DefinitionInput | undefined): boolean {
@@ -22,5 +22,27 @@ export function offeredPlans(
         plan,
       })),
     ),
+  )
+}
+
+/** What the plugins of an API or of Defaults grant to the Consumers that gateways create: see `gatewayConsumers` of a manifest. */
+export function findConsumerGrants({ kind, spec }: DefinitionInput): readonly {
+  readonly plugin: string
+  readonly grant: object
+  readonly adminOnlyMessage: string
+}[] {
+  if (kind !== 'Api' && kind !== 'Defaults') return []
+  return (kind === 'Api' ? [spec, ...spec.routes] : [spec])
+    .flatMap(({ plugins }) => (plugins === undefined ? [] : withRules(plugins)))
+    .flatMap(({ name, rules: { gatewayConsumers: rule }, options }) => {
+      const grant = rule?.grant(options) ?? null
+      return rule && grant ? { plugin: name, grant, adminOnlyMessage: rule.adminOnlyMessage } : []
+    })
+}
+
+/** Whether a Consumer with this name was created by a gateway. */
+export function isCreatedByGateway(consumer: string): boolean {
+  return RULES.values().some(
+    ({ gatewayConsumers: rule }) => rule !== undefined && consumer.startsWith(rule.namePrefix),
   )
 }

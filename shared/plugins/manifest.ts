@@ -98,6 +98,15 @@ export type DefinitionRules = {
    * is the name of the plugin.
    */
   readonly createsConsumers?: true
+  /** It lets gateways create Consumers, with the labels and groups of their API, through a call of an extension. */
+  readonly gatewayConsumers?: {
+    /** The options that decide what such Consumers get, or null if it creates none. Only an admin may add or change them. */
+    readonly grant: (options: never) => object | null
+    /** The names of such Consumers start with it. A token with a scope does not prune them. */
+    readonly namePrefix: string
+    /** The error message for other callers. */
+    readonly adminOnlyMessage: string
+  }
   /** The Plans that strangers can get through it. Each must have `access`. */
   readonly offeredPlans?: (
     options: never,

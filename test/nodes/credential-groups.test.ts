@@ -2,7 +2,6 @@
 // and gateways. test/invariants/delivery.test.ts tries random attacks.
 import { expect, test } from 'vitest'
 import { authorizationOf } from '#control-plane/base/secret-values.ts'
-import { hashApiKey } from '#shared/definitions/consumers/api-key.ts'
 import { until } from '../kit/until.ts'
 import {
   ada,
@@ -247,23 +246,6 @@ test('groups share the counts of Consumers only if they have one in common', asy
   await exchange('c', 3)
   await exchange('a', 1)
   expect([await exchange('b'), await exchange('c')]).toEqual([[1], []])
-})
-
-test('an adopted key is valid only in the groups of its API', async () => {
-  const { api, put, as, admin, tokenOf } = await start()
-  const adopt = { url: 'http://old.test/', until: '2099-01-01T00:00:00Z' }
-  await put(
-    defaults({ credentialGroups: ['*'], plugins: { 'key-auth': { adopt } } }),
-    api('of-a', ['a']),
-    api('of-b', ['b']),
-  )
-  const adoptIn = async (group: string) => {
-    const body = { api: `of-${group}`, url: adopt.url, hash: hashApiKey('old') }
-    return (await as(await tokenOf(group))(`POST /v1/gateways/gw-${group}/adoptions`, body)).body
-      .revision
-  }
-  expect([await adoptIn('a'), await adoptIn('b')]).toEqual([expect.any(Number), null])
-  expect((await admin('GET /v1/consumers')).body.items).toMatchObject([{ spec: { groups: ['a'] } }])
 })
 
 test('writes warn about keys that cannot work where they are meant to', async () => {

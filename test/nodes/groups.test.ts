@@ -4,7 +4,6 @@ import { readdir, readFile, rm } from 'node:fs/promises'
 import { get, type IncomingMessage } from 'node:http'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
-import { hashApiKey } from '#shared/definitions/consumers/api-key.ts'
 import { TestAuthority } from '../gateway/support/test-authority.ts'
 import { until } from '../kit/until.ts'
 import { startCluster } from './cluster.ts'
@@ -249,12 +248,11 @@ test('a limit of a Consumer counts across groups and nodes', async () => {
   expect((await usage()).silent).toMatchObject([{ gateway: 'gw-a' }])
 })
 
-test('a gateway hears only the counts and quota totals that its group uses, and adopts keys only for its APIs', async () => {
+test('a gateway hears only the counts and quota totals that its group uses', async () => {
   const { api, put, as, tokenOf } = await startGroups()
-  const adopt = { url: 'http://old.test/', until: '2099-01-01T00:00:00Z' }
   const quotas = [{ name: 'calls', limit: 9, everyMs: 3_600_000 }]
   await put(
-    api('shop', ['a', 'b'], { plugins: { 'key-auth': { adopt }, quota: { quotas } } }),
+    api('shop', ['a', 'b'], { plugins: { 'key-auth': {}, quota: { quotas } } }),
     api('keys', ['c'], WITH_KEYS),
     api('open', ['d']),
     { ...ADA, spec: { ...ADA.spec, quotas } },
@@ -286,11 +284,6 @@ test('a gateway hears only the counts and quota totals that its group uses, and 
     ['calls'],
     [],
   ])
-  const adoption = { api: 'shop', url: adopt.url, hash: hashApiKey('old') }
-  expect([
-    (await post('c', 'adoptions', adoption)).status,
-    (await post('a', 'adoptions', adoption)).status,
-  ]).toEqual([403, 200])
 })
 
 test('an editor who is limited to groups can neither change nor borrow what other groups receive', async () => {

@@ -1,6 +1,5 @@
 // What a team or a viewer can do to others, including through writes of an admin or a gateway.
 import { expect, onTestFinished, test } from 'vitest'
-import { hashApiKey } from '#shared/definitions/consumers/api-key.ts'
 import { TestAuthority } from '../gateway/support/test-authority.ts'
 import { startCluster } from './cluster.ts'
 import { addToken, callAs } from './tokens.ts'
@@ -8,28 +7,16 @@ import { SEAL_KEYS } from './watched-node.ts'
 
 const [A, B] = [{ team: 'a' }, { team: 'b' }]
 const API = { routes: [{ path: '/' }], upstream: 'http://127.0.0.1:9001' }
-const ADOPTING = {
-  'key-auth': { adopt: { url: 'http://old.test/', until: '2099-01-01T00:00:00Z' } },
-}
 
 async function start() {
   const cluster = await startCluster(1, { auth: 'on', sealKeys: SEAL_KEYS })
   onTestFinished(() => cluster.close())
   const as = (token: string) => async (line: string, json: object) =>
     (await callAs(token, cluster.url(0), line, { json })).status
-  const gateway = as(await addToken(cluster, 'g', { role: 'gateway' }))
   return {
-    cluster,
     admin: as(cluster.adminToken),
     a: as(await addToken(cluster, 'a', { role: 'editor', scope: { labels: A } })),
     b: as(await addToken(cluster, 'b', { role: 'editor', scope: { labels: B } })),
-    adopt: () =>
-      gateway('POST /v1/gateways/g1/adoptions', {
-        api: 'shop',
-        url: 'http://old.test/',
-        hash: hashApiKey('old key'),
-      }),
-    consumers: () => [...cluster.node(0).state.view('Consumer')],
   }
 }
 
@@ -51,27 +38,6 @@ test('an admin cannot give a team a Secret whose name the API of another team us
   expect(
     await admin('PUT /v1/secrets/k', { labels: { ...A, tier: 'gold' }, spec: { value: 'of a' } }),
   ).toBe(200)
-})
-
-test('a team cannot choose the labels of Consumers that Defaults adopt', async () => {
-  const { a, admin, adopt, consumers } = await start()
-  await admin('PUT /v1/defaults/default', { spec: { plugins: ADOPTING } })
-  await a('PUT /v1/apis/shop', { labels: { ...A, tier: 'admin' }, spec: API })
-  expect(await adopt()).toBe(200)
-  expect(consumers().map(({ labels }) => labels)).toEqual([undefined])
-})
-
-test('a team that replaces its config keeps its adopted Consumers', async () => {
-  const { a, admin, adopt, consumers } = await start()
-  const config = {
-    definitions: [{ kind: 'Api', name: 'shop', labels: A, spec: { ...API, plugins: ADOPTING } }],
-  }
-  expect([
-    await admin('PUT /v1/config', config),
-    await adopt(),
-    await a('PUT /v1/config', config),
-  ]).toEqual([200, 200, 200])
-  expect(consumers()).toMatchObject([{ labels: A }])
 })
 
 test.for([{ default: true }, { hosts: ['*.shop.test'] }])(

@@ -15,6 +15,7 @@ const PARTS = [
   'extensions/cache',
   'extensions/console',
   'extensions/importers',
+  'extensions/key-adoption',
   'extensions/kubernetes',
   'extensions/oidc',
   'extensions/portal',

@@ -9,12 +9,10 @@ import { tokenSpecOf } from '../../access/verify-token.ts'
 import type { ControlPlane } from '../../ports.ts'
 import type { ApiContext } from '../context.ts'
 import { type Call, readInput, leaderCall, localCall, rawCall, senderOf } from '../calls.ts'
-import { adoptKey } from '../../fleet/adoptions.ts'
 import { countBatch } from './usage-relay.ts'
 import { sendResponse, type ResponseContent } from '../response.ts'
 import type { UsageReport } from '#shared/protocols/usage-protocol.ts'
-import { definitionKey } from '#shared/changes.ts'
-import { ownerOf, REVISION_WRITES } from '../../fleet/gateway-gate.ts'
+import { ownerOf } from '../../fleet/gateway-gate.ts'
 import type { Sender } from '../../fleet/rate-budget.ts'
 
 const NO_BODY = Buffer.alloc(0)
@@ -45,17 +43,6 @@ export const REPORT_CALLS: readonly Call[] = [
   leaderCall(GATEWAYS.enrolGateway, async ({ api, request, params }) => {
     await enrolHere(api.plane, api.authenticator.admitted(request).caller, params.name)
     return { gateway: params.name }
-  }),
-  leaderCall(GATEWAYS.adoptKey, async ({ api, request, params }, adoption) => {
-    const sender = senderOf(api, request, params.name)
-    await api.hub.groups.settled()
-    if (!api.hub.groups.receives(sender.group, definitionKey('Api', adoption.api)))
-      throw new RaftwayError(
-        'FORBIDDEN',
-        `The group of this gateway does not serve an API ${adoption.api}.`,
-      )
-    api.gate.admitWrites(sender, REVISION_WRITES)
-    return { revision: await adoptKey(api, sender, adoption) }
   }),
 ]
 

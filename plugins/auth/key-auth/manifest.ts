@@ -2,6 +2,9 @@ import type { PluginManifest } from '#shared/plugins/manifest.ts'
 import { keptHeaders } from '../tokens/kept-headers.ts'
 import type { KeyAuthOptions } from './options.ts'
 
+/** The name prefix of adopted Consumers. The hash of the key follows, so two gateways create the same Consumer. */
+export const ADOPTED_PREFIX = 'adopted-'
+
 /** The metrics and definition rules of the plugin `key-auth`. */
 export const manifest = {
   metrics: {
@@ -18,6 +21,14 @@ export const manifest = {
   },
   definition: {
     admitsOnlyConsumers: () => true,
+    gatewayConsumers: {
+      grant: ({ adopt, emailVerified }: KeyAuthOptions) =>
+        adopt === undefined ? null : { adopt, emailVerified },
+      namePrefix: ADOPTED_PREFIX,
+      adminOnlyMessage:
+        'adopts keys, and only an admin may add or change `adopt`, or change the labels or groups of an API that has it: ' +
+        'use the token of an admin, or remove `adopt`',
+    },
     identityHeaders(options: KeyAuthOptions) {
       const { verified, schemes } = keptHeaders(options, 'X-Api-Key')
       const keepsBasic = options.keep === true && options.basic === true

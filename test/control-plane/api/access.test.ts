@@ -9,6 +9,7 @@ import { ATTEMPTS_BURST } from '#control-plane/access/attempts.ts'
 import { SILENT, type Logger } from '#shared/logger.ts'
 import { apiSpec, call, TestWatch, type Reply } from '../../conformance/api-client.ts'
 import { until } from '../../kit/until.ts'
+import { writerOf, type Kind } from '#shared/definitions/kinds.ts'
 import { CALLS, EVERYBODY, MAY } from './rights-table.ts'
 import { startCluster, type Cluster } from '../../nodes/cluster.ts'
 import { addToken, callAs, makeToken } from '../../nodes/tokens.ts'
@@ -427,8 +428,11 @@ describe('replacing the whole config', () => {
     const reply = await callAs(tokens.editor, base, 'PUT /v1/config', { json: { definitions: [] } })
     expect(reply.status, reply.text).toBe(200)
     const { body } = await callAs(token, base, 'GET /v1/config')
-    const kinds = new Set(body.definitions.map(({ kind }: { kind: string }) => kind))
-    expect(kinds).toEqual(new Set(['Token', 'Revocation']))
+    const kinds: Kind[] = body.definitions.map(({ kind }: { kind: Kind }) => kind)
+    // Kinds with a call of their own stay too.
+    expect(new Set(kinds.filter((kind) => writerOf(kind) === null))).toEqual(
+      new Set(['Token', 'Revocation']),
+    )
     // Rolls back to before the revocation. The revocation stays.
     const { body: history } = await callAs(
       token,

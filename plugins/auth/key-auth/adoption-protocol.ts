@@ -1,6 +1,6 @@
 import { z } from 'zod'
-import { nameSchema } from '../definitions/common.ts'
-import { URL_CHARS_MAX } from '../limits.ts'
+import { nameSchema } from '#shared/definitions/common.ts'
+import { URL_CHARS_MAX } from '#shared/limits.ts'
 
 const hashSchema = z.string().regex(/^[0-9a-f]{64}$/, 'must be 64 hex digits')
 
@@ -18,6 +18,3 @@ export const adoptionSchema = z.strictObject({
 })
 
 export type Adoption = z.infer<typeof adoptionSchema>
-
-/** The name prefix of adopted Consumers. The hash of the key follows, so two gateways create the same Consumer. */
-export const ADOPTED_PREFIX = 'adopted-'

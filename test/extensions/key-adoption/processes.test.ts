@@ -6,9 +6,9 @@ import { createServer, type IncomingMessage, type Server } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { hashApiKey } from '#shared/definitions/consumers/api-key.ts'
-import { eventually } from '../kit/until.ts'
-import { put } from '../kit/put.ts'
-import { call, Fleet, type Json } from './processes.ts'
+import { eventually } from '../../kit/until.ts'
+import { put } from '../../kit/put.ts'
+import { call, Fleet, type Json } from '../../processes/processes.ts'
 
 const GOOD = ['good-key-0123456789-a', 'good-key-0123456789-b', 'good-key-0123456789-c']
 

@@ -1,14 +1,15 @@
 import type { Definition, DefinitionInput } from '#shared/definitions/kinds.ts'
 import { parseDefinition } from '#shared/definitions/parse.ts'
 import { isRaftwayError, RaftwayError } from '#shared/errors.ts'
-import { ADOPTED_PREFIX, type Adoption } from '#shared/protocols/adoption-protocol.ts'
+import { ADOPTED_PREFIX } from '#plugins/auth/key-auth/manifest.ts'
+import type { KeyAuthOptions } from '#plugins/auth/key-auth/options.ts'
+import type { Adoption } from '#plugins/auth/key-auth/adoption-protocol.ts'
 import { hasGroup } from '#shared/groups.ts'
 import { allowedGroups } from '#shared/routing/groups/credential-groups.ts'
 import { groupsOf } from '#shared/routing/groups/references.ts'
-import type { Clock } from '../clock.ts'
-import type { ControlPlane } from '../ports.ts'
-import { adoptionsIn } from '#shared/plugins/adopted-keys.ts'
-import type { SnapshotView, StateReader } from '../ports/state.ts'
+import type { Clock } from '#control-plane/clock.ts'
+import type { ControlPlane } from '#control-plane/ports.ts'
+import type { SnapshotView, StateReader } from '#control-plane/ports/state.ts'
 
 /** Consumers that gateways may create by adopting keys. @limit Authentication */
 const ADOPTED_CONSUMERS_MAX = 200_000
@@ -30,7 +31,7 @@ export async function adoptKey(
   // Labels can grant access. Only an API's own `adopt` shows that its author may write Consumers.
   const own = plane.state.get('Api', adoption.api)
   const isOwn =
-    own !== undefined && adoptionsIn(own).some(({ adopt: { url } }) => url === adoption.url)
+    own !== undefined && findAdoptingOptions(own).some(({ adopt }) => adopt?.url === adoption.url)
   const labels = isOwn ? own.labels : undefined
   // An internal API is served in the groups of its callers.
   const spec = { ...granted, groups: (own && groupsOf(own)) ?? [gateway.group] }
@@ -75,8 +76,8 @@ function adoptedSpec(
   // Defaults apply only to an API.
   const [own] = definitions
   const all =
-    own === undefined ? [] : definitions.flatMap((each) => (each ? adoptionsIn(each) : []))
-  const options = all.find(({ adopt: { url: known } }) => known === url)
+    own === undefined ? [] : definitions.flatMap((each) => (each ? findAdoptingOptions(each) : []))
+  const options = all.find(({ adopt }) => adopt?.url === url)
   const { until, plans } = options?.adopt ?? {}
   if (until === undefined || Date.parse(until) <= nowMs) {
     throw new RaftwayError('FORBIDDEN', `The API ${api} does not adopt keys from ${url}.`)
@@ -89,6 +90,14 @@ function adoptedSpec(
       keys: [{ name: 'adopted', hash, ...(lastFour === undefined ? {} : { lastFour }) }],
     },
   }
+}
+
+/** Returns the options of each `key-auth` with `adopt`, in an API or in Defaults. */
+function findAdoptingOptions({ kind, spec }: DefinitionInput): readonly KeyAuthOptions[] {
+  if (kind !== 'Api' && kind !== 'Defaults') return []
+  return (kind === 'Api' ? [spec, ...spec.routes] : [spec])
+    .flatMap(({ plugins }) => plugins?.['key-auth'] || [])
+    .filter(({ adopt }) => adopt !== undefined)
 }
 
 function consumerOf(fields: object): DefinitionInput {

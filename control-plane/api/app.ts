@@ -1,4 +1,4 @@
-import type { IncomingMessage, ServerResponse } from 'node:http'
+import type { IncomingMessage } from 'node:http'
 import type { Socket } from 'node:net'
 import express, { type Express, type NextFunction, type Request, type Response } from 'express'
 import { methodAndPath } from '#shared/api/contract.ts'
@@ -14,13 +14,6 @@ import { FastRequest } from './fast-path/request.ts'
 import { FastResponse } from './fast-path/response.ts'
 import { asApiError, logFailure, problemOf, sendProblem } from './problem.ts'
 import { linkCall } from './watch/watch.ts'
-
-declare module '#shared/extension.ts' {
-  interface Services {
-    /** In nodes: serves web pages on the API port, without authentication. Returns false, and does nothing, for other requests. */
-    pageServer: (request: IncomingMessage, response: ServerResponse) => boolean
-  }
-}
 
 /** Paths that a node serves before it belongs to a cluster. */
 const ALWAYS_ANSWERED = new Set([

@@ -1,3 +1,4 @@
+import type { IncomingMessage, ServerResponse } from 'node:http'
 import type { Registry } from 'prom-client'
 import type { Alarms } from '#shared/alarms.ts'
 import { describeError, isRaftwayError } from '#shared/errors.ts'
@@ -41,6 +42,10 @@ declare module '#shared/extension.ts' {
   interface Extension {
     /** Starts before the API listens, and stops after it has closed. */
     readonly node?: () => Promise<NodePart>
+  }
+  interface Services {
+    /** In nodes: serves web pages on the API port, without authentication. Returns false, and does nothing, for other requests. */
+    pageServer: (request: IncomingMessage, response: ServerResponse) => boolean
   }
 }
 

@@ -205,6 +205,7 @@ function guardOf({ denied, logger }: ApiOptions, ownPorts: DenyList['ownPorts'])
 function createRoom(options: ApiOptions, guard: TargetGuard): ApiResources {
   const { plane, clock, logger, version, tls, sealKeys = [] } = options
   const bounds = { ...DEFAULT_BOUNDS, ...options.bounds }
+  const { space } = options.disk
   let isStopping = false
   let isClosed = false
   const metrics: Metrics = new Metrics(() => metricsSource(api), options.disk)
@@ -242,19 +243,13 @@ function createRoom(options: ApiOptions, guard: TargetGuard): ApiResources {
     usage,
     services,
     metrics,
-    isDiskFull: () => options.disk.space.look() === 'none',
+    isDiskFull: () => space.look() === 'none',
     scrub: () => options.scrub?.() ?? NOT_SCRUBBED,
     isStopping: () => isStopping,
     isClosed: () => isClosed,
   }
   const extensions = new AsyncDisposableStack()
-  const host = {
-    api,
-    options: options.node,
-    alarms: options.alarms,
-    guard,
-    space: options.disk.space,
-  }
+  const host = { api, options: options.node, alarms: options.alarms, guard, space }
   return {
     api,
     certificates,

@@ -17,7 +17,7 @@ const DOCUMENT_NAMES = [
     schemaOptions === undefined ? documentOptions : [plugin],
   ),
 ]
-const DOCUMENTS = new RegExp(`"(${[...new Set(DOCUMENT_NAMES)].map(RegExp.escape).join('|')})"`)
+const DOCUMENTS = new RegExp(`"(${DOCUMENT_NAMES.map((name) => RegExp.escape(name)).join('|')})"`)
 
 export type BodySyntax = 'json' | 'yaml'
 

@@ -505,7 +505,7 @@ class ServerProcess {
 }
 
 /**
- * Addresses that Webhooks may not call, in addition to the node's API. `peer`: the actual `HOST:PORT` of the peer port.
+ * Addresses that definitions may not call, in addition to the node's API. `peer`: the actual `HOST:PORT` of the peer port.
  */
 export function denyList(options: CheckedServerOptions, peer: string): DenyList {
   const port = Number(peer.slice(peer.lastIndexOf(':') + 1))

@@ -122,7 +122,6 @@ export { refuseAmbiguousPath } from './request/ambiguous-path.ts'
 export { RequestSecrets, secretsOf } from './callers/secrets/request-secrets.ts'
 export { Authorities, clientFactsOf } from './downstream/tls/authorities.ts'
 export type { AffinityMemory } from './base/affinity-key.ts'
-export { nameOfText } from './base/definition-text.ts'
 export { AUTHENTICATION, AUTHENTICATORS } from '#shared/plugins/catalog.ts'
 
 // Counters, limits and quotas

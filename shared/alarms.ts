@@ -7,7 +7,7 @@ export const ALARM_CHARS_MAX = 500
 
 /** A persistent fault of a node or gateway that needs an operator's attention. */
 export type Alarm = {
-  /** The part that fails, such as `disk` or `analytics`. For a definition: `Sink/audit`. */
+  /** The part that fails, such as `disk` or `analytics`. For a definition: `Certificate/shop`. */
   readonly name: string
   /** The problem, its consequences, and the remedy if there is one. */
   readonly reason: string

@@ -64,7 +64,8 @@ export type RequestEventName = keyof typeof REQUEST_EVENTS
 export type TargetEventName = (typeof TARGET_EVENTS)[number]
 export type FleetEventName = (typeof FLEET_EVENTS)[number]
 
-type EventName =
+/** The name of any event. */
+export type EventName =
   | RequestEventName
   | TargetEventName
   | typeof CERTIFICATE_EVENT
@@ -72,7 +73,7 @@ type EventName =
   | typeof COUNTERS_EVENT
   | FleetEventName
 
-/** Every event that a Webhook can subscribe to. */
+/** Every event that a definition can subscribe to. */
 export const EVENT_NAMES: readonly EventName[] = [
   ...(Object.keys(REQUEST_EVENTS) as RequestEventName[]), // The keys of a constant object are its names.
   ...TARGET_EVENTS,

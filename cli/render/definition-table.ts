@@ -3,7 +3,7 @@ import { counted } from '#shared/command/output.ts'
 import { hostsOfCertificate } from '#shared/definitions/certificate-hosts.ts'
 import { timeText } from '../consumers/words.ts'
 import type { DefinitionResponse } from '#shared/api/common.ts'
-import type { Kind } from '#shared/definitions/kinds.ts'
+import { KIND_RULES, type Kind } from '#shared/definitions/kinds.ts'
 import { DEFAULT_GROUP } from '#shared/groups.ts'
 import { renderTable } from './table.ts'
 
@@ -80,19 +80,6 @@ const COLUMNS: Readonly<Partial<Record<Kind, readonly Column[]>>> = {
       cell: ({ spec }) => textAt(memberAt(spec, 'clients'), 'mode') || 'off',
     },
   ],
-  Webhook: [
-    { head: 'EVENTS', cell: ({ spec }) => few(listAt(spec, 'events').map(String)) },
-    { head: 'APIS', cell: ({ spec }) => few(listAt(spec, 'apis').map(String)) || 'all' },
-    { head: 'URL', cell: ({ spec }) => textAt(spec, 'url') },
-  ],
-  Sink: [
-    { head: 'TYPE', cell: ({ spec }) => sinkTypeOf(spec) },
-    { head: 'TO', cell: ({ spec }) => sinkDestinationOf(memberAt(spec, sinkTypeOf(spec))) },
-    {
-      head: 'APIS',
-      cell: ({ spec }) => few(listAt(memberAt(spec, 'only'), 'apis').map(String)) || 'all',
-    },
-  ],
   Token: [
     { head: 'ROLE', cell: ({ spec }) => textAt(spec, 'role') },
     { head: 'KINDS', cell: ({ spec }) => few(listAt(spec, 'kinds').map(String)) || 'all' },
@@ -147,7 +134,7 @@ export function definitionTable(
     : []
   const hasGroups =
     kind !== 'Token' && definitions.some(({ spec }) => listAt(spec, 'groups').length > 0)
-  const columns = [...(hasGroups ? [GROUPS] : []), ...managed, ...(COLUMNS[kind] ?? LABELS)]
+  const columns = [...(hasGroups ? [GROUPS] : []), ...managed, ...columnsOf(kind)]
   const table = renderTable(
     ['NAME', ...columns.map(({ head }) => head), 'REVISION'],
     definitions.map((definition) => [
@@ -163,6 +150,15 @@ export function definitionTable(
     return `\n${each.name}: ${error.message}\n  since ${error.since}${retry}`
   })
   return errors.length === 0 ? table : `${table.trimEnd()}\n${errors.join('')}\n`
+}
+
+function columnsOf(kind: Kind): readonly Column[] {
+  const declared = KIND_RULES.get(kind)?.columns
+  if (declared === undefined) return COLUMNS[kind] ?? LABELS
+  return Object.entries(declared).map(([head, format]) => ({
+    head,
+    cell: ({ spec }) => format(spec as never, few), // The rules of a kind accept its spec.
+  }))
 }
 
 const SHOWN = 3
@@ -216,22 +212,6 @@ function upstreamsOf(spec: unknown): string {
     },
   )
   return few([...new Set(all.filter((text) => text !== ''))])
-}
-
-const SINK_FIELDS = ['only', 'without', 'batch', 'description']
-
-/** The member that names the type. */
-function sinkTypeOf(spec: unknown): string {
-  return Object.keys(spec ?? {}).find((name) => !SINK_FIELDS.includes(name)) ?? ''
-}
-
-function sinkDestinationOf(place: unknown): string {
-  const texts = ['url', 'endpoint', 'bucket', 'table', 'index', 'topic'].map((name) =>
-    textAt(place, name),
-  )
-  return [few(listAt(place, 'brokers').map(String)), ...texts]
-    .filter((text) => text !== '')
-    .join(' ')
 }
 
 function targetsOf(upstream: unknown): string[] {

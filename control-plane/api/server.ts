@@ -14,7 +14,6 @@ import { createApp, createFastCalls, createUpgradeListener } from './app.ts'
 import type { ApiContext, CertificateService } from './context.ts'
 import { DEFAULT_BOUNDS, type ApiBounds } from './bounds.ts'
 import { CountExchange } from '../fleet/count-exchange.ts'
-import { FleetEvents } from '../fleet/fleet-events.ts'
 import { Forwarder, isForwarded } from './cluster/forward.ts'
 import { ServiceRegistry } from '#shared/extension.ts'
 import { startExtensions, type NodeHost } from './extensions.ts'
@@ -42,7 +41,6 @@ import { asksForLink } from './watch/watch.ts'
 import { WatchHub } from './watch/watch-hub.ts'
 import { apiCalls } from './call-table.ts'
 import { enrolBearer } from './gateways/reports.ts'
-import type { GroupFeeds } from './watch/group-feeds.ts'
 import { RolloutController } from '../fleet/rollouts/controller.ts'
 
 const API_HEAD_BYTES_MAX = 32 * 1024
@@ -84,7 +82,7 @@ export type ApiOptions = {
   readonly tls?: ApiTls
   /** Keys for sealing secrets. Without them, definitions with secrets are refused. */
   readonly sealKeys?: SealKeys
-  /** Targets that Webhooks must not call. The port of this API is added. */
+  /** Targets that definitions must not call. The port of this API is added. */
   readonly denied?: DenyList
   /** The results of scrubbing; null if it is off. */
   readonly scrub?: () => ScrubReport | null
@@ -217,12 +215,11 @@ function createRoom(options: ApiOptions, guard: TargetGuard): ApiResources {
   const fleet = createFleet(options, { hub, bounds, metrics, leaderWaitMs, services })
   const { gateways, gate, balance, rollouts, counts } = fleet
   const files = fleetFiles(options, fleet)
-  const webhooks = webhookEvents(options, { services, guard, gateways, groups: hub.groups })
   const forwarder = createForwarder(options, { metrics, leaderWaitMs })
   const usage = new UsageRelay({ plane, clock, forwarder })
   const background = [
     new RolloutController({ ...options, gateways, groups: hub.groups }),
-    ...webhooks,
+    new QuotaAlerts({ plane, clock, logger, guard, services }),
   ]
   const parts = [authenticator, hub, rollouts, balance, gateways, gate, counts, usage]
   const api: ApiContext = {
@@ -304,23 +301,6 @@ function createFleet(
     tls: options.tls ?? null,
     barrier: options.barrier,
   }
-}
-
-/** Creates all Webhook event senders. */
-function webhookEvents(
-  { sealKeys = [], ...options }: ApiOptions,
-  room: {
-    readonly guard: TargetGuard
-    readonly gateways: GatewayRegistry
-    readonly groups: GroupFeeds
-    readonly services: ServiceRegistry
-  },
-): readonly (QuotaAlerts | FleetEvents)[] {
-  const parts = { ...options, ...room, sealKeys }
-  return [
-    new QuotaAlerts(parts),
-    new FleetEvents({ ...parts, electionMs: options.electionMs ?? ELECTION_MS_DEFAULT }),
-  ]
 }
 
 /** Opens and closes the parts of the fleet that have a file. */

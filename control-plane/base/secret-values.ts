@@ -1,7 +1,6 @@
 import { openedText } from '#shared/definitions/secrets/opened-secret.ts'
 import type { SealKeys } from '#shared/definitions/secrets/seal.ts'
 import { maySendTo } from '#shared/definitions/secrets/secret-hosts.ts'
-import type { WebhookSpec } from '#shared/definitions/webhook.ts'
 import { groupsText } from '#shared/groups.ts'
 import { allowsCertificate } from '#shared/routing/groups/credential-groups.ts'
 import type { StateReader } from '../ports.ts'
@@ -15,7 +14,11 @@ export function authorizationOf(
     authorization,
     url,
     groups,
-  }: Pick<WebhookSpec, 'authorization' | 'url'> & { readonly groups?: readonly string[] },
+  }: {
+    readonly authorization?: { readonly secret: string } | undefined
+    readonly url: string
+    readonly groups?: readonly string[]
+  },
   { state, sealKeys }: { readonly state: Pick<StateReader, 'get'>; readonly sealKeys: SealKeys },
 ): string | null {
   if (authorization === undefined) return null

@@ -1,22 +1,27 @@
 import { sendWebhook, type WebhookCall } from '#shared/net/webhook.ts'
 import type { TargetGuard } from '#shared/net/target-guard.ts'
-import { EVENTS_WAITING_MAX } from '#shared/limits.ts'
 import type { QuotaSpec } from '#shared/definitions/consumers/quota.ts'
-import type { SealKeys } from '#shared/definitions/secrets/seal.ts'
 import { describeError } from '#shared/errors.ts'
 import { QUOTA_EVENT } from '#shared/events.ts'
+import type { ServiceRegistry } from '#shared/extension.ts'
 import type { Logger } from '#shared/logger.ts'
 import { readCounted } from '#shared/callers/quota-count.ts'
 import { periodEnd } from '#shared/callers/quota-period.ts'
 import { sleep, type Clock } from '../clock.ts'
 import type { ControlPlane, UsageStep } from '../ports.ts'
-import { authorizationOf } from '../base/secret-values.ts'
 import { entitlementsOf } from './consumer-usage.ts'
 
 /** Unsent alerts of one node. Beyond this, alerts are dropped and the loss is logged. */
 const ALERTS_WAITING_MAX = 1_000
 
-/** An alert as JSON. It is sent to the URL of a quota as it is, and to a Webhook as one of its `events`. */
+declare module '#shared/extension.ts' {
+  interface Services {
+    /** In nodes: gets the alerts of one usage report, on the leader. It must not throw. */
+    quotaAlertSubscriber: (alerts: readonly Alert[]) => void
+  }
+}
+
+/** An alert as JSON. It is sent to the URL of a quota as it is. */
 type Alert = {
   readonly event: typeof QUOTA_EVENT
   /** For a shared quota, the Consumer whose request was counted. */
@@ -46,19 +51,21 @@ function periodTold(
   }
 }
 
-/** One POST request: an alert to the URL of its quota, or several alerts to a Webhook. */
+/** One POST request with alerts. */
 type Call = WebhookCall & {
   /** Fields for the log. */
   readonly about: object
 }
 
-type QuotaAlertsOptions = {
-  readonly plane: Pick<ControlPlane, 'usage' | 'state'>
-  /** Keys that decrypt the Secrets of Webhooks. */
-  readonly sealKeys: SealKeys
+type SenderOptions = {
   readonly guard: TargetGuard
   readonly clock: Pick<Clock, 'after' | 'now'>
   readonly logger: Logger
+}
+
+type QuotaAlertsOptions = SenderOptions & {
+  readonly plane: Pick<ControlPlane, 'usage' | 'state'>
+  readonly services: ServiceRegistry
 }
 
 /**
@@ -67,21 +74,22 @@ type QuotaAlertsOptions = {
  */
 export class QuotaAlerts {
   readonly #options: QuotaAlertsOptions
+  readonly #sender: AlertSender
   readonly #stop: () => void
-  #waiting = 0
-  #isClosed = false
 
   constructor(options: QuotaAlertsOptions) {
     this.#options = options
+    this.#sender = new AlertSender(options)
     this.#stop = options.plane.usage.onGrown((steps) => {
       const alerts: Alert[] = []
       for (const step of steps) this.#look(step, alerts)
-      if (alerts.length > 0) for (const call of this.#callsOfWebhooks(alerts)) this.#tell(call)
+      if (alerts.length === 0) return
+      for (const notify of options.services.findAll('quotaAlertSubscriber')) notify(alerts)
     })
   }
 
   close(): void {
-    this.#isClosed = true
+    this.#sender.close()
     this.#stop()
   }
 
@@ -110,7 +118,7 @@ export class QuotaAlerts {
       alerts.push(alert)
       if (url === undefined) continue
       const about = { consumer: step.consumer, quota: name, percent }
-      this.#tell({ url, authorization: null, body: alert, about })
+      this.#sender.send({ url, authorization: null, body: alert, about })
     }
   }
 
@@ -121,28 +129,23 @@ export class QuotaAlerts {
     if (found?.kind !== 'Consumer') return undefined
     return entitlementsOf(state, found).quotas.find(({ quota }) => quota.name === name)?.quota
   }
+}
 
-  /** Requests to the Webhooks for quota alerts, in the same format as the events of gateways. */
-  *#callsOfWebhooks(alerts: readonly Alert[]): Generator<Call> {
-    const { clock, logger, plane, sealKeys } = this.#options
-    const at = new Date(clock.now()).toISOString()
-    const events = alerts.slice(0, EVENTS_WAITING_MAX).map((alert) => ({ ...alert, at }))
-    const dropped = alerts.length - events.length
-    for (const definition of plane.state.view('Webhook')) {
-      if (definition.kind !== 'Webhook' || !definition.spec.events.includes(QUOTA_EVENT)) continue
-      const { name, spec } = definition
-      const about = { webhook: name, alerts: alerts.length }
-      try {
-        const authorization = authorizationOf(spec, { state: plane.state, sealKeys })
-        const body = { webhook: name, events, dropped }
-        yield { url: spec.url, authorization, body, about }
-      } catch (error) {
-        logger.warn({ ...about, reason: describeError(error) }, 'quota alerts cannot be sent')
-      }
-    }
+/** Posts quota alerts, and retries them until it is closed. */
+export class AlertSender {
+  readonly #options: SenderOptions
+  #waiting = 0
+  #isClosed = false
+
+  constructor(options: SenderOptions) {
+    this.#options = options
   }
 
-  #tell(call: Call): void {
+  close(): void {
+    this.#isClosed = true
+  }
+
+  send(call: Call): void {
     if (this.#waiting >= ALERTS_WAITING_MAX) {
       this.#options.logger.warn(call.about, 'quota alerts are dropped: too many are waiting')
       return

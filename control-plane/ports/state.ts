@@ -67,7 +67,7 @@ export type StateReader = {
   readonly count: number
   /** Null until a leader has created it. */
   readonly access: ClusterAccess | null
-  /** The fleet state reported to Webhooks; null if no Webhook subscribes to it. */
+  /** The state of the delivery of fleet events; null if nothing subscribes to them. */
   readonly fleet: FleetEventState | null
   /** The clusters from which this one was restored or recovered, the latest last. */
   readonly ancestors: readonly Ancestor[]

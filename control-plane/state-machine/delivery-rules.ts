@@ -1,7 +1,7 @@
 // A definition that needs a Secret in a group that may not receive it is refused. The owner of the Secret is never refused: a write
 // that withdraws a Secret gets warnings instead. `GroupIndex` enforces the groups at delivery, whatever these rules let pass.
 import { definitionKey } from '#shared/changes.ts'
-import type { DefinitionInput } from '#shared/definitions/kinds.ts'
+import { SUBSCRIBER_KINDS, type DefinitionInput } from '#shared/definitions/kinds.ts'
 import { withoutManaged } from '#shared/definitions/managed.ts'
 import { secretUsesOf } from '#shared/definitions/secrets/secret-uses.ts'
 import { shareGroup, unionOfGroups } from '#shared/groups.ts'
@@ -44,7 +44,7 @@ export function* checkSecretDelivery(
   const mayAffectAll =
     changesAudiences(config) || (yield* filterInSteps(written, mayBeShared)).length > 0
   const all = mayAffectAll ? [...config.listOf('Api'), ...config.listOf('Stream')] : written
-  const observers = all.length === 0 ? [] : [...config.listOf('Sink'), ...config.listOf('Webhook')]
+  const observers = all.length === 0 ? [] : SUBSCRIBER_KINDS.flatMap((kind) => config.listOf(kind))
   for (const served of all) {
     yield
     for (const withheld of findWithheldSecrets(served, config.after, observers)) {
@@ -125,7 +125,7 @@ function mayBeShared(definition: DefinitionInput): boolean {
 }
 
 function isObserver({ kind }: DefinitionInput): boolean {
-  return kind === 'Sink' || kind === 'Webhook'
+  return SUBSCRIBER_KINDS.includes(kind)
 }
 
 /** The written definition that is refused for a withheld Secret. Null if the write has not added the need. */
@@ -134,7 +134,7 @@ function findCause(
   served: DefinitionInput,
   config: ProposedConfig,
 ): DefinitionInput | null {
-  // A team must be able to add its API although an operator's Sink cannot follow it yet.
+  // A team must be able to add its API although an operator's subscriber cannot follow it yet.
   if (config.isEdited(served) && !isObserver(holder)) return served
   if (config.isEdited(served) && !config.isEdited(holder)) return null
   // A group that has lost a Secret must not keep its owner from changing what refers to it.

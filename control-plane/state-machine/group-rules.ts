@@ -1,5 +1,12 @@
 import { definitionKey } from '#shared/changes.ts'
-import { owningApiOf, splitterOf, type Definition, type Kind } from '#shared/definitions/kinds.ts'
+import {
+  owningApiOf,
+  splitterOf,
+  SUBSCRIBER_KINDS,
+  subscriptionOf,
+  type Definition,
+  type Kind,
+} from '#shared/definitions/kinds.ts'
 import { secretUsesOf } from '#shared/definitions/secrets/secret-uses.ts'
 import { ALL_GROUPS, shareGroup, groupsOutside, groupsText } from '#shared/groups.ts'
 import {
@@ -29,7 +36,7 @@ type Rules = WriteGroups & {
   readonly config: ProposedConfig
   /** Returns a definition as it is after the write. */
   readonly find: (key: string) => Definition | undefined
-  /** The Sinks and Webhooks before the write. */
+  /** The subscribers to records and events before the write. */
   readonly selecting: readonly Definition[]
 }
 
@@ -46,7 +53,7 @@ export function* groupRuleIssues(
   const rules: Rules = {
     ...groups,
     config,
-    selecting: [...stored.listOf('Sink'), ...stored.listOf('Webhook')],
+    selecting: SUBSCRIBER_KINDS.flatMap((kind) => stored.listOf(kind)),
     find(key) {
       const [kind, name = ''] = key.split('/')
       return config.after(kind as Kind, name) // References contain valid kinds.
@@ -143,7 +150,7 @@ function issueOf({ kind, name, before, after }: StoredChange, rules: Rules): Fau
   return foreign === null ? null : { path: '', message: `needs ${foreign}, which other groups use` }
 }
 
-/** Another group could reuse the name of a deleted API, and the editor's Sink or Webhook would then receive its requests. */
+/** Another group could reuse the name of a deleted API, and the editor's subscriber would then receive its requests. */
 function orphanIssueOf(api: string, rules: Rules) {
   const orphan = rules.selecting.find((each) => {
     const key = definitionKey(each.kind, each.name)
@@ -182,16 +189,13 @@ function secretKeysOf(definition: Definition): readonly string[] {
 function groupsAffectedBy(definition: Definition, rules: Rules): readonly string[] {
   const owner = owningApiOf(definition)
   const selector = owner === null ? selectorOf(definition) : { apis: [owner] }
+  const subscription = subscriptionOf(definition)
+  const events = subscription?.type === 'events' ? subscription.events : []
   // Events of the cluster concern everyone.
-  if (selector === null)
-    return definition.kind === 'Webhook' ? [ALL_GROUPS] : (groupsOf(definition) ?? [])
+  if (events.some((event) => !(event in REQUEST_EVENTS))) return [ALL_GROUPS]
+  if (selector === null) return groupsOf(definition) ?? []
   // Labels and unused names may select APIs that other groups get later.
   if (selector === 'all' || selector.apis === undefined) return [ALL_GROUPS]
-  if (
-    definition.kind === 'Webhook' &&
-    definition.spec.events.some((event) => !(event in REQUEST_EVENTS))
-  )
-    return [ALL_GROUPS]
   return selector.apis.flatMap((name) => {
     const key = definitionKey('Api', name)
     const api = rules.find(key)

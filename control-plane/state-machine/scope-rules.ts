@@ -3,13 +3,13 @@ import { definitionKey } from '#shared/changes.ts'
 import type { ApiSpec } from '#shared/definitions/api.ts'
 import {
   owningApiOf,
+  SUBSCRIBER_KINDS,
+  subscriptionOf,
   type Definition,
   type DefinitionInput,
   type Kind,
 } from '#shared/definitions/kinds.ts'
 import { isInScope, labelsText, type TokenScope } from '#shared/definitions/token-scope.ts'
-import type { SinkSpec } from '#shared/definitions/sinks/sink.ts'
-import type { WebhookSpec } from '#shared/definitions/webhook.ts'
 import { RaftwayError, type Issue } from '#shared/errors.ts'
 import { REQUEST_EVENTS } from '#shared/events.ts'
 import { ISSUES_MAX } from '#shared/limits.ts'
@@ -65,7 +65,7 @@ export function* refuseOutOfScope(
 }
 
 /**
- * Deleted APIs that a Sink or Webhook of the caller still references. Another team could reuse the name, and the caller would receive
+ * Deleted APIs that a subscriber of the caller still references. Another team could reuse the name, and the caller would receive
  * its records, also through a staged version. `config` has the definitions from before the changes.
  */
 export function orphanedNameIssues(
@@ -79,14 +79,13 @@ export function orphanedNameIssues(
   if (deleted.size === 0) return []
   // `refuseOutOfScope` has checked those that are written now.
   const written = new Set(changes.map(({ kind, name }) => definitionKey(kind, name)))
-  return [...config.listOf('Sink'), ...config.listOf('Webhook'), ...config.listStaged()].flatMap(
-    (each) => {
-      if (!isInScope(scope, each) || written.has(definitionKey(each.kind, each.name))) return []
-      const message = `is still referenced by ${each.kind} "${each.name}": remove the reference first, or in the same request`
-      const names = apisNamedBy(each, scope).filter((name) => deleted.has(name))
-      return names.map((name) => ({ kind: 'Api', name, path: '', message }) as const)
-    },
-  )
+  const subscribers = SUBSCRIBER_KINDS.flatMap((kind) => config.listOf(kind))
+  return [...subscribers, ...config.listStaged()].flatMap((each) => {
+    if (!isInScope(scope, each) || written.has(definitionKey(each.kind, each.name))) return []
+    const message = `is still referenced by ${each.kind} "${each.name}": remove the reference first, or in the same request`
+    const names = apisNamedBy(each, scope).filter((name) => deleted.has(name))
+    return names.map((name) => ({ kind: 'Api', name, path: '', message }) as const)
+  })
 }
 
 /**
@@ -107,11 +106,12 @@ export function managedByIssues(changes: readonly StoredChange[]): readonly Comp
 const CREATES_CONSUMERS =
   'has a plugin that creates Consumers for all teams, so a token with a scope or groups may not write it: use one without these limits'
 
-/** The APIs that a Sink or Webhook selects by name alone. */
-function apisNamedBy({ kind, spec }: DefinitionInput, scope: TokenScope): readonly string[] {
-  if (kind === 'Webhook') return spec.apis ?? []
-  if (kind !== 'Sink' || isInScope(scope, { labels: spec.only?.labels ?? {} })) return []
-  return spec.only?.apis ?? []
+/** The APIs that a subscriber selects by name alone. */
+function apisNamedBy(definition: DefinitionInput, scope: TokenScope): readonly string[] {
+  const subscription = subscriptionOf(definition)
+  const isByLabels =
+    subscription?.type === 'records' && isInScope(scope, { labels: subscription.labels ?? {} })
+  return isByLabels ? [] : (subscription?.apis ?? [])
 }
 
 function subjectsOf(
@@ -162,8 +162,7 @@ function scopeChecker(
     return [
       ...(isInScope(scope, wanted) ? [] : [issueOfLabels(scope)]),
       ...(wanted.kind === 'Api' ? issuesOfCalls(wanted.spec, find(kind, name), isOwnApi) : []),
-      ...(wanted.kind === 'Webhook' ? issuesOfWebhook(wanted.spec, isOwnApi) : []),
-      ...(wanted.kind === 'Sink' ? issuesOfSink(wanted.spec, scope, isOwnApi) : []),
+      ...issuesOfSubscription(wanted, scope, isOwnApi),
       ...(owner === null || isOwnApi(owner) ? [] : [issueOfApi(owner, 'spec.api')]),
       ...(places === null ? [] : outsideOf(wanted, places)),
     ]
@@ -209,43 +208,33 @@ function issuesOfCalls(
   })
 }
 
-/** A Webhook receives data about callers, so it may only cover APIs that the caller may see. */
-function issuesOfWebhook(
-  { apis, events }: WebhookSpec,
-  isOwnApi: (name: string) => boolean,
-): readonly Issue[] {
-  const ofRequests = Object.keys(REQUEST_EVENTS)
-  const issues = events.flatMap((event, at) => {
-    if (ofRequests.includes(event)) return []
-    const message = `subscribes to ${event}, which covers all teams: this token may subscribe to ${ofRequests.join(', ')}`
-    return [{ path: `spec.events.${at}`, message }]
-  })
-  if (apis === undefined) {
-    const message =
-      'must list APIs that this token may change: without `apis` it receives events of all APIs'
-    return [...issues, { path: 'spec.apis', message }]
-  }
-  return [...issues, ...issuesOfApis(apis, 'spec.apis', isOwnApi)]
-}
-
-/** A Sink receives records about callers, so it must select APIs that the caller may see. */
-function issuesOfSink(
-  { only = {} }: SinkSpec,
+/** Records and events contain data about callers, so a subscriber may select only APIs that the caller may see. */
+function issuesOfSubscription(
+  definition: DefinitionInput,
   scope: WriteScope,
   isOwnApi: (name: string) => boolean,
 ): readonly Issue[] {
-  if (only.labels !== undefined && isInScope(scope, { labels: only.labels })) return []
-  if (only.apis !== undefined) return issuesOfApis(only.apis, 'spec.only.apis', isOwnApi)
-  const message = `must have the label ${labelsText(scope)}: without it the Sink gets records of all teams`
-  return [{ path: 'spec.only.labels', message }]
-}
-
-function issuesOfApis(
-  apis: readonly string[],
-  path: string,
-  isOwnApi: (name: string) => boolean,
-): readonly Issue[] {
-  return apis.flatMap((name, at) => (isOwnApi(name) ? [] : issueOfApi(name, `${path}.${at}`)))
+  const subscription = subscriptionOf(definition)
+  if (subscription === null) return []
+  const { apis, path } = subscription
+  const ofApis = apis?.flatMap((name, at) =>
+    isOwnApi(name) ? [] : issueOfApi(name, `${path}.apis.${at}`),
+  )
+  if (subscription.type === 'records') {
+    const { labels } = subscription
+    if (labels !== undefined && isInScope(scope, { labels })) return []
+    const message = `must have the label ${labelsText(scope)}: without it the ${definition.kind} gets records of all teams`
+    return ofApis ?? [{ path: `${path}.labels`, message }]
+  }
+  const ofRequests = Object.keys(REQUEST_EVENTS)
+  const ofEvents = subscription.events.flatMap((event, at) => {
+    if (ofRequests.includes(event)) return []
+    const message = `subscribes to ${event}, which covers all teams: this token may subscribe to ${ofRequests.join(', ')}`
+    return [{ path: `${path}.events.${at}`, message }]
+  })
+  const message =
+    'must list APIs that this token may change: without `apis` it receives events of all APIs'
+  return [...ofEvents, ...(ofApis ?? [{ path: `${path}.apis`, message }])]
 }
 
 function issueOfApi(name: string, path: string): Issue {

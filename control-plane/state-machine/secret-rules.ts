@@ -1,5 +1,11 @@
 import { definitionKey } from '#shared/changes.ts'
-import type { Definition, DefinitionInput, Kind } from '#shared/definitions/kinds.ts'
+import {
+  KIND_RULES,
+  subscriptionOf,
+  type Definition,
+  type DefinitionInput,
+  type Kind,
+} from '#shared/definitions/kinds.ts'
 import { maySendTo, secretHostOf } from '#shared/definitions/secrets/secret-hosts.ts'
 import {
   NAMED_UPSTREAM,
@@ -92,10 +98,7 @@ export function* secretRuleIssues(
   return issues
 }
 
-/**
- * Secrets that changed Sinks and Certificates reference but that do not exist. Without its Secret, a Sink would accumulate records on gateway disks
- * until an operator notices.
- */
+/** Secrets that do not exist, although a changed Certificate, or a definition whose kind requires them, references them. */
 export function missingSecretIssues(
   changes: readonly StoredChange[],
   find: Find,
@@ -106,7 +109,9 @@ export function missingSecretIssues(
   const exists = (name: string): boolean =>
     written.has(name) ? written.get(name) !== null : find('Secret', name) !== undefined
   return changes.flatMap(({ kind, name, after }) => {
-    if ((kind !== 'Sink' && kind !== 'Certificate') || after === null) return []
+    const mustExist =
+      kind === 'Certificate' || KIND_RULES.get(kind)?.referencesSecrets === 'existing'
+    if (!mustExist || after === null) return []
     const places = new Map(secretUsesOf(after.value).map(({ path, secret }) => [path, secret]))
     return [...places].flatMap(([path, secret]) => {
       if (exists(secret)) return []
@@ -190,7 +195,7 @@ export function mayOutliveSecret(
   // A caller without `groups` can change a referrer that has none of its own.
   const served =
     groupsOf(referrer) ?? groups?.receiving(definitionKey(referrer.kind, referrer.name))
-  const isOfCluster = referrer.kind === 'Webhook' && served?.length === 0
+  const isOfCluster = subscriptionOf(referrer)?.type === 'events' && served?.length === 0
   return (
     served !== undefined && !isOfCluster && !shareGroup(served, allowedGroups(secret.spec, find))
   )

@@ -158,7 +158,7 @@ export class ReplicatedState {
     return this.#access
   }
 
-  /** The fleet state reported to Webhooks; null if no Webhook subscribes to it. */
+  /** The state of the delivery of fleet events; null if nothing subscribes to them. */
   get fleet(): FleetEventState | null {
     return this.#fleet
   }
@@ -311,7 +311,7 @@ export class ReplicatedState {
     return [{ type: 'access', access }]
   }
 
-  /** Replaces the fleet state reported to Webhooks. Returns the records for the disk. */
+  /** Replaces the state of the delivery of fleet events. Returns the records for the disk. */
   applyFleet(memory: FleetEventState | null): readonly AppliedRecord[] {
     this.#fleet = memory
     return [{ type: 'fleet', memory }]

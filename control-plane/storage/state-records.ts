@@ -119,7 +119,7 @@ export function putAncestors(generation: number, ancestors: readonly Ancestor[])
   return putState(generation, ANCESTORS_SUFFIX, ancestors)
 }
 
-/** Deletes the fleet state reported to Webhooks. */
+/** Deletes the state of the delivery of fleet events. */
 export function forgetFleet(generation: number): Write {
   return deleteState(generation, FLEET_SUFFIX)
 }

@@ -3,7 +3,7 @@ import { z } from 'zod'
 import { RECORD_FIELDS } from '#shared/records/access-record.ts'
 import { kindSchema } from '#shared/definitions/spec-schemas.ts'
 import type { KindSpec } from '#shared/definitions/kind-spec.ts'
-import { KIND_NAMES, KINDS, type Kind } from '#shared/definitions/kinds.ts'
+import { KIND_RULES, KIND_NAMES, KINDS, type Kind } from '#shared/definitions/kinds.ts'
 import { fieldsOf, formsOf, schemaAt, typeOf, type Schema } from '#cli/render/schema-fields.ts'
 import { ERROR_CODES, type ErrorCode } from '#shared/errors.ts'
 import { ACCESS_ERRORS, TRAFFIC_ERRORS, type ErrorSpec } from '#shared/traffic-errors.ts'
@@ -257,18 +257,9 @@ export const EXAMPLES: Readonly<Partial<Record<Kind, Example>>> = {
     name: 'api-example',
     spec: { hosts: ['api.example.com'], certificate: 'PEM', key: 'PEM' },
   },
-  Webhook: {
-    name: 'on-call',
-    spec: { url: 'https://hooks.example.com/raftway', events: ['target-down'] },
-  },
-  Sink: {
-    name: 'events',
-    spec: {
-      kafka: { brokers: ['kafka-1:9093', 'kafka-2:9093'], topic: 'access' },
-      only: { outcomes: ['failed'] },
-      without: ['client', 'userAgent'],
-    },
-  },
+  ...Object.fromEntries(
+    [...KIND_RULES].flatMap(([kind, { example }]) => (example ? [[kind, example]] : [])),
+  ),
   Token: {
     name: 'ci',
     spec: {

@@ -1,25 +1,38 @@
 import type { Definition, Kind } from '#shared/definitions/kinds.ts'
-import { nameOfText, type DefinitionName } from './definition-text.ts'
+import {
+  kindOfText,
+  parseChange,
+  type DefinitionName,
+  type ParsedChange,
+} from './definition-text.ts'
 
 /** What one step of the config changes in the watched kinds. Secrets in the definitions are sealed. */
-export type ConfigChange<K extends Kind> = {
+export type ConfigChange<K extends Kind, Deleted extends Kind = never> = {
   /** Created or replaced. All watchers share these objects. */
   readonly puts: readonly Extract<Definition, { readonly kind: K }>[]
-  readonly deletes: readonly { readonly kind: K; readonly name: string }[]
+  readonly deletes: readonly { readonly kind: K | Deleted; readonly name: string }[]
 }
 
 /** The config that a gateway serves, including the changes of a rollout that has chosen it. */
 export type Config = {
-  /** Calls the listener for each step that changes one of these kinds, beginning with the first config. Consumers cannot be watched. */
-  watch<K extends Kind>(kinds: readonly K[], listener: (change: ConfigChange<K>) => void): void
+  /**
+   * Calls the listener for each step that changes one of these kinds, beginning with the first config. Consumers cannot be watched.
+   * `deletesOf` adds kinds of which only deletions are needed, so that the supervisor does not parse them.
+   */
+  watch<K extends Kind, Deleted extends Kind = never>(
+    kinds: readonly K[],
+    listener: (change: ConfigChange<K, NoInfer<Deleted>>) => void,
+    options?: { readonly deletesOf?: readonly Deleted[] },
+  ): void
 }
 
 type Watcher = {
   readonly kinds: readonly Kind[]
+  readonly deletedKinds: readonly Kind[]
   readonly listener: (change: ConfigChange<Kind>) => void
 }
 
-/** Passes config changes to watchers. A definition is parsed once, and only if its kind is watched. */
+/** Passes config changes to watchers. */
 export class ConfigWatchers implements Config {
   readonly #watchers: Watcher[] = []
   readonly #kinds = new Set<unknown>()
@@ -30,19 +43,22 @@ export class ConfigWatchers implements Config {
     this.#onError = onError
   }
 
-  watch<K extends Kind>(kinds: readonly K[], listener: (change: ConfigChange<K>) => void): void {
-    this.#watchers.push({ kinds, listener: listener as never }) // It gets only its kinds.
+  readonly watch: Config['watch'] = (kinds, listener, { deletesOf = [] } = {}) => {
+    const deletedKinds = [...kinds, ...deletesOf]
+    this.#watchers.push({ kinds, deletedKinds, listener: listener as never }) // It gets only its kinds.
     for (const kind of kinds) this.#kinds.add(kind)
   }
 
-  /** `texts` are definitions as JSON, which a node or this gateway has validated. */
-  notify(texts: readonly string[], deleted: readonly DefinitionName[]): void {
-    const parsed = texts
-      .filter((text) => this.#kinds.has(nameOfText(text)?.kind))
-      .map((text) => JSON.parse(text) as Definition)
-    for (const { kinds, listener } of this.#watchers) {
-      const puts = parsed.filter(({ kind }) => kinds.includes(kind))
-      const deletes = deleted.filter(({ kind }) => kinds.includes(kind))
+  /** Like `notify`, for a thread that has not parsed the step. Parses only the watched kinds. */
+  parseAndNotify(texts: readonly string[], deletes: readonly DefinitionName[]): void {
+    const watched = texts.filter((text) => this.#kinds.has(kindOfText(text)))
+    this.notify(parseChange(watched, deletes))
+  }
+
+  notify(change: ParsedChange): void {
+    for (const { kinds, deletedKinds, listener } of this.#watchers) {
+      const puts = change.puts.filter(({ kind }) => kinds.includes(kind))
+      const deletes = change.deletes.filter(({ kind }) => deletedKinds.includes(kind))
       try {
         if (puts.length > 0 || deletes.length > 0) listener({ puts, deletes })
       } catch (error) {

@@ -1,10 +1,24 @@
+// The codec of definitions in a gateway. Only this file and the store of Consumers know their canonical text.
 import { definitionKey } from '#shared/changes.ts'
-import type { Kind } from '#shared/definitions/kinds.ts'
+import type { Definition, Kind } from '#shared/definitions/kinds.ts'
+import { describeError } from '#shared/errors.ts'
+import type { Quarantined } from '#shared/routing/types.ts'
 import { membersOf, tryParseJson } from '#shared/text/json.ts'
 import { detachText } from '#shared/detach.ts'
 
 /** Kind and name of a definition. This version may not know the kind. */
 export type DefinitionName = { readonly kind: Kind; readonly name: string }
+
+/** One step of the config, parsed. Everything that gets it shares these objects. */
+export type ParsedChange = {
+  /** Created or replaced. */
+  readonly puts: readonly Definition[]
+  readonly deletes: readonly DefinitionName[]
+  /** The puts that may reference a Secret. Searching all others would cost as much as parsing them. Omitted: any may. */
+  readonly mentioningSecrets?: ReadonlySet<Definition>
+  /** Definitions that are not JSON. */
+  readonly unreadable?: readonly Quarantined[]
+}
 
 // Start of a definition's canonical text. Kinds and names contain no characters that JSON would escape.
 const HEAD = /^\{"kind":"([A-Za-z]{1,64})","name":"([a-z0-9](?:[a-z0-9.-]{0,61}[a-z0-9])?)"/
@@ -18,6 +32,41 @@ export function nameOfText(text: string): DefinitionName | null {
   return HEAD.test(JSON.stringify({ kind, name })) ? named(kind, name) : null
 }
 
+/** Returns the kind of a definition, and reads only the start of its text. Null if that start is not canonical. */
+export function kindOfText(text: string): Kind | null {
+  return (HEAD.exec(text)?.[1] ?? null) as Kind | null // See `named`.
+}
+
+/** Returns the labels of a definition without parsing its spec, which may be large. */
+export function parseLabels(text: string): Readonly<Record<string, string>> {
+  // Labels precede the spec. Inside a label, the quotes of this delimiter would be escaped.
+  const start = text.indexOf(',"labels":{')
+  const end = text.indexOf('},"spec":{')
+  if (start === -1 || end < start) return {}
+  return JSON.parse(text.slice(start + ',"labels":'.length, end + 1))
+}
+
+/** Parses a step. The schemas must have validated its texts, here or in a node with the same schemas. Never throws. */
+export function parseChange(
+  texts: readonly string[],
+  deletes: readonly DefinitionName[] = [],
+): ParsedChange {
+  const puts: Definition[] = []
+  const mentioningSecrets = new Set<Definition>()
+  const unreadable: Quarantined[] = []
+  for (const text of texts) {
+    try {
+      const definition: Definition = JSON.parse(text)
+      puts.push(definition)
+      if (text.includes('secret')) mentioningSecrets.add(definition)
+    } catch (error) {
+      const name = nameOfText(text)
+      if (name !== null) unreadable.push({ ...name, reason: describeError(error) })
+    }
+  }
+  return { puts, deletes, mentioningSecrets, unreadable }
+}
+
 /** Returns the key of a definition. */
 export function keyOf(name: DefinitionName): string {
   return definitionKey(name.kind, name.name)
@@ -29,15 +78,13 @@ export function nameOfKey(key: string): DefinitionName {
   return named(key.slice(0, slash), key.slice(slash + 1))
 }
 
-const ROUTING = /^\{"kind":"(?:Api|Upstream|Defaults)"/
-
-/** Whether a step changes an API, an Upstream or the Defaults. */
+/** Whether a step changes an API, an Upstream or the Defaults. `written` are the kinds of its puts. */
 export function changesRoutes(
-  puts: readonly string[],
+  written: readonly (Kind | null)[],
   deletes: readonly DefinitionName[],
 ): boolean {
   return (
-    puts.some((text) => ROUTING.test(text)) ||
+    written.some((kind) => kind === 'Api' || kind === 'Upstream' || kind === 'Defaults') ||
     deletes.some(({ kind }) => kind === 'Api' || kind === 'Defaults')
   )
 }

@@ -1,7 +1,5 @@
 // Limits that several files in this part use.
 
-/** How long a sink may take to connect, and to confirm a batch. */
-export const SINK_CONNECT_MS_MAX = 10_000
 /** Size of the trailer fields of a chunked body. @limit Clients */
 export const TRAILER_BYTES_MAX = 8 * 1024
 /** Shortest time between two clean-ups of series, when all are used up. */

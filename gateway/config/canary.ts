@@ -1,18 +1,20 @@
 import { randomBytes } from 'node:crypto'
 import type { DefinitionInput } from '#shared/definitions/kinds.ts'
 import { sharesSource, withStoredContents } from '#shared/definitions/managed.ts'
-import type { RolloutSpec, StagedChangeSpec } from '#shared/definitions/rollout.ts'
+import type { RolloutSpec } from '#shared/definitions/rollout.ts'
 import type { CurrentTable } from '../base/current-table.ts'
-import { keyOf, nameOfKey, nameOfText, type DefinitionName } from '../base/definition-text.ts'
+import {
+  keyOf,
+  kindOfText,
+  nameOfKey,
+  nameOfText,
+  parseChange,
+  type DefinitionName,
+} from '../base/definition-text.ts'
 import type { WorkerChange } from './served-config.ts'
 import type { CheckText } from './served-consumers.ts'
 
-const ROLLOUT = '{"kind":"Rollout",'
-const CERTIFICATE = '{"kind":"Certificate",'
-const STAGED = '{"kind":"StagedChange",'
-
 type Rollout = { readonly name: string; readonly spec: RolloutSpec }
-type Staged = { readonly spec: StagedChangeSpec; readonly revision: number }
 
 /**
  * Lays the staged changes of a rollout over the stable config, if the rollout has chosen this process. The replica and the last good
@@ -77,9 +79,10 @@ export class Canary {
     this.#wasSuspended = this.isSuspended
     for (const name of change.deletes) if (this.#texts.delete(keyOf(name))) isAffected = true
     for (const text of change.puts) {
-      const name = text.startsWith(ROLLOUT) || text.startsWith(STAGED) ? nameOfText(text) : null
+      const kind = kindOfText(text)
+      const name = kind === 'Rollout' || kind === 'StagedChange' ? nameOfText(text) : null
       if (name !== null) this.#texts.set(keyOf(name), text)
-      isAffected ||= name !== null || (this.#overlay.size > 0 && text.startsWith(CERTIFICATE))
+      isAffected ||= name !== null || (this.#overlay.size > 0 && kind === 'Certificate')
     }
     const before = this.#overlay
     if (isAffected) this.#overlay = this.#read(check)
@@ -102,16 +105,14 @@ export class Canary {
   }
 
   #read(check: CheckText | null): ReadonlyMap<string, string | null> {
-    // The schemas have validated these texts, here or in a node with the same schemas.
-    const parsed = <T>(prefix: string): T[] =>
-      [...this.#texts.values()].flatMap((text) => (text.startsWith(prefix) ? JSON.parse(text) : []))
-    const [rollout = null] = parsed<Rollout>(ROLLOUT)
+    const { puts } = parseChange([...this.#texts.values()])
+    const rollout = puts.find((each) => each.kind === 'Rollout') ?? null
     this.#rollout = rollout
     this.refusal = null
     const overlay = new Map<string, string | null>()
     const isChosen = rollout?.spec.canaries.some(({ instance }) => instance === this.instance)
     if (isChosen !== true || this.isSuspended) return overlay
-    for (const { spec, revision } of parsed<Staged>(STAGED)) {
+    for (const { spec, revision } of puts.filter((each) => each.kind === 'StagedChange')) {
       const key = `${spec.definition.kind}/${spec.definition.name}`
       // A definition that leaves `*` may stay in this group.
       if (spec.op !== 'put') overlay.set(key, overlay.get(key) ?? null)

@@ -2,7 +2,13 @@ import { ConfigHash } from '#shared/config-hash.ts'
 import type { DefinitionChange } from '#shared/changes.ts'
 import { ConsumerStore, type ConsumerDelta } from '../callers/consumers/consumer-store.ts'
 import { isConsumerText } from '../callers/consumers/consumer-hash.ts'
-import { keyOf, nameOfKey, nameOfText, type DefinitionName } from '../base/definition-text.ts'
+import {
+  kindOfText,
+  keyOf,
+  nameOfKey,
+  nameOfText,
+  type DefinitionName,
+} from '../base/definition-text.ts'
 import type { LocalSecrets } from './local-secrets.ts'
 import { SEALED_MARK, committedText } from '#shared/definitions/secrets/opened-secret.ts'
 
@@ -186,7 +192,7 @@ export class ConfigReplica {
     if (isConsumerText(bytes, from))
       return this.consumerStore.offer(bytes, from, to) ? null : NO_ROOM
     const text = bytes.toString('utf8', from, to)
-    if (text.startsWith('{"kind":"Consumer",')) return 'a Consumer is not in canonical form'
+    if (kindOfText(text) === 'Consumer') return 'a Consumer is not in canonical form'
     const name = nameOfText(text)
     if (name === null) return 'a line of the snapshot is not a definition'
     incoming.texts.set(keyOf(name), text)

@@ -7,7 +7,7 @@ import { getOrCreate } from '#shared/get-or-create.ts'
 import type { Logger } from '#shared/logger.ts'
 import { Invalid } from '#shared/process/options.ts'
 import { isJson } from '#shared/text/json.ts'
-import { keyOf, nameOfText } from '../base/definition-text.ts'
+import { keyOf, kindOfText, nameOfText } from '../base/definition-text.ts'
 import { STORE_ORIGIN } from './cluster-guard.ts'
 import type { ConfigReplica, Delta } from './config-replica.ts'
 import type { ConnectionStatus } from './follower.ts'
@@ -106,11 +106,7 @@ function checkPart(part: Buffer, check: CheckText): Reasons {
   for (const text of part.toString().split('\n').slice(0, -1)) {
     const name = nameOfText(text)
     // The store of Consumers reads a text without parsing it, even a refused one.
-    if (
-      name === null ||
-      !isJson(text) ||
-      !text.startsWith(`{"kind":"${name.kind}","name":"${name.name}"`)
-    )
+    if (name === null || !isJson(text) || kindOfText(text) === null)
       throw new Error('a line is not a definition, or its name is invalid')
     const reason = check(text)
     if (reason !== null) reasons.set(keyOf(name), reason)

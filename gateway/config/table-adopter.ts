@@ -2,10 +2,10 @@ import { definitionKey, type DefinitionChange } from '#shared/changes.ts'
 import { describeError } from '#shared/errors.ts'
 import { QUARANTINED_MAX } from '#shared/limits.ts'
 import { adoptChanges, upstreamOf, type Adopted } from '#shared/routing/table.ts'
-import type { Definition, Quarantined } from '#shared/routing/types.ts'
+import type { Quarantined } from '#shared/routing/types.ts'
 import type { LiveUpstreams } from '../upstream/live-upstreams.ts'
 import type { CurrentTable } from '../base/current-table.ts'
-import { keyOf, nameOfText, type DefinitionName } from '../base/definition-text.ts'
+import { keyOf, type ParsedChange } from '../base/definition-text.ts'
 
 /**
  * Applies config changes to a worker: compiles them, swaps the routing table, and updates the live upstreams, in one
@@ -23,31 +23,19 @@ export class TableAdopter {
   }
 
   /** Returns all quarantined definitions, at most QUARANTINED_MAX. Never throws. */
-  adopt(puts: readonly string[], deletes: readonly DefinitionName[]): readonly Quarantined[] {
+  adopt({ puts, deletes, unreadable = [] }: ParsedChange): readonly Quarantined[] {
     const changes: DefinitionChange[] = []
     for (const name of deletes) {
       this.#unusable.delete(keyOf(name))
       changes.push({ op: 'delete', ...name })
     }
-    for (const text of puts) {
-      const definition = this.#parse(text)
-      if (definition !== null) changes.push({ op: 'put', definition })
+    for (const definition of puts) {
+      this.#unusable.delete(keyOf(definition))
+      changes.push({ op: 'put', definition })
     }
+    for (const each of unreadable) this.#unusable.set(keyOf(each), each)
     const quarantined = this.#adoptAll(changes)
     return [...quarantined, ...this.#unusable.values()].slice(0, QUARANTINED_MAX)
-  }
-
-  #parse(text: string): Definition | null {
-    try {
-      // The schemas have validated this text, here or in a node with the same schemas.
-      const definition = JSON.parse(text) as Definition
-      this.#unusable.delete(definitionKey(definition.kind, definition.name))
-      return definition
-    } catch (error) {
-      const name = nameOfText(text)
-      if (name !== null) this.#unusable.set(keyOf(name), { ...name, reason: describeError(error) })
-      return null
-    }
   }
 
   /** If the compiler throws, tries the changes one by one, so that one definition does not block the others. */

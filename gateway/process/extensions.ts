@@ -5,6 +5,10 @@ import type { Logger } from '#shared/logger.ts'
 import type { TargetGuard } from '#shared/net/target-guard.ts'
 import { registered } from '#shared/registry.ts'
 import { ConfigWatchers, type Config } from '../base/config-watchers.ts'
+import type { DefinitionName } from '../base/definition-text.ts'
+import type { Deliveries } from '../observe/delivery/deliveries.ts'
+import type { GatewayEvents } from '../observe/events/gateway-events.ts'
+import type { UpstreamReport } from '../upstream/report.ts'
 import type { GatewaySettings } from './options.ts'
 
 /** What both the supervisor and a worker give to an extension. */
@@ -23,6 +27,13 @@ type GatewayHost = {
 export type SupervisorHost = GatewayHost & {
   readonly logger: Logger
   readonly alarms: Alarms
+  /** Adds and removes destinations of access records. Each has a spool on disk, which is deleted unless the first config adds it again. */
+  readonly deliveries: Pick<Deliveries, 'connect' | 'disconnect' | 'retire'>
+  readonly events: Pick<GatewayEvents, 'subscribe'>
+  /** Returns the state of all upstreams. Null if any worker does not respond in time. */
+  readonly readTargets: () => Promise<readonly UpstreamReport[] | null>
+  /** Returns the labels of a definition, without parsing its spec. Null if the gateway does not serve it. */
+  readonly findLabels: (name: DefinitionName) => Readonly<Record<string, string>> | null
 }
 
 /** What a worker gives to an extension. */

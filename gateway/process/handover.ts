@@ -6,7 +6,6 @@ import { hasCode } from '#shared/process/files.ts'
 import { KeptList } from '#shared/process/kept-list.ts'
 import type { UsageReport } from '#shared/protocols/usage-protocol.ts'
 import type { UsageReporter } from '../callers/quotas/usage-reporter.ts'
-import type { ConfigFollower } from '../config/follower.ts'
 import type { LastGoodFile } from '../config/last-good/last-good-file.ts'
 import type { Deliveries } from '../observe/delivery/deliveries.ts'
 import type { StatusServer } from './status-server.ts'
@@ -36,6 +35,7 @@ type HandoverParts = {
   readonly deliveries: Deliveries
   readonly services: SupervisorServices
   readonly lastGood: LastGoodFile | null
+  readonly source: { readonly configExpiresAtMs?: number | null; stopReporting?(): void }
 }
 
 /**
@@ -44,17 +44,10 @@ type HandoverParts = {
  */
 export class Handover {
   readonly #parts: HandoverParts & { readonly dataDir: string; readonly logger: Logger }
-  readonly #follower: () => ConfigFollower | null
   #isComplete = false
 
-  constructor(
-    dataDir: string,
-    logger: Logger,
-    parts: HandoverParts,
-    follower: () => ConfigFollower | null,
-  ) {
+  constructor(dataDir: string, logger: Logger, parts: HandoverParts) {
     this.#parts = { ...parts, dataDir, logger }
-    this.#follower = follower
   }
 
   /** Whether another process has replaced this one. */
@@ -69,7 +62,7 @@ export class Handover {
     await this.#moveTo(join(dataDir, DRAINING, String(process.pid)))
     const sockets = await pool.listSockets()
     const { ports, hasConfig } = pool
-    const configExpiresAtMs = this.#follower()?.configExpiresAtMs ?? null
+    const configExpiresAtMs = this.#parts.source.configExpiresAtMs ?? null
     return { ports, status: status.socket, sockets, hasConfig, configExpiresAtMs }
   }
 
@@ -83,7 +76,7 @@ export class Handover {
   /** The new process serves, and reports under the gateway's name. This one only follows the config until it has stopped. */
   complete(): void {
     this.#isComplete = true
-    this.#follower()?.stopReporting()
+    this.#parts.source.stopReporting?.()
     this.#parts.status.stopAccepting()
   }
 

@@ -208,7 +208,7 @@ const OWN_OPTIONS = {
     default: 1_024,
     max: 1_048_576,
     description:
-      'space in the data directory for access records that nodes or Sinks cannot accept now; 0: none is kept',
+      'space in the data directory for access records that nodes or other destinations cannot accept now; 0: none is kept',
   },
   redis: {
     type: 'text',
@@ -348,7 +348,7 @@ export type GatewaySettings = Omit<
     readonly settings: RecordSettings
     readonly destination: RecordDestination
   } | null
-  /** For records that go to analytics and Sinks. */
+  /** For records that are delivered to nodes and other destinations. */
   readonly blocks: BlockSettings
   readonly recordsDiskBytes: number
   readonly traces: TraceSettings | null

@@ -1,22 +1,26 @@
 import type { TestRequestLine } from '#shared/protocols/test-request-protocol.ts'
-import type { ControlAccess } from '../control/control-access.ts'
-import { NodeCalls } from '../control/node-calls.ts'
+import type { NodeCalls } from '../control/node-calls.ts'
 import type { GatewaySettings } from './options.ts'
 
 const BOUNDS = { silenceMs: 5_000, responseBytesMax: 16 * 1024 }
 
-type Ports = { readonly httpPort: number; readonly httpsPort: number | null }
+/** The ports in use, for options with port 0. */
+export type GatewayPorts = {
+  readonly httpPort: number
+  /** Null without TLS. */
+  readonly httpsPort: number | null
+  readonly statusPort: number
+}
 
 /** Sends the test requests of operators to this gateway's own listeners, and reports the results to the node. */
 export class TestRequests {
-  /** The owner makes it follow the watched node. */
-  readonly calls: NodeCalls
+  readonly #calls: NodeCalls
   readonly #settings: GatewaySettings
-  readonly #ports: () => Ports | null
+  readonly #ports: () => GatewayPorts | null
 
   /** `ports` returns null until the gateway listens. */
-  constructor(settings: GatewaySettings, access: ControlAccess, ports: () => Ports | null) {
-    this.calls = new NodeCalls(settings.name, () => access)
+  constructor(settings: GatewaySettings, calls: NodeCalls, ports: () => GatewayPorts | null) {
+    this.#calls = calls
     this.#settings = settings
     this.#ports = ports
   }
@@ -24,7 +28,7 @@ export class TestRequests {
   /** Ignores the nodes of a cluster that no operator has confirmed. */
   start(line: TestRequestLine): void {
     // The node tells the operator if no result arrives.
-    if (this.calls.origin !== null) this.#run(line).catch(() => {})
+    if (this.#calls.origin !== null) this.#run(line).catch(() => {})
   }
 
   async #run(line: TestRequestLine): Promise<void> {
@@ -35,6 +39,6 @@ export class TestRequests {
     const port = line.isTls ? ports.httpsPort : ports.httpPort
     const listener = host === undefined || port === null ? null : { host, port }
     const result = await sendTestRequest(line, listener)
-    await this.calls.post('test-results', { ask: line.ask, result }, BOUNDS)
+    await this.#calls.post('test-results', { ask: line.ask, result }, BOUNDS)
   }
 }

@@ -8,7 +8,7 @@ import type { Alarms } from '#shared/alarms.ts'
 import type { Logger } from '#shared/logger.ts'
 import type { WorkerChange } from '../config/served-config.ts'
 import type { ConsumerMemory } from '../callers/consumers/consumer-memory.ts'
-import type { Webhooks } from '../observe/events/webhooks.ts'
+import type { GatewayEvents } from '../observe/events/gateway-events.ts'
 import { makeCounterMemory, type CounterMemory } from '../callers/limits/counter-memory.ts'
 import { releaseWorker } from '../callers/limits/counters.ts'
 import type { MetricsMemory } from '../base/metrics/slots.ts'
@@ -71,7 +71,7 @@ export type PoolDependencies = {
   readonly services: Pick<SupervisorServices, 'shared' | 'call' | 'onWorkerExit'>
   readonly warn: (fields: object, message: string) => void
   readonly affinityKey: AffinityMemory
-  readonly events: Pick<Webhooks, 'add' | 'wanted'>
+  readonly events: Pick<GatewayEvents, 'publish' | 'wanted'>
   readonly denied: DenyList
   readonly ownPorts: readonly number[]
   /** Returns the complete config for a replacement of a dead worker. Null without a config. */
@@ -295,7 +295,7 @@ export class WorkerPool {
     for (const link of this.#links.values()) link.send('expire', isExpired)
   }
 
-  /** Starts or stops records for analytics and Sinks. */
+  /** Starts or stops records for delivery. */
   recordBlocks(isOn: boolean): void {
     this.#recordsBlocks = isOn
     for (const link of this.#links.values()) link.send('recordBlocks', isOn)
@@ -357,7 +357,7 @@ export class WorkerPool {
       },
       addCounts: (counted) => counts.add(counted),
       addUsage: (batch, columns) => usage.add(link(), batch, columns),
-      addEvents: (gathered) => events.add(gathered),
+      addEvents: (gathered) => events.publish(gathered.events, gathered.dropped),
       redisChanged: (trouble) => this.#redisTroubles.heard(link().index, trouble),
       warn,
       log: (level, fields, message) => logger[level](fields, message),

@@ -35,9 +35,9 @@ export type WorkerStart = {
   readonly services: Readonly<Record<string, unknown>>
   readonly affinityKey: AffinityMemory
   readonly consumerStore: ConsumerMemory
-  /** Whether analytics or a Sink needs records. */
+  /** Whether any destination needs records. */
   readonly sendsBlocks: boolean
-  /** Which request events a Webhook needs. */
+  /** Which request events a subscriber needs. */
   readonly events: Int32Array
   readonly denied: DenyList
   /** Null: no port can use TLS. */
@@ -95,7 +95,7 @@ export type WorkerCalls = {
   hold(isHeld: boolean): void
   /** Refuses new requests because the config is too old, or serves them again. */
   expire(isExpired: boolean): void
-  /** Starts or stops records for analytics and Sinks. */
+  /** Starts or stops records for delivery. */
   recordBlocks(isOn: boolean): void
   /** Resolves after the last request. */
   drain(times: DrainTimes, endless: EndlessStreams): Promise<void>
@@ -119,7 +119,7 @@ export type SupervisorCalls = {
   applied(step: Applied | null, details: WorkerDetails): void
   /** Writes complete lines to the access log, and then returns their memory. */
   writeRecords(lines: Uint8Array<ArrayBuffer>, records: number): Promise<Uint8Array<ArrayBuffer>>
-  /** Copies records for analytics and Sinks, and returns their memory. */
+  /** Copies records for delivery, and returns their memory. */
   addBlock(
     bytes: Uint8Array<ArrayBuffer>,
     counts: Omit<RecordBlock, 'bytes'>,
@@ -128,7 +128,7 @@ export type SupervisorCalls = {
   addCounts(counts: readonly Counted[]): void
   /** Quota usage since the last batch. */
   addUsage(batch: number, counts: readonly UsageColumn[]): void
-  /** Request events that a Webhook needs. */
+  /** Request events that a subscriber needs. */
   addEvents(events: GatheredEvents): void
   /** Why Redis is unavailable. Null: it is available again. */
   redisChanged(trouble: string | null): void

@@ -69,7 +69,7 @@ import { connectThread, moved, type Remote } from '../base/rpc.ts'
 import { subrequests } from '../request/forward/subrequest.ts'
 import type { RequestServices } from '../request/services.ts'
 import { RecentTraffic } from '../base/metrics/recent-traffic.ts'
-import { changesRoutes } from '../base/definition-text.ts'
+import { changesRoutes, parseChange } from '../base/definition-text.ts'
 import { HttpChallenges } from '../request/http-challenges.ts'
 
 /** How often a worker reports usage, while there is any. */
@@ -160,7 +160,12 @@ function makeWorker(host: Host, optional: Optional) {
   const services = new WorkerServices(
     optional.pluginServices,
     { ...shared, ...own, ...counting, subrequest: subrequests({ ...shared, upstreams }) },
-    { worker: index, shared: start.services, call: (...args) => supervisor.callService(...args) },
+    {
+      worker: index,
+      config: extensions.config,
+      shared: start.services,
+      call: (...args) => supervisor.callService(...args),
+    },
   )
   const plugins = new Plugins(services.services, optional.pluginCode)
   const held = heldRequests({ consumers, plugins, current, deadlines }, settings.routeDrainMs)
@@ -307,15 +312,15 @@ function learnCounts(
   }
 }
 
-function change(parts: Parts, message: Change, puts: readonly string[]): void {
-  const { adopter, consumers, current, routeDrain, metrics, secrets, services, ports, tls } = parts
+function change(parts: Parts, message: Change, texts: readonly string[]): void {
+  const { adopter, consumers, current, routeDrain, metrics, secrets, ports, tls } = parts
   if (message.consumers !== null) consumers.adopt(message.to.step, message.consumers)
-  const closed = secrets.adopt(puts, message.deletes)
-  services.onConfig(puts, message.deletes)
-  parts.extensions.config.notify(puts, message.deletes)
-  parts.challenges.adopt(puts, message.deletes)
-  const unusable = tls?.certificates.adopt(puts, message.deletes) ?? []
-  const refused = adopter.adopt(puts, message.deletes)
+  const parsed = parseChange(texts, message.deletes)
+  const closed = secrets.adopt(parsed)
+  parts.extensions.config.notify(parsed)
+  parts.challenges.adopt(parsed)
+  const unusable = tls?.certificates.adopt(parsed) ?? []
+  const refused = adopter.adopt(parsed)
   const quarantined = [
     ...refused,
     ...unusable,
@@ -324,7 +329,8 @@ function change(parts: Parts, message: Change, puts: readonly string[]): void {
   current.revision = message.to.revision
   current.rollout = message.to.rollout ?? null
   metrics.configChanged(now(), current)
-  if (changesRoutes(puts, message.deletes)) parts.traffic.routesChanged(now())
+  const written = parsed.puts.map(({ kind }) => kind)
+  if (changesRoutes(written, parsed.deletes)) parts.traffic.routesChanged(now())
   routeDrain.look()
   ports.adopt()
   if (!message.isPartial) ports.applied(message.to, quarantined)

@@ -1,5 +1,4 @@
-import type { CertificateSpec } from '#shared/definitions/certificate.ts'
-import { nameOfText, type DefinitionName } from '../base/definition-text.ts'
+import type { ParsedChange } from '../base/definition-text.ts'
 import type { Reply } from '../http/reply.ts'
 import { detachBytes } from '#shared/detach.ts'
 
@@ -12,13 +11,11 @@ export class HttpChallenges {
   #byPath: ReadonlyMap<string, Reply> = new Map()
 
   /** Extracts the challenges from changed definitions. */
-  adopt(puts: readonly string[], deletes: readonly DefinitionName[]): void {
+  adopt({ puts, deletes }: ParsedChange): void {
     for (const { kind, name } of deletes)
       if (kind === 'Certificate') this.#byCertificate.delete(name)
-    for (const text of puts) {
-      if (nameOfText(text)?.kind !== 'Certificate') continue
-      // The schemas have validated this text, here or in a node with the same schemas.
-      const { name, spec } = JSON.parse(text) as { name: string; spec: CertificateSpec }
+    for (const { kind, name, spec } of puts) {
+      if (kind !== 'Certificate') continue
       const replies = (spec.status?.challenges ?? []).flatMap((each) => {
         if (each.type !== 'http-01') return []
         const reply = { status: 200, lines: LINES, body: detachBytes(each.response), code: null }

@@ -4,7 +4,7 @@ import type { Exchange } from '../http/exchange.ts'
 import type { RequestContext } from './context.ts'
 
 /**
- * Event types that a worker gathers between two reports, and that wait for a Webhook. Further events are only counted.
+ * Event types that a worker gathers between two reports, and that wait for a subscriber. Further events are only counted.
  */
 export const EVENTS_GATHERED_MAX = 1_000
 
@@ -25,7 +25,7 @@ export type RequestEvent = {
 /** Events since the last call, and how many were dropped because the buffer was full. */
 export type GatheredEvents = { readonly events: readonly RequestEvent[]; readonly dropped: number }
 
-/** The events that a Webhook needs, in memory that all workers read. One bit each, in the order of EVENT_NAMES. */
+/** The events that a subscriber needs, in memory that all workers read. One bit each, in the order of EVENT_NAMES. */
 export function makeWantedEvents(): Int32Array {
   return new Int32Array(new SharedArrayBuffer(4))
 }

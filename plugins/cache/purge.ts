@@ -59,3 +59,10 @@ export const purgeSpecSchema = z.strictObject({
 })
 
 export type PurgeSpec = z.infer<typeof purgeSpecSchema>
+
+// The extension `cache` adds the kind. The plugin watches it, also in a build without that extension.
+declare module '#shared/definitions/kind-spec.ts' {
+  interface Specs {
+    Purge: PurgeSpec
+  }
+}

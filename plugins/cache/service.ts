@@ -26,7 +26,7 @@ export const service = defineService({
     }
     return { shared, calls: { join }, onWorkerExit: (worker) => releaseCache(shared, worker) }
   },
-  inWorker({ sharedClockMs }, { call, shared, worker }) {
+  inWorker({ sharedClockMs }, { call, config, shared, worker }) {
     const cache = new WorkerCache(
       shared,
       worker,
@@ -34,10 +34,10 @@ export const service = defineService({
       sharedClockMs,
     )
     const lookup = new CacheLookup(cache)
+    config.watch(['Purge'], ({ puts }) => cache.purges.adopt(puts))
     return {
       cache,
       lookup,
-      onConfig: (definitions) => cache.purges.adopt(definitions),
       onMessage: (key: string, port: MessagePort) => lookup.onJoin(key, port),
       close: () => lookup.cancelAll(),
     }

@@ -28,7 +28,26 @@ import { hostsInScript } from './names.ts'
 const SCRIPT = { plugin: 'script', reply: errorReply('PLUGIN_UNUSABLE.secret') }
 
 /** The threads that run the scripts of one worker. */
-export const service = defineService({ inWorker: (services) => new Scripts(services) })
+export const service = defineService({
+  inWorker(services, { config }) {
+    const scripts = new Scripts(services)
+    config.watch(['Api', 'Defaults'], ({ puts }) => {
+      const hasScript = puts.some(
+        ({ kind, spec }) => usesScript(spec) || (kind === 'Api' && spec.routes.some(usesScript)),
+      )
+      if (hasScript) scripts.warm()
+    })
+    return scripts
+  },
+})
+
+function usesScript({
+  plugins,
+}: {
+  readonly plugins?: { readonly script?: unknown } | undefined
+}): boolean {
+  return Boolean(plugins?.script)
+}
 
 /** A script of a route. */
 export type Script = {
@@ -110,9 +129,9 @@ export class Scripts {
     return result
   }
 
-  /** Starts the thread when definitions with a script arrive, so that their first request need not wait for it. */
-  onConfig(definitions: readonly string[]): void {
-    if (definitions.some((text) => text.includes('"script":{"source":'))) this.#usual.warm()
+  /** Starts the thread, so that the first request with a script need not wait for it. */
+  warm(): void {
+    this.#usual.warm()
   }
 
   async close(): Promise<void> {

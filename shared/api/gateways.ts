@@ -39,7 +39,9 @@ const gatewaysSchema = z.strictObject({
       pluginLoads: gatewayReportSchema.shape.pluginLoads
         .unwrap()
         .describe('The plugins that took the most time in the last few seconds, by API.'),
-      alarms: alarmsSchema.describe('Its ongoing faults, such as a full disk or a failing Sink.'),
+      alarms: alarmsSchema.describe(
+        'Its ongoing faults, such as a full disk or undelivered access records.',
+      ),
       labels: z.record(z.string(), z.string()),
       http: z
         .string()

@@ -53,7 +53,41 @@ export type KindSpec = {
 export interface Specs {}
 
 /** A kind of an extension. `schema` loads the zod schema of `spec`. */
-export type ExtensionKindSpec = KindSpec & { readonly schema: () => Promise<z.ZodType> }
+export type ExtensionKindSpec = KindSpec & KindRules & { readonly schema: () => Promise<z.ZodType> }
+
+/** What the core derives from the definitions of an extension's kind. Each function gets a valid `spec`. Paths begin at the definition. */
+export type KindRules = {
+  /** The servers that a definition connects to. The `targets` of a token and the `hosts` of a Secret limit them. */
+  readonly targets?: (spec: never) => readonly KindTarget[]
+  /** The spec may contain `{secret: NAME}` anywhere. `existing`: a write is refused if such a Secret does not exist. */
+  readonly referencesSecrets?: 'any' | 'existing'
+  /** What a definition receives. That decides which gateway groups get it, and which teams may write it. */
+  readonly subscription?: (spec: never) => Subscription
+  /** The columns of `raftway get`, by heading. `abbreviate` joins the first items of a list. Default: the labels. */
+  readonly columns?: Readonly<
+    Record<string, (spec: never, abbreviate: (items: readonly string[]) => string) => string>
+  >
+  /** One small definition, for the reference page. */
+  readonly example?: { readonly name: string; readonly spec: object }
+}
+
+/** A server that a definition connects to. */
+export type KindTarget = {
+  readonly path: string
+  readonly url: string
+  /** None of the definition's Secrets is sent there. */
+  readonly isWithoutSecrets?: true
+}
+
+/** Access records or events of the APIs that have one of the names and all of the labels. An omitted field selects all. */
+export type Subscription = {
+  /** The path of the object that has these fields, such as `spec`. */
+  readonly path: string
+  readonly apis?: readonly string[] | undefined
+} & (
+  | { readonly type: 'records'; readonly labels?: Readonly<Record<string, string>> | undefined }
+  | { readonly type: 'events'; readonly events: readonly string[] }
+)
 
 /** The kinds of one extension, by name. */
 export type ExtensionKinds = Readonly<Record<string, ExtensionKindSpec>>

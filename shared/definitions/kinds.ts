@@ -1,5 +1,5 @@
 import { registered } from '../registry.ts'
-import type { KindSpec, Specs } from './kind-spec.ts'
+import type { KindRules, KindSpec, Specs, Subscription } from './kind-spec.ts'
 import type { RevocationSpec, TokenSpec } from './consumers/access.ts'
 import type { ApiSpec } from './api.ts'
 import type { CertificateSpec } from './certificate.ts'
@@ -10,10 +10,8 @@ import type { PlanSpec } from './consumers/plan.ts'
 import type { RolloutSpec, StagedChangeSpec } from './rollout.ts'
 import type { SecretPath } from './secrets/secret-values.ts'
 import type { SecretSpec } from './secrets/secret.ts'
-import type { SinkSpec } from './sinks/sink.ts'
 import type { StreamSpec } from './stream.ts'
 import type { UpstreamSpec } from './upstreams/upstream.ts'
-import type { WebhookSpec } from './webhook.ts'
 
 /** The name of the token that the first leader creates. Definitions may not use it. */
 export const BOOTSTRAP_NAME = 'bootstrap'
@@ -22,6 +20,9 @@ export const BOOTSTRAP_NAME = 'bootstrap'
 export const EXTENSION_KINDS = registered().extensions.flatMap(({ kinds = {} }) =>
   Object.entries(kinds),
 )
+
+/** The rules of each kind of an extension. */
+export const KIND_RULES: ReadonlyMap<string, KindRules> = new Map(EXTENSION_KINDS)
 
 /**
  * Every kind, in the order of exports. The schemas are in `spec-schemas.ts`: loading them takes a tenth of a second,
@@ -73,15 +74,6 @@ export const KINDS = {
       'A TLS certificate for the https port of gateways, and its client certificate requirements.',
     secrets: [['key'], ['status', 'challenges', '*', 'key'], ['status', 'previous', 'key']],
   },
-  Webhook: {
-    plural: 'webhooks',
-    summary:
-      'A URL that is notified of events: rejected callers, failing targets and nodes, changes.',
-  },
-  Sink: {
-    plural: 'sinks',
-    summary: 'Where gateways send a record of each request: a database, a log system, a bucket.',
-  },
   Token: {
     plural: 'tokens',
     summary: 'The permissions of a bearer token; created by `raftway token create`.',
@@ -115,6 +107,9 @@ export type Kind = keyof typeof KINDS
 
 export const KIND_NAMES = Object.keys(KINDS) as readonly Kind[] // The keys of a constant object are its names.
 
+/** The kinds whose definitions receive access records or events. */
+export const SUBSCRIBER_KINDS = KIND_NAMES.filter((kind) => KIND_RULES.get(kind)?.subscription)
+
 type Named<K extends Kind, Spec> = {
   readonly kind: K
   readonly name: string
@@ -133,8 +128,6 @@ export type DefinitionInput =
   | Named<'Consumer', ConsumerSpec>
   | Named<'Secret', SecretSpec>
   | Named<'Certificate', CertificateSpec>
-  | Named<'Webhook', WebhookSpec>
-  | Named<'Sink', SinkSpec>
   | Named<'Token', TokenSpec>
   | Named<'Revocation', RevocationSpec>
   | Named<'Rollout', RolloutSpec>
@@ -180,6 +173,11 @@ export function splitterOf(kind: Kind): NonNullable<KindSpec['splitByApi']> | nu
 export function owningApiOf({ kind, spec }: DefinitionInput): string | null {
   const { belongsToApi }: KindSpec = KINDS[kind]
   return belongsToApi === true && 'api' in spec ? String(spec.api) : null
+}
+
+/** The access records or events that a definition receives. Null if its kind has no `subscription`. */
+export function subscriptionOf({ kind, spec }: DefinitionInput): Subscription | null {
+  return KIND_RULES.get(kind)?.subscription?.(spec as never) ?? null // The rules of a kind accept its spec.
 }
 
 /** Paths of the secrets in the `spec` of a kind. */

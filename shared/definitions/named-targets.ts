@@ -1,9 +1,7 @@
 import { RULES } from '../plugins/manifests.ts'
 import { OWN_NAMES } from '../plugins/own.ts'
 import type { QuotaSpec } from './consumers/quota.ts'
-import type { DefinitionInput } from './kinds.ts'
-import { destinationsOf } from './sinks/destinations.ts'
-import type { SinkSpec } from './sinks/sink.ts'
+import { KIND_RULES, type DefinitionInput } from './kinds.ts'
 import { placesOf, placesOfStream } from './upstreams/upstream-locations.ts'
 import type { UpstreamSpec } from './upstreams/upstream.ts'
 
@@ -24,13 +22,14 @@ export function namedTargets({ kind, spec }: DefinitionInput): readonly NamedTar
     )
   if (kind === 'Defaults') return ofPlugins(spec.plugins, 'spec.plugins')
   if (kind === 'Plan' || kind === 'Consumer') return ofQuotas(spec.quotas, 'spec')
-  if (kind === 'Webhook') return ofUrl(spec.url, 'spec.url')
-  if (kind === 'Sink') return ofSink(spec)
   if (kind === 'Certificate') {
     const { directory, dns } = spec.acme ?? {}
     return [...ofUrl(directory, 'spec.acme.directory'), ...ofUrl(dns?.url, 'spec.acme.dns.url')]
   }
-  if (kind !== 'Api') return []
+  if (kind !== 'Api') {
+    const targets = KIND_RULES.get(kind)?.targets?.(spec as never) // The rules of a kind accept its spec.
+    return (targets ?? []).flatMap(({ url, path }) => ofUrl(url, path))
+  }
   return [
     ...ofUpstream(spec.upstream, 'spec.upstream'),
     ...ofPlugins(spec.plugins, 'spec.plugins'),
@@ -72,15 +71,6 @@ function ofQuotas(quotas: readonly QuotaSpec[] | undefined, path: string): reado
   return (quotas ?? []).flatMap(({ alerts }, at) =>
     ofUrl(alerts?.url, `${path}.quotas.${at}.alerts.url`),
   )
-}
-
-function ofSink(spec: SinkSpec): readonly NamedTarget[] {
-  const { s3, syslog } = spec
-  return [
-    ...destinationsOf(spec).flatMap(({ url, path }) => ofUrl(url, path)),
-    ...ofUrl(s3 && (s3.endpoint ?? `https://s3.${s3.region}.amazonaws.com`), 'spec.s3.endpoint'),
-    ...ofUrl(syslog?.url, 'spec.syslog.url'),
-  ]
 }
 
 function ofPlugins(plugins: object | undefined, at: string): readonly NamedTarget[] {

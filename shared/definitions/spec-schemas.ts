@@ -7,10 +7,8 @@ import { defaultsSpecSchema } from './defaults.ts'
 import { listenerSpecSchema } from './listener.ts'
 import { planSpecSchema } from './consumers/plan.ts'
 import { secretSpecSchema } from './secrets/secret.ts'
-import { sinkSpecSchema } from './sinks/sink.ts'
 import { streamSpecSchema } from './stream.ts'
 import { namedUpstreamSchema } from './upstreams/upstream.ts'
-import { webhookSpecSchema } from './webhook.ts'
 import { labelsSchema, nameSchema } from './common.ts'
 import type { KindSpec } from './kind-spec.ts'
 import { EXTENSION_KINDS, KINDS, type Kind } from './kinds.ts'
@@ -27,8 +25,6 @@ export const SPEC_SCHEMAS: Readonly<Record<Kind, z.ZodType>> = {
   Consumer: consumerSpecSchema,
   Secret: secretSpecSchema,
   Certificate: certificateSpecSchema,
-  Webhook: webhookSpecSchema,
-  Sink: sinkSpecSchema,
   Token: tokenSpecSchema,
   Revocation: revocationSpecSchema,
   Rollout: rolloutSpecSchema,

@@ -223,12 +223,12 @@ export type RecordField = FieldSpec & {
   readonly unset: FieldValue
 }
 
-/** Names that log templates, Sinks and the queries of analytics use for something else. */
+/** Names that log templates, exports and the queries of analytics use for something else. */
 const RESERVED =
   `clfTime requestLine header id country bucket buckets batch file slot count counts total requests errors
   sent received p50Ms p95Ms p99Ms`.split(/\s+/)
 
-/** All fields, in the order of JSON lines. Encoders, Sinks, analytics and the reference page derive from this table. */
+/** All fields, in the order of JSON lines. Encoders, exports, analytics and the reference page derive from this table. */
 export const RECORD_FIELDS: readonly RecordField[] = [
   ...Object.entries(CORE_FIELDS).map(([name, spec]) => fieldOf(name, spec, null)),
   ...declaredIn('fields', faultOf).map(({ key, spec, plugin }) => fieldOf(key, spec, plugin)),

@@ -5,7 +5,7 @@ import { RECORD_FIELDS, type AccessRecord, type FieldValues } from './access-rec
 import { readBlock } from './block-reader.ts'
 import { RecordWriter } from './record-writer.ts'
 
-/** Limits for a batch of access records for a node or a Sink: compressed size, uncompressed size, and number of records. */
+/** Limits for a batch of access records for a node or another destination: compressed size, uncompressed size, and number of records. */
 export const RECORDS_BODY_BYTES_MAX = 4 * 1024 * 1024
 const RECORDS_PLAIN_BYTES_MAX = 8 * 1024 * 1024
 

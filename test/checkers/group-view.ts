@@ -95,9 +95,23 @@ function mayReceive(
   return groups.includes(group) || groups.includes('*')
 }
 
-function isServedBy({ kind, spec }: Definition, group: string): boolean {
-  if (kind === 'Sink') return spec.only?.apis === undefined && spec.only?.labels === undefined
-  if (kind === 'Webhook') return spec.apis === undefined && spec.events.includes('auth-failed')
+/** The kinds of extensions that this checker knows. A build may lack them, and then has no such definitions. */
+type Subscriber =
+  | { kind: 'Sink'; spec: { only?: { apis?: string[]; labels?: Record<string, string> } } }
+  | { kind: 'Webhook'; spec: { apis?: string[]; events: string[] } }
+
+function asSubscriber(definition: { kind: string }): Subscriber | null {
+  return ['Sink', 'Webhook'].includes(definition.kind) ? (definition as Subscriber) : null
+}
+
+function isServedBy(definition: Definition, group: string): boolean {
+  const subscriber = asSubscriber(definition)
+  if (subscriber !== null) {
+    const { kind, spec } = subscriber
+    if (kind === 'Sink') return spec.only?.apis === undefined && spec.only?.labels === undefined
+    return spec.apis === undefined && spec.events.includes('auth-failed')
+  }
+  const { kind, spec } = definition
   if (kind !== 'Api' && kind !== 'Listener' && kind !== 'Stream' && kind !== 'Certificate')
     return kind === 'Defaults'
   const groups = spec.groups ?? ('internal' in spec ? [] : ['default'])
@@ -111,12 +125,14 @@ function needs(member: Definition, other: Definition, all: readonly Definition[]
     return text.matchAll(REFERENCES[other.kind]).some(([, name]) => name === other.name)
   }
   if (member.kind !== 'Api') return false
-  if (other.kind === 'Webhook')
+  const subscriber = asSubscriber(other)
+  if (subscriber?.kind === 'Webhook')
     return (
-      other.spec.events.includes('auth-failed') && other.spec.apis?.includes(member.name) === true
+      subscriber.spec.events.includes('auth-failed') &&
+      subscriber.spec.apis?.includes(member.name) === true
     )
-  if (other.kind === 'Sink') {
-    const { apis = [member.name], labels = {} } = other.spec.only ?? {}
+  if (subscriber?.kind === 'Sink') {
+    const { apis = [member.name], labels = {} } = subscriber.spec.only ?? {}
     return (
       apis.includes(member.name) &&
       Object.entries(labels).every(([key, value]) => member.labels?.[key] === value)

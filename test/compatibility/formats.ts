@@ -18,6 +18,7 @@ const ROOT = join(import.meta.dirname, '../..')
 const MESSAGE_FILES = [
   'control-plane/{cluster,node,ports,transport}/**/*.ts',
   'control-plane/raft/messages.ts',
+  'extensions/*/node/*-state.ts',
   'shared/protocols/*.ts',
   'plugins/auth/*/*-protocol.ts',
 ]

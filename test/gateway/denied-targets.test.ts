@@ -173,7 +173,7 @@ test('no Stream can reach it', async () => {
   expect(await metrics.text()).toMatch(/stream_errors_total\{stream="s",code="UPSTREAM_DENIED"\} 2/)
 })
 
-test('keys, tokens and events are neither sent there nor loaded from there', async () => {
+test('keys for tokens are not loaded from there', async () => {
   const mine = await target()
   const gateway = await start({ network: { denyTargets: ['127.0.0.1'] } })
   const { url } = mine
@@ -181,16 +181,12 @@ test('keys, tokens and events are neither sent there nor loaded from there', asy
     api('jwt', '/jwt', targets('http://127.0.0.2:9'), {
       plugins: { jwt: { keys: [{ jwks: url }] } },
     }),
-    { kind: 'Webhook', name: 'w', spec: { url, events: ['auth-failed'] } },
   )
   const head = Buffer.from('{"alg":"RS256","kid":"k"}').toString('base64url')
   const claims = Buffer.from('{"iss":"i","exp":9999999999}').toString('base64url')
   const headers = { Authorization: `Bearer ${head}.${claims}.AAAA` }
   const answer = await fetch(`http://127.0.0.1:${gateway.httpPort}/jwt`, { headers })
   expect(answer.status).toBe(503)
-  await fetch(`http://127.0.0.1:${gateway.httpPort}/jwt`, {
-    headers: { Authorization: 'Bearer x' },
-  })
-  await until('both warnings', () => warnings.length >= 2)
+  await until('the warning', () => warnings.length > 0)
   expect(mine.requests).toEqual([])
 })

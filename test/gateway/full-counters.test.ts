@@ -1,4 +1,3 @@
-import type { IncomingMessage, ServerResponse } from 'node:http'
 import { Agent, request } from 'undici'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { startGateway, type RunningGateway } from '#gateway/main.ts'
@@ -6,8 +5,7 @@ import { SILENT } from '#shared/logger.ts'
 import { until } from '../kit/until.ts'
 import { temporaryFolder } from '../kit/folders.ts'
 import { api, targets } from './support/definitions.ts'
-import { textOf } from './support/openid-provider.ts'
-import { startTarget, type TestTarget } from './support/target.ts'
+import { startTarget } from './support/target.ts'
 import { consumer, withKey } from '../plugins/support.ts'
 import { WatchedNode } from '../nodes/watched-node.ts'
 
@@ -15,23 +13,14 @@ const HOUR = 3_600_000
 
 let gateway: RunningGateway
 let agent: Agent
-let hook: TestTarget
-let heard: Readonly<Record<string, unknown>>[]
 let warnings: { readonly about: object; readonly text: string }[]
 const closing: (() => Promise<unknown>)[] = []
 
 beforeEach(async () => {
   warnings = []
-  heard = []
   agent = new Agent({ connections: 20 })
   const node = await WatchedNode.start()
   const directory = temporaryFolder()
-  const hear = async (incoming: IncomingMessage, response: ServerResponse): Promise<void> => {
-    const told = JSON.parse(await textOf(incoming)) as { readonly events: typeof heard }
-    heard.push(...told.events)
-    response.end()
-  }
-  hook = await startTarget((incoming, response) => void hear(incoming, response))
   const target = await startTarget((_incoming, response) => response.end('ok'))
   gateway = await startGateway(
     {
@@ -49,7 +38,6 @@ beforeEach(async () => {
   )
   closing.push(
     () => node.close(),
-    () => hook.close(),
     () => target.close(),
     () => gateway.stop(),
     () => agent.close(),
@@ -65,7 +53,6 @@ beforeEach(async () => {
     api('places', '/places', upstream, { plugins: limits('ip') }),
     api('callers', '/callers', upstream, { plugins: { 'key-auth': {}, ...limits('consumer') } }),
     ...Array.from({ length: 8 }, (_, i) => consumer(`c${i}`, withKey(`k${i}`))),
-    { kind: 'Webhook', name: 'w', spec: { url: hook.url, events: ['counters-full'] } },
   )
 })
 
@@ -115,9 +102,7 @@ test('a client that keeps inventing new keys is limited, and others are not affe
   expect(passed(others)).toBeGreaterThan(15)
   expect(await metric('raftway_gateway_counters_full_total{table="limits"}')).toBeGreaterThan(400)
   expect(await metric('raftway_gateway_limits_uncounted_total')).toBe(0)
-  const [event] = await until('the event', () => heard.length > 0 && heard)
-  expect(event).toMatchObject({ event: 'counters-full', table: 'limits' })
-  const [warning] = warnings
+  const [warning] = await until('the warning', () => warnings.length > 0 && warnings)
   expect(warning).toMatchObject({ about: { table: 'limits' } })
   expect(warning?.text).toContain('--limit-counters')
 })

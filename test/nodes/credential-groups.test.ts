@@ -53,14 +53,12 @@ test('a definition that needs a Secret in another group is refused with the line
     name: 'inner',
     spec: { internal: true, routes: [{ path: '/' }], upstream: 'billing' },
   }
-  const sink = { http: { url: 'https://127.0.0.1:9', authorization: { secret: 's' } } }
   for (const definitions of [
     [api('open', ['b'], sending('s'))],
     [api('open', ['b'], { upstream: 'billing' })],
     [api('open', ['b'], { upstream: { api: 'inner' } }), inner],
     [{ kind: 'Stream', name: 'db', spec: { groups: ['b'], port: 9_000, upstream: 'billing' } }],
     [defaults({ plugins: JWT })],
-    [{ kind: 'Sink', name: 'all', spec: sink }],
   ]) {
     const { status, body } = await write(...definitions)
     expect([definitions, status, body.issues]).toEqual([

@@ -1,23 +1,18 @@
 // Goal: only the chosen gateways serve a staged change, and everything else goes on. Method: real nodes and gateways in this process.
 import { randomBytes } from 'node:crypto'
-import { text as textOf } from 'node:stream/consumers'
 import { connect } from 'node:tls'
 import { once } from 'node:events'
 import { expect, onTestFinished, test } from 'vitest'
-import { startGateway, type RunningGateway } from '#gateway/main.ts'
 import { hashApiKey } from '#shared/definitions/consumers/api-key.ts'
 import { sealKeyOf } from '#shared/definitions/secrets/seal.ts'
-import { SILENT } from '#shared/logger.ts'
-import { raftway } from '../cli/terminal.ts'
 import { startHttp2Target } from '../gateway/support/http2-target.ts'
 import { startTarget } from '../gateway/support/target.ts'
 import { TestAuthority } from '../gateway/support/test-authority.ts'
 import { until } from '../kit/until.ts'
-import { temporaryFolder } from '../kit/folders.ts'
-import { startCluster } from './cluster.ts'
 import { ready } from './node.ts'
-import { addToken, callAs } from './tokens.ts'
+import { addToken } from './tokens.ts'
 import { SEAL_KEYS } from './watched-node.ts'
+import { answers, load, puts, start } from './rollout-cluster.ts'
 
 const HOUR_MS = 3_600_000
 const KEY = 'the-key-of-ada-0123456789'
@@ -25,104 +20,6 @@ const ADA = {
   kind: 'Consumer',
   name: 'ada',
   spec: { credentials: { keys: [{ name: 'main', hash: hashApiKey(KEY) }] } },
-}
-
-async function start() {
-  const cluster = await startCluster(1, { auth: 'on', sealKeys: SEAL_KEYS })
-  const target = await startTarget((request, response) =>
-    response.end(`${request.url} ${String(request.headers['x-key'] ?? '')}`.trim()),
-  )
-  const running = new Set<RunningGateway>()
-  onTestFinished(async () => {
-    await Promise.all([...running].map((gateway) => gateway.stop()))
-    await Promise.all([cluster.close(), target.close()])
-  })
-  const as = (token: string) => (line: string, json?: object) =>
-    callAs(token, cluster.url(0), line, json === undefined ? {} : { json })
-  const admin = as(cluster.adminToken)
-  const token = await addToken(cluster, 'fleet', { role: 'gateway', groups: ['*'], names: ['*'] })
-  const statusOf = async (id: string) => (await admin(`GET /v1/rollouts/${id}`)).body
-  const settle = () => admin('PUT /v1/plans/unused?wait=applied&allGroups=true', { spec: {} })
-  return {
-    cluster,
-    as,
-    admin,
-    statusOf,
-    /** Waits until all gateways have the latest revision. */
-    settle,
-    /** An API that passes its `version` to the target. */
-    api: (version: string, more: object = {}, name = 'shop') => ({
-      kind: 'Api',
-      name,
-      spec: {
-        routes: [{ path: '/', rewrite: { prefix: `/${version}/` } }],
-        upstream: { targets: [{ url: target.url }] },
-        ...more,
-      },
-    }),
-    put: async (...definitions: readonly object[]) => {
-      const body = { operations: puts(definitions) }
-      expect(await admin('POST /v1/transactions?wait=applied', body)).toMatchObject({ status: 200 })
-    },
-    /** Starts a rollout that stays at its first step, and waits until the gateways serve that. */
-    stage: async (definitions: readonly object[], step = 50) => {
-      const body = { operations: puts(definitions), steps: [step], bakeMs: HOUR_MS }
-      const reply = await admin('POST /v1/rollouts', body)
-      expect(reply.body).toMatchObject({ state: 'running' })
-      const id = String(reply.body.id)
-      await until('the first step', async () => (await statusOf(id)).step === 1)
-      await settle()
-      return id
-    },
-    run: (line: string, definitions: readonly object[] = []) =>
-      raftway(line.split(' '), {
-        stdin: definitions.map((each) => JSON.stringify(each)).join('\n---\n'),
-        env: { RAFTWAY_CONTROL: cluster.url(0), RAFTWAY_TOKEN: cluster.adminToken },
-      }),
-    gateway: async (
-      name: string,
-      given: { group?: string; dataDir?: string; control?: string } = {},
-    ) => {
-      const { group = 'default', dataDir = temporaryFolder(), control } = given
-      const ports = { http: '127.0.0.1:0', https: '127.0.0.1:0', status: '127.0.0.1:0' }
-      const controlUrls = [control ?? cluster.url(0)]
-      const options = { name, group, dataDir, workers: 1, ...ports, controlUrls, token }
-      const gateway = await startGateway(options, SILENT)
-      running.add(gateway)
-      if (control === undefined) await settle()
-      return {
-        name,
-        dataDir,
-        url: `http://127.0.0.1:${gateway.httpPort}`,
-        httpsPort: gateway.httpsPort ?? 0,
-        async get(headers: Record<string, string> = {}) {
-          const response = await fetch(`http://127.0.0.1:${gateway.httpPort}/`, { headers })
-          const text = await response.text()
-          return response.ok ? text : response.status
-        },
-        stop: () => (running.delete(gateway), gateway.stop()),
-      }
-    },
-  }
-}
-
-function puts(definitions: readonly object[]): readonly object[] {
-  return definitions.map((each) => ({ op: 'put', ...each }))
-}
-
-type Gateway = { get(headers?: Record<string, string>): Promise<string | number> }
-
-async function answers(gateways: readonly Gateway[], headers: Record<string, string> = {}) {
-  return (await Promise.all(gateways.map((each) => each.get(headers)))).map(String).toSorted()
-}
-
-/** Sends requests to all gateways until the test ends. */
-function load(gateways: readonly Gateway[]): void {
-  const over = new AbortController()
-  const loop = (async () => {
-    while (!over.signal.aborted) await answers(gateways)
-  })()
-  onTestFinished(() => (over.abort(), loop))
 }
 
 test('canaries get the change with what it refers to, and access changes reach both sides at once', async () => {
@@ -311,41 +208,6 @@ test('a gateway that quarantines the change halts it', async () => {
   const ran = await run('apply -f - --rollout 50 --bake 1s', [stream])
   expect(ran.said).toMatch(/is halted: gateway a quarantined Stream\/db: /)
   expect(ran.exit).toBe(1)
-})
-
-test('apply promotes a harmless change and halts a bad one, and Webhooks hear each step', async () => {
-  const { api, put, gateway, run } = await start()
-  const heard: string[] = []
-  const receiver = await startTarget((request, response) => {
-    void textOf(request).then((body) => {
-      const { events } = JSON.parse(body) as { events: { state: string; step: number }[] }
-      heard.push(...events.map(({ state, step }) => `${state} ${step}`))
-      return response.end()
-    })
-  })
-  onTestFinished(() => receiver.close())
-  await put(api('old'), {
-    kind: 'Webhook',
-    name: 'chat',
-    spec: { url: receiver.url, events: ['rollout-changed'] },
-  })
-  const fleet = [await gateway('a'), await gateway('b'), await gateway('c'), await gateway('d')]
-  load(fleet)
-  const good = await run('apply -f - --rollout 25,50 --bake 1s --wait -o json', [api('new')])
-  expect(good.said).toMatch(/step 1 of 2, on 1 of 4 gateways\n[^]*step 2 of 2, on 2 of 4 gateways/)
-  expect([good.exit, JSON.parse(good.out).state]).toEqual([0, 'promoted'])
-  expect(new Set(await answers(fleet))).toEqual(new Set(['/new/']))
-
-  const bad = await run('apply -f - --rollout 25,50 --wait', [
-    api('typo', { hosts: ['typo.test'] }),
-  ])
-  expect(bad.said).toMatch(
-    /is halted: \d+ of \d+ requests got 404: .* with the change, 0 % without it/,
-  )
-  expect(bad.exit).toBe(1)
-  expect(new Set(await answers(fleet))).toEqual(new Set(['/new/']))
-  await until('all events', () => heard.length === 7)
-  expect(heard.join()).toBe('running 0,running 1,running 2,promoted 2,running 0,running 1,halted 1')
 })
 
 test('without requests, a rollout proceeds only if it is told to', async () => {

@@ -2,102 +2,32 @@
 // that open a new connection for every request on every kind of port.
 import { once } from 'node:events'
 import { existsSync } from 'node:fs'
-import { mkdir, readdir, readFile, writeFile } from 'node:fs/promises'
-import { createServer, get, type ServerResponse } from 'node:http'
+import { readFile, writeFile } from 'node:fs/promises'
+import { get } from 'node:http'
 import { get as getSecurely } from 'node:https'
-import { connect, type AddressInfo } from 'node:net'
+import { connect } from 'node:net'
 import { join } from 'node:path'
-import { text } from 'node:stream/consumers'
 import { request } from 'undici'
-import { afterEach, beforeEach, expect, test } from 'vitest'
-import { WebSocket, WebSocketServer } from 'ws'
-import { raftway } from '../cli/terminal.ts'
+import { expect, test } from 'vitest'
+import { WebSocket } from 'ws'
 import { freePort } from '../free-port.ts'
 import { eventually, until } from '../kit/until.ts'
 import { isGone, LAUNCHER, pasteWell } from './command.ts'
-import { call, Fleet, Process } from './processes.ts'
+import { call, Process } from './processes.ts'
+import {
+  admin,
+  fleet,
+  prepareReloads,
+  reload,
+  shop,
+  standalone,
+  started,
+  target,
+  tryReload,
+  yaml,
+} from './reloads.ts'
 
-let fleet: Fleet
-let target: Awaited<ReturnType<typeof startTarget>>
-/** The processes that reloads have started. */
-const successors: number[] = []
-
-beforeEach(async () => {
-  fleet = new Fleet()
-  target = await startTarget()
-})
-
-afterEach(async () => {
-  for (const pid of successors.splice(0)) if (!isGone(pid)) process.kill(pid, 'SIGKILL')
-  target.close()
-  await fleet.close()
-})
-
-/** Serves an event stream at /events, an echoing WebSocket, and a collector of records at /records. */
-async function startTarget() {
-  const streams: ServerResponse[] = []
-  const collector = { isUp: true, text: '' }
-  const server = createServer((incoming, response) => {
-    if (incoming.url?.startsWith('/events') === true) {
-      response.writeHead(200, { 'content-type': 'text/event-stream' }).write('data: first\n\n')
-      streams.push(response)
-    } else if (incoming.url === '/records') {
-      void text(incoming).then((body) => {
-        if (collector.isUp) collector.text += body
-        return response.writeHead(collector.isUp ? 200 : 503).end()
-      })
-    } else response.end('ok')
-  })
-  new WebSocketServer({ server }).on('connection', (socket) =>
-    socket.on('message', (data) => socket.send(data)),
-  )
-  await once(server.listen(0, '127.0.0.1'), 'listening')
-  const address = `127.0.0.1:${(server.address() as AddressInfo).port}`
-  const endStreams = () => streams.splice(0).map((stream) => stream.end('data: last\n\n'))
-  return { address, collector, endStreams, close: () => server.close().closeAllConnections() }
-}
-
-function shop(spec: object = {}): object {
-  const upstream = { targets: [{ url: `http://${target.address}` }], timeouts: { idleMs: 600_000 } }
-  return { kind: 'Api', name: 'shop', spec: { routes: [{ path: '/' }], upstream, ...spec } }
-}
-
-const yaml = (definitions: readonly object[]) =>
-  definitions.map((each) => JSON.stringify(each)).join('\n---\n')
-
-/** Starts a gateway without nodes. */
-async function standalone(definitions: readonly object[], options: readonly string[] = []) {
-  const dir = join(fleet.dir, 'definitions')
-  await mkdir(dir)
-  await writeFile(join(dir, 'all.yaml'), yaml(definitions))
-  return started(await fleet.gateway(['--definitions', dir, ...options]))
-}
-
-async function started<T extends Process>(gateway: T): Promise<T> {
-  await gateway.ready()
-  await until('the start is complete', () => gateway.output.includes('"listening"'))
-  return gateway
-}
-
-function tryReload({ dataDir }: Pick<Process, 'dataDir'>) {
-  return raftway(['gateway', 'reload', '--data-dir', dataDir, '-o', 'json'])
-}
-
-/** Returns the id of the new process. */
-async function reload(gateway: Process): Promise<number> {
-  const { exit, out, said } = await tryReload(gateway)
-  if (exit !== 0) throw new Error(`${said}\n${gateway.output}`)
-  const { pid } = JSON.parse(out) as { pid: number }
-  successors.push(pid)
-  return pid
-}
-
-async function admin(line: string, stdin = ''): Promise<string> {
-  const env = { RAFTWAY_CONTROL: fleet.nodes[0]?.url ?? '' }
-  const { exit, out, said } = await raftway(line.split(' '), { env, stdin })
-  if (exit !== 0) throw new Error(said)
-  return out
-}
+prepareReloads()
 
 /** Requests each URL without pause, on a new connection each time. */
 function connectOften(urls: readonly string[]) {
@@ -241,41 +171,6 @@ test('nodes see one connected gateway, and a revocation reaches the streams of t
   expect(await listed()).toMatchObject([{ name: 'gw1', connected: true }])
   await admin('apply --wait -f -', yaml([shop()]))
   expect(await (await request(gateway.traffic)).body.text()).toBe('ok')
-})
-
-test('usage and records that neither process can deliver during a reload arrive later, once', async () => {
-  await fleet.form(1)
-  const [node] = fleet.nodes
-  const sink = {
-    kind: 'Sink',
-    name: 'logs',
-    spec: { http: { url: `http://${target.address}/records` } },
-  }
-  const plugins = { 'key-auth': {}, quota: { cost: 1 } }
-  await admin('apply -f -', yaml([shop({ plugins }), sink]))
-  await admin('plan create gold --quota calls=100/month')
-  await admin('consumer create alice --plan gold')
-  const headers = { 'x-api-key': (await admin('key create alice --name laptop')).trim() }
-  const gateway = await started(await fleet.gateway())
-  const visit = (path: string) => request(`${gateway.traffic}${path}`, { headers, reset: true })
-  await node?.kill('SIGKILL')
-  target.collector.isUp = false
-
-  await (await visit('/before')).body.dump()
-  const events = await visit('/events')
-  await reload(gateway)
-  await (await visit('/after')).body.dump()
-  target.endStreams()
-  await events.body.dump()
-  await until('the old process ends', () => !gateway.isRunning)
-
-  target.collector.isUp = true
-  node?.start()
-  const paths = () => target.collector.text.match(/\/(before|events|after)/g)?.toSorted()
-  await expect.poll(paths).toEqual(['/after', '/before', '/events'])
-  await node?.ready()
-  await expect.poll(() => admin('usage alice -o json')).toMatch(/"used": ?3\b/)
-  expect(await readdir(join(gateway.dataDir, 'draining'))).toEqual([])
 })
 
 test('a WebSocket that outlasts the drain is closed with 1001, and nothing counts as a failure', async () => {

@@ -9,7 +9,7 @@ import {
   symlinkSync,
   writeFileSync,
 } from 'node:fs'
-import { basename, dirname, join } from 'node:path'
+import { basename, dirname, join, relative } from 'node:path'
 import { call, type Fleet } from '../processes/processes.ts'
 import { temporaryFolder } from '../kit/folders.ts'
 
@@ -36,8 +36,9 @@ export class Checkout {
     for (const tests of [part, `${part}.test.ts`])
       rmSync(join(this.dir, 'test', tests), { recursive: true, force: true })
     // The tests of two extensions together need both.
-    for (const file of globSync(join(this.dir, 'test/extensions/*/*.test.ts'))) {
-      if (readFileSync(file, 'utf8').includes(`from '../${basename(part)}/`)) rmSync(file)
+    for (const file of globSync(join(this.dir, 'test/extensions/**/*.test.ts'))) {
+      const helpers = relative(dirname(file), join(this.dir, 'test', part))
+      if (readFileSync(file, 'utf8').includes(`from '${helpers}/`)) rmSync(file)
     }
     if (folder === 'plugins') this.#removeExtensionsOf(basename(part))
     const list = join(this.dir, folder, 'list.ts')

@@ -20,7 +20,9 @@ const PARTS = [
   'extensions/oidc',
   'extensions/portal',
   'extensions/secrets',
+  'extensions/sinks',
   'extensions/stores',
+  'extensions/webhooks',
 ]
 
 const wanted = process.argv

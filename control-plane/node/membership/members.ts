@@ -128,7 +128,7 @@ export class Members {
       : 'the state is catching up with the leader'
   }
 
-  /** Proposes the fleet state that is reported to Webhooks. Returns false if this node may not have the latest `FleetEventState`. */
+  /** Proposes the state of the delivery of fleet events. Returns false if this node may not have the latest `FleetEventState`. */
   rememberFleet(memory: FleetEventState | null): boolean {
     const { raw, applier, wake } = this.#options
     // Only after applying an entry of its own term does a leader know all earlier ones (Raft thesis 6.4).

@@ -14,7 +14,8 @@ import {
 import { Policies, type Policy } from './callers/policies.ts'
 import { certificateConsumers } from './callers/certificates.ts'
 import { Remarks } from '../parts/remarks.ts'
-import type { WebhookSpec } from '#shared/definitions/webhook.ts'
+import { kindOf } from '#shared/definitions/kinds.ts'
+import type { EventName } from '#shared/events.ts'
 import { Names } from '../parts/names.ts'
 import { apisOf, type ReadApis } from './apis.ts'
 import type { Context } from './context.ts'
@@ -147,8 +148,6 @@ function rightsOf({ field }: Policy, made: MadeApis): { readonly access: object 
   return { access: (isWithout ? undefined : accessOf(field.at('access_rights'), made)) ?? NOTHING }
 }
 
-type EventName = WebhookSpec['events'][number]
-
 const EVENTS = new Map<string, EventName>([
   ['AuthFailure', 'auth-failed'],
   ['KeyExpired', 'key-expired'],
@@ -185,7 +184,8 @@ function webhooksOf(
     const id = field.at('api_id').text || field.at('x-tyk-api-gateway', 'info', 'id').text
     const apis = made.flatMap((api) => (api.id === id ? api.definition.name : []))
     const usable = handlersOf(field).flatMap(({ field: at, event, url, isCustom }) => {
-      const name = EVENTS.get(event)
+      // This build may lack the extension with that kind.
+      const name = kindOf('Webhook') === null ? undefined : EVENTS.get(event)
       if (
         name === undefined ||
         !/^https?:\/\//.test(url) ||
@@ -206,7 +206,7 @@ function webhooksOf(
     return Array.from(
       Map.groupBy(usable, ({ url }) => url),
       ([url, same]) => {
-        const spec: WebhookSpec = { url, events: [...new Set(same.map(({ name }) => name))], apis }
+        const spec = { url, events: [...new Set(same.map(({ name }) => name))], apis }
         return { kind: 'Webhook', name: names.take(apis[0] ?? '', 'events'), spec }
       },
     )

@@ -1,4 +1,4 @@
-import type { DerivedEvent } from '#control-plane/fleet/fleet-poster.ts'
+import type { DerivedEvent } from '#control-plane/fleet/revision-events.ts'
 import type { HistoryRecord } from '#control-plane/ports.ts'
 import { isSelfService } from '#shared/changes.ts'
 import { emailOf, METADATA } from './account.ts'

@@ -15,7 +15,7 @@ import { valuesOf } from '#shared/routing/hash-map.ts'
 import type { CompiledRoute, Quarantined } from '#shared/routing/types.ts'
 import type { ApiSpec, RouteSpec } from '#shared/definitions/api.ts'
 import { getOrCreate } from '#shared/get-or-create.ts'
-import { keyOf, nameOfKey, nameOfText, type DefinitionName } from '../../base/definition-text.ts'
+import { keyOf, nameOfKey, type ParsedChange } from '../../base/definition-text.ts'
 import { openedText } from '#shared/definitions/secrets/opened-secret.ts'
 
 const KINDS_OF_TRAFFIC = ['Api', 'Defaults', 'Upstream', 'Stream']
@@ -106,19 +106,19 @@ export class Secrets {
   }
 
   /** Extracts Secrets, and the APIs that use them, from changed definitions. Returns the unusable ones. Never throws. */
-  adopt(puts: readonly string[], deletes: readonly DefinitionName[]): readonly Quarantined[] {
+  adopt({ puts, deletes, mentioningSecrets }: ParsedChange): readonly Quarantined[] {
     let isChanged = false
     for (const { kind, name } of deletes) {
       if (kind === 'Secret') isChanged = this.#forget(name) || isChanged
       isChanged = this.#needs.delete(keyOf({ kind, name })) || isChanged
     }
-    for (const text of puts) {
-      const named = nameOfText(text)
-      if (named?.kind === 'Secret') {
-        this.#put(text)
+    for (const definition of puts) {
+      if (definition.kind === 'Secret') {
+        this.#put(definition.name, definition.spec)
         isChanged = true
-      } else if (named !== null && KINDS_OF_TRAFFIC.includes(named.kind)) {
-        isChanged = this.#need(keyOf(named), text) || isChanged
+      } else if (KINDS_OF_TRAFFIC.includes(definition.kind)) {
+        const uses = mentioningSecrets?.has(definition) === false ? [] : secretsNeeded(definition)
+        isChanged = this.#need(keyOf(definition), uses) || isChanged
       }
     }
     this.#missingByRoute = new WeakMap()
@@ -131,9 +131,7 @@ export class Secrets {
     return this.#quarantined
   }
 
-  #put(text: string): void {
-    // The schemas have validated this text, here or in a node with the same schemas.
-    const { name, spec } = JSON.parse(text) as { name: string; spec: SecretSpec }
+  #put(name: string, spec: SecretSpec): void {
     this.#forget(name)
     this.#version += 1
     try {
@@ -154,10 +152,7 @@ export class Secrets {
   }
 
   /** Returns whether the definition needs Secrets now, or did before. */
-  #need(key: string, text: string): boolean {
-    // Most need none. Skip parsing for them.
-    if (!text.includes('secret')) return this.#needs.delete(key)
-    const uses = secretsNeeded(text)
+  #need(key: string, uses: readonly SecretUse[]): boolean {
     if (uses.length === 0) return this.#needs.delete(key)
     this.#needs.set(key, uses)
     return true
@@ -195,9 +190,9 @@ type Opened = {
 }
 
 /** Empty for an invalid definition. */
-function secretsNeeded(text: string): readonly SecretUse[] {
+function secretsNeeded(definition: Definition): readonly SecretUse[] {
   try {
-    return gatewaySecretUsesOf(JSON.parse(text) as Definition)
+    return gatewaySecretUsesOf(definition)
   } catch {
     // The compiler reports the error.
     return []

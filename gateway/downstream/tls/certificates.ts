@@ -17,7 +17,7 @@ import { coversHost, hostsOfCertificate } from '#shared/definitions/certificate-
 import { pairFault } from '#shared/definitions/certificate-checks.ts'
 import type { Quarantined } from '#shared/routing/types.ts'
 import type { Exchange, TlsFacts } from '../../http/exchange.ts'
-import { nameOfText, type DefinitionName } from '../../base/definition-text.ts'
+import type { ParsedChange } from '../../base/definition-text.ts'
 import { openedText } from '#shared/definitions/secrets/opened-secret.ts'
 import { Authorities } from './authorities.ts'
 import type { TicketKeys } from './ticket-keys.ts'
@@ -127,16 +127,16 @@ export class Certificates {
   }
 
   /** Extracts the Certificates from changed definitions. Returns those that cannot be used. Never throws. */
-  adopt(puts: readonly string[], deletes: readonly DefinitionName[]): readonly Quarantined[] {
+  adopt({ puts, deletes }: ParsedChange): readonly Quarantined[] {
     let isChanged = false
     for (const { kind, name } of deletes) {
       if (kind !== 'Certificate') continue
       this.#unusable.delete(name)
       isChanged = this.#entries.delete(name) || isChanged
     }
-    for (const text of puts) {
-      if (nameOfText(text)?.kind !== 'Certificate') continue
-      this.#put(text)
+    for (const { kind, name, spec } of puts) {
+      if (kind !== 'Certificate') continue
+      this.#put(name, spec)
       isChanged = true
     }
     if (isChanged) this.#index()
@@ -222,9 +222,7 @@ export class Certificates {
     return this.#hostsOn(port).get(wildcardOf(withoutDot(host))) ?? []
   }
 
-  #put(text: string): void {
-    // The schemas have validated this text, here or in a node with the same schemas.
-    const { name, spec } = JSON.parse(text) as { name: string; spec: CertificateSpec }
+  #put(name: string, spec: CertificateSpec): void {
     try {
       this.#entries.set(name, this.#entryWithPrevious(name, spec))
       this.#unusable.delete(name)

@@ -2,7 +2,7 @@ import { promisify } from 'node:util'
 import { constants, zstdCompress, zstdDecompress } from 'node:zlib'
 import { detachBytes } from '#shared/detach.ts'
 
-/** Access records bound for a node or a Sink. */
+/** Access records bound for a node or another destination. */
 export type Batch = {
   /** Unique, and stable across retries and restarts. */
   readonly id: string

@@ -42,7 +42,7 @@ const NODES = 'nodes'
 const NODES_ALARM = 'records'
 
 /**
- * Delivers access records to Sinks, and to the nodes if they store analytics. The nodes report whether they do, so the gateway needs
+ * Delivers access records to the destinations of extensions, and to the nodes if they store analytics. The nodes report whether they do, so the gateway needs
  * no option for it.
  */
 export class Deliveries {
@@ -64,6 +64,7 @@ export class Deliveries {
   #timer: NodeJS.Timeout | null = null
   /** Records that were lost before any delivery. */
   #dropped = 0
+  #isConfigured = false
 
   constructor(dependencies: DeliveriesDependencies) {
     this.#dependencies = dependencies
@@ -124,8 +125,14 @@ export class Deliveries {
     await delivery.discard()
   }
 
-  /** Deletes the records that the previous process stored for destinations that no longer exist. */
-  async forgetOthers(): Promise<void> {
+  /** Call it after each config step. The first one adds all destinations, so the stored records of others are deleted then. */
+  onConfigured(): void {
+    // It never rejects.
+    if (!this.#isConfigured) void this.#deleteOrphans()
+    this.#isConfigured = true
+  }
+
+  async #deleteOrphans(): Promise<void> {
     // There may be no folder yet.
     const found = await readdir(this.#directory).catch(() => [])
     for (const name of found) {
@@ -199,13 +206,13 @@ export class Deliveries {
 
   /** Each batch takes one path into the nodes' store, so a change of `--analytics-writers` neither loses nor repeats a record. */
   #deliver(batch: Batch): void {
-    const sinks = [...this.#others.values()]
+    const others = [...this.#others.values()]
     const isDirect =
-      this.#sender?.prefersSink === true && sinks.some((sink) => sink.isAnalyticsStore)
+      this.#sender?.prefersDirect === true && others.some((each) => each.isAnalyticsStore)
     const nodes = isDirect ? null : this.#nodes
     nodes?.add(batch)
-    for (const sink of [...this.#retiring, ...sinks])
-      if (nodes === null || !sink.isAnalyticsStore) sink.add(batch)
+    for (const each of [...this.#retiring, ...others])
+      if (nodes === null || !each.isAnalyticsStore) each.add(batch)
   }
 
   /** Queries whether the nodes store analytics. */
@@ -225,7 +232,7 @@ export class Deliveries {
     if (isOn === true) await this.#startNodes(sender)
     if (isOn === false) await this.#stopNodes()
     // Responses to batches show any change, but a gateway that writes directly sends none.
-    if (isOn === true && !sender.prefersSink) return
+    if (isOn === true && !sender.prefersDirect) return
     const waitMs = isOn === null ? ANALYTICS_RETRY_MS : ANALYTICS_ASK_MS
     this.#timer = setTimeout(() => this.#ask(), waitMs)
     this.#timer.unref()
@@ -291,7 +298,7 @@ export function deliveryText(statuses: Deliveries['status'], dropped: number): s
     lines.family(name, type, help)
     for (const status of statuses) lines.value(name, { to: status.to }, status[field])
   }
-  const help = 'Requests without a record for analytics and Sinks, because too many were waiting.'
+  const help = 'Requests without a record for delivery, because too many were waiting.'
   lines.single('unrecorded_requests_total', 'counter', help, dropped)
   return lines.text()
 }

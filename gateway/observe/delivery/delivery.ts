@@ -33,7 +33,7 @@ const DELIVERY_DELAY_MS_MAX = 60_000
 const UNREADABLE_MS_MAX = 5 * 60_000
 
 type DeliveryDependencies = {
-  /** The destination's name in the log: `nodes`, or a Sink. */
+  /** The destination's name in the log: `nodes`, or the one that an extension has chosen. */
   readonly name: string
   readonly sender: BatchSender
   readonly directory: string

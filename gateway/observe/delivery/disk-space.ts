@@ -6,7 +6,7 @@ type Holder = {
 }
 
 /**
- * The disk space that all destinations share. When it is full, the largest user loses its oldest batches, so a Sink that is down for
+ * The disk space that all destinations share. When it is full, the largest user loses its oldest batches, so one that is down for
  * days never causes others to lose records.
  */
 export class DiskSpace {

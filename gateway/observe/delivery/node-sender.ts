@@ -26,7 +26,7 @@ type NodeSenderDependencies = {
   /** The nodes, in this gateway's order. */
   readonly urls: readonly string[]
   readonly access: ControlAccess
-  /** Called when no node stores analytics, and when the nodes begin to prefer a Sink. */
+  /** Called when no node stores analytics, and when the nodes begin to prefer direct writes. */
   readonly onChange: () => void
 }
 
@@ -35,8 +35,8 @@ type NodeSenderDependencies = {
  * it, so that the cluster counts its records once.
  */
 export class NodeSender implements BatchSender {
-  /** False while the nodes want to store the records themselves, even if the gateway has a Sink for their store. */
-  prefersSink = true
+  /** False while the nodes want to store the records themselves, even if the gateway can write to their store. */
+  prefersDirect = true
   readonly #path: string
   readonly #dependencies: NodeSenderDependencies
   readonly #agents = new Map<string, Agent>()
@@ -78,9 +78,9 @@ export class NodeSender implements BatchSender {
     const batch = await mergeBatches(batches)
     for (let at = 0; at < origins.length; at++) {
       const origin = origins[(this.#failures + at) % origins.length] ?? ''
-      const preferredSink = this.prefersSink
+      const preferredDirect = this.prefersDirect
       const response = await this.#sendTo(origin, batch, attempt)
-      if (this.prefersSink && !preferredSink) this.#dependencies.onChange()
+      if (this.prefersDirect && !preferredDirect) this.#dependencies.onChange()
       if (isTaken(response)) return
       const refusal = refusalText(response.status, response.text)
       if (response.status === 400 || response.status === 413) throw new BatchRefused(refusal)
@@ -173,7 +173,7 @@ export class NodeSender implements BatchSender {
         const node = String(response.headers['raftway-node'] ?? '')
         if (node !== '') this.#names.set(origin, node)
         if (response.statusCode === 204)
-          this.prefersSink = response.headers['raftway-writers'] === 'gateways'
+          this.prefersDirect = response.headers['raftway-writers'] === 'gateways'
         resolve({ status: response.statusCode ?? 0, text })
       })
     })

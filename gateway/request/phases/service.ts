@@ -1,6 +1,7 @@
 import type { Logger } from '#shared/logger.ts'
 import type { TargetGuard } from '#shared/net/target-guard.ts'
 import type { CountSource } from '#shared/protocols/count-sum.ts'
+import type { Config } from '../../base/config-watchers.ts'
 import type { CounterMemory } from '../../callers/limits/counter-memory.ts'
 import type { NodeCalls } from '../../control/node-calls.ts'
 import { describeError } from '#shared/errors.ts'
@@ -59,6 +60,8 @@ export type ServiceLink<Shared = unknown, Own extends Calls = Calls> = {
   /** The index of this worker, from 0. */
   readonly worker: number
   readonly shared: Shared
+  /** The config that the supervisor sends. Watch it in `inWorker`. */
+  readonly config: Config
   /** Calls a function of `calls`. Rejects if that function throws. */
   readonly call: <Name extends keyof Own & string>(
     name: Name,
@@ -68,8 +71,6 @@ export type ServiceLink<Shared = unknown, Own extends Calls = Calls> = {
 
 /** Events that the part of a service in a worker may handle. */
 export type WorkerEvents = {
-  /** Definitions were created or changed. Each is JSON text. */
-  onConfig?(definitions: readonly string[]): void
   /** Receives the arguments of `sendToWorker`. */
   onMessage?(...args: never[]): void
   /** Called after the last request. */

@@ -1,6 +1,7 @@
+import { KIND_NAMES } from '#shared/definitions/kinds.ts'
 import { RULES } from '#shared/plugins/manifests.ts'
 import type { Definition } from '#shared/routing/types.ts'
-import { nameOfText, type DefinitionName } from '../../base/definition-text.ts'
+import type { Config } from '../../base/config-watchers.ts'
 import { sharedScope } from './plugin-scope.ts'
 import type { PluginService, PluginServices } from './plugin.ts'
 import { type WorkerEvents, closed, serviceFailure } from './service.ts'
@@ -8,6 +9,7 @@ import { type WorkerEvents, closed, serviceFailure } from './service.ts'
 /** The supervisor, as a worker's services see it. */
 export type Supervised = {
   readonly worker: number
+  readonly config: Config
   /** `shared` of each service, by the name of its plugin. */
   readonly shared: Readonly<Record<string, unknown>>
   readonly call: (plugin: string, name: string, ...args: readonly unknown[]) => Promise<unknown>
@@ -34,8 +36,13 @@ export class WorkerServices {
   constructor(
     definitions: ReadonlyMap<string, PluginService>,
     common: Omit<PluginServices, 'service' | 'definitionsOf'>,
-    { worker, shared, call }: Supervised,
+    { worker, config, shared, call }: Supervised,
   ) {
+    const kept = KIND_NAMES.filter((kind) => this.#byKind.has(kind))
+    config.watch(kept, ({ puts, deletes }) => {
+      for (const { kind, name } of deletes) this.#byKind.get(kind)?.delete(name)
+      for (const each of puts) this.#byKind.get(each.kind)?.set(each.name, each)
+    })
     const parts = new Map<unknown, unknown>()
     this.services = {
       ...common,
@@ -59,21 +66,18 @@ export class WorkerServices {
           return undefined
         }
       }
-      const link = { worker, shared: shared[plugin], call: call.bind(null, plugin) }
+      const watch: Config['watch'] = (kinds, listener, options) =>
+        config.watch(kinds, (change) => run(() => listener(change)), options)
+      const link = {
+        worker,
+        config: { watch },
+        shared: shared[plugin],
+        call: call.bind(null, plugin),
+      }
       const part = run(() => definition.inWorker(this.services, link))
       if (part !== undefined) parts.set(definition, part)
       this.#byPlugin.set(plugin, { part, run, report })
     }
-  }
-
-  onConfig(definitions: readonly string[], deletes: readonly DefinitionName[]): void {
-    for (const { kind, name } of deletes) this.#byKind.get(kind)?.delete(name)
-    for (const text of definitions) {
-      const { kind = '', name = '' } = nameOfText(text) ?? {}
-      // The schemas have validated this text, here or in a node with the same schemas.
-      this.#byKind.get(kind)?.set(name, JSON.parse(text) as Definition)
-    }
-    for (const { part, run } of this.#byPlugin.values()) run(() => part?.onConfig?.(definitions))
   }
 
   onMessage(plugin: string, ...args: readonly unknown[]): void {

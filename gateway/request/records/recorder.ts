@@ -16,7 +16,7 @@ import type { BlockSettings, RecordSettings } from './settings.ts'
 
 /** Unwritten access records of one worker. Further records are dropped and counted. @limit Access records and metrics */
 export const RECORD_BYTES_WAITING_MAX = 1024 * 1024
-/** The same for the records of analytics and Sinks that the supervisor has not received. */
+/** The same for the records for delivery that the supervisor has not received. */
 export const RECORD_BLOCK_BYTES_WAITING_MAX = 4 * 1024 * 1024
 /** How long a partial batch waits for more records. */
 const LOG_BATCH_MS = 100
@@ -48,10 +48,10 @@ export type RecorderDependencies = BlockSettings & {
 
 /**
  * Records the requests and connections of one worker: a sample as lines for the access log, and all of them as blocks for
- * analytics and Sinks. Requests never wait for it.
+ * delivery. Requests never wait for it.
  */
 export class Recorder {
-  /** Whether analytics or a Sink needs the records. */
+  /** Whether any destination needs the records. */
   sendsBlocks: boolean
   readonly lines: Batcher<RecordLines>
   readonly blocks: Batcher<RecordWriter>

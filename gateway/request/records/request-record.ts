@@ -139,7 +139,7 @@ export function recordedRefusal(refused: RefusedRequest, revision: number): Reco
   }
 }
 
-/** Returns the record of a connection for analytics and Sinks. */
+/** Returns the record of a connection for delivery. */
 export function connectionRecord(
   { port, serverName, receivedBytes, sentBytes, ...same }: ConnectionRecord,
   { gateway, group }: RecordOrigin,

@@ -17,7 +17,7 @@ export type RecordSettings = {
 /** The name and the group of the gateway that creates a record. */
 export type RecordOrigin = { readonly gateway: string; readonly group: string }
 
-/** The workers' settings for records that go to analytics and Sinks. */
+/** The workers' settings for records that are delivered to nodes and other destinations. */
 export type BlockSettings = RecordOrigin & Pick<RecordSettings, 'query'>
 
 /** Where to write records, and when to rotate the file. */

@@ -1,8 +1,8 @@
 import { MessageChannel, type MessagePort } from 'node:worker_threads'
 import { KeyHash } from '#shared/callers/key-hash.ts'
 import type { PurgeSelection, PurgeSpec } from '../purge.ts'
+import type { Definition } from '#shared/routing/types.ts'
 import { normalPath } from '#shared/routing/match/normal-path.ts'
-import { nameOfText } from '#gateway/plugin.ts'
 import type { CacheMemory } from './cache-memory.ts'
 import { CacheFiles } from './cache-files.ts'
 import { CacheStore } from './cache-store.ts'
@@ -102,11 +102,8 @@ export class PurgeLog {
   #lengths: readonly number[] = []
 
   /** Extracts new purges from changed definitions. */
-  adopt(puts: readonly string[]): void {
-    const specs = puts
-      .filter((text) => nameOfText(text)?.kind === 'Purge')
-      // The schemas have validated this text, here or in a node with the same schemas.
-      .map((text) => (JSON.parse(text) as { readonly spec: PurgeSpec }).spec)
+  adopt(puts: readonly Definition[]): void {
+    const specs = puts.flatMap(({ kind, spec }) => (kind === 'Purge' ? spec : []))
     if (specs.length > 0) this.#take(specs)
   }
 

@@ -67,7 +67,7 @@ const quotaSchema = z
           .url({ protocol: /^https?$/, error: 'must be an http or https URL' })
           .max(URL_CHARS_MAX)
           .optional()
-          .describe('Where to post alerts, in addition to the Webhooks with the event `quota`.'),
+          .describe('Where to post alerts, in addition to the subscribers to the event `quota`.'),
       })
       .optional()
       .describe('Sends an alert when this share of the quota is used, once in each period.'),

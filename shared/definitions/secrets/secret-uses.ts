@@ -1,7 +1,6 @@
 import { ACME_DIRECTORY_DEFAULT } from '../certificate-hosts.ts'
 import type { AcmeOptions } from '../acme.ts'
-import type { Definition, DefinitionInput } from '../kinds.ts'
-import { destinationsOf } from '../sinks/destinations.ts'
+import { KIND_RULES, type Definition, type DefinitionInput } from '../kinds.ts'
 import type { NamedSecret } from '../../plugins/manifest.ts'
 import { RULES, withRules } from '../../plugins/manifests.ts'
 import { placesOf, placesOfStream } from '../upstreams/upstream-locations.ts'
@@ -34,15 +33,14 @@ type SentTo = { readonly url: string; readonly path: string }
 export function secretUsesOf(definition: Definition | DefinitionInput): readonly SecretUse[] {
   const uses: SecretUse[] = []
   const { kind, spec } = definition
-  if (kind === 'Webhook' && spec.authorization !== undefined) {
-    const sentTo = { url: spec.url, path: 'spec.url' }
-    uses.push({ secret: spec.authorization.secret, path: 'spec.authorization', sentTo })
-  }
   if (kind === 'Certificate' && spec.acme !== undefined) return usesOfAcme(spec.acme)
-  if (kind === 'Sink') {
+  const rules = KIND_RULES.get(kind)
+  if (rules?.referencesSecrets !== undefined) {
     const found: SecretUse[] = []
     collectAll({ value: spec, path: 'spec' }, found)
-    sendTo(destinationsOf(spec), found, uses)
+    const targets = rules.targets?.(spec as never) ?? [] // The rules of a kind accept its spec.
+    const servers = targets.filter(({ isWithoutSecrets }) => isWithoutSecrets !== true)
+    sendTo(servers, found, uses)
   }
   if (kind === 'Upstream') collectUpstream(spec, 'spec', uses)
   if (kind === 'Stream') {

@@ -1,6 +1,8 @@
 import { z } from 'zod'
 import { DESCRIPTION_CHARS_MAX, HOST_CHARS_MAX, SECRET_CHARS_MAX } from '../../limits.ts'
 import { labelsSchema, receivingGroupsSchema } from '../common.ts'
+import type { Specs } from '../kind-spec.ts'
+import { registered } from '../../registry.ts'
 import type { ManagedStatus } from '../managed-status.ts'
 import { secretSourceSchema } from './source.ts'
 import { socketPathOf } from '../../addresses/socket-url.ts'
@@ -15,11 +17,12 @@ const SECRET_HOSTS_MAX = 64
 export const KINDS_NAMING_SECRETS = [
   'Api',
   'Defaults',
-  'Webhook',
-  'Sink',
   'Certificate',
   'Upstream',
   'Stream',
+  ...(registered().extensions.flatMap(({ kinds = {} }) =>
+    Object.keys(kinds).filter((kind) => kinds[kind]?.referencesSecrets),
+  ) as (keyof Specs)[]),
 ] as const
 
 /** The message for an invalid secret. It never quotes the value. */

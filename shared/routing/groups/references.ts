@@ -1,7 +1,7 @@
 import { listRateLimits } from '../../callers/plugin-limits.ts'
 import { definitionKey } from '../../changes.ts'
 import type { ApiSpec, RouteSpec } from '../../definitions/api.ts'
-import type { DefinitionInput } from '../../definitions/kinds.ts'
+import { subscriptionOf, type DefinitionInput } from '../../definitions/kinds.ts'
 import { gatewaySecretUsesOf } from '../../definitions/secrets/secret-uses.ts'
 import { FLEET_EVENTS, QUOTA_EVENT } from '../../events.ts'
 import { RULES, withRules } from '../../plugins/manifests.ts'
@@ -128,14 +128,17 @@ const NODE_EVENTS: readonly string[] = [...FLEET_EVENTS, QUOTA_EVENT]
  * Returns the APIs whose gateways need a definition, although they do not refer to it. `all`: every gateway needs it. Null: only
  * references decide.
  */
-export function selectorOf({ kind, spec }: DefinitionInput): ApiSelector | 'all' | null {
-  if (kind === 'Defaults') return 'all'
-  if (kind === 'Sink') {
-    const { apis, labels } = spec.only ?? {}
+export function selectorOf(definition: DefinitionInput): ApiSelector | 'all' | null {
+  if (definition.kind === 'Defaults') return 'all'
+  const subscription = subscriptionOf(definition)
+  if (subscription === null) return null
+  const { apis } = subscription
+  if (subscription.type === 'records') {
+    const { labels } = subscription
     return apis === undefined && labels === undefined ? 'all' : { apis, labels }
   }
-  if (kind !== 'Webhook' || spec.events.every((event) => NODE_EVENTS.includes(event))) return null
-  return spec.apis === undefined ? 'all' : { apis: spec.apis }
+  if (subscription.events.every((event) => NODE_EVENTS.includes(event))) return null
+  return apis === undefined ? 'all' : { apis }
 }
 
 /** The Plans that the plugins of an API or of Defaults add to those of a Consumer. May contain duplicates. */

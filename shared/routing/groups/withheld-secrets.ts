@@ -1,5 +1,5 @@
 import { definitionKey } from '../../changes.ts'
-import type { DefinitionInput, Kind } from '../../definitions/kinds.ts'
+import { SUBSCRIBER_KINDS, type DefinitionInput, type Kind } from '../../definitions/kinds.ts'
 import { gatewaySecretUsesOf } from '../../definitions/secrets/secret-uses.ts'
 import { getOrCreate } from '../../get-or-create.ts'
 import { groupsOutside, groupsText, unionOfGroups } from '../../groups.ts'
@@ -20,13 +20,13 @@ export type WithheldSecret = Reference & {
   /** The groups that need it, and those that may receive it. */
   readonly missing: readonly string[]
   readonly allowed: readonly string[]
-  /** The paths of the routes that fail without it. Empty for a Stream, and if `holder` is a Sink or a Webhook. */
+  /** The paths of the routes that fail without it. Empty for a Stream, and if `holder` has a subscription. */
   readonly routes: readonly string[]
 }
 
 /**
  * Finds the Secrets that are withheld from the groups of an API or a Stream. It may need them itself, through Upstreams and internal
- * APIs, through the plugins that it inherits from Defaults, or for one of the Sinks and Webhooks in `observers`. Secrets that do not
+ * APIs, through the plugins that it inherits from Defaults, or for one of the subscribers in `observers`. Secrets that do not
  * exist are not listed.
  */
 export function findWithheldSecrets(
@@ -66,7 +66,7 @@ export function findGroupsNeedingSecrets(
   // A Secret that allows no group is withheld from all that need it.
   const find: FindDefinition = (kind, name) =>
     kind === 'Secret' ? { kind, name, spec: { groups: [] } } : byKey.get(definitionKey(kind, name))
-  const observers = definitions.filter(({ kind }) => kind === 'Sink' || kind === 'Webhook')
+  const observers = definitions.filter(({ kind }) => SUBSCRIBER_KINDS.includes(kind))
   const needing = new Map<string, readonly string[]>()
   for (const served of definitions)
     for (const { secret, missing } of findWithheldSecrets(served, find, observers))

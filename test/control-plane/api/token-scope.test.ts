@@ -72,12 +72,6 @@ const OF_B = [
     spec: { credentials: { keys: [{ name: 'payroll-key', hash: 'ab'.repeat(32) }] } },
   },
   { kind: 'Secret', name: 'payroll-secret', labels: B, spec: { value: 'hunter2' } },
-  {
-    kind: 'Webhook',
-    name: 'payroll-hook',
-    labels: B,
-    spec: { url: 'https://payroll.example/hook', events: ['over-quota'] },
-  },
 ]
 
 function expectForbidden(reply: Reply, path: string, ...texts: readonly string[]): void {
@@ -317,30 +311,6 @@ describe('a token for some labels writes', () => {
       spec: introspection('shop-secret'),
     })
     expect(own.status, own.text).toBe(201)
-  })
-
-  test('no Sink that receives records of others', async () => {
-    const put = (only?: object) =>
-      as('a', 'PUT /v1/sinks/shop-log', { labels: A, spec: { http: { url: 'http://h' }, only } })
-    expectForbidden(await put(), 'spec.only.labels', 'team=a')
-    expectForbidden(await put({ labels: B }), 'spec.only.labels', 'team=a')
-    expectForbidden(await put({ apis: ['shop', 'payroll'] }), 'spec.only.apis.1')
-    expect((await put({ apis: ['shop'] })).status).toBe(201)
-    expect((await put({ labels: { ...A, tier: 'gold' } })).status).toBe(200)
-    await as('admin', 'DELETE /v1/sinks/shop-log')
-  })
-
-  test('no Webhook that receives events of others', async () => {
-    const url = 'https://shop.example/hook'
-    const hook = (spec: object) =>
-      as('a', 'PUT /v1/webhooks/shop-hook', { labels: A, spec: { url, ...spec } })
-    const events = ['auth-failed']
-    expectForbidden(await hook({ events }), 'spec.apis')
-    expectForbidden(await hook({ events, apis: ['shop', 'payroll'] }), 'spec.apis.1', 'payroll')
-    expectForbidden(await hook({ events, apis: ['later'] }), 'spec.apis.0', 'later')
-    const ofAll = { events: [...events, 'quota'], apis: ['shop'] }
-    expectForbidden(await hook(ofAll), 'spec.events.1', 'quota')
-    expect((await hook({ events, apis: ['shop'] })).status).toBe(201)
   })
 })
 

@@ -4,11 +4,14 @@ import { withPurge } from '#extensions/cache/purge-list.ts'
 import { type PurgeSpec } from '#plugins/cache/purge.ts'
 import { AUTHENTICATING_API, indexOf, storedAt } from '../../shared/routing/group-indexes.ts'
 import { hashed } from '#shared/routing/groups/group-index.ts'
+import { parseChange } from '#gateway/base/definition-text.ts'
 import { runToEnd } from '#shared/steps.ts'
 
 function told(log: PurgeLog, purges: PurgeSpec['purges'], forgotten = 0): PurgeLog {
   const spec = { forgotten, purges }
-  log.adopt([JSON.stringify({ kind: 'Purge', name: 'recent', spec, revision: 1 })])
+  log.adopt(
+    parseChange([JSON.stringify({ kind: 'Purge', name: 'recent', spec, revision: 1 })]).puts,
+  )
   return log
 }
 
@@ -92,7 +95,7 @@ test('responses older than the oldest purge that a worker remembers are dropped'
 
 test('other definitions are ignored', () => {
   const log = new PurgeLog()
-  log.adopt(['{"kind":"Api","name":"shop","spec":{}}', 'no definition'])
+  log.adopt(parseChange(['{"kind":"Api","name":"shop","spec":{}}', 'no definition']).puts)
   expect(log.newest).toBe(0)
 })
 
@@ -108,9 +111,9 @@ test('purges in other groups never clear the cache of a connected worker, but of
     spec = withPurge(spec, at === 10 ? { api: 'shop', tag: 'sale' } : { api: 'other' }, at)
     const definition = hashed(storedAt({ kind: 'Purge', name: 'recent', spec }, at))
     runToEnd(index.apply([{ op: 'put', definition }]))
-    connected.adopt(texts())
+    connected.adopt(parseChange(texts()).puts)
   }
-  away.adopt(texts())
+  away.adopt(parseChange(texts()).puts)
   const onSale = { ...PAGE, tags: ['sale'] }
   expect([connected.covers(PAGE, 0), connected.covers(onSale, 0), away.covers(onSale, 0)]).toEqual([
     false,

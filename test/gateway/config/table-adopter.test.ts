@@ -7,6 +7,7 @@ import { Connections } from '#gateway/upstream/connections/connections.ts'
 import { Random } from '#shared/random.ts'
 import { api, targets } from '../support/definitions.ts'
 import { OPEN_GUARD } from '../support/open-guard.ts'
+import { parseChange } from '#gateway/base/definition-text.ts'
 
 function adopter(): { readonly current: CurrentTable; readonly adopter: TableAdopter } {
   const current = new CurrentTable()
@@ -31,25 +32,27 @@ const GOOD = textOf(api('good', '/good', targets('http://h:1')))
 test('a definition that makes the compiler throw blocks only itself', () => {
   const { current, adopter: it } = adopter()
   const broken = textOf({ kind: 'Api', name: 'broken', spec: null })
-  expect(it.adopt([broken, GOOD], [])).toEqual([
+  expect(it.adopt(parseChange([broken, GOOD]))).toEqual([
     { kind: 'Api', name: 'broken', reason: expect.stringContaining('cannot be compiled') },
   ])
   expect(current.table.routeCount).toBe(1)
-  expect(it.adopt([textOf(api('broken', '/mended', targets('http://h:1')))], [])).toEqual([])
+  expect(it.adopt(parseChange([textOf(api('broken', '/mended', targets('http://h:1')))]))).toEqual(
+    [],
+  )
   expect(current.table.routeCount).toBe(2)
 })
 
 test('a text that is not JSON is quarantined by the name in it', () => {
   const { current, adopter: it } = adopter()
-  const quarantined = it.adopt(['{"kind":"Api","name":"torn","spec":{', GOOD], [])
+  const quarantined = it.adopt(parseChange(['{"kind":"Api","name":"torn","spec":{', GOOD]))
   expect(quarantined).toMatchObject([{ kind: 'Api', name: 'torn' }])
   expect(current.table.routeCount).toBe(1)
-  expect(it.adopt([], [{ kind: 'Api', name: 'torn' }])).toEqual([])
+  expect(it.adopt(parseChange([], [{ kind: 'Api', name: 'torn' }]))).toEqual([])
 })
 
 test('an empty config is a valid config', () => {
   const { current, adopter: it } = adopter()
   expect(current.hasConfig).toBe(false)
-  it.adopt([], [])
+  it.adopt(parseChange([]))
   expect(current.hasConfig).toBe(true)
 })

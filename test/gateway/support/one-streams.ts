@@ -22,6 +22,7 @@ import { Random } from '#shared/random.ts'
 import { upstreamOf } from '#shared/routing/table.ts'
 import { until } from '../../kit/until.ts'
 import { OPEN_GUARD } from './open-guard.ts'
+import { parseChange } from '#gateway/base/definition-text.ts'
 
 /** The Streams of a worker in this thread, with real sockets. Tests can reach all parts. */
 export type OneStreams = {
@@ -81,7 +82,7 @@ export async function startStreams(
     const numbers = { revision, createdRevision: revision }
     const texts = puts.map((definition) => JSON.stringify(withRevision(definition, numbers)))
     const names = deletes.map((name) => ({ kind: 'Stream', name }) as const)
-    const quarantined = adopter.adopt(texts, names)
+    const quarantined = adopter.adopt(parseChange(texts, names))
     if (quarantined.length > 0) throw new Error(JSON.stringify(quarantined))
     ports.adopt(current.table.streams)
     await until('ports that have been tried', () => ports.isSettled)

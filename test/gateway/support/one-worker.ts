@@ -69,6 +69,8 @@ import { WorkerServices } from '#gateway/request/phases/worker-services.ts'
 import { subrequests } from '#gateway/request/forward/subrequest.ts'
 import { RecentTraffic } from '#gateway/base/metrics/recent-traffic.ts'
 import { HttpChallenges } from '#gateway/request/http-challenges.ts'
+import { ConfigWatchers } from '#gateway/base/config-watchers.ts'
+import { parseChange } from '#gateway/base/definition-text.ts'
 
 /** A worker in this thread, with real sockets. Tests can reach all parts. */
 export type OneWorker = {
@@ -253,10 +255,11 @@ export async function startImpatientWorker(
     tls,
     warn,
   }
+  const config = new ConfigWatchers((error) => warn({ error }, 'a watcher threw an error'))
   const services = new WorkerServices(
     pluginServices,
     { ...own, ...clocks, ...counting, subrequest: subrequests({ ...clocks, upstreams }) },
-    { worker: 0, shared: supervisor.shared, call: (...args) => supervisor.call(...args) },
+    { worker: 0, config, shared: supervisor.shared, call: (...args) => supervisor.call(...args) },
   )
   const plugins = new Plugins(services.services, pluginCode)
   const callers = new RevocationCheck({ consumers, plugins, epochMs })
@@ -315,10 +318,11 @@ export async function startImpatientWorker(
     const numbers = { revision, createdRevision: revision }
     const texts = given.map((definition) => JSON.stringify(withRevision(definition, numbers)))
     consumerStore.adopt(texts, [])
-    const unusable = tls?.certificates.adopt(texts, []) ?? []
-    const closed = secrets.adopt(texts, [])
-    const quarantined = [...adopter.adopt(texts, []), ...unusable, ...closed]
-    services.onConfig(texts, [])
+    const parsed = parseChange(texts)
+    const unusable = tls?.certificates.adopt(parsed) ?? []
+    const closed = secrets.adopt(parsed)
+    const quarantined = [...adopter.adopt(parsed), ...unusable, ...closed]
+    config.notify(parsed)
     routeDrain.look()
     if (quarantined.length > 0) throw new Error(JSON.stringify(quarantined))
   }
@@ -354,9 +358,10 @@ export async function startImpatientWorker(
     adopt,
     remove: (kind, name) => {
       consumerStore.adopt([], [{ kind, name }])
-      secrets.adopt([], [{ kind, name }])
-      adopter.adopt([], [{ kind, name }])
-      tls?.certificates.adopt([], [{ kind, name }])
+      const parsed = parseChange([], [{ kind, name }])
+      secrets.adopt(parsed)
+      adopter.adopt(parsed)
+      tls?.certificates.adopt(parsed)
       routeDrain.look()
     },
     stop: async ({ quietMs = 0, drainMs = settingsWith({}).drainMs } = {}) => {

@@ -2,7 +2,7 @@
 // it does not cover.
 import { expect, test } from 'vitest'
 import type { DefinitionChange } from '#shared/changes.ts'
-import type { Definition, Kind } from '#shared/definitions/kinds.ts'
+import { kindOf, type Definition, type Kind } from '#shared/definitions/kinds.ts'
 import { Random } from '#shared/random.ts'
 import { GroupIndex, hashed, type HashedDefinition } from '#shared/routing/groups/group-index.ts'
 import { tableOfGroup } from '#shared/routing/groups/group-table.ts'
@@ -13,6 +13,7 @@ import { groupView, hashOfView, PLACED_GROUPS, placementOf } from '../../checker
 import { indexOf, storedAt } from './group-indexes.ts'
 
 const TARGETS = { targets: [{ url: 'http://127.0.0.1:9' }] }
+/** A build may lack the kinds of extensions. */
 const KINDS = [
   'Api',
   'Api',
@@ -24,7 +25,7 @@ const KINDS = [
   'Sink',
   'Webhook',
   'Plan',
-] as const
+].flatMap((name) => kindOf(name) ?? [])
 
 function api(name: string, spec: object = {}): object {
   return { kind: 'Api', name, spec: { routes: [{ path: '/' }], upstream: TARGETS, ...spec } }
@@ -35,7 +36,7 @@ function randomInput(kind: Kind, at: number, random: Random): object {
   const maybe = (value: object) => (random.below(2) === 0 ? value : {})
   const headers = () => ({ headers: { request: { set: { a: 'b' } } } })
   const { groups } = placementOf(random.below(7)) as { readonly groups?: string[] }
-  const specs: Partial<Record<Kind, () => object>> = {
+  const specs: Record<string, () => object> = {
     Api: () => ({
       ...(at >= 3 ? { internal: true } : placementOf(random.below(35))),
       routes: [{ path: '/', ...maybe({ plugins: { 'key-auth': random.below(3) === 0 && {} } }) }],

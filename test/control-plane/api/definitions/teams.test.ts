@@ -50,28 +50,6 @@ test('a team calls its own internal APIs, and keeps a call that an admin has wri
   expect((await put('a', 'shop', changed)).status).toBe(200)
 })
 
-test.for([
-  ['Sink', { http: { url: 'http://h' }, only: { apis: ['shop'] } }],
-  ['Webhook', { url: 'http://h', events: ['auth-failed'], apis: ['shop'] }],
-] as const)(
-  'a team cannot leave a dangling %s that references a deleted API',
-  async ([kind, spec]) => {
-    const write = (...operations: readonly object[]) =>
-      as('a', 'POST /v1/transactions', { operations })
-    const shop = { kind: 'Api', name: 'shop' }
-    const log = { kind, name: 'log' }
-    const made = await write(
-      { op: 'put', ...shop, labels: A, spec: { routes, upstream } },
-      { op: 'put', ...log, labels: A, spec },
-    )
-    expect(made.status).toBe(200)
-    const refused = await as('a', 'DELETE /v1/apis/shop')
-    expect(refused.status).toBe(403)
-    expect(refused.body.detail).toContain(`${kind} "log"`)
-    expect((await write({ op: 'delete', ...shop }, { op: 'delete', ...log })).status).toBe(200)
-  },
-)
-
 test('a team reverts its own revisions, and learns no names from those of others', async () => {
   const spec = { routes, upstream }
   const created = await as('admin', 'PUT /v1/apis/payroll', { labels: B, spec })

@@ -6,6 +6,7 @@ import { randomBytes } from 'node:crypto'
 import { expect, test } from 'vitest'
 import { Secrets } from '#gateway/callers/secrets/secrets.ts'
 import { readSealKeys, sealSecret, type SealKeys } from '#shared/definitions/secrets/seal.ts'
+import { parseChange } from '#gateway/base/definition-text.ts'
 
 const KEYS = newKeys()
 const OTHERS = newKeys()
@@ -14,13 +15,13 @@ test('a sealed Secret can be read, replaced and deleted, and its version changes
   const secrets = new Secrets(KEYS)
   expect(secrets.get('one')).toBeNull()
   const versions = new Set([secrets.version])
-  expect(secrets.adopt([secret('one', sealed('one', 'first'))], [])).toEqual([])
+  expect(secrets.adopt(parseChange([secret('one', sealed('one', 'first'))]))).toEqual([])
   expect(secrets.get('one')).toBe('first')
   versions.add(secrets.version)
-  secrets.adopt([secret('one', sealed('one', 'second'))], [])
+  secrets.adopt(parseChange([secret('one', sealed('one', 'second'))]))
   expect(secrets.get('one')).toBe('second')
   versions.add(secrets.version)
-  secrets.adopt([], [{ kind: 'Secret', name: 'one' }])
+  secrets.adopt(parseChange([], [{ kind: 'Secret', name: 'one' }]))
   expect(secrets.get('one')).toBeNull()
   versions.add(secrets.version)
   expect(versions.size).toBe(4)
@@ -28,7 +29,7 @@ test('a sealed Secret can be read, replaced and deleted, and its version changes
 
 test('a directory of definitions may contain a plain Secret', () => {
   const secrets = new Secrets([])
-  expect(secrets.adopt([secret('one', 'plain')], [])).toEqual([])
+  expect(secrets.adopt(parseChange([secret('one', 'plain')]))).toEqual([])
   expect(secrets.get('one')).toBe('plain')
 })
 
@@ -40,13 +41,13 @@ test.each([
   'what was sealed for %s is quarantined, and the form before is not used',
   (_what, value, why) => {
     const secrets = new Secrets(KEYS)
-    secrets.adopt([secret('one', sealed('one', 'before'))], [])
-    const quarantined = secrets.adopt([secret('one', value)], [])
+    secrets.adopt(parseChange([secret('one', sealed('one', 'before'))]))
+    const quarantined = secrets.adopt(parseChange([secret('one', value)]))
     expect(quarantined).toEqual([
       { kind: 'Secret', name: 'one', reason: expect.stringMatching(why) as string },
     ])
     expect(secrets.get('one')).toBeNull()
-    expect(secrets.adopt([secret('one', sealed('one', 'after'))], [])).toEqual([])
+    expect(secrets.adopt(parseChange([secret('one', sealed('one', 'after'))]))).toEqual([])
     expect(secrets.get('one')).toBe('after')
   },
 )
@@ -57,13 +58,13 @@ test('an API whose plugins need a missing Secret is quarantined', () => {
   const needs = (name: string): unknown[] => [
     { kind: 'Api', name: 'needy', reason: expect.stringContaining(`"${name}"`) as string },
   ]
-  expect(secrets.adopt([needy, api('other', {})], [])).toEqual(needs('a'))
-  expect(secrets.adopt([secret('a', sealed('a', 'x'))], [])).toEqual(needs('b'))
-  expect(secrets.adopt([secret('b', sealed('b', 'x'))], [])).toEqual([])
-  expect(secrets.adopt([], [{ kind: 'Secret', name: 'a' }])).toEqual(needs('a'))
-  expect(secrets.adopt([api('needy', {})], [])).toEqual([])
-  expect(secrets.adopt([needy], [])).toEqual(needs('a'))
-  expect(secrets.adopt([], [{ kind: 'Api', name: 'needy' }])).toEqual([])
+  expect(secrets.adopt(parseChange([needy, api('other', {})]))).toEqual(needs('a'))
+  expect(secrets.adopt(parseChange([secret('a', sealed('a', 'x'))]))).toEqual(needs('b'))
+  expect(secrets.adopt(parseChange([secret('b', sealed('b', 'x'))]))).toEqual([])
+  expect(secrets.adopt(parseChange([], [{ kind: 'Secret', name: 'a' }]))).toEqual(needs('a'))
+  expect(secrets.adopt(parseChange([api('needy', {})]))).toEqual([])
+  expect(secrets.adopt(parseChange([needy]))).toEqual(needs('a'))
+  expect(secrets.adopt(parseChange([], [{ kind: 'Api', name: 'needy' }]))).toEqual([])
 })
 
 test('a Secret is returned only for its hosts, and APIs that send it elsewhere are quarantined', () => {
@@ -76,11 +77,11 @@ test('a Secret is returned only for its hosts, and APIs that send it elsewhere a
     clientSecret: { secret: 'a' },
   }
   const needy = api('needy', { 'oauth2-introspection': options })
-  expect(secrets.adopt([needy, bound(['id.example.com'])], [])).toEqual([])
+  expect(secrets.adopt(parseChange([needy, bound(['id.example.com'])]))).toEqual([])
   expect(secrets.getFor('a', options.url)).toBe('x')
   expect(secrets.getFor('a', 'https://evil.test/')).toBeNull()
   const reason = expect.stringContaining('do not include id.example.com') as string
-  expect(secrets.adopt([bound([])], [])).toEqual([{ kind: 'Api', name: 'needy', reason }])
+  expect(secrets.adopt(parseChange([bound([])]))).toEqual([{ kind: 'Api', name: 'needy', reason }])
   expect(secrets.getFor('a', options.url)).toBeNull()
   expect(secrets.get('a')).toBe('x')
   expect(secrets.getFor('gone', options.url)).toBeNull()
@@ -93,7 +94,7 @@ test('an API whose headers need a Secret is quarantined if there is none, or its
   const routes = [{ path: '/' }]
   const needy = { kind: 'Api', name: 'needy', spec: { routes, upstream, plugins: { headers } } }
   const reasons = (...puts: string[]): unknown[] =>
-    secrets.adopt(puts, []).map(({ reason }) => reason)
+    secrets.adopt(parseChange(puts)).map(({ reason }) => reason)
   expect(reasons(JSON.stringify(needy))).toEqual([
     expect.stringContaining('"a", which does not exist'),
   ])
@@ -105,19 +106,19 @@ test('an API whose headers need a Secret is quarantined if there is none, or its
   ])
   expect(reasons(secretFor('http://10.0.0.7:9000'))).toEqual([])
   const elsewhere = { ...needy.spec, routes: [{ path: '/', upstream: 'other' }] }
-  secrets.adopt([JSON.stringify({ ...needy, spec: elsewhere })], [])
+  secrets.adopt(parseChange([JSON.stringify({ ...needy, spec: elsewhere })]))
   expect(reasons(secretFor('10.0.0.7'))).toEqual([])
 })
 
 test('a claim named `secret` is not a Secret', () => {
   const text = api('shop', { jwt: { keys: [{ pem: 'x' }], claims: { secret: 'yes' } } })
-  expect(new Secrets(KEYS).adopt([text], [])).toEqual([])
+  expect(new Secrets(KEYS).adopt(parseChange([text]))).toEqual([])
 })
 
 test('a route may need a Secret too', () => {
   const secrets = new Secrets(KEYS)
   const text = api('shop', undefined, { jwt: { keys: [{ secret: 'a' }] } })
-  expect(secrets.adopt([text], [])).toHaveLength(1)
+  expect(secrets.adopt(parseChange([text]))).toHaveLength(1)
 })
 
 function newKeys(): SealKeys {

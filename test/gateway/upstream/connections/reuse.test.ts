@@ -5,14 +5,12 @@ import type { Socket } from 'node:net'
 import { join } from 'node:path'
 import type { TLSSocket } from 'node:tls'
 import { describe, expect, onTestFinished, test } from 'vitest'
-import { SinkClient } from '#gateway/observe/sinks/http-client.ts'
 import { IdleTimeout } from '#gateway/upstream/connections/idle-timeout.ts'
 import type { UpstreamSpec } from '#shared/definitions/upstreams/upstream.ts'
 import { temporaryFolder } from '#test/kit/folders.ts'
 import { until } from '#test/kit/until.ts'
 import { api, targets } from '../../support/definitions.ts'
 import { startOneWorker, type OneWorker } from '../../support/one-worker.ts'
-import { OPEN_GUARD } from '../../support/open-guard.ts'
 import { startSecureTarget } from '../../support/secure-target.ts'
 import { startRawTarget, startTarget } from '../../support/target.ts'
 import { TestAuthority } from '../../support/test-authority.ts'
@@ -144,25 +142,6 @@ test('an idle timeout is the shortest one seen, until a connection outlives it',
   expect(nearAfter()).toBe(1_000)
   timeout.noteOpen(-700)
   expect(nearAfter()).toBe(undefined)
-})
-
-test('a Sink follows a renewed client certificate too', async () => {
-  let shown = ''
-  const target = await secure((socket, _path, respond) => {
-    shown = socket.getPeerX509Certificate()?.subject ?? ''
-    respond()
-  })
-  const path = join(temporaryFolder(), 'pair.pem')
-  const clientCertificate = { certFile: path, keyFile: path }
-  const client = new SinkClient(target.url, { ...tls, clientCertificate }, OPEN_GUARD)
-  onTestFinished(() => client.close().then(() => target.close()))
-  for (const name of ['old', 'new']) {
-    const { certificate, key } = await authority.issue([name])
-    await writeFile(path, certificate + key)
-    const call = { url: target.url, headers: {}, body: 'x', signal: AbortSignal.timeout(20_000) }
-    await until(async () => (await client.post(call)) === 'ok' && shown === `CN=${name}`)
-  }
-  expect(shown).toBe('CN=new')
 })
 
 test('a close long after the request is a failed attempt, and its reason does not suggest TLS', async () => {

@@ -19,12 +19,10 @@ export const service = defineService({
     }
     return { shared, calls, close }
   },
-  inWorker: (_services, { call, shared, worker }) => ({
-    call,
-    worker,
-    count: () => Atomics.add(shared, 0, 1),
-    onConfig() {
+  inWorker: (_services, { call, config, shared, worker }) => {
+    config.watch(['Api'], () => {
       throw new Error('planted in a worker')
-    },
-  }),
+    })
+    return { call, worker, count: () => Atomics.add(shared, 0, 1) }
+  },
 })

@@ -1,0 +1,143 @@
+import type { ConfigChange } from '#gateway/base/config-watchers.ts'
+import type { DefinitionName } from '#gateway/base/definition-text.ts'
+import { Secrets } from '#gateway/callers/secrets/secrets.ts'
+import type { Attempt, Batch, Batches, BatchSender } from '#gateway/observe/delivery/batch.ts'
+import type { Gather } from '#gateway/observe/delivery/delivery.ts'
+import type { SupervisorHost } from '#gateway/process/extensions.ts'
+import type { SinkSpec } from '../spec.ts'
+import { batchBounds } from './batch-bounds.ts'
+import type { OpenSinkOptions } from './open-sink.ts'
+import { narrowBatch } from './select-records.ts'
+
+/** Adds a destination of access records for each Sink. The supervisor closes them when it stops. */
+export function start(host: SupervisorHost): void {
+  const sinks = new Sinks(host)
+  host.config.watch(['Sink', 'Secret'], (change) => sinks.adopt(change), { deletesOf: ['Api'] })
+}
+
+/** The Sinks of a config. Each receives the access records of this gateway, and has its own folder on disk. */
+class Sinks {
+  readonly #host: SupervisorHost
+  readonly #secrets: Secrets
+  /** The last known labels of APIs, for the records that remain when one is deleted. */
+  readonly #labels = new Map<string, Labels>()
+  readonly #destinations = new Map<string, SinkDestination>()
+
+  constructor(host: SupervisorHost) {
+    this.#host = host
+    this.#secrets = new Secrets(host.options.sealKeys)
+  }
+
+  adopt({ puts, deletes }: ConfigChange<'Sink' | 'Secret', 'Api'>): void {
+    const { deliveries } = this.#host
+    // A Sink leaves the group together with its last API, and still needs that API's last records.
+    const isWithApi = deletes.some(({ kind }) => kind === 'Api')
+    const retired = deletes.flatMap(({ kind, name }) => {
+      if (kind !== 'Sink' || !this.#destinations.delete(name)) return []
+      if (isWithApi) return deliveries.retire(nameOf(name))
+      deliveries.disconnect(nameOf(name))
+      return []
+    })
+    // The name becomes that of a folder, so it is checked here too.
+    for (const { kind, name, spec } of puts)
+      if (kind === 'Sink' && /^[a-z0-9.-]+$/.test(name)) this.#put(name, spec)
+    this.#secrets.adopt({ puts, deletes: retired.length === 0 ? deletes : [] })
+    // `retire` never rejects.
+    void Promise.all(retired).then(() => this.#forget(deletes))
+  }
+
+  /** Drops the Secrets and labels of deleted definitions, unless they have returned. */
+  #forget(deletes: readonly DefinitionName[]): void {
+    const gone = deletes.filter((each) => this.#host.findLabels(each) === null)
+    this.#secrets.adopt({ puts: [], deletes: gone })
+    for (const { kind, name } of gone) if (kind === 'Api') this.#labels.delete(name)
+  }
+
+  #put(name: string, spec: SinkSpec): void {
+    const known = this.#destinations.get(name)
+    if (known !== undefined) {
+      known.change(spec)
+      return
+    }
+    const { deliveries, guard, options } = this.#host
+    const labelsOf = (api: string): Labels => this.#labelsOf(api)
+    const dependencies = { gateway: options.name, guard, secrets: this.#secrets, labelsOf }
+    const destination = new SinkDestination(spec, dependencies)
+    this.#destinations.set(name, destination)
+    deliveries.connect(nameOf(name), `Sink/${name}`, destination, () => destination.gather)
+  }
+
+  #labelsOf(name: string): Labels {
+    const labels = this.#host.findLabels({ kind: 'Api', name })
+    if (labels !== null) this.#labels.set(name, labels)
+    return this.#labels.get(name)
+  }
+}
+
+/** The table through which records enter the nodes' store in ClickHouse. */
+const ANALYTICS_TABLE = 'raftway_incoming'
+
+type Labels = Readonly<Record<string, string>> | undefined
+
+/** The name of the delivery, used for its folder, metrics and the log. */
+function nameOf(sink: string): string {
+  return `sink-${sink}`
+}
+
+/** Sends to a Sink according to its current definition. */
+class SinkDestination implements BatchSender {
+  readonly #parts: OpenSinkOptions
+  warning: string | null = null
+  #spec: SinkSpec
+  #sender: Promise<BatchSender> | null = null
+
+  constructor(spec: SinkSpec, parts: OpenSinkOptions) {
+    this.#spec = spec
+    this.#parts = parts
+  }
+
+  get isAnalyticsStore(): boolean {
+    return this.#spec.clickhouse?.table.split('.').at(-1) === ANALYTICS_TABLE
+  }
+
+  get gather(): Gather {
+    return batchBounds(this.#spec)
+  }
+
+  /** Applies a new definition. A batch in flight may be sent again. */
+  change(spec: SinkSpec): void {
+    if (JSON.stringify(spec) === JSON.stringify(this.#spec)) return
+    this.#spec = spec
+    void this.close()
+  }
+
+  narrow(batch: Batch): Batch | null {
+    const { only } = this.#spec
+    return only === undefined ? batch : narrowBatch(batch, only, this.#parts.labelsOf)
+  }
+
+  async send(batches: Batches, attempt: Attempt): Promise<void> {
+    const spec = this.#spec
+    this.#sender ??= import('./open-sink.ts').then(({ openSink }) => openSink(spec, this.#parts))
+    const opening = this.#sender
+    try {
+      const sender = await opening
+      await sender.send(batches, attempt)
+      this.warning = sender.warning ?? null
+    } catch (error) {
+      // Retry a type whose library is missing: an operator may install it.
+      if (this.#sender === opening) await opening.catch(() => (this.#sender = null))
+      throw error
+    }
+  }
+
+  /** Never rejects. */
+  async close(): Promise<void> {
+    const sender = this.#sender
+    this.#sender = null
+    await sender?.then(
+      (opened) => opened.close(),
+      () => {},
+    )
+  }
+}

@@ -1,0 +1,93 @@
+import type { Alarms } from '#shared/alarms.ts'
+import { QUARANTINED_MAX, REPORT_MS } from '#shared/limits.ts'
+import type { Logger } from '#shared/logger.ts'
+import type { GatewayReport } from '#shared/protocols/watch-protocol.ts'
+import { VERSION } from '#shared/version.ts'
+import { PluginLoadMeter } from '../base/metrics/plugin-load.ts'
+import { FullCounters } from '../observe/events/full-counters.ts'
+import type { GatewayEvents } from '../observe/events/gateway-events.ts'
+import { FailingTargetWatch } from '../upstream/failing-targets.ts'
+import type { ConfigPipeline } from './config-pipeline.ts'
+import type { ConfigSource } from './config-source.ts'
+import { checkDisk } from './disk-alarm.ts'
+import type { GatewaySettings } from './options.ts'
+import type { WorkerPool } from './worker-pool.ts'
+import type { Applied } from './worker-protocol.ts'
+
+type MonitorParts = {
+  readonly settings: GatewaySettings
+  readonly logger: Logger
+  readonly alarms: Alarms
+  readonly pool: WorkerPool
+  readonly pipeline: ConfigPipeline
+  readonly source: ConfigSource
+  readonly events: GatewayEvents
+}
+
+/** Checks the counters, plugins, targets and disk of a gateway at intervals, and reports its state to the source of its config. */
+export class GatewayMonitor {
+  readonly #parts: MonitorParts
+  readonly #failing: FailingTargetWatch
+  readonly #pluginLoad = new PluginLoadMeter()
+  #timer: NodeJS.Timeout | undefined
+
+  constructor(parts: MonitorParts) {
+    this.#parts = parts
+    this.#failing = new FailingTargetWatch(
+      () => parts.pool.askTargets(),
+      () => this.report(),
+    )
+    parts.alarms.onChange(() => this.report())
+  }
+
+  /** One timer runs all checks. Start it in the same turn as the heartbeat to the node, so that both share a wake-up. */
+  start(): void {
+    const { settings, logger, alarms, pool, events } = this.#parts
+    const counters = new FullCounters(pool.metrics, logger, (event) => events.publish([event]))
+    let disk: Promise<void> | null = null
+    this.#timer = setInterval(() => {
+      counters.look()
+      if (this.#pluginLoad.sample(pool.metrics)) this.report('later')
+      // Neither rejects. A disk that hangs must not collect calls.
+      void this.#failing.look()
+      disk ??= checkDisk(settings.dataDir, alarms).finally(() => (disk = null))
+    }, REPORT_MS).unref()
+  }
+
+  /** Ends the checks. `report` still works. */
+  stop(): void {
+    clearInterval(this.#timer)
+  }
+
+  /** Does nothing until the workers serve a config. */
+  report(when?: 'later'): void {
+    const { pipeline, source } = this.#parts
+    if (pipeline.applied !== null) source.report?.(this.#createReport(pipeline.applied), when)
+  }
+
+  #createReport(applied: Applied): GatewayReport {
+    const { settings, alarms, pool, pipeline, source } = this.#parts
+    const { labels, http, forgetAfterMs } = settings
+    const served = pipeline.clusterId
+    const watched = source.status?.clusterId ?? served
+    return {
+      revision: applied.revision,
+      hash: applied.hash,
+      ...(served === null || served === watched ? {} : { otherCluster: served }),
+      version: VERSION,
+      workers: pool.listening,
+      routes: pool.details.routes,
+      source: pipeline.source,
+      status: 'serving',
+      ...(forgetAfterMs !== null && { forgetAfterMs }),
+      ...(Object.keys(labels).length === 0 ? {} : { labels: { ...labels } }),
+      http: `${http.host.includes(':') ? `[${http.host}]` : http.host}:${http.port}`,
+      ...this.#failing.latest,
+      ...(this.#pluginLoad.latest.length > 0 && { pluginLoads: this.#pluginLoad.latest }),
+      alarms: alarms.list,
+      instance: pipeline.canary.instance,
+      ...(pipeline.rollout.report && { rollout: pipeline.rollout.report }),
+      quarantined: pipeline.quarantined.slice(0, QUARANTINED_MAX),
+    }
+  }
+}

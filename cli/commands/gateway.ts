@@ -100,7 +100,7 @@ export const GATEWAY_COMMANDS = [
         'access-log-keep',
         'records-disk-mib',
       ],
-      'Metrics and traces': ['metrics', 'otlp', 'otlp-sample'],
+      'Metrics and traces': ['metrics'],
     },
     options: {
       ...flagsOf(GATEWAY_OPTIONS),

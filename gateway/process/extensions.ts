@@ -9,6 +9,7 @@ import type { DefinitionName } from '../base/definition-text.ts'
 import type { Deliveries } from '../observe/delivery/deliveries.ts'
 import type { GatewayEvents } from '../observe/events/gateway-events.ts'
 import type { UpstreamReport } from '../upstream/report.ts'
+import type { CounterSink } from '../base/metrics/counters.ts'
 import type { GatewaySettings } from './options.ts'
 
 /** What both the supervisor and a worker give to an extension. */
@@ -40,6 +41,7 @@ export type SupervisorHost = GatewayHost & {
 export type WorkerHost = GatewayHost & {
   /** The index of this worker, from 0. */
   readonly worker: number
+  readonly metrics: CounterSink
 }
 
 type Hosts = { readonly supervisor: SupervisorHost; readonly worker: WorkerHost }

@@ -9,7 +9,6 @@ import {
   LABELS_MAX,
   LABEL_CHARS_MAX,
   TIMEOUT_MS_MAX,
-  URL_CHARS_MAX,
   WORKERS_MAX,
 } from '#shared/limits.ts'
 import { declaredIn, isText, type Declared } from '#shared/plugins/manifests.ts'
@@ -19,6 +18,7 @@ import {
   mustBe,
   nameOfHost,
   parseHostPort,
+  parseHttpUrl,
   readOptions,
   rowsOf,
   type HostPort,
@@ -38,7 +38,6 @@ import {
   type RecordDestination,
   type RecordSettings,
 } from '../request/records/settings.ts'
-import type { TraceSettings } from '../request/tracing/settings.ts'
 import { DEFAULT_GROUP, GROUP_NAME } from '#shared/groups.ts'
 
 const RECORD_FORMAT_CHARS_MAX = 4_096
@@ -223,16 +222,6 @@ const OWN_OPTIONS = {
     max: 10_000,
     description: 'how long a request waits for Redis; then onFailure of the limit decides',
   },
-  otlp: {
-    type: 'text',
-    parse: parseCollectorUrl,
-    description: 'URL of an OpenTelemetry collector for traces, such as http://127.0.0.1:4318',
-  },
-  otlpSample: {
-    type: 'share',
-    default: 1,
-    description: 'share of the traces that start at this gateway and are recorded, 0 to 1',
-  },
   network: NETWORK_OPTIONS,
   clients: CLIENT_OPTIONS,
   records: {
@@ -351,7 +340,6 @@ export type GatewaySettings = Omit<
   /** For records that are delivered to nodes and other destinations. */
   readonly blocks: BlockSettings
   readonly recordsDiskBytes: number
-  readonly traces: TraceSettings | null
   /** Addresses that definitions may not reach. */
   readonly denied: Omit<DenyList, 'ownPorts'>
 }
@@ -365,7 +353,7 @@ export function readGatewayOptions(options: GatewayOptions): GatewaySettings {
     const text = issues.map((issue) => `${issue.path}: ${issue.message}`).join('; ')
     throw new RaftwayError('INVALID_REQUEST', `gateway options: ${text}`, { issues })
   }
-  const { name: gateway, network, otlp, redis } = read
+  const { name: gateway, network, redis } = read
   const { to, format, query, sample, fileBytesMax: bytesMax, filesKept: kept } = read.records
   const destination = { path: to === 'stdout' ? null : to, bytesMax, kept }
   return {
@@ -379,7 +367,6 @@ export function readGatewayOptions(options: GatewayOptions): GatewaySettings {
     records: to === 'off' ? null : { settings: { gateway, format, query, sample }, destination },
     blocks: { gateway, group: read.group, query },
     recordsDiskBytes: read.recordsDiskMib * MIB,
-    traces: otlp === null ? null : { gateway, url: otlp, sample: read.otlpSample },
     denied: {
       networks: deniedNetworks(network.denyTargets),
       allowedFolders: network.allowFiles,
@@ -448,27 +435,13 @@ function parseDefinitionsLocation(text: string): string | Invalid {
 
 /** `HOST:PORT` alone means http, as in `--control` of every command. */
 function originOf(text: string): string | null {
-  const url = httpUrlOf(text.includes('://') ? text : `http://${text}`)
+  const url = parseHttpUrl(text.includes('://') ? text : `http://${text}`)
   return url?.pathname === '/' && url.search === '' ? url.origin : null
-}
-
-/** Spans go to `/v1/traces` unless the URL has a path. The message omits the URL, which may contain a password. */
-function parseCollectorUrl(text: string): string | Invalid {
-  const url = httpUrlOf(text)
-  if (url?.username !== '')
-    return new Invalid('must be an http:// or https:// URL, such as http://127.0.0.1:4318')
-  if (url.pathname === '/') url.pathname = '/v1/traces'
-  return url.href
 }
 
 function isCheckUrl(text: string): boolean {
   const url = URL.parse(text)
   return url?.protocol === 'http:' || (url?.protocol === 'tcp:' && url.port !== '')
-}
-
-function httpUrlOf(text: string): URL | null {
-  const url = text.length > URL_CHARS_MAX ? null : URL.parse(text)
-  return url !== null && /^https?:$/.test(url.protocol) && url.hash === '' ? url : null
 }
 
 function parseLogFormat(format: string): string | Invalid {

@@ -54,7 +54,6 @@ import { LiveUpstreams } from '../upstream/live-upstreams.ts'
 import { targetProbe } from '../upstream/health/probes.ts'
 import { reportUpstreams } from '../upstream/report.ts'
 import type { TlsAcceptor } from '../downstream/tls/tls-acceptor.ts'
-import type { Tracer } from '../request/tracing/tracer.ts'
 import type {
   WorkerStart,
   Addresses,
@@ -93,7 +92,7 @@ type Host = {
 type Optional = {
   readonly guard: TargetGuard
   readonly extensions: GatewayExtensions
-  readonly tracer: (metrics: WorkerMetrics) => Tracer | null
+  readonly metrics: WorkerMetrics
   readonly acceptor: (metrics: WorkerMetrics) => TlsAcceptor | null
   readonly limitStore: (LimitStore & { close(): void }) | null
   /** Grows when a config needs more plugins. */
@@ -131,12 +130,12 @@ export async function startWorker(start: WorkerStart, port: MessagePort): Promis
 /** Creates the components of a worker. */
 function makeWorker(host: Host, optional: Optional) {
   const { start, supervisor, tell } = host
-  const { index, metrics: memory, affinityKey, settings } = start
+  const { index, affinityKey, settings } = start
   const { sealKeys } = settings
   const warn = (fields: object, message: string): void => tell('warn', fields, message)
   const log: SupervisorCalls['log'] = (...args) => tell('log', ...args)
   const deadlines = new Deadlines(now)
-  const { extensions, guard } = optional
+  const { extensions, guard, metrics } = optional
   const secrets = new Secrets(sealKeys)
   const connections = new Connections(deadlines, guard, secrets)
   const random = new Random(randomInt(2 ** 32))
@@ -149,7 +148,6 @@ function makeWorker(host: Host, optional: Optional) {
   const current = new CurrentTable()
   const adopter = new TableAdopter(current, upstreams)
   const consumers = new Consumers(start.consumerStore)
-  const metrics = new WorkerMetrics(memory, index)
   const counters = new Counters(start.counters, index)
   const { usage, sharedCounts, events, reportUsage } = usageOf(host, counters.seed)
   const counting = { counters, sharedCounts, limitStore: optional.limitStore, usage }
@@ -170,7 +168,7 @@ function makeWorker(host: Host, optional: Optional) {
   const plugins = new Plugins(services.services, optional.pluginCode)
   const held = heldRequests({ consumers, plugins, current, deadlines }, settings.routeDrainMs)
   const records = recorderOf(host, metrics, random)
-  const tracer = optional.tracer(metrics)
+  const tracer = extensions.services.find('tracer')
   const live = {
     ...shared,
     plugins,
@@ -338,7 +336,7 @@ function change(parts: Parts, message: Change, texts: readonly string[]): void {
 
 async function drain(parts: Parts, times: DrainTimes, endless: EndlessStreams): Promise<void> {
   const { connections, limitStore, listeners, records, services } = parts
-  const { ports, tracer, tunnels, upstreams } = parts
+  const { ports, tunnels, upstreams } = parts
   if (endless === 'close') parts.routeDrain.closeEndless()
   await drainTraffic({ ...listeners, ports, tunnels }, times)
   await services.close()
@@ -346,7 +344,6 @@ async function drain(parts: Parts, times: DrainTimes, endless: EndlessStreams): 
   await connections.close()
   limitStore?.close()
   records.flush()
-  await tracer?.close()
   await parts.extensions.stop()
   parts.reportUsage()
 }
@@ -428,20 +425,19 @@ async function listen(
 /** Loads optional modules only if they are used, because they cost memory. */
 async function loadOptional({ start, tell }: Host): Promise<Optional> {
   const { settings, tls } = start
-  const { traces, redis } = settings
-  const tracing = traces === null ? null : await import('../request/tracing/tracer.ts')
+  const { redis } = settings
   const accepting = tls === null ? null : await import('../downstream/tls/tls-acceptor.ts')
   const limitStore = redis === null ? null : await limitStoreOf(redis, tell)
   const guard = new TargetGuard(start.denied, (denial) =>
     tell('log', 'warn', denial, TARGET_DENIED),
   )
   const extensions = new GatewayExtensions((...args) => tell('warn', ...args))
-  await extensions.start('worker', { options: settings, guard, worker: start.index })
+  const metrics = new WorkerMetrics(start.metrics, start.index)
+  await extensions.start('worker', { options: settings, guard, metrics, worker: start.index })
   return {
     guard,
     extensions,
-    tracer: (metrics) =>
-      traces === null || tracing === null ? null : new tracing.Tracer(traces, metrics),
+    metrics,
     acceptor: (metrics) =>
       tls === null || accepting === null
         ? null

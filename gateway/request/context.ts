@@ -13,7 +13,7 @@ import { grpcErrorOf, isGrpc } from '../http/grpc.ts'
 import { isRpc } from '../http/rpc-clients.ts'
 import type { Reply, ResponseHandler, StageResult } from '../http/reply.ts'
 import { setPluginFields } from './records/plugin-fields.ts'
-import type { Trace } from './tracing/trace-parent.ts'
+import type { TraceParent } from './trace-parent.ts'
 import type { FetchHandler } from './fetch-handler.ts'
 
 const NO_FIELDS: readonly string[] = []
@@ -297,7 +297,8 @@ type Internal = {
     refuse(reply: Reply): void
     discard(): void
   } | null
-  trace: Trace | null
+  /** The gateway's span. Null: there is no tracer, or it has not seen the request yet. */
+  trace: TraceParent | null
   /** Set for a request that the gateway originates, which is not counted or recorded. */
   fetch: {
     /** The fields are reused afterwards. `stickyLine` starts a sticky session for one client. */

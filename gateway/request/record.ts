@@ -26,6 +26,6 @@ export function record(context: RequestContext, services: RequestServices): void
   services.traffic.add(route === null ? null : route.api, kind, durationMs, nowMs)
   if (context.code !== null) services.events.add(context)
   services.records.add(context, durationMs)
-  services.tracer?.ended(context, durationMs)
+  services.tracer?.record(context, durationMs)
   endRequest(context)
 }

@@ -31,7 +31,7 @@ export function rewriteStage(
   const { lines: given, requestId, isLoop } = rewriteRequest(exchange, ids, dropped)
   if (isLoop) return LOOP
   const lines = given + added
-  context.outgoing.lines = tracer === null ? lines : tracer.carry(context, lines)
+  context.outgoing.lines = tracer === null ? lines : tracer.propagate(context, lines)
   context.requestId = requestId
   if (exchange.wantsUpgrade && exchange.bodyLength === 0) {
     context.outgoing.upgrade = allowedUpgrade(exchange.header('upgrade') ?? '')

@@ -1,7 +1,7 @@
 import type { Secrets } from '../callers/secrets/secrets.ts'
 import type { RequestEvents } from './request-events.ts'
 import type { Recorder } from './records/recorder.ts'
-import type { Tracer } from './tracing/tracer.ts'
+import type { Tracer } from './tracer.ts'
 import type { LiveUpstreams } from '../upstream/live-upstreams.ts'
 import type { Tunnels } from './forward/tunnels.ts'
 import type { SharedServices } from './phases/plugin.ts'

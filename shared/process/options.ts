@@ -1,5 +1,6 @@
 import { hostname } from 'node:os'
 import { type Issue, maskUserinfo } from '../errors.ts'
+import { URL_CHARS_MAX } from '../limits.ts'
 
 // The options of a process are declared in one table. Its flags, help, RAFTWAY_* variables, validation, types and reference page
 // derive from that table. This does not use zod, which would add a sixth to the memory of an idle gateway.
@@ -242,6 +243,12 @@ export function parseHostPort(text: string): HostPort | null {
   const parts = /^(?:\[([0-9a-fA-F:.]+)\]|([^:[\]\s/]+)):(\d{1,5})$/.exec(text)
   const port = Number(parts?.[3] ?? Number.NaN)
   return parts !== null && port <= 65_535 ? { host: parts[1] ?? parts[2] ?? '', port } : null
+}
+
+/** Parses an http:// or https:// URL without a fragment. Returns null for anything else. */
+export function parseHttpUrl(text: string): URL | null {
+  const url = text.length > URL_CHARS_MAX ? null : URL.parse(text)
+  return url !== null && /^https?:$/.test(url.protocol) && url.hash === '' ? url : null
 }
 
 /** Formats an address so that `parseHostPort` can parse it. */

@@ -98,7 +98,7 @@ describe('wrong command lines', () => {
     ['cluster', 'specify a subcommand of "cluster": status, members, leader, add, remove, promote'],
     ['apply -m one -m two -f x', '--message is given more than once'],
     ['history --limit many', '--limit must be a whole number'],
-    ['gateway start --otlp-sample 1.5', '--otlp-sample must be 0 to 1'],
+    ['gateway start --access-log-sample 1.5', '--access-log-sample must be 0 to 1'],
     ['gateway start --access-log-sample few', '--access-log-sample must be 0 to 1'],
     ['get apis -o xml', '--output must be one of table, yaml, json, not "xml"'],
     ['get apis/petstore', 'kind and name are two words: apis petstore'],
@@ -196,8 +196,10 @@ describe('options', () => {
   })
 
   test('of type share accept fractions', async () => {
-    const args = await parse('gateway start --otlp-sample 0.1 --access-log-sample=0.25')
-    expect(args).toMatchObject({ 'otlp-sample': 0.1, 'access-log-sample': 0.25 })
+    for (const separator of [' ', '=']) {
+      const args = await parse(`gateway start --access-log-sample${separator}0.25`)
+      expect(args).toMatchObject({ 'access-log-sample': 0.25 })
+    }
   })
 
   test('can come from the environment, and the command line wins', async () => {

@@ -711,24 +711,6 @@ test('invalid options for access records are refused, each by its name', async (
   )
 })
 
-test('after a stop the collector has the spans of every worker', async () => {
-  const bodies: string[] = []
-  const taker = await startTarget((request, response) => {
-    request.on('data', (piece: Buffer) => bodies.push(piece.toString()))
-    request.on('end', () => response.end('{}'))
-  })
-  closing.push(() => taker.close())
-  const behind = await target('x')
-  await node.put(api('a', '/', targets(behind.url)))
-  const gateway = await start({ otlp: taker.url })
-  await applied(gateway, 1)
-  const get = 'GET / HTTP/1.1\r\nHost: a\r\nConnection: close\r\n\r\n'
-  await Promise.all(Array.from({ length: 20 }, () => sendRaw(gateway.httpPort, get)))
-  await gateway.stop()
-  expect(taker.requests[0]?.url).toBe('/v1/traces')
-  expect(bodies.join('').split('"kind":2').length - 1).toBe(20)
-})
-
 test("every worker serves TLS with the node's certificates, and resumes sessions of the others", async () => {
   const authority = await TestAuthority.make('servers')
   const a = await target('a')

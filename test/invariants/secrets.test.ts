@@ -112,7 +112,7 @@ test('with every pair of plugins, a Secret reaches only the target that its host
     },
     worker: {
       records: { gateway: 'gw1', format: 'json', query: 'all', sample: 1 },
-      traces: { gateway: 'gw1', url: collector.url, sample: 1 },
+      options: { tracing: { url: collector.url } },
     },
   })
   await pairs.forEach(async (pair) => {

@@ -22,6 +22,7 @@ const PARTS = [
   'extensions/secrets',
   'extensions/sinks',
   'extensions/stores',
+  'extensions/tracing',
   'extensions/webhooks',
 ]
 

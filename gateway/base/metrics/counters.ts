@@ -1,3 +1,21 @@
+import { registered } from '#shared/registry.ts'
+
+type CounterSpec = readonly [name: string, help: string]
+
+/** The counters of extensions, as keys. An extension adds its own with `declare module`. */
+export interface ExtensionCounters {}
+
+declare module '#shared/extension.ts' {
+  interface Extension {
+    /** Unlabeled counters that its workers add to with `host.metrics.count(KEY)`. Add the keys to `ExtensionCounters`. */
+    readonly gatewayCounters?: Readonly<Record<string, CounterSpec>>
+  }
+}
+
+const EXTENSION_COUNTERS = Object.fromEntries(
+  registered().extensions.flatMap(({ gatewayCounters = {} }) => Object.entries(gatewayCounters)),
+) as Record<keyof ExtensionCounters, CounterSpec> // Each extension has declared its own.
+
 /**
  * The name and help text of every unlabeled counter in `GET /metrics`. Workers count with `metrics.count('retries')`. The memory
  * layout and the output are derived from this table.
@@ -20,8 +38,6 @@ export const COUNTERS = {
     'records_dropped_total',
     'Access records not written, because the queue was full or the output failed.',
   ],
-  spans: ['spans_total', 'Trace spans, including those dropped later.'],
-  spansDropped: ['spans_dropped_total', 'Trace spans that no collector accepted.'],
   handshakes: ['tls_handshakes_total', 'TLS connections of clients.'],
   handshakesResumed: ['tls_resumed_total', 'TLS connections that resumed an earlier session.'],
   handshakesFailed: ['tls_failures_total', 'Connections whose TLS handshake failed.'],
@@ -64,7 +80,8 @@ export const COUNTERS = {
     'limits_uncounted_total',
     'Rate limits not counted, because the table was full or the store failed.',
   ],
-} as const satisfies Readonly<Record<string, readonly [name: string, help: string]>>
+  ...EXTENSION_COUNTERS,
+} as const satisfies Readonly<Record<string, CounterSpec>>
 
 export type Counter = keyof typeof COUNTERS
 

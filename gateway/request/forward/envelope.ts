@@ -10,7 +10,7 @@ import { cookieValue } from '#shared/text/cookies.ts'
 import { assert } from '#shared/assert.ts'
 import { RequestContext } from '../context.ts'
 import { dropCookies, dropFields, dropParameter } from '../phases/header-edits.ts'
-import { traceParentText } from '../tracing/trace-parent.ts'
+import { traceParentText } from '../trace-parent.ts'
 import { InnerExchange, type InnerMessage, type InnerResponse } from './inner-exchange.ts'
 import type { RequestServices } from '../services.ts'
 
@@ -123,8 +123,7 @@ export class Envelope {
       if ((id === FIELD.OTHER && !isOther) || OF_SENDER.has(id))
         lines += `${name}: ${fields.valueAt(at)}\r\n`
     }
-    if (trace !== null)
-      lines += `traceparent: ${traceParentText({ ...trace, spanId: trace.serverId })}\r\n`
+    if (trace !== null) lines += `traceparent: ${traceParentText(trace)}\r\n`
     return requestId === null ? lines : `${lines}X-Request-Id: ${requestId}\r\n`
   }
 

@@ -4,7 +4,7 @@ import type { Exchange, RefusedRequest } from '../../http/exchange.ts'
 import type { RequestContext } from '../context.ts'
 import { effectiveStatus, statusOfCode } from '../outcome.ts'
 import { CLIENT_GONE, outcomeOf, type Outcome } from '#shared/records/outcome.ts'
-import { readTraceParent } from '../tracing/trace-parent.ts'
+import { readTraceParent } from '../trace-parent.ts'
 import { RECORD_TEXT_CHARS_MAX } from '#shared/limits.ts'
 import type { BlockSettings, QueryForm, RecordOrigin } from './settings.ts'
 

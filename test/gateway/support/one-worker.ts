@@ -46,8 +46,8 @@ import { Pipeline } from '#gateway/request/pipeline.ts'
 import { UsageBook } from '#gateway/callers/quotas/usage-book.ts'
 import { Recorder } from '#gateway/request/records/recorder.ts'
 import type { RecordSettings } from '#gateway/request/records/settings.ts'
-import type { TraceSettings } from '#gateway/request/tracing/settings.ts'
-import { Tracer } from '#gateway/request/tracing/tracer.ts'
+import { GatewayExtensions } from '#gateway/process/extensions.ts'
+import type { GatewayOptions } from '#gateway/process/options.ts'
 import { TicketKeyMaker, type TicketMemory } from '#gateway/downstream/tls/ticket-keys.ts'
 import { TlsAcceptor } from '#gateway/downstream/tls/tls-acceptor.ts'
 import { makeAffinityMemory, type AffinityMemory } from '#gateway/base/affinity-key.ts'
@@ -118,7 +118,8 @@ export async function startImpatientWorker(
   patience: ListenerOptions & {
     readonly routeDrainMs?: number
     readonly records?: RecordSettings
-    readonly traces?: TraceSettings
+    /** The options that extensions get. */
+    readonly options?: GatewayOptions
     /** Adds an https port. */
     readonly https?: { readonly ticketKeys?: TicketMemory }
     readonly http2?: Http2Mode
@@ -148,7 +149,7 @@ export async function startImpatientWorker(
 ): Promise<OneWorker> {
   const {
     records: settings,
-    traces,
+    options = {},
     https: secure,
     sealKeys = [],
     affinityKey = makeAffinityMemory(),
@@ -168,6 +169,18 @@ export async function startImpatientWorker(
     http2: http2Mode = 'on',
     ...bounds
   } = patience
+  const warnings: object[] = []
+  const warn = (fields: object, message: string): void => void warnings.push({ ...fields, message })
+  const memory = makeMetrics(1, 'full')
+  const slots = slotsOf(memory, 0)
+  const metrics = new WorkerMetrics(memory, 0)
+  const extensions = new GatewayExtensions(warn)
+  await extensions.start('worker', {
+    options: settingsWith({ name: 'gw1', sealKeys, ...options }),
+    guard,
+    metrics,
+    worker: 0,
+  })
   const deadlines = new Deadlines(now)
   const secrets = new Secrets(sealKeys)
   const connections = new Connections(deadlines, guard, secrets)
@@ -175,14 +188,9 @@ export async function startImpatientWorker(
   const watchTargets = activeChecks({ probe: targetProbe(guard), now, random })
   const discover: Discover = (options, onChange) =>
     new Discovery(options, { guard, kubeconfig, now, onChange })
-  const warnings: object[] = []
-  const warn = (fields: object, message: string): void => void warnings.push({ ...fields, message })
   const upstreams = new LiveUpstreams(connections, { random, now, watchTargets, discover })
   const current = new CurrentTable()
   const adopter = new TableAdopter(current, upstreams)
-  const memory = makeMetrics(1, 'full')
-  const slots = slotsOf(memory, 0)
-  const metrics = new WorkerMetrics(memory, 0)
   const requestIds = new RequestIds()
   const wanted = makeWantedEvents().fill(-1)
   const events = new RequestEvents(wanted)
@@ -214,7 +222,6 @@ export async function startImpatientWorker(
   const ticketKeys = secure?.ticketKeys ?? new TicketKeyMaker(TICKET_KEY_MS).memory
   const tls =
     secure === undefined ? null : new TlsAcceptor(sealKeys, ticketKeys, metrics, { epochMs, warn })
-  const tracer = traces === undefined ? null : new Tracer(traces, metrics)
   const consumerStore = new OneConsumerStore()
   const { consumers } = consumerStore
   const counters = new Counters(makeCounterMemory(limitCounters, 1, [1, 2]), 0)
@@ -274,7 +281,7 @@ export async function startImpatientWorker(
     metrics,
     records,
     events,
-    tracer,
+    tracer: extensions.services.find('tracer'),
     tls,
     challenges: new HttpChallenges(),
     requestIds,
@@ -370,6 +377,7 @@ export async function startImpatientWorker(
       await supervisor.close()
       upstreams.close()
       await connections.close()
+      await extensions.stop()
       deadlines.close()
     },
   }

@@ -208,20 +208,6 @@ test('forward-auth decides on the path of the operation', async () => {
   expect(await call('getPet', { id: 2 })).toMatch(/^error: HTTP 403/)
 })
 
-test('the span of the inner request is a child of the span of the tool call', async () => {
-  const collector = await toolBench()
-  const traces = { gateway: 'gw1', url: collector.worker.url, sample: 1 }
-  const { call } = await toolBench({ worker: { traces } })
-  await call('getPet', { id: 1 })
-  await expect.poll(() => collector.received).not.toEqual([])
-  const exported = collector.received.map(({ body }) => body).join()
-  const ids = (name: string) =>
-    Array.from(exported.matchAll(new RegExp(`"${name}":"(\\w+)"`, 'g')), ([, id]) => id)
-  expect(new Set(ids('traceId')).size).toBe(1)
-  expect(ids('parentSpanId')).toHaveLength(ids('spanId').length - 1)
-  expect(ids('spanId')).toEqual(expect.arrayContaining(ids('parentSpanId')))
-})
-
 test('a slow call in an API with only tools is not mistaken for a request whose route was removed', async () => {
   const held: ServerResponse[] = []
   const { call, worker } = await toolBench({

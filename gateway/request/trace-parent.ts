@@ -1,4 +1,4 @@
-/** A parsed `traceparent` (W3C Trace Context): the trace, the client's span, and whether it is recorded. */
+/** A parsed `traceparent` (W3C Trace Context): a trace, a span in it, and whether it is recorded. */
 export type TraceParent = {
   /** 32 lower-case hex digits, not all 0. */
   readonly traceId: string
@@ -7,21 +7,6 @@ export type TraceParent = {
   readonly isSampled: boolean
   /** The trace id is random, so that samplers can decide by it (Trace Context level 2). */
   readonly isRandom: boolean
-}
-
-/** The position of a request in its trace. */
-export type Trace = {
-  readonly traceId: string
-  /** The client's span. Null if the trace begins here. */
-  readonly parentId: string | null
-  /** The gateway's span, from the request head to the end of the response. */
-  readonly serverId: string
-  /** The span of the target call. */
-  readonly clientId: string
-  readonly isSampled: boolean
-  readonly isRandom: boolean
-  /** `tracestate`, forwarded unchanged. Empty if there is none. */
-  readonly state: string
 }
 
 const SAMPLED = 1

@@ -6,13 +6,17 @@ import { createServer, type ServerResponse } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { afterEach, expect, test } from 'vitest'
 import { SLOT } from '#gateway/base/metrics/slots.ts'
-import type { OtlpSpan } from '#gateway/request/tracing/tracer.ts'
-import { readTraceParent } from '#gateway/request/tracing/trace-parent.ts'
+import type { OtlpSpan } from '#extensions/tracing/otlp-tracer.ts'
+import { readTraceParent } from '#gateway/request/trace-parent.ts'
 import type { DefinitionInput } from '#shared/definitions/kinds.ts'
-import { api, targets } from '../../support/definitions.ts'
-import { startImpatientWorker, startOneWorker, type OneWorker } from '../../support/one-worker.ts'
-import { deadUrl, startTarget, type TestTarget } from '../../support/target.ts'
-import { until } from '#test/kit/until.ts'
+import { api, targets } from '../../gateway/support/definitions.ts'
+import {
+  startImpatientWorker,
+  startOneWorker,
+  type OneWorker,
+} from '../../gateway/support/one-worker.ts'
+import { deadUrl, startTarget, type TestTarget } from '../../gateway/support/target.ts'
+import { until } from '../../kit/until.ts'
 
 const TRACE = '4bf92f3577b34da6a3ce929d0e0e4736'
 const PARENT = `00-${TRACE}-00f067aa0ba902b7-01`
@@ -74,7 +78,7 @@ async function traced(
   ...definitions: readonly DefinitionInput[]
 ): Promise<OneWorker> {
   const started = await startImpatientWorker(
-    { traces: { gateway: 'gw1', url, sample } },
+    { options: { tracing: { url, sample } } },
     ...definitions,
   )
   closing.push(() => started.stop())

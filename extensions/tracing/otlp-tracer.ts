@@ -1,13 +1,36 @@
 import { randomBytes } from 'node:crypto'
 import { closePool, httpRequest } from '#shared/net/http-client.ts'
-import type { CounterSink } from '../../base/metrics/counters.ts'
+import type { CounterSink } from '#gateway/base/metrics/counters.ts'
 import { outcomeOf } from '#shared/records/outcome.ts'
-import type { RequestContext } from '../context.ts'
-import { effectiveStatus } from '../outcome.ts'
-import { without } from '../../http/hop-by-hop.ts'
+import type { RequestContext } from '#gateway/request/context.ts'
+import { effectiveStatus } from '#gateway/request/outcome.ts'
+import { without } from '#gateway/http/hop-by-hop.ts'
 import { VERSION } from '#shared/version.ts'
-import type { TraceSettings } from './settings.ts'
-import { readTraceParent, traceParentText, type Trace } from './trace-parent.ts'
+import type { Tracer } from '#gateway/request/tracer.ts'
+import {
+  readTraceParent,
+  traceParentText,
+  type TraceParent,
+} from '#gateway/request/trace-parent.ts'
+
+type TraceSettings = {
+  /** Name of the gateway, part of every export. */
+  readonly gateway: string
+  /** Where to send spans as OTLP/JSON. */
+  readonly url: string
+  /** Share of new traces that are recorded, 0 to 1. */
+  readonly sample: number
+}
+
+/** The position of a request in its trace. `spanId` is the gateway's span, from the request head to the end of the response. */
+type Trace = TraceParent & {
+  /** The client's span. Null if the trace begins here. */
+  readonly parentId: string | null
+  /** The span of the target call. */
+  readonly clientId: string
+  /** `tracestate`, forwarded unchanged. Empty if there is none. */
+  readonly state: string
+}
 
 /** A span in OTLP/JSON: ids in hex, times as decimal nanoseconds. */
 export type OtlpSpan = {
@@ -35,7 +58,7 @@ const TRACE_EXPORT_MS_MAX = 5_000
  * Collects the spans of one worker and sends them to a collector in batches. Requests never wait for this. Spans that
  * the collector does not accept in time are dropped and counted. Loaded only if tracing is on.
  */
-export class Tracer {
+export class OtlpTracer implements Tracer {
   readonly #settings: TraceSettings
   readonly #counts: CounterSink
   #waiting: OtlpSpan[] = []
@@ -51,8 +74,7 @@ export class Tracer {
     this.#counts = counts
   }
 
-  /** Adds trace fields to the header lines for a target, and sets the context's trace. */
-  carry(context: RequestContext, lines: string): string {
+  propagate(context: RequestContext, lines: string): string {
     const trace = this.#begin(context)
     context.internal.trace = trace
     const { traceId, clientId, isSampled, isRandom, parentId } = trace
@@ -62,9 +84,8 @@ export class Tracer {
     return `${without(lines, dropped)}traceparent: ${own}\r\n`
   }
 
-  /** Records the spans of a finished request. */
-  ended(context: RequestContext, durationMs: number): void {
-    const trace = context.internal.trace ?? this.#begin(context)
+  record(context: RequestContext, durationMs: number): void {
+    const trace = (context.internal.trace as Trace | null) ?? this.#begin(context) // Only `propagate` sets it.
     if (!trace.isSampled) return
     const endedAtMs = Date.now()
     const startedAtMs = endedAtMs - durationMs
@@ -82,7 +103,7 @@ export class Tracer {
   }
 
   /** Sends the remaining spans, within the time of one export. */
-  async close(): Promise<void> {
+  async [Symbol.asyncDispose](): Promise<void> {
     this.#isClosing = true
     await this.#exporting
     this.#export()
@@ -97,7 +118,7 @@ export class Tracer {
     return {
       traceId: parent?.traceId ?? this.#hex(16),
       parentId: parent?.spanId ?? null,
-      serverId: this.#hex(8),
+      spanId: this.#hex(8),
       clientId: this.#hex(8),
       isSampled: parent?.isSampled ?? this.#isTaken(),
       isRandom: parent?.isRandom ?? false,
@@ -168,7 +189,7 @@ type SpanTimes = {
 function spansOf(context: RequestContext, trace: Trace, times: SpanTimes): readonly OtlpSpan[] {
   const { exchange, route, status, code } = context
   const { target, count: attempts } = context.attempt
-  const { traceId, parentId, serverId, clientId, state } = trace
+  const { traceId, parentId, spanId: serverId, clientId, state } = trace
   const method = exchange.method
   const { grpcStatus, responseError } = context.internal
   const outcome = outcomeOf(effectiveStatus(context))

@@ -1,6 +1,6 @@
 import { assert, boolean, property, string, stringMatching } from 'fast-check'
 import { expect, test } from 'vitest'
-import { readTraceParent, traceParentText } from '#gateway/request/tracing/trace-parent.ts'
+import { readTraceParent, traceParentText } from '#gateway/request/trace-parent.ts'
 
 const TRACE = '4bf92f3577b34da6a3ce929d0e0e4736'
 const SPAN = '00f067aa0ba902b7'

@@ -82,7 +82,7 @@ export const GATEWAY_COMMANDS = [
         'client-head-fields',
         'client-target-bytes',
       ],
-      'Rate limits and overload': ['limit-counters', 'redis', 'redis-answer-ms', 'shed-late-ms'],
+      'Rate limits and overload': ['limit-counters', 'shed-late-ms'],
       'What definitions may access': [
         'deny-targets',
         'allow-files',

@@ -3,6 +3,7 @@ import { defineExtension } from '#shared/extension.ts'
 /** Gateways without nodes: `raftway publish` writes definitions to etcd or Redis, and gateways follow them there. */
 export const stores = defineExtension({
   name: 'stores',
+  needs: ['redis'],
   commands: { publish: async () => (await import('./command.ts')).COMMANDS },
   supervisor: () => ({
     start: ({ services }) =>

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs'
 import { createSecureContext } from 'node:tls'
 import { describeError } from '#shared/errors.ts'
-import { parseRedisUrl } from '#shared/net/redis-url.ts'
+import { parseRedisUrl } from '../redis/client/url.ts'
 import { hostPortText, Invalid, parseHostPort } from '#shared/process/options.ts'
 import { EtcdStore, type EtcdLocation } from './etcd.ts'
 import type { Store } from './store.ts'

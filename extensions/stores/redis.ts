@@ -1,8 +1,8 @@
 import type { Redis } from 'ioredis'
 import { describeError } from '#shared/errors.ts'
-import { connectRedis, type RedisConnection } from '#shared/net/redis-connection.ts'
-import { primaryOf, RedisLocator, slotOf } from '#shared/net/redis-topology.ts'
-import type { RedisLocation } from '#shared/net/redis-url.ts'
+import { connectRedis, type RedisConnection } from '../redis/client/connection.ts'
+import { primaryOf, RedisLocator, slotOf } from '../redis/client/topology.ts'
+import type { RedisLocation } from '../redis/client/url.ts'
 import { hostPortText, type HostPort } from '#shared/process/options.ts'
 import { HEAD, StoreRefusal, type Store, type Write } from './store.ts'
 

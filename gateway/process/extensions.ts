@@ -42,6 +42,8 @@ export type WorkerHost = GatewayHost & {
   /** The index of this worker, from 0. */
   readonly worker: number
   readonly metrics: CounterSink
+  /** The gateway has an alarm while any worker has it. */
+  readonly alarms: Pick<Alarms, 'raise' | 'clear'>
 }
 
 type Hosts = { readonly supervisor: SupervisorHost; readonly worker: WorkerHost }

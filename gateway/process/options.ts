@@ -27,7 +27,6 @@ import {
   type OptionTable,
   type SettingsOf,
 } from '#shared/process/options.ts'
-import { parseLimitsUrl, type RedisSettings } from '../callers/redis/redis-settings.ts'
 import { schemeOf } from '../config/definition-source.ts'
 import { CLIENT_OPTIONS } from '../downstream/client-bounds.ts'
 import { NETWORK_OPTIONS } from '../downstream/network-options.ts'
@@ -209,19 +208,6 @@ const OWN_OPTIONS = {
     description:
       'space in the data directory for access records that nodes or other destinations cannot accept now; 0: none is kept',
   },
-  redis: {
-    type: 'text',
-    parse: parseLimitsUrl,
-    description:
-      'redis://[USER:PASSWORD@]HOST[:PORT][,HOST…][/DB] (rediss:// for TLS) of a Redis or Valkey server, a cluster or Sentinels, for exact limits of scope cluster; prefer RAFTWAY_REDIS, which does not show in process lists',
-  },
-  redisAnswerMs: {
-    type: 'integer',
-    default: 100,
-    min: 1,
-    max: 10_000,
-    description: 'how long a request waits for Redis; then onFailure of the limit decides',
-  },
   network: NETWORK_OPTIONS,
   clients: CLIENT_OPTIONS,
   records: {
@@ -321,17 +307,13 @@ export type GatewayOptions = OptionsOf<typeof GATEWAY_OPTIONS> & {
 export type Address = HostPort
 
 /** The validated options, with defaults. Some are combined into the form that their users need. */
-export type GatewaySettings = Omit<
-  SettingsOf<typeof BUILT_IN_OPTIONS>,
-  'workers' | 'redis' | 'records'
-> & {
+export type GatewaySettings = Omit<SettingsOf<typeof BUILT_IN_OPTIONS>, 'workers' | 'records'> & {
   readonly pluginOptions: PluginOptionValues
   readonly token: string | null
   readonly tokenFile: string | null
   readonly ca: string | null
   readonly sealKeys: SealKeys
   readonly workers: number
-  readonly redis: RedisSettings | null
   /** Null: there is no access log. */
   readonly records: {
     readonly settings: RecordSettings
@@ -353,7 +335,7 @@ export function readGatewayOptions(options: GatewayOptions): GatewaySettings {
     const text = issues.map((issue) => `${issue.path}: ${issue.message}`).join('; ')
     throw new RaftwayError('INVALID_REQUEST', `gateway options: ${text}`, { issues })
   }
-  const { name: gateway, network, redis } = read
+  const { name: gateway, network } = read
   const { to, format, query, sample, fileBytesMax: bytesMax, filesKept: kept } = read.records
   const destination = { path: to === 'stdout' ? null : to, bytesMax, kept }
   return {
@@ -363,7 +345,6 @@ export function readGatewayOptions(options: GatewayOptions): GatewaySettings {
     ca: options.ca ?? null,
     sealKeys: options.sealKeys ?? [],
     workers: read.workers ?? Math.min(availableParallelism(), WORKERS_MAX),
-    redis: redis === null ? null : { ...redis, answerMs: read.redisAnswerMs },
     records: to === 'off' ? null : { settings: { gateway, format, query, sample }, destination },
     blocks: { gateway, group: read.group, query },
     recordsDiskBytes: read.recordsDiskMib * MIB,

@@ -17,13 +17,13 @@ import type { CountsResponse } from '#shared/protocols/count-protocol.ts'
 import type { CounterName, Readings } from '#shared/protocols/reading-protocol.ts'
 import type { CountReporter } from '../config/count-reporter.ts'
 import type { UsageReporter } from '../callers/quotas/usage-reporter.ts'
-import { RedisTroubles } from '../callers/redis/redis-troubles.ts'
 import type { Deliveries } from '../observe/delivery/deliveries.ts'
 import type { RecordFile } from '../observe/record-file.ts'
 import { TicketKeyMaker } from '../downstream/tls/ticket-keys.ts'
 import { mergeReports, type UpstreamReport } from '../upstream/report.ts'
 import { READINGS_MS_MAX } from '#shared/limits.ts'
 import { moved } from '../base/rpc.ts'
+import { WorkerAlarms } from './worker-alarms.ts'
 import { WorkerLink, type LinkHandler, type WholePart } from './worker-link.ts'
 import type { Applied, Ports, WorkerDetails } from './worker-protocol.ts'
 import type { SupervisorServices } from './supervisor-services.ts'
@@ -98,7 +98,7 @@ export class WorkerPool {
   #ports: Ports = { http: 0, https: null }
   /** Shared by all workers, so that any of them accepts a ticket. Null if no port can use TLS. */
   readonly #ticketKeys: TicketKeyMaker | null
-  readonly #redisTroubles: RedisTroubles
+  readonly #alarms: WorkerAlarms
   /** Its sockets are removed as workers receive them. */
   #inherited: Inherited | undefined
   #hasConfig = false
@@ -125,7 +125,7 @@ export class WorkerPool {
     this.#workers = parts.settings.workers
     const hasTls = parts.settings.https !== null || parts.settings.network.listenerPorts.length > 0
     this.#ticketKeys = hasTls ? new TicketKeyMaker(TICKET_KEY_MS) : null
-    this.#redisTroubles = new RedisTroubles(parts.alarms)
+    this.#alarms = new WorkerAlarms(parts.alarms)
     this.metrics = makeMetrics(parts.settings.workers, parts.settings.metrics)
     const seed = [randomInt(2 ** 32), randomInt(2 ** 32)] as const
     this.#counters = makeCounterMemory(parts.settings.limitCounters, parts.settings.workers, seed)
@@ -358,7 +358,8 @@ export class WorkerPool {
       addCounts: (counted) => counts.add(counted),
       addUsage: (batch, columns) => usage.add(link(), batch, columns),
       addEvents: (gathered) => events.publish(gathered.events, gathered.dropped),
-      redisChanged: (trouble) => this.#redisTroubles.heard(link().index, trouble),
+      raiseAlarm: (name, reason) => this.#alarms.raise(link().index, name, reason),
+      clearAlarm: (name) => this.#alarms.clear(link().index, name),
       warn,
       log: (level, fields, message) => logger[level](fields, message),
       callService: (plugin, name, ...args) => services.call(plugin, name, ...args),
@@ -431,7 +432,7 @@ export class WorkerPool {
 
   #onGone(link: WorkerLink, reason: string): void {
     this.#links.delete(link.index)
-    this.#redisTroubles.forget(link.index)
+    this.#alarms.clearAll(link.index)
     this.#parts.usage.forget(link)
     releaseWorker(this.#counters, link.index, this.#parts.settings.workers)
     this.#parts.services.onWorkerExit(link.index)

@@ -130,8 +130,9 @@ export type SupervisorCalls = {
   addUsage(batch: number, counts: readonly UsageColumn[]): void
   /** Request events that a subscriber needs. */
   addEvents(events: GatheredEvents): void
-  /** Why Redis is unavailable. Null: it is available again. */
-  redisChanged(trouble: string | null): void
+  /** The gateway has the alarm while any worker has it. */
+  raiseAlarm(name: string, reason: string): void
+  clearAlarm(name: string): void
   /** Logs a warning, unless the same one was logged recently. */
   warn(fields: object, message: string): void
   log(level: 'info' | 'warn', fields: object, message: string): void

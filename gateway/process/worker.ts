@@ -1,4 +1,4 @@
-import { randomBytes, randomInt } from 'node:crypto'
+import { randomInt } from 'node:crypto'
 import { flushCompileCache } from 'node:module'
 import { performance } from 'node:perf_hooks'
 import type { MessagePort } from 'node:worker_threads'
@@ -26,7 +26,6 @@ import { GatewayExtensions } from './extensions.ts'
 import { watchLateness } from './lateness.ts'
 import { workersOf } from '../callers/limits/counter-memory.ts'
 import { Counters } from '../callers/limits/counters.ts'
-import type { LimitStore } from '../callers/limits/limit-store.ts'
 import { readCounters } from '../request/limits/readings.ts'
 import { ruleOf, SharedCounts } from '../callers/limits/shared-counts.ts'
 import { Shedding } from '../callers/limits/shedding.ts'
@@ -44,7 +43,6 @@ import { UsageBook } from '../callers/quotas/usage-book.ts'
 import { columnsOf, totalsOf } from '../callers/quotas/usage-columns.ts'
 import { RequestHold } from '../request/request-hold.ts'
 import { RequestIds } from '../request/request-id.ts'
-import type { RedisSettings } from '../callers/redis/redis-settings.ts'
 import { Secrets } from '../callers/secrets/secrets.ts'
 import { WorkerPorts } from './worker-ports.ts'
 import { Tunnels } from '../request/forward/tunnels.ts'
@@ -94,7 +92,6 @@ type Optional = {
   readonly extensions: GatewayExtensions
   readonly metrics: WorkerMetrics
   readonly acceptor: (metrics: WorkerMetrics) => TlsAcceptor | null
-  readonly limitStore: (LimitStore & { close(): void }) | null
   /** Grows when a config needs more plugins. */
   readonly pluginCode: Map<string, CompilePlugin<PluginDeclaration>>
   readonly pluginServices: ReadonlyMap<string, PluginService>
@@ -150,7 +147,12 @@ function makeWorker(host: Host, optional: Optional) {
   const consumers = new Consumers(start.consumerStore)
   const counters = new Counters(start.counters, index)
   const { usage, sharedCounts, events, reportUsage } = usageOf(host, counters.seed)
-  const counting = { counters, sharedCounts, limitStore: optional.limitStore, usage }
+  const counting = {
+    counters,
+    sharedCounts,
+    limitStore: extensions.services.find('limitStore'),
+    usage,
+  }
   const tls = optional.acceptor(metrics)
   const shedding = sheddingOf(settings.shedLateMs)
   const shared = { after, current, metrics, now, random, shedding, tls, warn }
@@ -335,14 +337,13 @@ function change(parts: Parts, message: Change, texts: readonly string[]): void {
 }
 
 async function drain(parts: Parts, times: DrainTimes, endless: EndlessStreams): Promise<void> {
-  const { connections, limitStore, listeners, records, services } = parts
+  const { connections, listeners, records, services } = parts
   const { ports, tunnels, upstreams } = parts
   if (endless === 'close') parts.routeDrain.closeEndless()
   await drainTraffic({ ...listeners, ports, tunnels }, times)
   await services.close()
   upstreams.close()
   await connections.close()
-  limitStore?.close()
   records.flush()
   await parts.extensions.stop()
   parts.reportUsage()
@@ -425,15 +426,23 @@ async function listen(
 /** Loads optional modules only if they are used, because they cost memory. */
 async function loadOptional({ start, tell }: Host): Promise<Optional> {
   const { settings, tls } = start
-  const { redis } = settings
   const accepting = tls === null ? null : await import('../downstream/tls/tls-acceptor.ts')
-  const limitStore = redis === null ? null : await limitStoreOf(redis, tell)
   const guard = new TargetGuard(start.denied, (denial) =>
     tell('log', 'warn', denial, TARGET_DENIED),
   )
   const extensions = new GatewayExtensions((...args) => tell('warn', ...args))
   const metrics = new WorkerMetrics(start.metrics, start.index)
-  await extensions.start('worker', { options: settings, guard, metrics, worker: start.index })
+  const alarms = {
+    raise: (name: string, reason: string) => tell('raiseAlarm', name, reason),
+    clear: (name: string) => tell('clearAlarm', name),
+  }
+  await extensions.start('worker', {
+    options: settings,
+    alarms,
+    guard,
+    metrics,
+    worker: start.index,
+  })
   return {
     guard,
     extensions,
@@ -446,22 +455,9 @@ async function loadOptional({ start, tell }: Host): Promise<Optional> {
             fallback: settings.httpsCertificate,
             warn: (fields, message) => tell('warn', fields, message),
           }),
-    limitStore,
     pluginCode: new Map(await loadPluginCode(OWN_NAMES)),
     pluginServices: await loadPluginServices(),
   }
-}
-
-async function limitStoreOf(
-  redis: RedisSettings,
-  tell: Host['tell'],
-): Promise<Optional['limitStore']> {
-  const { openRedisLimits } = await import('../callers/redis/redis-limits.ts')
-  return openRedisLimits(redis, {
-    random: new Random(randomInt(2 ** 32)),
-    owner: randomBytes(8).toString('base64url'),
-    onTrouble: (trouble) => tell('redisChanged', trouble),
-  })
 }
 
 /** Null if load shedding is off. */

@@ -19,6 +19,7 @@ const PARTS = [
   'extensions/kubernetes',
   'extensions/oidc',
   'extensions/portal',
+  'extensions/redis',
   'extensions/secrets',
   'extensions/sinks',
   'extensions/stores',

@@ -25,6 +25,15 @@ export type StoreDecision = {
 
 /** Exact counters for all gateways together. */
 export type LimitStore = {
+  /** The product, for the access records of requests that fail without it. */
+  readonly name: string
   /** Checks all limits, and counts them only if none refuses. Null: no decision in time. Never rejects. */
   decide(charges: readonly StoreCharge[]): Promise<StoreDecision | null>
+}
+
+declare module '#shared/extension.ts' {
+  interface Services {
+    /** In workers. Without one, gateways exchange their counts through the nodes. */
+    limitStore: LimitStore
+  }
 }

@@ -178,8 +178,8 @@ function overlapping(counter: Float64Array, at: number, windowMs: number, nowMs:
 }
 
 /**
- * Empties a counter that was written while the clock was far ahead, because it would not refill until then. The Redis clock can jump,
- * and the script there has the same rule.
+ * Empties a counter that was written while the clock was far ahead, because it would not refill until then. A `LimitStore` whose clock can
+ * jump needs the same rule.
  */
 function dropIfFuture(counter: Float64Array, at: number, aheadMs: number, windowMs: number): void {
   if (aheadMs > windowMs + SET_BACK_MS_MAX) counter.fill(0, at + A, at + NUMBERS_PER_COUNTER)

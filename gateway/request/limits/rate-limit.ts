@@ -218,7 +218,7 @@ async function askStore(
     if (exceeded !== null) return reply
     return withReason(
       reply,
-      `Redis did not respond, and the limit "${limit.name}" has onFailure: closed`,
+      `${store.name} did not respond, and the limit "${limit.name}" has onFailure: closed`,
     )
   }
   for (const charge of here) keepHold(context, counters, charge)

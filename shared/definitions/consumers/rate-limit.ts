@@ -136,8 +136,8 @@ const rateLimitSchema = z
       .enum(['worker', 'gateway', 'cluster'])
       .optional()
       .describe(
-        'Where requests are counted: in each worker, in each gateway (default), or in the cluster. concurrency needs a ' +
-          'Redis for the cluster.',
+        'Where requests are counted: in each worker, in each gateway (default), or in the cluster. For the cluster, ' +
+          'concurrency needs an external store of limits.',
       ),
     onFailure: z
       .enum(['open', 'closed'])

@@ -1,7 +1,7 @@
 import { renameSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
-import { RedisServer } from '../../gateway/support/redis-server.ts'
+import { RedisServer } from '../redis/redis-server.ts'
 import { raftway } from '../../cli/terminal.ts'
 import { startCluster } from '../../nodes/cluster.ts'
 import { needs } from '../../skips/needs.ts'

@@ -6,7 +6,7 @@ import { gzipSync } from 'node:zlib'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { chunkName, decodeHead, encodeHead, type Head } from '#extensions/stores/generation.ts'
 import { HEAD, type Store } from '#extensions/stores/store.ts'
-import { RedisServer } from '../../gateway/support/redis-server.ts'
+import { RedisServer } from '../redis/redis-server.ts'
 import { temporaryFolder } from '../../kit/folders.ts'
 import { needs } from '../../skips/needs.ts'
 import {

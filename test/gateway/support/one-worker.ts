@@ -63,6 +63,7 @@ import { targetProbe } from '#gateway/upstream/health/probes.ts'
 import { OneConsumerStore } from './one-consumer-store.ts'
 import { OPEN_GUARD } from './open-guard.ts'
 import type { PluginService } from '#gateway/request/phases/plugin.ts'
+import { Alarms } from '#shared/alarms.ts'
 import { SILENT } from '#shared/logger.ts'
 import { SupervisorServices } from '#gateway/process/supervisor-services.ts'
 import { WorkerServices } from '#gateway/request/phases/worker-services.ts'
@@ -179,6 +180,7 @@ export async function startImpatientWorker(
     options: settingsWith({ name: 'gw1', sealKeys, ...options }),
     guard,
     metrics,
+    alarms: new Alarms(SILENT, epochMs),
     worker: 0,
   })
   const deadlines = new Deadlines(now)

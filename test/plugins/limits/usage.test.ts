@@ -4,30 +4,11 @@
  * each other's use.
  */
 import { expect, test } from 'vitest'
-import type { DefinitionInput } from '#shared/definitions/kinds.ts'
-import type { PluginSet } from '#shared/plugins/schema.ts'
-import { limitsOf, RedisServer } from '../../gateway/support/redis-server.ts'
-import { needs } from '../../skips/needs.ts'
-import { benchOf, consumer, plan, T0, withKey, type PluginBench } from '../support.ts'
+import { consumer, plan, T0, withKey } from '../support.ts'
+import { shop, told } from './usage-bench.ts'
 import { until } from '../../kit/until.ts'
 
 const MINUTE = { name: 'minute', limit: 10, windowMs: 60_000 }
-
-/** An API with these plugins, whose clients can read their limits at /usage. */
-function shop(
-  plugins: PluginSet,
-  definitions: readonly DefinitionInput[],
-  options: Parameters<typeof benchOf>[1] = {},
-): Promise<PluginBench> {
-  const usage = { path: '/usage', match: 'exact', plugins: { usage: {} } } as const
-  return benchOf({ plugins, routes: [{ path: '/' }, usage] }, options, definitions)
-}
-
-async function told(bench: PluginBench, key = 'k'): Promise<unknown> {
-  const { status, head, body } = await bench.ask(`GET /usage HTTP/1.1\r\nX-Api-Key: ${key}\r\n`)
-  expect([status, head.includes('Cache-Control: no-store')]).toEqual([200, true])
-  return JSON.parse(body)
-}
 
 test('the limits of the client and the API with their remaining counts, however often it is called', async () => {
   const bucket = {
@@ -110,24 +91,4 @@ test('refused clients are refused here too, and anonymous clients have limits as
   const open = await shop({ 'rate-limit': { limits: [{ ...MINUTE, by: 'ip' }] } }, [])
   await open.get()
   expect(await told(open)).toMatchObject({ consumer: null, limits: [{ left: 9 }] })
-})
-
-test('limits that a Redis counts, while it responds', needs('redis-server'), async () => {
-  const redis = await RedisServer.open()
-  const { limits: limitStore } = await limitsOf(redis.settings)
-  const shared = { scope: 'cluster', windowMs: 86_400_000, algorithm: 'fixed-window' } as const
-  const limits = [
-    { name: 'all', limit: 5, ...shared },
-    { name: 'slow', limit: 1, algorithm: 'concurrency', scope: 'cluster' } as const,
-  ]
-  const plugins = { 'key-auth': {}, 'rate-limit': { limits } }
-  const ada = consumer('ada', withKey('k'))
-  const bench = await shop(plugins, [ada], { limitStore, epochMs: Date.now })
-  await bench.get('X-Api-Key: k')
-  for (const left of [4, 4]) {
-    expect(await told(bench)).toMatchObject({ limits: [{ left }, { left: null }] })
-  }
-  await redis.close()
-  expect(await told(bench)).toMatchObject({ limits: [{ name: 'all', limit: 5, left: null }, {}] })
-  limitStore.close()
 })

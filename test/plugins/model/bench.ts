@@ -152,3 +152,25 @@ export const ALL_CALLS: readonly (readonly [string, Ask])[] = [
   ...Object.entries(WHOLE),
   ...STREAMED,
 ]
+
+/** Makes calls such as `ann small`, each after the one before is counted. Returns their statuses. */
+export async function statuses(
+  bench: ModelBench,
+  calls: readonly string[],
+  ask: Ask = WHOLE['OpenAI Chat'],
+): Promise<string> {
+  const all: unknown[] = []
+  for (const call of calls) {
+    const [caller, model = 'small'] = call.split(' ')
+    const before = bench.worker.allRecords().length
+    const asked = ask({ url: bench.worker.url, key: `key-of-${caller}`, model })
+    all.push(
+      await asked.then(
+        () => 200,
+        (error: { status: number }) => error.status,
+      ),
+    )
+    await bench.records(before + 1)
+  }
+  return all.join(' ')
+}

@@ -6,36 +6,20 @@ import { describe, expect, onTestFinished, test } from 'vitest'
 import type { PluginSet } from '#shared/plugins/schema.ts'
 import type { RateLimitSpec } from '#shared/definitions/consumers/rate-limit.ts'
 import { api } from '../../gateway/support/definitions.ts'
-import { limitsOf, longWindowMs, RedisServer } from '../../gateway/support/redis-server.ts'
-import { needs } from '../../skips/needs.ts'
 import { consumer, plan, withKey } from '../support.ts'
-import { ALL_CALLS, modelBench, STREAMS, WHOLE, type Ask, type ModelBench } from './bench.ts'
+import {
+  ALL_CALLS,
+  modelBench,
+  statuses,
+  STREAMS,
+  WHOLE,
+  type Ask,
+  type ModelBench,
+} from './bench.ts'
 import { failWith, respondWell, thinksOn } from './stand-in.ts'
 
 const MINUTE = { name: 'minute', windowMs: 60_000, count: 'tokens' } as const
 const MONTH = { name: 'month', period: 'month', count: 'tokens' } as const
-
-/** Makes calls such as `ann small`, each after the one before is counted. Returns their statuses. */
-async function statuses(
-  bench: ModelBench,
-  calls: readonly string[],
-  ask: Ask = WHOLE['OpenAI Chat'],
-): Promise<string> {
-  const all: unknown[] = []
-  for (const call of calls) {
-    const [caller, model = 'small'] = call.split(' ')
-    const before = bench.worker.allRecords().length
-    const asked = ask({ url: bench.worker.url, key: `key-of-${caller}`, model })
-    all.push(
-      await asked.then(
-        () => 200,
-        (error: { status: number }) => error.status,
-      ),
-    )
-    await bench.records(before + 1)
-  }
-  return all.join(' ')
-}
 
 const THRICE = ['ann', 'ann', 'ann']
 
@@ -141,23 +125,3 @@ test('the tokens of a Plan count behind an internal API, and stop no other reque
     all.push(await statusOf(path))
   expect(all).toEqual([200, 200, 429, 200])
 })
-
-test(
-  'gateways count tokens together in a Redis, beyond the limit too',
-  needs('redis-server'),
-  async () => {
-    const server = await RedisServer.open()
-    const { limits: limitStore } = await limitsOf(server.settings)
-    onTestFinished(async () => {
-      limitStore.close()
-      await server.close()
-    })
-    const limit = { ...MINUTE, windowMs: longWindowMs(), limit: 84, scope: 'cluster' } as const
-    const open = (more: Partial<RateLimitSpec>): Promise<ModelBench> =>
-      modelBench({ 'rate-limit': { limits: [{ ...limit, ...more }] } }, { worker: { limitStore } })
-    const [one, other] = [await open({}), await open({})]
-    expect(await statuses(one, ['ann'])).toBe('200')
-    expect(await statuses(other, ['ann', 'ann', 'bob'])).toBe('200 429 200')
-    expect(await statuses(await open({ name: 'tiny', limit: 1 }), ['ann', 'ann'])).toBe('200 429')
-  },
-)

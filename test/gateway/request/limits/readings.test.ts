@@ -8,38 +8,12 @@ import { namedCounter } from '#gateway/request/limits/compiled-limit.ts'
 import { Counters } from '#gateway/callers/limits/counters.ts'
 import { KeyHash } from '#shared/callers/key-hash.ts'
 import { readCounters } from '#gateway/request/limits/readings.ts'
-import type { ApiSpec } from '#shared/definitions/api.ts'
 import type { ConsumerSpec } from '#shared/definitions/consumers/consumer.ts'
 import type { PlanSpec } from '#shared/definitions/consumers/plan.ts'
-import { entitledOf } from '#shared/callers/entitlements.ts'
-import { HeldLimits } from '#control-plane/fleet/held-limits.ts'
-import { benchOf, consumer, plan, T0, withKey, type PluginBench } from '#test/plugins/support.ts'
-import { needs } from '#test/skips/needs.ts'
-import { limitsOf, RedisServer } from '../../support/redis-server.ts'
+import { benchOf, consumer, plan, T0, withKey } from '#test/plugins/support.ts'
+import { readingsOf } from '../../support/readings.ts'
 
 const HOUR = { limit: 100, windowMs: 3_600_000 }
-
-/** `NAME BUCKET LEFT` of all limits for ada. */
-async function readingsOf(
-  { worker }: PluginBench,
-  { api, ada, gold }: { api: Partial<ApiSpec>; ada: ConsumerSpec; gold: PlanSpec },
-): Promise<string[]> {
-  const held = new HeldLimits(
-    { name: 'ada', spec: ada },
-    entitledOf(ada, new Map([['gold', gold]])),
-  )
-  held.addApi('shop', { routes: [{ path: '/' }], ...api }, null)
-  const asked = held
-    .all()
-    .flatMap(({ limit, bucket, counters }) =>
-      (counters ?? []).map(({ key }) => ({ limit, bucket, key })),
-    )
-  const readings = await worker.readCounters(asked)
-  return asked.map(({ limit, bucket }, at) => {
-    const left = readings[at]?.map((each) => each.left).join()
-    return `${limit.name} ${bucket} ${left}`
-  })
-}
 
 test('the limits of clients and routes can be read, whatever they count by', async () => {
   const ada: ConsumerSpec = {
@@ -99,19 +73,4 @@ test('limits per worker are read from each worker', async () => {
   const parts = { ...place, counters, workers: 3, limitStore: null, steadyMs: () => T0 }
   const [readings] = await readCounters([name], parts)
   expect(readings?.map(({ left }) => left)).toEqual([100, 93, 100])
-})
-
-test('counters in Redis are read from Redis while it responds', needs('redis-server'), async () => {
-  const redis = await RedisServer.open()
-  const { limits: limitStore } = await limitsOf(redis.settings)
-  const all = { ...HOUR, name: 'all', algorithm: 'fixed-window', scope: 'cluster' } as const
-  const slow = { name: 'slow', limit: 2, algorithm: 'concurrency', scope: 'cluster' } as const
-  const ada: ConsumerSpec = { ...withKey('k'), limits: [{ ...all, windowMs: 86_400_000 }, slow] }
-  const api = { plugins: { 'key-auth': {} } }
-  const bench = await benchOf(api, { limitStore, epochMs: Date.now }, [consumer('ada', ada)])
-  await bench.get('X-Api-Key: k')
-  expect(await readingsOf(bench, { api, ada, gold: {} })).toEqual(['all * 99', 'slow * '])
-  await redis.close()
-  expect(await readingsOf(bench, { api, ada, gold: {} })).toEqual(['all * ', 'slow * '])
-  limitStore.close()
 })

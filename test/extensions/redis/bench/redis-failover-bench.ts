@@ -3,17 +3,18 @@
 // clients ask for decisions. In the cluster, as many ask another shard. BENCH_ROUNDS (3) repeats each case, and the worst is printed.
 // BENCH_ONLY selects cases, such as `cluster` or `sentinel frozen`.
 import { setTimeout as delay } from 'node:timers/promises'
-import type { RedisLimits } from '#gateway/callers/redis/redis-limits.ts'
+import type { RedisLimits } from '#extensions/redis/redis-limits.ts'
 import {
   keyOnShard,
   openCluster,
   openSentinels,
   promoted,
   type Deployment,
-} from '../gateway/support/redis-deployments.ts'
-import { limitsOf, longWindowMs, settingsOf } from '../gateway/support/redis-server.ts'
-import { programOf } from '../programs.ts'
-import { printFigure } from './figures.ts'
+} from '../redis-deployments.ts'
+import { limitsOf, settingsOf } from '../redis-server.ts'
+import { longWindowMs } from '#test/gateway/support/long-window.ts'
+import { programOf } from '#test/programs.ts'
+import { printFigure } from '#test/bench/figures.ts'
 
 const ANSWER_MS = 100
 const TARGET_MS = 2_000

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs'
-import { describeFileError } from '../errors.ts'
-import { URL_CHARS_MAX } from '../limits.ts'
-import { Invalid, parseHostPort, type HostPort } from '../process/options.ts'
+import { describeFileError } from '#shared/errors.ts'
+import { URL_CHARS_MAX } from '#shared/limits.ts'
+import { Invalid, parseHostPort, type HostPort } from '#shared/process/options.ts'
 
 /** A null `username` means the default user. */
 type RedisLogin = { readonly username: string | null; readonly password: string }

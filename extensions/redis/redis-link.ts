@@ -1,17 +1,11 @@
 import type { Redis } from 'ioredis'
 import { backoffMs, withJitter } from '#shared/backoff.ts'
 import { describeError } from '#shared/errors.ts'
-import { connectRedis } from '#shared/net/redis-connection.ts'
-import {
-  primaryOf,
-  RedisLocator,
-  slotOf,
-  SLOTS,
-  type RedisTopology,
-} from '#shared/net/redis-topology.ts'
+import { connectRedis } from './client/connection.ts'
+import { primaryOf, RedisLocator, slotOf, SLOTS, type RedisTopology } from './client/topology.ts'
 import { hostPortText, type HostPort } from '#shared/process/options.ts'
 import type { Random } from '#shared/random.ts'
-import type { RedisSettings } from './redis-settings.ts'
+import type { RedisSettings } from './options.ts'
 import { DECIDE, PROBE_ARGS, RENEW, type Script } from './scripts.ts'
 
 /** Delay after a failed lookup of the primaries. It doubles each time, with jitter so that gateways do not all retry together. */
@@ -27,7 +21,7 @@ const STORE_STEADY_MS = 1_000
 const ATTEMPTS_MAX = 4
 
 /** What a link needs from its worker. */
-export type LinkDependencies = {
+type LinkDependencies = {
   readonly random: Random
   /** Called with the reason when Redis becomes unavailable, and with null when it works again. Only called on changes, and for new reasons until a primary is found. */
   readonly onTrouble: (reason: string | null) => void

@@ -1,12 +1,9 @@
 import { BoundedMap } from '#shared/bounded-map.ts'
 import { getOrCreate } from '#shared/get-or-create.ts'
-import type { LimitStore, StoreDecision, StoreCharge } from '../limits/limit-store.ts'
-import { RedisLink, SPLIT, type LinkDependencies } from './redis-link.ts'
-import type { RedisSettings } from './redis-settings.ts'
+import type { LimitStore, StoreDecision, StoreCharge } from '#gateway/callers/limits/limit-store.ts'
+import { SPLIT, type RedisLink } from './redis-link.ts'
 import { DECIDE, RENEW } from './scripts.ts'
 
-/** How long a worker waits for its first Redis connection before it serves. */
-const STORE_OPEN_MS_MAX = 1_000
 /** How long Redis counts a request as in flight unless its gateway renews the lease. Gateways renew three times per lease. */
 const LEASE_MS = 15_000
 const RENEWALS_AT_ONCE_MAX = 100
@@ -28,21 +25,12 @@ type Item = { readonly charge: StoreCharge; readonly at: number; readonly lease:
 /** The result of one script. `atMs` is the time by the Redis clock. */
 type Outcome = Omit<StoreDecision, 'release'> & { readonly atMs: number }
 
-/** Opens limits that Redis counts by its own clock over separate connections. Waits briefly for them. */
-export async function openRedisLimits(
-  settings: RedisSettings,
-  { owner, ...parts }: Pick<RedisLimitsDependencies, 'owner'> & LinkDependencies,
-): Promise<RedisLimits> {
-  const link = new RedisLink(settings, parts)
-  await link.opened(STORE_OPEN_MS_MAX)
-  return new RedisLimits({ link, owner, epochMs: null })
-}
-
 /**
  * Limits that Redis counts for all its gateways. A request in flight holds a lease in Redis, which is renewed until the request ends.
  * The leases of a dead gateway therefore expire automatically.
  */
 export class RedisLimits implements LimitStore {
+  readonly name = 'Redis'
   readonly #parts: RedisLimitsDependencies
   readonly #leaseMs: number
   /** Leases by the key of their counter. A lease is `asked` until Redis has granted it. */

@@ -1,4 +1,4 @@
-import { slotOf, SLOTS } from '#shared/net/redis-topology.ts'
+import { slotOf, SLOTS } from '#extensions/redis/client/topology.ts'
 import { freePort } from '../../free-port.ts'
 import { until } from '../../kit/until.ts'
 import { RedisServer, type ServerOptions } from './redis-server.ts'

@@ -7,9 +7,10 @@ import type { DefinitionInput } from '#shared/definitions/kinds.ts'
 import type { PluginSet } from '#shared/plugins/schema.ts'
 import { SLOT } from '#gateway/base/metrics/slots.ts'
 import { api, targets } from '../../gateway/support/definitions.ts'
-import { limitsOf, longWindowMs, RedisServer } from '../../gateway/support/redis-server.ts'
+import { limitsOf, RedisServer } from './redis-server.ts'
+import { longWindowMs } from '#test/gateway/support/long-window.ts'
 import { needs } from '../../skips/needs.ts'
-import { benchOf, consumer, withKey, type PluginBench } from '../support.ts'
+import { benchOf, consumer, withKey, type PluginBench } from '../../plugins/support.ts'
 import { until } from '../../kit/until.ts'
 
 const WINDOW_MS = longWindowMs()

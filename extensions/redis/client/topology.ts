@@ -1,10 +1,10 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import type { Redis } from 'ioredis'
-import { describeError } from '../errors.ts'
-import { getOrCreate } from '../get-or-create.ts'
-import { hostPortText, type HostPort } from '../process/options.ts'
-import { connectRedis, fieldOf, type RedisConnection, type RedisMode } from './redis-connection.ts'
-import type { RedisLocation } from './redis-url.ts'
+import { describeError } from '#shared/errors.ts'
+import { getOrCreate } from '#shared/get-or-create.ts'
+import { hostPortText, type HostPort } from '#shared/process/options.ts'
+import { connectRedis, fieldOf, type RedisConnection, type RedisMode } from './connection.ts'
+import type { RedisLocation } from './url.ts'
 
 /** Number of hash slots in a cluster. */
 export const SLOTS = 16_384

@@ -9,12 +9,13 @@ import { afterEach, expect, test } from 'vitest'
 import { startGateway, type RunningGateway } from '#gateway/main.ts'
 import { readGatewayOptions, type GatewayOptions } from '#gateway/process/options.ts'
 import { SILENT, type Logger } from '#shared/logger.ts'
-import { needs } from '#test/skips/needs.ts'
-import { api, targets } from '../../support/definitions.ts'
-import { longWindowMs, RedisServer } from '../../support/redis-server.ts'
-import { startTarget } from '../../support/target.ts'
-import { until } from '#test/kit/until.ts'
-import { temporaryFolder } from '#test/kit/folders.ts'
+import { needs } from '../../skips/needs.ts'
+import { api, targets } from '../../gateway/support/definitions.ts'
+import { RedisServer } from './redis-server.ts'
+import { longWindowMs } from '#test/gateway/support/long-window.ts'
+import { startTarget } from '../../gateway/support/target.ts'
+import { until } from '../../kit/until.ts'
+import { temporaryFolder } from '../../kit/folders.ts'
 
 const closing: (() => Promise<void>)[] = []
 
@@ -32,8 +33,7 @@ function options(name: string, directory: string, redis: string): GatewayOptions
     ...places,
     workers: 2,
     drainMs: 1_000,
-    redis,
-    redisAnswerMs: 5_000,
+    redis: { url: redis, answerMs: 5_000 },
   }
 }
 
@@ -101,13 +101,13 @@ test.each([
   'redis://a?sentinel-pasword=secret',
 ])('%s is refused, and not repeated', (redis) => {
   const read = (): unknown => readGatewayOptions(options('gw1', '/', redis))
-  expect(read).toThrow(/redis: must be redis:/)
+  expect(read).toThrow(/redis.url: must be redis:/)
   expect(read).not.toThrow(/sec/)
 })
 
 test('reads the URL of a Redis', () => {
-  const read = (redis: string): unknown => readGatewayOptions(options('gw1', '/', redis)).redis
-  const absent = { ca: null, login: null, sentinelLogin: null, primary: null, answerMs: 5_000 }
+  const read = (redis: string): unknown => readGatewayOptions(options('gw1', '/', redis)).redis.url
+  const absent = { ca: null, login: null, sentinelLogin: null, primary: null }
   const seeds = [{ host: 'r', port: 6379 }]
   expect(read('redis://r')).toEqual({ ...absent, seeds, isTls: false, db: 0 })
   expect(read('rediss://me:p%40ss@[::1]:7000,r/12?primary=a&sentinel-password=x+y%26')).toEqual({

@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto'
-import { SET_BACK_MS_MAX } from '../limits/rules.ts'
+import { SET_BACK_MS_MAX } from '#gateway/callers/limits/rules.ts'
 
 /** A Lua script for Redis, with the hash that identifies it. */
 export type Script = { readonly text: string; readonly sha: string }

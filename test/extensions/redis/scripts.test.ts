@@ -13,8 +13,8 @@ import {
   waitMs,
   type Rule,
 } from '#gateway/callers/limits/rules.ts'
-import { needs } from '#test/skips/needs.ts'
-import { limitsOf, RedisServer, type TestLimits } from '../../support/redis-server.ts'
+import { needs } from '../../skips/needs.ts'
+import { limitsOf, RedisServer, type TestLimits } from './redis-server.ts'
 
 const T0 = 1_790_000_000_000
 /** The counters that a request may use. */

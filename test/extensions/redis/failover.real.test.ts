@@ -9,9 +9,9 @@ import { connect, createServer, type AddressInfo } from 'node:net'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { SLOT } from '#gateway/base/metrics/slots.ts'
 import type { StoreCharge } from '#gateway/callers/limits/limit-store.ts'
-import { slotOf } from '#shared/net/redis-topology.ts'
-import { benchOf } from '#test/plugins/support.ts'
-import { needs } from '#test/skips/needs.ts'
+import { slotOf } from '#extensions/redis/client/topology.ts'
+import { benchOf } from '../../plugins/support.ts'
+import { needs } from '../../skips/needs.ts'
 import {
   keyOnShard,
   openCluster,
@@ -19,10 +19,11 @@ import {
   promoted,
   synchronized,
   type Deployment,
-} from '../../support/redis-deployments.ts'
-import { admitted, charge, CONCURRENT, connectTo } from '../../support/redis-charges.ts'
-import { longWindowMs, RedisServer, type TestLimits } from '../../support/redis-server.ts'
-import { until } from '#test/kit/until.ts'
+} from './redis-deployments.ts'
+import { admitted, charge, CONCURRENT, connectTo } from './redis-charges.ts'
+import { RedisServer, type TestLimits } from './redis-server.ts'
+import { longWindowMs } from '#test/gateway/support/long-window.ts'
+import { until } from '../../kit/until.ts'
 
 const MANY = 1e9
 /** Short, so that a frozen primary is noticed before its failover. */
@@ -178,7 +179,7 @@ describe('a cluster', needs('valkey-server'), () => {
     const cluster = await openCluster({ program: 'valkey-server' })
     onTestFinished(() => cluster.close())
     const guide = await readFile(
-      new URL('../../../../docs/operate/redis.md', import.meta.url),
+      new URL('../../../docs/operate/redis.md', import.meta.url),
       'utf8',
     )
     const rules = /^ACL (SETUSER .*)$/m.exec(guide)?.[1]?.split(' ') ?? []

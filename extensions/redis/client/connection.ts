@@ -1,10 +1,10 @@
 import { isIP } from 'node:net'
 import { checkServerIdentity, type ConnectionOptions } from 'node:tls'
 import { Redis } from 'ioredis'
-import { describeError } from '../errors.ts'
-import { CONNECT_MS_DEFAULT } from '../limits.ts'
-import type { HostPort } from '../process/options.ts'
-import type { RedisLocation } from './redis-url.ts'
+import { describeError } from '#shared/errors.ts'
+import { CONNECT_MS_DEFAULT } from '#shared/limits.ts'
+import type { HostPort } from '#shared/process/options.ts'
+import type { RedisLocation } from './url.ts'
 
 /** What a server is a part of. */
 export type RedisMode = 'standalone' | 'cluster' | 'sentinel'

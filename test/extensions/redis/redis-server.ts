@@ -3,9 +3,9 @@ import { once } from 'node:events'
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { Redis } from 'ioredis'
-import { RedisLimits } from '#gateway/callers/redis/redis-limits.ts'
-import { RedisLink } from '#gateway/callers/redis/redis-link.ts'
-import { parseLimitsUrl, type RedisSettings } from '#gateway/callers/redis/redis-settings.ts'
+import { RedisLimits } from '#extensions/redis/redis-limits.ts'
+import { RedisLink } from '#extensions/redis/redis-link.ts'
+import { parseLimitsUrl, type RedisSettings } from '#extensions/redis/options.ts'
 import { Invalid } from '#shared/process/options.ts'
 import { Random } from '#shared/random.ts'
 import { freePort } from '../../free-port.ts'
@@ -130,12 +130,3 @@ export async function limitsOf(
 }
 
 let owners = 0
-
-const HOUR_MS = 3_600_000
-
-/** Returns a window of at least a day that does not end within the next hour, because Redis uses real time. */
-export function longWindowMs(): number {
-  let windowMs = 24 * HOUR_MS
-  while (windowMs - (Date.now() % windowMs) < HOUR_MS) windowMs += HOUR_MS
-  return windowMs
-}

@@ -1,0 +1,29 @@
+// Goal: limits on the tokens of model calls hold across gateways with Redis. Method: two workers, and a real redis-server.
+import { expect, onTestFinished, test } from 'vitest'
+import type { RateLimitSpec } from '#shared/definitions/consumers/rate-limit.ts'
+import { limitsOf, RedisServer } from '../extensions/redis/redis-server.ts'
+import { longWindowMs } from '../gateway/support/long-window.ts'
+import { modelBench, statuses, type ModelBench } from '../plugins/model/bench.ts'
+import { needs } from '../skips/needs.ts'
+
+const MINUTE = { name: 'minute', count: 'tokens' } as const
+
+test(
+  'gateways count tokens together in a Redis, beyond the limit too',
+  needs('redis-server'),
+  async () => {
+    const server = await RedisServer.open()
+    const { limits: limitStore } = await limitsOf(server.settings)
+    onTestFinished(async () => {
+      limitStore.close()
+      await server.close()
+    })
+    const limit = { ...MINUTE, windowMs: longWindowMs(), limit: 84, scope: 'cluster' } as const
+    const open = (more: Partial<RateLimitSpec>): Promise<ModelBench> =>
+      modelBench({ 'rate-limit': { limits: [{ ...limit, ...more }] } }, { worker: { limitStore } })
+    const [one, other] = [await open({}), await open({})]
+    expect(await statuses(one, ['ann'])).toBe('200')
+    expect(await statuses(other, ['ann', 'ann', 'bob'])).toBe('200 429 200')
+    expect(await statuses(await open({ name: 'tiny', limit: 1 }), ['ann', 'ann'])).toBe('200 429')
+  },
+)

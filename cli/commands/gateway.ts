@@ -89,7 +89,6 @@ export const GATEWAY_COMMANDS = [
         'allow-sockets',
         'files',
         'aws-hosts',
-        'kubeconfig',
       ],
       'Access log': [
         'access-log',

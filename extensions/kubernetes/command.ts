@@ -53,7 +53,7 @@ export const COMMANDS = [
     run: async (args, terminal) => {
       const logger = processLogger(args['log-level'], { controller: 'kubernetes' })
       const [{ KubernetesClient, readConnection }, { Controller }] = await Promise.all([
-        import('#shared/kubernetes/client.ts'),
+        import('../discovery/kubernetes/client.ts'),
         import('./controller/controller.ts'),
       ])
       const addressPool = readPool(args['address-pool'] ?? '')

@@ -4,5 +4,6 @@ import { defineExtension } from '#shared/extension.ts'
 export const kubernetes = defineExtension({
   name: 'kubernetes',
   needsPlugins: ['buffer'],
+  needs: ['discovery'],
   commands: { controller: async () => (await import('./command.ts')).COMMANDS },
 })

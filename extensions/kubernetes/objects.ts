@@ -1,5 +1,5 @@
 // The parts of Kubernetes objects that the controller reads. The API server has validated them, and has filled in their defaults.
-import type { KubeObject } from '#shared/kubernetes/informer.ts'
+import type { KubeObject } from '../discovery/kubernetes/informer.ts'
 
 /** The API group of the Gateway API. */
 export const GATEWAY_API = 'gateway.networking.k8s.io'

@@ -10,6 +10,7 @@ import type { Deliveries } from '../observe/delivery/deliveries.ts'
 import type { GatewayEvents } from '../observe/events/gateway-events.ts'
 import type { UpstreamReport } from '../upstream/report.ts'
 import type { CounterSink } from '../base/metrics/counters.ts'
+import type { Secrets } from '../callers/secrets/secrets.ts'
 import type { GatewaySettings } from './options.ts'
 
 /** What both the supervisor and a worker give to an extension. */
@@ -42,6 +43,8 @@ export type WorkerHost = GatewayHost & {
   /** The index of this worker, from 0. */
   readonly worker: number
   readonly metrics: CounterSink
+  /** The Secrets that definitions of this gateway reference. */
+  readonly secrets: Pick<Secrets, 'get' | 'getFor'>
   /** The gateway has an alarm while any worker has it. */
   readonly alarms: Pick<Alarms, 'raise' | 'clear'>
 }

@@ -123,12 +123,6 @@ const OWN_OPTIONS = {
     description:
       'serve definitions from this file, folder or URL of a store, without a control plane',
   },
-  kubeconfig: {
-    type: 'text',
-    parse: mustBe('a kubeconfig file that exists', (file) => existsSync(file)),
-    description:
-      'kubeconfig file for Upstreams with discover.kubernetes; default the service account of the pod',
-  },
   readyCheck: {
     type: 'text',
     parse: mustBe(

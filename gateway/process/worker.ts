@@ -91,6 +91,7 @@ type Optional = {
   readonly guard: TargetGuard
   readonly extensions: GatewayExtensions
   readonly metrics: WorkerMetrics
+  readonly secrets: Secrets
   readonly acceptor: (metrics: WorkerMetrics) => TlsAcceptor | null
   /** Grows when a config needs more plugins. */
   readonly pluginCode: Map<string, CompilePlugin<PluginDeclaration>>
@@ -132,16 +133,10 @@ function makeWorker(host: Host, optional: Optional) {
   const warn = (fields: object, message: string): void => tell('warn', fields, message)
   const log: SupervisorCalls['log'] = (...args) => tell('log', ...args)
   const deadlines = new Deadlines(now)
-  const { extensions, guard, metrics } = optional
-  const secrets = new Secrets(sealKeys)
+  const { extensions, guard, metrics, secrets } = optional
   const connections = new Connections(deadlines, guard, secrets)
   const random = new Random(randomInt(2 ** 32))
-  const upstreams = liveUpstreams(
-    connections,
-    { guard, secrets, kubeconfig: settings.kubeconfig },
-    random,
-    warn,
-  )
+  const upstreams = liveUpstreams(connections, { guard, secrets, extensions }, random, warn)
   const current = new CurrentTable()
   const adopter = new TableAdopter(current, upstreams)
   const consumers = new Consumers(start.consumerStore)
@@ -432,6 +427,7 @@ async function loadOptional({ start, tell }: Host): Promise<Optional> {
   )
   const extensions = new GatewayExtensions((...args) => tell('warn', ...args))
   const metrics = new WorkerMetrics(start.metrics, start.index)
+  const secrets = new Secrets(settings.sealKeys)
   const alarms = {
     raise: (name: string, reason: string) => tell('raiseAlarm', name, reason),
     clear: (name: string) => tell('clearAlarm', name),
@@ -439,6 +435,7 @@ async function loadOptional({ start, tell }: Host): Promise<Optional> {
   await extensions.start('worker', {
     options: settings,
     alarms,
+    secrets,
     guard,
     metrics,
     worker: start.index,
@@ -447,6 +444,7 @@ async function loadOptional({ start, tell }: Host): Promise<Optional> {
     guard,
     extensions,
     metrics,
+    secrets,
     acceptor: (metrics) =>
       tls === null || accepting === null
         ? null
@@ -482,17 +480,13 @@ function after(ms: number, run: () => void): () => void {
 
 function liveUpstreams(
   connections: Connections,
-  {
-    guard,
-    secrets,
-    kubeconfig,
-  }: { readonly guard: TargetGuard; readonly secrets: Secrets; readonly kubeconfig: string | null },
+  { guard, secrets, extensions }: Pick<Optional, 'guard' | 'secrets' | 'extensions'>,
   random: Random,
   warn: SupervisorCalls['warn'],
 ): LiveUpstreams {
   const watchTargets = activeChecks({ probe: targetProbe(guard, secrets), now, random })
   const discover: Discover = (options, onChange) =>
-    new Discovery(options, { guard, kubeconfig, now, onChange })
+    new Discovery(options, { sources: extensions.services.findAll('targetSources'), now, onChange })
   return new LiveUpstreams(connections, {
     random,
     now,

@@ -2,6 +2,8 @@ import { RULES } from '../plugins/manifests.ts'
 import { OWN_NAMES } from '../plugins/own.ts'
 import type { QuotaSpec } from './consumers/quota.ts'
 import { KIND_RULES, type DefinitionInput } from './kinds.ts'
+import { findMember } from './spec-member.ts'
+import { DISCOVERY_PROVIDERS } from './upstreams/discovery-providers.ts'
 import { placesOf, placesOfStream } from './upstreams/upstream-locations.ts'
 import type { UpstreamSpec } from './upstreams/upstream.ts'
 
@@ -54,10 +56,12 @@ function ofUpstream(
   const { discover, health, targets = [] } = upstream ?? {}
   const urls = targets.map(({ url }, at) => ({ url, path: `${path}.targets.${at}.url` }))
   if (discover !== undefined) {
-    const { dns, port, scheme = 'http' } = discover
-    if (dns === undefined || dns.type === 'srv' || dns.server !== undefined)
-      return [{ type: 'discovered', path: `${path}.discover` }]
-    urls.push({ url: `${scheme}://${dns.name}:${port ?? ''}`, path: `${path}.discover.dns.name` })
+    const { port, scheme = 'http' } = discover
+    const found = findMember(DISCOVERY_PROVIDERS, discover)
+    const host = found?.member.host?.(found.options)
+    if (!found || !host) return [{ type: 'discovered', path: `${path}.discover` }]
+    const url = `${scheme}://${host.name}:${port ?? ''}`
+    urls.push({ url, path: `${path}.discover.${found.name}.${host.path}` })
   }
   const port = health?.active?.port
   const checked = (port === undefined ? [] : urls).map(({ url }) => ({

@@ -127,53 +127,16 @@ export type KeySource = {
 }
 
 /** How to discover the targets of an upstream, and how to connect to them. */
-export type DiscoveryOptions = { readonly isTls: boolean } & (
-  | PollingOptions
-  | ({ readonly type: 'kubernetes' } & ServiceOptions)
-)
-
-/** A port of a Kubernetes Service. */
-export type ServiceOptions = {
-  readonly namespace: string
-  readonly service: string
-  /** Its name. Null: the unnamed port, or the only one. */
-  readonly port: string | null
-}
-
-type PollingOptions = {
+export type DiscoveryOptions = {
+  /** The member of `discover`. Empty if this build does not have it. */
+  readonly provider: string
+  /** The value of that member. */
+  readonly options: unknown
+  readonly isTls: boolean
+  /** For targets that are found without a port. */
   readonly portDefault: number
-  /** Shortest time between two lookups. It is the polling interval if the source has no TTL. */
-  readonly ttlMsMin: number
-} & (
-  | {
-      readonly type: 'dns'
-      readonly name: string
-      /** Whether to look up SRV records instead of addresses. */
-      readonly isService: boolean
-      /** Null: use the resolver settings of this machine. */
-      readonly server: { readonly host: string; readonly port: number } | null
-      readonly family: 'any' | 'ipv4' | 'ipv6'
-    }
-  | {
-      readonly type: 'http'
-      readonly url: string
-      readonly timeoutMs: number
-      readonly list: ListOptions
-    }
-  | { readonly type: 'file'; readonly path: string; readonly list: ListOptions }
-)
-
-/**
- * Where a JSON document has the list of targets, and where each item has its host, port and weight. Each is a path of
- * member names.
- */
-export type ListOptions = {
-  readonly list: readonly string[]
-  readonly host: readonly string[]
-  readonly port: readonly string[]
-  readonly weight: readonly string[]
-  /** For an item without a port. */
-  readonly portDefault: number
+  /** `hosts` of Secrets apply to the names of the targets, instead of their addresses. */
+  readonly hasTrustedNames: boolean
 }
 
 /** How clients are kept on one target. */

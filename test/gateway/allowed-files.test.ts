@@ -15,7 +15,6 @@ test('a definition cannot name a file outside the allowed folders, also by `..` 
   const { certificate, key } = await (await TestAuthority.make('a')).issue(['client.test'])
   for (const folder of ['open', 'open-not']) {
     await mkdir(join(root, folder))
-    await writeFile(join(root, folder, 'list'), JSON.stringify([target.authority]))
     await writeFile(join(root, folder, 'pair'), `${certificate}\n${key}`)
   }
   await symlink('../open-not', join(root, 'open/link'))
@@ -23,13 +22,12 @@ test('a definition cannot name a file outside the allowed folders, also by `..` 
   const secure = targets(target.url.replace('http', 'https'))
   const own = `${root}/open/pair`
   const definitions = folders.flatMap((folder, at) => {
-    const [path, pair] = [`${root}/${folder}/list`, `${root}/${folder}/pair`]
+    const pair = `${root}/${folder}/pair`
     const showing = (certFile: string, keyFile: string) => ({
       ...secure,
       tls: { clientCertificate: { certFile, keyFile } },
     })
     return [
-      api(`list${at}`, `/list/${at}`, { discover: { file: { path } } }),
       api(`cert${at}`, `/cert/${at}`, showing(pair, own)),
       api(`key${at}`, `/key/${at}`, showing(own, pair)),
     ]
@@ -54,7 +52,6 @@ test('a definition cannot name a file outside the allowed folders, also by `..` 
       }),
     )
   const denied = (code: string): string[] => folders.slice(1).map(() => code)
-  await expect.poll(() => outcomesOf('list')).toEqual(['hello', ...denied('UPSTREAM_UNHEALTHY')])
   // The target speaks no TLS, so a certificate that was read ends in a failed handshake.
   expect(await outcomesOf('cert')).toEqual(['UPSTREAM_UNREACHABLE', ...denied('UPSTREAM_DENIED')])
   expect(await outcomesOf('key')).toEqual(['UPSTREAM_UNREACHABLE', ...denied('UPSTREAM_DENIED')])

@@ -116,7 +116,7 @@ test('another target receives the request instead of a denied one', async () => 
   for (let call = 0; call < 4; call++) expect(await ask(gateway, both)).toBe('200 mine')
 })
 
-test('health checks, discovery and mirrors cannot reach it either', async () => {
+test('health checks and mirrors cannot reach it either', async () => {
   const mine = await target()
   const gateway = await start({ network: { denyTargets: ['127.0.0.1'] } })
   const { url } = mine
@@ -129,7 +129,6 @@ test('health checks, discovery and mirrors cannot reach it either', async () => 
       ...targets('http://127.0.0.2:9'),
       health: { active: { type: 'http', port, path: '/', intervalMs: 50 } },
     }),
-    api('listed', '/listed', { discover: { http: { url } } }),
     {
       kind: 'Api',
       name: 'copied',
@@ -144,17 +143,13 @@ test('health checks, discovery and mirrors cannot reach it either', async () => 
   const reason = expect.stringContaining('127.0.0.1 is an address')
   const reports = await until('all of them tried', async () => {
     const found = await upstreams(gateway)
-    const tried = found.filter(
-      ({ discovery, targets: [first] }) =>
-        discovery?.failure ?? first?.lastCheck?.failure ?? first?.denied,
-    )
-    return tried.length >= 6 ? found : null
+    const tried = found.filter(({ targets: [first] }) => first?.lastCheck?.failure ?? first?.denied)
+    return tried.length >= 5 ? found : null
   })
   const byName = new Map(reports.map((report) => [report.upstream, report]))
   for (const type of ['http', 'tcp', 'grpc']) {
     expect(byName.get(`Api/${type}`)?.targets).toMatchObject([{ lastCheck: { failure: reason } }])
   }
-  expect(byName.get('Api/listed')?.discovery?.failure).toEqual(reason)
   expect(byName.get('Upstream/mirror')?.targets).toMatchObject([{ denied: reason }])
   expect(mine.requests).toEqual([])
 })

@@ -14,6 +14,7 @@ const PARTS = [
   'extensions/backups',
   'extensions/cache',
   'extensions/console',
+  'extensions/discovery',
   'extensions/importers',
   'extensions/key-adoption',
   'extensions/kubernetes',

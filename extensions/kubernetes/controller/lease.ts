@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { describeError } from '#shared/errors.ts'
-import { hasStatus, type KubernetesClient } from '#shared/kubernetes/client.ts'
-import type { KubeObject } from '#shared/kubernetes/informer.ts'
+import { hasStatus, type KubernetesClient } from '../../discovery/kubernetes/client.ts'
+import type { KubeObject } from '../../discovery/kubernetes/informer.ts'
 import type { Logger } from '#shared/logger.ts'
 import { pathOf } from '../objects.ts'
 

@@ -1,7 +1,7 @@
 import { X509Certificate } from 'node:crypto'
 import { coversHost } from '#shared/definitions/certificate-hosts.ts'
 import { getOrCreate } from '#shared/get-or-create.ts'
-import { keyOf } from '#shared/kubernetes/informer.ts'
+import { keyOf } from '../../discovery/kubernetes/informer.ts'
 import { HOSTS_PER_API_MAX } from '#shared/limits.ts'
 import { wildcardOf } from '#shared/routing/client-rules.ts'
 import type { Ingress, IngressClass } from '../objects.ts'

@@ -1,4 +1,4 @@
-import { keyOf } from '#shared/kubernetes/informer.ts'
+import { keyOf } from '../../discovery/kubernetes/informer.ts'
 import { NAME_CHARS_MAX } from '#shared/limits.ts'
 import { quoteRegex } from '#shared/routing/compile/regex.ts'
 import { INGRESS_CONTROLLER, type Ingress, type IngressClass, type Objects } from '../objects.ts'

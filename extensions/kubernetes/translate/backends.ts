@@ -1,5 +1,5 @@
 import { getOrCreate } from '#shared/get-or-create.ts'
-import { keyOf } from '#shared/kubernetes/informer.ts'
+import { keyOf } from '../../discovery/kubernetes/informer.ts'
 import { TARGET_WEIGHT_MAX } from '#shared/limits.ts'
 import {
   GATEWAY_API,

@@ -1,4 +1,4 @@
-import { keyOf } from '#shared/kubernetes/informer.ts'
+import { keyOf } from '../../discovery/kubernetes/informer.ts'
 import type { Objects, Route } from '../objects.ts'
 import { translateGateways } from './gateways.ts'
 import { type Candidate, idOf, Output, type Translated } from './output.ts'

@@ -1,5 +1,5 @@
 import { isIP } from 'node:net'
-import { keyOf } from '#shared/kubernetes/informer.ts'
+import { keyOf } from '../../discovery/kubernetes/informer.ts'
 import { GATEWAY_CONTROLLER, type Gateway, type ListenerSet, type Objects } from '../objects.ts'
 import { BackendPolicies } from './backends.ts'
 import {

@@ -1,6 +1,6 @@
 import { hash } from 'node:crypto'
 import type { PatternSpec } from '#shared/definitions/pattern.ts'
-import { keyOf, type KubeObject } from '#shared/kubernetes/informer.ts'
+import { keyOf, type KubeObject } from '../../discovery/kubernetes/informer.ts'
 import { NAME_CHARS_MAX } from '#shared/limits.ts'
 import type { KindName, ParentRef } from '../objects.ts'
 

@@ -1,7 +1,7 @@
 import { pairFault, pemFault } from '#shared/definitions/certificate-checks.ts'
 import { hostSchema } from '#shared/definitions/common.ts'
 import { getOrCreate } from '#shared/get-or-create.ts'
-import type { KubeObject } from '#shared/kubernetes/informer.ts'
+import type { KubeObject } from '../../discovery/kubernetes/informer.ts'
 import {
   GATEWAY_API,
   type AllowedNamespaces,

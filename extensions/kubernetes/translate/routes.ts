@@ -1,5 +1,5 @@
 import { getOrCreate } from '#shared/get-or-create.ts'
-import { keyOf } from '#shared/kubernetes/informer.ts'
+import { keyOf } from '../../discovery/kubernetes/informer.ts'
 import { GATEWAY_API, type Gateway, type Objects, type ParentRef, type Route } from '../objects.ts'
 import { resolveBackend, weighted, type BackendPolicies } from './backends.ts'
 import type { Listener } from './listeners.ts'

@@ -1,5 +1,5 @@
 import { describeError } from '#shared/errors.ts'
-import { keyOf, type KubeObject } from '#shared/kubernetes/informer.ts'
+import { keyOf, type KubeObject } from '../../discovery/kubernetes/informer.ts'
 import { translateIngresses } from '../ingress/ingresses.ts'
 import { PLUGINS_ANNOTATION } from '../ingress/plugins.ts'
 import { RESOURCES, type Ingress, type KindName, type Objects, type Route } from '../objects.ts'

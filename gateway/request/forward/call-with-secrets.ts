@@ -147,13 +147,12 @@ function isApi({ origin }: CompiledTarget): boolean {
   return origin.startsWith('api:')
 }
 
-/** A target from DNS counts by its name, unless the definition also chooses the DNS server. A pod counts by its Service. */
+/** A discovered target counts by its name, unless the author of the definition can choose the address of that name. */
 function urlOf(
   { authority, isTls, origin }: CompiledTarget,
   { discovery }: CompiledUpstream,
 ): string {
-  const isByName =
-    discovery?.type === 'kubernetes' || (discovery?.type === 'dns' && discovery.server === null)
+  const isByName = discovery?.hasTrustedNames === true
   return isByName ? `${isTls ? 'https' : 'http'}://${authority}` : origin
 }
 

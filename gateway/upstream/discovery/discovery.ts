@@ -1,16 +1,8 @@
-import type { TargetGuard } from '#shared/net/target-guard.ts'
 import { CALLS_WAITING_PER_TARGET_MAX } from '../../base/limits.ts'
 import { describeError } from '#shared/errors.ts'
-import type { DiscoveryOptions, ServiceOptions } from '#shared/routing/types.ts'
+import type { DiscoveryOptions } from '#shared/routing/types.ts'
 import { KnownEndpoints, type Endpoint, type Finding } from './known-endpoints.ts'
-import type * as watches from './namespace-watch.ts'
-import { sourceOf, type Ask } from './sources.ts'
-
-/** Shortest time between a DNS lookup and one that a failed connection causes. @limit Upstreams */
-const DNS_REFRESH_MS_MIN = 250
-
-/** Kept, because thousands of upstreams may start at once, and each `import` resolves the path again. */
-let namespaceWatch: Promise<typeof watches> | undefined
+import type { CreateSource, PolledSource, TargetSources } from './target-source.ts'
 
 /** Starts discovery for an upstream. `onChange` is called whenever the known endpoints change. */
 export type Discover = (options: DiscoveryOptions, onChange: () => void) => Discovery
@@ -18,36 +10,32 @@ export type Discover = (options: DiscoveryOptions, onChange: () => void) => Disc
 /** Follows the endpoints of one upstream, by repeated lookups or by a watch, until `stop`. */
 export class Discovery {
   readonly options: DiscoveryOptions
-  /** Null: the endpoints are watched. */
-  readonly #ask: Ask | null
   readonly #now: () => number
   readonly #onChange: () => void
   readonly #known = new KnownEndpoints()
   readonly #stopped = new AbortController()
   readonly #waiting = new Set<() => void>()
+  /** Null: the endpoints are watched, or the source is still loading. */
+  #polled: PolledSource | null = null
   #timer: NodeJS.Timeout | null = null
-  #hasAsked = false
-  #askedAtMs = 0
+  #hasResult = false
+  #queriedAtMs = 0
   #isRefreshing = false
   #stopWatch: (() => void) | null = null
 
   constructor(
     options: DiscoveryOptions,
     parts: {
-      readonly guard: TargetGuard
+      readonly sources: readonly TargetSources[]
       readonly now: () => number
       readonly onChange: () => void
-      /** Default: the service account of the pod. */
-      readonly kubeconfig?: string | null
     },
   ) {
     this.options = options
-    this.#ask = options.type === 'kubernetes' ? null : sourceOf(options, parts.guard)
     this.#now = parts.now
     this.#onChange = parts.onChange
-    // Both handle every failure themselves.
-    if (options.type === 'kubernetes') void this.#watch(options, parts.kubeconfig ?? null)
-    else void this.#look()
+    // `#start` handles every failure itself.
+    void this.#start(parts.sources)
   }
 
   /** Null before the first result. */
@@ -57,7 +45,7 @@ export class Discovery {
 
   /** Whether a call may wait for the first lookup: it is still in progress, and the queue is not full. */
   get mayWait(): boolean {
-    return !this.#hasAsked && this.#waiting.size < CALLS_WAITING_PER_TARGET_MAX
+    return !this.#hasResult && this.#waiting.size < CALLS_WAITING_PER_TARGET_MAX
   }
 
   /** Whether a lookup that a failed connection caused is in progress. */
@@ -69,7 +57,7 @@ export class Discovery {
   get standing(): { readonly foundAtMs: number | null; readonly failure: string | null } {
     const { foundAtMs, failure } = this.#known
     // A working watch is always up to date.
-    const isCurrent = this.#ask === null && foundAtMs !== null && failure === null
+    const isCurrent = this.#polled === null && foundAtMs !== null && failure === null
     return { foundAtMs: isCurrent ? this.#now() : foundAtMs, failure }
   }
 
@@ -79,15 +67,17 @@ export class Discovery {
     return () => void this.#waiting.delete(run)
   }
 
-  /** A connection failed, so its address may be outdated: queries DNS again, without waiting for the TTL. */
+  /** A connection failed, so its address may be outdated: queries the source again, without waiting for the TTL. */
   refresh(): void {
-    // A DNS server that fails keeps its backoff.
-    if (this.options.type !== 'dns' || this.#timer === null || this.#known.failure !== null) return
-    if (this.#now() - this.#askedAtMs < DNS_REFRESH_MS_MIN) return
+    const source = this.#polled
+    // A source that fails keeps its backoff.
+    if (source?.refreshMsMin === undefined || this.#timer === null || this.#known.failure !== null)
+      return
+    if (this.#now() - this.#queriedAtMs < source.refreshMsMin) return
     clearTimeout(this.#timer)
     this.#isRefreshing = true
-    // `#look` handles every failure itself.
-    void this.#look()
+    // `#poll` never rejects.
+    void this.#poll(source)
   }
 
   stop(): void {
@@ -96,35 +86,39 @@ export class Discovery {
     if (this.#timer !== null) clearTimeout(this.#timer)
     this.#timer = null
     // Waiting calls continue with the upstream that replaces this one.
-    this.#hasAsked = true
+    this.#hasResult = true
     this.#isRefreshing = false
     if (this.#waiting.size > 0) queueMicrotask(() => this.#wake())
   }
 
-  async #look(): Promise<void> {
-    this.#timer = null
-    this.#askedAtMs = this.#now()
-    const finding = await this.#ask?.(this.#stopped.signal)
-    if (finding === undefined || this.#stopped.signal.aborted) return
-    this.#timer = setTimeout(() => void this.#look(), this.#take(finding))
-    this.#timer.unref()
-  }
-
-  async #watch(service: ServiceOptions, kubeconfig: string | null): Promise<void> {
+  async #start(sources: readonly TargetSources[]): Promise<void> {
+    const { provider, options, portDefault } = this.options
+    const byName: Partial<Record<string, CreateSource<unknown>>> = Object.assign({}, ...sources)
     try {
-      const { watchService } = await (namespaceWatch ??= import('./namespace-watch.ts'))
+      const source = await byName[provider]?.(options, portDefault)
       if (this.#stopped.signal.aborted) return
-      this.#stopWatch = watchService(service, kubeconfig, (finding) => void this.#take(finding))
+      if (source === undefined) throw new Error('this gateway lacks the provider in `discover`')
+      if (source.type === 'watch') this.#stopWatch = source.watch((each) => void this.#adopt(each))
+      else await this.#poll((this.#polled = source))
     } catch (error) {
-      this.#take({ type: 'failed', reason: describeError(error) })
+      this.#adopt({ type: 'failed', reason: describeError(error) })
     }
   }
 
+  async #poll(source: PolledSource): Promise<void> {
+    this.#timer = null
+    this.#queriedAtMs = this.#now()
+    const finding = await source.query(this.#stopped.signal)
+    if (this.#stopped.signal.aborted) return
+    this.#timer = setTimeout(() => void this.#poll(source), this.#adopt(finding))
+    this.#timer.unref()
+  }
+
   /** Returns the time until the next lookup. */
-  #take(finding: Finding): number {
-    const ttlMsMin = this.options.type === 'kubernetes' ? 0 : this.options.ttlMsMin
+  #adopt(finding: Finding): number {
+    const ttlMsMin = this.#polled?.intervalMsMin ?? 0
     const { isChanged, askAfterMs } = this.#known.take(finding, { nowMs: this.#now(), ttlMsMin })
-    this.#hasAsked = true
+    this.#hasResult = true
     this.#isRefreshing = false
     if (isChanged) this.#onChange()
     // A watch may report a failure right after its endpoints, and the waiting calls should see both.

@@ -3,6 +3,8 @@ import type { AcmeOptions } from '../acme.ts'
 import { KIND_RULES, type Definition, type DefinitionInput } from '../kinds.ts'
 import type { NamedSecret } from '../../plugins/manifest.ts'
 import { RULES, withRules } from '../../plugins/manifests.ts'
+import { findMember, type FoundMember, type SpecMember } from '../spec-member.ts'
+import { DISCOVERY_PROVIDERS } from '../upstreams/discovery-providers.ts'
 import { placesOf, placesOfStream } from '../upstreams/upstream-locations.ts'
 
 // No schemas here, so that gateways can load this file.
@@ -73,6 +75,10 @@ export function gatewaySecretUsesOf(definition: DefinitionInput): readonly Secre
 /** The key of a client certificate stays in the gateway, but `hosts` still decide which targets may see the identity. */
 function collectUpstream(upstream: ApiPart['upstream'], path: string, uses: SecretUse[]): void {
   if (typeof upstream !== 'object') return
+  if (upstream.discover !== undefined)
+    uses.push(
+      ...usesOfMember(findMember(DISCOVERY_PROVIDERS, upstream.discover), `${path}.discover`),
+    )
   const certificate = upstream.tls?.clientCertificate
   if (certificate === undefined || !('secret' in certificate)) return
   const targets = (upstream.targets ?? []).map(({ url }, at) => ({
@@ -105,6 +111,15 @@ function usesOfAcme({
       ? [use(externalAccount.key.secret, 'externalAccount.key', directory, 'directory')]
       : []),
   ]
+}
+
+function usesOfMember(found: FoundMember<SpecMember<unknown>> | null, parent: string): SecretUse[] {
+  const base = `${parent}.${found?.name}`
+  return (found?.member.secrets?.(found.options) ?? []).map((use) => ({
+    ...use,
+    path: `${base}.${use.path}`,
+    sentTo: use.sentTo && { url: use.sentTo.url, path: `${base}.${use.sentTo.path}` },
+  }))
 }
 
 type ApiPart = Pick<Extract<DefinitionInput, { kind: 'Api' }>['spec'], 'plugins' | 'upstream'>

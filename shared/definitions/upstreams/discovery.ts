@@ -1,91 +1,12 @@
 import { z } from 'zod'
-import { HOST_CHARS_MAX, PATH_CHARS_MAX, TIMEOUT_MS_MAX, URL_CHARS_MAX } from '../../limits.ts'
-import { millisecondsSchema } from '../common.ts'
+import { formatMembers, loadMemberSchemas } from '../spec-member.ts'
+import { DISCOVERY_PROVIDERS, type DiscoveryProviders } from './discovery-providers.ts'
 
-/** Shortest polling interval of service discovery. @limit Upstreams */
-const DISCOVERY_MS_MIN = 50
-const JSON_PATH_CHARS_MAX = 256
-
-const jsonPathSchema = z.string().max(JSON_PATH_CHARS_MAX)
-const intervalSchema = z.int().min(DISCOVERY_MS_MIN).max(TIMEOUT_MS_MAX)
-
-const listFields = {
-  list: jsonPathSchema
-    .optional()
-    .describe(
-      'The path of the list in the JSON, such as data.nodes. Default: the JSON is the list.',
-    ),
-  hostField: jsonPathSchema
-    .optional()
-    .describe(
-      'The field with the host. Default host. An item may also be text: host:port. For Consul, an empty Service.Address falls back to Node.Address.',
-    ),
-  portField: jsonPathSchema.optional().describe('The field with the port. Default port.'),
-  weightField: jsonPathSchema
-    .optional()
-    .describe('The field with the weight. Default weight. Items without it have weight 1.'),
-}
-
-const dnsSchema = z.strictObject({
-  name: z
-    .string()
-    .max(HOST_CHARS_MAX)
-    .regex(/^[A-Za-z0-9_]([A-Za-z0-9._-]*[A-Za-z0-9_.])?$/, 'must be a host or service name')
-    .describe('The name to look up, with the hosts file and resolv.conf of the gateway.'),
-  type: z
-    .enum(['address', 'srv'])
-    .optional()
-    .describe('address (default): A and AAAA records. srv: SRV records, with ports and weights.'),
-  server: z
-    .string()
-    .max(HOST_CHARS_MAX)
-    .regex(/^(\d{1,3}(\.\d{1,3}){3}|\[[0-9a-fA-F:.]+\]):\d{1,5}$/, 'must be ADDRESS:PORT')
-    .optional()
-    .describe('A DNS server to use instead of those in resolv.conf.'),
-  family: z.enum(['any', 'ipv4', 'ipv6']).optional().describe('Default any.'),
-  ttlMsMin: intervalSchema
-    .optional()
-    .describe(
-      'The minimum time between two lookups, even if the TTL is shorter. A failed connection causes an earlier one. Default 1000.',
-    ),
-})
-
-const httpSchema = z.strictObject({
-  url: z
-    .string()
-    .max(URL_CHARS_MAX)
-    .refine(
-      (text) => /^https?:$/.test(URL.parse(text)?.protocol ?? ''),
-      'must be http:// or https://',
-    )
-    .describe('A URL that responds to GET with 200 and JSON.'),
-  ...listFields,
-  intervalMs: intervalSchema.optional().describe('The time between two requests. Default 10000.'),
-  timeoutMs: millisecondsSchema.optional().describe('Default 5000.'),
-})
-
-const fileSchema = z.strictObject({
-  path: z
-    .string()
-    .max(PATH_CHARS_MAX)
-    .regex(/^\//, 'must begin with "/"')
-    .describe('A JSON file on the gateway, below a folder of `--allow-files`.'),
-  ...listFields,
-  intervalMs: intervalSchema.optional().describe('How often the file is read. Default 1000.'),
-})
-
-const labelSchema = z
-  .string()
-  .max(63)
-  .regex(/^[a-z0-9]([a-z0-9-]*[a-z0-9])?$/, 'must be a Kubernetes name: a-z, 0-9 and "-"')
-
-const kubernetesSchema = z.strictObject({
-  namespace: labelSchema.describe('The namespace of the Service.'),
-  service: labelSchema.describe('The name of the Service.'),
-  port: labelSchema
-    .optional()
-    .describe('The name of a port of the Service. Default: the unnamed port, or the only one.'),
-})
+const NAMES = [...DISCOVERY_PROVIDERS.keys()]
+const NOT_ONE =
+  NAMES.length === 0
+    ? 'needs a provider, and no extension of this build has one: use `targets`'
+    : `must have exactly one of ${formatMembers(NAMES, 'and')}`
 
 /** Targets that gateways discover. They can change without a change to the definition. */
 export const discoverSchema = z
@@ -102,21 +23,14 @@ export const discoverSchema = z
       .describe(
         'The port of targets that were found without one. Default: the port of the scheme.',
       ),
-    dns: dnsSchema.optional().describe('Find targets by DNS.'),
-    http: httpSchema.optional().describe('Find targets in JSON from a URL.'),
-    file: fileSchema.optional().describe('Find targets in a JSON file on the gateway.'),
-    kubernetes: kubernetesSchema
-      .optional()
-      .describe('Use the ready pods of a Kubernetes Service, from its EndpointSlices.'),
+    ...(await loadMemberSchemas<DiscoveryProviders>(DISCOVERY_PROVIDERS)),
   })
-  .refine(
-    ({ dns, http, file, kubernetes }) =>
-      [dns, http, file, kubernetes].filter((source) => source !== undefined).length === 1,
-    'must have exactly one of `dns`, `http`, `file` and `kubernetes`',
-  )
-  .refine(({ port, kubernetes }) => port === undefined || kubernetes === undefined, {
-    path: ['port'],
-    message: 'does not apply to `kubernetes`: set `kubernetes.port` to the name of the port',
+  .superRefine((spec: Readonly<Record<string, unknown>>, context) => {
+    const given = [...DISCOVERY_PROVIDERS].filter(([name]) => spec[name] !== undefined)
+    if (given.length !== 1) context.addIssue({ code: 'custom', message: NOT_ONE })
+    for (const [, { portFault: message }] of given)
+      if (message !== undefined && spec['port'] !== undefined)
+        context.addIssue({ code: 'custom', path: ['port'], message })
   })
 
 export type DiscoverSpec = z.infer<typeof discoverSchema>

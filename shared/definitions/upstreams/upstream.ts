@@ -138,7 +138,7 @@ export const upstreamSpecSchema = z
       ),
     discover: discoverSchema
       .optional()
-      .describe('Find targets by DNS, over HTTP, in a file or in Kubernetes, and follow changes.'),
+      .describe('Find targets with exactly one provider, and follow changes.'),
     balance: z
       .enum(BALANCES)
       .optional()

@@ -105,7 +105,7 @@ test('a route is programmed only when a gateway serves it', async () => {
   const network = { listenerPorts: ports.map(String), streamHost: '127.0.0.1' }
   const kubeconfig = server.info()?.['kubeconfig']
   gateway = await startGateway(
-    { ...own, network, kubeconfig, controlUrls: [cluster.url(0)] },
+    { ...own, network, discovery: { kubeconfig }, controlUrls: [cluster.url(0)] },
     SILENT,
   )
   stack.defer(() => gateway.stop())
@@ -239,7 +239,7 @@ spec: {ingressClassName: own, rules: ${rules('pod.test')}}`)
   }
   const kubeconfig = server.info()?.['kubeconfig']
   const served = await startGateway(
-    { ...own, ...addresses, kubeconfig, sealKeys: SEAL_KEYS },
+    { ...own, ...addresses, discovery: { kubeconfig }, sealKeys: SEAL_KEYS },
     SILENT,
   )
   stack.defer(() => served.stop())

@@ -3,7 +3,7 @@ import { RESOURCES, type Objects } from '#extensions/kubernetes/objects.ts'
 import { translateGateways } from '#extensions/kubernetes/translate/gateways.ts'
 import { Output } from '#extensions/kubernetes/translate/output.ts'
 import { parseDefinition, withRevision } from '#shared/definitions/parse.ts'
-import { keyOf, type KubeObject } from '#shared/kubernetes/informer.ts'
+import { keyOf, type KubeObject } from '#extensions/discovery/kubernetes/informer.ts'
 import { compileTable, type RoutingTable } from '#shared/routing/table.ts'
 
 /** An object as it is written in a manifest. */

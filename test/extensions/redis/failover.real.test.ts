@@ -178,10 +178,7 @@ describe('a cluster', needs('valkey-server'), () => {
   test('works with the ACL of the guide, which allows only the keys of counters', async () => {
     const cluster = await openCluster({ program: 'valkey-server' })
     onTestFinished(() => cluster.close())
-    const guide = await readFile(
-      new URL('../../../docs/operate/redis.md', import.meta.url),
-      'utf8',
-    )
+    const guide = await readFile(new URL('../../../docs/operate/redis.md', import.meta.url), 'utf8')
     const rules = /^ACL (SETUSER .*)$/m.exec(guide)?.[1]?.split(' ') ?? []
     for (const { client } of cluster.primaries) await client.call('ACL', ...rules)
     const { limits, troubles } = await connectTo(cluster.url.replace('//', '//raftway:PASSWORD@'))

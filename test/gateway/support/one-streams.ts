@@ -51,7 +51,8 @@ export async function startStreams(
   const connections = new Connections(deadlines, guard)
   const random = new Random(1)
   const watchTargets = activeChecks({ probe: targetProbe(guard), now, random })
-  const discover: Discover = (asked, onChange) => new Discovery(asked, { guard, now, onChange })
+  const discover: Discover = (asked, onChange) =>
+    new Discovery(asked, { sources: [], now, onChange })
   const upstreams = new LiveUpstreams(connections, { random, now, watchTargets, discover })
   const current = new CurrentTable()
   const adopter = new TableAdopter(current, upstreams)

@@ -138,8 +138,6 @@ export async function startImpatientWorker(
     readonly shedding?: Shedding
     /** Decides where connections to targets lead. */
     readonly guard?: TargetGuard
-    /** The cluster for `discover.kubernetes`. */
-    readonly kubeconfig?: string
     /** Replaces the code of the plugins, to plant faults. */
     readonly pluginCode?: PluginCode
     /** The folders of `--files`, by name. */
@@ -162,7 +160,6 @@ export async function startImpatientWorker(
     limitStore = null,
     shedding = null,
     guard = OPEN_GUARD,
-    kubeconfig = null,
     pluginCode = await loadPluginCode(),
     pluginServices = await loadPluginServices(),
     trusted,
@@ -175,21 +172,22 @@ export async function startImpatientWorker(
   const memory = makeMetrics(1, 'full')
   const slots = slotsOf(memory, 0)
   const metrics = new WorkerMetrics(memory, 0)
+  const secrets = new Secrets(sealKeys)
   const extensions = new GatewayExtensions(warn)
   await extensions.start('worker', {
     options: settingsWith({ name: 'gw1', sealKeys, ...options }),
     guard,
     metrics,
     alarms: new Alarms(SILENT, epochMs),
+    secrets,
     worker: 0,
   })
   const deadlines = new Deadlines(now)
-  const secrets = new Secrets(sealKeys)
   const connections = new Connections(deadlines, guard, secrets)
   const random = new Random(1)
   const watchTargets = activeChecks({ probe: targetProbe(guard), now, random })
-  const discover: Discover = (options, onChange) =>
-    new Discovery(options, { guard, kubeconfig, now, onChange })
+  const discover: Discover = (asked, onChange) =>
+    new Discovery(asked, { sources: extensions.services.findAll('targetSources'), now, onChange })
   const upstreams = new LiveUpstreams(connections, { random, now, watchTargets, discover })
   const current = new CurrentTable()
   const adopter = new TableAdopter(current, upstreams)

@@ -264,27 +264,6 @@ test.for([
   [{ retries: { attempts: 1, statuses: [399] } }, 'spec.retries.statuses.0: must be at least 400'],
   [{ hedge: { afterMs: 0 } }, 'spec.hedge.afterMs: must be at least 1'],
   [{ breaker: { probe: 1 } }, 'spec.breaker.probe: unknown field, did you mean "probes"?'],
-  [
-    { discover: {} },
-    'spec.discover: must have exactly one of `dns`, `http`, `file` and `kubernetes`',
-  ],
-  [
-    { discover: { dns: { name: 'a' }, file: { path: '/x' } } },
-    'spec.discover: must have exactly one of `dns`, `http`, `file` and `kubernetes`',
-  ],
-  [
-    { discover: { dns: { name: 'a b' } } },
-    'spec.discover.dns.name: must be a host or service name',
-  ],
-  [
-    { discover: { dns: { name: 'a', server: 'ns.example' } } },
-    'spec.discover.dns.server: must be ADDRESS:PORT',
-  ],
-  [{ discover: { file: { path: 'x' } } }, 'spec.discover.file.path: must begin with "/"'],
-  [
-    { discover: { http: { url: 'ftp://x' } } },
-    'spec.discover.http.url: must be http:// or https://',
-  ],
   [{ targets: undefined }, 'spec.targets: is required, unless there is `discover`'],
   [{ hashOn: { header: 'x' } }, 'spec.hashOn: applies only to `balance: hash`'],
   [{ balance: 'hash', hashOn: {} }, 'spec.hashOn: must specify exactly one'],

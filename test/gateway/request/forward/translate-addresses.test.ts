@@ -1,7 +1,5 @@
 // Goal: clients never see an address of a target that they cannot call. Method: one worker, and a raw target that sends the
 // headers of each row. The test is a trusted proxy, so it can say whether the client uses https.
-import { writeFile } from 'node:fs/promises'
-import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { Networks } from '#shared/addresses/networks.ts'
 import type { ApiSpec } from '#shared/definitions/api.ts'
@@ -11,7 +9,6 @@ import { startImpatientWorker, type OneWorker } from '../../support/one-worker.t
 import { openRaw, readUntil, sendRaw } from '../../support/raw-client.ts'
 import { startRawTarget, type TestTarget } from '../../support/target.ts'
 import { normalizedMs, processorMs } from '#test/processor-time.ts'
-import { temporaryFolder } from '#test/kit/folders.ts'
 
 type Route = ApiSpec['routes'][number]
 
@@ -257,16 +254,6 @@ describe('in addition to plain redirects', () => {
     const head = await readUntil(client, (text) => text.includes('\r\n\r\n'))
     client.destroy()
     expect(head).toContain('\r\nSet-Cookie: a=1; Path=/front/\r\n')
-  })
-
-  test('discovered targets count as well, also those that did not respond', async () => {
-    const directory = temporaryFolder()
-    const path = join(directory, 'targets.json')
-    const list = [target.authority, { host: 'other.internal', port: 8080, weight: 0 }]
-    await writeFile(path, JSON.stringify(list))
-    const upstream = { targets: undefined, discover: { file: { path } } }
-    const location = await received('Location: http://other.internal:8080/back/x', { upstream })
-    expect(location).toBe('https://api.example/front/x')
   })
 
   test('each client of a stored response gets the address that it called', async () => {

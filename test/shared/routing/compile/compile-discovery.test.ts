@@ -20,27 +20,9 @@ test.for([
   })
 })
 
-test('missing options have their defaults', () => {
+test('the port of targets is that of the scheme, unless it is set', () => {
   expect(compileDiscovery(undefined)).toBeNull()
-  expect(compileDiscovery({ scheme: 'https', dns: { name: 'a' } })).toEqual({
-    type: 'dns',
-    isTls: true,
-    portDefault: 443,
-    ttlMsMin: 1_000,
-    name: 'a',
-    isService: false,
-    server: null,
-    family: 'any',
-  })
-  expect(compileDiscovery({ dns: { name: 'a', server: '[fd00::1]:8600' } })).toMatchObject({
-    server: { host: 'fd00::1', port: 8_600 },
-  })
-  expect(compileDiscovery({ port: 9, file: { path: '/x', list: 'a.b' } })).toEqual({
-    type: 'file',
-    isTls: false,
-    portDefault: 9,
-    ttlMsMin: 1_000,
-    path: '/x',
-    list: { list: ['a', 'b'], host: ['host'], port: ['port'], weight: ['weight'], portDefault: 9 },
-  })
+  expect(compileDiscovery({ scheme: 'https' })).toMatchObject({ isTls: true, portDefault: 443 })
+  expect(compileDiscovery({})).toMatchObject({ isTls: false, portDefault: 80 })
+  expect(compileDiscovery({ port: 9 })).toMatchObject({ portDefault: 9, hasTrustedNames: false })
 })

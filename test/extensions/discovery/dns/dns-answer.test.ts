@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest'
-import { bestServices, joinOutcomes, readResponse } from '#gateway/upstream/dns/dns-answer.ts'
-import { a, soa } from '../../support/dns-server.ts'
+import { bestServices, joinOutcomes, readResponse } from '#extensions/discovery/dns/dns-answer.ts'
+import { a, soa } from '../dns-server.ts'
 
 const ASKED = { name: 'db.example', type: 'A' } as const
 

@@ -13,8 +13,16 @@ import { describe, expect, onTestFinished, test, type TestContext } from 'vitest
 import { startGateway } from '#gateway/main.ts'
 import { reportUpstreams } from '#gateway/upstream/report.ts'
 import type { DefinitionInput } from '#shared/definitions/kinds.ts'
-import { hasStatus, KubernetesClient, readConnection } from '#shared/kubernetes/client.ts'
-import { Informer, type InformerOptions, type KubeObject } from '#shared/kubernetes/informer.ts'
+import {
+  hasStatus,
+  KubernetesClient,
+  readConnection,
+} from '#extensions/discovery/kubernetes/client.ts'
+import {
+  Informer,
+  type InformerOptions,
+  type KubeObject,
+} from '#extensions/discovery/kubernetes/informer.ts'
 import { TargetGuard } from '#shared/net/target-guard.ts'
 import { freePort } from '../../free-port.ts'
 import { api } from '../../gateway/support/definitions.ts'
@@ -255,7 +263,7 @@ describe('discovery', () => {
     let old = await startPod('0', context)
     await publish('cart', old)
     const gateway = await worker(
-      { kubeconfig },
+      { options: { discovery: { kubeconfig } } },
       api('cart', '/', { ...discover('cart'), ...PATIENT }),
     )
     // The first request waits for the list.
@@ -290,7 +298,7 @@ describe('discovery', () => {
     const [one, two] = [await startPod('one', context), await startPod('two', context)]
     await publish('cart', one)
     const gateway = await worker(
-      { kubeconfig },
+      { options: { discovery: { kubeconfig } } },
       api('cart', '/', { ...discover('cart'), ...PATIENT }),
     )
     expect(await get(gateway.url)).toBe('one')
@@ -310,7 +318,7 @@ describe('discovery', () => {
     const apis = Array.from({ length: 3_000 }, (_, at) =>
       api(`a${at}`, `/${at}`, discover(`s${at}`)),
     )
-    const gateway = await worker({ kubeconfig }, ...apis)
+    const gateway = await worker({ options: { discovery: { kubeconfig } } }, ...apis)
     await until('the list', () =>
       reportOf(gateway)?.discovery?.failure?.includes('no EndpointSlices'),
     )
@@ -332,7 +340,7 @@ describe('discovery', () => {
       () => {},
     )
     const gateway = await worker(
-      { kubeconfig, guard },
+      { options: { discovery: { kubeconfig } }, guard },
       api('cart', '/', { ...discover('cart'), ...PATIENT }),
     )
     expect(await (await fetch(gateway.url)).text()).toContain('UPSTREAM_DENIED')
@@ -369,7 +377,7 @@ describe('discovery', () => {
     )
     const options = {
       name: 'gw',
-      kubeconfig,
+      discovery: { kubeconfig },
       definitionsDir,
       dataDir: join(folder, 'data'),
       http: '127.0.0.1:0',

@@ -1,20 +1,9 @@
 import { describe, expect, test } from 'vitest'
-import { compileDiscovery } from '#shared/routing/compile/compile-discovery.ts'
-import type { ListOptions } from '#shared/routing/types.ts'
-import { readEndpointList } from '#gateway/upstream/discovery/endpoint-list.ts'
-
-function options(more: object = {}, port?: number): ListOptions {
-  const compiled = compileDiscovery({
-    ...(port === undefined ? {} : { port }),
-    http: { url: 'http://x', ...more },
-  })
-  if (compiled?.type !== 'http') throw new Error('another source')
-  return compiled.list
-}
+import { compileList, readEndpointList } from '#extensions/discovery/lists/endpoint-list.ts'
 
 /** `host:port*weight` of each endpoint, or why there are none. */
-function read(document: unknown, more: object = {}, port?: number): string {
-  const result = readEndpointList(JSON.stringify(document), options(more, port))
+function read(document: unknown, more: object = {}, port = 80): string {
+  const result = readEndpointList(JSON.stringify(document), compileList(more, port))
   if (!result.ok) return result.reason
   return result.endpoints.map((one) => `${one.host}:${one.port}*${one.weight}`).join(' ')
 }

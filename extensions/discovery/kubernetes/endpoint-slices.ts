@@ -1,7 +1,14 @@
-import type { KubeObject } from '#shared/kubernetes/informer.ts'
+import type { KubeObject } from './informer.ts'
 import { TARGETS_PER_UPSTREAM_MAX } from '#shared/limits.ts'
-import type { ServiceOptions } from '#shared/routing/types.ts'
-import type { Endpoint } from './known-endpoints.ts'
+import type { Endpoint } from '#gateway/upstream/discovery/known-endpoints.ts'
+
+/** A port of a Kubernetes Service. */
+export type ServiceOptions = {
+  readonly namespace: string
+  readonly service: string
+  /** Its name. Null: the unnamed port, or the only one. */
+  readonly port: string | null
+}
 
 /** The members of an EndpointSlice that gateways read. A Service without pods has null for `ports` and `endpoints`. */
 export type EndpointSlice = KubeObject & {

@@ -11,12 +11,12 @@ import { afterEach, describe, expect, test } from 'vitest'
 import type { DefinitionInput } from '#shared/definitions/kinds.ts'
 import type { UpstreamSpec } from '#shared/definitions/upstreams/upstream.ts'
 import { reportUpstreams, type UpstreamReport } from '#gateway/upstream/report.ts'
-import { until } from '../kit/until.ts'
-import { temporaryFolder } from '../kit/folders.ts'
-import { a, soa, startDns, type DnsReply, type TestDns } from './support/dns-server.ts'
-import { api } from './support/definitions.ts'
-import { startOneWorker, type OneWorker } from './support/one-worker.ts'
-import { startTarget } from './support/target.ts'
+import { until } from '../../kit/until.ts'
+import { temporaryFolder } from '../../kit/folders.ts'
+import { a, soa, startDns, type DnsReply, type TestDns } from './dns-server.ts'
+import { api } from '../../gateway/support/definitions.ts'
+import { startOneWorker, type OneWorker } from '../../gateway/support/one-worker.ts'
+import { startTarget } from '../../gateway/support/target.ts'
 
 const closing: (() => Promise<void>)[] = []
 

@@ -5,8 +5,8 @@ import { isIPv6 } from 'node:net'
 import { dirname, resolve } from 'node:path'
 import { promisify } from 'node:util'
 import { Agent, request, type Dispatcher } from 'undici'
-import { describeFileError } from '../errors.ts'
-import { membersOf, tryParseJson } from '../text/json.ts'
+import { describeFileError } from '#shared/errors.ts'
+import { membersOf, tryParseJson } from '#shared/text/json.ts'
 
 const ACCOUNT_FOLDER = '/var/run/secrets/kubernetes.io/serviceaccount'
 const CALL_MS_MAX = 60_000

@@ -1,11 +1,12 @@
 // Loaded on demand: most gateways do not run in Kubernetes.
 import { describeError } from '#shared/errors.ts'
 import { getOrCreate } from '#shared/get-or-create.ts'
-import { KubernetesClient, readConnection } from '#shared/kubernetes/client.ts'
-import { Informer, keyOf } from '#shared/kubernetes/informer.ts'
-import type { ServiceOptions } from '#shared/routing/types.ts'
-import { joinSlices, type EndpointSlice } from './endpoint-slices.ts'
-import type { Finding } from './known-endpoints.ts'
+import { KubernetesClient, readConnection } from './client.ts'
+import { Informer, keyOf } from './informer.ts'
+import type { DiscoveryProviders } from '#shared/definitions/upstreams/discovery-providers.ts'
+import type { WatchedSource } from '#gateway/upstream/discovery/target-source.ts'
+import { joinSlices, type EndpointSlice, type ServiceOptions } from './endpoint-slices.ts'
+import type { Finding } from '#gateway/upstream/discovery/known-endpoints.ts'
 
 const SERVICE_LABEL = 'kubernetes.io/service-name'
 /** An unused watch stays open this long, so that an Upstream that replaces another one starts with its endpoints. */
@@ -20,17 +21,20 @@ type Watcher = { readonly options: ServiceOptions; readonly onFinding: (finding:
 const WATCHES = new Map<string, NamespaceWatch>()
 
 /**
- * Reports the endpoints of a Service, and every change. Calls `onFinding` at once if they are known. With null for `kubeconfig`, it uses
- * the service account of the pod. Returns a function that stops the reports.
+ * Returns the source for the endpoints of a Service. It reports them at once if they are known. With null for `kubeconfig`, it uses the
+ * service account of the pod.
  */
-export function watchService(
-  options: ServiceOptions,
+export function serviceSource(
+  { namespace, service, port }: DiscoveryProviders['kubernetes'],
   kubeconfig: string | null,
-  onFinding: Watcher['onFinding'],
-): () => void {
-  const key = `${options.namespace} ${kubeconfig ?? ''}`
-  const create = () => new NamespaceWatch(options.namespace, kubeconfig, () => WATCHES.delete(key))
-  return getOrCreate(WATCHES, key, create).add({ options, onFinding })
+): WatchedSource {
+  const options = { namespace, service, port: port ?? null }
+  const key = `${namespace} ${kubeconfig ?? ''}`
+  const create = () => new NamespaceWatch(namespace, kubeconfig, () => WATCHES.delete(key))
+  return {
+    type: 'watch',
+    watch: (onFinding) => getOrCreate(WATCHES, key, create).add({ options, onFinding }),
+  }
 }
 
 /** Watches the EndpointSlices of one namespace. A change costs time only for the upstreams of its Service. */

@@ -1,6 +1,6 @@
 import { TARGETS_PER_UPSTREAM_MAX, TARGET_WEIGHT_MAX } from '#shared/limits.ts'
-import type { ListOptions } from '#shared/routing/types.ts'
-import type { Endpoint } from './known-endpoints.ts'
+import type { DiscoveryProviders } from '#shared/definitions/upstreams/discovery-providers.ts'
+import type { Endpoint } from '#gateway/upstream/discovery/known-endpoints.ts'
 import { tryParseJson } from '#shared/text/json.ts'
 
 /** Consul leaves the address of a service empty if it is that of its node. Its field → that of the node, in the health and catalog APIs. */
@@ -8,6 +8,19 @@ const NODE_ADDRESS_FIELDS: ReadonlyMap<string, readonly string[]> = new Map([
   ['Service.Address', ['Node', 'Address']],
   ['ServiceAddress', ['Address']],
 ])
+
+/**
+ * Where a JSON document has the list of targets, and where each item has its host, port and weight. Each is a path of
+ * member names.
+ */
+export type ListOptions = {
+  readonly list: readonly string[]
+  readonly host: readonly string[]
+  readonly port: readonly string[]
+  readonly weight: readonly string[]
+  /** For an item without a port. */
+  readonly portDefault: number
+}
 
 export type ReadList =
   | { readonly ok: true; readonly endpoints: readonly Endpoint[] }
@@ -34,6 +47,24 @@ export function readEndpointList(text: string, options: ListOptions): ReadList {
     endpoints.push(endpoint)
   }
   return { ok: true, endpoints }
+}
+
+/** Returns the options of a list, with their defaults. */
+export function compileList(
+  spec: Pick<DiscoveryProviders['http'], 'list' | 'hostField' | 'portField' | 'weightField'>,
+  portDefault: number,
+): ListOptions {
+  return {
+    list: namesOf(spec.list ?? ''),
+    host: namesOf(spec.hostField ?? 'host'),
+    port: namesOf(spec.portField ?? 'port'),
+    weight: namesOf(spec.weightField ?? 'weight'),
+    portDefault,
+  }
+}
+
+function namesOf(path: string): readonly string[] {
+  return path === '' ? [] : path.split('.')
 }
 
 function endpointOf(item: unknown, options: ListOptions): Endpoint | null {

@@ -2,14 +2,13 @@
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { expect, onTestFinished, test } from 'vitest'
-import { sourceOf } from '#gateway/upstream/discovery/sources.ts'
-import { assert } from '#shared/assert.ts'
-import { compileDiscovery } from '#shared/routing/compile/compile-discovery.ts'
-import { freePort } from '#test/free-port.ts'
-import { eventually } from '#test/kit/until.ts'
-import { pathOf } from '#test/programs.ts'
-import { needs } from '#test/skips/needs.ts'
-import { OPEN_GUARD } from '../../support/open-guard.ts'
+import { dnsSource } from '#extensions/discovery/dns/source.ts'
+import { httpSource } from '#extensions/discovery/lists/sources.ts'
+import { freePort } from '../../free-port.ts'
+import { eventually } from '../../kit/until.ts'
+import { pathOf } from '../../programs.ts'
+import { needs } from '../../skips/needs.ts'
+import { OPEN_GUARD } from '../../gateway/support/open-guard.ts'
 
 test('all instances are found by SRV and over HTTP', needs('consul'), async () => {
   const [http, dns] = [await freePort(), await freePort()]
@@ -31,13 +30,11 @@ test('all instances are found by SRV and over HTTP', needs('consul'), async () =
     'the catalog',
     async () => (await (await fetch(url)).text()).split('"ID": "cart').length > 40,
   )
-  for (const discover of [
-    { dns: { name: 'cart.service.consul.', type: 'srv', server: `127.0.0.1:${dns}` } },
-    { http: { url, hostField: 'Service.Address', portField: 'Service.Port' } },
-  ] as const) {
-    const options = compileDiscovery(discover)
-    assert(options !== null && options.type !== 'kubernetes', 'it is a source')
-    const finding = await sourceOf(options, OPEN_GUARD)(AbortSignal.timeout(60_000))
+  for (const source of [
+    dnsSource({ name: 'cart.service.consul.', type: 'srv', server: `127.0.0.1:${dns}` }, 80),
+    httpSource({ url, hostField: 'Service.Address', portField: 'Service.Port' }, 80, OPEN_GUARD),
+  ]) {
+    const finding = await source.query(AbortSignal.timeout(60_000))
     expect.soft(finding.type === 'found' ? finding.endpoints.length : finding).toBe(40)
   }
 })

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { joinSlices, type EndpointSlice } from '#gateway/upstream/discovery/endpoint-slices.ts'
+import { joinSlices, type EndpointSlice } from '#extensions/discovery/kubernetes/endpoint-slices.ts'
 
 type Pod = NonNullable<EndpointSlice['endpoints']>[number]
 

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
-import { parseHosts } from '#gateway/upstream/dns/resolver.ts'
-import { namesToAsk, parseResolvConf } from '#gateway/upstream/dns/resolv-conf.ts'
+import { parseHosts } from '#extensions/discovery/dns/resolver.ts'
+import { namesToAsk, parseResolvConf } from '#extensions/discovery/dns/resolv-conf.ts'
 
 test('a resolv.conf is read as in resolv.conf(5)', () => {
   const text = [

@@ -2,9 +2,9 @@
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
-import { DnsClient } from '#gateway/upstream/dns/dns-client.ts'
-import { Resolver } from '#gateway/upstream/dns/resolver.ts'
-import { a, soa, startDns, type DnsReply, type TestDns } from '../../support/dns-server.ts'
+import { DnsClient } from '#extensions/discovery/dns/dns-client.ts'
+import { Resolver } from '#extensions/discovery/dns/resolver.ts'
+import { a, soa, startDns, type DnsReply, type TestDns } from '../dns-server.ts'
 import { temporaryFolder } from '#test/kit/folders.ts'
 
 const closing: (() => Promise<void>)[] = []

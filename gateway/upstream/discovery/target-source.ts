@@ -1,0 +1,38 @@
+import type { DiscoveryProviders } from '#shared/definitions/upstreams/discovery-providers.ts'
+import type { Finding } from './known-endpoints.ts'
+
+/** A source that the gateway queries again and again. It backs off after failures. */
+export type PolledSource = {
+  readonly type: 'poll'
+  /** Shortest time between two queries. It is the interval if findings have no longer TTL. */
+  readonly intervalMsMin: number
+  /** A failed connection causes a query, unless the last one is younger than this. Omitted: it causes none. */
+  readonly refreshMsMin?: number
+  /** Never rejects: a failure is a `Finding`. */
+  query(signal: AbortSignal): Promise<Finding>
+}
+
+/** A source that reports every change itself. */
+export type WatchedSource = {
+  readonly type: 'watch'
+  /** Returns a function that stops the reports. */
+  watch(onFinding: (finding: Finding) => void): () => void
+}
+
+/** Where the targets of one upstream come from. */
+export type TargetSource = PolledSource | WatchedSource
+
+/** Creates the source for the options of a provider. `portDefault` is for targets without a port. It must not start anything. */
+export type CreateSource<Options> = (options: Options, portDefault: number) => Promise<TargetSource>
+
+/** The code of an extension's providers, by name. */
+export type TargetSources = {
+  readonly [Name in keyof DiscoveryProviders]?: CreateSource<DiscoveryProviders[Name]>
+}
+
+declare module '#shared/extension.ts' {
+  interface Services {
+    /** In workers, for the `discoveryProviders` of the extension. */
+    targetSources: TargetSources
+  }
+}

@@ -1,0 +1,39 @@
+import { registered } from '../../registry.ts'
+import type { SpecMember } from '../spec-member.ts'
+
+// No schemas here, so that gateways can load this file.
+
+/** The options of each provider under `discover`, by name. Its extension adds them with `declare module`. */
+export interface DiscoveryProviders {}
+
+/** What nodes and gateways know about a provider without running it. Workers run it through the service `targetSources`. */
+type DiscoveryProvider<Options> = SpecMember<Options> & {
+  /**
+   * Returns the host that all targets are addresses of, and its path in the options. Null or omitted: they may be anywhere, so a token
+   * with `targets` cannot use the provider.
+   */
+  host?(options: Options): { readonly name: string; readonly path: string } | null
+  /**
+   * Whether `hosts` of Secrets apply to the names of targets instead of their addresses. This is safe only if the author of a definition
+   * cannot choose the address of a name. Default false.
+   */
+  hasTrustedNames?(options: Options): boolean
+  /** Why `discover.port` does not apply to it. Omitted: it does. */
+  readonly portFault?: string
+}
+
+declare module '../../extension.ts' {
+  interface Extension {
+    /** Members of `discover`. Add the types of their options to `DiscoveryProviders`. */
+    readonly discoveryProviders?: {
+      readonly [Name in keyof DiscoveryProviders]?: DiscoveryProvider<DiscoveryProviders[Name]>
+    }
+  }
+}
+
+/** The providers of all extensions, by name. */
+export const DISCOVERY_PROVIDERS: ReadonlyMap<string, DiscoveryProvider<unknown>> = new Map(
+  registered().extensions.flatMap(({ discoveryProviders = {} }) =>
+    Object.entries<DiscoveryProvider<unknown>>(discoveryProviders),
+  ),
+)

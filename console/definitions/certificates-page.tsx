@@ -1,4 +1,3 @@
-import { useState } from 'preact/hooks'
 import type { CertificateStatus } from '#shared/api/certificates.ts'
 import type { DefinitionResponse } from '#shared/api/common.ts'
 import type { CertificateSpec } from '#shared/definitions/certificate.ts'
@@ -6,12 +5,9 @@ import { DEFAULT_GROUP } from '#shared/groups.ts'
 import { formatAgo, formatSentence, formatSome, formatTime } from '../components/format.ts'
 import { Notice, Waiting } from '../components/notice.tsx'
 import type { Column } from '../components/table.tsx'
-import { Confirm } from '../components/dialog.tsx'
-import { toast } from '../components/toast.tsx'
-import { call, useApi } from '../shell/api.ts'
-import { useMay } from '../shell/session.tsx'
+import { useApi } from '../shell/api.ts'
 import { useDefinitions } from '../shell/definitions.ts'
-import type { PageProps } from '../shell/extensions.tsx'
+import { Panels, type PageProps } from '../shell/extensions.tsx'
 import { Fact } from './definition-view.tsx'
 import { KindList, KindPage } from './kind-page.tsx'
 
@@ -30,7 +26,6 @@ export function CertificatesPage({ path, query }: PageProps) {
 }
 
 const STARTERS = [
-  { path: '', title: 'Automatic (ACME)', spec: { hosts: [''], acme: { agreeTerms: false } } },
   { path: 'upload', title: 'Upload', spec: { certificate: '', key: '' } },
   { path: 'store', title: 'From a store', spec: { hosts: [''], from: { file: '' } } },
 ]
@@ -90,7 +85,6 @@ const TONES = {
 }
 
 const SOURCES: Readonly<Record<string, string>> = {
-  acme: 'ACME',
   vault: 'Vault',
   file: 'File',
   env: 'Environment',
@@ -99,7 +93,7 @@ const SOURCES: Readonly<Record<string, string>> = {
 /** Where the cluster gets the contents of a Certificate or a Secret, and whether that fails. */
 export function Renewal({ source, error }: Pick<CertificateStatus, 'source' | 'error'>) {
   if (source === undefined) return <>Manual</>
-  const title = SOURCES[source] ?? source
+  const title = SOURCES[source] ?? source.toUpperCase()
   if (error === undefined) return <>{title}</>
   return (
     <span class="badge bad" title={error.message}>
@@ -156,14 +150,7 @@ function CertificateOverview({ name, spec }: DefinitionResponse<CertificateSpec>
 }
 
 function RenewalFacts(status: CertificateStatus) {
-  const { name, source, error, renewsAt } = status
-  const [isAsked, setAsked] = useState(false)
-  const mayRenew = useMay('write') && source === 'acme'
-  const action = error === undefined ? 'Renew now' : 'Retry now'
-  const renew = async (): Promise<void> => {
-    await call(`POST v1/certificates/${encodeURIComponent(name)}/renew`)
-    toast(`A new certificate for ${name} was requested.`)
-  }
+  const { name, error, renewsAt } = status
   return (
     <>
       <section class="panel facts">
@@ -179,26 +166,7 @@ function RenewalFacts(status: CertificateStatus) {
         )}
       </section>
       {error === undefined ? null : <Notice type="error">{formatSentence(error.message)}</Notice>}
-      {mayRenew ? (
-        <div class="actions">
-          <button type="button" onClick={() => setAsked(true)}>
-            {action}
-          </button>
-        </div>
-      ) : null}
-      {isAsked ? (
-        <Confirm
-          title={`Renew ${name}`}
-          action={action}
-          onConfirm={renew}
-          onClose={() => setAsked(false)}
-        >
-          <p>
-            The cluster orders a new certificate with a new key. Each order counts towards the rate
-            limits of the authority.
-          </p>
-        </Confirm>
-      ) : null}
+      <Panels slot="renewal" name={name} />
     </>
   )
 }

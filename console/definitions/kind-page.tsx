@@ -7,7 +7,7 @@ import { LazyEditor } from '../editor/lazy-editor.tsx'
 import type { DefinitionList } from '../shell/definitions.ts'
 import { Tabs } from '../components/tabs.tsx'
 import { docsHref } from '../shell/docs.ts'
-import type { PageProps, TrafficByName } from '../shell/extensions.tsx'
+import { listExtensions, type PageProps, type TrafficByName, type Starter } from '../shell/extensions.tsx'
 import { go, href } from '../shell/router.ts'
 import { useMay } from '../shell/session.tsx'
 import { DefinitionView } from './definition-view.tsx'
@@ -31,12 +31,8 @@ export function addTitle(kind: string): string {
 type KindPageProps<Spec> = Pick<PageProps, 'path'> & {
   readonly kind: PageKind
   readonly list: ComponentChildren
-  /** Ways to add one, each with the spec to start from. The first is the default. */
-  readonly starters?: readonly {
-    readonly path: string
-    readonly title: string
-    readonly spec: object
-  }[]
+  /** Ways to add one, after those of extensions. The first is the default. */
+  readonly starters?: readonly Starter[]
   /** The overview of one definition. */
   readonly children: (definition: DefinitionResponse<Spec>) => ComponentChildren
 }
@@ -46,14 +42,15 @@ export function KindPage<Spec>({
   kind,
   path: [name, part = ''],
   list,
-  starters = [],
+  starters: own = [],
   children,
 }: KindPageProps<Spec>) {
   const { plural } = KINDS[kind]
   if (name === undefined) return <>{list}</>
   const leave = (): void => go([plural])
   if (name === ADD) {
-    const starter = starters.find(({ path }) => path === part)
+    const starters = [...listExtensions().flatMap((each) => each.starters?.[kind] ?? []), ...own]
+    const starter = starters.find(({ path }) => path === part) ?? starters[0]
     return (
       <>
         <nav aria-label="Breadcrumb" class="place">
@@ -66,7 +63,7 @@ export function KindPage<Spec>({
             tabs={starters.map(({ path, title }) => ({
               title,
               href: href([plural, ADD, path]),
-              isCurrent: path === part,
+              isCurrent: path === starter?.path,
             }))}
           />
         )}

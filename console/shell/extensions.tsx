@@ -25,9 +25,9 @@ export type Page = {
 
 /**
  * The places where extensions can add a panel. `name` is that of the API, or empty. In `traffic`, it is a field of access
- * records with its value: `consumer:billing`.
+ * records with its value: `consumer:billing`. In `renewal`, it is that of a managed Certificate.
  */
-type Slot = 'overview' | 'api' | 'api-details' | 'api-requests' | 'traffic' | 'review'
+type Slot = 'overview' | 'api' | 'api-details' | 'api-requests' | 'traffic' | 'review' | 'renewal'
 type Panel = FunctionComponent<PanelProps>
 
 /** What a panel gets. `proposed`: in the slot `review`, the definition that is about to be saved. */
@@ -51,11 +51,16 @@ export type Problem = {
   readonly href: string
 }
 
+/** A way to add a definition: a tab at `#/KINDS/+new/PATH`, and the spec to start from. */
+export type Starter = { readonly path: string; readonly title: string; readonly spec: object }
+
 /** What `extensions/NAME/console/extension.ts` exports as `extension`. */
 export type ConsoleExtension = {
   readonly pages?: readonly Page[]
   /** Further ways to add an API, each a tab at `#/apis/+new/PATH`. */
   readonly apiSources?: readonly Pick<Page, 'path' | 'title' | 'load'>[]
+  /** Further ways to add a definition, by its kind. */
+  readonly starters?: Readonly<Record<string, readonly Starter[]>>
   readonly panels?: Readonly<Partial<Record<Slot, () => Promise<Panel>>>>
   /** A manager whose definitions operators may change too, as in the label `raftway.dev/managed-by`, and the notice on their pages. */
   readonly sharedManager?: { readonly name: string; readonly notice: string }

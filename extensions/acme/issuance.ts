@@ -2,15 +2,13 @@ import { hash, X509Certificate } from 'node:crypto'
 import type { ApiContext } from '#control-plane/api/context.ts'
 import type { AskedOperation, WriteRequest } from '#control-plane/ports.ts'
 import { definitionKey } from '#shared/changes.ts'
-import type { AcmeOptions } from '#shared/definitions/acme.ts'
-import {
-  ACME_DIRECTORY_DEFAULT,
-  coversHost,
-  hostsOfCertificate,
-} from '#shared/definitions/certificate-hosts.ts'
+import type { AcmeOptions } from './options.ts'
+import { coversHost, hostsOfCertificate } from '#shared/definitions/certificate-hosts.ts'
 import { inputOf, type Definition, secretPathsOf } from '#shared/definitions/kinds.ts'
 import { managedFieldsOf, withManaged } from '#shared/definitions/managed.ts'
-import type { Challenge, ManagedError, ManagedStatus } from '#shared/definitions/managed-status.ts'
+import type { ManagedError, ManagedStatus } from '#shared/definitions/managed-status.ts'
+import type { Challenge } from './challenge.ts'
+import { ACME_DIRECTORY_DEFAULT } from './manifest.ts'
 import { isSealed } from '#shared/definitions/secrets/secret-values.ts'
 import { sameJson } from '#shared/routing/same-json.ts'
 import { openSecret, sealSecret, type SecretLocation } from '#shared/definitions/secrets/seal.ts'

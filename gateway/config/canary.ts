@@ -120,7 +120,7 @@ export class Canary {
       const stable = JSON.parse(this.#stableText(key) ?? '{}')
       const { createdRevision = revision } = stable
       const staged = spec.definition as DefinitionInput // It was validated when the rollout started.
-      // The leader renews the stable version, and writes its challenges there.
+      // The leader renews the stable version, and writes its status there.
       const definition = sharesSource(staged, stable) ? withStoredContents(staged, stable) : staged
       const text = JSON.stringify({ ...definition, revision, createdRevision })
       const reason = check?.(text) ?? null

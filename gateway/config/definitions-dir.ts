@@ -11,6 +11,8 @@ import { findFiles, holdsNothing, readText } from '#shared/documents/read-files.
 import { splitText } from '#shared/documents/split-text.ts'
 import { withJsonDocuments } from '#shared/definitions/embedded/json-text.ts'
 import { ConfigHash } from '#shared/config-hash.ts'
+import { CERTIFICATE_ISSUERS } from '#shared/definitions/certificate-issuers.ts'
+import { formatMembers } from '#shared/definitions/spec-member.ts'
 import { managedFieldsOf, managerOf, withManaged } from '#shared/definitions/managed.ts'
 import { membersOf } from '#shared/text/json.ts'
 import { parseDefinition, withRevision } from '#shared/definitions/parse.ts'
@@ -206,8 +208,8 @@ function parseWithContents(value: unknown): ReturnType<typeof parseDefinition> {
   const fields = managedFieldsOf({ kind: parsed.value.kind, spec })
   if (revision !== undefined)
     return { ok: true, value: withManaged(parsed.value, { ...fields, status: undefined }) }
-  const message =
-    'has `acme` or `from`, which need a cluster: write the value, or the certificate and its key, into the file'
+  const members = formatMembers([...CERTIFICATE_ISSUERS.keys(), 'from'], 'or')
+  const message = `has ${members}, which need a cluster: write the value, or the certificate and its key, into the file`
   return { ok: false, issues: [{ path: 'spec', message }] }
 }
 

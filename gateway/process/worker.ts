@@ -67,7 +67,6 @@ import { subrequests } from '../request/forward/subrequest.ts'
 import type { RequestServices } from '../request/services.ts'
 import { RecentTraffic } from '../base/metrics/recent-traffic.ts'
 import { changesRoutes, parseChange } from '../base/definition-text.ts'
-import { HttpChallenges } from '../request/http-challenges.ts'
 
 /** How often a worker reports usage, while there is any. */
 export const USAGE_REPORT_MS = 100
@@ -175,7 +174,7 @@ function makeWorker(host: Host, optional: Optional) {
     records,
     events,
     tracer,
-    challenges: new HttpChallenges(),
+    reservedPaths: extensions.services.findAll('reservedPaths'),
     requestIds: new RequestIds(),
     hold: new RequestHold(),
     traffic: new RecentTraffic(now()),
@@ -313,7 +312,6 @@ function change(parts: Parts, message: Change, texts: readonly string[]): void {
   const parsed = parseChange(texts, message.deletes)
   const closed = secrets.adopt(parsed)
   parts.extensions.config.notify(parsed)
-  parts.challenges.adopt(parsed)
   const unusable = tls?.certificates.adopt(parsed) ?? []
   const refused = adopter.adopt(parsed)
   const quarantined = [
@@ -451,6 +449,7 @@ async function loadOptional({ start, tell }: Host): Promise<Optional> {
         : new accepting.TlsAcceptor(settings.sealKeys, tls.ticketKeys, metrics, {
             epochMs,
             fallback: settings.httpsCertificate,
+            protocols: extensions.services.findAll('tlsProtocol'),
             warn: (fields, message) => tell('warn', fields, message),
           }),
     pluginCode: new Map(await loadPluginCode(OWN_NAMES)),

@@ -40,8 +40,10 @@ export function matchStage(context: RequestContext, services: RequestServices): 
   if (exchange.path === '*') return SERVER_OPTIONS
   // RFC 9110 9.3.8: the response would show header fields that the gateway added.
   if (exchange.method === 'TRACE') return NO_TRACE
-  const challenge = services.challenges.replyTo(exchange.path)
-  if (challenge !== undefined) return challenge
+  for (const reserved of services.reservedPaths) {
+    const reply = reserved.findReply(exchange.path)
+    if (reply !== undefined) return reply
+  }
   if (exchange.tls !== null && context.calledBy === null && services.tls?.isMisdirected(exchange))
     return OTHER_SERVER_NAME
   const hasDots = hasDotSegment(exchange.path)

@@ -3,9 +3,6 @@ import { formatAddress, parseAddress } from '../addresses/ip-address.ts'
 
 // No schemas here, so that gateways can load this file.
 
-/** The authority of a Certificate with `acme` that names none. */
-export const ACME_DIRECTORY_DEFAULT = 'https://acme-v02.api.letsencrypt.org/directory'
-
 /**
  * Returns the hosts that a Certificate is served for, in lower case: its own list, or the DNS names and IP addresses in it (RFC 6125 6.4).
  */

@@ -1,7 +1,8 @@
 import { parseAddress } from '../addresses/ip-address.ts'
 import { z } from 'zod'
 import type { Issue } from '../errors.ts'
-import { acmeIssues, acmeSchema } from './acme.ts'
+import { CERTIFICATE_ISSUERS, type CertificateIssuers } from './certificate-issuers.ts'
+import { formatMembers, loadMemberSchemas } from './spec-member.ts'
 import type { ManagedStatus } from './managed-status.ts'
 import { certificateSourceSchema } from './secrets/source.ts'
 import { CERTIFICATE_CHARS_MAX, HOST_CHARS_MAX } from '../limits.ts'
@@ -15,6 +16,18 @@ const OCSP_CHARS_MAX = 16 * 1024
 
 const LABEL = '[A-Za-z0-9_]([A-Za-z0-9_-]{0,61}[A-Za-z0-9_])?'
 const NAME = new RegExp(`^(\\*\\.)?${LABEL}(\\.${LABEL})*$`)
+
+/** The members that replace `certificate` and `key`. */
+const MANAGERS = [...CERTIFICATE_ISSUERS.keys(), 'from']
+
+const VALIDATORS = new Map(
+  await Promise.all(
+    Array.from(
+      CERTIFICATE_ISSUERS,
+      async ([name, { validator }]) => [name, await validator()] as const,
+    ),
+  ),
+)
 
 export const pemSchema = z
   .string()
@@ -37,7 +50,7 @@ const fieldsSchema = z.strictObject({
     .max(HOSTS_PER_CERTIFICATE_MAX)
     .optional()
     .describe(
-      'Host names that use this certificate. Required with `acme` and `from`. Omitted: those in the certificate.',
+      `Host names that use this certificate. Required with ${formatMembers(MANAGERS, 'and')}. Omitted: those in the certificate.`,
     ),
   ports: servingPortsSchema.describe(
     'Use this certificate, and apply its `clients`, only on these ports of a gateway. Omitted: all ports.',
@@ -48,11 +61,7 @@ const fieldsSchema = z.strictObject({
   key: secretSchema
     .describe('Its private key as PEM. Sealed before it is stored, never shown.')
     .optional(),
-  acme: acmeSchema
-    .optional()
-    .describe(
-      'In place of `certificate` and `key`: the cluster orders and renews the certificate.',
-    ),
+  ...(await loadMemberSchemas<CertificateIssuers>(CERTIFICATE_ISSUERS)),
   from: certificateSourceSchema
     .optional()
     .describe(
@@ -98,17 +107,18 @@ export const certificateSpecSchema = fieldsSchema.superRefine((spec, context) =>
 export type CertificateSpec = z.infer<typeof fieldsSchema> & { readonly status?: ManagedStatus }
 
 function contentIssues(spec: CertificateSpec): readonly Issue[] {
-  const { acme, from, hosts, certificate, key } = spec
-  if (acme === undefined && from === undefined) {
-    const message = 'is required, unless `acme` or `from` is set'
+  const { hosts, certificate, key } = spec
+  const members: Readonly<Record<string, unknown>> = spec
+  const manager = MANAGERS.find((name) => members[name] !== undefined)
+  if (manager === undefined) {
+    const message = `is required, unless ${formatMembers(MANAGERS, 'or')} is set`
     if (certificate === undefined) return [{ path: 'certificate', message }]
     if (key === undefined) return [{ path: 'key', message }]
     const fault = pairFault(certificate, typeof key === 'string' ? key : null)
     return fault === null ? [] : [fault]
   }
-  const manager = acme === undefined ? 'from' : 'acme'
-  const surplus = (['certificate', 'key', 'ocsp', 'from'] as const).filter(
-    (field) => field !== manager && spec[field] !== undefined,
+  const surplus = ['certificate', 'key', 'ocsp', ...MANAGERS].filter(
+    (field) => field !== manager && members[field] !== undefined,
   )
   return [
     ...surplus.map((path) => ({
@@ -116,6 +126,6 @@ function contentIssues(spec: CertificateSpec): readonly Issue[] {
       message: `cannot be used with \`${manager}\`: remove one of them`,
     })),
     ...(hosts === undefined ? [{ path: 'hosts', message: `is required with \`${manager}\`` }] : []),
-    ...(acme === undefined ? [] : acmeIssues(acme, hosts ?? [])),
+    ...(VALIDATORS.get(manager)?.validate(members[manager], hosts ?? []) ?? []),
   ]
 }

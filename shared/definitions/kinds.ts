@@ -1,4 +1,5 @@
 import { registered } from '../registry.ts'
+import { ISSUER_SECRETS } from './certificate-issuers.ts'
 import type { KindRules, KindSpec, Specs, Subscription } from './kind-spec.ts'
 import type { RevocationSpec, TokenSpec } from './consumers/access.ts'
 import type { ApiSpec } from './api.ts'
@@ -72,7 +73,7 @@ export const KINDS = {
     plural: 'certificates',
     summary:
       'A TLS certificate for the https port of gateways, and its client certificate requirements.',
-    secrets: [['key'], ['status', 'challenges', '*', 'key'], ['status', 'previous', 'key']],
+    secrets: [['key'], ...ISSUER_SECRETS, ['status', 'previous', 'key']],
   },
   Token: {
     plural: 'tokens',
@@ -96,7 +97,7 @@ export const KINDS = {
     writtenBy: 'POST /v1/rollouts',
     secrets: [
       ['definition', 'spec', 'key'],
-      ['definition', 'spec', 'status', 'challenges', '*', 'key'],
+      ...ISSUER_SECRETS.map((path) => ['definition', 'spec', ...path]),
       ['definition', 'spec', 'status', 'previous', 'key'],
     ],
   },

@@ -1,16 +1,5 @@
 import type { Sealed } from './secrets/secret-values.ts'
 
-/** A proof of control over a host, which gateways present to a certificate authority. */
-export type Challenge = { readonly token: string } & (
-  | { readonly type: 'http-01'; readonly response: string }
-  | {
-      readonly type: 'tls-alpn-01'
-      readonly serverName: string
-      readonly certificate: string
-      readonly key: Sealed
-    }
-)
-
 /** Why the leader could not update a managed definition. Times are ISO 8601. */
 export type ManagedError = {
   readonly message: string
@@ -18,9 +7,11 @@ export type ManagedError = {
   readonly retryAt?: string | undefined
 }
 
+/** What issuers of Certificates add to the status, with `declare module`. */
+export interface IssuerStatus {}
+
 /** The leader's notes on a managed definition. */
-export type ManagedStatus = {
-  readonly challenges?: readonly Challenge[] | undefined
+export type ManagedStatus = Partial<IssuerStatus> & {
   readonly error?: ManagedError | undefined
   /** The contents are not from the source in `from`, so the leader must read it now. */
   readonly isUnread?: true | undefined

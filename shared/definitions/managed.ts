@@ -1,8 +1,10 @@
-// A Certificate with `acme`, and a Certificate or Secret with `from`, is managed: users write where its contents come from, and the
+// A Certificate with an issuer, and a Certificate or Secret with `from`, is managed: users write where its contents come from, and the
 // leader stores the contents in the same spec. Gateways receive the whole spec. Everyone else sees only what users wrote.
 // No schemas here, so that gateways can load this file.
 import { canonical } from '../text/canonical-json.ts'
 import { DEFAULT_GROUP, hasGroup } from '../groups.ts'
+import { CERTIFICATE_ISSUERS, hasIssuer } from './certificate-issuers.ts'
+import { findMember } from './spec-member.ts'
 import type { DefinitionInput } from './kinds.ts'
 import type { ManagedStatus } from './managed-status.ts'
 
@@ -15,13 +17,15 @@ export type ManagedFields = {
 }
 
 type Subject = { readonly kind: string; readonly spec: unknown }
-type Spec = ManagedFields & { readonly acme?: object; readonly from?: object }
+type Spec = ManagedFields & { readonly from?: object }
 
-/** Where the contents of a definition come from: `acme`, or the member of `from`. Null if users write them. */
+/** Where the contents of a definition come from: the name of its issuer, or the member of `from`. Null if users write them. */
 export function managerOf({ kind, spec }: Subject): string | null {
   if (kind !== 'Secret' && kind !== 'Certificate') return null
-  const { acme, from } = (spec ?? {}) as Spec // Only the presence of members is read.
-  return acme === undefined ? (Object.keys(from ?? {})[0] ?? null) : 'acme'
+  const members = (spec ?? {}) as Spec // Only the presence of members is read.
+  return (
+    findMember(CERTIFICATE_ISSUERS, members)?.name ?? Object.keys(members.from ?? {})[0] ?? null
+  )
 }
 
 /** The contents and the status of a Secret or a Certificate. */
@@ -62,7 +66,7 @@ export function withStoredContents(
   if (sharesSource(definition, current)) return withManaged(definition, { ...contents, status })
   return withManaged(
     definition,
-    manager === 'acme' ? contents : { ...contents, status: { isUnread: true } },
+    CERTIFICATE_ISSUERS.has(manager) ? contents : { ...contents, status: { isUnread: true } },
   )
 }
 
@@ -77,7 +81,7 @@ const NO_FIELDS: ManagedFields = {}
 
 /** Whether other groups would get a key that was meant for other hosts. */
 function widens(next: DefinitionInput, current: DefinitionInput): boolean {
-  if (next.kind !== 'Certificate' || current.kind !== 'Certificate' || next.spec.acme === undefined)
+  if (next.kind !== 'Certificate' || current.kind !== 'Certificate' || !hasIssuer(next.spec))
     return false
   const isGained = (next.spec.groups ?? [DEFAULT_GROUP]).some(
     (group) => !hasGroup(current.spec.groups, group),

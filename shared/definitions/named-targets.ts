@@ -1,5 +1,6 @@
 import { RULES } from '../plugins/manifests.ts'
 import { OWN_NAMES } from '../plugins/own.ts'
+import { CERTIFICATE_ISSUERS } from './certificate-issuers.ts'
 import type { QuotaSpec } from './consumers/quota.ts'
 import { KIND_RULES, type DefinitionInput } from './kinds.ts'
 import { findMember } from './spec-member.ts'
@@ -25,8 +26,9 @@ export function namedTargets({ kind, spec }: DefinitionInput): readonly NamedTar
   if (kind === 'Defaults') return ofPlugins(spec.plugins, 'spec.plugins')
   if (kind === 'Plan' || kind === 'Consumer') return ofQuotas(spec.quotas, 'spec')
   if (kind === 'Certificate') {
-    const { directory, dns } = spec.acme ?? {}
-    return [...ofUrl(directory, 'spec.acme.directory'), ...ofUrl(dns?.url, 'spec.acme.dns.url')]
+    const issuer = findMember(CERTIFICATE_ISSUERS, spec)
+    const urls = issuer?.member.urls(issuer.options) ?? []
+    return urls.flatMap(({ url, path }) => ofUrl(url, `spec.${issuer?.name}.${path}`))
   }
   if (kind !== 'Api') {
     const targets = KIND_RULES.get(kind)?.targets?.(spec as never) // The rules of a kind accept its spec.

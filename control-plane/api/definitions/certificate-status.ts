@@ -6,6 +6,7 @@ import {
 } from '#shared/api/certificates.ts'
 import { coversHost, hostsOfCertificate } from '#shared/definitions/certificate-hosts.ts'
 import type { CertificateSpec } from '#shared/definitions/certificate.ts'
+import { hasIssuer } from '#shared/definitions/certificate-issuers.ts'
 import { managerOf } from '#shared/definitions/managed.ts'
 import { fingerprintOf, isSealed } from '#shared/definitions/secrets/secret-values.ts'
 import { sliced } from '#shared/process/slices.ts'
@@ -68,7 +69,7 @@ function contentsOf(spec: CertificateSpec): Contents {
     validFrom: validFromDate.toISOString(),
     validTo: validToDate.toISOString(),
     fingerprint: fingerprint256.replaceAll(':', '').toLowerCase(),
-    isPending: spec.acme !== undefined && !hosts.every((host) => coversHost(leaf, host)),
+    isPending: hasIssuer(spec) && !hosts.every((host) => coversHost(leaf, host)),
   }
   PARSED.set(spec, contents)
   return contents

@@ -1,3 +1,4 @@
+import { hasIssuer } from '#shared/definitions/certificate-issuers.ts'
 import type { ConfigChange } from '#gateway/base/config-watchers.ts'
 import { Secrets } from '#gateway/callers/secrets/secrets.ts'
 import type { SupervisorHost } from '#gateway/process/extensions.ts'
@@ -46,7 +47,7 @@ class Webhooks {
     for (const { kind, name, spec } of puts) {
       if (kind === 'Webhook') this.#put(name, spec)
       if (kind !== 'Certificate') continue
-      const share = spec.acme === undefined ? 1 : RENEWAL_OVERDUE_SHARE
+      const share = hasIssuer(spec) ? RENEWAL_OVERDUE_SHARE : 1
       this.#certificates.put(name, spec.certificate ?? '', share)
     }
     this.#secrets.adopt(change)

@@ -14,6 +14,8 @@ import type { CertificateSpec } from '#shared/definitions/certificate.ts'
 import type { SealKeys } from '#shared/definitions/secrets/seal.ts'
 import { describeError } from '#shared/errors.ts'
 import { coversHost, hostsOfCertificate } from '#shared/definitions/certificate-hosts.ts'
+import { hasIssuer, ISSUER_SECRETS } from '#shared/definitions/certificate-issuers.ts'
+import { mapSecrets } from '#shared/definitions/secrets/secret-values.ts'
 import { pairFault } from '#shared/definitions/certificate-checks.ts'
 import type { Quarantined } from '#shared/routing/types.ts'
 import type { Exchange, TlsFacts } from '../../http/exchange.ts'
@@ -56,8 +58,6 @@ type Entry = {
   readonly key: string
   /** Serves the hosts that the latest certificate lacks. */
   readonly previous?: Entry
-  /** The servers for pending TLS-ALPN-01 challenges, by server name. */
-  readonly challenges: ReadonlyMap<string, Server>
   readonly keyType: string | undefined
   readonly hosts: readonly string[]
   readonly validFromMs: number
@@ -97,7 +97,6 @@ export class Certificates {
   readonly #epochMs: () => number
   readonly #fallback: Entry | null
   #byPort: ReadonlyMap<number, Hosts> = new Map()
-  #challenges: ReadonlyMap<string, Server> = new Map()
   /** Certificates that are ignored for a host, because their `clients` differ from another one's. */
   #conflicts: readonly Quarantined[] = []
   /** Whether any host requires a client certificate. */
@@ -162,11 +161,6 @@ export class Certificates {
       (entry, at) => valid.findIndex(({ keyType }) => keyType === entry.keyType) === at,
     )
     return first.cert === '' ? null : this.#shown([first, ...others])
-  }
-
-  /** The server that answers the TLS-ALPN-01 challenge for a server name, if one is pending (RFC 8737). */
-  challengeFor(serverName: string | null): Server | undefined {
-    return this.#challenges.get(serverName ?? '')
   }
 
   /**
@@ -253,6 +247,10 @@ export class Certificates {
 
   #entryWithPrevious(name: string, spec: CertificateSpec): Entry {
     const { status, ...rest } = spec
+    // Throws for a secret that the issuer cannot open here, so that operators see the reason.
+    mapSecrets(spec, ISSUER_SECRETS, (value, path) =>
+      openedText(this.#keys, { kind: 'Certificate', name, path }, value),
+    )
     if (status?.previous === undefined) return this.#entryOf(name, spec)
     const { hosts: left, certificate, key } = status.previous
     const { own = [], hosts = [] } = Object.groupBy(hostsOfCertificate(spec), (host) =>
@@ -275,13 +273,12 @@ export class Certificates {
     const leaf = cert === '' ? null : new X509Certificate(cert)
     // A host that is still being ordered stays with its wildcard or the default, unless that would bypass `clients`.
     const isReady = (host: string): boolean =>
-      leaf !== null && (spec.acme === undefined || host === DEFAULT_HOST || coversHost(leaf, host))
+      leaf !== null && (!hasIssuer(spec) || host === DEFAULT_HOST || coversHost(leaf, host))
     return {
       name,
       spec,
       cert,
       key,
-      challenges: this.#challengesOf(name, spec),
       keyType: leaf?.publicKey.asymmetricKeyType,
       hosts: servedHosts(spec).filter((host) => clients !== undefined || isReady(host)),
       validFromMs: leaf?.validFromDate.getTime() ?? 0,
@@ -291,25 +288,6 @@ export class Certificates {
       rules: clientRulesText(clients),
       shown: [],
     }
-  }
-
-  #challengesOf(name: string, { status }: CertificateSpec): Entry['challenges'] {
-    const servers = new Map<string, Server>()
-    for (const [at, challenge] of (status?.challenges ?? []).entries()) {
-      if (challenge.type !== 'tls-alpn-01') continue
-      const place = { kind: 'Certificate', name, path: `spec.status.challenges.${at}.key` }
-      const options = {
-        cert: challenge.certificate,
-        key: openedText(this.#keys, place, challenge.key),
-        ALPNProtocols: ['acme-tls/1'],
-        handshakeTimeout: TLS_HANDSHAKE_MS_MAX,
-      }
-      // The handshake is the whole proof. The connection carries no requests.
-      const server = createServer(options, (socket) => socket.on('error', () => {}).destroySoon())
-      server.on('tlsClientError', (_error, socket) => socket.destroy())
-      servers.set(challenge.serverName, server)
-    }
-    return servers
   }
 
   #shown(entries: Group): ShownCertificate {
@@ -392,7 +370,6 @@ export class Certificates {
         .entries()
         .map(([port, here]) => [port, this.#indexPort(here, conflicts)]),
     )
-    this.#challenges = new Map(entries.flatMap(({ challenges }) => [...challenges]))
     this.#conflicts = [...conflicts.values()]
     this.#requiresAny = entries.some(({ mode }) => mode === 'require')
   }

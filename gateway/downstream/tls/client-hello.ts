@@ -18,8 +18,8 @@ export type HelloRead =
       readonly serverName: string | null
       /** The client's ticket for session resumption. Null if it has none. */
       readonly ticket: Uint8Array | null
-      /** Set if the client offers only `acme-tls/1`, as a certificate authority does (RFC 8737 3). */
-      readonly isChallenge?: true
+      /** The ALPN protocol, if the client offers exactly one. */
+      readonly onlyProtocol?: string
     }
 
 const HANDSHAKE = 22
@@ -33,8 +33,6 @@ const ALPN = 16
 const SESSION_TICKET = 35
 const PRE_SHARED_KEY = 41
 const HOST_NAME = 0
-/** The ALPN extension with the one protocol `acme-tls/1`. */
-const CHALLENGE_OFFER = Buffer.from('\x00\x0b\x0aacme-tls/1', 'latin1')
 
 /**
  * Reads the server name (RFC 6066 3) and the first ticket (RFC 5077 3.2, RFC 8446 4.2.11) of a ClientHello. `bytes` is
@@ -138,20 +136,26 @@ function extensionsIn(message: Cursor): Extensions {
   if (!message.isAtEnd) message.isBroken = true
   let serverName: string | null = null
   let ticket: Uint8Array | null = null
-  let isChallenge = false
+  let onlyProtocol: string | null = null
   while (!extensions.isAtEnd && !extensions.isBroken) {
     const type = extensions.number(2)
     const extension = extensions.part(extensions.number(2))
     if (type === SESSION_TICKET) ticket ??= bytesOf(extension)
     else if (type === PRE_SHARED_KEY) ticket ??= firstIdentityIn(extension)
-    else if (type === ALPN) isChallenge = CHALLENGE_OFFER.equals(extension.rest())
+    else if (type === ALPN) onlyProtocol = readOnlyProtocol(extension.rest())
     if (type !== SERVER_NAME) continue
     if (serverName !== null) return { serverName: REFUSED, ticket }
     serverName = nameIn(extension)
     if (extension.isBroken) message.isBroken = true
   }
   if (extensions.isBroken) message.isBroken = true
-  return isChallenge ? { serverName, ticket, isChallenge } : { serverName, ticket }
+  return onlyProtocol === null ? { serverName, ticket } : { serverName, ticket, onlyProtocol }
+}
+
+/** RFC 7301 3.1: the length of the list in two bytes, and then each name after its length. */
+function readOnlyProtocol(list: Uint8Array): string | null {
+  const isOne = list[0] === 0 && list[1] === list.length - 2 && list[2] === list.length - 3
+  return isOne ? String.fromCharCode(...list.subarray(3)) : null
 }
 
 /** Returns null if the extension is empty or malformed. The TLS handshake validates it. */

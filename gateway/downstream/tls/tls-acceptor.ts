@@ -35,11 +35,26 @@ type Waiting = {
 const FAILURE_LOG_MS = 60_000
 const REASONS_MAX = 100
 
+/** An ALPN protocol that an extension serves on all TLS ports, for clients that offer no other. */
+type TlsProtocol = {
+  readonly name: string
+  /** Offers a paused connection, whose ClientHello is unread. True: it owns the socket now. False: the usual handshake follows. */
+  accept(socket: Socket, serverName: string | null): boolean
+}
+
+declare module '#shared/extension.ts' {
+  interface Services {
+    /** In workers. */
+    tlsProtocol: TlsProtocol
+  }
+}
+
 type AcceptorHost = {
   readonly epochMs: () => number
   readonly warn: (fields: object, message: string) => void
   /** See `Certificates`. */
   readonly fallback?: string | null
+  readonly protocols?: readonly TlsProtocol[]
 }
 
 /** The client of a failed handshake, as far as it is known. */
@@ -60,6 +75,7 @@ export class TlsAcceptor {
   listeners: ReadonlyMap<number, ReadonlySet<string>> = new Map()
   /** Offers a paused connection to the Streams of its port. True: one of them has taken it. */
   passThrough: (socket: Socket, serverName: string, address: string) => boolean = () => false
+  readonly #protocols: readonly TlsProtocol[]
   readonly #counts: CounterSink
   readonly #epochMs: () => number
   readonly #warn: AcceptorHost['warn']
@@ -70,8 +86,9 @@ export class TlsAcceptor {
     keys: SealKeys,
     ticketKeys: TicketMemory,
     counts: CounterSink,
-    { epochMs, warn, fallback = null }: AcceptorHost,
+    { epochMs, warn, fallback = null, protocols = [] }: AcceptorHost,
   ) {
+    this.#protocols = protocols
     this.#warn = warn
     this.#epochMs = epochMs
     this.#counts = counts
@@ -140,11 +157,12 @@ export class TlsAcceptor {
       }
       socket.pause().unshift(held)
       held = Buffer.alloc(0)
-      const challenge = hello.isChallenge && this.certificates.challengeFor(hello.serverName)
-      if (challenge) {
-        challenge.emit('connection', socket)
+      if (
+        this.#protocols.some(
+          (each) => each.name === hello.onlyProtocol && each.accept(socket, hello.serverName),
+        )
+      )
         return
-      }
       if (hello.serverName !== null && this.passThrough(socket, hello.serverName, address)) {
         onPassedThrough()
         return

@@ -1,5 +1,4 @@
-import { ACME_DIRECTORY_DEFAULT } from '../certificate-hosts.ts'
-import type { AcmeOptions } from '../acme.ts'
+import { CERTIFICATE_ISSUERS } from '../certificate-issuers.ts'
 import { KIND_RULES, type Definition, type DefinitionInput } from '../kinds.ts'
 import type { NamedSecret } from '../../plugins/manifest.ts'
 import { RULES, withRules } from '../../plugins/manifests.ts'
@@ -35,7 +34,7 @@ type SentTo = { readonly url: string; readonly path: string }
 export function secretUsesOf(definition: Definition | DefinitionInput): readonly SecretUse[] {
   const uses: SecretUse[] = []
   const { kind, spec } = definition
-  if (kind === 'Certificate' && spec.acme !== undefined) return usesOfAcme(spec.acme)
+  if (kind === 'Certificate') return usesOfMember(findMember(CERTIFICATE_ISSUERS, spec), 'spec')
   const rules = KIND_RULES.get(kind)
   if (rules?.referencesSecrets !== undefined) {
     const found: SecretUse[] = []
@@ -90,27 +89,6 @@ function collectUpstream(upstream: ApiPart['upstream'], path: string, uses: Secr
     [{ secret: certificate.secret, path: `${path}.tls.clientCertificate`, sentTo: null }],
     uses,
   )
-}
-
-function usesOfAcme({
-  directory = ACME_DIRECTORY_DEFAULT,
-  dns,
-  externalAccount,
-}: AcmeOptions): SecretUse[] {
-  const use = (secret: string, path: string, url: string, urlPath: string): SecretUse => ({
-    secret,
-    path: `spec.acme.${path}`,
-    sentTo: { url, path: `spec.acme.${urlPath}` },
-    isForNodes: true,
-  })
-  return [
-    ...(dns?.authorization
-      ? [use(dns.authorization.secret, 'dns.authorization', dns.url, 'dns.url')]
-      : []),
-    ...(externalAccount
-      ? [use(externalAccount.key.secret, 'externalAccount.key', directory, 'directory')]
-      : []),
-  ]
 }
 
 function usesOfMember(found: FoundMember<SpecMember<unknown>> | null, parent: string): SecretUse[] {

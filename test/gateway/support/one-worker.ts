@@ -69,8 +69,6 @@ import { SupervisorServices } from '#gateway/process/supervisor-services.ts'
 import { WorkerServices } from '#gateway/request/phases/worker-services.ts'
 import { subrequests } from '#gateway/request/forward/subrequest.ts'
 import { RecentTraffic } from '#gateway/base/metrics/recent-traffic.ts'
-import { HttpChallenges } from '#gateway/request/http-challenges.ts'
-import { ConfigWatchers } from '#gateway/base/config-watchers.ts'
 import { parseChange } from '#gateway/base/definition-text.ts'
 
 /** A worker in this thread, with real sockets. Tests can reach all parts. */
@@ -221,7 +219,13 @@ export async function startImpatientWorker(
   })
   const ticketKeys = secure?.ticketKeys ?? new TicketKeyMaker(TICKET_KEY_MS).memory
   const tls =
-    secure === undefined ? null : new TlsAcceptor(sealKeys, ticketKeys, metrics, { epochMs, warn })
+    secure === undefined
+      ? null
+      : new TlsAcceptor(sealKeys, ticketKeys, metrics, {
+          epochMs,
+          warn,
+          protocols: extensions.services.findAll('tlsProtocol'),
+        })
   const consumerStore = new OneConsumerStore()
   const { consumers } = consumerStore
   const counters = new Counters(makeCounterMemory(limitCounters, 1, [1, 2]), 0)
@@ -262,7 +266,7 @@ export async function startImpatientWorker(
     tls,
     warn,
   }
-  const config = new ConfigWatchers((error) => warn({ error }, 'a watcher threw an error'))
+  const { config } = extensions
   const services = new WorkerServices(
     pluginServices,
     { ...own, ...clocks, ...counting, subrequest: subrequests({ ...clocks, upstreams }) },
@@ -283,7 +287,7 @@ export async function startImpatientWorker(
     events,
     tracer: extensions.services.find('tracer'),
     tls,
-    challenges: new HttpChallenges(),
+    reservedPaths: extensions.services.findAll('reservedPaths'),
     requestIds,
   }
   const hold = new RequestHold()
@@ -367,6 +371,7 @@ export async function startImpatientWorker(
       consumerStore.adopt([], [{ kind, name }])
       const parsed = parseChange([], [{ kind, name }])
       secrets.adopt(parsed)
+      config.notify(parsed)
       adopter.adopt(parsed)
       tls?.certificates.adopt(parsed)
       routeDrain.look()

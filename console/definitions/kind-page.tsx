@@ -7,7 +7,12 @@ import { LazyEditor } from '../editor/lazy-editor.tsx'
 import type { DefinitionList } from '../shell/definitions.ts'
 import { Tabs } from '../components/tabs.tsx'
 import { docsHref } from '../shell/docs.ts'
-import { listExtensions, type PageProps, type TrafficByName, type Starter } from '../shell/extensions.tsx'
+import {
+  listExtensions,
+  type PageProps,
+  type TrafficByName,
+  type Starter,
+} from '../shell/extensions.tsx'
 import { go, href } from '../shell/router.ts'
 import { useMay } from '../shell/session.tsx'
 import { DefinitionView } from './definition-view.tsx'

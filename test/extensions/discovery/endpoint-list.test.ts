@@ -74,7 +74,7 @@ describe('a list that is invalid as a whole', () => {
   })
 
   test('does not reveal its content', () => {
-    const result = readEndpointList('root:x:0:0:secret', options())
+    const result = readEndpointList('root:x:0:0:secret', compileList({}, 80))
     expect(result).toEqual({ ok: false, reason: 'not JSON' })
   })
 })

@@ -2,20 +2,12 @@
  * Goal: limits and quotas count tokens. A call that starts within its limit completes, and its usage is counted afterwards. Method:
  * real clients, a worker with a clock of its own, and a stand-in whose calls use 30 + 12 tokens.
  */
-import { describe, expect, onTestFinished, test } from 'vitest'
+import { describe, expect, test } from 'vitest'
 import type { PluginSet } from '#shared/plugins/schema.ts'
 import type { RateLimitSpec } from '#shared/definitions/consumers/rate-limit.ts'
 import { api } from '../../gateway/support/definitions.ts'
 import { consumer, plan, withKey } from '../support.ts'
-import {
-  ALL_CALLS,
-  modelBench,
-  statuses,
-  STREAMS,
-  WHOLE,
-  type Ask,
-  type ModelBench,
-} from './bench.ts'
+import { ALL_CALLS, modelBench, statuses, STREAMS } from './bench.ts'
 import { failWith, respondWell, thinksOn } from './stand-in.ts'
 
 const MINUTE = { name: 'minute', windowMs: 60_000, count: 'tokens' } as const

@@ -1,5 +1,15 @@
+import { Shedding } from '../callers/limits/shedding.ts'
+
 /** How often a worker measures its event-loop delay. */
 const LATENESS_LOOK_MS = 20
+
+/** Starts load shedding, which learns regularly how late a timer fires. Null: `shedLateMs` is 0, so it is off. */
+export function startShedding(shedLateMs: number, now: () => number): Shedding | null {
+  if (shedLateMs === 0) return null
+  const shedding = new Shedding(shedLateMs)
+  watchLateness(now, (lateMs) => shedding.looked(lateMs))
+  return shedding
+}
 
 /** Measures regularly how late a timer fires, and reports it. Returns a function that stops this. */
 export function watchLateness(now: () => number, onLook: (lateMs: number) => void): () => void {

@@ -2,7 +2,7 @@
 import { setTimeout as pause } from 'node:timers/promises'
 import { describeError } from '#shared/errors.ts'
 import { USAGE_ASK_MS } from '#gateway/callers/quotas/usage-book.ts'
-import { USAGE_REPORT_MS } from '#gateway/process/worker.ts'
+import { USAGE_REPORT_MS } from '#gateway/process/worker-counts.ts'
 import { COUNTS_MS } from '#shared/limits.ts'
 import { type Json, type Process } from '../../processes/processes.ts'
 import { cpuMsOf } from '../cluster/load.ts'

@@ -3,7 +3,6 @@ import { Networks } from '#shared/addresses/networks.ts'
 import { CurrentTable } from '#gateway/base/current-table.ts'
 import { TableAdopter } from '#gateway/config/table-adopter.ts'
 import { Deadlines } from '#gateway/base/deadlines.ts'
-import { Discovery, type Discover } from '#gateway/upstream/discovery/discovery.ts'
 import { StreamMetrics } from '#gateway/base/metrics/stream-metrics.ts'
 import { STREAM_SERIES, type MetricsMemory } from '#gateway/base/metrics/slots.ts'
 import { makeMetrics } from '#gateway/base/metrics/worker-metrics.ts'
@@ -11,10 +10,8 @@ import { sumSeries } from '#gateway/base/metrics/series.ts'
 import type { ConnectionRecord } from '#gateway/request/records/request-record.ts'
 import { StreamPorts } from '#gateway/downstream/streams/stream-ports.ts'
 import type { PortRules } from '#gateway/downstream/streams/port-rules.ts'
-import { activeChecks } from '#gateway/upstream/health/health-checks.ts'
-import { Connections } from '#gateway/upstream/connections/connections.ts'
-import { LiveUpstreams } from '#gateway/upstream/live-upstreams.ts'
-import { targetProbe } from '#gateway/upstream/health/probes.ts'
+import { openUpstreams } from '#gateway/upstream/open-upstreams.ts'
+import type { LiveUpstreams } from '#gateway/upstream/live-upstreams.ts'
 import type { DefinitionInput } from '#shared/definitions/kinds.ts'
 import { withRevision } from '#shared/definitions/parse.ts'
 import type { StreamSpec } from '#shared/definitions/stream.ts'
@@ -48,12 +45,8 @@ export async function startStreams(
   const now = (): number => performance.now()
   const deadlines = new Deadlines(now)
   const guard = OPEN_GUARD
-  const connections = new Connections(deadlines, guard)
   const random = new Random(1)
-  const watchTargets = activeChecks({ probe: targetProbe(guard), now, random })
-  const discover: Discover = (asked, onChange) =>
-    new Discovery(asked, { sources: [], now, onChange })
-  const upstreams = new LiveUpstreams(connections, { random, now, watchTargets, discover })
+  const { connections, upstreams } = openUpstreams({ deadlines, guard, now, random, sources: [] })
   const current = new CurrentTable()
   const adopter = new TableAdopter(current, upstreams)
   const memory = makeMetrics(1, 'full')

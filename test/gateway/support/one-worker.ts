@@ -55,11 +55,9 @@ import { Tunnels } from '#gateway/request/forward/tunnels.ts'
 import { RequestHold } from '#gateway/request/request-hold.ts'
 import { RequestIds } from '#gateway/request/request-id.ts'
 import { Secrets } from '#gateway/callers/secrets/secrets.ts'
-import { Discovery, type Discover } from '#gateway/upstream/discovery/discovery.ts'
-import { activeChecks } from '#gateway/upstream/health/health-checks.ts'
-import { LiveUpstreams } from '#gateway/upstream/live-upstreams.ts'
-import { Connections } from '#gateway/upstream/connections/connections.ts'
-import { targetProbe } from '#gateway/upstream/health/probes.ts'
+import type { LiveUpstreams } from '#gateway/upstream/live-upstreams.ts'
+import type { Connections } from '#gateway/upstream/connections/connections.ts'
+import { openUpstreams } from '#gateway/upstream/open-upstreams.ts'
 import { OneConsumerStore } from './one-consumer-store.ts'
 import { OPEN_GUARD } from './open-guard.ts'
 import type { PluginService } from '#gateway/request/phases/plugin.ts'
@@ -181,12 +179,16 @@ export async function startImpatientWorker(
     worker: 0,
   })
   const deadlines = new Deadlines(now)
-  const connections = new Connections(deadlines, guard, secrets)
   const random = new Random(1)
-  const watchTargets = activeChecks({ probe: targetProbe(guard), now, random })
-  const discover: Discover = (asked, onChange) =>
-    new Discovery(asked, { sources: extensions.services.findAll('targetSources'), now, onChange })
-  const upstreams = new LiveUpstreams(connections, { random, now, watchTargets, discover })
+  const sources = extensions.services.findAll('targetSources')
+  const { connections, upstreams } = openUpstreams({
+    deadlines,
+    guard,
+    now,
+    random,
+    secrets,
+    sources,
+  })
   const current = new CurrentTable()
   const adopter = new TableAdopter(current, upstreams)
   const requestIds = new RequestIds()

@@ -1,0 +1,81 @@
+import { steadyMs } from '#shared/process/steady-clock.ts'
+import type { CountsResponse } from '#shared/protocols/count-protocol.ts'
+import type { CounterName, Readings } from '#shared/protocols/reading-protocol.ts'
+import { workersOf } from '../callers/limits/counter-memory.ts'
+import { Counters } from '../callers/limits/counters.ts'
+import type { LimitStore } from '../callers/limits/limit-store.ts'
+import { ruleOf, SharedCounts } from '../callers/limits/shared-counts.ts'
+import { UsageBook } from '../callers/quotas/usage-book.ts'
+import { columnsOf } from '../callers/quotas/usage-columns.ts'
+import { readCounters } from '../request/limits/readings.ts'
+import { PLUGIN_SCOPE } from '../request/phases/plugin-scope.ts'
+import { RequestEvents } from '../request/request-events.ts'
+import type { SupervisorLink } from './supervisor-link.ts'
+import type { WorkerStart } from './worker-protocol.ts'
+
+/** How often a worker reports usage, while there is any. */
+export const USAGE_REPORT_MS = 100
+
+/** What a worker counts: rate limits, quota usage and request events. It reports them in batches. No timer runs while all are unused. */
+export class WorkerCounts {
+  readonly counters: Counters
+  readonly sharedCounts: SharedCounts
+  /** Null: there is no external store. */
+  readonly limitStore: LimitStore | null
+  readonly usage: UsageBook
+  readonly events: RequestEvents
+  readonly #supervisor: SupervisorLink
+  readonly #workers: number
+  #isReportDue = false
+
+  constructor(start: WorkerStart, supervisor: SupervisorLink, limitStore: LimitStore | null) {
+    const reportSoon = (): void => this.#reportSoon()
+    this.#supervisor = supervisor
+    this.#workers = workersOf(start.counters)
+    this.counters = new Counters(start.counters, start.index)
+    this.sharedCounts = new SharedCounts(this.counters.seed, reportSoon)
+    this.limitStore = limitStore
+    this.usage = new UsageBook(this.counters.seed, reportSoon)
+    this.events = new RequestEvents(start.events, reportSoon)
+  }
+
+  /** Sends everything since the last report to the supervisor. */
+  report(): void {
+    this.#isReportDue = false
+    const events = this.events.take()
+    if (events !== null) this.#supervisor.send('addEvents', events)
+    const counts = this.sharedCounts.take()
+    if (counts !== null) this.#supervisor.send('addCounts', counts)
+    const usage = this.usage.take(Date.now())
+    if (usage !== null) this.#supervisor.send('addUsage', usage.batch, columnsOf(usage.counts))
+  }
+
+  /** Adds the counts of other gateways. Calls `onNewSeed` if limits must be compiled again, because the keys of shared ones change. */
+  learn({ seed, counts }: CountsResponse, onNewSeed: () => void): void {
+    if (seed !== null && this.sharedCounts.setSeed(seed)) onNewSeed()
+    for (const counted of counts) {
+      const [a, b, , , , , cost] = counted
+      this.counters.countElsewhere(ruleOf(counted), cost, { a, b }, steadyMs())
+    }
+  }
+
+  /** Reads the counters of rate limits, without charging them. */
+  read(names: readonly CounterName[]): Promise<readonly Readings[]> {
+    const { counters, limitStore } = this
+    const sharedSeed = this.sharedCounts.seed
+    return readCounters(names, {
+      counters,
+      limitStore,
+      sharedSeed,
+      steadyMs,
+      workers: this.#workers,
+    })
+  }
+
+  #reportSoon(): void {
+    if (this.#isReportDue) return
+    this.#isReportDue = true
+    // The timer must not belong to the plugin and the request that happen to start it.
+    PLUGIN_SCOPE.exit(() => setTimeout(() => this.report(), USAGE_REPORT_MS).unref())
+  }
+}

@@ -18,7 +18,7 @@ import type { Exchange } from '../../http/exchange.ts'
 import { isTargetsFault, noTargetReply, openReply, replyFor } from './upstream-replies.ts'
 import { stuckTarget } from './sticky.ts'
 
-/** How long a retry waits for the DNS lookup that its failed connection caused. */
+/** How long a retry waits for the lookup of targets that its failed connection caused. */
 const REFRESH_WAIT_MS = 250
 
 const NONE_FAILED: readonly LiveTarget[] = []

@@ -3,6 +3,7 @@
  * cluster, and behind a Sentinel. The worker gets only the address of one server.
  */
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
+import type { LimitStore } from '#gateway/callers/limits/limit-store.ts'
 import { BY_CALLER, CALLERS, testClusterLimits, WINDOW } from '#test/plugins/limits/contract.ts'
 import { needs } from '#test/skips/needs.ts'
 import { openCluster, openSentinels, openSingle, type Deployment } from './redis-deployments.ts'
@@ -22,15 +23,7 @@ for (const [name, open] of [
 
     afterAll(() => deployment?.close())
 
-    const gateway = testClusterLimits(async () => {
-      for (const { client } of deployment?.primaries ?? []) await client.flushall()
-      const { limits, troubles } = await limitsOf(settingsOf(deployment?.url ?? ''))
-      onTestFinished(() => {
-        limits.close()
-        expect(troubles).toEqual([])
-      })
-      return limits
-    })
+    const gateway = testClusterLimits(() => openStore(deployment))
 
     if (open !== openCluster) return
 
@@ -47,4 +40,15 @@ for (const [name, open] of [
       expect([...byTag.values()].map((some) => some.length)).toEqual(CALLERS.map(() => 2))
     })
   })
+}
+
+/** Returns an empty store, which must not report trouble during the test. */
+async function openStore(deployment: Deployment | null): Promise<LimitStore> {
+  for (const { client } of deployment?.primaries ?? []) await client.flushall()
+  const { limits, troubles } = await limitsOf(settingsOf(deployment?.url ?? ''))
+  onTestFinished(() => {
+    limits.close()
+    expect(troubles).toEqual([])
+  })
+  return limits
 }

@@ -62,12 +62,17 @@ describe('a ClientHello', () => {
     ['_x-1.a.example', '_x-1.a.example'],
   ])('that requests %j is parsed as %j', (name, serverName) => {
     const bytes = records(hello(...OTHERS, named(name), ...OTHERS))
-    expect(readClientHello(bytes)).toEqual({ type: 'hello', serverName, ticket: null })
+    expect(readClientHello(bytes)).toEqual({
+      type: 'hello',
+      serverName,
+      ticket: null,
+      onlyProtocol: 'h2',
+    })
   })
 
   test('without a server name is valid, with or without extensions', () => {
     const nobody = { type: 'hello', serverName: null, ticket: null }
-    expect(readClientHello(records(hello(...OTHERS)))).toEqual(nobody)
+    expect(readClientHello(records(hello(...OTHERS)))).toEqual({ ...nobody, onlyProtocol: 'h2' })
     expect(readClientHello(records(hello()))).toEqual(nobody)
     expect(readClientHello(records(message(Buffer.alloc(0))))).toEqual(nobody)
   })

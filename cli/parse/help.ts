@@ -41,9 +41,7 @@ export function optionSections({
 }: Command): ReadonlyMap<string, readonly Option[]> {
   const listed = Object.entries(sections ?? {})
   const isListed = (name: string): boolean => listed.some(([, names]) => names.includes(name))
-  const rest = Object.keys(options).filter(
-    (name) => !isListed(name) && options[name]?.section === undefined,
-  )
+  const rest = Object.keys(options).filter((name) => !isListed(name))
   const headingOf = (name: string): string => {
     if (sections === undefined)
       return 'context' in options && CONNECTION.has(name) ? 'Connection' : 'Options'

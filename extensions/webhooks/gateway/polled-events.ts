@@ -54,7 +54,7 @@ export class TargetEvents {
 /** How long before expiry we warn about a Certificate, and how often. */
 const CERTIFICATE_WARNING_MS = 30 * 86_400_000
 const CERTIFICATE_TOLD_MS = 86_400_000
-/** With `acme`, a renewal is overdue only when this share of the lifetime is left. The whole lifetime may be six days. */
+/** With an issuer, a renewal is overdue only when this share of the lifetime is left. The whole lifetime may be six days. */
 export const RENEWAL_OVERDUE_SHARE = 1 / 4
 
 /**

@@ -4,7 +4,7 @@ import * as extensions from '#extensions/list.ts'
 import { register } from '#shared/registry.ts'
 
 register({
-  plugins: {},
+  plugins: [],
   extensions: Object.values(extensions).map((each) => ({ ...each, needsPlugins: [] })),
 })
 

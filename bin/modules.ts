@@ -7,9 +7,11 @@ import { register } from '#shared/registry.ts'
 register({
   plugins: PLUGINS,
   extensions: Object.values(extensions),
-  threadMain: () => entryFile('./thread.ts', import.meta.url),
-  pluginApi: () =>
-    import.meta.url.endsWith('.ts')
-      ? import.meta.resolve('#gateway/plugin-package.ts')
-      : new URL('plugin-package.mjs', import.meta.url).href,
+  findEntryPoint: (name) => entryFile(`./${name}.ts`, import.meta.url),
+  resolveEntry: (specifier) =>
+    specifier !== 'raftway/plugin'
+      ? null
+      : import.meta.url.endsWith('.ts')
+        ? import.meta.resolve('#gateway/plugin-package.ts')
+        : new URL('plugin-package.mjs', import.meta.url).href,
 })

@@ -3,6 +3,8 @@ import { createRequire } from 'node:module'
 import { fileURLToPath } from 'node:url'
 import './modules.ts'
 
+if (process.env['RAFTWAY_PLUGINS'])
+  await (await import('#shared/plugins/custom-plugins.ts')).loadCustomPlugins()
 const file = process.argv.at(-1) ?? ''
 // The files of the bundle are CommonJS, and need not start Node's loader of ES modules.
 if (file.endsWith('.ts')) await import(file)

@@ -1,4 +1,4 @@
-import { AUTHENTICATORS } from '#shared/plugins/catalog.ts'
+import { catalog } from '#shared/plugins/catalog.ts'
 import { definitionKey } from '#shared/changes.ts'
 import type { Terminal } from '#shared/command/command.ts'
 import type { ApiSpec, RouteSpec } from '#shared/definitions/api.ts'
@@ -7,7 +7,7 @@ import { secretUsesOf } from '#shared/definitions/secrets/secret-uses.ts'
 import { placesOf } from '#shared/definitions/upstreams/upstream-locations.ts'
 import type { UpstreamSpec } from '#shared/definitions/upstreams/upstream.ts'
 import { isEnforced } from '#shared/plugins/enforce.ts'
-import { optionsOf, RULES, withRules } from '#shared/plugins/manifests.ts'
+import { optionsOf, withRules } from '#shared/plugins/sections.ts'
 import { mergePlugins } from '#shared/routing/compile/compile-plugins.ts'
 
 /** APIs that get their own warning. The rest are counted. */
@@ -86,11 +86,13 @@ function lentCredentials(
     Boolean(optionsOf(plugins, name)) && isEnforced(optionsOf(plugins, name))
   const enforced = withRules(plugins).filter(({ name }) => has(name))
   const isOpen = enforced.some(({ rules, options }) => rules.admitsAnonymous?.(options))
-  if (AUTHENTICATORS.some(has) && !isOpen) return []
+  if (catalog().authenticators.some(has) && !isOpen) return []
   if (enforced.some(({ rules }) => rules.restrictsNetworks)) return []
   // The Secrets of these plugins check callers, or serve the leader.
   const acting = Object.entries(plugins).filter(
-    ([name]) => !AUTHENTICATORS.some((each) => each === name) && !RULES.get(name)?.createsConsumers,
+    ([name]) =>
+      !catalog().authenticators.some((each) => each === name) &&
+      !catalog().rules.get(name)?.createsConsumers,
   )
   const spec = { plugins: Object.fromEntries(acting) }
   const secrets = secretUsesOf({ kind: 'Defaults', name: 'default', spec })

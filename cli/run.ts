@@ -17,9 +17,9 @@ export async function runCommandLine(
   argv: readonly string[],
   terminal: Terminal,
 ): Promise<ExitCode> {
-  usePlugins(argv)
   let commands: readonly Command[]
   try {
+    await usePlugins(argv)
     commands = await loadCommands(argv[argv[0] === COMPLETE && argv.length > 2 ? 1 : 0])
   } catch (error) {
     // The user's own plugins may fail to load.

@@ -4,6 +4,4 @@ export * from './plugin.ts'
 export { z } from 'zod'
 /** The schema of an option that references a Secret: `{secret: NAME}`. `services.secrets` returns its text. */
 export { secretNameSchema } from '#shared/definitions/common.ts'
-export { declarePlugin, type PluginDeclaration } from '#shared/plugins/declare.ts'
 export { enforceOption } from '#shared/plugins/enforce-option.ts'
-export type { PluginManifest } from '#shared/plugins/manifest.ts'

@@ -2,12 +2,14 @@
 // CONTRIBUTING.md explains how to write a plugin. The rest of the gateway does not import this file.
 
 // Defining a plugin
+export { definePlugin } from './define-plugin.ts'
 export {
   defineService,
   namedUpstream,
   type Authenticated,
   type Authenticator,
-  type CompilePlugin,
+  type PluginHost,
+  type Setup,
   type CompiledPlugin,
   type Lockout,
   type PluginServices,
@@ -122,7 +124,7 @@ export { refuseAmbiguousPath } from './request/ambiguous-path.ts'
 export { RequestSecrets, secretsOf } from './callers/secrets/request-secrets.ts'
 export { Authorities, clientFactsOf } from './downstream/tls/authorities.ts'
 export type { AffinityMemory } from './base/affinity-key.ts'
-export { AUTHENTICATION, AUTHENTICATORS } from '#shared/plugins/catalog.ts'
+export { catalog } from '#shared/plugins/catalog.ts'
 
 // Counters, limits and quotas
 export type { CounterMemory } from './callers/limits/counter-memory.ts'

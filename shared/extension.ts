@@ -1,6 +1,6 @@
 import type { Command } from './command/command.ts'
 import type { ExtensionKinds } from './definitions/kind-spec.ts'
-import type { PluginEntry } from './plugins/entry.ts'
+import type { Plugin } from './plugins/definition.ts'
 
 /**
  * A large optional part of Raftway. Every process loads its manifest, so all code is loaded on demand. The folders that run its parts add
@@ -16,7 +16,7 @@ export interface Extension {
   /** Kinds of definitions. Add the type of each `spec` to the interface `Specs`. */
   readonly kinds?: ExtensionKinds
   /** Add their types to the interface `Plugins`. */
-  readonly plugins?: Readonly<Record<string, PluginEntry>>
+  readonly plugins?: readonly Plugin[]
   /** Commands, by their first word. */
   readonly commands?: Readonly<Record<string, () => Promise<readonly Command[]>>>
   /** The events that it derives from revisions, with the service `revisionEvents`. Add them to the interface `RevisionEvents`. */

@@ -2,20 +2,25 @@
 // core, whose tables and schemas are derived from them.
 import { assert } from './assert.ts'
 import type { Extension } from './extension.ts'
-import type { PluginEntry } from './plugins/entry.ts'
+import type { Plugin } from './plugins/definition.ts'
 
 /** The type of each registered plugin, by name. Add to it with `declare module`, and definitions get the types of its options. */
 export interface Plugins {}
 
+/** The name of a plugin that Upstreams select for their protocol. */
+export type ProtocolName = {
+  [Name in keyof Plugins]: Plugins[Name] extends { protocol?: never } ? never : Name
+}[keyof Plugins]
+
 /** What a build consists of, besides the core. */
 export type Modules = {
   /** Within a stage, plugins handle a request in this order, after those of extensions. */
-  readonly plugins: Readonly<Record<string, PluginEntry>>
+  readonly plugins: readonly Plugin[]
   readonly extensions: readonly Extension[]
-  /** Returns the file that starts threads and child processes. It registers the same modules, and then runs its last argument. */
-  readonly threadMain?: () => URL
-  /** Returns the URL of the module that operators' plugins import as `raftway/plugin`. */
-  readonly pluginApi?: () => string
+  /** Returns an entry point. `main` is the command. `thread` registers the same modules, and then runs its last argument. */
+  readonly findEntryPoint?: (name: 'main' | 'thread') => URL
+  /** Returns the URL of a module that operators' plugins can import, such as `raftway/plugin`. Null: Node resolves the specifier. */
+  readonly resolveEntry?: (specifier: string) => string | null
 }
 
 let modules: Modules | null = null
@@ -26,7 +31,7 @@ export function register(given: Modules): void {
   for (const { name, needsPlugins = [] } of given.extensions) {
     for (const need of needsPlugins)
       assert(
-        need in given.plugins,
+        given.plugins.some((plugin) => plugin.name === need),
         `the plugin "${need}" is listed, because the extension "${name}" needs it`,
       )
   }

@@ -226,7 +226,7 @@ const IO_ALLOWED = [
   'shared/documents/',
   'shared/net/',
   'shared/process/',
-  'shared/plugins/own.ts',
+  'shared/plugins/custom-plugins.ts',
   'shared/plugins/unpack.ts',
 ]
 /** Node modules allowed in pure folders: they compute on bytes, without I/O. */
@@ -365,7 +365,9 @@ test('an extension imports only the extensions that it needs, and the list has a
   // Every process loads the manifests.
   const manifests = sources.filter(({ path }) => /^extensions\/[^/]+\/manifest\.ts$/.test(path))
   expect(
-    manifests.flatMap(valuesOf).filter(({ target }) => target !== 'shared/extension.ts'),
+    manifests
+      .flatMap(valuesOf)
+      .filter(({ target }) => !/^(shared\/extension|gateway\/define-plugin)\.ts$/.test(target)),
   ).toEqual([])
 })
 
@@ -401,6 +403,7 @@ const LAYERS = [
   'config',
   'process',
   'main.ts',
+  'define-plugin.ts',
   'plugin.ts',
   'plugin-package.ts',
 ]
@@ -426,6 +429,7 @@ test('a layer of the gateway imports only the layers below it', () => {
 test('a plugin imports only its own folder, gateway/plugin.ts, sdk/ and shared/', () => {
   const isAllowed = (from: string, to: string): boolean =>
     to === 'gateway/plugin.ts' ||
+    to === 'gateway/define-plugin.ts' ||
     to.startsWith('sdk/') ||
     to.startsWith('shared/') ||
     to.startsWith(`plugins/${from.split('/')[1]}/`)

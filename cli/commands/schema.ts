@@ -1,5 +1,5 @@
+import { catalog } from '#shared/plugins/catalog.ts'
 import { stringify } from 'yaml'
-import { PLUGIN_NAMES } from '#shared/plugins/catalog.ts'
 import { kindSchema } from '#shared/definitions/spec-schemas.ts'
 import { KIND_NAMES, kindOf, KINDS, type Kind } from '#shared/definitions/kinds.ts'
 import { defineCommand } from '#shared/command/command.ts'
@@ -26,7 +26,10 @@ export const SCHEMA_COMMANDS = [
     positionals: {
       kind: {
         describe: 'api, upstream …, or a plugin; without it, all kinds',
-        completes: async () => [...KIND_NAMES.map((kind) => kind.toLowerCase()), ...PLUGIN_NAMES],
+        completes: async () => [
+          ...KIND_NAMES.map((kind) => kind.toLowerCase()),
+          ...catalog().names,
+        ],
       },
       path: {
         describe: 'a part of the kind, such as spec.routes',
@@ -78,7 +81,7 @@ type Place = { readonly kind: Kind; readonly path: string }
 function locate(word: string, below = ''): Place {
   const place = placeOf(word)
   if (place !== null) return below === '' ? place : { ...place, path: `${place.path}.${below}` }
-  const kind = readKind(word, PLUGIN_NAMES)
+  const kind = readKind(word, catalog().names)
   const [first = ''] = below.split('.')
   const isWhole = below === '' || fieldsOf(kindSchema(kind) as Schema).has(first)
   return { kind, path: isWhole ? below : `spec.${below}` }

@@ -1,10 +1,7 @@
 import { spawn, type ChildProcess } from 'node:child_process'
 import { open, readFile } from 'node:fs/promises'
 import { fileURLToPath } from 'node:url'
-
-/** The main file of this program, in a checkout or in the bundle. */
-const MAIN_FILE = import.meta.url.endsWith('.ts') ? '../main.ts' : './main.js'
-const MAIN = fileURLToPath(new URL(MAIN_FILE, import.meta.url))
+import { findEntryPoint } from '#shared/process/entry-file.ts'
 
 /** Log lines to show if a process did not start. */
 const TAIL_LINES = 15
@@ -54,12 +51,16 @@ export class DevChild {
   }): Promise<DevChild> {
     const log = await open(start.logFile, 'a')
     try {
-      const child = spawn(process.execPath, [MAIN, ...start.args], {
-        // Results, such as a node's first token, are for humans and do not belong in a log file.
-        stdio: ['ignore', 'ignore', log.fd, 'ipc'],
-        detached: true,
-        env: childEnvironment(),
-      })
+      const child = spawn(
+        process.execPath,
+        [fileURLToPath(findEntryPoint('main')), ...start.args],
+        {
+          // Results, such as a node's first token, are for humans and do not belong in a log file.
+          stdio: ['ignore', 'ignore', log.fd, 'ipc'],
+          detached: true,
+          env: childEnvironment(),
+        },
+      )
       return new DevChild(start, child)
     } finally {
       await log.close()

@@ -1,3 +1,4 @@
+import { catalog } from '#shared/plugins/catalog.ts'
 import { registered } from '#shared/registry.ts'
 import type { Command } from '#shared/command/command.ts'
 
@@ -89,13 +90,11 @@ export function groupsOf(commands: readonly Command[]): Readonly<Record<string, 
 export async function loadCommands(firstWord: string | undefined): Promise<readonly Command[]> {
   const family = Object.hasOwn(FAMILIES, firstWord ?? '') ? FAMILIES[firstWord ?? ''] : undefined
   if (family !== undefined) return await family()
-  // The catalog reads `--plugins` when it loads, so it cannot be imported earlier.
-  const { ENTRIES } = await import('#shared/plugins/catalog.ts')
-  const ofPlugin = ENTRIES.get(firstWord ?? '')?.commands
+  const ofPlugin = catalog().plugins.get(firstWord ?? '')?.commands
   if (ofPlugin !== undefined) return await ofPlugin()
   const all = [
     ...Object.values(FAMILIES),
-    ...[...ENTRIES.values()].flatMap(({ commands }) => commands ?? []),
+    ...[...catalog().plugins.values()].flatMap(({ commands }) => commands ?? []),
   ]
   return (await Promise.all(all.map((load) => load()))).flat()
 }

@@ -5,17 +5,19 @@ import type { OptionSpecs } from '#shared/command/command.ts'
 export const PLUGINS_OPTION = {
   plugins: {
     type: 'string',
-    describe: 'folder with your own plugins, one subfolder each; they run as trusted code',
+    describe: 'folder with your own plugins, one file or subfolder each; they run as trusted code',
   },
 } as const satisfies OptionSpecs
 
 /**
- * Sets the folder of the user's own plugins. Must run before any code that loads their schemas. Threads and child
+ * Loads the user's own plugins, or throws PLUGIN_UNUSABLE. Must run before any code that uses the catalog. Threads and child
  * processes inherit the setting.
  */
-export function usePlugins(argv: readonly string[]): void {
+export async function usePlugins(argv: readonly string[]): Promise<void> {
   const at = argv.findIndex((word) => word === '--plugins' || word.startsWith('--plugins='))
   const word = argv[at]
   const folder = word === '--plugins' ? argv[at + 1] : word?.slice('--plugins='.length)
   if (folder !== undefined && folder !== '') process.env['RAFTWAY_PLUGINS'] = resolve(folder)
+  if (process.env['RAFTWAY_PLUGINS'])
+    await (await import('#shared/plugins/custom-plugins.ts')).loadCustomPlugins()
 }

@@ -88,7 +88,7 @@ function parsed(text: string, place: string): SealKeys {
 }
 
 /** Reads an option whose value is a secret or `@FILE`. Throws UsageError, which never quotes the secret. */
-export async function readSecret(option: string, given: string): Promise<string> {
+async function readSecret(option: string, given: string): Promise<string> {
   if (!given.startsWith('@')) return given
   try {
     return (await readFile(given.slice(1), 'utf8')).trim()

@@ -1,5 +1,6 @@
+import { catalog } from '#shared/plugins/catalog.ts'
 import { listRateLimits } from '#shared/callers/plugin-limits.ts'
-import { optionsOf, withRules } from '#shared/plugins/manifests.ts'
+import { optionsOf, withRules } from '#shared/plugins/sections.ts'
 import type { AccessRule } from '#shared/definitions/consumers/access-rule.ts'
 import type { ApiSpec } from '#shared/definitions/api.ts'
 import type { ConsumerSpec } from '#shared/definitions/consumers/consumer.ts'
@@ -11,7 +12,6 @@ import {
   type GivenLimits,
   type MergedLimit,
 } from '#shared/callers/merge-limits.ts'
-import { AUTHENTICATORS, LIMITER } from '#shared/plugins/catalog.ts'
 import type { PluginSet } from '#shared/plugins/schema.ts'
 import { mergePlugins } from '#shared/routing/compile/compile-plugins.ts'
 import { isEnforced } from '#shared/plugins/enforce.ts'
@@ -90,10 +90,10 @@ export class HeldLimits {
       if (!isNamed(access, place)) continue
       const plugins = mergePlugins(ofApi, route.plugins)
       // Without authentication there is no Consumer.
-      if (!AUTHENTICATORS.some((name) => optionsOf(plugins, name))) continue
+      if (!catalog().authenticators.some((name) => optionsOf(plugins, name))) continue
       if (withRules(plugins).some(({ rules }) => rules.exemptsFromLimits)) continue
-      const isOwn = optionsOf(route.plugins, LIMITER) !== undefined
-      const own = isEnforced(optionsOf(plugins, LIMITER)) ? listRateLimits(plugins) : []
+      const isOwn = optionsOf(route.plugins, catalog().limiter) !== undefined
+      const own = isEnforced(optionsOf(plugins, catalog().limiter)) ? listRateLimits(plugins) : []
       for (const merged of mergeLimits(own, this.#given, isOwn ? place.id : api))
         this.#add(merged, place)
     }

@@ -3,7 +3,7 @@ import { readInput } from '../base/stored-definition.ts'
 import { FEATURES } from '#shared/features.ts'
 import { runToEnd } from '#shared/steps.ts'
 import type { Command, LoggedOperation } from '../ports.ts'
-import { declarationOf } from '#shared/plugins/declared.ts'
+import { DECLARATIONS } from '#shared/plugins/declared.ts'
 import type { KindSpec } from '#shared/definitions/kind-spec.ts'
 import { KINDS, type DefinitionInput } from '#shared/definitions/kinds.ts'
 
@@ -42,7 +42,7 @@ export function* levelInSteps(
 function levelOfDefinition(definition: DefinitionInput): number {
   const { since = 'base' }: KindSpec = KINDS[definition.kind]
   return pluginsOf(definition).reduce<number>(
-    (level, name) => Math.max(level, FEATURES[declarationOf(name)?.since ?? 'base']),
+    (level, name) => Math.max(level, FEATURES[DECLARATIONS.get(name)?.since ?? 'base']),
     FEATURES[since],
   )
 }

@@ -3,7 +3,7 @@ import { definitionKey } from '#shared/changes.ts'
 import type { Definition, DefinitionInput } from '#shared/definitions/kinds.ts'
 import { groupsOutside, groupsText, shareGroup, unionOfGroups } from '#shared/groups.ts'
 import { offeredPlans } from '#shared/plugins/creates-consumers.ts'
-import { withRules } from '#shared/plugins/manifests.ts'
+import { withRules } from '#shared/plugins/sections.ts'
 import {
   allowedGroups,
   groupsLine,

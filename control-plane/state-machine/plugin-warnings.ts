@@ -1,5 +1,5 @@
 import { definitionKey } from '#shared/changes.ts'
-import { withRules } from '#shared/plugins/manifests.ts'
+import { withRules } from '#shared/plugins/sections.ts'
 import type { Warning } from './delivery-rules.ts'
 import type { ProposedConfig } from './proposed-config.ts'
 

@@ -1,8 +1,8 @@
 // Rules for the definitions that make the leader create Consumers for strangers.
+import { catalog } from '#shared/plugins/catalog.ts'
 import { definitionKey } from '#shared/changes.ts'
 import type { DefinitionInput, Kind } from '#shared/definitions/kinds.ts'
 import { MANAGED_BY_LABEL } from '#shared/definitions/managed-by.ts'
-import { RULES } from '#shared/plugins/manifests.ts'
 import { offeredPlans, findConsumerGrants } from '#shared/plugins/creates-consumers.ts'
 import { parseAudience } from '#shared/routing/groups/credential-groups.ts'
 import type { CompileIssue } from '#shared/routing/types.ts'
@@ -76,7 +76,7 @@ function* heldPlanIssues(
   for (const consumer of holders) {
     yield
     if (consumer.kind !== 'Consumer' || written.has(consumer.name)) continue
-    if (!RULES.get(consumer.labels?.[MANAGED_BY_LABEL] ?? '')?.createsConsumers) continue
+    if (!catalog().rules.get(consumer.labels?.[MANAGED_BY_LABEL] ?? '')?.createsConsumers) continue
     const held = opened.find(({ name }) => consumer.spec.plans?.includes(name))
     if (held === undefined) continue
     const message = `is required, because the Consumer "${consumer.name}" has this Plan and signed up in public, so its keys would open every API: ${REMEDY}, or first move such Consumers to another Plan`

@@ -8,9 +8,8 @@ import { fieldsOf, formsOf, schemaAt, typeOf, type Schema } from '#cli/render/sc
 import { ERROR_CODES, type ErrorCode } from '#shared/errors.ts'
 import { ACCESS_ERRORS, TRAFFIC_ERRORS, type ErrorSpec } from '#shared/traffic-errors.ts'
 import { TRAFFIC_MESSAGES } from '#shared/traffic-messages.ts'
-import type { PluginDeclaration } from '#shared/plugins/declare.ts'
+import type { PluginDeclaration } from '#shared/plugins/declared.ts'
 import { DECLARATIONS } from '#shared/plugins/declared.ts'
-import { MANIFESTS } from '#shared/plugins/manifests.ts'
 import { commandPages, commandTable } from './commands.ts'
 import { limitsPage } from './limits.ts'
 import { anchor } from '#shared/text/markdown.ts'
@@ -165,10 +164,7 @@ function messageTable(): string {
   return table(['code', 'message'], rows)
 }
 
-const ALL: readonly PluginDeclaration[] = Object.values(DECLARATIONS)
-
-/** `pluginsOfRoute` merges their options, header by header and role by role. */
-const MERGED = ['headers', 'roles']
+const ALL: readonly PluginDeclaration[] = [...DECLARATIONS.values()]
 
 /** A page for each plugin, by file name. */
 function pluginPages(): ReadonlyMap<string, string> {
@@ -177,14 +173,14 @@ function pluginPages(): ReadonlyMap<string, string> {
 
 /** The plugins in execution order, for the index. */
 function pluginTable(): string {
-  const rows = ALL.map(({ name, summary }) => [`[${name}](plugins/${name}.md)`, summary])
+  const rows = ALL.map(({ name, summary = '' }) => [`[${name}](plugins/${name}.md)`, summary])
   return table(['plugin', 'description'], rows)
 }
 
 function pluginPage(plugin: PluginDeclaration): string {
-  const { name, summary, example, options } = plugin
+  const { name, summary = '', example, options } = plugin
   const schema: object = z.toJSONSchema(options, { io: 'input', unrepresentable: 'any' })
-  const ofRoute = MERGED.includes(name)
+  const ofRoute = plugin.definition?.merge
     ? 'The options of a route are merged with those of its API.'
     : 'The options of a route replace those of its API.'
   const hasOptions = fieldsOf(schema).size > 0
@@ -198,8 +194,7 @@ function pluginPage(plugin: PluginDeclaration): string {
   )
 }
 
-function errorsOf({ name, codes = [] }: PluginDeclaration): string {
-  const errors = MANIFESTS.get(name)?.errors ?? {}
+function errorsOf({ errors = {}, codes = [] }: PluginDeclaration): string {
   const rows = [
     ...codes.map((each) => [code(each), String(ERROR_CODES[each].status), ERROR_CODES[each].title]),
     ...Object.entries(errors).map(([own, { status, message }]) => [

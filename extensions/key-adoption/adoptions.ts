@@ -1,7 +1,7 @@
 import type { Definition, DefinitionInput } from '#shared/definitions/kinds.ts'
 import { parseDefinition } from '#shared/definitions/parse.ts'
 import { isRaftwayError, RaftwayError } from '#shared/errors.ts'
-import { ADOPTED_PREFIX } from '#plugins/auth/key-auth/manifest.ts'
+import { ADOPTED_PREFIX } from '#plugins/auth/key-auth/plugin.ts'
 import type { KeyAuthOptions } from '#plugins/auth/key-auth/options.ts'
 import type { Adoption } from '#plugins/auth/key-auth/adoption-protocol.ts'
 import { hasGroup } from '#shared/groups.ts'

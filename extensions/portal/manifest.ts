@@ -1,3 +1,4 @@
+import { definePlugin } from '#gateway/define-plugin.ts'
 import { defineExtension } from '#shared/extension.ts'
 
 type WithPlugins = { readonly plugins?: Readonly<Record<string, unknown>> | undefined }
@@ -24,37 +25,41 @@ export const VIEWER_FILES = [
 
 const EVENTS = ['portal-sign-up', 'portal-request', 'portal-approved', 'portal-rejected'] as const
 
-const PLUGIN = {
-  declared: () => import('./options.ts'),
-  code: () => import('./gateway/plugin.ts'),
-  service: () => import('./gateway/service.ts'),
+/** Serves the pages of a portal. */
+export const plugin = definePlugin({
+  name: 'portal',
+  group: 'API lifecycle',
+  summary: 'Serves a developer portal, where people find APIs, sign up and manage their keys.',
   stage: 'content',
-  manifest: {
-    cookies: { [SESSION_COOKIE]: { description: 'The session of a developer.' } },
-    definition: {
-      checkApi,
-      needsUpstream: () => false,
-      notInDefaults: 'a portal belongs to one API: set it there',
-      createsConsumers: true,
-      offeredPlans,
-      targets: ({ mail }: { mail?: { url?: string } }) => [{ path: 'mail.url', url: mail?.url }],
-      needsIdToken: ({ openid }: { openid?: object }) => openid !== undefined,
-      kinds: ['Plan', 'Publication'],
-      secrets: ({ mail }: { mail?: { url?: string; password?: { secret: string } } }) => [
-        {
-          path: 'mail.password',
-          secret: mail?.password?.secret,
-          isForNodes: true as const,
-          sentTo: { path: 'mail.url', url: mail?.url && secretUrlOf(mail.url) },
-        },
-      ],
-    },
+  load: {
+    options: () => import('./options.ts'),
+    setup: () => import('./gateway/setup.ts'),
+    service: () => import('./gateway/service.ts'),
   },
-} as const
+  cookies: { [SESSION_COOKIE]: { description: 'The session of a developer.' } },
+  definition: {
+    checkApi,
+    needsUpstream: () => false,
+    notInDefaults: 'a portal belongs to one API: set it there',
+    createsConsumers: true,
+    offeredPlans,
+    targets: ({ mail }) => [{ path: 'mail.url', url: mail?.url }],
+    needsIdToken: ({ openid }) => openid !== undefined,
+    kinds: ['Plan', 'Publication'],
+    secrets: ({ mail }) => [
+      {
+        path: 'mail.password',
+        secret: mail?.password?.secret,
+        isForNodes: true as const,
+        sentTo: { path: 'mail.url', url: mail?.url && secretUrlOf(mail.url) },
+      },
+    ],
+  },
+})
 
 declare module '#shared/registry.ts' {
   interface Plugins {
-    portal: typeof PLUGIN
+    portal: typeof plugin
   }
 }
 
@@ -87,7 +92,7 @@ export const portal = defineExtension({
     },
   },
   libraryFiles: VIEWER_FILES,
-  plugins: { portal: PLUGIN },
+  plugins: [plugin],
 })
 
 /** Names a mail server as `hosts` of a Secret do. Its password is sent only over TLS, like one for https. */
@@ -100,7 +105,10 @@ export function secretUrlOf(url: string): string {
 function offeredPlans({
   plans,
 }: {
-  readonly plans: readonly (string | { readonly name: string; readonly access?: string })[]
+  readonly plans: readonly (
+    | string
+    | { readonly name: string; readonly access?: string | undefined }
+  )[]
 }): readonly { readonly path: string; readonly plan: string }[] {
   return plans.flatMap((each, at) => {
     const { name, access } = typeof each === 'string' ? { name: each, access: 'open' } : each

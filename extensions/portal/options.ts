@@ -6,7 +6,6 @@ import {
   secretNameSchema,
 } from '#shared/definitions/common.ts'
 import { URL_CHARS_MAX } from '#shared/limits.ts'
-import { declarePlugin } from '#shared/plugins/declare.ts'
 import { clientTlsSchema } from '#shared/definitions/upstreams/upstream-tls.ts'
 import { COLOR_DEFAULTS, contrastOf, KEY_DEFAULTS, LIMIT_DEFAULTS, offersOf } from './settings.ts'
 import { TEMPLATES, VARIABLE, type TemplateName } from './templates.ts'
@@ -163,7 +162,8 @@ function limitSchema(name: keyof typeof LIMIT_DEFAULTS, meaning: string) {
     .describe(`${meaning} Default ${LIMIT_DEFAULTS[name]}.`)
 }
 
-const portalSchema = z
+/** The options of the plugin. */
+export const schema = z
   .strictObject({
     title: lineSchema.describe('Shown on every page, and in mails.'),
     url: remoteUrlSchema
@@ -270,16 +270,11 @@ const portalSchema = z
       refuse(['apiUmbrella', 'plan'], 'must be one of `plans`, and not hidden')
   })
 
-export const declaration = declarePlugin({
-  name: 'portal',
-  group: 'API lifecycle',
-  summary: 'Serves a developer portal, where people find APIs, sign up and manage their keys.',
-  example: {
-    title: 'Example APIs',
-    plans: ['free', { name: 'business', access: 'approval' }],
-    mail: { url: 'smtp://mail.example.com', from: 'Example <api@example.com>' },
-  },
-  options: portalSchema,
-})
+/** Options for the reference page and the console. */
+export const example: z.input<typeof schema> = {
+  title: 'Example APIs',
+  plans: ['free', { name: 'business', access: 'approval' }],
+  mail: { url: 'smtp://mail.example.com', from: 'Example <api@example.com>' },
+}
 
-export type PortalOptions = z.infer<typeof portalSchema>
+export type PortalOptions = z.infer<typeof schema>

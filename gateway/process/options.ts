@@ -11,7 +11,7 @@ import {
   TIMEOUT_MS_MAX,
   WORKERS_MAX,
 } from '#shared/limits.ts'
-import { declaredIn, isText, type Declared } from '#shared/plugins/manifests.ts'
+import { declaredIn, isText, type Declared } from '#shared/plugins/sections.ts'
 import {
   brokenRules,
   Invalid,
@@ -276,7 +276,7 @@ const BUILT_IN_OPTIONS = { ...OWN_OPTIONS, ...EXTENSION_OPTIONS }
 export const GATEWAY_OPTIONS = {
   ...BUILT_IN_OPTIONS,
   pluginOptions: Object.fromEntries(
-    declaredIn('options', faultOfOption).map(({ key, spec }) => [key, spec]),
+    declaredIn('flags', faultOfOption).map(({ key, spec }) => [key, spec]),
   ),
 }
 
@@ -428,8 +428,8 @@ function parseLogFormat(format: string): string | Invalid {
 }
 
 function faultOfOption(
-  { key, plugin, spec }: Declared<'options'>,
-  earlier: readonly Declared<'options'>[],
+  { key, plugin, spec }: Declared<'flags'>,
+  earlier: readonly Declared<'flags'>[],
 ): string | null {
   if (key !== plugin && !/^[a-z][a-z0-9]*(-[a-z0-9]+)+$/.test(key))
     return 'the flag must be in kebab-case, and start with the name of the plugin'

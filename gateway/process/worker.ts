@@ -1,10 +1,10 @@
+import { catalog } from '#shared/plugins/catalog.ts'
 import { randomInt } from 'node:crypto'
 import { flushCompileCache } from 'node:module'
 import { performance } from 'node:perf_hooks'
 import type { MessagePort } from 'node:worker_threads'
 import { describeError } from '#shared/errors.ts'
 import { TargetGuard, TARGET_DENIED } from '#shared/net/target-guard.ts'
-import { OWN_NAMES } from '#shared/plugins/own.ts'
 import { settleHeap } from '#shared/process/settle-heap.ts'
 import { sharedClockMs, steadyMs } from '#shared/process/steady-clock.ts'
 import { Random } from '#shared/random.ts'
@@ -71,7 +71,7 @@ async function loadModules(start: WorkerStart, supervisor: SupervisorLink) {
   const guard = new TargetGuard(start.denied, (denial) => log('warn', denial, TARGET_DENIED))
   const metrics = new WorkerMetrics(start.metrics, worker)
   const secrets = new Secrets(options.sealKeys)
-  const pluginCode = new Map(await loadPluginCode(OWN_NAMES))
+  const pluginCode = new Map(await loadPluginCode(catalog().custom))
   const pluginServices = await loadPluginServices()
   const extensions = new GatewayExtensions(warn)
   await extensions.start('worker', { options, alarms, guard, metrics, secrets, worker })
@@ -113,7 +113,13 @@ function createParts(loaded: Awaited<ReturnType<typeof loadModules>>) {
   const system = { epochMs, guard, log, sealKeys: settings.sealKeys, sharedClockMs, steadyMs }
   const services = new WorkerServices(
     loaded.pluginServices,
-    { ...shared, ...callers, ...system, subrequest: subrequests({ ...shared, upstreams }) },
+    {
+      workerMetrics: metrics,
+      ...shared,
+      ...callers,
+      ...system,
+      subrequest: subrequests({ ...shared, upstreams }),
+    },
     { worker, config, shared: start.services, call: (...args) => calls.callService(...args) },
   )
   const plugins = new Plugins(services.services, loaded.pluginCode)

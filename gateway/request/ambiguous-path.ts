@@ -21,7 +21,7 @@ const OVERRIDES_MAX = 4
  */
 export function refuseAmbiguousPath(
   context: RequestContext,
-  { current, metrics }: SharedServices,
+  { current, metrics }: Pick<SharedServices, 'current' | 'metrics'>,
   canRefuse: (other: CompiledRoute, chosen: CompiledRoute, table: RoutingTable) => boolean,
 ): Reply | undefined {
   const { exchange, route } = context
@@ -43,7 +43,7 @@ export function refuseAmbiguousPath(
  */
 export function refuseMethodOverride(
   { exchange, route }: RequestContext,
-  { current: { table }, metrics }: SharedServices,
+  { current: { table }, metrics }: Pick<SharedServices, 'current' | 'metrics'>,
 ): Reply | undefined {
   const { fields, host, localPort, path, query } = exchange
   const hasField = fields.hasAny(METHOD_OVERRIDES, OVERRIDE_SIZES)

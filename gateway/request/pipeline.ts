@@ -14,7 +14,7 @@ import { Forwarding, maySwitchTo } from './forward/forward.ts'
 import { forwarderOf } from './forward/forwarder.ts'
 import { gatherStage, Gathering } from './phases/gather.ts'
 import { replyFor } from './forward/upstream-replies.ts'
-import { removePrivateCookies } from './private-cookies.ts'
+import { listPrivateCookies, removePrivateCookies } from './private-cookies.ts'
 import { RequestContext, type Forwarder } from './context.ts'
 import type { RequestServices } from './services.ts'
 import { requestIdOf } from './request-id.ts'
@@ -69,6 +69,8 @@ export class Pipeline {
   }
 
   constructor(services: RequestServices) {
+    // An invalid name must stop the start, and not fail a request.
+    listPrivateCookies()
     this.#services = services
     this.#forwarder = forwarderOf(services)
     this.#forEnvelopes = new InnerPipeline(services, (inner) => this.#run(inner, 0))

@@ -1,5 +1,5 @@
 import type { Fields } from '#shared/http1/fields.ts'
-import { declaredIn } from '#shared/plugins/manifests.ts'
+import { declaredIn } from '#shared/plugins/sections.ts'
 import { registered } from '#shared/registry.ts'
 import { cookieValue, withoutCookies } from '#shared/text/cookies.ts'
 import type { RequestContext } from './context.ts'
@@ -7,9 +7,14 @@ import type { RequestContext } from './context.ts'
 /** All private cookies start with it, so other requests need only one search. */
 const PREFIX = 'raftway-'
 
-const DECLARED = declaredIn('cookies', ({ key }) =>
-  key.startsWith(PREFIX) ? null : `the name must start with ${PREFIX}`,
-).map(({ key }) => key)
+let declared: readonly string[] | null = null
+
+/** Returns the names of the cookies that plugins declare. Throws PLUGIN_UNUSABLE for an invalid one. */
+export function listPrivateCookies(): readonly string[] {
+  return (declared ??= declaredIn('cookies', ({ key }) =>
+    key.startsWith(PREFIX) ? null : `the name must start with ${PREFIX}`,
+  ).map(({ key }) => key))
+}
 const DECLARED_PREFIXES = registered().extensions.flatMap(
   (each) => each.privateCookiePrefixes ?? [],
 )
@@ -31,9 +36,14 @@ export function removePrivateCookies(fields: Fields): string | undefined {
 /** Returns a cookie of the client that is listed under `cookies` in a manifest. */
 export function privateCookie(context: RequestContext, name: string): string | undefined {
   if (context.calledBy !== null) return privateCookie(context.calledBy, name)
-  return DECLARED.includes(name) ? cookieValue(context.internal.cookies, name) : undefined
+  return listPrivateCookies().includes(name)
+    ? cookieValue(context.internal.cookies, name)
+    : undefined
 }
 
 function isPrivate(name: string): boolean {
-  return DECLARED_PREFIXES.some((prefix) => name.startsWith(prefix)) || DECLARED.includes(name)
+  return (
+    DECLARED_PREFIXES.some((prefix) => name.startsWith(prefix)) ||
+    listPrivateCookies().includes(name)
+  )
 }

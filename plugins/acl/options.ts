@@ -1,6 +1,5 @@
 import { z } from 'zod'
 import { LABEL_CHARS_MAX } from '#shared/limits.ts'
-import { declarePlugin } from '#shared/plugins/declare.ts'
 
 const ACL_RULES_MAX = 100
 const ACL_VALUES_MAX = 1_000
@@ -18,7 +17,7 @@ const ruleSchema = z.strictObject({
 const rulesSchema = z.array(ruleSchema).min(1).max(ACL_RULES_MAX)
 
 /** Access by the labels of a client's Consumer. */
-const aclSchema = z
+export const schema = z
   .strictObject({
     allow: rulesSchema
       .optional()
@@ -33,14 +32,8 @@ const aclSchema = z
     message: 'must have `allow` or `deny`',
   })
 
-export const declaration = declarePlugin({
-  name: 'acl',
-  group: 'Access control',
-  summary: 'Allows or refuses clients by the labels of their Consumer.',
-  example: { allow: [{ label: 'team', values: ['orders'] }] },
-  codes: ['ACCESS_DENIED'],
-  options: aclSchema,
-})
+/** Options for the reference page and the console. */
+export const example: z.input<typeof schema> = { allow: [{ label: 'team', values: ['orders'] }] }
 
-export type AclOptions = z.infer<typeof aclSchema>
+export type AclOptions = z.infer<typeof schema>
 export type AclRule = z.infer<typeof ruleSchema>

@@ -1,40 +1,12 @@
-import type { AclOptions, AclRule, declaration } from './options.ts'
-import { errorReply, withReason, type Check, type CompilePlugin } from '#gateway/plugin.ts'
+import { definePlugin } from '#gateway/define-plugin.ts'
 
-const NOT_FOR_IT = errorReply('ACCESS_DENIED.labels')
-const DENIED = withReason(NOT_FOR_IT, 'a label of the Consumer matches `deny` of acl')
-const NOT_ALLOWED = withReason(NOT_FOR_IT, 'no label of the Consumer matches `allow` of acl')
-
-type Labels = Readonly<Record<string, string>>
-
-const NO_LABELS: Labels = {}
-
-export const compile: CompilePlugin<typeof declaration> = (options) => ({
-  request: acl(options),
+export default definePlugin({
+  name: 'acl',
+  group: 'Access control',
+  summary: 'Allows or refuses clients by the labels of their Consumer.',
+  codes: ['ACCESS_DENIED'],
+  load: {
+    options: () => import('./options.ts'),
+    setup: () => import('./setup.ts'),
+  },
 })
-
-/** Allows or refuses clients by the labels of their Consumer. A client without a Consumer has no labels. */
-function acl({ allow, deny = [] }: AclOptions): Check {
-  const allowed = allow === undefined ? null : allow.map(fitOf)
-  const denied = deny.map(fitOf)
-  return ({ identity }) => {
-    const labels = identity?.consumer?.labels ?? NO_LABELS
-    if (fitsAny(denied, labels)) return DENIED
-    return allowed === null || fitsAny(allowed, labels) ? undefined : NOT_ALLOWED
-  }
-}
-
-type Fit = (labels: Labels) => boolean
-
-function fitOf({ label, values }: AclRule): Fit {
-  const wanted = values === undefined ? null : new Set(values)
-  return (labels) => {
-    if (!Object.hasOwn(labels, label)) return false
-    return wanted === null || wanted.has(labels[label] ?? '')
-  }
-}
-
-function fitsAny(fits: readonly Fit[], labels: Labels): boolean {
-  for (const fit of fits) if (fit(labels)) return true
-  return false
-}

@@ -1,6 +1,5 @@
 import { z } from 'zod'
 import { PREDICATE_CHARS_MAX, REGEX_CHARS_MAX } from '#shared/limits.ts'
-import { declarePlugin } from '#shared/plugins/declare.ts'
 import { enforceOption } from '#shared/plugins/enforce-option.ts'
 
 const USER_AGENT_PATTERNS_MAX = 1_000
@@ -13,7 +12,7 @@ const agentSchema = z.union([
 const agentsSchema = z.array(agentSchema).min(1).max(USER_AGENT_PATTERNS_MAX)
 
 /** Refuses clients by their User-Agent. */
-const botDenySchema = z.strictObject({
+export const schema = z.strictObject({
   deny: agentsSchema.describe(
     'Text that the User-Agent contains, in any letter case, or {regex} in RE2 syntax: `(?i)^curl/`.',
   ),
@@ -26,14 +25,10 @@ const botDenySchema = z.strictObject({
   ...enforceOption,
 })
 
-export const declaration = declarePlugin({
-  name: 'bot-deny',
-  group: 'Access control',
-  summary: 'Refuses clients by their User-Agent.',
-  example: { deny: ['scrapy', { regex: '(?i)^python-requests/' }] },
-  codes: ['BOT_DENIED'],
-  options: botDenySchema,
-})
+/** Options for the reference page and the console. */
+export const example: z.input<typeof schema> = {
+  deny: ['scrapy', { regex: '(?i)^python-requests/' }],
+}
 
-export type BotDenyOptions = z.infer<typeof botDenySchema>
+export type BotDenyOptions = z.infer<typeof schema>
 export type UserAgentPattern = z.infer<typeof agentSchema>

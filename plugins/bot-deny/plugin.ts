@@ -1,38 +1,16 @@
-import type { BotDenyOptions, declaration, UserAgentPattern } from './options.ts'
-import { errorReply, withReason, type Check, type CompilePlugin } from '#gateway/plugin.ts'
-import { compileRegex } from '#shared/routing/compile/regex.ts'
-import { DecisionCache } from '#shared/decision-cache.ts'
+import { definePlugin } from '#gateway/define-plugin.ts'
+import { regexesIn } from '#shared/plugins/regexes.ts'
 
-export const compile: CompilePlugin<typeof declaration> = (options) => ({
-  request: botDeny(options),
+export default definePlugin({
+  name: 'bot-deny',
+  group: 'Access control',
+  summary: 'Refuses clients by their User-Agent.',
+  codes: ['BOT_DENIED'],
+  load: {
+    options: () => import('./options.ts'),
+    setup: () => import('./setup.ts'),
+  },
+  definition: {
+    regexes: ({ deny, allow }) => [...regexesIn('deny', deny), ...regexesIn('allow', allow)],
+  },
 })
-
-/** Refuses clients whose User-Agent matches `deny` and does not match `allow`. */
-function botDeny({ deny, allow = [], missing, status }: BotDenyOptions): Check {
-  const plain = withReason(errorReply('BOT_DENIED'), 'the User-Agent matches `deny` of bot-deny')
-  const refusal = status === undefined ? plain : { ...plain, status }
-  const allowed = allow.map(testOf)
-  const denied = deny.map(testOf)
-  const withNone =
-    missing === 'deny'
-      ? withReason(refusal, 'the request has no User-Agent, which bot-deny requires')
-      : undefined
-  const decisions = new DecisionCache(
-    (agent) => !allowed.some((test) => test(agent)) && denied.some((test) => test(agent)),
-  )
-  return ({ exchange }) => {
-    const agent = exchange.header('user-agent')
-    if (agent === undefined || agent === '') return withNone
-    return decisions.of(agent) ? refusal : undefined
-  }
-}
-
-function testOf(pattern: UserAgentPattern): (agent: string) => boolean {
-  if (typeof pattern === 'string') {
-    const text = pattern.toLowerCase()
-    return (agent) => agent.toLowerCase().includes(text)
-  }
-  const compiled = compileRegex(pattern.regex)
-  // The definition was validated. If this version still cannot compile the pattern, it fails closed.
-  return compiled.ok ? (agent) => compiled.regex.test(agent) : () => true
-}

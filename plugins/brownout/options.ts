@@ -1,6 +1,5 @@
 import { z } from 'zod'
 import { momentSchema } from '#shared/definitions/common.ts'
-import { declarePlugin } from '#shared/plugins/declare.ts'
 
 /** Planned outages of an API, and the length of their message. */
 const BROWNOUTS_MAX = 100
@@ -23,7 +22,7 @@ const periodSchema = z
   })
 
 /** Disables an API for short periods before its retirement, so that its remaining users notice in time. */
-const brownoutSchema = z.strictObject({
+export const schema = z.strictObject({
   periods: z
     .array(periodSchema)
     .min(1)
@@ -33,16 +32,9 @@ const brownoutSchema = z.strictObject({
     ),
 })
 
-export const declaration = declarePlugin({
-  name: 'brownout',
-  group: 'API lifecycle',
-  summary:
-    'Rejects requests for a few hours before an API is retired, so that its users notice in time.',
-  example: {
-    periods: [{ from: '2027-03-01T08:00:00Z', until: '2027-03-01T10:00:00Z', message: 'use /v2' }],
-  },
-  codes: ['SCHEDULED_BROWNOUT'],
-  options: brownoutSchema,
-})
+/** Options for the reference page and the console. */
+export const example: z.input<typeof schema> = {
+  periods: [{ from: '2027-03-01T08:00:00Z', until: '2027-03-01T10:00:00Z', message: 'use /v2' }],
+}
 
-export type BrownoutOptions = z.infer<typeof brownoutSchema>
+export type BrownoutOptions = z.infer<typeof schema>

@@ -1,34 +1,21 @@
-import type { BrownoutOptions, declaration } from './options.ts'
-import {
-  errorReply,
-  withRetryAfter,
-  type Check,
-  type CompilePlugin,
-  type PluginServices,
-} from '#gateway/plugin.ts'
+import { definePlugin } from '#gateway/define-plugin.ts'
+import type { BrownoutOptions } from './options.ts'
 
-const USUAL = errorReply('SCHEDULED_BROWNOUT')
-
-export const compile: CompilePlugin<typeof declaration> = (options, services) => ({
-  request: brownout(options, services),
+export default definePlugin({
+  name: 'brownout',
+  group: 'API lifecycle',
+  summary:
+    'Rejects requests for a few hours before an API is retired, so that its users notice in time.',
+  codes: ['SCHEDULED_BROWNOUT'],
+  load: {
+    options: () => import('./options.ts'),
+    setup: () => import('./setup.ts'),
+  },
+  definition: {
+    fixedResponse: ({ periods }: BrownoutOptions, atMs?: number) =>
+      atMs !== undefined &&
+      periods.some(({ from, until }) => Date.parse(from) <= atMs && atMs < Date.parse(until))
+        ? { status: 410 }
+        : null,
+  },
 })
-
-/** Refuses all requests during a period: 410 SCHEDULED_BROWNOUT, with `Cache-Control: no-store`. */
-function brownout(
-  { periods }: BrownoutOptions,
-  { epochMs }: Pick<PluginServices, 'epochMs'>,
-): Check {
-  const compiled = periods.map(({ from, until, message }) => {
-    const reply = message === undefined ? USUAL : errorReply('SCHEDULED_BROWNOUT.own', { message })
-    return {
-      fromMs: Date.parse(from),
-      untilMs: Date.parse(until),
-      reply: { ...reply, lines: `${reply.lines}Cache-Control: no-store\r\n` },
-    }
-  })
-  return () => {
-    const nowMs = epochMs()
-    const found = compiled.find(({ fromMs, untilMs }) => fromMs <= nowMs && nowMs < untilMs)
-    return found === undefined ? undefined : withRetryAfter(found.reply, found.untilMs - nowMs)
-  }
-}

@@ -1,10 +1,10 @@
 import { z } from 'zod'
-import { declarePlugin } from '#shared/plugins/declare.ts'
 
 /** Size of a body that `buffer` collects. Each request in flight may use this much memory. @limit Other plugins */
 export const BUFFERED_BYTES_MAX = 64 * 1_024 * 1_024
 
-const bufferSchema = z.strictObject({
+/** The options of the plugin. */
+export const schema = z.strictObject({
   bytesMax: z
     .int()
     .min(1)
@@ -18,11 +18,5 @@ const bufferSchema = z.strictObject({
     ),
 })
 
-export const declaration = declarePlugin({
-  name: 'buffer',
-  group: 'Performance',
-  summary:
-    'Buffers the whole request body, so that the target gets Content-Length. Some targets cannot read a body without it.',
-  example: { bytesMax: 1_048_576 },
-  options: bufferSchema,
-})
+/** Options for the reference page and the console. */
+export const example: z.input<typeof schema> = { bytesMax: 1_048_576 }

@@ -1,24 +1,14 @@
-import { RequestState, type CompilePlugin } from '#gateway/plugin.ts'
-import type { declaration } from './options.ts'
+import { definePlugin } from '#gateway/define-plugin.ts'
 
-/** Bytes that one worker collects at once for routes with `larger: stream`. Further bodies are streamed. @limit Other plugins */
-const COLLECTING_BYTES_MAX = 64 * 1_024 * 1_024
-
-const RESERVED = new RequestState<number>()
-let reservedBytes = 0
-
-export const compile: CompilePlugin<typeof declaration> = ({ bytesMax, larger }) => {
-  const filter = { bytesMax, whole: (body: Buffer) => body }
-  if (larger !== 'stream') return { requestBody: () => filter }
-  return {
-    requestBody(context) {
-      const bytes = context.exchange.bodyLength ?? Infinity
-      if (bytes > bytesMax || reservedBytes + bytes > COLLECTING_BYTES_MAX) return null
-      if (RESERVED.get(context) === undefined) reservedBytes += RESERVED.set(context, bytes)
-      return filter
-    },
-    done(context) {
-      reservedBytes -= RESERVED.get(context) ?? 0
-    },
-  }
-}
+export default definePlugin({
+  name: 'buffer',
+  group: 'Performance',
+  summary:
+    'Buffers the whole request body, so that the target gets Content-Length. Some targets cannot read a body without it.',
+  refuses: (options) => (options as { readonly larger?: string }).larger !== 'stream',
+  stage: 'processing',
+  load: {
+    options: () => import('./options.ts'),
+    setup: () => import('./setup.ts'),
+  },
+})

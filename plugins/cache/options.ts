@@ -1,7 +1,6 @@
 import { z } from 'zod'
 import { openTemplateSchema } from '#shared/text/value-template-schema.ts'
 import { typePatternsSchema } from '#shared/text/type-patterns-schema.ts'
-import { declarePlugin } from '#shared/plugins/declare.ts'
 
 /** Upper limit for durations in the options of `cache`: one year. */
 const CACHE_SECONDS_MAX = 31_536_000
@@ -12,7 +11,8 @@ const CACHED_BODY_BYTES_MAX = 1_024 * 1_024 * 1_024
 
 const secondsSchema = z.int().min(0).max(CACHE_SECONDS_MAX)
 
-const cacheSchema = z.strictObject({
+/** The options of the plugin. */
+export const schema = z.strictObject({
   defaultSeconds: secondsSchema
     .optional()
     .describe(
@@ -65,12 +65,7 @@ const cacheSchema = z.strictObject({
     ),
 })
 
-export const declaration = declarePlugin({
-  name: 'cache',
-  group: 'Performance',
-  summary: 'Caches responses and serves them, as their headers allow (RFC 9111).',
-  example: { defaultSeconds: 60, staleIfErrorSeconds: 600 },
-  options: cacheSchema,
-})
+/** Options for the reference page and the console. */
+export const example: z.input<typeof schema> = { defaultSeconds: 60, staleIfErrorSeconds: 600 }
 
-export type CacheOptions = z.infer<typeof cacheSchema>
+export type CacheOptions = z.infer<typeof schema>

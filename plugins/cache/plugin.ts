@@ -1,78 +1,88 @@
-import type { WorkerCache } from './store/worker-cache.ts'
-import {
-  compileValue,
-  effectsOf,
-  isSignedForTarget,
-  type CompilePlugin,
-  type Effects,
-} from '#gateway/plugin.ts'
-import { CACHED_IN_MEMORY_BYTES_MAX } from './limits.ts'
-import { compileCaller } from './caller.ts'
-import { manifest } from './manifest.ts'
-import type { declaration } from './options.ts'
-import { lookupRequestOf, type CacheRoute, RESULTS } from './lookup/lookup-request.ts'
-import { pass } from './lookup/pass.ts'
-import { ownerOf } from './policy/storage.ts'
-import { digest } from './policy/variant.ts'
-import { settingsOf, type CacheSettings } from './settings.ts'
-import { service } from './service.ts'
+import { definePlugin } from '#gateway/define-plugin.ts'
 
-/** A short digest is enough, because few routes share a URL. */
-const TOLD_CHARS = 16
-
-/** Serves requests from the store that all workers share. */
-export const compile: CompilePlugin<typeof declaration> = (given, services, { api }) => {
-  const { cache, lookup } = services.service(service)
-  const metrics = services.metrics.of(manifest)
-  const key = (given.key ?? []).map((template) => compileValue(template, services))
-  /** Null until the first request, when the effects of the other plugins are known. */
-  let route: CacheRoute | null = null
-  const routeOf = (effects: readonly Effects[]): CacheRoute => {
-    const options = boundedSettings(settingsOf(given, effects), cache)
-    const nobody = ownerOf(
-      { method: 'GET', hasBody: false, caller: null, get: () => undefined },
-      options,
-    )
-    return { api, options, key, nobody, told: toldBy(effects), callerOf: compileCaller(effects) }
-  }
-  return {
-    effects: { responseHeaders: ['Age', 'Cache-Status'] },
-    serve(context, forwarder) {
-      if (context.upstream === null) return false
-      if (context.outgoing.upgrade !== null || context.isGrpc || context.response.isLive)
-        return false
-      route ??= routeOf(effectsOf(context))
-      // A rollout's change must neither hide behind stored responses, nor leave its own behind.
-      const { rollout } = services.current
-      const isStaged = rollout !== null && rollout.apis?.includes(api) !== false
-      const own = isStaged ? { ...route, told: `${route.told}@${rollout.id}` } : route
-      const asked = lookupRequestOf(own, context, forwarder)
-      if (isSignedForTarget(context)) RESULTS.set(context, { cache: 'pass', notStored: 'signed' })
-      else if (lookup.serve(asked)) return true
-      pass(asked, cache)
-      return false
+export default definePlugin({
+  name: 'cache',
+  group: 'Performance',
+  summary: 'Caches responses and serves them, as their headers allow (RFC 9111).',
+  refuses: false,
+  stage: 'content',
+  load: {
+    options: () => import('./options.ts'),
+    setup: () => import('./setup.ts'),
+    service: () => import('./service.ts'),
+  },
+  errors: {
+    NOT_CACHED: {
+      status: 504,
+      message:
+        'The response is not cached, and the request allows only a cached one. Remove "Cache-Control: only-if-cached"',
     },
-    done(context) {
-      const result = RESULTS.get(context)
-      if (result === undefined) return
-      context.record(result)
-      metrics.requests.add(1, { outcome: result.cache })
-      if (result.notStored !== null) metrics.notStored.add(1, { reason: result.notStored })
+  },
+  fields: {
+    cache: {
+      type: 'text',
+      cardinality: 'low',
+      title: 'Cache',
+      description:
+        'what the plugin `cache` did: `hit`, `stale`, `validated`, `joined`, `miss` or `pass`; null: the route has none',
     },
-  }
-}
-
-/**
- * Identifies the data, other than the caller, that plugins may send to the target. It can differ between routes with the same URL, and
- * a target need not list headers in Vary that clients do not send. Empty: none.
- */
-function toldBy(effects: readonly Effects[]): string {
-  const all = effects.map(({ requestEdits }) => requestEdits).filter((one) => one !== undefined)
-  return all.length === 0 ? '' : digest(JSON.stringify(all)).slice(0, TOLD_CHARS)
-}
-
-/** Without disk space, only small bodies are stored. */
-function boundedSettings(options: CacheSettings, { files }: WorkerCache): CacheSettings {
-  const bodyBytesMax = Math.min(options.bodyBytesMax, CACHED_IN_MEMORY_BYTES_MAX)
-  return files === null ? { ...options, bodyBytesMax } : options
-}
+    notStored: {
+      type: 'text',
+      description: 'why the response was not stored, such as `set-cookie`; else null',
+    },
+  },
+  metrics: {
+    requests: {
+      type: 'counter',
+      name: 'cache_requests_total',
+      help: 'Requests to routes with `cache`, by cache result.',
+      // `validated`: the target confirmed a stored response. `joined`: the response to a concurrent, identical request. `miss`: the
+      // target's response, which is stored. `pass`: one that is not stored.
+      labels: { outcome: ['hit', 'stale', 'validated', 'joined', 'miss', 'pass'] },
+    },
+    notStored: {
+      type: 'counter',
+      name: 'cache_not_stored_total',
+      help: 'Responses that were not stored, by reason.',
+      labels: {
+        reason: [
+          'method',
+          'request-body',
+          'request-no-store',
+          'partial',
+          'condition',
+          'status',
+          'no-store',
+          'private',
+          'vary',
+          'set-cookie',
+          'authorization',
+          'cookie',
+          'no-freshness',
+          'not-understood',
+          'too-large',
+          'no-end',
+          'no-disk',
+          'event-stream',
+          'type',
+          'signed',
+        ],
+      },
+    },
+  },
+  flags: {
+    'cache-memory-mib': {
+      type: 'integer',
+      default: 128,
+      min: 1,
+      max: 32_768,
+      description: 'memory for responses that the plugin "cache" stores, for all workers together',
+    },
+    'cache-disk-mib': {
+      type: 'integer',
+      default: 1_024,
+      max: 16_777_216,
+      description: 'space in the data directory for stored responses above 64 KiB; 0: none is kept',
+    },
+  },
+})

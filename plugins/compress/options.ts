@@ -1,11 +1,11 @@
 import { z } from 'zod'
 import { typePatternsSchema } from '#shared/text/type-patterns-schema.ts'
-import { declarePlugin } from '#shared/plugins/declare.ts'
 
 /** The highest value of `bytesMin` of `compress`. */
 const COMPRESSED_BYTES_MIN_MAX = 1_024 * 1_024
 
-const compressSchema = z.strictObject({
+/** The options of the plugin. */
+export const schema = z.strictObject({
   types: typePatternsSchema
     .optional()
     .describe(
@@ -19,11 +19,8 @@ const compressSchema = z.strictObject({
     .describe('Smaller bodies are not compressed. Default 1000.'),
 })
 
-export const declaration = declarePlugin({
-  name: 'compress',
-  group: 'Performance',
-  summary: 'Compresses responses with zstd, brotli or gzip, depending on what the client accepts.',
-  example: { types: ['text/*', 'application/json'], bytesMin: 1_000 },
-  codes: ['UPSTREAM_BAD_RESPONSE'],
-  options: compressSchema,
-})
+/** Options for the reference page and the console. */
+export const example: z.input<typeof schema> = {
+  types: ['text/*', 'application/json'],
+  bytesMin: 1_000,
+}

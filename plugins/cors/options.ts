@@ -2,7 +2,6 @@ import { z } from 'zod'
 import { methodsSchema } from '#shared/definitions/common.ts'
 import { headerNameSchema } from '#shared/definitions/key-source.ts'
 import { CORS_AGE_SECONDS_MAX, REGEX_CHARS_MAX, URL_CHARS_MAX } from '#shared/limits.ts'
-import { declarePlugin } from '#shared/plugins/declare.ts'
 
 /** Origins of `cors`. @limit Other plugins */
 const CORS_ORIGINS_MAX = 1_000
@@ -22,7 +21,7 @@ const originSchema = z.union([
 const headersSchema = z.array(headerNameSchema).min(1).max(CORS_HEADERS_MAX)
 
 /** Which pages of other origins may send requests, and what they may read (the CORS protocol of the Fetch standard). */
-const corsSchema = z
+export const schema = z
   .strictObject({
     origins: z
       .array(originSchema)
@@ -76,14 +75,10 @@ const corsSchema = z
     message: 'excludes the origin "*": list the origins that may send credentials',
   })
 
-export const declaration = declarePlugin({
-  name: 'cors',
-  group: 'Access control',
-  summary:
-    'Tells browsers which pages of other origins may send requests, and answers their preflight requests.',
-  example: { origins: ['https://app.example.com'], credentials: true },
-  codes: ['ORIGIN_DENIED'],
-  options: corsSchema,
-})
+/** Options for the reference page and the console. */
+export const example: z.input<typeof schema> = {
+  origins: ['https://app.example.com'],
+  credentials: true,
+}
 
-export type CorsOptions = z.infer<typeof corsSchema>
+export type CorsOptions = z.infer<typeof schema>

@@ -1,9 +1,9 @@
 import { z } from 'zod'
 import { momentSchema } from '#shared/definitions/common.ts'
 import { URL_CHARS_MAX } from '#shared/limits.ts'
-import { declarePlugin } from '#shared/plugins/declare.ts'
 
-const deprecationSchema = z
+/** The options of the plugin. */
+export const schema = z
   .strictObject({
     since: momentSchema
       .optional()
@@ -33,17 +33,12 @@ const deprecationSchema = z
     message: 'requires `sunset`, the time from which requests are rejected',
   })
 
-export const declaration = declarePlugin({
-  name: 'deprecation',
-  group: 'API lifecycle',
-  summary: 'Tells clients that an API or a route is deprecated, and when it will be retired.',
-  example: {
-    since: '2026-07-01T00:00:00Z',
-    sunset: '2027-07-01T00:00:00Z',
-    link: 'https://example.com/v1-ends',
-  },
-  options: deprecationSchema,
-})
+/** Options for the reference page and the console. */
+export const example: z.input<typeof schema> = {
+  since: '2026-07-01T00:00:00Z',
+  sunset: '2027-07-01T00:00:00Z',
+  link: 'https://example.com/v1-ends',
+}
 
 /** The options of the plugin. */
-export type DeprecationOptions = z.infer<typeof deprecationSchema>
+export type DeprecationOptions = z.infer<typeof schema>

@@ -1,21 +1,26 @@
-import { errorOf, type CompilePlugin } from '#gateway/plugin.ts'
-import { manifest } from './manifest.ts'
-import type { declaration } from './options.ts'
+import { definePlugin } from '#gateway/define-plugin.ts'
+import type { DeprecationOptions } from './options.ts'
 
-const GONE = errorOf(manifest, 'GONE')
-
-/** Sends the dates with every response, also with errors of the gateway. */
-export const compile: CompilePlugin<typeof declaration> = (options, { epochMs }) => {
-  const { since, sunset, link, refuse } = options
-  const sunsetMs = sunset === undefined ? Infinity : Date.parse(sunset)
-  return {
-    effects: { responseHeaders: ['Deprecation', 'Sunset', 'Link'] },
-    ...(refuse === true && { request: () => (epochMs() < sunsetMs ? undefined : GONE) }),
-    responseHead: (_status, head) => {
-      // RFC 9745 2.1: a date is a structured field, in seconds since 1970.
-      if (since !== undefined) head.set('Deprecation', `@${Math.floor(Date.parse(since) / 1_000)}`)
-      if (sunset !== undefined) head.set('Sunset', new Date(sunsetMs).toUTCString())
-      if (link !== undefined) head.add('Link', `<${link}>; rel="deprecation"`)
+export default definePlugin({
+  name: 'deprecation',
+  group: 'API lifecycle',
+  summary: 'Tells clients that an API or a route is deprecated, and when it will be retired.',
+  refuses: false,
+  stage: 'processing',
+  load: {
+    options: () => import('./options.ts'),
+    setup: () => import('./setup.ts'),
+  },
+  errors: {
+    GONE: {
+      status: 410,
+      message: 'This part of the API has been retired. See the Sunset and Link headers',
     },
-  }
-}
+  },
+  definition: {
+    fixedResponse: ({ refuse, sunset }: DeprecationOptions, atMs = -Infinity) =>
+      refuse === true && sunset !== undefined && Date.parse(sunset) <= atMs
+        ? { status: 410 }
+        : null,
+  },
+})

@@ -2,7 +2,6 @@ import { z } from 'zod'
 import { headerNameSchema } from '#shared/definitions/key-source.ts'
 import { isEditable } from '#shared/http1/gateway-fields.ts'
 import { EDITED_HEADERS_MAX } from '#shared/limits.ts'
-import { declarePlugin } from '#shared/plugins/declare.ts'
 import { isHidden, ROOT_NAME } from './names.ts'
 
 /** Names in `index`, and in `extensions`, of `files`. @limit Other plugins */
@@ -13,7 +12,8 @@ const indexSchema = z
   .max(255)
   .regex(/^[^./\\\0][^/\\\0]*$/, 'must be a file name without a leading dot, such as index.html')
 
-const filesSchema = z
+/** The options of the plugin. */
+export const schema = z
   .strictObject({
     root: z
       .string()
@@ -78,13 +78,7 @@ const filesSchema = z
     message: 'cannot be combined with `fallback`: both decide what happens if no file matches',
   })
 
-export type FilesOptions = z.output<typeof filesSchema>
+export type FilesOptions = z.output<typeof schema>
 
-export const declaration = declarePlugin({
-  name: 'files',
-  group: 'Performance',
-  summary: 'Serves static files from a folder of the gateway.',
-  example: { root: 'site', fallback: '/index.html' },
-  codes: ['METHOD_NOT_ALLOWED', 'NOT_FOUND'],
-  options: filesSchema,
-})
+/** Options for the reference page and the console. */
+export const example: z.input<typeof schema> = { root: 'site', fallback: '/index.html' }

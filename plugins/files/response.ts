@@ -16,12 +16,12 @@ import { meetsPreconditions, selectAnswer } from '#shared/http1/conditions.ts'
 import { readerOf } from '#shared/http1/field-lines.ts'
 import { parseDate } from '#shared/http1/parse-date.ts'
 import type { OpenFile, Variant } from './folder.ts'
-import { manifest } from './manifest.ts'
+import plugin from './plugin.ts'
 
 /** How much of a large file is read at a time. */
 const READ_BYTES = 64 * 1_024
 
-const UNAVAILABLE = errorOf(manifest, 'FILES_UNAVAILABLE')
+const UNAVAILABLE = errorOf(plugin, 'FILES_UNAVAILABLE')
 const CONDITIONS = [
   'range',
   'if-match',

@@ -2,7 +2,7 @@ import { z } from 'zod'
 import { nameSchema, roleSchema } from '#shared/definitions/common.ts'
 import { describeError } from '#shared/errors.ts'
 import { ROLES_MAX } from '#shared/limits.ts'
-import { declarePlugin } from '#shared/plugins/declare.ts'
+import type { DocumentRules } from '#shared/plugins/definition.ts'
 import { hasField, readSchema, reduceSchema, type Schema } from './schema.ts'
 
 /** Entries in one list of `graphql`, such as `rules` or `persistedQueries`. @limit Other plugins */
@@ -143,18 +143,22 @@ export type GraphqlOptions = z.infer<typeof graphqlSchema>
 /** The settings that may differ between callers. */
 export type PolicyOptions = Pick<GraphqlOptions, keyof typeof POLICY>
 
-export const declaration = declarePlugin({
-  name: 'graphql',
-  group: 'Limits',
-  summary: 'Limits the depth and cost of GraphQL queries, and controls who may query what.',
-  example: {
-    depthMax: 10,
-    aliasesMax: 20,
-    costMax: 5_000,
-    introspection: false,
-    rules: [{ roles: ['developer'], introspection: true }],
-  },
-  codes: ['BODY_TOO_LARGE'],
+/** The options of the plugin. */
+export const schema = graphqlSchema.superRefine((options, context) =>
+  checkPolicies(options, (path, message) => context.addIssue({ code: 'custom', path, message })),
+)
+
+/** Options for the reference page and the console. */
+export const example: z.input<typeof schema> = {
+  depthMax: 10,
+  aliasesMax: 20,
+  costMax: 5_000,
+  introspection: false,
+  rules: [{ roles: ['developer'], introspection: true }],
+}
+
+/** What nodes and the command line do with the documents in the options. */
+export const documents: DocumentRules = {
   documentOption: 'schema',
   selectFromDocument(text) {
     if (text.length <= SCHEMA_CHARS_KEPT_MAX) return null
@@ -168,10 +172,7 @@ export const declaration = declarePlugin({
       return null
     }
   },
-  options: graphqlSchema.superRefine((options, context) =>
-    checkPolicies(options, (path, message) => context.addIssue({ code: 'custom', path, message })),
-  ),
-})
+}
 
 /** Reports settings that would not protect what they appear to protect. */
 function checkPolicies(

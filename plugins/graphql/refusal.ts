@@ -1,5 +1,5 @@
 import { errorOf, without, type Reply } from '#gateway/plugin.ts'
-import { manifest } from './manifest.ts'
+import plugin from './plugin.ts'
 
 /** Messages may quote names from a query. */
 const MESSAGE_CHARS_MAX = 300
@@ -12,10 +12,10 @@ export class Refusal extends Error {
   readonly reply: Reply
 
   /** `reason` replaces the message in the access record, if the message may quote a value of the client. */
-  constructor(code: keyof typeof manifest.errors, text?: string, reason?: string) {
+  constructor(code: keyof typeof plugin.errors, text?: string, reason?: string) {
     super(code)
-    const reply = errorOf(manifest, code)
-    const message = text?.slice(0, MESSAGE_CHARS_MAX) ?? manifest.errors[code].message
+    const reply = errorOf(plugin, code)
+    const message = text?.slice(0, MESSAGE_CHARS_MAX) ?? plugin.errors[code].message
     // The same URL may succeed for another caller, or once its hash is registered.
     const lines = `${reply.lines}Cache-Control: no-store\r\n`
     this.reply = { ...reply, lines, message, reason: reason ?? message, isFormatted: true }

@@ -1,37 +1,14 @@
-import { grpcWebCallOf, type Check, type CompilePlugin } from '#gateway/plugin.ts'
-import { base64Decoder } from './base64-decoder.ts'
-import { crossOriginRules } from './cross-origin.ts'
-import type { declaration } from './options.ts'
-import { WebResponse } from './web-response.ts'
+import { definePlugin } from '#gateway/define-plugin.ts'
 
-/**
- * Translates gRPC-Web to gRPC (gRPC, PROTOCOL-WEB.md). The gateway then treats the request as any gRPC call, with its deadline and
- * its trailers. Messages pass unchanged, in any codec and compression.
- */
-export const compile: CompilePlugin<typeof declaration> = (_options, _services, { plugins }) => {
-  const { phases, check, expose } = crossOriginRules(plugins)
-  const begin =
-    (cors: Check | null): Check =>
-    (context) => {
-      if (grpcWebCallOf(context.exchange) !== null) context.isGrpc = true
-      return (cors ?? check)(context)
-    }
-  return {
-    ...phases,
-    // Preflights have no credentials, so this runs first. The body is decoded later, because a signature covers it as it was sent.
-    around: { plugin: 'cors', check: begin },
-    requestHead(head, { exchange }) {
-      const call = grpcWebCallOf(exchange)
-      if (call === null) return
-      head.set('Content-Type', `application/grpc${call.subtype}`)
-      // Browser clients cannot decompress messages, and do not say so.
-      if (head.get('grpc-accept-encoding') === undefined)
-        head.set('grpc-accept-encoding', 'identity')
-    },
-    requestBody: ({ exchange }) => (grpcWebCallOf(exchange)?.sendsText ? base64Decoder() : null),
-    responseWriter(context, _owner, out) {
-      const call = grpcWebCallOf(context.exchange)
-      return call === null ? out : new WebResponse({ context, call, out, expose })
-    },
-  }
-}
+export default definePlugin({
+  name: 'grpc-web',
+  group: 'Transformation',
+  summary:
+    'Translates gRPC-Web calls from browsers to gRPC. Pages of other origins may call only if the route has `cors`.',
+  codes: ['BAD_REQUEST', 'ORIGIN_DENIED', 'UPSTREAM_BAD_RESPONSE'],
+  refuses: false,
+  load: {
+    options: () => import('./options.ts'),
+    setup: () => import('./setup.ts'),
+  },
+})

@@ -3,7 +3,6 @@ import { headerNameSchema } from '#shared/definitions/key-source.ts'
 import { isEditable } from '#shared/http1/gateway-fields.ts'
 import { openTemplateSchema, valueTemplateSchema } from '#shared/text/value-template-schema.ts'
 import { EDITED_HEADERS_MAX } from '#shared/limits.ts'
-import { declarePlugin } from '#shared/plugins/declare.ts'
 
 const nameSchema = headerNameSchema.refine(isEditable, {
   message: 'is a header that only the gateway sets',
@@ -30,7 +29,8 @@ function editsOf(value: typeof valueTemplateSchema) {
   })
 }
 
-const headersSchema = z.strictObject({
+/** The options of the plugin. */
+export const schema = z.strictObject({
   request: editsOf(valueTemplateSchema)
     .optional()
     .describe(
@@ -49,19 +49,13 @@ const headersSchema = z.strictObject({
     .describe('Like `response`, but only for statuses below 400. Applied after `response`.'),
 })
 
-export const declaration = declarePlugin({
-  name: 'headers',
-  group: 'Transformation',
-  summary: 'Sets, adds and removes headers of requests and responses.',
-  example: {
-    request: {
-      set: { Authorization: 'Bearer {{secret.orders}}', 'X-Caller': '{{consumer.name}}' },
-    },
-    response: { default: { 'Cache-Control': 'no-store' }, remove: ['Server'] },
+/** Options for the reference page and the console. */
+export const example: z.input<typeof schema> = {
+  request: {
+    set: { Authorization: 'Bearer {{secret.orders}}', 'X-Caller': '{{consumer.name}}' },
   },
-  codes: ['PLUGIN_UNUSABLE'],
-  options: headersSchema,
-})
+  response: { default: { 'Cache-Control': 'no-store' }, remove: ['Server'] },
+}
 
-export type HeadersOptions = z.infer<typeof headersSchema>
+export type HeadersOptions = z.infer<typeof schema>
 export type HeaderEdits = NonNullable<HeadersOptions['request']>

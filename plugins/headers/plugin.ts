@@ -1,131 +1,41 @@
-import {
-  compileValue,
-  errorReply,
-  UNUSABLE_SECRET,
-  withReason,
-  type CompilePlugin,
-  type HeadEdits,
-  type PluginServices,
-  type RequestContext,
-  type Value,
-} from '#gateway/plugin.ts'
-import type { declaration, HeaderEdits } from './options.ts'
+import { definePlugin } from '#gateway/define-plugin.ts'
+import { mergeHeaders } from './merge.ts'
+import { secretsIn } from '#shared/text/value-template.ts'
 
-const NO_SECRET = withReason(
-  errorReply('PLUGIN_UNUSABLE.secret'),
-  'a Secret that the plugin headers uses is missing, or cannot be decrypted',
-)
-const ONLY_REQUEST_ID = /^[^{]*\{\{\s*request\.id\s*\}\}[^{]*$/
-const REFUSED =
-  'requests are refused: a Secret in `headers.request` is missing, or cannot be decrypted'
-
-/** Edits headers in the order remove, replace, set, add, default. */
-export const compile: CompilePlugin<typeof declaration> = (
-  { request, response, success },
-  services,
-  { api },
-) => {
-  const ofRequest = request === undefined ? null : compileEdits(request, services)
-  const ofResponse = response === undefined ? null : compileEdits(response, services)
-  const ofSuccess = success === undefined ? null : compileEdits(success, services)
-  const unique = entriesOf(request).filter(([, text]) => ONLY_REQUEST_ID.test(text))
-  return {
-    effects: {
-      requestEdits: request,
-      uniqueHeaders: unique.map(([name]) => name.toLowerCase()),
-      responseHeaders: [response, success].flatMap(entriesOf).map(([name]) => name),
-    },
-    ...(ofRequest !== null && {
-      requestHead(head, context) {
-        if (ofRequest(head, context)) return undefined
-        const upstream = context.upstream?.key
-        services.warn({ plugin: 'headers', api, upstream }, REFUSED)
-        return NO_SECRET
-      },
-    }),
-    ...((ofResponse ?? ofSuccess) !== null && {
-      responseHead: (status, head, context) => {
-        ofResponse?.(head, context)
-        if (status < 400) ofSuccess?.(head, context)
-      },
-    }),
-  }
-}
-
-/** The headers that these edits create, with their templates. */
-function entriesOf(edits: HeaderEdits | undefined): readonly (readonly [string, string])[] {
-  return [edits?.set, edits?.add, edits?.default].flatMap((each) => Object.entries(each ?? {}))
-}
-
-type Edit = (head: HeadEdits, name: string, value: string) => void
-
-const EDITS: Readonly<Record<'replace' | 'set' | 'add' | 'default', Edit>> = {
-  replace: (head, name, value) => {
-    if (head.get(name) !== undefined) head.set(name, value)
+export default definePlugin({
+  name: 'headers',
+  group: 'Transformation',
+  summary: 'Sets, adds and removes headers of requests and responses.',
+  codes: ['PLUGIN_UNUSABLE'],
+  refuses: false,
+  stage: 'processing',
+  appliesWithoutRoute: true,
+  load: {
+    options: () => import('./options.ts'),
+    setup: () => import('./setup.ts'),
   },
-  set: (head, name, value) => head.set(name, value),
-  add: (head, name, value) => head.add(name, value),
-  default: (head, name, value) => {
-    if (head.get(name) === undefined) head.add(name, value)
+  definition: {
+    merge: mergeHeaders,
+    identityHeaders: ({ request: { set, add, default: usual, replace } = {} }) => ({
+      set: [set, add, usual].flatMap(namesWithIdentity),
+      // The plugin must see whether the client has sent these.
+      verified: namesWithIdentity(replace),
+    }),
+    secrets: ({ request = {} }) =>
+      Object.entries(request).flatMap(([edit, templates]) =>
+        Object.entries(templates ?? {}).flatMap(([name, text]) =>
+          secretsIn(text).map((secret) => ({
+            path: `request.${edit}.${name}`,
+            secret,
+            sentTo: 'targets' as const,
+          })),
+        ),
+      ),
   },
-}
+})
 
-type Step = { readonly edit: Edit; readonly name: string; readonly valueOf: Value }
-
-/** Returns false if a value needs an unusable Secret. The request must not continue without it. */
-function compileEdits(
-  options: HeaderEdits,
-  services: PluginServices,
-): (head: HeadEdits, context: RequestContext) => boolean {
-  const steps = compileSteps(options, services)
-  const { remove = [] } = options
-  return (head, context) => {
-    if (remove.length > 0) head.remove(...remove)
-    for (const { edit, name, valueOf } of steps) {
-      const value = valueOf(context)
-      if (value === UNUSABLE_SECRET) return false
-      if (value !== null) edit(head, name, value)
-      else if (edit === EDITS.set || edit === EDITS.replace) head.remove(name)
-    }
-    return true
-  }
-}
-
-/**
- * `head.get` returns the received value, so the effect of earlier steps is computed here: `default` applies after an empty value of
- * `set`, and after `remove`.
- */
-function compileSteps(options: HeaderEdits, services: PluginServices): readonly Step[] {
-  const stepsOf = (kind: keyof typeof EDITS): readonly Step[] =>
-    Object.entries(options[kind] ?? {}).map(([name, template]) => {
-      const valueOf = compileValue(template, services, 'headers')
-      const isForTls = name.toLowerCase() === 'strict-transport-security'
-      return { edit: EDITS[kind], name, valueOf: isForTls ? overTls(valueOf) : valueOf }
-    })
-  const removed = new Set(options.remove?.map((name) => name.toLowerCase()))
-  const isRemoved = ({ name }: Step): boolean => removed.has(name.toLowerCase())
-  const defaults = new Map(stepsOf('default').map((step) => [step.name.toLowerCase(), step]))
-  const set = stepsOf('set').map((step) => {
-    const usual = defaults.get(step.name.toLowerCase())
-    defaults.delete(step.name.toLowerCase())
-    return usual === undefined
-      ? step
-      : {
-          ...step,
-          valueOf: (context: RequestContext) => step.valueOf(context) ?? usual.valueOf(context),
-        }
-  })
-  return [
-    ...stepsOf('replace').filter((step) => !isRemoved(step)),
-    ...set,
-    ...stepsOf('add'),
-    ...Array.from(defaults.values(), (step) =>
-      isRemoved(step) ? { ...step, edit: EDITS.add } : step,
-    ),
-  ]
-}
-
-/** RFC 6797 7.2: the header must not be sent without TLS. */
-function overTls(valueOf: Value): Value {
-  return (context) => (context.exchange.isTls ? valueOf(context) : null)
+function namesWithIdentity(templates: Readonly<Record<string, string>> = {}): readonly string[] {
+  return Object.entries(templates).flatMap(([name, text]) =>
+    /\{\{\s*(?:consumer|claims)\b/.test(text) ? [name] : [],
+  )
 }

@@ -1,23 +1,13 @@
-import { Networks } from '#shared/addresses/networks.ts'
-import { errorReply, withReason, type CompilePlugin } from '#gateway/plugin.ts'
-import type { declaration } from './options.ts'
+import { definePlugin } from '#gateway/define-plugin.ts'
 
-const NOT_FROM_HERE = withReason(
-  errorReply('ACCESS_DENIED.address'),
-  'the address of the client is not in the networks of ip-allow',
-)
-
-const THROUGH_GATEWAY = withReason(
-  errorReply('ACCESS_DENIED.address'),
-  'the request came through a gateway that does not identify its client: add that gateway to --trusted-proxies, or set trustGateways of ip-allow',
-)
-
-export const compile: CompilePlugin<typeof declaration> = ({ networks, trustGateways }) => {
-  const allowed = new Networks(networks)
-  return {
-    request: ({ exchange }) => {
-      if (!allowed.hasText(exchange.clientAddress)) return NOT_FROM_HERE
-      return exchange.hasBorrowedAddress && trustGateways !== true ? THROUGH_GATEWAY : undefined
-    },
-  }
-}
+export default definePlugin({
+  name: 'ip-allow',
+  group: 'Access control',
+  summary: 'Allows requests from certain addresses only.',
+  codes: ['ACCESS_DENIED'],
+  load: {
+    options: () => import('./options.ts'),
+    setup: () => import('./setup.ts'),
+  },
+  definition: { restrictsNetworks: true },
+})

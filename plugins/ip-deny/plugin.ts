@@ -1,15 +1,12 @@
-import { Networks } from '#shared/addresses/networks.ts'
-import { errorReply, withReason, type CompilePlugin } from '#gateway/plugin.ts'
-import type { declaration } from './options.ts'
+import { definePlugin } from '#gateway/define-plugin.ts'
 
-const NOT_FROM_HERE = withReason(
-  errorReply('ACCESS_DENIED.address'),
-  'the address of the client is in the networks of ip-deny',
-)
-
-export const compile: CompilePlugin<typeof declaration> = ({ networks }) => {
-  const denied = new Networks(networks)
-  return {
-    request: ({ exchange }) => (denied.hasText(exchange.clientAddress) ? NOT_FROM_HERE : undefined),
-  }
-}
+export default definePlugin({
+  name: 'ip-deny',
+  group: 'Access control',
+  summary: 'Refuses requests from certain addresses.',
+  codes: ['ACCESS_DENIED'],
+  load: {
+    options: () => import('./options.ts'),
+    setup: () => import('./setup.ts'),
+  },
+})

@@ -1,4 +1,4 @@
-import type { RequestToExplain } from '#shared/plugins/manifest.ts'
+import type { RequestToExplain } from '#shared/plugins/definition.ts'
 import { isRepeatableMethod, operationOfHeaders, toolMatcher } from './operation.ts'
 import type { McpToolsOptions } from './tools/options.ts'
 

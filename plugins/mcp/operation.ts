@@ -1,4 +1,4 @@
-import type { RequestToExplain } from '#shared/plugins/manifest.ts'
+import type { RequestToExplain } from '#shared/plugins/definition.ts'
 
 /** The operation that a Model Context Protocol message requests. */
 export type McpOperation = {

@@ -1,40 +1,50 @@
-import { CALLS, McpCall } from './call.ts'
-import {
-  errorReply,
-  type CompiledPlugin,
-  type PluginServices,
-  type RequestContext,
-} from '#gateway/plugin.ts'
-import { recordCall } from './record.ts'
-import { errorReader } from './response-errors.ts'
-import { McpSessions } from './sessions.ts'
-import { hasAllowedOrigin } from './origin.ts'
+import { definePlugin } from '#gateway/define-plugin.ts'
 
-const ORIGIN_DENIED = errorReply('ORIGIN_DENIED')
-
-/** Keeps sessions with their target, retries calls that change nothing, and rejects requests from other origins. */
-export function compile(_options: unknown, services: PluginServices): CompiledPlugin {
-  const sessions = new McpSessions(services.affinityKey)
-  const callOf = (context: RequestContext): McpCall =>
-    CALLS.get(context) ?? CALLS.set(context, new McpCall(context.exchange, sessions))
-  return {
-    effects: { responseHeaders: ['Mcp-Session-Id'] },
-    sessionTarget: (context) => callOf(context).session?.token ?? null,
-    request(context) {
-      context.access.isExempt = callOf(context).isFree
-      context.response.isLive = true
-      return hasAllowedOrigin(context, services.current.table) ? undefined : ORIGIN_DENIED
+export default definePlugin({
+  name: 'mcp',
+  summary:
+    'Keeps the sessions of MCP clients with their server, and retries calls that change nothing.',
+  load: {
+    setup: () => import('./setup.ts'),
+  },
+  fields: {
+    operation: {
+      type: 'text',
+      title: 'MCP call',
+      description:
+        'the method of a call to an MCP server, and its tool, prompt or resource, such as `tools/call search`; else null',
     },
-    requestHead: (head, context) => callOf(context).enter(head, context),
-    requestBody: (context) => callOf(context).reader(),
-    respond: (context) => callOf(context).prepare(context),
-    responseHead(_status, head, { attempt: { token } }) {
-      const id = head.get('mcp-session-id')
-      if (id !== undefined && token !== null)
-        head.set('Mcp-Session-Id', sessions.tagged({ id, token }))
+  },
+  metrics: {
+    calls: {
+      type: 'counter',
+      name: 'mcp_calls_total',
+      help: 'Calls to MCP servers by method, tool and class of their response.',
+      labels: {
+        route: 'route',
+        method: 'text',
+        tool: 'text',
+        class: ['1xx', '2xx', '3xx', '4xx', '5xx', 'aborted'],
+      },
     },
-    responseBody: (context) =>
-      context.status === 200 && context.exchange.method === 'POST' ? errorReader(context) : null,
-    done: (context) => recordCall(context, callOf(context), context.attempt.count > 0, services),
-  }
-}
+    duration: {
+      type: 'histogram',
+      name: 'mcp_call_duration_seconds',
+      help: 'From the head of an MCP call to the end of its response, by method and tool.',
+      labels: { route: 'route', method: 'text', tool: 'text' },
+    },
+  },
+  protocol: {
+    description:
+      'The targets are MCP servers (Model Context Protocol). Sessions stay with their target, calls that change nothing are sent ' +
+      'again after a failure, and streams stay open. Also sets `hostHeader: target`, unless it is set. Default false.',
+    sessionHeader: 'mcp-session-id',
+    defaults: {
+      // Some servers send the first byte of a long call after 30 s.
+      firstByteMs: 60_000,
+      hostHeader: 'target',
+      // For read-only calls. A client that gets a single 503 while connecting permanently falls back to an old version.
+      retries: { attempts: 3, statuses: [502, 503], backoff: { baseMs: 100 } },
+    },
+  },
+})

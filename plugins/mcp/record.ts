@@ -1,5 +1,5 @@
 import { effectiveStatus, type PluginServices, type RequestContext } from '#gateway/plugin.ts'
-import { manifest } from './manifest.ts'
+import plugin from './plugin.ts'
 import type { McpOperation } from './operation.ts'
 
 /** Sets the record field and the metrics of a finished call. `isServed`: it has reached a server. */
@@ -7,7 +7,7 @@ export function recordCall(
   context: RequestContext,
   { method, name }: McpOperation,
   isServed: boolean,
-  { metrics, now }: PluginServices,
+  { workerMetrics, now }: PluginServices,
 ): void {
   const { identity, route } = context
   const status = context.status === 0 ? 0 : effectiveStatus(context)
@@ -17,9 +17,9 @@ export function recordCall(
   if (route === null || (identity === null && !isServed)) return
   const tool = method === 'tools/call' ? name || 'other' : ''
   const labels = { route: route.id, method: method || 'other', tool }
-  const classes = manifest.metrics.calls.labels.class
+  const classes = plugin.metrics.calls.labels.class
   const ofStatus = classes[Math.min(5, Math.trunc(status / 100)) - 1] ?? 'aborted'
-  const { calls, duration } = metrics.of(manifest)
+  const { calls, duration } = workerMetrics.of(plugin)
   calls.add(1, { ...labels, class: ofStatus })
   duration.observe(now() - context.startedAtMs, labels)
 }

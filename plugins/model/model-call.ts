@@ -23,7 +23,7 @@ import type { Price } from './options.ts'
 import { modelEntry, modelList, type ModelRefusal } from './own-responses.ts'
 import { NO_PROVIDER, providerUpstream, withKey, type Choice, type Providers } from './providers.ts'
 import { readBody, type CallBody } from './request-body.ts'
-import { manifest } from './manifest.ts'
+import plugin from './plugin.ts'
 import { ProviderResponse } from './provider-response.ts'
 import { readState, tagOf, type CallState } from './provider-state.ts'
 import { estimateInput, NO_USAGE, type Usage } from './usage.ts'
@@ -175,7 +175,7 @@ export class ModelCall implements Metering {
         continue
       }
       context.outgoing.lines = lines
-      if (this.#current !== null) services.metrics.of(manifest).failovers.add(1)
+      if (this.#current !== null) services.workerMetrics.of(plugin).failovers.add(1)
       context.record({ upstream: key })
       this.#address(choice)
       return context.upstream
@@ -243,7 +243,7 @@ export class ModelCall implements Metering {
       reading?.isCut !== true
     this.inputTokens = Math.max(usage.input ?? 0, input)
     this.outputTokens = Math.max(usage.output ?? 0, isOutputKnown ? 0 : estimate)
-    const metrics = this.#settings.services.metrics.of(manifest)
+    const metrics = this.#settings.services.workerMetrics.of(plugin)
     metrics.inputTokens.add(this.inputTokens)
     metrics.outputTokens.add(this.outputTokens)
     context.record({ inputTokens: this.inputTokens, outputTokens: this.outputTokens })
@@ -270,7 +270,7 @@ export class ModelCall implements Metering {
       missingPrice: missingPrice?.slice(0, MODEL_NAME_CHARS_MAX) ?? null,
     })
     if (missingPrice === null) return
-    services.metrics.of(manifest).unpriced.add(1)
+    services.workerMetrics.of(plugin).unpriced.add(1)
     if (prices.size > 0) services.warn({ plugin: 'model', api }, UNPRICED)
   }
 

@@ -7,7 +7,6 @@ import { METHOD_OVERRIDES } from '#shared/http1/method-overrides.ts'
 import { normalHeaderName } from '#shared/text/name-spellings.ts'
 import { URL_CHARS_MAX } from '#shared/limits.ts'
 import { suggest } from '#shared/text/suggest.ts'
-import { declarePlugin } from '#shared/plugins/declare.ts'
 
 /** Providers of one `model` plugin. @limit Other plugins */
 const MODEL_PROVIDERS_MAX = 64
@@ -105,7 +104,8 @@ function atMost(max: number, limit: string) {
   })
 }
 
-const modelSchema = z
+/** The options of the plugin. */
+export const schema = z
   .strictObject({
     key: secretNameSchema
       .optional()
@@ -172,20 +172,13 @@ const modelSchema = z
     }
   })
 
-export const declaration = declarePlugin({
-  name: 'model',
-  group: 'AI',
-  summary:
-    'Serves model APIs in the formats of OpenAI and Anthropic: counts tokens, adds the provider’s key, and fails over.',
-  example: {
-    key: { secret: 'openai-key' },
-    models: { 'gpt-5-fast': [{ model: 'gpt-5-mini' }, { model: 'gpt-5-nano' }] },
-    prices: { 'gpt-5-mini': { input: 0.25, output: 2 } },
-  },
-  codes: ['BAD_REQUEST', 'NOT_FOUND', 'PLUGIN_UNUSABLE', 'UPSTREAM_BAD_RESPONSE'],
-  options: modelSchema,
-})
+/** Options for the reference page and the console. */
+export const example: z.input<typeof schema> = {
+  key: { secret: 'openai-key' },
+  models: { 'gpt-5-fast': [{ model: 'gpt-5-mini' }, { model: 'gpt-5-nano' }] },
+  prices: { 'gpt-5-mini': { input: 0.25, output: 2 } },
+}
 
-export type ModelOptions = z.infer<typeof modelSchema>
+export type ModelOptions = z.infer<typeof schema>
 export type Rates = z.infer<typeof ratesSchema>
 export type Price = z.infer<typeof priceSchema>

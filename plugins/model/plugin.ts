@@ -1,60 +1,129 @@
-import { RequestState, type CompilePlugin, type WholeBody } from '#gateway/plugin.ts'
-import { ACCOUNT_HEADERS, dropOverrides, dropUnknownHeaders } from './client-head.ts'
-import { formatOf } from './endpoints.ts'
-import { ModelCall, type CallSettings } from './model-call.ts'
-import type { declaration } from './options.ts'
-import { providerError } from './own-responses.ts'
-import { compileProviders, usesCallersAccount } from './providers.ts'
+import { definePlugin } from '#gateway/define-plugin.ts'
+import type { NamedSecret } from '#shared/plugins/definition.ts'
+import type { ModelOptions } from './options.ts'
 
-/** The default for the plugin's `bodyBytesMax`: the largest request body of a model call. */
-const MODEL_BODY_BYTES_DEFAULT = 32 * 1_024 * 1_024
-
-const CALLS = new RequestState<ModelCall>()
-
-/** Serves calls to models: sends each to a provider, and reads the tokens that it used. */
-export const compile: CompilePlugin<typeof declaration> = (options, services, { api, plugins }) => {
-  const { bodyBytesMax = MODEL_BODY_BYTES_DEFAULT, prices = {}, teamLabel = 'team' } = options
-  const providers = compileProviders(options)
-  const settings: CallSettings = {
-    api,
-    providers,
-    prices: new Map(Object.entries(prices)),
-    teamLabel,
-    services,
-  }
-  const listed = [
-    ...(options.forwardHeaders ?? []).map((name) => name.toLowerCase()),
-    ...(usesCallersAccount(providers, plugins) ? ACCOUNT_HEADERS : []),
-  ]
-  const gathered: WholeBody = { bytesMax: bodyBytesMax, whole: (body) => body }
-  return {
-    request(context) {
-      const call = CALLS.set(context, new ModelCall(context, settings))
-      context.metering = call
-      if (call.endpoint === null) return undefined
-      dropUnknownHeaders(context, listed)
-      dropOverrides(context)
-      // The provider must read the body as the gateway does, and the gateway reads the response.
-      context.outgoing.added += 'Content-Type: application/json\r\nAccept-Encoding: identity\r\n'
-      return undefined
+export default definePlugin({
+  name: 'model',
+  group: 'AI',
+  summary:
+    'Serves model APIs in the formats of OpenAI and Anthropic: counts tokens, adds the provider’s key, and fails over.',
+  codes: ['BAD_REQUEST', 'NOT_FOUND', 'PLUGIN_UNUSABLE', 'UPSTREAM_BAD_RESPONSE'],
+  stage: 'processing',
+  load: {
+    options: () => import('./options.ts'),
+    setup: () => import('./setup.ts'),
+  },
+  fields: {
+    model: {
+      type: 'text',
+      title: 'Model',
+      otlp: 'gen_ai.request.model',
+      description: 'the requested model, on routes with the plugin `model`; else null',
     },
-    requestBody: (context) => (CALLS.get(context)?.endpoint === null ? null : gathered),
-    beforeLimits: (context) => CALLS.get(context)?.read(),
-    respond: (context) => CALLS.get(context)?.start(),
-    upstreamHead: (status, fields, context) => CALLS.get(context)?.accept(status, fields),
-    attemptFailed: (context) => CALLS.get(context)?.next() ?? null,
-    responseHead(status, head, context) {
-      const response = CALLS.get(context)?.response ?? null
-      if (status >= 300 || response === null) return
-      // Clients retry a call whose response was aborted, and the model would run again.
-      head.set('X-Should-Retry', 'false')
-      if (response.isDecoded) head.remove('Content-Encoding')
+    providerModel: {
+      type: 'text',
+      title: 'Provider’s model',
+      description:
+        "the provider's name of the model that served the call, or of the last one that was tried; else null",
     },
-    responseBody: (context) => CALLS.get(context)?.response?.reader ?? null,
-    responseWriter: (context, _owner, out) =>
-      CALLS.get(context)?.response?.held.writeTo(out) ?? out,
-    ownError: ({ exchange, requestId }, reply) =>
-      providerError(reply, formatOf(exchange), requestId ?? ''),
-    done: (context) => CALLS.get(context)?.settle(),
-  }
+    team: {
+      type: 'text',
+      title: 'Team',
+      description:
+        "for calls to models: the Consumer's label `team`, or the one that `teamLabel` specifies; else null",
+    },
+    inputTokens: {
+      type: 'count',
+      title: 'Tokens in',
+      totalWhere: 'model',
+      otlp: 'gen_ai.usage.input_tokens',
+      description:
+        'tokens that the model read, including cached ones; an estimate if the provider did not report them; else 0',
+    },
+    outputTokens: {
+      type: 'count',
+      title: 'Tokens out',
+      totalWhere: 'model',
+      otlp: 'gen_ai.usage.output_tokens',
+      description:
+        'tokens that the model wrote; an estimate if the provider did not report them; else 0',
+    },
+    firstTokenMs: {
+      type: 'millis',
+      title: 'First token',
+      totalWhere: 'model',
+      description: "from the request's head to the first token of a stream, or null",
+    },
+    cost: {
+      type: 'amount',
+      title: 'Cost',
+      totalWhere: 'model',
+      description: 'the cost of the tokens, by the `prices` of the plugin `model`; else 0',
+    },
+    missingPrice: {
+      type: 'text',
+      title: 'Missing price',
+      description:
+        'the entry that `prices` lacks, so that `cost` is too low: a model, `MODEL tiers.NAME` or `MODEL webSearch`; else null',
+    },
+  },
+  metrics: {
+    unpriced: {
+      type: 'counter',
+      name: 'model_unpriced_calls_total',
+      help: 'Calls to models whose cost is too low, because a price is missing.',
+    },
+    inputTokens: {
+      type: 'counter',
+      name: 'model_input_tokens_total',
+      help: 'Input tokens of calls to models.',
+    },
+    outputTokens: {
+      type: 'counter',
+      name: 'model_output_tokens_total',
+      help: 'Output tokens of calls to models.',
+    },
+    failovers: {
+      type: 'counter',
+      name: 'model_failovers_total',
+      help: 'Calls to models that failed over to the next provider.',
+    },
+  },
+  definition: {
+    upstreams: ({ providers = {} }) =>
+      Object.entries(providers).map(([name, { upstream }]) => ({
+        path: `providers.${name}.upstream`,
+        upstream,
+      })),
+    needsUpstream: ({ models }) =>
+      models === undefined ||
+      Object.values(models)
+        .flat()
+        .some(({ provider }) => provider === undefined),
+    secrets: ({ key, providers = {} }): readonly NamedSecret[] => [
+      { path: 'key', secret: key?.secret, sentTo: 'targets' },
+      ...Object.entries(providers).map(([name, { key: own, upstream }]) => ({
+        path: `providers.${name}.key`,
+        secret: own?.secret,
+        sentTo: { path: `providers.${name}.upstream`, upstream },
+      })),
+    ],
+    warnings: aliasWarnings,
+    countsTokens: true,
+    notInDefaults:
+      'is for APIs and routes: in Defaults, it would reject the requests of all other APIs',
+  },
+})
+
+/** The start of a model's name by which clients decide whether it reasons, and how many tokens it may write. */
+const FAMILY = /^(?:gpt-[5-9]|o[1-9](?=-|$)|claude-[a-z]+-\d)/
+
+/** Vercel AI SDK 7.1, LangChain 1.6 and pydantic-ai 2.84 silently drop options for a name that they do not know. */
+function aliasWarnings({ models = {} }: ModelOptions) {
+  return Object.entries(models).flatMap(([alias, choices]) => {
+    const model = choices.map((choice) => choice.model ?? alias).find((name) => FAMILY.test(name))
+    if (model === undefined || FAMILY.test(alias)) return []
+    const message = `clients choose options by the name of a model, and some drop the reasoning effort or lower the output limit for "${alias}": use a name that begins with the real one, such as "${model}-${alias}"`
+    return { path: `models.${alias}`, message }
+  })
 }

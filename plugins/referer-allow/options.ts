@@ -1,10 +1,9 @@
 import { z } from 'zod'
 import { REFERERS_MAX, URL_CHARS_MAX } from '#shared/limits.ts'
-import { declarePlugin } from '#shared/plugins/declare.ts'
 import { enforceOption } from '#shared/plugins/enforce-option.ts'
 
 /** Allows only requests from these pages. */
-const refererAllowSchema = z.strictObject({
+export const schema = z.strictObject({
   referers: z
     .array(z.string().min(1).max(URL_CHARS_MAX))
     .min(1)
@@ -20,13 +19,7 @@ const refererAllowSchema = z.strictObject({
   ...enforceOption,
 })
 
-export const declaration = declarePlugin({
-  name: 'referer-allow',
-  group: 'Access control',
-  summary: 'Allows requests from certain pages only.',
-  example: { referers: ['https://*.example.com/*'] },
-  codes: ['ACCESS_DENIED'],
-  options: refererAllowSchema,
-})
+/** Options for the reference page and the console. */
+export const example: z.input<typeof schema> = { referers: ['https://*.example.com/*'] }
 
-export type RefererAllowOptions = z.infer<typeof refererAllowSchema>
+export type RefererAllowOptions = z.infer<typeof schema>

@@ -1,33 +1,12 @@
-import type { declaration, RefererAllowOptions } from './options.ts'
-import {
-  errorReply,
-  Referers,
-  withReason,
-  type Check,
-  type CompilePlugin,
-} from '#gateway/plugin.ts'
+import { definePlugin } from '#gateway/define-plugin.ts'
 
-const NOT_FROM_THERE = withReason(
-  errorReply('ACCESS_DENIED.page'),
-  'neither Referer nor Origin matches referer-allow',
-)
-const NO_PAGE = withReason(
-  NOT_FROM_THERE,
-  'the request has neither Referer nor Origin, which referer-allow requires',
-)
-
-export const compile: CompilePlugin<typeof declaration> = (options) => ({
-  request: refererAllow(options),
+export default definePlugin({
+  name: 'referer-allow',
+  group: 'Access control',
+  summary: 'Allows requests from certain pages only.',
+  codes: ['ACCESS_DENIED'],
+  load: {
+    options: () => import('./options.ts'),
+    setup: () => import('./setup.ts'),
+  },
 })
-
-/** Allows only requests from certain pages. */
-function refererAllow({ referers, missing }: RefererAllowOptions): Check {
-  const allowed = new Referers(referers)
-  const withNone = missing === 'allow' ? undefined : NO_PAGE
-  return ({ exchange }) => {
-    const referer = exchange.header('referer')
-    const origin = exchange.header('origin')
-    if (referer === undefined && origin === undefined) return withNone
-    return allowed.has(referer, origin) ? undefined : NOT_FROM_THERE
-  }
-}

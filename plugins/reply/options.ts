@@ -4,7 +4,7 @@ import { readOpenApi } from '#sdk/openapi/document.ts'
 import { openTemplateSchema } from '#shared/text/value-template-schema.ts'
 import { isEditable } from '#shared/http1/gateway-fields.ts'
 import { EDITED_HEADERS_MAX } from '#shared/limits.ts'
-import { declarePlugin } from '#shared/plugins/declare.ts'
+import type { DocumentRules } from '#shared/plugins/definition.ts'
 import { parseValueTemplate } from '#shared/text/value-template.ts'
 import { bodyFault } from './body.ts'
 
@@ -19,7 +19,8 @@ const REDIRECTS = [301, 302, 303, 307, 308]
 /** These have no body (RFC 9110 15.3.5, 15.3.6). */
 const BARE = [204, 205]
 
-const replySchema = z
+/** The options of the plugin. */
+export const schema = z
   .strictObject({
     status: z
       .int()
@@ -95,26 +96,23 @@ const replySchema = z
     issue('body', bodyFault(body, headers))
   })
 
-export const declaration = declarePlugin({
-  name: 'reply',
-  group: 'Transformation',
-  summary:
-    'Responds instead of the target, after all checks: with a fixed response, a redirect or a mock.',
-  example: {
-    status: 503,
-    headers: { 'Retry-After': '3600' },
-    body: '<h1>We are back at 6 pm</h1>',
-  },
-  codes: ['INTERNAL', 'METHOD_NOT_ALLOWED', 'NOT_FOUND'],
-  options: replySchema,
+/** Options for the reference page and the console. */
+export const example: z.input<typeof schema> = {
+  status: 503,
+  headers: { 'Retry-After': '3600' },
+  body: '<h1>We are back at 6 pm</h1>',
+}
+
+/** What nodes and the command line do with the documents in the options. */
+export const documents: DocumentRules = {
   createDocumentCheck: () =>
     function* ({ value }) {
       const read = typeof value === 'string' ? yield* readOpenApi(value) : null
       return read?.ok === false ? read.issues : []
     },
-})
+}
 
-export type ReplyOptions = z.infer<typeof replySchema>
+export type ReplyOptions = z.infer<typeof schema>
 
 /**
  * Returns why an address is invalid for a redirect, in one sentence, or null. Clients control most variables, so only the host

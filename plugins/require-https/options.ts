@@ -1,9 +1,8 @@
 import { z } from 'zod'
 import { momentSchema } from '#shared/definitions/common.ts'
-import { declarePlugin } from '#shared/plugins/declare.ts'
 
 /** Refuses requests without TLS, or redirects them to https. */
-const requireHttpsSchema = z.strictObject({
+export const schema = z.strictObject({
   action: z
     .enum(['error', 'redirect'])
     .optional()
@@ -17,13 +16,7 @@ const requireHttpsSchema = z.strictObject({
     ),
 })
 
-export const declaration = declarePlugin({
-  name: 'require-https',
-  group: 'Access control',
-  summary: 'Refuses requests without TLS, or redirects them to https.',
-  example: { action: 'redirect' },
-  codes: ['HTTPS_REQUIRED'],
-  options: requireHttpsSchema,
-})
+/** Options for the reference page and the console. */
+export const example: z.input<typeof schema> = { action: 'redirect' }
 
-export type RequireHttpsOptions = z.infer<typeof requireHttpsSchema>
+export type RequireHttpsOptions = z.infer<typeof schema>

@@ -1,55 +1,12 @@
-import type { declaration } from './options.ts'
-import {
-  errorReply,
-  httpsRedirect,
-  httpsUrl,
-  withReason,
-  type Check,
-  type CompilePlugin,
-  type Exchange,
-  type Reply,
-  type RequestContext,
-  type StageResult,
-} from '#gateway/plugin.ts'
+import { definePlugin } from '#gateway/define-plugin.ts'
 
-const NO_HOST = errorReply('HTTPS_REQUIRED')
-
-/** Requires TLS for all requests. During a transition, only for new or missing credentials. */
-export const compile: CompilePlugin<typeof declaration> = ({ action, from }, { tls }) => {
-  const refuse = ({ exchange, route }: RequestContext): Reply => {
-    if (exchange.host === '') return NO_HOST
-    const port = tls?.redirectPort(route) ?? null
-    return action === 'redirect' ? httpsRedirect(exchange, port) : refusal(exchange, port)
-  }
-  if (from === undefined) {
-    return { request: (context) => (context.exchange.isTls ? undefined : refuse(context)) }
-  }
-  const fromMs = Date.parse(from)
-  const judge = (context: RequestContext, reply: Reply | undefined): Reply | undefined => {
-    if (reply !== undefined) return isMissing(reply) ? refuse(context) : reply
-    const { identity } = context
-    // A client without credentials may be the anonymous Consumer, whose identity has no key.
-    if (identity === null || identity.key === '') return refuse(context)
-    return (identity.createdAtMs ?? -Infinity) < fromMs ? undefined : refuse(context)
-  }
-  const check =
-    (inner: Check | null): Check =>
-    (context) => {
-      const result: StageResult = inner === null ? undefined : inner(context)
-      if (context.exchange.isTls) return result
-      if (result instanceof Promise) return result.then((reply) => judge(context, reply))
-      return judge(context, result)
-    }
-  return { around: { plugin: 'authentication', check } }
-}
-
-function isMissing({ code }: Reply): boolean {
-  return code === 'API_KEY_MISSING' || code === 'CREDENTIALS_MISSING'
-}
-
-/** Returns an error that contains the https URL. */
-function refusal(exchange: Exchange, port: number | null): Reply {
-  const reply = errorReply('HTTPS_REQUIRED.url', { url: httpsUrl(exchange, port) })
-  // The message contains the query, which may contain a key.
-  return withReason(reply, 'the request came without TLS, which require-https refuses')
-}
+export default definePlugin({
+  name: 'require-https',
+  group: 'Access control',
+  summary: 'Refuses requests without TLS, or redirects them to https.',
+  codes: ['HTTPS_REQUIRED'],
+  load: {
+    options: () => import('./options.ts'),
+    setup: () => import('./setup.ts'),
+  },
+})

@@ -1,7 +1,6 @@
 import { z } from 'zod'
 import { roleSchema } from '#shared/definitions/common.ts'
 import { ROLES_MAX } from '#shared/limits.ts'
-import { declarePlugin } from '#shared/plugins/declare.ts'
 
 /** Groups of roles. A caller needs one role of each. */
 const ROLE_GROUPS_MAX = 16
@@ -9,7 +8,7 @@ const ROLE_GROUPS_MAX = 16
 const rolesSchema = z.array(roleSchema).min(1).max(ROLES_MAX)
 
 /** Roles that a client needs, from its Consumer and Plans together. */
-const rolesOptionsSchema = z
+export const schema = z
   .strictObject({
     all: rolesSchema.optional().describe('The caller needs all of these roles.'),
     any: z
@@ -29,13 +28,7 @@ const rolesOptionsSchema = z
     message: 'must have `all` or `any`; `roles: false` on a route requires none',
   })
 
-export const declaration = declarePlugin({
-  name: 'roles',
-  group: 'Access control',
-  summary: 'Allows clients with certain roles.',
-  example: { any: ['admin', 'support'] },
-  codes: ['ACCESS_DENIED'],
-  options: rolesOptionsSchema,
-})
+/** Options for the reference page and the console. */
+export const example: z.input<typeof schema> = { any: ['admin', 'support'] }
 
-export type RolesOptions = z.infer<typeof rolesOptionsSchema>
+export type RolesOptions = z.infer<typeof schema>

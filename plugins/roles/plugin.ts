@@ -1,38 +1,31 @@
-import type { declaration, RolesOptions } from './options.ts'
-import {
-  errorReply,
-  withReason,
-  type Check,
-  type CompilePlugin,
-  type Reply,
-} from '#gateway/plugin.ts'
-import { roleGroupsOf } from './manifest.ts'
+import { definePlugin } from '#gateway/define-plugin.ts'
+import type { RolesOptions } from './options.ts'
 
-const NOT_THE_ROLES = errorReply('ACCESS_DENIED.roles')
-
-const NO_ROLES: ReadonlySet<string> = new Set()
-
-export const compile: CompilePlugin<typeof declaration> = (options) => ({
-  request: roles(options),
+export default definePlugin({
+  name: 'roles',
+  group: 'Access control',
+  summary: 'Allows clients with certain roles.',
+  codes: ['ACCESS_DENIED'],
+  load: {
+    options: () => import('./options.ts'),
+    setup: () => import('./setup.ts'),
+  },
+  definition: {
+    merge: mergeRoles,
+  },
 })
 
-/** Allows clients that have all required roles, and one of each group. */
-function roles(options: RolesOptions): Check {
-  const all = options.all ?? []
-  const groups = roleGroupsOf(options)
-  return ({ access: { entitlements } }) => {
-    const has = entitlements?.roles ?? NO_ROLES
-    for (const role of all) if (!has.has(role)) return lacking([role])
-    for (const group of groups) if (!hasOneOf(group, has)) return lacking(group)
-    return undefined
-  }
+/** Returns groups of roles. A caller needs one role of each group. */
+export function roleGroupsOf({ any }: RolesOptions): readonly (readonly string[])[] {
+  if (any === undefined) return []
+  const groups = any.filter((each) => typeof each !== 'string')
+  return groups.length > 0 ? groups : [any.filter((each) => typeof each === 'string')]
 }
 
-function lacking(roles: readonly string[]): Reply {
-  return withReason(NOT_THE_ROLES, `the caller lacks the role ${roles.join(' or ')}`)
-}
-
-function hasOneOf(group: readonly string[], has: ReadonlySet<string>): boolean {
-  for (const role of group) if (has.has(role)) return true
-  return false
+/** Merges the role options of a route with those of its API. */
+function mergeRoles(api: RolesOptions | undefined, route: RolesOptions): RolesOptions {
+  if (api === undefined || route.mode === 'override') return route
+  const all = [...new Set([...(api.all ?? []), ...(route.all ?? [])])]
+  const any = [...roleGroupsOf(api), ...roleGroupsOf(route)].map((group) => [...group])
+  return { ...(all.length > 0 && { all }), ...(any.length > 0 && { any }) }
 }

@@ -1,7 +1,6 @@
 import { Script } from 'node:vm'
 import { z } from 'zod'
 import { bodyOptions } from '#shared/plugins/body-options.ts'
-import { declarePlugin } from '#shared/plugins/declare.ts'
 
 /** The sandbox runs scripts in strict mode. */
 const STRICT = "'use strict';"
@@ -9,7 +8,8 @@ const STRICT = "'use strict';"
 /** Length of a script. @limit Other plugins */
 const SCRIPT_CHARS_MAX = 64 * 1_024
 
-const scriptSchema = z.strictObject({
+/** The options of the plugin. */
+export const schema = z.strictObject({
   source: z
     .string()
     .min(1)
@@ -26,20 +26,15 @@ const scriptSchema = z.strictObject({
   ...bodyOptions,
 })
 
-export const declaration = declarePlugin({
-  name: 'script',
-  group: 'Transformation',
-  summary: 'Runs your JavaScript on requests and responses.',
-  example: {
-    source: [
-      'function requestHead(request) {',
-      '  const text = `${request.method} ${request.path}`',
-      "  request.headers.set('X-Signature', hmac('sha256', secret('signing'), text))",
-      '}',
-    ].join('\n'),
-  },
-  options: scriptSchema,
-})
+/** Options for the reference page and the console. */
+export const example: z.input<typeof schema> = {
+  source: [
+    'function requestHead(request) {',
+    '  const text = `${request.method} ${request.path}`',
+    "  request.headers.set('X-Signature', hmac('sha256', secret('signing'), text))",
+    '}',
+  ].join('\n'),
+}
 
 /** Returns a script's syntax error and its location, or null. Does not run the script. */
 export function syntaxFault(source: string): string | null {

@@ -1,78 +1,26 @@
-import {
-  bodyRules,
-  markAsPersonal,
-  withAddress,
-  type BodyFilter,
-  type CompilePlugin,
-  type RequestContext,
-} from '#gateway/plugin.ts'
-import { chosenAddress, editHead, editLines } from './edits.ts'
-import { plainBody } from './message.ts'
-import type { declaration } from './options.ts'
-import { RouteScript } from './route-script.ts'
-import { ScriptedResponse } from './scripted-response.ts'
+import { definePlugin } from '#gateway/define-plugin.ts'
+import { hostsInScript, secretsInScript, upstreamsInScript } from './names.ts'
 
-/** Runs the functions of a script in the phases of the same names. */
-export const compile: CompilePlugin<typeof declaration> = (
-  { source, ...options },
-  services,
-  site,
-) => {
-  const script = new RouteScript(source, site, bodyRules('script', options), services)
-  return {
-    effects: { requestEdits: [source, options], runsCode: true },
-    async request(context) {
-      markAsPersonal(context)
-      const ready = script.ready()
-      const fault = ready instanceof Promise ? await ready : ready
-      if (fault !== null) return fault
-      const changed = await script.call(context, ['request', 'requestHead'])
-      if (changed.reply !== null) return changed.reply
-      script.stateOf(context).changes = changed.changes
-      return undefined
-    },
-    requestHead(head, context) {
-      // The script reads text, and a byte range may not be valid text.
-      if (script.has('responseBody')) {
-        head.set('Accept-Encoding', 'identity')
-        head.remove('Range', 'If-Range')
-      }
-      const { changes, facts } = script.stateOf(context)
-      if (changes === null) return
-      for (const change of changes.headers) editHead(head, change)
-      context.outgoing.address = chosenAddress(changes, facts)
-    },
-    requestBody: (context) =>
-      script.has('requestBody') && !context.isGrpc ? bodyFilter(script, context) : null,
-    responseWriter: (context, owner, out) =>
-      script.has('responseHead') || script.has('responseBody')
-        ? new ScriptedResponse({ script, context, owner, out })
-        : out,
-    done(context) {
-      if (!script.has('done') || !script.hasBegun(context)) return
-      const { code, status } = context
-      // Not awaited. It also runs if the client has left.
-      void script.call(context, ['done'], {
-        response: { status, code, headers: [] },
-        hasLeft: () => false,
-      })
-    },
-  }
-}
-
-function bodyFilter(script: RouteScript, context: RequestContext): BodyFilter {
-  return {
-    bytesMax: script.bodies.bytesMax,
-    tooLarge: script.bodies.requestTooLarge,
-    async whole(given) {
-      const plain = await plainBody(given, context.outgoing.lines, script.bodies.bytesMax)
-      const changed = await script.call(context, ['requestBody'], { body: plain })
-      if (changed.reply !== null) return changed.reply
-      const { body, changes } = changed
-      context.outgoing.lines = editLines(context.outgoing.lines, changes.headers, body)
-      const { facts } = script.stateOf(context)
-      context.outgoing.path = withAddress(context.outgoing.path, chosenAddress(changes, facts))
-      return body === null ? given : Buffer.from(body)
-    },
-  }
-}
+export default definePlugin({
+  name: 'script',
+  group: 'Transformation',
+  summary: 'Runs your JavaScript on requests and responses.',
+  commands: async () => (await import('./command.ts')).SCRIPT_COMMANDS,
+  stage: 'processing',
+  load: {
+    options: () => import('./options.ts'),
+    setup: () => import('./setup.ts'),
+    service: () => import('./service.ts'),
+  },
+  errors: {
+    SCRIPT_FAILED: { status: 500, message: 'the plugin `script` of this route failed' },
+    SCRIPT_BUSY: { status: 503, message: 'too many requests are waiting for the plugin `script`' },
+  },
+  definition: {
+    upstreams: ({ source }: { readonly source: string }) =>
+      upstreamsInScript(source).map((upstream) => ({ path: 'source', upstream })),
+    optionalUpstreams: ({ source }: { readonly source: string }) => hostsInScript(source),
+    secrets: ({ source }: { readonly source: string }) =>
+      secretsInScript(source).map((secret) => ({ path: 'source', secret })),
+  },
+})

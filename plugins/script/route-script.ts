@@ -17,17 +17,17 @@ import type { ScriptBody, ScriptFunction } from './sandbox/sandbox.ts'
 import { type Script, service } from './service.ts'
 import { secretsInScript } from './names.ts'
 import { scriptReply } from './edits.ts'
-import { manifest } from './manifest.ts'
+import plugin from './plugin.ts'
 import { requestFacts, type RequestFacts, type ResponseFacts } from './message.ts'
 
-const FAILED = errorOf(manifest, 'SCRIPT_FAILED')
+const FAILED = errorOf(plugin, 'SCRIPT_FAILED')
 const SCRIPT = { plugin: 'script', reply: FAILED }
 /** What a script throws may contain a credential of the request, so only the log gets it. */
 const THREW = withReason(
   FAILED,
   'the script threw an error or exceeded a limit: the log of the gateway has it, with the request id',
 )
-const BUSY = errorOf(manifest, 'SCRIPT_BUSY')
+const BUSY = errorOf(plugin, 'SCRIPT_BUSY')
 
 /** Per-request state, kept between function calls. */
 type ScriptState = {

@@ -1,13 +1,12 @@
 import { z } from 'zod'
 import { nameSchema } from '#shared/definitions/common.ts'
 import { BODY_BYTES_BOUND_MAX, EXEMPT_CONSUMERS_MAX } from '#shared/limits.ts'
-import { declarePlugin } from '#shared/plugins/declare.ts'
 import { enforceOption } from '#shared/plugins/enforce-option.ts'
 
 const bytesSchema = z.int().min(0).max(BODY_BYTES_BOUND_MAX)
 
 /** Limits the size of request bodies. */
-const sizeLimitSchema = z.strictObject({
+export const schema = z.strictObject({
   bytes: bytesSchema.describe('The largest body. A larger one gets 413 BODY_TOO_LARGE.'),
   consumers: z
     .record(nameSchema, bytesSchema)
@@ -23,13 +22,7 @@ const sizeLimitSchema = z.strictObject({
   ...enforceOption,
 })
 
-export const declaration = declarePlugin({
-  name: 'size-limit',
-  group: 'Limits',
-  summary: 'Limits the size of request bodies.',
-  example: { bytes: 1_048_576 },
-  codes: ['BODY_TOO_LARGE', 'LENGTH_REQUIRED'],
-  options: sizeLimitSchema,
-})
+/** Options for the reference page and the console. */
+export const example: z.input<typeof schema> = { bytes: 1_048_576 }
 
-export type SizeLimitOptions = z.infer<typeof sizeLimitSchema>
+export type SizeLimitOptions = z.infer<typeof schema>

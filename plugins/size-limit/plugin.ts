@@ -1,28 +1,13 @@
-import {
-  bodyTooLarge,
-  boundedBody,
-  errorReply,
-  type CompilePlugin,
-  type RequestContext,
-} from '#gateway/plugin.ts'
-import type { declaration } from './options.ts'
+import { definePlugin } from '#gateway/define-plugin.ts'
 
-const LENGTH_REQUIRED = errorReply('LENGTH_REQUIRED')
-
-/** Limits request bodies: immediately if there is a Content-Length, otherwise while they stream. */
-export const compile: CompilePlugin<typeof declaration> = ({ bytes, consumers, requireLength }) => {
-  const ofConsumers = new Map(Object.entries(consumers ?? {}))
-  const needsLength = requireLength === true
-  const mostOf = ({ identity }: RequestContext): number =>
-    ofConsumers.get(identity?.consumer?.name ?? '') ?? bytes
-  return {
-    request(context) {
-      const { bodyLength } = context.exchange
-      if (bodyLength === null && needsLength) return LENGTH_REQUIRED
-      const bytesMax = mostOf(context)
-      return (bodyLength ?? 0) > bytesMax ? bodyTooLarge(bytesMax) : undefined
-    },
-    requestBody: (context) =>
-      context.exchange.bodyLength === null ? boundedBody(mostOf(context)) : null,
-  }
-}
+export default definePlugin({
+  name: 'size-limit',
+  group: 'Limits',
+  summary: 'Limits the size of request bodies.',
+  codes: ['BODY_TOO_LARGE', 'LENGTH_REQUIRED'],
+  stage: 'processing',
+  load: {
+    options: () => import('./options.ts'),
+    setup: () => import('./setup.ts'),
+  },
+})

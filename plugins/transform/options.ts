@@ -1,7 +1,6 @@
 import { z } from 'zod'
 import { parseBodyTemplate } from './template/parse.ts'
 import { bodyOptions } from '#shared/plugins/body-options.ts'
-import { declarePlugin } from '#shared/plugins/declare.ts'
 import { CONTENT_TYPE_DEFAULT, outputFormat } from './output-format.ts'
 
 /** Length of a `transform` template. @limit Other plugins */
@@ -29,7 +28,8 @@ const bodySchema = z
     if (!parsed.ok) context.addIssue({ code: 'custom', path: ['template'], message: parsed.reason })
   })
 
-const transformSchema = z.strictObject({
+/** The options of the plugin. */
+export const schema = z.strictObject({
   request: bodySchema
     .optional()
     .describe(
@@ -41,19 +41,13 @@ const transformSchema = z.strictObject({
   ...bodyOptions,
 })
 
-export const declaration = declarePlugin({
-  name: 'transform',
-  group: 'Transformation',
-  summary: 'Rewrites bodies with a template: from JSON, XML or forms to any of them.',
-  example: {
-    response: {
-      template:
-        '{"orders": [{{range $i, $order := .orders.order}}{{if $i}}, {{end}}{{$order.id}}{{end}}]}',
-      contentType: 'application/json',
-    },
+/** Options for the reference page and the console. */
+export const example: z.input<typeof schema> = {
+  response: {
+    template:
+      '{"orders": [{{range $i, $order := .orders.order}}{{if $i}}, {{end}}{{$order.id}}{{end}}]}',
+    contentType: 'application/json',
   },
-  codes: ['BODY_TOO_LARGE', 'REQUEST_INVALID'],
-  options: transformSchema,
-})
+}
 
-export type BodyOptions = NonNullable<z.infer<typeof transformSchema>['request']>
+export type BodyOptions = NonNullable<z.infer<typeof schema>['request']>

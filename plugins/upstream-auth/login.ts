@@ -12,7 +12,7 @@ import {
   type TargetCredential,
 } from '#gateway/plugin.ts'
 import { secretHostOf } from '#shared/definitions/secrets/secret-hosts.ts'
-import { manifest } from './manifest.ts'
+import plugin from './plugin.ts'
 
 /** One way to authenticate to a target. */
 export type Login = {
@@ -32,7 +32,7 @@ export type Login = {
   readonly publicKeys?: () => readonly { readonly kid: string }[] | Reply
 }
 
-const FAILED = errorOf(manifest, 'UPSTREAM_AUTH_FAILED')
+const FAILED = errorOf(plugin, 'UPSTREAM_AUTH_FAILED')
 
 /** Converts a value that may not be ready. Creates no promise if it is. */
 export function mapAwaitable<T, R>(value: Awaitable<T>, convert: (value: T) => R): Awaitable<R> {

@@ -7,7 +7,7 @@ import {
   type RequestContext,
 } from '#gateway/plugin.ts'
 import { bearer, failure, targetRefusal, mapAwaitable, type Login } from './login.ts'
-import { manifest } from './manifest.ts'
+import plugin from './plugin.ts'
 import type { OauthOptions } from './options.ts'
 import { service } from './service.ts'
 import { isToken, type OauthSource } from './token-sources.ts'
@@ -58,7 +58,7 @@ export function oauthLogin(options: OauthOptions, services: PluginServices): Log
           sign: bearer(token.value, options.header, exchange === null ? [] : [header]),
           shouldReplay(status, fields) {
             if (status !== 401 && fields.get('grpc-status') !== GRPC_UNAUTHENTICATED) return false
-            services.metrics.of(manifest).rejections.add(1)
+            services.workerMetrics.of(plugin).rejections.add(1)
             return tokens.reject(source, token)
           },
         }

@@ -3,7 +3,6 @@ import { nameSchema, remoteUrlSchema, secretNameSchema } from '#shared/definitio
 import { headerNameSchema } from '#shared/definitions/key-source.ts'
 import { isEditable } from '#shared/http1/gateway-fields.ts'
 import { PATH_CHARS_MAX, URL_CHARS_MAX } from '#shared/limits.ts'
-import { declarePlugin } from '#shared/plugins/declare.ts'
 import { openTemplateSchema } from '#shared/text/value-template-schema.ts'
 
 /** Scopes, form fields, claims or Upstreams in the options of `upstream-auth`. @limit Other plugins */
@@ -165,7 +164,8 @@ function methodsIn({ oauth, aws, jwt }: Readonly<Record<string, unknown>>): numb
   return [oauth, aws, jwt].filter((method) => method !== undefined).length
 }
 
-const upstreamAuthSchema = z
+/** The options of the plugin. */
+export const schema = z
   .strictObject({
     ...METHODS,
     upstreams: z
@@ -197,24 +197,17 @@ const upstreamAuthSchema = z
     `${ONE_METHOD}, or only \`upstreams\``,
   )
 
-export const declaration = declarePlugin({
-  name: 'upstream-auth',
-  group: 'Authentication',
-  summary:
-    'Authenticates the gateway to the target: with an OAuth token, an AWS signature, or a JWT about the caller.',
-  example: {
-    oauth: {
-      tokenUrl: 'https://login.example.com/token',
-      clientId: 'gateway',
-      clientSecret: { secret: 'orders-client' },
-      scopes: ['orders:read'],
-    },
+/** Options for the reference page and the console. */
+export const example: z.input<typeof schema> = {
+  oauth: {
+    tokenUrl: 'https://login.example.com/token',
+    clientId: 'gateway',
+    clientSecret: { secret: 'orders-client' },
+    scopes: ['orders:read'],
   },
-  codes: ['BAD_REQUEST', 'TOKEN_INVALID', 'TOKEN_MISSING'],
-  options: upstreamAuthSchema,
-})
+}
 
-export type UpstreamAuthOptions = z.infer<typeof upstreamAuthSchema>
+export type UpstreamAuthOptions = z.infer<typeof schema>
 export type LoginOptions = z.infer<typeof loginSchema>
 export type OauthOptions = z.infer<typeof oauthSchema>
 export type AwsOptions = z.infer<typeof awsSchema>

@@ -1,6 +1,6 @@
 import { z } from 'zod'
 import { isObject, type JsonObject } from '#shared/text/json.ts'
-import { declarePlugin, type DocumentCheck } from '#shared/plugins/declare.ts'
+import type { DocumentCheck, DocumentRules } from '#shared/plugins/definition.ts'
 import { requestDocument } from './openapi/request-document.ts'
 import type { Issue } from '#shared/errors.ts'
 import { readOpenApi } from '#sdk/openapi/document.ts'
@@ -26,7 +26,8 @@ const TOO_MANY_PARTS: Issue = {
 
 const jsonSchemaSchema = z.custom<JsonObject>(isObject, 'must be a JSON Schema: an object')
 
-const validateSchema = z
+/** The options of the plugin. */
+export const schema = z
   .strictObject({
     openapi: z
       .string()
@@ -72,27 +73,25 @@ const validateSchema = z
     },
   )
 
-export const declaration = declarePlugin({
-  name: 'validate',
-  group: 'Access control',
-  summary: 'Rejects requests that do not conform to an OpenAPI document or a JSON Schema.',
-  example: {
-    body: {
-      type: 'object',
-      required: ['name'],
-      properties: {
-        name: { type: 'string', maxLength: 100 },
-        age: { type: 'integer', minimum: 0 },
-      },
+/** Options for the reference page and the console. */
+export const example: z.input<typeof schema> = {
+  body: {
+    type: 'object',
+    required: ['name'],
+    properties: {
+      name: { type: 'string', maxLength: 100 },
+      age: { type: 'integer', minimum: 0 },
     },
   },
-  codes: ['BODY_TOO_LARGE', 'REQUEST_INVALID', 'UNSUPPORTED_MEDIA_TYPE'],
-  options: validateSchema,
+}
+
+/** What nodes and the command line do with the documents in the options. */
+export const documents: DocumentRules = {
   createDocumentCheck,
   shrinkDocument: requestDocument,
-})
+}
 
-export type ValidateOptions = z.infer<typeof validateSchema>
+export type ValidateOptions = z.infer<typeof schema>
 
 /** Creates the check for the documents of one definition. They share the limits on size and on patterns. */
 function createDocumentCheck(): DocumentCheck {

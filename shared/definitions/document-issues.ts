@@ -1,7 +1,7 @@
 import type { Issue } from '../errors.ts'
 import { documentsIn, KIND_DOCUMENTS } from './embedded/documents.ts'
-import type { DocumentCheck } from '../plugins/declare.ts'
-import { declarationOf } from '../plugins/declared.ts'
+import type { DocumentCheck } from '../plugins/definition.ts'
+import { DECLARATIONS } from '../plugins/declared.ts'
 
 const KIND_CHECKS = new Map(
   await Promise.all(
@@ -25,7 +25,7 @@ export function* documentIssues(
     const check =
       plugin === ''
         ? KIND_CHECKS.get(path.at(-1) ?? '')
-        : (checks.get(plugin) ?? declarationOf(plugin)?.createDocumentCheck?.())
+        : (checks.get(plugin) ?? DECLARATIONS.get(plugin)?.createDocumentCheck?.())
     if (check === undefined) continue
     checks.set(plugin, check)
     const flaws: Issue[] = []

@@ -1,6 +1,6 @@
 import type { z } from 'zod'
 import type { Feature } from '../features.ts'
-import type { DocumentCheck } from '../plugins/declare.ts'
+import type { DocumentCheck } from '../plugins/definition.ts'
 import type { SecretPath } from './secrets/secret-values.ts'
 
 /** Metadata for one kind of definition. */
@@ -53,7 +53,7 @@ export type KindSpec = {
 export interface Specs {}
 
 /** A kind of an extension. `schema` loads the zod schema of `spec`. */
-export type ExtensionKindSpec = KindSpec & KindRules & { readonly schema: () => Promise<z.ZodType> }
+type ExtensionKindSpec = KindSpec & KindRules & { readonly schema: () => Promise<z.ZodType> }
 
 /** What the core derives from the definitions of an extension's kind. Each function gets a valid `spec`. Paths begin at the definition. */
 export type KindRules = {

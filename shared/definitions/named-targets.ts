@@ -1,5 +1,4 @@
-import { RULES } from '../plugins/manifests.ts'
-import { OWN_NAMES } from '../plugins/own.ts'
+import { catalog } from '../plugins/catalog.ts'
 import { CERTIFICATE_ISSUERS } from './certificate-issuers.ts'
 import type { QuotaSpec } from './consumers/quota.ts'
 import { KIND_RULES, type DefinitionInput } from './kinds.ts'
@@ -84,9 +83,9 @@ function ofPlugins(plugins: object | undefined, at: string): readonly NamedTarge
     if (!given) return []
     const options = given as never // The rules of each plugin accept its own options.
     const base = `${at}.${name}`
-    const { optionalUpstreams, targets, upstreams } = RULES.get(name) ?? {}
+    const { optionalUpstreams, targets, upstreams } = catalog().rules.get(name) ?? {}
     return [
-      ...(targets === undefined && OWN_NAMES.includes(name) ? urlsIn(options, base) : []),
+      ...(targets === undefined && catalog().custom.includes(name) ? urlsIn(options, base) : []),
       ...(targets?.(options) ?? []).flatMap(({ path, url }) => ofUrl(url, `${base}.${path}`)),
       ...(upstreams?.(options) ?? []).flatMap(({ path, upstream }) =>
         ofUpstream(upstream, `${base}.${path}`),

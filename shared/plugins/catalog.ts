@@ -1,61 +1,100 @@
-// The plugins that this process knows, and what the core derives from their entries.
+// The plugins that this process knows, and what the core derives from them. Operators' plugins import modules that use the catalog, before
+// they are added to it. So those modules must not call `catalog()` while they load.
+import { RaftwayError } from '../errors.ts'
 import { registered } from '../registry.ts'
+import {
+  PLUGIN_STAGES,
+  type DefinitionRules,
+  type Plugin,
+  type UpstreamProtocol,
+} from './definition.ts'
 import { isEnforced } from './enforce.ts'
-import { PLUGIN_STAGES, type PluginEntry } from './entry.ts'
-import { OWN_NAMES } from './own.ts'
 
-const { extensions, plugins } = registered()
+type Catalog = {
+  /** By name, in the order in which they handle a request. */
+  readonly plugins: ReadonlyMap<string, Plugin>
+  /** The names of the operator's plugins. */
+  readonly custom: readonly string[]
+  /** The names of the plugins that definitions can use, in order. */
+  readonly names: readonly string[]
+  /** By the name of the plugin that an Upstream selects for them. These plugins run before those of the route. */
+  readonly protocols: ReadonlyMap<string, UpstreamProtocol>
+  /** The definition rules of the plugins that have any, in alphabetical order. */
+  readonly rules: ReadonlyMap<string, DefinitionRules>
+  /** The plugin that runs the authenticators of a route. Empty if there is none. */
+  readonly authentication: string
+  /** The plugin that counts requests. Empty if there is none. */
+  readonly limiter: string
+  /** The plugins that identify callers, in order. */
+  readonly authenticators: readonly string[]
+  /** They run on every route with authentication, even without options: a caller's Plan may have limits and quotas. */
+  readonly withCallers: readonly string[]
+  /** The plugins that may refuse requests. */
+  readonly refusing: readonly string[]
+}
 
-/** All plugins of this build by name, in the order in which they handle a request. */
-export const ENTRIES: ReadonlyMap<string, PluginEntry> = new Map(
-  [...extensions.map((each) => each.plugins ?? {}), plugins]
-    .flatMap((each) => Object.entries(each))
-    .toSorted(([, a], [, b]) => rankOf(a) - rankOf(b)),
-)
+let custom: readonly Plugin[] = []
+let known: Catalog | null = null
 
-/** Plugins without options, which an upstream selects for its protocol. They run before the plugins of the route. */
-export const UPSTREAM_PLUGINS = namesWhere(({ declared }) => declared === undefined)
+/** Adds an operator's plugins. Each comes last in its stage. Throws PLUGIN_UNUSABLE once the catalog is in use. */
+export function addCustomPlugins(plugins: readonly Plugin[]): void {
+  if (known !== null) {
+    const detail = `the plugin "${plugins[0]?.name}" comes too late: this thread already uses its other plugins`
+    throw new RaftwayError('PLUGIN_UNUSABLE', detail)
+  }
+  custom = [...custom, ...plugins]
+}
 
-/** The plugins that run before limits count a request. The operator's own are among them: a request that they refuse must not count. */
-export const ACCESS_PLUGINS: readonly string[] = [
-  ...namesWhere((entry) => rankOf(entry) === 0),
-  ...OWN_NAMES,
-]
+/** Returns the plugins of this build, without the operator's. Within a stage, those of extensions come first. */
+export function listBuiltInPlugins(): readonly Plugin[] {
+  const { extensions, plugins } = registered()
+  return [...extensions.flatMap((each) => each.plugins ?? []), ...plugins]
+}
 
-/** Names of all plugins that definitions can use, in order. */
-export const PLUGIN_NAMES = [...ACCESS_PLUGINS, ...namesWhere((entry) => rankOf(entry) > 0)]
+/** Returns the catalog. It does not change afterwards. */
+export function catalog(): Catalog {
+  return (known ??= createCatalog())
+}
 
-/** The plugin that runs the authenticators of a route. Empty if this build has none. */
-export const [AUTHENTICATION = ''] = namesWhere(({ role }) => role === 'authentication')
-
-/** The plugin that counts requests. Empty if this build has none. */
-export const [LIMITER = ''] = namesWhere(({ role }) => role === 'limiter')
-
-/** The plugins that authenticate clients, in order. */
-export const AUTHENTICATORS = namesWhere(({ role }) => role === 'authenticator')
-
-/** Plugins that run on every route with authentication, even without options: a caller's Plan may have limits and quotas. */
-export const WITH_CALLERS = namesWhere(
-  ({ role, ownLimits }) => role === 'authentication' || ownLimits !== undefined,
-)
-
-/** The plugins that may refuse requests. */
-export const REFUSING: readonly string[] = [
-  ...namesWhere(({ declared, refuses }) => declared !== undefined && refuses !== false),
-  ...OWN_NAMES,
-]
+function createCatalog(): Catalog {
+  const rankOf = ({ protocol, stage = 'access' }: Plugin): number =>
+    protocol === undefined ? PLUGIN_STAGES.indexOf(stage) : -1
+  const sorted = [...listBuiltInPlugins(), ...custom].toSorted((a, b) => rankOf(a) - rankOf(b))
+  const plugins = new Map(sorted.map((plugin) => [plugin.name, plugin]))
+  const namesWhere = (isWanted: (plugin: Plugin) => boolean): readonly string[] =>
+    [...plugins.values()].filter(isWanted).map(({ name }) => name)
+  const byName = [...plugins.values()].toSorted((a, b) => (a.name < b.name ? -1 : 1))
+  return {
+    plugins,
+    custom: custom.map(({ name }) => name),
+    names: namesWhere(({ protocol }) => protocol === undefined),
+    protocols: new Map(
+      byName.flatMap(({ name, protocol }) => (protocol ? [[name, protocol]] : [])),
+    ),
+    rules: new Map(
+      byName.flatMap(({ name, definition }) => (definition ? [[name, definition]] : [])),
+    ),
+    authentication: namesWhere(({ role }) => role === 'authentication')[0] ?? '',
+    limiter: namesWhere(({ role }) => role === 'limiter')[0] ?? '',
+    authenticators: namesWhere(({ role }) => role === 'authenticator'),
+    withCallers: namesWhere(
+      ({ role, ownLimits }) => role === 'authentication' || ownLimits !== undefined,
+    ),
+    refusing: namesWhere(({ protocol, refuses }) => protocol === undefined && refuses !== false),
+  }
+}
 
 /** Returns the options of a plugin if it may refuse requests with them. Undefined: it is absent, or never refuses. */
 export function refusalOf(set: Readonly<Record<string, unknown>>, name: string): unknown {
   const options = set[name]
   if (options === undefined || !isEnforced(options)) return undefined
-  const refuses = ENTRIES.get(name)?.refuses
+  const refuses = catalog().plugins.get(name)?.refuses
   return typeof refuses !== 'function' || refuses(options) ? options : undefined
 }
 
 /** Whether any of these plugins may refuse requests. */
 export function canRefuse(set: Readonly<Record<string, unknown>>): boolean {
-  return REFUSING.some((name) => refusalOf(set, name) !== undefined)
+  return catalog().refusing.some((name) => refusalOf(set, name) !== undefined)
 }
 
 /**
@@ -63,15 +102,7 @@ export function canRefuse(set: Readonly<Record<string, unknown>>): boolean {
  * must not lift those of Consumers and Plans. If the route lists none, the option can only mean those.
  */
 export function enforcedRest(name: string, options: object): object | null {
-  const list = ENTRIES.get(name)?.ownLimits
+  const list = catalog().plugins.get(name)?.ownLimits
   if (list === undefined || !(list in options)) return null
   return { ...options, [list]: undefined, enforce: true }
-}
-
-function rankOf({ declared, stage = 'access' }: PluginEntry): number {
-  return declared === undefined ? -1 : PLUGIN_STAGES.indexOf(stage)
-}
-
-function namesWhere(isWanted: (entry: PluginEntry) => boolean): readonly string[] {
-  return [...ENTRIES].filter(([, entry]) => isWanted(entry)).map(([name]) => name)
 }

@@ -1,5 +1,6 @@
+import { catalog } from './catalog.ts'
 import type { DefinitionInput } from '../definitions/kinds.ts'
-import { RULES, withRules } from './manifests.ts'
+import { withRules } from './sections.ts'
 
 /** Whether a definition is an API with a plugin that makes the leader write Consumers. */
 export function createsConsumers(definition: DefinitionInput | undefined): boolean {
@@ -42,7 +43,9 @@ export function findConsumerGrants({ kind, spec }: DefinitionInput): readonly {
 
 /** Whether a Consumer with this name was created by a gateway. */
 export function isCreatedByGateway(consumer: string): boolean {
-  return RULES.values().some(
-    ({ gatewayConsumers: rule }) => rule !== undefined && consumer.startsWith(rule.namePrefix),
-  )
+  return catalog()
+    .rules.values()
+    .some(
+      ({ gatewayConsumers: rule }) => rule !== undefined && consumer.startsWith(rule.namePrefix),
+    )
 }

@@ -1,5 +1,5 @@
 import { normalHeaderName } from '../text/name-spellings.ts'
-import { withRules } from './manifests.ts'
+import { withRules } from './sections.ts'
 
 /** The request headers from which the targets of an API learn who calls, besides the default ones. Names are normalized and sorted. */
 export type IdentityHeaders = {

@@ -1,19 +1,27 @@
 import { z } from 'zod'
-import type { PluginDeclaration } from './declare.ts'
-import { DECLARATIONS, OWN_DECLARATIONS, type Declared } from './declared.ts'
+import type { Plugins, ProtocolName } from '../registry.ts'
+import { DECLARATIONS } from './declared.ts'
 
+/** The schema of each built-in plugin that definitions can use. */
 type Options = {
-  readonly [Name in keyof Declared]: Extract<Declared[Name], { options: z.ZodType }>['options']
+  readonly [
+    Name in keyof Plugins as Name extends ProtocolName ? never : Name
+  ]: Plugins[Name] extends { options?: infer Schema extends z.ZodType } ? Schema : never
 }
+
+/** The name of a plugin of this build that definitions can use. */
+export type PluginName = keyof Options
 
 /** The options schema of every plugin. */
 const OPTIONS = Object.fromEntries(
-  [...Object.entries<PluginDeclaration>(DECLARATIONS), ...OWN_DECLARATIONS].map(
-    ([name, { options, summary, example, group = 'Other' }]) => [
-      name,
-      options.meta({ description: summary, examples: [example], 'x-group': group }),
-    ],
-  ),
+  [...DECLARATIONS].map(([name, { options, summary, example, group = 'Other' }]) => [
+    name,
+    options.meta({
+      description: summary,
+      ...(example !== undefined && { examples: [example] }),
+      'x-group': group,
+    }),
+  ]),
 ) as unknown as Options // Own plugins have no static types.
 
 type OrOff<T extends Readonly<Record<string, z.ZodType>>> = {

@@ -16,9 +16,14 @@ export function entryFile(path: string, base: string): URL {
 
 /** Returns the main file and the arguments for a thread or a child process that runs `file` with the plugins and extensions of this one. */
 export function withModules(file: URL): { readonly main: URL; readonly argv: string[] } {
-  const { threadMain } = registered()
-  assert(threadMain !== undefined, 'the entry point has registered a main file for threads')
-  return { main: threadMain(), argv: [file.href] }
+  return { main: findEntryPoint('thread'), argv: [file.href] }
+}
+
+/** Returns the main file of the command, or that of its threads. */
+export function findEntryPoint(name: 'main' | 'thread'): URL {
+  const url = registered().findEntryPoint?.(name)
+  assert(url !== undefined, 'the entry points are registered')
+  return url
 }
 
 /** Makes a checkout start its threads and child processes from a bundle of the same sources, which is faster. `folder` ends with a slash. */

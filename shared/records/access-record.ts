@@ -1,5 +1,5 @@
-import type { PluginField } from '../plugins/manifest.ts'
-import { declaredIn, isText, type BuiltIn, type Declared } from '../plugins/manifests.ts'
+import type { PluginField } from '../plugins/definition.ts'
+import { declaredIn, isText, type BuiltIn, type Declared } from '../plugins/sections.ts'
 
 /** Record fields that all plugins together may declare. @limit Access records and metrics */
 const PLUGIN_FIELDS_MAX = 64

@@ -1,5 +1,4 @@
 // Describes everything that two builds must agree on, as digests: kinds, plugins, and the messages between processes.
-import type { PluginDeclaration } from '#shared/plugins/declare.ts'
 import { hash } from 'node:crypto'
 import { globSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -44,7 +43,7 @@ export type Formats = Readonly<Record<string, string>>
 export function currentFormats(): Formats {
   const texts = [
     ...KIND_NAMES.map((kind) => [`kind ${kind}`, schemaText(kindSchema(kind))] as const),
-    ...Object.entries<PluginDeclaration>(DECLARATIONS).map(([name, { options }]) => {
+    ...[...DECLARATIONS].map(([name, { options }]) => {
       const schema = z.toJSONSchema(options, { io: 'input', unrepresentable: 'any' })
       return [`plugin ${name}`, schemaText(schema)] as const
     }),
@@ -60,9 +59,7 @@ export function declaredLevels(): ReadonlyMap<string, number> {
   const levelOf = ({ since = 'base' }: { readonly since?: Feature }) => FEATURES[since]
   return new Map([
     ...KIND_NAMES.map((kind) => [`kind ${kind}`, levelOf(KINDS[kind] as KindSpec)] as const),
-    ...Object.entries<PluginDeclaration>(DECLARATIONS).map(
-      ([name, each]) => [`plugin ${name}`, levelOf(each)] as const,
-    ),
+    ...[...DECLARATIONS].map(([name, each]) => [`plugin ${name}`, levelOf(each)] as const),
   ])
 }
 

@@ -2,8 +2,8 @@
  * Goal: identity comes only from what was verified, for the purpose it was issued for. Method: for every pair of plugins, a client
  * claims to be bob in every way that needs no valid credential of bob.
  */
+import { catalog } from '#shared/plugins/catalog.ts'
 import { expect, test } from 'vitest'
-import { AUTHENTICATORS } from '#shared/plugins/catalog.ts'
 import { inputOf, sharedToken } from '../gateway/support/tokens.ts'
 import { startPairs, type TestRequest } from './pairs.ts'
 import { HEADERS, ISSUER, tokenOf, type Samples } from './samples.ts'
@@ -54,7 +54,7 @@ const TELLERS = {
 }
 
 test('neither plugins nor targets accept a claim or a credential meant for another purpose as an identity', async () => {
-  expect(Object.keys(FORGERIES)).toEqual(AUTHENTICATORS)
+  expect(Object.keys(FORGERIES)).toEqual(catalog().authenticators)
   const pairs = await startPairs({
     options: TELLERS,
     // All wrong credentials come from one address.

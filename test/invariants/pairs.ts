@@ -1,12 +1,13 @@
 // One worker that serves every pair of plugins, each as an API with its own host. SECURITY.md lists the invariants that are tested with it.
+import type { PluginName } from '#shared/plugins/schema.ts'
+import { catalog } from '#shared/plugins/catalog.ts'
 import { once } from 'node:events'
 import type { IncomingHttpHeaders, IncomingMessage, ServerResponse } from 'node:http'
 import { Agent, request as httpsRequest } from 'node:https'
 import { join } from 'node:path'
 import { createSecureContext } from 'node:tls'
 import { expect, onTestFinished } from 'vitest'
-import { DECLARATIONS, type PluginName } from '#shared/plugins/declared.ts'
-import { AUTHENTICATORS } from '#shared/plugins/catalog.ts'
+import { DECLARATIONS } from '#shared/plugins/declared.ts'
 import type { PluginSet } from '#shared/plugins/schema.ts'
 import type { ApiSpec } from '#shared/definitions/api.ts'
 import type { DefinitionInput } from '#shared/definitions/kinds.ts'
@@ -105,8 +106,8 @@ export type Pairs = {
   forEach(check: (pair: Pair) => Promise<void>): Promise<void>
 }
 
-const NAMES = Object.keys(DECLARATIONS) as PluginName[]
-const EXAMPLES = Object.fromEntries(NAMES.map((name) => [name, DECLARATIONS[name].example]))
+const NAMES = [...DECLARATIONS.keys()] as PluginName[]
+const EXAMPLES = Object.fromEntries(NAMES.map((name) => [name, DECLARATIONS.get(name)?.example]))
 const PAIRS_AT_ONCE = 8
 
 /** Starts the worker and its target, and stops them when the test ends. */
@@ -163,13 +164,13 @@ const LOGIN: Pair = {
 function pairOf(own: readonly PluginName[], always: readonly PluginName[]): Pair {
   const plugins: string[] = [...new Set([...own, ...always])]
   const has = (names: readonly string[]): boolean => names.some((name) => plugins.includes(name))
-  if (has(NEED_CALLER) && !has(AUTHENTICATORS)) plugins.push('key-auth')
+  if (has(NEED_CALLER) && !has(catalog().authenticators)) plugins.push('key-auth')
   return {
     name: own.join('--'),
     plugins,
     isForwarded: !has(RESPOND),
     status: has(['portal']) && !has(['reply', 'usage']) ? 404 : 200,
-    hasCaller: has(AUTHENTICATORS),
+    hasCaller: has(catalog().authenticators),
   }
 }
 
@@ -247,7 +248,7 @@ class Client {
     const { caller = 'ada', method, path, body } = { ...GET, ...request }
     const headers: Record<string, string> = { host: `${pair.name}.pairs.test` }
     for (const name of pair.plugins) {
-      if (caller === null && AUTHENTICATORS.includes(name)) continue
+      if (caller === null && catalog().authenticators.includes(name)) continue
       Object.assign(headers, HEADERS[name]?.({ caller: caller ?? 'ada', method, path }))
     }
     const cookie = caller !== null && pair.plugins.includes('oidc') && this.#cookies.get(caller)

@@ -86,7 +86,7 @@ const FIELDS: readonly Field[] = [
   ...KIND_NAMES.flatMap((kind) =>
     subject(kind, SPEC_SCHEMAS[kind], SPECS[kind], (spec) => ({ kind, name: 'default', spec })),
   ),
-  ...Object.entries(DECLARATIONS).flatMap(([name, { options, example }]) =>
+  ...[...DECLARATIONS].flatMap(([name, { options, example }]) =>
     subject(name, options, example, (own) => ({
       kind: 'Api',
       name: 'a',

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { declaration, type AclOptions } from '#plugins/acl/options.ts'
+import { schema, type AclOptions } from '#plugins/acl/options.ts'
 import type { DefinitionInput } from '#shared/definitions/kinds.ts'
 import { consumer, golden, pluginBench, withKey } from './support.ts'
 
@@ -47,5 +47,5 @@ test('changed labels apply immediately', async () => {
 })
 
 test('options without a rule are refused', () => {
-  expect(declaration.options.safeParse({}).success).toBe(false)
+  expect(schema.safeParse({}).success).toBe(false)
 })

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { declaration } from '#plugins/brownout/options.ts'
+import { schema } from '#plugins/brownout/options.ts'
 import { golden, pluginBench, T0 } from './support.ts'
 
 const at = (seconds: number): string => new Date(T0 + seconds * 1_000).toISOString()
@@ -32,11 +32,11 @@ test('requests are refused during a period, and pass at other times', async () =
 
 test('a period must end after it starts', () => {
   const isGood = (from: string, until: string): boolean =>
-    declaration.options.safeParse({ periods: [{ from, until }] }).success
+    schema.safeParse({ periods: [{ from, until }] }).success
   expect([isGood(at(0), at(1)), isGood(at(1), at(1)), isGood(at(2), at(1))]).toEqual([
     true,
     false,
     false,
   ])
-  expect(declaration.options.safeParse({ periods: [] }).success).toBe(false)
+  expect(schema.safeParse({ periods: [] }).success).toBe(false)
 })

@@ -3,7 +3,7 @@
  * credentials. Method: a worker with a real socket, and a target that sends its own CORS headers.
  */
 import { describe, expect, test } from 'vitest'
-import { declaration, type CorsOptions } from '#plugins/cors/options.ts'
+import { schema, type CorsOptions } from '#plugins/cors/options.ts'
 import { consumer, golden, pluginBench, withKey, type PluginBench } from './support.ts'
 
 const APP = 'https://app.example.com'
@@ -280,5 +280,5 @@ test.each([
   [{ origins: [] }, false],
   [{ origins: ['https://a\r\nX: y'] }, false],
 ])('options %j are valid: %s', (options, isGood) => {
-  expect(declaration.options.safeParse(options).success).toBe(isGood)
+  expect(schema.safeParse(options).success).toBe(isGood)
 })

@@ -1,14 +1,14 @@
+import { catalog } from '#shared/plugins/catalog.ts'
 import { existsSync, globSync, readFileSync } from 'node:fs'
 import { dirname, join, normalize } from 'node:path'
 import { expect, test } from 'vitest'
 import { insufficientScope, TOKEN_REPLIES } from '#plugins/auth/tokens/bearer.ts'
-import { ENTRIES, UPSTREAM_PLUGINS } from '#shared/plugins/catalog.ts'
-import type { PluginDeclaration } from '#shared/plugins/declare.ts'
+import type { PluginDeclaration } from '#shared/plugins/declared.ts'
 import { DECLARATIONS } from '#shared/plugins/declared.ts'
 import { ERROR_CODES } from '#shared/errors.ts'
 
 const ROOT = join(import.meta.dirname, '../..')
-const ALL: readonly (readonly [string, PluginDeclaration])[] = Object.entries(DECLARATIONS)
+const ALL: readonly (readonly [string, PluginDeclaration])[] = [...DECLARATIONS]
 
 test.each(ALL)('the example of %s is valid', (_name, { example, options }) => {
   expect(options.safeParse(example).error?.issues).toBeUndefined()
@@ -18,16 +18,21 @@ test.each(ALL)('%s declares every error code that it uses', (name, { codes = [] 
   expect(codes).toEqual([...codesIn(codeFileOf(name))].toSorted())
 })
 
+/** The files with `definePlugin`, by the name of their plugin. */
+const FILES = new Map(
+  globSync(['plugins/**/plugin.ts', 'extensions/*/manifest.ts'], { cwd: ROOT }).flatMap((file) => {
+    const name = /definePlugin\(\{\s+name: '(.*)'/.exec(readFileSync(join(ROOT, file), 'utf8'))?.[1]
+    return name === undefined ? [] : [[name, file] as const]
+  }),
+)
+
 test('each plugin folder is in the list', () => {
-  const files = globSync('{plugins,extensions}/**/plugin.ts', { cwd: ROOT })
-  expect(new Set(files)).toEqual(
-    new Set([...Object.keys(DECLARATIONS), ...UPSTREAM_PLUGINS].map(codeFileOf)),
-  )
+  expect(new Set(FILES.keys())).toEqual(new Set(catalog().plugins.keys()))
 })
 
 function codeFileOf(name: string): string {
-  const [, path = ''] = /'(.*)'/.exec(String(ENTRIES.get(name)?.code)) ?? []
-  return globSync(join('{plugins,extensions/*}', path), { cwd: ROOT })[0] ?? path
+  const [, path = ''] = /'(.*)'/.exec(String(catalog().plugins.get(name)?.load?.setup)) ?? []
+  return join(dirname(FILES.get(name) ?? ''), path)
 }
 
 /** The error codes in a file, including those from modules for callers that it imports. */

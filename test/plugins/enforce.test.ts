@@ -1,10 +1,10 @@
 // Goal: with `enforce: false`, client and target see what they would see without the plugin, and the record has the code.
+import { catalog } from '#shared/plugins/catalog.ts'
 import { gzipSync } from 'node:zlib'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { SLOT } from '#gateway/base/metrics/slots.ts'
-import { AUTHENTICATION, AUTHENTICATORS, PLUGIN_NAMES } from '#shared/plugins/catalog.ts'
 import { pluginsSchema, type PluginSet } from '#shared/plugins/schema.ts'
-import { declarationOf } from '#shared/plugins/declared.ts'
+import { DECLARATIONS } from '#shared/plugins/declared.ts'
 import { api, targets } from '../gateway/support/definitions.ts'
 import { startOneWorker, type OneWorker } from '../gateway/support/one-worker.ts'
 import { startTarget } from '../gateway/support/target.ts'
@@ -63,13 +63,17 @@ test.for(REFUSING)('%j changes nothing but the record', async ([plugins, code]) 
 })
 
 test('only plugins that limit or validate have the option, and none that authenticates', () => {
-  const accepting = PLUGIN_NAMES.filter((name) => {
-    const { options, example } = declarationOf(name)!
+  const accepting = catalog().names.filter((name) => {
+    const { options, example } = DECLARATIONS.get(name)!
     return options.safeParse({ ...Object(example), enforce }).success
   })
   const tested = REFUSING.flatMap(([plugins]) => Object.keys(plugins))
   expect(new Set(accepting)).toEqual(new Set([...tested, 'concurrency-limit']))
-  expect(accepting.filter((name) => [AUTHENTICATION, ...AUTHENTICATORS].includes(name))).toEqual([])
+  expect(
+    accepting.filter((name) =>
+      [catalog().authentication, ...catalog().authenticators].includes(name),
+    ),
+  ).toEqual([])
 })
 
 test('later plugins still refuse, and the record has the first code', async () => {

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { hashApiKey } from '#shared/definitions/consumers/api-key.ts'
 import type { DefinitionInput } from '#shared/definitions/kinds.ts'
-import { declaration } from '#plugins/headers/options.ts'
+import { schema } from '#plugins/headers/options.ts'
 import { sendRaw } from '../gateway/support/raw-client.ts'
 import { benchOf, consumer, pluginBench, proxiedBench } from './support.ts'
 
@@ -210,7 +210,7 @@ test.each([
   ['two lines', { request: { set: { 'X-A': 'a\r\nX-B: b' } } }],
   ['a Secret for clients', { response: { set: { 'X-A': '{{secret.a}}' } } }],
 ])('%s is refused with the definition', (_what, options) => {
-  expect(declaration.options.safeParse(options).success).toBe(false)
+  expect(schema.safeParse(options).success).toBe(false)
 })
 
 test('success-only headers are not added to errors of the target or the gateway', async () => {

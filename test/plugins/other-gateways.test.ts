@@ -5,7 +5,7 @@
 import { expect, test } from 'vitest'
 import type { DefinitionInput } from '#shared/definitions/kinds.ts'
 import type { PluginSet } from '#shared/plugins/schema.ts'
-import { declaration } from '#plugins/limits/rate-limit/options.ts'
+import { schema } from '#plugins/limits/rate-limit/options.ts'
 import { api, targets } from '../gateway/support/definitions.ts'
 import { readPage } from '../pages.ts'
 import { consumer, plan, pluginBench, T0, withKey, type PluginBench } from './support.ts'
@@ -140,7 +140,7 @@ const ROWS: Readonly<Record<string, () => Promise<void>>> = {
   'Tyk: a rate of 0 or -1 means unlimited': async () => {
     expect(await passing(await gateway({ ...ONE, limit: 0 }), 2)).toBe(0)
     expect(await passing(await gateway({ name: 'a', unlimited: true }), 2)).toBe(2)
-    const negative = declaration.options.safeParse({ limits: [{ ...ONE, limit: -1 }] })
+    const negative = schema.safeParse({ limits: [{ ...ONE, limit: -1 }] })
     expect(negative.success).toBe(false)
   },
   'Tyk: editing an API resets its counters': async () => {

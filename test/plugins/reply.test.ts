@@ -1,7 +1,7 @@
 // Goal: the gateway responds itself, and no client can make a fixed response contain something else, or a redirect lead to another host.
 import { expect, describe, test } from 'vitest'
 import type { ApiSpec, RouteSpec } from '#shared/definitions/api.ts'
-import { declaration, type ReplyOptions } from '#plugins/reply/options.ts'
+import { schema, type ReplyOptions } from '#plugins/reply/options.ts'
 import { connectHttp2, fetchHttp2 } from '../gateway/support/http2-client.ts'
 import { benchOf, consumer, pluginBench, withKey, type PluginBench } from './support.ts'
 
@@ -280,5 +280,5 @@ test.each<[string, ReplyOptions]>([
   ['a length', { headers: { 'Content-Length': '5' } }],
   ['a mock with a status', { openapi: '{"openapi":"3.1.0","paths":{}}', status: 200 }],
 ])('%s is refused with the definition', (_what, options) => {
-  expect(declaration.options.safeParse(options).success).toBe(false)
+  expect(schema.safeParse(options).success).toBe(false)
 })

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import type { RolesOptions } from '#plugins/roles/options.ts'
-import { declaration } from '#plugins/roles/options.ts'
+import { schema } from '#plugins/roles/options.ts'
 import { consumer, golden, plan, pluginBench, withKey } from './support.ts'
 
 /** The status for a Consumer with these roles. */
@@ -96,6 +96,6 @@ test('a route can add to the roles of its API, or replace them', async () => {
 })
 
 test('options without a role are refused', () => {
-  expect(declaration.options.safeParse({ mode: 'override' }).success).toBe(false)
-  expect(declaration.options.safeParse({ all: [] }).success).toBe(false)
+  expect(schema.safeParse({ mode: 'override' }).success).toBe(false)
+  expect(schema.safeParse({ all: [] }).success).toBe(false)
 })

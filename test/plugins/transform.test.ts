@@ -1,6 +1,6 @@
 import { gunzipSync, gzipSync } from 'node:zlib'
 import { expect, test } from 'vitest'
-import { declaration } from '#plugins/transform/options.ts'
+import { schema } from '#plugins/transform/options.ts'
 import { bodyBench, PROTOCOLS } from './body-bench.ts'
 
 const JSON_TYPE = { 'Content-Type': 'application/json' }
@@ -228,7 +228,7 @@ test('ranges are not requested, and the new body is compressed', async () => {
 })
 
 test('a wrong template is refused with the definition', () => {
-  const parsed = declaration.options.safeParse({ response: { template: '{{if .a}}' } })
+  const parsed = schema.safeParse({ response: { template: '{{if .a}}' } })
   expect(parsed.error?.issues[0]).toMatchObject({
     path: ['response', 'template'],
     message: 'has a block without {{end}} (line 1)',

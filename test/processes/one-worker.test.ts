@@ -88,7 +88,7 @@ test('a plugin that cannot be loaded ends the start', async () => {
   await writeFile(join(dir, 'broken/plugin.mjs'), 'export const other = 1')
   const gateway = await fleet.gateway(['--plugins', dir, '--control', 'http://127.0.0.1:1'], [])
   expect(await eventually('the gateway ends', () => gateway.exitCode)).toBe(1)
-  await expect.poll(() => gateway.output).toContain('must export `compile`')
+  await expect.poll(() => gateway.output).toContain('must be the result of definePlugin()')
 })
 
 test("the operator's size of the young generation is kept, and a client that asks to close is not waited for", async () => {

@@ -1,4 +1,4 @@
-// Goal: the fields and metrics in the manifest of an operator's plugin reach logs, analytics and /metrics without further code.
+// Goal: the fields and metrics of an operator's plugin reach logs, analytics and /metrics without further code.
 // Method: real nodes and gateways with a plugin folder.
 import { mkdir, readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -6,7 +6,7 @@ import { afterEach, beforeEach, expect, test } from 'vitest'
 import { call, Fleet } from './processes.ts'
 
 const MANIFEST = {
-  options: { 'shop-size': { type: 'integer', max: 9, description: 'a size' } },
+  flags: { 'shop-size': { type: 'integer', max: 9, description: 'a size' } },
   fields: {
     tenant: { type: 'text', cardinality: 'low', description: 'the tenant' },
     order: { type: 'count', description: 'a word of SQL' },
@@ -23,17 +23,19 @@ const MANIFEST = {
   },
 }
 
-const OPTIONS = `import { declarePlugin, z } from 'raftway/plugin'
-export const declaration = declarePlugin({ name: 'shop', summary: 'A.', example: {}, options: z.object({}) })`
-
-const PLUGIN = `import { manifest } from './manifest.mjs'
-export const compile = (_options, { metrics }) => ({
-  done(context) {
-    const tenant = context.exchange.header('x-tenant')
-    context.record({ tenant, order: context.status + 0.4, lookupMs: 20 })
-    metrics.of(manifest).seen.add(1, { tenant, result: 'good' })
-    metrics.of(manifest).lookups.observe(20)
-  },
+/** Returns the source of the plugin `shop`, with these further members. */
+const sourceOf = (members: object | null): string => `import { definePlugin } from 'raftway/plugin'
+export default definePlugin({
+  name: 'shop',
+  ...${JSON.stringify(members)},
+  setup: (_options, { metrics }) => ({
+    done(context) {
+      const tenant = context.exchange.header('x-tenant')
+      context.record({ tenant, order: context.status + 0.4, lookupMs: 20 })
+      metrics.seen.add(1, { tenant, result: 'good' })
+      metrics.lookups.observe(20)
+    },
+  }),
 })`
 
 let fleet: Fleet
@@ -45,17 +47,10 @@ afterEach(() => fleet.close())
 
 /** Writes the plugin `shop`, and returns the option that loads it. */
 async function pluginWith(manifest: object | null, folder = 'plugins'): Promise<string[]> {
-  const dir = join(fleet.dir, folder, 'shop')
-  await mkdir(dir, { recursive: true })
-  await writeFile(join(dir, 'options.mjs'), OPTIONS)
-  await writeFile(join(dir, 'plugin.mjs'), PLUGIN)
-  if (manifest !== null) {
-    await writeFile(
-      join(dir, 'manifest.mjs'),
-      `export const manifest = ${JSON.stringify(manifest)}`,
-    )
-  }
-  return ['--plugins', join(fleet.dir, folder)]
+  const dir = join(fleet.dir, folder)
+  await mkdir(dir)
+  await writeFile(join(dir, 'shop.mjs'), sourceOf(manifest))
+  return ['--plugins', dir]
 }
 
 /** Sends two requests through a gateway with the plugin. Returns the gateway, and the URL of the node's analytics. */
@@ -106,12 +101,16 @@ test.for([
   [{ fields: { useragent: TEXT } }, 'fields.useragent: Raftway uses this name'],
   [{ fields: { team: TEXT } }, 'fields.team: the plugin "model" uses this name'],
   [{ metrics: { a: { ...COUNTER, name: 'requests_total' } } }, 'Raftway reserves the name'],
-  [{ options: { 'data-dir': { type: 'text', description: 'a' } } }, 'this flag already exists'],
+  [{ flags: { 'data-dir': { type: 'text', description: 'a' } } }, 'this flag already exists'],
   [{ errors: { A: { status: 200, message: 'a' } } }, 'errors.A: status must be 400 to 599'],
+  [{ name: 'store' }, 'its name must be "shop"'],
+  [{ error: {} }, '"error" is not one of name, '],
+  [{ stage: 'last' }, 'stage must be one of access, '],
+  [{ options: { a: 1 } }, 'must be a zod schema'],
 ] as const)('a gateway does not start with the manifest %j', async ([manifest, reason]) => {
-  const gateway = await fleet.gateway(await pluginWith(manifest))
+  const gateway = await fleet.gateway([...(await pluginWith(manifest)), '--definitions', fleet.dir])
   await expect.poll(() => gateway.exitCode).toBeGreaterThan(0)
-  expect(gateway.output).toContain('PLUGIN_UNUSABLE: the manifest of the plugin "shop" is invalid')
+  expect(gateway.output).toMatch(/PLUGIN_UNUSABLE: .*("shop"|shop\.mjs)/)
   expect(gateway.output).toContain(reason)
 })
 

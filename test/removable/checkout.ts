@@ -42,13 +42,14 @@ export class Checkout {
     }
     if (folder === 'plugins') this.#removeExtensionsOf(basename(part))
     const list = join(this.dir, folder, 'list.ts')
-    // An entry of PLUGINS with its comments, on one line or several. Or any other line.
-    const pieces = /(?:^ {2}\/[/*].*\n)*^ {2}\S+: (?:.*,|.*\{\n(?: {4}.*\n)* {2}\}\)?,)\n|^.*\n/gm
-    const mention = `'./${below.join('/')}/`
-    writeFileSync(
-      list,
-      readFileSync(list, 'utf8').replace(pieces, (piece) => (piece.includes(mention) ? '' : piece)),
+    // The line that imports it, and its entry in the array with the comments above.
+    const text = readFileSync(list, 'utf8')
+    const line = new RegExp(
+      `^(?:import (\\w+)|export .*) from '\\./${below.join('/')}/\\w+\\.ts'\n`,
+      'm',
     )
+    const entry = new RegExp(`(?:^ {2}//.*\n)*^ {2}${line.exec(text)?.[1]},\n`, 'm')
+    writeFileSync(list, text.replace(line, '').replace(entry, ''))
   }
 
   #removeExtensionsOf(plugin: string): void {

@@ -9,7 +9,7 @@ import { csvRecords } from './csv.ts'
 import { isObject, tryParseJson } from '#shared/text/json.ts'
 
 /** Converts a JSON line in another gateway's format to the members of a row. */
-export type RowConverter = (
+type RowConverter = (
   line: Readonly<Record<string, unknown>>,
 ) => Omit<Given, 'line'> | { readonly issues: readonly Issue[] }
 

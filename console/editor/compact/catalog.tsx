@@ -1,5 +1,5 @@
 import { useState } from 'preact/hooks'
-import { PLUGIN_GROUPS } from '#shared/plugins/declare.ts'
+import { PLUGIN_GROUPS } from '#shared/plugins/definition.ts'
 import { Dialog } from '../../components/dialog.tsx'
 import { TextField } from '../../components/field.tsx'
 import { useForm } from '../form/form-context.ts'

@@ -1,3 +1,4 @@
+import { catalog } from '#shared/plugins/catalog.ts'
 import { isUtf8 } from 'node:buffer'
 import { once } from 'node:events'
 import { Worker } from 'node:worker_threads'
@@ -5,7 +6,6 @@ import { RaftwayError, type Issue } from '#shared/errors.ts'
 import { runInSlices } from '#shared/process/slices.ts'
 import { BadJson, parseJsonInSteps } from '#shared/text/json-in-steps.ts'
 import { KIND_DOCUMENTS } from '#shared/definitions/embedded/documents.ts'
-import { RULES } from '#shared/plugins/manifests.ts'
 import { foreignDocumentsIn, withPart } from '#shared/definitions/embedded/foreign-documents.ts'
 import { entryFile } from '#shared/process/entry-file.ts'
 import type { FromYamlThread, ToYamlThread } from './yaml-thread.ts'
@@ -13,9 +13,11 @@ import type { FromYamlThread, ToYamlThread } from './yaml-thread.ts'
 /** Few bodies contain documents or schemas, and only those are searched. The text of every body that does contains one of these names. */
 const DOCUMENT_NAMES = [
   ...KIND_DOCUMENTS.keys(),
-  ...RULES.entries().flatMap(([plugin, { documentOptions = [], schemaOptions }]) =>
-    schemaOptions === undefined ? documentOptions : [plugin],
-  ),
+  ...catalog()
+    .rules.entries()
+    .flatMap(([plugin, { documentOptions = [], schemaOptions }]) =>
+      schemaOptions === undefined ? documentOptions : [plugin],
+    ),
 ]
 const DOCUMENTS = new RegExp(`"(${DOCUMENT_NAMES.map((name) => RegExp.escape(name)).join('|')})"`)
 

@@ -1,12 +1,6 @@
 import { isAmong } from '#gateway/callers/consumers/grants.ts'
-import {
-  AUTHENTICATION,
-  AUTHENTICATORS,
-  enforcedRest,
-  refusalOf,
-  REFUSING,
-} from '#shared/plugins/catalog.ts'
-import { roleGroupsOf } from '#plugins/roles/manifest.ts'
+import { catalog, enforcedRest, refusalOf } from '#shared/plugins/catalog.ts'
+import { roleGroupsOf } from '#plugins/roles/plugin.ts'
 import { Networks } from '#shared/addresses/networks.ts'
 import { entitledOf, type Entitled } from '#shared/callers/entitlements.ts'
 import { certificateName } from '#shared/callers/quota-count.ts'
@@ -53,7 +47,9 @@ const NOT_CHECKS = ['rate-limit', 'quota', 'concurrency-limit', 'brownout', 'buf
 /** Plugins whose decision follows from the records. */
 const PREDICTED = ['ip-allow', 'ip-deny', 'acl', 'roles', 'rate-limit', 'quota', 'reply']
 /** These can replace each other. `forward-auth` decides on every request. */
-const LOGIN = [AUTHENTICATION, ...AUTHENTICATORS].filter((name) => name !== 'forward-auth')
+const LOGIN = [catalog().authentication, ...catalog().authenticators].filter(
+  (name) => name !== 'forward-auth',
+)
 
 /** The plugins that act on the requests of a route. */
 export function enforcedOn({ table }: Side, route: RouteEntry): PluginSet {
@@ -72,7 +68,10 @@ const NO_PLUGINS: PluginSet = {}
 const ENFORCED = new WeakMap<PluginSet, PluginSet>()
 
 /** Whether a route authenticates clients in one of these ways. */
-export function hasLogin(plugins: PluginSet, ways: readonly string[] = AUTHENTICATORS): boolean {
+export function hasLogin(
+  plugins: PluginSet,
+  ways: readonly string[] = catalog().authenticators,
+): boolean {
   const identifies = (name: string): boolean =>
     name !== 'forward-auth' || plugins[name]?.identityHeader !== undefined
   return ways.some((name) => refusalOf(plugins, name) !== undefined && identifies(name))
@@ -107,9 +106,10 @@ export function visitsOf(
 export function lostChecks([before, after]: readonly [Visit, Visit]): readonly Verdict[] {
   const isLost = (name: string): boolean =>
     refusalOf(before.plugins, name) !== undefined && refusalOf(after.plugins, name) === undefined
-  const lost = REFUSING.filter((name) => {
+  const lost = catalog().refusing.filter((name) => {
     if (!LOGIN.includes(name)) return !NOT_CHECKS.includes(name) && isLost(name)
-    if (name === AUTHENTICATION || refusalOf(before.plugins, name) === undefined) return false
+    if (name === catalog().authentication || refusalOf(before.plugins, name) === undefined)
+      return false
     if (!needsLogin(before.plugins)) return !hasLogin(after.plugins)
     const neededAll = before.plugins.authentication?.require === 'all'
     const needsAll = after.plugins.authentication?.require === 'all'
@@ -134,7 +134,7 @@ export function newRefusal(
     return unknown(`${probing} depends on a Consumer that this token cannot read`)
   const refusal = lostLogin(proposal, [before, after], sender) ?? refusalAt(after, sender, proposal)
   if (refusal?.effect === 'refused') return refusal
-  const changed = REFUSING.find(
+  const changed = catalog().refusing.find(
     (name) =>
       refusalOf(after.plugins, name) !== undefined &&
       differs(name) &&
@@ -168,7 +168,7 @@ export function loosenedCheck(
   [before, after]: readonly [Visit, Visit],
   sender: Sender,
 ): readonly Verdict[] {
-  const name = REFUSING.find((each) => {
+  const name = catalog().refusing.find((each) => {
     const was = NOT_CHECKS.includes(each) ? undefined : refusalOf(before.plugins, each)
     return was !== undefined && !sameJson(was, refusalOf(after.plugins, each))
   })
@@ -188,7 +188,7 @@ function lostLogin(
   { credential }: Sender,
 ): Verdict | null {
   if (!before.isIdentified || !after.isIdentified) return null
-  const ways = AUTHENTICATORS.filter((name) => hasLogin(before.plugins, [name]))
+  const ways = catalog().authenticators.filter((name) => hasLogin(before.plugins, [name]))
   if (!hasLogin(after.plugins, ways) && needsLogin(after.plugins))
     return refused('401, unless they also send the new kind of credentials')
   const [was, now] = [before.consumer?.spec ?? null, after.consumer?.spec ?? null]

@@ -1,4 +1,4 @@
-import { declaration, type HeaderEdits, type HeadersOptions } from '#plugins/headers/options.ts'
+import { schema, type HeaderEdits, type HeadersOptions } from '#plugins/headers/options.ts'
 import { says, type Settings } from './settings.ts'
 import { withoutEmpty } from '../parts/values.ts'
 
@@ -75,7 +75,7 @@ const OWN_VALUE = /\{\{\{\s*\.\s*\}\}\}|\{\{&?\s*\.\s*\}\}/g
 
 /** Whether the plugin may edit this header. Some are set only by the gateway. */
 function isTaken(name: string, value: string): boolean {
-  return declaration.options.safeParse({ request: { set: { [name]: value } } }).success
+  return schema.safeParse({ request: { set: { [name]: value } } }).success
 }
 
 function requestEdit({ key: name, value }: Header): Edit | null {

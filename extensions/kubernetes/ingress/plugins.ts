@@ -1,4 +1,4 @@
-import { AUTHENTICATORS } from '#shared/plugins/catalog.ts'
+import { catalog } from '#shared/plugins/catalog.ts'
 import { isEditable } from '#shared/http1/gateway-fields.ts'
 import { Fault } from '../translate/output.ts'
 import { resolvePlugins, type Plugins } from '../translate/plugins.ts'
@@ -61,7 +61,7 @@ function loginOf(path: IngressPath, added: Plugins, around: Surroundings): Plugi
   if (secret instanceof Fault) return secret
   const authorities = clients && authoritiesAt(around.objects, clients.secret)
   if (authorities instanceof Fault) return authorities
-  const hasOthers = AUTHENTICATORS.some((name) => added[name])
+  const hasOthers = catalog().authenticators.some((name) => added[name])
   // `require: none` would make the other credentials optional too.
   const hasMtls =
     clients !== undefined && !(clients.isOptional && (basic !== undefined || hasOthers))

@@ -1,5 +1,5 @@
-import type { PluginManifest, PluginMetric } from '#shared/plugins/manifest.ts'
-import { declaredIn, isText, type Declared } from '#shared/plugins/manifests.ts'
+import type { PluginFacts, PluginMetric } from '#shared/plugins/definition.ts'
+import { declaredIn, isText, type Declared } from '#shared/plugins/sections.ts'
 import { COUNTERS } from './counters.ts'
 import { routeLabels, type Lines } from './lines.ts'
 import { OTHER, SERIES_NAME_BYTES_MAX, SeriesTable, sumSeries, type SeriesShape } from './series.ts'
@@ -18,11 +18,15 @@ const PLUGIN_LABEL_COMBINATIONS_MAX = 256
 export const RESERVED_NAMES =
   /^((upstream|route|stream|target|config|worker|plugin|mirrors)_|(requests|request_duration|counters_full|(un)?delivered_records|unrecorded_requests)_(total|seconds)$)/
 
-/** The handles for the metrics of a manifest. */
-export type MetricHandles<Manifest extends PluginManifest> = {
-  readonly [Key in keyof Manifest['metrics']]: Manifest['metrics'][Key] extends { type: 'counter' }
-    ? { add(amount: number, ...labels: LabelsOf<Manifest['metrics'][Key]>): void }
-    : { observe(ms: number, ...labels: LabelsOf<Manifest['metrics'][Key]>): void }
+/** The handles for the metrics of a plugin. */
+export type MetricHandles<Own extends Pick<PluginFacts, 'metrics'>> = HandlesOf<
+  NonNullable<Own['metrics']>
+>
+
+type HandlesOf<Metrics> = {
+  readonly [Key in keyof Metrics]: Metrics[Key] extends { type: 'counter' }
+    ? { add(amount: number, ...labels: LabelsOf<Metrics[Key]>): void }
+    : { observe(ms: number, ...labels: LabelsOf<Metrics[Key]>): void }
 }
 
 type LabelsOf<Metric> = Metric extends { labels: infer All }

@@ -1,6 +1,6 @@
 import type { ErrorCode } from '#shared/errors.ts'
 import { SERIES_FORGET_MS } from '../limits.ts'
-import type { PluginManifest } from '#shared/plugins/manifest.ts'
+import type { PluginFacts } from '#shared/plugins/definition.ts'
 import type { Counter } from './counters.ts'
 import { MetricHandle, PLUGIN_METRICS, type MetricHandles } from './plugin-metrics.ts'
 import { makeSeries, SeriesTable } from './series.ts'
@@ -56,7 +56,7 @@ export class WorkerMetrics {
   readonly #pluginTimes: SeriesTable | null
   /** By the name of the metric. */
   readonly #handles: ReadonlyMap<string, MetricHandle>
-  readonly #ofManifests = new WeakMap<PluginManifest, object>()
+  readonly #ofPlugins = new WeakMap<object, object>()
   #forgotAtMs = Number.NEGATIVE_INFINITY
 
   /** Continues the counts of a dead worker. Its requests have ended. */
@@ -102,19 +102,20 @@ export class WorkerMetrics {
     add(values, place + ROUTE_SLOT.duration + bucket, 1)
   }
 
-  /** Returns the handles for the metrics of a plugin. Throws for a metric that no loaded manifest declares. */
-  of<Manifest extends PluginManifest>(manifest: Manifest): MetricHandles<Manifest> {
-    let handles = this.#ofManifests.get(manifest)
+  /** Returns the handles for the metrics of a plugin. Throws for a metric that no registered plugin declares. */
+  of<Own extends Pick<PluginFacts, 'metrics'>>(plugin: Own): MetricHandles<Own> {
+    let handles = this.#ofPlugins.get(plugin)
     if (handles === undefined) {
-      const entries = Object.entries(manifest.metrics ?? {}).map(([key, { name }]) => {
+      const entries = Object.entries(plugin.metrics ?? {}).map(([key, { name }]) => {
         const handle = this.#handles.get(name)
-        if (handle === undefined) throw new Error(`no manifest.ts declares the metric ${name}`)
+        if (handle === undefined)
+          throw new Error(`no registered plugin declares the metric ${name}`)
         return [key, handle] as const
       })
       handles = Object.fromEntries(entries)
-      this.#ofManifests.set(manifest, handles)
+      this.#ofPlugins.set(plugin, handles)
     }
-    return handles as MetricHandles<Manifest> // Has a handle for each key of `metrics`.
+    return handles as MetricHandles<Own> // Has a handle for each key of `metrics`.
   }
 
   /** Adds to the time of a plugin. `series` is `API PLUGIN`. */

@@ -42,7 +42,13 @@ type RateLimitOptions = {
 
 /** Limits the rate of requests: 429 OVER_RATE_LIMIT. */
 export function rateLimit(options: RateLimitOptions, dependencies: PluginServices): Check {
-  const { counters, steadyMs, limitStore: store, metrics, sharedCounts } = dependencies
+  const {
+    counters,
+    steadyMs,
+    limitStore: store,
+    workerMetrics: metrics,
+    sharedCounts,
+  } = dependencies
   const isTrial = !isEnforced(options) && options.limits !== undefined
   const place = { ...placeOf(options.bucket, dependencies), isTrial }
   const limits = new MergedLimits(options.limits ?? [], place)
@@ -149,7 +155,7 @@ function countTokensLater(
   context: RequestContext,
   here: readonly { readonly limit: CompiledLimit }[],
   stored: readonly StoredLimit[] | null,
-  { counters, steadyMs, limitStore, metrics, sharedCounts }: PluginServices,
+  { counters, steadyMs, limitStore, workerMetrics: metrics, sharedCounts }: PluginServices,
 ): void {
   const spent = ({ ofModels }: CompiledLimit): number =>
     ofModels !== null && countsTokens(ofModels) && context.metering !== null

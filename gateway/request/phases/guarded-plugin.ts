@@ -1,5 +1,5 @@
+import { catalog } from '#shared/plugins/catalog.ts'
 import type { AsyncResource } from 'node:async_hooks'
-import { OWN_NAMES } from '#shared/plugins/own.ts'
 import { describeError } from '#shared/errors.ts'
 import { Identity } from '../../callers/consumers/identity.ts'
 import type {
@@ -14,11 +14,11 @@ import type { FetchHandler } from '../fetch-handler.ts'
 import { errorReply, withReason, type Reply } from '../../http/reply.ts'
 import { isWhole, type BodyFilter } from './body-filter.ts'
 import { PLUGIN_SCOPE, sharedScope, type PluginScope } from './plugin-scope.ts'
-import type { Authenticator, CompiledPlugin, PluginServices } from './plugin.ts'
+import type { Authenticator, CompiledPlugin, SharedServices } from './plugin.ts'
 import { Step, type Scheduler, type StepKind } from '../scheduling/scheduler.ts'
 import type { PluginWork } from './plugin.ts'
 
-type Reporting = Pick<PluginServices, 'warn' | 'metrics'>
+type Reporting = Pick<SharedServices, 'warn' | 'metrics'>
 
 /** What all calls of one phase of a plugin share. */
 type Phase = {
@@ -94,7 +94,8 @@ function guardOf(
 ): Guard {
   const { scheduler } = services
   const report = reporter({ plugin, phase: name }, services)
-  const shared = FREQUENT.has(name) && !OWN_NAMES.includes(plugin) ? sharedScope(report) : null
+  const shared =
+    FREQUENT.has(name) && !catalog().custom.includes(plugin) ? sharedScope(report) : null
   const phaseOf = (kind: StepKind | null): Phase => ({
     report,
     shared,

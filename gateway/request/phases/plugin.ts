@@ -1,3 +1,5 @@
+import type { PluginFacts } from '#shared/plugins/definition.ts'
+import type { MetricHandles } from '../../base/metrics/plugin-metrics.ts'
 import type { TargetGuard } from '#shared/net/target-guard.ts'
 import type { z } from 'zod'
 import type { PluginSet } from '#shared/plugins/schema.ts'
@@ -54,7 +56,9 @@ type TlsServices = {
 }
 
 /** The services that a worker provides to plugins. */
-export type PluginServices = SharedServices & {
+export type PluginServices = Omit<SharedServices, 'metrics'> & {
+  /** The metrics of the gateway. `of(plugin)` returns the handles of a plugin, for code that has no `PluginHost`. */
+  readonly workerMetrics: WorkerMetrics
   /** Returns this worker's part of the plugin's service. */
   readonly service: <Part>(definition: { readonly inWorker: (...args: never[]) => Part }) => Part
   /** Returns the current definitions of a kind in `kinds` of the plugin's manifest, by name. */
@@ -153,12 +157,36 @@ export type CompiledPlugin = PluginPhases & {
   readonly authenticator?: Authenticator
 }
 
-/** Compiles a plugin, once for all routes with the same plugins. `plugin.ts` in its folder exports it as `compile`. */
-export type CompilePlugin<Declaration extends { readonly options: z.ZodType }> = (
-  options: z.output<Declaration['options']>,
-  services: PluginServices,
-  site: PluginSite,
+type Declared = Pick<PluginFacts, 'errors' | 'metrics'>
+
+/** What `setup` gets besides the options: the services of the worker, the place of the routes, and what the plugin has declared. */
+export type PluginHost<Own extends Declared = {}> = PluginServices &
+  PluginSite & {
+    /**
+     * Returns the reply for one of the plugin's `errors`. `reason` tells the operator more than the client gets. It goes into the access
+     * record, so it must not contain a credential.
+     */
+    readonly refuse: (code: keyof NonNullable<Own['errors']> & string, reason?: string) => Reply
+    /** The handles of the plugin's `metrics`. */
+    readonly metrics: MetricHandles<Own>
+  }
+
+/** Returns the phases of a plugin for some options. */
+export type SetupFunction<Options = object, Own extends Declared = {}> = (
+  options: Options,
+  host: PluginHost<Own>,
 ) => CompiledPlugin
+
+/**
+ * The type of `setup`, for a plugin that loads it from a module of its own.
+ *
+ * @example
+ * export const setup: Setup<typeof plugin> = (options, host) => ({ … })
+ */
+export type Setup<Own extends Declared & { readonly options?: z.ZodType }> = SetupFunction<
+  z.output<NonNullable<Own['options']>>,
+  Own
+>
 
 /** The caller. A reply: the credentials are invalid. Null: the request has no credentials of this type. */
 export type Authenticated = Identity | Reply | null

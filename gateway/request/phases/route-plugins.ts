@@ -1,17 +1,8 @@
 import type { PluginCode } from './code.ts'
-import {
-  AUTHENTICATORS,
-  ACCESS_PLUGINS,
-  PLUGIN_NAMES,
-  AUTHENTICATION,
-  enforcedRest,
-  LIMITER,
-  UPSTREAM_PLUGINS,
-  ENTRIES,
-  WITH_CALLERS,
-} from '#shared/plugins/catalog.ts'
+import { catalog, enforcedRest } from '#shared/plugins/catalog.ts'
 import { assert } from '#shared/assert.ts'
-import type { PluginDeclaration } from '#shared/plugins/declare.ts'
+import { withReason } from '../../http/reply.ts'
+import { errorOf } from './error-of.ts'
 import {
   NO_IDENTITY_HEADERS,
   withIdentityHeaders,
@@ -28,13 +19,11 @@ import type { Check, PluginPhases, RequestContext, RoutePhases } from '../contex
 import type {
   Authenticator,
   CompiledPlugin,
-  CompilePlugin,
   PluginServices,
   PluginSite,
   PluginWork,
 } from './plugin.ts'
 import { shedLoad } from './shed-load.ts'
-import { OWN_NAMES } from '#shared/plugins/own.ts'
 import { isEnforced } from '#shared/plugins/enforce.ts'
 import { unenforced } from './unenforced.ts'
 import { Scheduler } from '../scheduling/scheduler.ts'
@@ -58,11 +47,13 @@ type Guards = Parameters<typeof guarded>[2]
 /** A site without what differs between its plugins. */
 type SharedSite = Omit<PluginSite, keyof PluginWork>
 
-const ORDER = [...UPSTREAM_PLUGINS, ...PLUGIN_NAMES]
-const FIRST_TO_COUNT = UPSTREAM_PLUGINS.length + ACCESS_PLUGINS.length
+const ORDER = [...catalog().plugins.keys()]
+const FIRST_TO_COUNT = [...catalog().plugins.values()].filter(
+  ({ stage = 'access' }) => stage === 'access',
+).length
 
 /** These plugins authenticate callers, or configure authentication. */
-const OF_CALLERS: readonly string[] = [AUTHENTICATION, ...AUTHENTICATORS]
+const OF_CALLERS: readonly string[] = [catalog().authentication, ...catalog().authenticators]
 
 /** Compiles the plugins of routes. Routes with the same set of options share the result. */
 export class Plugins {
@@ -80,8 +71,8 @@ export class Plugins {
   constructor(services: PluginServices, code: PluginCode) {
     this.#services = services
     this.#code = code
-    const { metrics, warn } = services
-    this.#guards = { metrics, warn, scheduler: new Scheduler(services) }
+    const { workerMetrics: metrics, now, warn } = services
+    this.#guards = { metrics, warn, scheduler: new Scheduler({ metrics, now }) }
   }
 
   /** Clears the cache. Plugins compile again on next use. */
@@ -96,22 +87,16 @@ export class Plugins {
     return this.#compiledOf(route).phases
   }
 
-  /** Returns a plugin of UPSTREAM_PLUGINS. */
+  /** Returns the plugin of an upstream's protocol. */
   ofUpstream(name: string): CompiledPlugin {
-    const site = {
-      plugins: {},
-      api: '',
-      bucket: '',
-      authenticators: [],
-      ...pluginWork(name, this.#guards),
-    }
-    const compile = (): CompiledPlugin => this.#codeOf(name)({}, this.#services, site)
+    const site = { plugins: {}, api: '', bucket: '', authenticators: [] }
+    const compile = (): CompiledPlugin => this.#setUp(name, {}, site)
     const plugin = this.#ofUpstreams.get(name) ?? guarded(name, compile, this.#guards)
     this.#ofUpstreams.set(name, plugin)
     return plugin
   }
 
-  /** Returns the compiled plugins of a route, together with a plugin of UPSTREAM_PLUGINS. */
+  /** Returns the compiled plugins of a route, together with the plugin of an upstream's protocol. */
   withUpstream(route: CompiledRoute, name: string): RoutePlugins {
     const { plugins, remover, variants } = this.#compiledOf(route)
     const phases =
@@ -122,10 +107,20 @@ export class Plugins {
   }
 
   /** Throws if the plugin is not loaded, so that its route fails instead of running without it. */
-  #codeOf(name: string): CompilePlugin<PluginDeclaration> {
-    const compile = this.#code.get(name)
-    assert(compile !== undefined, `the code of the plugin "${name}" is loaded`)
-    return compile
+  #setUp(name: string, options: object, site: SharedSite): CompiledPlugin {
+    const [setup, plugin] = [this.#code.get(name), catalog().plugins.get(name)]
+    assert(
+      setup !== undefined && plugin !== undefined,
+      `the code of the plugin "${name}" is loaded`,
+    )
+    return setup(options, {
+      ...this.#services,
+      ...site,
+      ...pluginWork(name, this.#guards),
+      metrics: this.#services.workerMetrics.of(plugin),
+      refuse: (code, reason) =>
+        reason === undefined ? errorOf(plugin, code) : withReason(errorOf(plugin, code), reason),
+    })
   }
 
   #compiledOf(route: CompiledRoute): Compiled {
@@ -135,7 +130,7 @@ export class Plugins {
     const known = this.#compiled.get(ownPlugins)
     if (known !== undefined) return known
     const set = pluginsOf(defaults, route)
-    const bucket = ownPlugins.route?.[LIMITER] === undefined ? route.api : route.id
+    const bucket = ownPlugins.route?.[catalog().limiter] === undefined ? route.api : route.id
     const place = { plugins: set ?? {}, api: route.api, bucket }
     const plugins = this.#compile(place, this.#before.get(ownPlugins))
     const own = {
@@ -161,7 +156,9 @@ export class Plugins {
     this.#use(plugins)
     if (this.#ofNoRoute === null) {
       const set = Object.fromEntries(
-        Object.entries(plugins ?? {}).filter(([name]) => ENTRIES.get(name)?.appliesWithoutRoute),
+        Object.entries(plugins ?? {}).filter(
+          ([name]) => catalog().plugins.get(name)?.appliesWithoutRoute,
+        ),
       )
       const compiled = this.#compile({ plugins: set, api: '', bucket: '' }, undefined)
       this.#ofNoRoute = this.#byPhase(compiled, null)
@@ -199,12 +196,14 @@ export class Plugins {
     const compileAll = (isWanted: (name: string) => boolean, site: SharedSite): void => {
       for (const name of ORDER) {
         if (!isWanted(name)) continue
-        const old = AUTHENTICATORS.some((each) => each === name) ? kept?.get(name) : undefined
+        const old = catalog().authenticators.some((each) => each === name)
+          ? kept?.get(name)
+          : undefined
         const options = given[name] ?? {}
         compiled.set(name, old ?? this.#compileOne(name, options, site))
       }
     }
-    const isLate = (name: string): boolean => WITH_CALLERS.includes(name)
+    const isLate = (name: string): boolean => catalog().withCallers.includes(name)
     compileAll((name) => !isLate(name) && given[name] !== undefined, {
       ...place,
       authenticators: [],
@@ -212,7 +211,7 @@ export class Plugins {
     const authenticators = [...compiled.values()].flatMap(
       ({ authenticator }) => authenticator ?? [],
     )
-    const isAsked = authenticators.length > 0 || given[AUTHENTICATION] !== undefined
+    const isAsked = authenticators.length > 0 || given[catalog().authentication] !== undefined
     compileAll((name) => isLate(name) && (isAsked || given[name] !== undefined), {
       ...place,
       authenticators,
@@ -223,20 +222,22 @@ export class Plugins {
   #byPhase(compiled: ReadonlyMap<string, CompiledPlugin>, remover: Check | null): RoutePlugins {
     const services = this.#services
     const { scheduler } = this.#guards
+    const shedding = {
+      shedding: services.shedding,
+      random: services.random,
+      metrics: services.workerMetrics,
+    }
     const load = { recentMs: 0, expectedMs: 0, overdueUntilMs: 0 }
     const admit: Check = (context) => scheduler.admit(load, context)
     const admission: readonly Check[] =
-      services.shedding === null ? [admit] : [(context) => shedLoad(context, services), admit]
+      services.shedding === null ? [admit] : [(context) => shedLoad(context, shedding), admit]
     return { ...byPhase(compiled, admission, remover), load }
   }
 
   #compileOne(name: string, options: object, site: SharedSite): CompiledPlugin {
     const compile = (): CompiledPlugin => {
-      const plugin = this.#codeOf(name)(options, this.#services, {
-        ...site,
-        ...pluginWork(name, this.#guards),
-      })
-      if (!OWN_NAMES.includes(name)) return plugin
+      const plugin = this.#setUp(name, options, site)
+      if (!catalog().custom.includes(name)) return plugin
       return {
         ...plugin,
         effects: { requestEdits: [name, options], runsCode: true, ...plugin.effects },
@@ -266,10 +267,10 @@ function byPhase(
   }
   const checks = checksOf(compiled)
   const late = plugins.flatMap(({ beforeLimits }) => beforeLimits ?? [])
-  const limits = checks.get(LIMITER)
+  const limits = checks.get(catalog().limiter)
   if (late.length > 0 && limits !== undefined) {
     late.push(limits)
-    checks.delete(LIMITER)
+    checks.delete(catalog().limiter)
   }
   return {
     checks: [remover ?? [], inOrder(checks, compiled, admission)].flat(),
@@ -315,5 +316,5 @@ function inOrder(
     // After authentication, which determines the priority and the caller, and before limits count the request.
     .toSpliced(FIRST_TO_COUNT, 0, admission)
     .flat()
-  return compiled.has(AUTHENTICATION) ? run : [dropForged, ...run]
+  return compiled.has(catalog().authentication) ? run : [dropForged, ...run]
 }

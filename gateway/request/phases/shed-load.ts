@@ -7,7 +7,7 @@ const OVERLOADED = errorReply('OVERLOADED.late')
 /** Refuses a share of the requests while the worker is overloaded, by the priority of the caller's Plans: 503 OVERLOADED. */
 export function shedLoad(
   context: RequestContext,
-  { shedding, random, metrics }: SharedServices,
+  { shedding, random, metrics }: Pick<SharedServices, 'shedding' | 'random' | 'metrics'>,
 ): Reply | undefined {
   if (shedding === null || shedding.share === 0) return undefined
   const priority = context.access.entitlements?.priority ?? 0

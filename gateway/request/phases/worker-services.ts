@@ -1,5 +1,5 @@
+import { catalog } from '#shared/plugins/catalog.ts'
 import { KIND_NAMES } from '#shared/definitions/kinds.ts'
-import { RULES } from '#shared/plugins/manifests.ts'
 import type { Definition } from '#shared/routing/types.ts'
 import type { Config } from '../../base/config-watchers.ts'
 import { sharedScope } from './plugin-scope.ts'
@@ -28,9 +28,11 @@ export class WorkerServices {
   readonly services: PluginServices
   readonly #byPlugin = new Map<string, Running>()
   readonly #byKind = new Map(
-    RULES.values().flatMap(({ kinds = [] }) =>
-      kinds.map((kind) => [kind, new Map<string, Definition>()] as const),
-    ),
+    catalog()
+      .rules.values()
+      .flatMap(({ kinds = [] }) =>
+        kinds.map((kind) => [kind, new Map<string, Definition>()] as const),
+      ),
   )
 
   constructor(
@@ -54,7 +56,7 @@ export class WorkerServices {
     }
     for (const [plugin, definition] of definitions) {
       const report = (error: unknown): void => {
-        common.metrics.count('pluginFailures')
+        common.workerMetrics.count('pluginFailures')
         common.warn(serviceFailure(plugin, error), 'a plugin threw an error')
       }
       const scope = sharedScope(report)

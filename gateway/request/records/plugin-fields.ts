@@ -1,21 +1,24 @@
-import { FIELDS_BY_NAME, type FieldValue, type FieldValues } from '#shared/records/access-record.ts'
+import { catalog } from '#shared/plugins/catalog.ts'
+import type { PluginField } from '#shared/plugins/definition.ts'
+import type { FieldValue, FieldValues } from '#shared/records/access-record.ts'
 
 /** The encoders need safe integers, also for microseconds. */
 const MILLIS_MAX = 1e12
 
+let types: ReadonlyMap<string, PluginField['type']> | null = null
+
 /**
  * Copies field values from a plugin. Numbers are clamped to the range of their type, because they often come from a client or a
- * target. Throws for a field that no manifest declares, and for a value of the wrong type.
+ * target. Throws for a field that no plugin declares, and for a value of the wrong type.
  */
 export function setPluginFields(into: Record<string, FieldValue>, values: FieldValues): void {
   for (const name in values) {
     const value = values[name]
-    const field = FIELDS_BY_NAME.get(name)
-    // A plugin that chooses another upstream than the route's reports it.
-    if (field === undefined || (field.plugin === null && name !== 'upstream')) {
-      throw new TypeError(`the record field "${name}" is not declared in the manifest of a plugin`)
+    const type = (types ??= listFieldTypes()).get(name)
+    if (type === undefined) {
+      throw new TypeError(`the record field "${name}" is not declared in \`fields\` of a plugin`)
     }
-    const { type, unset } = field
+    const unset = type === 'text' || type === 'millis' ? null : 0
     const expected = type === 'text' ? 'string' : 'number'
     if (value === undefined) continue
     if (value !== null && typeof value !== expected) {
@@ -29,4 +32,15 @@ export function setPluginFields(into: Record<string, FieldValue>, values: FieldV
       into[name] = value ?? unset
     }
   }
+}
+
+function listFieldTypes(): ReadonlyMap<string, PluginField['type']> {
+  const declared = [...catalog().plugins.values()].flatMap(({ fields = {} }) =>
+    Object.entries(fields),
+  )
+  // A plugin that chooses another upstream than the route's reports it.
+  return new Map([
+    ['upstream', 'text'],
+    ...declared.map(([name, { type }]) => [name, type] as const),
+  ])
 }

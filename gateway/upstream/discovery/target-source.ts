@@ -20,7 +20,7 @@ export type WatchedSource = {
 }
 
 /** Where the targets of one upstream come from. */
-export type TargetSource = PolledSource | WatchedSource
+type TargetSource = PolledSource | WatchedSource
 
 /** Creates the source for the options of a provider. `portDefault` is for targets without a port. It must not start anything. */
 export type CreateSource<Options> = (options: Options, portDefault: number) => Promise<TargetSource>

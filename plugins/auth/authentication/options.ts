@@ -3,7 +3,6 @@ import { headerNameSchema } from '#shared/definitions/key-source.ts'
 import { nameSchema } from '#shared/definitions/common.ts'
 import { LIMIT_MAX, LIMIT_WINDOW_MS_MAX } from '#shared/limits.ts'
 import { claimPathSchema } from '../tokens/options.ts'
-import { declarePlugin } from '#shared/plugins/declare.ts'
 
 const fieldsSchema = z.strictObject({
   require: z
@@ -65,27 +64,15 @@ const fieldsSchema = z.strictObject({
 })
 
 /** How several authentication plugins work together, and what a target learns about the client. */
-const authenticationSchema = fieldsSchema.refine(
+export const schema = fieldsSchema.refine(
   ({ agreeOn, require }) => agreeOn === undefined || require === 'all',
   { path: ['agreeOn'], message: 'needs `require: all`: otherwise one token is enough' },
 )
 
-export const declaration = declarePlugin({
-  name: 'authentication',
-  group: 'Authentication',
-  summary:
-    'Sets how several authentication plugins work together, and what the target learns about the client.',
-  example: { require: 'none', headers: { consumer: 'X-Caller' } },
-  codes: [
-    'ACCESS_DENIED',
-    'CONSUMER_DISABLED',
-    'CONSUMER_EXPIRED',
-    'CREDENTIALS_INVALID',
-    'CREDENTIALS_MISSING',
-    'PLUGIN_UNUSABLE',
-    'TOO_MANY_ATTEMPTS',
-  ],
-  options: authenticationSchema,
-})
+/** Options for the reference page and the console. */
+export const example: z.input<typeof schema> = {
+  require: 'none',
+  headers: { consumer: 'X-Caller' },
+}
 
-export type AuthenticationOptions = z.infer<typeof authenticationSchema>
+export type AuthenticationOptions = z.infer<typeof schema>

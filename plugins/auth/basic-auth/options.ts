@@ -1,11 +1,10 @@
 import { z } from 'zod'
 import { secretNameSchema } from '#shared/definitions/common.ts'
-import { declarePlugin } from '#shared/plugins/declare.ts'
 
 const REALM_CHARS_MAX = 128
 
 /** Authenticates clients by user name and password (RFC 7617), the `basic` credentials of Consumers or an htpasswd file. */
-const basicAuthSchema = z.strictObject({
+export const schema = z.strictObject({
   realm: z
     .string()
     .min(1)
@@ -22,13 +21,7 @@ const basicAuthSchema = z.strictObject({
   keep: z.boolean().optional().describe('Forward the password to the target. Default false.'),
 })
 
-export const declaration = declarePlugin({
-  name: 'basic-auth',
-  group: 'Authentication',
-  summary: 'Authenticates clients by user name and password.',
-  example: { realm: 'Orders' },
-  codes: ['CREDENTIALS_INVALID', 'CREDENTIALS_MISSING', 'OVERLOADED'],
-  options: basicAuthSchema,
-})
+/** Options for the reference page and the console. */
+export const example: z.input<typeof schema> = { realm: 'Orders' }
 
-export type BasicAuthOptions = z.infer<typeof basicAuthSchema>
+export type BasicAuthOptions = z.infer<typeof schema>

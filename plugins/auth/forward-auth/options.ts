@@ -3,7 +3,6 @@ import { methodSchema, remoteUrlSchema } from '#shared/definitions/common.ts'
 import { headerNameSchema } from '#shared/definitions/key-source.ts'
 import { isEditable } from '#shared/http1/gateway-fields.ts'
 import { URL_CHARS_MAX } from '#shared/limits.ts'
-import { declarePlugin } from '#shared/plugins/declare.ts'
 import { parseValueTemplate } from '#shared/text/value-template.ts'
 import {
   claimUse,
@@ -119,7 +118,7 @@ const fieldsSchema = z.strictObject({
 })
 
 /** Asks an outside service whether a request may pass. */
-const forwardAuthSchema = fieldsSchema
+export const schema = fieldsSchema
   .refine(
     ({ consumer, identityHeader }) => consumer === undefined || identityHeader !== undefined,
     { path: ['consumer'], message: 'needs `identityHeader`, which identifies the caller' },
@@ -131,19 +130,10 @@ const forwardAuthSchema = fieldsSchema
     { path: ['setHeaders'], message: 'cannot contain Host if `url` uses https' },
   )
 
-export const declaration = declarePlugin({
-  name: 'forward-auth',
-  group: 'Authentication',
-  summary: 'Asks an outside service, such as oauth2-proxy, whether each request may pass.',
-  example: { url: 'http://oauth2-proxy:4180/', copyHeaders: ['X-Auth-Request-Email'] },
-  codes: [
-    'ACCESS_DENIED',
-    'BAD_REQUEST',
-    'CREDENTIALS_MISSING',
-    'IDENTITY_UNAVAILABLE',
-    'SCOPE_INSUFFICIENT',
-  ],
-  options: forwardAuthSchema,
-})
+/** Options for the reference page and the console. */
+export const example: z.input<typeof schema> = {
+  url: 'http://oauth2-proxy:4180/',
+  copyHeaders: ['X-Auth-Request-Email'],
+}
 
-export type ForwardAuthOptions = z.infer<typeof forwardAuthSchema>
+export type ForwardAuthOptions = z.infer<typeof schema>

@@ -2,13 +2,12 @@ import { z } from 'zod'
 import { headerNameSchema } from '#shared/definitions/key-source.ts'
 import { SIGNED_COMPONENTS_MAX } from '../limits.ts'
 import { SIGNATURE_AGE_SECONDS_MAX } from '#shared/limits.ts'
-import { declarePlugin } from '#shared/plugins/declare.ts'
 
 /** Algorithm names, the same in both signature schemes. */
 const ALGORITHMS = ['hmac-sha256', 'hmac-sha384', 'hmac-sha512'] as const
 
 /** Authenticates clients by signatures with a shared secret, which is never sent. */
-const hmacSchema = z.strictObject({
+export const schema = z.strictObject({
   forms: z
     .array(z.enum(['rfc9421', 'draft-cavage']))
     .min(1)
@@ -69,14 +68,8 @@ const hmacSchema = z.strictObject({
   keep: z.boolean().optional().describe('Forward the signature to the target. Default false.'),
 })
 
-export const declaration = declarePlugin({
-  name: 'hmac',
-  group: 'Authentication',
-  summary: 'Authenticates clients by a signature with a shared secret.',
-  example: { digest: 'required' },
-  codes: ['CREDENTIALS_INVALID', 'CREDENTIALS_MISSING', 'OVERLOADED', 'PLUGIN_UNUSABLE'],
-  options: hmacSchema,
-})
+/** Options for the reference page and the console. */
+export const example: z.input<typeof schema> = { digest: 'required' }
 
-export type HmacOptions = z.infer<typeof hmacSchema>
+export type HmacOptions = z.infer<typeof schema>
 export type HmacAlgorithm = (typeof ALGORITHMS)[number]

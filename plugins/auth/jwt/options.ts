@@ -13,7 +13,6 @@ import {
   tokenLocations,
   tokenPurpose,
 } from '../tokens/options.ts'
-import { declarePlugin } from '#shared/plugins/declare.ts'
 
 const KEY_ID_CHARS_MAX = 512
 const REVOKED_TOKENS_MAX = 10_000
@@ -103,7 +102,7 @@ const keySchema = z.union([
 ])
 
 /** Authenticates clients by a token that an issuer has signed (RFC 7519). */
-const jwtSchema = z
+export const schema = z
   .strictObject({
     ...tokenLocations,
     keys: z
@@ -157,27 +156,13 @@ const jwtSchema = z
     message: 'is required, unless all `issuers` are URLs that support OpenID discovery',
   })
 
-export const declaration = declarePlugin({
-  name: 'jwt',
-  group: 'Authentication',
-  summary: 'Authenticates clients by a signed token (JWT).',
-  example: {
-    keys: [{ jwks: 'https://login.example.com/keys' }],
-    issuers: ['https://login.example.com'],
-  },
-  codes: [
-    'ACCESS_DENIED',
-    'IDENTITY_UNAVAILABLE',
-    'PLUGIN_UNUSABLE',
-    'SCOPE_INSUFFICIENT',
-    'TOKEN_EXPIRED',
-    'TOKEN_INVALID',
-    'TOKEN_MISSING',
-  ],
-  options: jwtSchema,
-})
+/** Options for the reference page and the console. */
+export const example: z.input<typeof schema> = {
+  keys: [{ jwks: 'https://login.example.com/keys' }],
+  issuers: ['https://login.example.com'],
+}
 
-export type JwtOptions = z.infer<typeof jwtSchema>
+export type JwtOptions = z.infer<typeof schema>
 
 function isUrl(text: string | undefined): boolean {
   return remoteUrlSchema.safeParse(text).success

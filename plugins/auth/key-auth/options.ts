@@ -2,10 +2,9 @@ import { z } from 'zod'
 import { momentSchema, nameSchema } from '#shared/definitions/common.ts'
 import { cookieNameSchema, headerNameSchema } from '#shared/definitions/key-source.ts'
 import { PLANS_PER_CONSUMER_MAX, REGEX_CHARS_MAX, URL_CHARS_MAX } from '#shared/limits.ts'
-import { declarePlugin } from '#shared/plugins/declare.ts'
 
 /** Authenticates clients by an API key. Locations are checked in the order header, query, cookie, basic. */
-const keyAuthSchema = z.strictObject({
+export const schema = z.strictObject({
   header: z
     .union([headerNameSchema, z.array(headerNameSchema).min(1).max(8), z.literal(false)])
     .optional()
@@ -68,20 +67,7 @@ const keyAuthSchema = z.strictObject({
   keep: z.boolean().optional().describe('Forward the key to the target. Default false.'),
 })
 
-export const declaration = declarePlugin({
-  name: 'key-auth',
-  group: 'Authentication',
-  summary: 'Authenticates clients by an API key.',
-  example: { header: 'X-Api-Key' },
-  codes: [
-    'API_KEY_DISABLED',
-    'API_KEY_EXPIRED',
-    'API_KEY_INVALID',
-    'API_KEY_MISSING',
-    'API_KEY_UNVERIFIED',
-    'IDENTITY_UNAVAILABLE',
-  ],
-  options: keyAuthSchema,
-})
+/** Options for the reference page and the console. */
+export const example: z.input<typeof schema> = { header: 'X-Api-Key' }
 
-export type KeyAuthOptions = z.infer<typeof keyAuthSchema>
+export type KeyAuthOptions = z.infer<typeof schema>

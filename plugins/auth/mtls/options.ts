@@ -4,7 +4,6 @@ import { pemSchema } from '#shared/definitions/certificate.ts'
 import { nameSchema, networksSchema } from '#shared/definitions/common.ts'
 import { headerNameSchema } from '#shared/definitions/key-source.ts'
 import { PREDICATE_CHARS_MAX, REGEX_CHARS_MAX } from '#shared/limits.ts'
-import { declarePlugin } from '#shared/plugins/declare.ts'
 
 const CERTIFICATE_RULES_MAX = 1_000
 
@@ -25,7 +24,7 @@ const ruleSchema = z.strictObject({
 })
 
 /** Authenticates clients by their certificate. The Certificate of the host must ask for one (`clients`). */
-const mtlsSchema = z
+export const schema = z
   .strictObject({
     authorities: pemSchema
       .refine((pem) => pemFault(pem) === null, 'contains a damaged certificate: copy it again')
@@ -95,17 +94,11 @@ const mtlsSchema = z
     message: 'cannot be combined with `subjects`, which uses no Consumers: remove one of them',
   })
 
-export const declaration = declarePlugin({
-  name: 'mtls',
-  group: 'Authentication',
-  summary: 'Authenticates clients by their TLS certificate.',
-  example: {
-    proxies: { networks: ['10.0.0.0/8'] },
-    rules: [{ field: 'common-name', value: 'billing', consumer: 'billing' }],
-  },
-  codes: ['CREDENTIALS_INVALID', 'CREDENTIALS_MISSING'],
-  options: mtlsSchema,
-})
+/** Options for the reference page and the console. */
+export const example: z.input<typeof schema> = {
+  proxies: { networks: ['10.0.0.0/8'] },
+  rules: [{ field: 'common-name', value: 'billing', consumer: 'billing' }],
+}
 
-export type MtlsOptions = z.infer<typeof mtlsSchema>
+export type MtlsOptions = z.infer<typeof schema>
 export type CertificateRule = z.infer<typeof ruleSchema>

@@ -1,12 +1,12 @@
 import { z } from 'zod'
 import { PATH_CHARS_MAX, URL_CHARS_MAX } from '#shared/limits.ts'
-import { declarePlugin } from '#shared/plugins/declare.ts'
 
 /** Issuers and scopes that `oauth-resource` lists. */
 const OAUTH_SERVERS_MAX = 16
 const OAUTH_SCOPES_MAX = 100
 
-const oauthResourceSchema = z.strictObject({
+/** The options of the plugin. */
+export const schema = z.strictObject({
   authorizationServers: z
     .array(z.url({ protocol: /^https?$/ }).max(URL_CHARS_MAX))
     .min(1)
@@ -26,15 +26,10 @@ const oauthResourceSchema = z.strictObject({
     .describe('The resource path for metadata requests without a path. Default /.'),
 })
 
-export const declaration = declarePlugin({
-  name: 'oauth-resource',
-  group: 'Authentication',
-  summary:
-    'Tells clients without a token where to log in (RFC 9728), as MCP clients require. `jwt` or `oauth2-introspection` checks the tokens. ' +
-    'One API of the host needs a route for /.well-known/oauth-protected-resource.',
-  example: { authorizationServers: ['https://login.example.com'], scopes: ['tools'] },
-  codes: ['NOT_FOUND'],
-  options: oauthResourceSchema,
-})
+/** Options for the reference page and the console. */
+export const example: z.input<typeof schema> = {
+  authorizationServers: ['https://login.example.com'],
+  scopes: ['tools'],
+}
 
-export type OauthResourceOptions = z.infer<typeof oauthResourceSchema>
+export type OauthResourceOptions = z.infer<typeof schema>

@@ -11,10 +11,9 @@ import {
   tokenPurpose,
 } from '../tokens/options.ts'
 import { remoteUrlSchema, secretNameSchema } from '#shared/definitions/common.ts'
-import { declarePlugin } from '#shared/plugins/declare.ts'
 
 /** Authenticates clients by a token that an authorization server validates (RFC 7662). */
-const oauth2IntrospectionSchema = z.strictObject({
+export const schema = z.strictObject({
   ...tokenLocations,
   url: remoteUrlSchema.describe('The introspection endpoint.'),
   clientId: z
@@ -58,25 +57,11 @@ const oauth2IntrospectionSchema = z.strictObject({
     ),
 })
 
-export const declaration = declarePlugin({
-  name: 'oauth2-introspection',
-  group: 'Authentication',
-  summary: 'Authenticates clients by a token that an authorization server validates.',
-  example: {
-    url: 'https://login.example.com/introspect',
-    clientId: 'gateway',
-    clientSecret: { secret: 'introspection' },
-  },
-  codes: [
-    'ACCESS_DENIED',
-    'IDENTITY_UNAVAILABLE',
-    'PLUGIN_UNUSABLE',
-    'SCOPE_INSUFFICIENT',
-    'TOKEN_EXPIRED',
-    'TOKEN_INVALID',
-    'TOKEN_MISSING',
-  ],
-  options: oauth2IntrospectionSchema,
-})
+/** Options for the reference page and the console. */
+export const example: z.input<typeof schema> = {
+  url: 'https://login.example.com/introspect',
+  clientId: 'gateway',
+  clientSecret: { secret: 'introspection' },
+}
 
-export type Oauth2IntrospectionOptions = z.infer<typeof oauth2IntrospectionSchema>
+export type Oauth2IntrospectionOptions = z.infer<typeof schema>

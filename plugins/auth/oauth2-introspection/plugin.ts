@@ -1,244 +1,31 @@
-import { SKEW_SECONDS_DEFAULT } from '#shared/limits.ts'
-import { transportOf, withJson } from '../tokens/discovery.ts'
-import { clientAuthentication, oauthClient } from '#shared/net/oauth-client.ts'
-import { BoundedMap } from '#shared/bounded-map.ts'
-import type { declaration, Oauth2IntrospectionOptions } from './options.ts'
-import {
-  Identity,
-  withReason,
-  type Authenticator,
-  type CompilePlugin,
-  type Reply,
-  type RequestContext,
-} from '#gateway/plugin.ts'
-import type { TargetGuard } from '#shared/net/target-guard.ts'
-import { TOKEN_REPLIES, tokenLocations, type TokenLocations } from '../tokens/bearer.ts'
-import type { Claims } from '#shared/callers/claims.ts'
-import { fitsClaim, otherClaim, secondsOf, timeText } from '../tokens/claim-values.ts'
-import { KnownTokens, tokenHash } from '../tokens/known-tokens.ts'
-import { describeConnectionFailure } from '#shared/net/connection-failure.ts'
-import { isForRequest, withUrlsBelow } from '../tokens/resource-urls.ts'
-import { withoutSecrets } from '../tokens/remote-document.ts'
-import { identifier, type TokenDependencies } from '../tokens/token-identity.ts'
-import { isAccessToken, mayPresent } from '../tokens/token-purpose.ts'
+import { definePlugin } from '#gateway/define-plugin.ts'
+import { keptHeaders } from '../tokens/kept-headers.ts'
+import { plansOfScopes } from '../tokens/scope-plans.ts'
 
-/** Concurrent introspection calls of one plugin. Further requests get 503. @limit Authentication */
-const INTROSPECTIONS_UNDER_WAY_MAX = 256
-/** Inactive tokens that one plugin caches. */
-const INACTIVE_TOKENS_MAX = 10_000
-
-/** The server's response for a token, or why there is no valid one. */
-type TokenClaims = Claims | string
-
-const INACTIVE = withReason(
-  TOKEN_REPLIES.invalid,
-  'the authorization server reports that the token is not active',
-)
-
-export const compile: CompilePlugin<typeof declaration> = (options, services, { plugins }) => ({
-  authenticator: oauth2Introspection(
-    options,
-    services,
-    plugins['oauth-resource'] && options.audiences,
-  ),
+export default definePlugin({
+  name: 'oauth2-introspection',
+  group: 'Authentication',
+  summary: 'Authenticates clients by a token that an authorization server validates.',
+  codes: [
+    'ACCESS_DENIED',
+    'IDENTITY_UNAVAILABLE',
+    'PLUGIN_UNUSABLE',
+    'SCOPE_INSUFFICIENT',
+    'TOKEN_EXPIRED',
+    'TOKEN_INVALID',
+    'TOKEN_MISSING',
+  ],
+  role: 'authenticator',
+  load: {
+    options: () => import('./options.ts'),
+    setup: () => import('./setup.ts'),
+  },
+  definition: {
+    targets: ({ url }) => [{ path: 'url', url }],
+    identityHeaders: keptHeaders,
+    assignsPlans: plansOfScopes,
+    secrets: ({ clientSecret, url }) => [
+      { path: 'clientSecret', secret: clientSecret?.secret, sentTo: { path: 'url', url } },
+    ],
+  },
 })
-
-/**
- * Authenticates clients by a token that an authorization server validates. Without a response from the server, requests
- * are refused.
- */
-function oauth2Introspection(
-  options: Oauth2IntrospectionOptions,
-  dependencies: TokenDependencies,
-  resources: readonly string[] | undefined,
-): Authenticator {
-  const introspection = new Introspection(options, dependencies, resources)
-  return {
-    authenticate: (context) => introspection.authenticate(context),
-    fields: introspection.fields,
-    removeUnverified: introspection.removeUnverified,
-    parameter: options.query,
-    missing: TOKEN_REPLIES.missing,
-  }
-}
-
-/** Smaller corrections of the clock keep the cache. */
-const SET_BACK_MS_MAX = 1_000
-
-type Lookup = { readonly token: string; readonly hashed: string; readonly secret: string }
-
-class Introspection {
-  readonly #options: Oauth2IntrospectionOptions
-  readonly #dependencies: TokenDependencies
-  readonly #places: TokenLocations
-  /** With `oauth-resource`: the audiences, below which tokens may name a URL. */
-  readonly #resources: readonly string[] | undefined
-  /** See Authenticator. */
-  readonly fields: readonly string[]
-  readonly removeUnverified: TokenLocations['removeUnverified']
-  readonly #known: KnownTokens
-  /** Recently valid tokens, which pass for `staleSeconds` while the server does not respond. */
-  readonly #stale: KnownTokens
-  /** Token hash → until when the token is known to be refused, and why. */
-  readonly #inactive = new BoundedMap<
-    string,
-    { readonly untilMs: number; readonly reason: string }
-  >(INACTIVE_TOKENS_MAX)
-  readonly #underWay = new Map<string, Promise<TokenClaims>>()
-  #version = -1
-  #lastMs = 0
-
-  constructor(
-    options: Oauth2IntrospectionOptions,
-    dependencies: TokenDependencies,
-    resources: readonly string[] | undefined,
-  ) {
-    this.#options = options
-    this.#resources = resources
-    this.#dependencies = dependencies
-    this.#places = tokenLocations(options)
-    this.fields = this.#places.fields
-    this.removeUnverified = this.#places.removeUnverified
-    const identify = identifier(options, dependencies.consumers)
-    this.#known = new KnownTokens(identify, dependencies.consumers)
-    this.#stale = new KnownTokens(identify, dependencies.consumers)
-  }
-
-  authenticate(context: RequestContext): Identity | Reply | null | Promise<Identity | Reply> {
-    const token = this.#places.find(context.exchange)
-    if (token === null) return null
-    if (token === '') return TOKEN_REPLIES.invalid
-    const { secrets, epochMs } = this.#dependencies
-    const nowMs = epochMs()
-    // Entries cached while the clock was ahead would stay too long.
-    const isSetBack = nowMs < this.#lastMs - SET_BACK_MS_MAX
-    this.#lastMs = nowMs
-    if (this.#version !== secrets.version || isSetBack) {
-      for (const memory of [this.#known, this.#stale, this.#inactive]) memory.clear()
-      this.#version = secrets.version
-    }
-    const hashed = tokenHash(token)
-    const found = this.#known.find(hashed, nowMs)
-    if (found !== null) return this.#admitted(context, found)
-    const refused = this.#inactive.get(hashed)
-    if (refused !== undefined && refused.untilMs > nowMs)
-      return withReason(TOKEN_REPLIES.invalid, refused.reason)
-    const secret = secrets.getFor(this.#options.clientSecret.secret, this.#options.url)
-    if (secret === null) return TOKEN_REPLIES.unusable
-    return this.#inspect(context, { token, hashed, secret })
-  }
-
-  async #inspect(context: RequestContext, lookup: Lookup): Promise<Identity | Reply> {
-    const claims = await this.#askOnce(lookup)
-    const nowMs = this.#dependencies.epochMs()
-    const { hashed } = lookup
-    if (typeof claims === 'string') {
-      const url = withoutSecrets(this.#options.url)
-      this.#dependencies.warn({ url, reason: claims }, 'tokens cannot be introspected')
-      const reason = `the introspection at ${url} failed: ${claims}`
-      const before = this.#stale.find(hashed, nowMs)
-      return this.#admitted(context, before ?? withReason(TOKEN_REPLIES.unavailable, reason))
-    }
-    const refusal = this.#refusalOf(claims, nowMs)
-    if (refusal === null) return this.#admitted(context, this.#keep(claims, lookup, nowMs))
-    const { negativeSeconds = 5 } = this.#options
-    const { message = '', reason = message } = refusal
-    this.#inactive.set(hashed, { untilMs: nowMs + negativeSeconds * 1_000, reason })
-    this.#known.forget(hashed)
-    this.#stale.forget(hashed)
-    return refusal
-  }
-
-  #keep(claims: Claims, { token, hashed }: Lookup, nowMs: number): Identity | Reply {
-    const { cacheSeconds = 60, staleSeconds = 0 } = this.#options
-    const expiry = secondsOf(claims['exp'])
-    const endMs = expiry === null ? Infinity : (expiry + this.#skewSeconds) * 1_000
-    const entry = { claims, chars: token.length }
-    const cachedMs = Math.min(endMs, nowMs + cacheSeconds * 1_000)
-    if (staleSeconds > 0) {
-      const untilMs = Math.min(endMs, cachedMs + staleSeconds * 1_000)
-      this.#stale.keep(hashed, { ...entry, untilMs })
-    }
-    return this.#known.keep(hashed, { ...entry, untilMs: cachedMs })
-  }
-
-  /** Concurrent requests with the same token share one query. */
-  #askOnce(lookup: Lookup): Promise<TokenClaims> {
-    const { hashed } = lookup
-    const before = this.#underWay.get(hashed)
-    if (before !== undefined) return before
-    if (this.#underWay.size >= INTROSPECTIONS_UNDER_WAY_MAX)
-      return Promise.resolve('too many introspections are in flight')
-    const response = ask(this.#options, lookup, this.#dependencies.guard).finally(() =>
-      this.#underWay.delete(hashed),
-    )
-    this.#underWay.set(hashed, response)
-    return response
-  }
-
-  get #skewSeconds(): number {
-    return this.#options.skewSeconds ?? SKEW_SECONDS_DEFAULT
-  }
-
-  /** Returns why a token is invalid, or null if it is valid. */
-  #refusalOf(claims: Claims, nowMs: number): Reply | null {
-    if (claims['active'] !== true) return INACTIVE
-    const lacksType = this.#options.requireTokenType === true && !claims['token_type']
-    if (lacksType || !isAccessToken(claims, this.#options)) return TOKEN_REPLIES.otherType
-    const expiry = secondsOf(claims['exp'])
-    const begin = secondsOf(claims['nbf'])
-    const nowSeconds = nowMs / 1_000
-    if (expiry !== null && expiry + this.#skewSeconds <= nowSeconds)
-      return withReason(TOKEN_REPLIES.expired, `the token expired at ${timeText(expiry)}`)
-    if (begin !== null && begin - this.#skewSeconds > nowSeconds)
-      return withReason(TOKEN_REPLIES.invalid, `the token is not valid before ${timeText(begin)}`)
-    const { issuers, audiences } = this.#options
-    if (issuers !== undefined && !fitsClaim(claims['iss'], issuers))
-      return withReason(TOKEN_REPLIES.invalid, otherClaim('issuer', claims['iss'], issuers))
-    const accepted = this.#resources ? withUrlsBelow(this.#resources, claims['aud']) : audiences
-    if (audiences !== undefined && !fitsClaim(claims['aud'], accepted))
-      return withReason(TOKEN_REPLIES.invalid, otherClaim('audience', claims['aud'], audiences))
-    return null
-  }
-
-  #admitted(context: RequestContext, result: Identity | Reply): Identity | Reply {
-    if (!(result instanceof Identity)) return result
-    if (!mayPresent(result.claims, context, this.#options, this.#dependencies.tls))
-      return TOKEN_REPLIES.bound
-    if (!isForRequest(result.claims, this.#resources, context)) return TOKEN_REPLIES.otherUrl
-    this.#places.accept(context)
-    return result
-  }
-}
-
-/** Queries the server (RFC 7662 2). Never rejects. */
-async function ask(
-  { url, clientId, clientAuth, timeoutMs = 3_000 }: Oauth2IntrospectionOptions,
-  { token, secret }: { readonly token: string; readonly secret: string },
-  guard: TargetGuard,
-): Promise<TokenClaims> {
-  try {
-    const { oauth, options } = await oauthClient({
-      ...transportOf(guard, timeoutMs),
-      isIdempotent: true,
-    })
-    const response = await oauth.introspectionRequest(
-      { issuer: url, introspection_endpoint: url },
-      { client_id: clientId },
-      clientAuthentication(oauth, secret, clientAuth),
-      token,
-      { ...options, additionalParameters: { token_type_hint: 'access_token' } },
-    )
-    const { status, body } = withJson(response.status, await response.text())
-    // If the server refuses the gateway itself, its response says nothing about the token.
-    const { error } = Object(body) as Claims
-    const isAboutClient = error === 'invalid_client' || error === 'unauthorized_client'
-    if (status === 400 && !isAboutClient) return { active: false }
-    if (isAboutClient || status === 401) return 'the server refuses the clientId or clientSecret'
-    if (status !== 200) return `the server responded with ${status}`
-    const claims = Object(body) as Claims
-    return typeof claims['active'] === 'boolean' ? claims : 'the response has no member "active"'
-  } catch (error) {
-    return describeConnectionFailure(error)
-  }
-}

@@ -10,7 +10,6 @@ import {
   skewSchema,
 } from '../tokens/options.ts'
 import { remoteUrlSchema, secretNameSchema } from '#shared/definitions/common.ts'
-import { declarePlugin } from '#shared/plugins/declare.ts'
 
 /** Longest lifetime of an `oidc` session. @limit Authentication */
 const SESSION_SECONDS_MAX = 2_592_000
@@ -21,7 +20,7 @@ const pathSchema = z
   .regex(/^\/(?!\/)[A-Za-z0-9._~!$&'()*+,;=:@/-]*$/, 'must be a path such as /shop/callback')
 
 /** Users log in at an OpenID provider (authorization code flow with PKCE). An encrypted cookie keeps their session. */
-const oidcSchema = z.strictObject({
+export const schema = z.strictObject({
   issuer: remoteUrlSchema.describe(
     'The URL of the provider, without /.well-known/openid-configuration.',
   ),
@@ -81,26 +80,13 @@ const oidcSchema = z.strictObject({
   skewSeconds: skewSchema,
 })
 
-export const declaration = declarePlugin({
-  name: 'oidc',
-  group: 'Authentication',
-  summary: 'Sends users to an OpenID provider to log in, and keeps their session in a cookie.',
-  example: {
-    issuer: 'https://login.example.com',
-    clientId: 'shop',
-    clientSecret: { secret: 'shop-client' },
-    sessionSecret: { secret: 'shop-sessions' },
-    callbackPath: '/shop/callback',
-  },
-  codes: [
-    'ACCESS_DENIED',
-    'IDENTITY_UNAVAILABLE',
-    'LOGIN_FAILED',
-    'LOGIN_REQUIRED',
-    'PLUGIN_UNUSABLE',
-    'SCOPE_INSUFFICIENT',
-  ],
-  options: oidcSchema,
-})
+/** Options for the reference page and the console. */
+export const example: z.input<typeof schema> = {
+  issuer: 'https://login.example.com',
+  clientId: 'shop',
+  clientSecret: { secret: 'shop-client' },
+  sessionSecret: { secret: 'shop-sessions' },
+  callbackPath: '/shop/callback',
+}
 
-export type OidcOptions = z.infer<typeof oidcSchema>
+export type OidcOptions = z.infer<typeof schema>

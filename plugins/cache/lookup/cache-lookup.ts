@@ -2,7 +2,7 @@ import type { MessagePort } from 'node:worker_threads'
 import type { WorkerCache } from '../store/worker-cache.ts'
 import { isStreamType } from '#shared/text/type-patterns.ts'
 import { errorOf } from '#gateway/plugin.ts'
-import { manifest } from '../manifest.ts'
+import plugin from '../plugin.ts'
 import { hasDemands, meetsDemands } from '../policy/conditions.ts'
 import { clientSays } from '../policy/directives.ts'
 import { readerOf } from '#shared/http1/field-lines.ts'
@@ -21,7 +21,7 @@ import { Waiter } from './waiter.ts'
 /** How long requests for a URL are not coalesced after a response that cannot be stored. */
 const NOT_STORED_MS = 10_000
 
-const NOT_CACHED = errorOf(manifest, 'NOT_CACHED')
+const NOT_CACHED = errorOf(plugin, 'NOT_CACHED')
 
 const TRIES_MAX = 3
 

@@ -10,7 +10,7 @@ import { overridesOf, routesOf } from '../key-parts.ts'
 import type { CacheSettings } from '../settings.ts'
 import { readerOf } from '#shared/http1/field-lines.ts'
 import type { CacheRequest } from '../policy/types.ts'
-import type { manifest } from '../manifest.ts'
+import type plugin from '../plugin.ts'
 
 /** The plugin as compiled for a route. */
 export type CacheRoute = {
@@ -43,8 +43,8 @@ export type LookupRequest = {
 
 /** What the cache did with a request, for the access record and the metrics. */
 export const RESULTS = new RequestState<{
-  readonly cache: (typeof manifest.metrics.requests.labels.outcome)[number]
-  readonly notStored: (typeof manifest.metrics.notStored.labels.reason)[number] | null
+  readonly cache: (typeof plugin.metrics.requests.labels.outcome)[number]
+  readonly notStored: (typeof plugin.metrics.notStored.labels.reason)[number] | null
 }>()
 
 export function lookupRequestOf(

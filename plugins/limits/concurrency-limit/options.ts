@@ -1,5 +1,4 @@
 import { z } from 'zod'
-import { declarePlugin } from '#shared/plugins/declare.ts'
 import { enforceOption } from '#shared/plugins/enforce-option.ts'
 
 /** Highest value of a `concurrency-limit`. @limit Consumers and rate limits */
@@ -8,7 +7,7 @@ const CONCURRENT_WAITING_MAX = 10_000
 const CONCURRENT_WAIT_MS_MAX = 60_000
 
 /** Limits concurrent requests, and how many may wait for a free slot. */
-const concurrencyLimitSchema = z.strictObject({
+export const schema = z.strictObject({
   limit: z
     .int()
     .min(1)
@@ -35,13 +34,7 @@ const concurrencyLimitSchema = z.strictObject({
   ...enforceOption,
 })
 
-export const declaration = declarePlugin({
-  name: 'concurrency-limit',
-  group: 'Limits',
-  summary: 'Limits the number of concurrent requests.',
-  example: { limit: 100, queue: 20 },
-  codes: ['OVERLOADED'],
-  options: concurrencyLimitSchema,
-})
+/** Options for the reference page and the console. */
+export const example: z.input<typeof schema> = { limit: 100, queue: 20 }
 
-export type ConcurrencyLimitOptions = z.infer<typeof concurrencyLimitSchema>
+export type ConcurrencyLimitOptions = z.infer<typeof schema>

@@ -1,13 +1,12 @@
 import { z } from 'zod'
 import { quotasSchema } from '#shared/definitions/consumers/quota.ts'
-import { declarePlugin } from '#shared/plugins/declare.ts'
 import { enforceOption } from '#shared/plugins/enforce-option.ts'
 
 /** Maximum quota cost of one request. */
 const QUOTA_COST_MAX = 1_000_000
 
 /** How requests count against the quotas of their Consumer. Quotas of Consumers and Plans apply even without this plugin. */
-const quotaOptionsSchema = z.strictObject({
+export const schema = z.strictObject({
   quotas: quotasSchema
     // Nodes send the alerts. They know the owners of quotas of Consumers and Plans, but not the route.
     .refine((quotas) => quotas.every(({ alerts }) => alerts === undefined), {
@@ -35,13 +34,9 @@ const quotaOptionsSchema = z.strictObject({
   ...enforceOption,
 })
 
-export const declaration = declarePlugin({
-  name: 'quota',
-  group: 'Limits',
-  summary: 'Counts requests against quotas of Consumers, across the whole cluster.',
-  example: { quotas: [{ name: 'monthly', limit: 100_000, period: 'month' }] },
-  codes: ['OVER_QUOTA'],
-  options: quotaOptionsSchema,
-})
+/** Options for the reference page and the console. */
+export const example: z.input<typeof schema> = {
+  quotas: [{ name: 'monthly', limit: 100_000, period: 'month' }],
+}
 
-export type QuotaOptions = z.infer<typeof quotaOptionsSchema>
+export type QuotaOptions = z.infer<typeof schema>

@@ -1,10 +1,9 @@
 import { z } from 'zod'
 import { rateLimitsSchema } from '#shared/definitions/consumers/rate-limit.ts'
-import { declarePlugin } from '#shared/plugins/declare.ts'
 import { enforceOption } from '#shared/plugins/enforce-option.ts'
 
 /** Limits the rate of requests. A request counts only if no limit refuses it. */
-const rateLimitPluginSchema = z.strictObject({
+export const schema = z.strictObject({
   limits: rateLimitsSchema
     .refine(
       (limits) => limits.every(({ only }) => only === undefined),
@@ -22,13 +21,9 @@ const rateLimitPluginSchema = z.strictObject({
   ...enforceOption,
 })
 
-export const declaration = declarePlugin({
-  name: 'rate-limit',
-  group: 'Limits',
-  summary: 'Limits how often clients may send requests.',
-  example: { limits: [{ name: 'per-minute', limit: 600, windowMs: 60_000 }] },
-  codes: ['OVER_RATE_LIMIT'],
-  options: rateLimitPluginSchema,
-})
+/** Options for the reference page and the console. */
+export const example: z.input<typeof schema> = {
+  limits: [{ name: 'per-minute', limit: 600, windowMs: 60_000 }],
+}
 
-export type RateLimitOptions = z.infer<typeof rateLimitPluginSchema>
+export type RateLimitOptions = z.infer<typeof schema>

@@ -1,6 +1,18 @@
-import { rateLimit, type CompilePlugin } from '#gateway/plugin.ts'
-import type { declaration } from './options.ts'
+import { definePlugin } from '#gateway/define-plugin.ts'
 
-export const compile: CompilePlugin<typeof declaration> = (options, services, site) => ({
-  request: rateLimit({ ...options, bucket: site.bucket }, services),
+export default definePlugin({
+  name: 'rate-limit',
+  group: 'Limits',
+  summary: 'Limits how often clients may send requests.',
+  codes: ['OVER_RATE_LIMIT'],
+  ownLimits: 'limits',
+  stage: 'processing',
+  role: 'limiter',
+  load: {
+    options: () => import('./options.ts'),
+    setup: () => import('./setup.ts'),
+  },
+  definition: {
+    rateLimits: ({ limits }) => limits,
+  },
 })

@@ -1,5 +1,5 @@
 import { z } from 'zod'
-import { declarePlugin } from '#shared/plugins/declare.ts'
+import type { DocumentRules } from '#shared/plugins/definition.ts'
 import { memberOf } from '#shared/text/json.ts'
 import { selectedDocument } from './selected-document.ts'
 import { readTools } from './tools.ts'
@@ -18,7 +18,8 @@ const toolsSchema = z
   .min(1)
   .max(OPENAPI_TOOLS_MAX)
 
-const optionsSchema = z.strictObject({
+/** The options of the plugin. */
+export const schema = z.strictObject({
   openapi: z
     .string()
     .meta({ contentMediaType: 'application/yaml' })
@@ -58,17 +59,15 @@ const optionsSchema = z.strictObject({
     .describe('How long a tool call may take in total. Default 50000.'),
 })
 
-export const declaration = declarePlugin({
-  name: 'mcp-from-openapi',
-  group: 'AI',
-  summary: 'Makes a route an MCP server whose tools are the operations of an OpenAPI document.',
-  example: {
-    openapi:
-      '{"openapi":"3.1.0","paths":{"/pets":{"get":{"operationId":"listPets","summary":"List all pets"}}}}',
-    tools: ['listPets'],
-  },
-  codes: ['ORIGIN_DENIED', 'OVER_RATE_LIMIT'],
-  options: optionsSchema,
+/** Options for the reference page and the console. */
+export const example: z.input<typeof schema> = {
+  openapi:
+    '{"openapi":"3.1.0","paths":{"/pets":{"get":{"operationId":"listPets","summary":"List all pets"}}}}',
+  tools: ['listPets'],
+}
+
+/** What nodes and the command line do with the documents in the options. */
+export const documents: DocumentRules = {
   createDocumentCheck: () =>
     function* ({ value, options }) {
       const tools = toolsSchema.optional().safeParse(memberOf(options, 'tools'))
@@ -80,6 +79,6 @@ export const declaration = declarePlugin({
     const tools = toolsSchema.optional().safeParse(memberOf(options, 'tools'))
     return tools.success ? selectedDocument(text, tools.data) : null
   },
-})
+}
 
-export type McpFromOpenapiOptions = z.infer<typeof optionsSchema>
+export type McpFromOpenapiOptions = z.infer<typeof schema>

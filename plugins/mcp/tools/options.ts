@@ -2,7 +2,6 @@ import { z } from 'zod'
 import { nameSchema, roleSchema } from '#shared/definitions/common.ts'
 import { rateLimitsSchema } from '#shared/definitions/consumers/rate-limit.ts'
 import { ROLES_MAX } from '#shared/limits.ts'
-import { declarePlugin } from '#shared/plugins/declare.ts'
 
 /** Tool names in one list of `mcp-tools`. @limit Other plugins */
 const MCP_TOOLS_MAX = 1_000
@@ -28,7 +27,8 @@ const ruleSchema = z.strictObject({
   plans: z.array(nameSchema).min(1).max(MCP_TOOLS_MAX).optional(),
 })
 
-const mcpToolsSchema = z.strictObject({
+/** The options of the plugin. */
+export const schema = z.strictObject({
   allow: z
     .array(ruleSchema)
     .min(1)
@@ -47,23 +47,10 @@ const mcpToolsSchema = z.strictObject({
     ),
 })
 
-export const declaration = declarePlugin({
-  name: 'mcp-tools',
-  group: 'AI',
-  summary:
-    'Controls who may see and call which tools of MCP servers. Needs `mcp: true` in the upstream, or `mcp-from-openapi`.',
-  example: {
-    allow: [{ tools: ['search', 'read_*'] }, { tools: ['*'], roles: ['editor'] }],
-    limits: [{ tools: ['search'], limits: [{ name: 'searches', limit: 60, windowMs: 60_000 }] }],
-  },
-  codes: [
-    'ACCESS_DENIED',
-    'BAD_REQUEST',
-    'OVER_RATE_LIMIT',
-    'RESPONSE_TOO_LARGE',
-    'UPSTREAM_BAD_RESPONSE',
-  ],
-  options: mcpToolsSchema,
-})
+/** Options for the reference page and the console. */
+export const example: z.input<typeof schema> = {
+  allow: [{ tools: ['search', 'read_*'] }, { tools: ['*'], roles: ['editor'] }],
+  limits: [{ tools: ['search'], limits: [{ name: 'searches', limit: 60, windowMs: 60_000 }] }],
+}
 
-export type McpToolsOptions = z.infer<typeof mcpToolsSchema>
+export type McpToolsOptions = z.infer<typeof schema>

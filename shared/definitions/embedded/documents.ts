@@ -1,4 +1,4 @@
-import { RULES } from '../../plugins/manifests.ts'
+import { catalog } from '../../plugins/catalog.ts'
 import { memberOf } from '../../text/json.ts'
 import { EXTENSION_KINDS } from '../kinds.ts'
 
@@ -45,7 +45,7 @@ export function pluginsIn(spec: unknown, path: readonly string[] = ['spec']): re
 
 function documentsOf({ value, path }: Part): readonly GivenDocument[] {
   const plugin = path.at(-1) ?? ''
-  const { documentOptions = [], schemaOptions = [] } = RULES.get(plugin) ?? {}
+  const { documentOptions = [], schemaOptions = [] } = catalog().rules.get(plugin) ?? {}
   return [...documentOptions, ...schemaOptions].flatMap((name) => {
     const given = memberOf(value, name)
     const isSchema = schemaOptions.includes(name)

@@ -1,11 +1,11 @@
+import { catalog } from '../../plugins/catalog.ts'
 import { LineCounter, parseDocument } from 'yaml'
 import { describeError, type Issue } from '../../errors.ts'
 import { BODY_DEPTH_MAX, DEFINITION_BYTES_MAX } from '../../limits.ts'
 import { boundsIssue } from '../bounds.ts'
 import { documentsIn, pluginsIn } from './documents.ts'
 import { memberOf } from '../../text/json.ts'
-import { declarationOf } from '../../plugins/declared.ts'
-import { RULES } from '../../plugins/manifests.ts'
+import { DECLARATIONS } from '../../plugins/declared.ts'
 import { foreignDocumentsIn, withPart } from './foreign-documents.ts'
 import { withoutSource, yamlFaults } from '../../text/yaml-message.ts'
 
@@ -45,8 +45,10 @@ function withSelections(definition: unknown): Reduced {
   const notes: Issue[] = []
   for (const { path: at, value: options } of pluginsIn(memberOf(definition, 'spec'))) {
     const plugin = at.at(-1) ?? ''
-    const { selectFromDocument: select, documentOption = RULES.get(plugin)?.documentOptions?.[0] } =
-      declarationOf(plugin) ?? {}
+    const {
+      selectFromDocument: select,
+      documentOption = catalog().rules.get(plugin)?.documentOptions?.[0],
+    } = DECLARATIONS.get(plugin) ?? {}
     if (select === undefined || documentOption === undefined) continue
     const [path, text] = [[...at, documentOption], memberOf(options, documentOption)]
     if (typeof text !== 'string') continue
@@ -62,7 +64,7 @@ function withSelections(definition: unknown): Reduced {
 function withSmallerDocuments(definition: unknown): Reduced {
   const documents = documentsIn(memberOf(definition, 'spec')).flatMap(
     ({ plugin, path, value: text, isSchema }) => {
-      const shrink = plugin === '' ? withoutIndentation : declarationOf(plugin)?.shrinkDocument
+      const shrink = plugin === '' ? withoutIndentation : DECLARATIONS.get(plugin)?.shrinkDocument
       return shrink && !isSchema && typeof text === 'string' ? [{ path, text, shrink }] : []
     },
   )

@@ -1,7 +1,8 @@
+import { catalog } from '../../plugins/catalog.ts'
 import { CERTIFICATE_ISSUERS } from '../certificate-issuers.ts'
 import { KIND_RULES, type Definition, type DefinitionInput } from '../kinds.ts'
-import type { NamedSecret } from '../../plugins/manifest.ts'
-import { RULES, withRules } from '../../plugins/manifests.ts'
+import type { NamedSecret } from '../../plugins/definition.ts'
+import { withRules } from '../../plugins/sections.ts'
 import { findMember, type FoundMember, type SpecMember } from '../spec-member.ts'
 import { DISCOVERY_PROVIDERS } from '../upstreams/discovery-providers.ts'
 import { placesOf, placesOfStream } from '../upstreams/upstream-locations.ts'
@@ -138,7 +139,11 @@ function collectPlugins(
 ): void {
   for (const [name, value] of Object.entries(plugins ?? {})) {
     const at = `${path}.${name}`
-    const named = value ? RULES.get(name)?.secrets?.(value as never) : undefined
+    const named = value
+      ? catalog()
+          .rules.get(name)
+          ?.secrets?.(value as never)
+      : undefined
     if (named === undefined) collectAll({ value, path: at }, uses)
     for (const { path: inner, secret, sentTo, ...traits } of named ?? []) {
       if (secret === undefined) continue

@@ -1,3 +1,4 @@
+import { catalog } from '../../plugins/catalog.ts'
 import { z } from 'zod'
 import { SOCKET_URL_FORM, socketPathOf } from '../../addresses/socket-url.ts'
 import {
@@ -13,21 +14,16 @@ import { keySourceSchema } from '../key-source.ts'
 import { breakerSchema, hedgeSchema, retriesSchema } from './retries.ts'
 import { stickySchema } from './sticky.ts'
 import { upstreamTlsSchema } from './upstream-tls.ts'
-import { PROTOCOLS } from '../../plugins/manifests.ts'
-import type { Plugins } from '../../registry.ts'
+import type { ProtocolName } from '../../registry.ts'
 import { memberOf } from '../../text/json.ts'
 
 /** The options that select the plugin for a protocol. */
 const PROTOCOL_OPTIONS = Object.fromEntries(
-  [...PROTOCOLS].map(([name, { description }]) => [
+  [...catalog().protocols].map(([name, { description }]) => [
     name,
     z.boolean().optional().describe(description),
   ]),
-) as {
-  [
-    Name in keyof Plugins as Plugins[Name] extends { manifest: { protocol: object } } ? Name : never
-  ]: z.ZodOptional<z.ZodBoolean>
-}
+) as Record<ProtocolName, z.ZodOptional<z.ZodBoolean>>
 
 /** Highest connection limit that can be configured for a target. @limit Upstreams */
 const CONNECTIONS_PER_TARGET_MAX = 10_000
@@ -261,7 +257,7 @@ export const upstreamSpecSchema = z
     { path: ['health', 'active', 'port'], message: 'does not apply to Unix sockets: remove it' },
   )
   .superRefine((spec, context) => {
-    for (const name of spec.sticky === undefined ? [] : PROTOCOLS.keys()) {
+    for (const name of spec.sticky === undefined ? [] : catalog().protocols.keys()) {
       const message = `cannot be combined with \`${name}: true\`, which already keeps sessions with their target`
       if (memberOf(spec, name) === true)
         context.addIssue({ code: 'custom', path: ['sticky'], message })

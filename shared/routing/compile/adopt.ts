@@ -1,4 +1,4 @@
-import { refusalOf, REFUSING } from '../../plugins/catalog.ts'
+import { catalog, refusalOf } from '../../plugins/catalog.ts'
 import { DEFAULTS_KEY } from '../../changes.ts'
 import { QUARANTINE_REASON_CHARS_MAX } from '../../limits.ts'
 import { adoptStreams, streamsUsing } from './apply-streams.ts'
@@ -219,7 +219,7 @@ function losesProtection(
 ): boolean {
   const old = pluginsOf(before, route) ?? {}
   const now: Readonly<Record<string, unknown>> = pluginsOf(after, route) ?? {}
-  return REFUSING.some((name) => {
+  return catalog().refusing.some((name) => {
     const options = refusalOf(old, name)
     return options !== undefined && !sameJson(options, now[name])
   })

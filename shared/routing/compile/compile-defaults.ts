@@ -8,7 +8,7 @@ import type { CompiledRoute, CompileIssue, OwnPlugins, Report } from '../types.t
 import { checkPlugins, mergePlugins } from './compile-plugins.ts'
 import { sizeOfRegexesIn } from './regex-size.ts'
 import { withIdentityHeaders, type IdentityHeaders } from '../../plugins/identity-headers.ts'
-import { withRules } from '../../plugins/manifests.ts'
+import { withRules } from '../../plugins/sections.ts'
 
 export type DefaultsDefinition = Extract<Definition, { kind: 'Defaults' }>
 

@@ -1,8 +1,8 @@
+import { catalog } from '../../plugins/catalog.ts'
 import type { ApiSpec, RouteSpec } from '../../definitions/api.ts'
-import { PLUGIN_NAMES } from '../../plugins/catalog.ts'
 import type { PluginSet, PluginsOrOff } from '../../plugins/schema.ts'
 import { suggest } from '../../text/suggest.ts'
-import { optionsOf, withRules } from '../../plugins/manifests.ts'
+import { optionsOf, withRules } from '../../plugins/sections.ts'
 import { NO_IDENTITY_HEADERS, withIdentityHeaders } from '../../plugins/identity-headers.ts'
 import { compileRegex } from './regex.ts'
 import type { OwnPlugins, Report } from '../types.ts'
@@ -14,8 +14,8 @@ import { sameJson } from '../same-json.ts'
  */
 export function checkPlugins(plugins: RouteSpec['plugins'], report: Report): void {
   for (const name of Object.keys(plugins ?? {})) {
-    if (PLUGIN_NAMES.some((known) => known === name)) continue
-    const meant = suggest(name, PLUGIN_NAMES)
+    if (catalog().names.some((known) => known === name)) continue
+    const meant = suggest(name, catalog().names)
     const hint = meant === null ? '' : `, did you mean "${meant}"?`
     report(`plugins.${name}`, `unknown plugin "${name}"${hint}`)
   }

@@ -1,4 +1,4 @@
-import { PROTOCOLS } from '../../plugins/manifests.ts'
+import { catalog } from '../../plugins/catalog.ts'
 import { memberOf } from '../../text/json.ts'
 import { socketPathOf } from '../../addresses/socket-url.ts'
 import type { TargetSpec, UpstreamSpec } from '../../definitions/upstreams/upstream.ts'
@@ -32,11 +32,13 @@ const RETRIES_DEFAULT = 1
 
 /** Compiles an upstream. Cannot fail, because the schema has checked every URL. */
 export function compileUpstream(key: string, spec: UpstreamSpec): CompiledUpstream {
-  const selected = [...PROTOCOLS].find(([name]) => memberOf(spec, name) === true)
+  const selected = [...catalog().protocols].find(([name]) => memberOf(spec, name) === true)
   const defaults = selected?.[1].defaults
   // A target creates such an id after the first request has been load-balanced, so only the plugin can provide session affinity for it.
   const headers = [spec.sticky?.header, spec.hashOn?.header].map((name) => name?.toLowerCase())
-  const bySession = [...PROTOCOLS].find(([, { sessionHeader }]) => headers.includes(sessionHeader))
+  const bySession = [...catalog().protocols].find(([, { sessionHeader }]) =>
+    headers.includes(sessionHeader),
+  )
   return {
     key,
     balance: spec.balance ?? 'round-robin',

@@ -1,22 +1,16 @@
-import { ENTRIES } from '../../plugins/catalog.ts'
+import { catalog } from '../../plugins/catalog.ts'
 import type { PluginSet, PluginsOrOff } from '../../plugins/schema.ts'
 import { countsQueryCost, isForModels } from '../../callers/model-counts.ts'
 import type { ApiSpec } from '../../definitions/api.ts'
-import type { RequestToExplain } from '../../plugins/manifest.ts'
+import type { RequestToExplain } from '../../plugins/definition.ts'
 import type { ExplainedResponse, Report } from '../types.ts'
-import { optionsOf, RULES, withRules } from '../../plugins/manifests.ts'
+import { optionsOf, withRules } from '../../plugins/sections.ts'
 
 /** Limits and quotas that count only on routes with a plugin that measures their unit. */
-const METERS = (
-  [
-    { isMeant: isForModels, rule: 'countsTokens', purpose: 'calls to models' },
-    { isMeant: countsQueryCost, rule: 'countsQueryCost', purpose: 'the cost of queries' },
-  ] as const
-).map(({ isMeant, rule, purpose }) => {
-  const names = [...RULES].filter(([, rules]) => rules[rule]).map(([name]) => name)
-  const message = `is for ${purpose}, and would never count: add the plugin \`${names.join('` or `')}\``
-  return { isMeant, names, message }
-})
+const METERS = [
+  { isMeant: isForModels, rule: 'countsTokens', purpose: 'calls to models' },
+  { isMeant: countsQueryCost, rule: 'countsQueryCost', purpose: 'the cost of queries' },
+] as const
 
 /** Whether a route with these plugins needs an upstream. */
 export function needsUpstream(plugins: PluginSet | null): boolean {
@@ -29,7 +23,7 @@ export function fixedResponseOf(
   atMs: number | undefined,
 ): ExplainedResponse | null {
   let response: ExplainedResponse | null = null
-  for (const [plugin, rules] of RULES) {
+  for (const [plugin, rules] of catalog().rules) {
     const options = optionsOf(plugins, plugin) as never
     const fixed = options ? rules.fixedResponse?.(options, atMs) : null
     if (!fixed) continue
@@ -46,7 +40,7 @@ export function notesByPlugins(
   given: Omit<RequestToExplain, 'plugins'>,
 ): readonly string[] {
   const request = { ...given, plugins: plugins ?? {} }
-  const notes = [...RULES].map(([name, { explain }]) =>
+  const notes = [...catalog().rules].map(([name, { explain }]) =>
     explain?.(optionsOf(plugins, name) as never, request),
   )
   return [...new Set(notes)].filter((note) => typeof note === 'string')
@@ -70,7 +64,7 @@ export function checkByPlugins(spec: ApiSpec, report: Report): void {
   const { plugins, routes } = spec
   if (plugins === undefined && routes.every((route) => route.plugins === undefined)) return
   for (const meter of METERS) checkMeteredLimits(spec, meter, report)
-  for (const [name, { checkApi }] of RULES) {
+  for (const [name, { checkApi }] of catalog().rules) {
     if (checkApi === undefined) continue
     const isUsed =
       optionsOf(plugins, name) || routes.some((route) => optionsOf(route.plugins, name))
@@ -81,18 +75,21 @@ export function checkByPlugins(spec: ApiSpec, report: Report): void {
 /** Reports limits and quotas on routes where no plugin measures their unit. They would never count. */
 function checkMeteredLimits(
   { plugins, routes }: ApiSpec,
-  { isMeant, names, message }: (typeof METERS)[number],
+  { isMeant, rule, purpose }: (typeof METERS)[number],
   report: Report,
 ): void {
+  const listMeters = (): readonly string[] =>
+    [...catalog().rules].filter(([, rules]) => rules[rule]).map(([name]) => name)
   const hasMeter = (own: PluginsOrOff | undefined): boolean => {
     const all: Readonly<Record<string, unknown>> = { ...plugins, ...own }
-    return names.some((name) => all[name])
+    return listMeters().some((name) => all[name])
   }
   const check = (own: PluginsOrOff, path: string, isServed: () => boolean): void => {
     for (const { name, rules, options } of withRules(own)) {
       const at = (rules.rateLimits ?? rules.quotas)?.(options)?.findIndex(isMeant) ?? -1
-      if (at >= 0 && !isServed())
-        report(`${path}.${name}.${ENTRIES.get(name)?.ownLimits}.${at}`, message)
+      if (at < 0 || isServed()) continue
+      const message = `is for ${purpose}, and would never count: add the plugin \`${listMeters().join('` or `')}\``
+      report(`${path}.${name}.${catalog().plugins.get(name)?.ownLimits}.${at}`, message)
     }
   }
   if (plugins !== undefined) {

@@ -1,4 +1,5 @@
-import { optionsOf, RULES } from '../../plugins/manifests.ts'
+import { catalog } from '../../plugins/catalog.ts'
+import { optionsOf } from '../../plugins/sections.ts'
 import { sameJson } from '../same-json.ts'
 import { endOfLiterals } from '../bytes.ts'
 import { acceptsRest, walkOf } from '../match/match.ts'
@@ -8,13 +9,15 @@ import { acceptsRequest, compareRoutes } from '../match/routes.ts'
 import type { CompiledApi } from './compile-api.ts'
 import { pluginsOf, type CompiledDefaults } from './compile-defaults.ts'
 
-const RETURNING = [...RULES].flatMap(([plugin, { returnPaths }]) =>
-  returnPaths === undefined ? [] : [{ plugin, ...returnPaths }],
-)
+function listReturning() {
+  return [...catalog().rules].flatMap(([plugin, { returnPaths }]) =>
+    returnPaths === undefined ? [] : [{ plugin, ...returnPaths }],
+  )
+}
 
 /** Whether Defaults changed a plugin with return paths, so that all Apis must be checked again. */
 export function haveNewReturnPaths(before: CompiledDefaults, after: CompiledDefaults): boolean {
-  return RETURNING.some(
+  return listReturning().some(
     ({ plugin }) => !sameJson(optionsOf(before.plugins, plugin), optionsOf(after.plugins, plugin)),
   )
 }
@@ -24,13 +27,13 @@ export function issuesOfReturnPaths(
   api: CompiledApi,
   defaults: CompiledDefaults,
 ): readonly CompileIssue[] {
-  const issues = RETURNING.flatMap((rule) => issuesOfPlugin(rule, api, defaults))
+  const issues = listReturning().flatMap((rule) => issuesOfPlugin(rule, api, defaults))
   // If a route did not compile, the issues may be false.
   return issues.length > 0 && api.routes.length < api.definition.spec.routes.length ? [] : issues
 }
 
 function issuesOfPlugin(
-  { plugin, options: names, areCompatible }: (typeof RETURNING)[number],
+  { plugin, options: names, areCompatible }: ReturnType<typeof listReturning>[number],
   { definition: { name }, routes }: CompiledApi,
   defaults: CompiledDefaults,
 ): readonly CompileIssue[] {

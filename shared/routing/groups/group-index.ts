@@ -1,3 +1,4 @@
+import { catalog } from '../../plugins/catalog.ts'
 import { hash } from 'node:crypto'
 import { DEFAULTS_KEY, definitionKey, type DefinitionChange } from '../../changes.ts'
 import { ConfigHash } from '../../config-hash.ts'
@@ -8,7 +9,6 @@ import {
   type Kind,
 } from '../../definitions/kinds.ts'
 import { ALL_GROUPS, commonGroups } from '../../groups.ts'
-import { RULES } from '../../plugins/manifests.ts'
 import {
   allowedGroups,
   credentialGroupsOf,
@@ -62,7 +62,12 @@ type Entry = {
 /** The definitions that are placed in one group, or in `*`. */
 type Members = { readonly all: Set<HashedDefinition>; readonly sum: ConfigHash }
 
-const WHOLE_KINDS = ['Plan', ...RULES.values().flatMap(({ kinds = [] }) => kinds)]
+const WHOLE_KINDS = [
+  'Plan',
+  ...catalog()
+    .rules.values()
+    .flatMap(({ kinds = [] }) => kinds),
+]
 const NONE: readonly string[] = []
 const EVERY_GROUP: readonly string[] = [ALL_GROUPS]
 const NOWHERE: Placement = { definition: null, groups: NONE }

@@ -1,11 +1,11 @@
+import { catalog } from '../../plugins/catalog.ts'
 import { listRateLimits } from '../../callers/plugin-limits.ts'
 import { definitionKey } from '../../changes.ts'
 import type { ApiSpec, RouteSpec } from '../../definitions/api.ts'
 import { subscriptionOf, type DefinitionInput } from '../../definitions/kinds.ts'
 import { gatewaySecretUsesOf } from '../../definitions/secrets/secret-uses.ts'
 import { FLEET_EVENTS, QUOTA_EVENT } from '../../events.ts'
-import { RULES, withRules } from '../../plugins/manifests.ts'
-import { AUTHENTICATORS } from '../../plugins/catalog.ts'
+import { withRules } from '../../plugins/sections.ts'
 import { placesOfCalls } from '../compile/api-calls.ts'
 import { referencesOf } from '../compile/compile-api.ts'
 import { mergePlugins } from '../compile/compile-plugins.ts'
@@ -105,9 +105,9 @@ export function keysOfPlugins(spec: ApiSpec, defaults: ApiSpec['plugins']): stri
     const plugins = { ...inherited, ...own }
     for (const [name, options] of Object.entries(plugins)) {
       if (!options) continue
-      const { consumers, kinds = [] } = RULES.get(name) ?? {}
+      const { consumers, kinds = [] } = catalog().rules.get(name) ?? {}
       keys.push(...kinds.map(kindKey))
-      if (consumers !== undefined || AUTHENTICATORS.some((each) => each === name))
+      if (consumers !== undefined || catalog().authenticators.some((each) => each === name))
         keys.push(CONSUMERS)
       if (consumers === 'with-secrets') keys.push(CONSUMER_SECRETS)
     }

@@ -1,3 +1,4 @@
+import { catalog } from '../../plugins/catalog.ts'
 import { EXPLAIN_CANDIDATES_MAX, PATH_CHARS_MAX } from '../../limits.ts'
 import { upstreamAt, type RoutingTable } from '../compile/draft.ts'
 import { pluginsOf, type CompiledDefaults } from '../compile/compile-defaults.ts'
@@ -15,8 +16,7 @@ import type {
 } from '../types.ts'
 import { runToEnd } from '../../steps.ts'
 import type { PluginsOrOff } from '../../plugins/schema.ts'
-import { PLUGIN_NAMES } from '../../plugins/catalog.ts'
-import { optionsOf, RULES } from '../../plugins/manifests.ts'
+import { optionsOf } from '../../plugins/sections.ts'
 import { endOfLiterals, endOfSegment, hashOfRange } from '../bytes.ts'
 import { find } from '../hash-map.ts'
 import type { Variable } from '../../text/value-template.ts'
@@ -224,7 +224,7 @@ function explainSettings(
     { from: 'Api', plugins: ownPlugins.api },
     { from: 'route', plugins: ownPlugins.route },
   ]
-  const settings = PLUGIN_NAMES.flatMap((name) => settingOf(name, layers))
+  const settings = catalog().names.flatMap((name) => settingOf(name, layers))
   if (ownErrors !== null) settings.push({ name: 'errors', from: ['Api'] })
   else if (defaults.errors !== null) settings.push({ name: 'errors', from: ['Defaults'] })
   if (isHttpsOnly) settings.push({ name: 'https', from: ['Api'] })
@@ -236,7 +236,7 @@ function settingOf(plugin: string, layers: readonly Layer[]): readonly Explained
   let from: readonly SettingSource[] = []
   let isOff = false
   let inherited: unknown
-  const merge = RULES.get(plugin)?.merge
+  const merge = catalog().rules.get(plugin)?.merge
   for (const { from: here, plugins } of layers) {
     const options = optionsOf(plugins, plugin)
     if (options === undefined) continue

@@ -1,5 +1,5 @@
-import { withRules } from '../../plugins/manifests.ts'
-import { refusalOf, REFUSING } from '../../plugins/catalog.ts'
+import { withRules } from '../../plugins/sections.ts'
+import { catalog, refusalOf } from '../../plugins/catalog.ts'
 import type { Leniency } from '../bytes.ts'
 import { pluginsOf } from '../compile/compile-defaults.ts'
 import { apiOf, type RoutingTable } from '../compile/draft.ts'
@@ -108,7 +108,7 @@ export function isStricter(
   const plugins = pluginsOf(defaults, other)
   const others: Readonly<Record<string, unknown>> = own ?? {}
   if (plugins === null || plugins === others) return false
-  return REFUSING.some((name) => {
+  return catalog().refusing.some((name) => {
     const options = refusalOf(plugins, name)
     return options !== undefined && !sameJson(options, others[name])
   })

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { pluginText } from '#console/editor/compact/wording.ts'
-import { PLUGIN_GROUPS } from '#shared/plugins/declare.ts'
+import { PLUGIN_GROUPS } from '#shared/plugins/definition.ts'
 import { DECLARATIONS } from '#shared/plugins/declared.ts'
 import { SCHEMAS } from './schemas.ts'
 
@@ -19,6 +19,6 @@ test.each([
 })
 
 test('every built-in plugin is in a group of the catalog', () => {
-  for (const name of Object.keys(DECLARATIONS))
+  for (const name of DECLARATIONS.keys())
     expect(PLUGIN_GROUPS).toContain(SCHEMAS[`plugin.${name}`]?.['x-group'])
 })

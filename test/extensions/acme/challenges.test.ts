@@ -4,8 +4,8 @@ import { connect } from 'node:tls'
 import { expect, onTestFinished, test } from 'vitest'
 import type { Challenge } from '#extensions/acme/challenge.ts'
 import type { DefinitionInput } from '#shared/definitions/kinds.ts'
-import { startImpatientWorker } from '#test/gateway/support/one-worker.ts'
-import { TestAuthority } from '#test/gateway/support/test-authority.ts'
+import { startImpatientWorker } from '../../gateway/support/one-worker.ts'
+import { TestAuthority } from '../../gateway/support/test-authority.ts'
 
 const HOST = 'shop.test'
 

@@ -7,10 +7,10 @@ import type { GatewayOptions } from '#gateway/process/options.ts'
 import type { UpstreamReport } from '#gateway/upstream/report.ts'
 import type { DefinitionInput } from '#shared/definitions/kinds.ts'
 import { SILENT } from '#shared/logger.ts'
-import { api } from '#test/gateway/support/definitions.ts'
-import { startOneWorker } from '#test/gateway/support/one-worker.ts'
-import { startTarget } from '#test/gateway/support/target.ts'
-import { temporaryFolder } from '#test/kit/folders.ts'
+import { api } from '../../gateway/support/definitions.ts'
+import { startOneWorker } from '../../gateway/support/one-worker.ts'
+import { startTarget } from '../../gateway/support/target.ts'
+import { temporaryFolder } from '../../kit/folders.ts'
 
 async function start(
   network: GatewayOptions['network'],

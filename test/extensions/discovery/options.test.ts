@@ -5,7 +5,7 @@ import { fileSource, httpSource } from '#extensions/discovery/lists/sources.ts'
 import { namedTargets } from '#shared/definitions/named-targets.ts'
 import { parseDefinition } from '#shared/definitions/parse.ts'
 import { compileDiscovery } from '#shared/routing/compile/compile-discovery.ts'
-import { OPEN_GUARD } from '#test/gateway/support/open-guard.ts'
+import { OPEN_GUARD } from '../../gateway/support/open-guard.ts'
 
 const kubernetes = { namespace: 'shop', service: 'cart' }
 

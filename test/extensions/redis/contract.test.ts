@@ -4,8 +4,8 @@
  */
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
 import type { LimitStore } from '#gateway/callers/limits/limit-store.ts'
-import { BY_CALLER, CALLERS, testClusterLimits, WINDOW } from '#test/plugins/limits/contract.ts'
-import { needs } from '#test/skips/needs.ts'
+import { BY_CALLER, CALLERS, testClusterLimits, WINDOW } from '../../plugins/limits/contract.ts'
+import { needs } from '../../skips/needs.ts'
 import { openCluster, openSentinels, openSingle, type Deployment } from './redis-deployments.ts'
 import { limitsOf, settingsOf } from './redis-server.ts'
 

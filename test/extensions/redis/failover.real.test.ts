@@ -22,7 +22,7 @@ import {
 } from './redis-deployments.ts'
 import { admitted, charge, CONCURRENT, connectTo } from './redis-charges.ts'
 import { RedisServer, type TestLimits } from './redis-server.ts'
-import { longWindowMs } from '#test/gateway/support/long-window.ts'
+import { longWindowMs } from '../../gateway/support/long-window.ts'
 import { until } from '../../kit/until.ts'
 
 const MANY = 1e9

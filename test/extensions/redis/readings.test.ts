@@ -1,10 +1,10 @@
 // Goal: operators and clients can read what is left of limits in Redis. Method: a worker with a real socket, and a real redis-server.
 import { expect, test } from 'vitest'
 import type { ConsumerSpec } from '#shared/definitions/consumers/consumer.ts'
-import { readingsOf } from '#test/gateway/support/readings.ts'
-import { shop, told } from '#test/plugins/limits/usage-bench.ts'
-import { benchOf, consumer, withKey } from '#test/plugins/support.ts'
-import { needs } from '#test/skips/needs.ts'
+import { readingsOf } from '../../gateway/support/readings.ts'
+import { shop, told } from '../../plugins/limits/usage-bench.ts'
+import { benchOf, consumer, withKey } from '../../plugins/support.ts'
+import { needs } from '../../skips/needs.ts'
 import { limitsOf, RedisServer } from './redis-server.ts'
 
 const HOUR = { limit: 100, windowMs: 3_600_000 }

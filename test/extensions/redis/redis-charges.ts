@@ -2,7 +2,7 @@ import { onTestFinished } from 'vitest'
 import type { StoreCharge } from '#gateway/callers/limits/limit-store.ts'
 import type { Rule } from '#gateway/callers/limits/rules.ts'
 import { limitsOf, settingsOf, type TestLimits } from './redis-server.ts'
-import { longWindowMs } from '#test/gateway/support/long-window.ts'
+import { longWindowMs } from '../../gateway/support/long-window.ts'
 
 const WINDOW_MS = longWindowMs()
 

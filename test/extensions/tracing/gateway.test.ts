@@ -4,11 +4,11 @@ import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { startGateway } from '#gateway/main.ts'
 import { SILENT } from '#shared/logger.ts'
-import { api, targets } from '#test/gateway/support/definitions.ts'
-import { sendRaw } from '#test/gateway/support/raw-client.ts'
-import { invalidOptions } from '#test/gateway/support/settings.ts'
-import { startTarget } from '#test/gateway/support/target.ts'
-import { temporaryFolder } from '#test/kit/folders.ts'
+import { api, targets } from '../../gateway/support/definitions.ts'
+import { sendRaw } from '../../gateway/support/raw-client.ts'
+import { invalidOptions } from '../../gateway/support/settings.ts'
+import { startTarget } from '../../gateway/support/target.ts'
+import { temporaryFolder } from '../../kit/folders.ts'
 
 test('after a stop the collector has the spans of every worker', async () => {
   const bodies: string[] = []

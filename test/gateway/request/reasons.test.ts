@@ -2,6 +2,7 @@
  * Goal: every refusal and every failure has a reason in its access record, which the client does not get and which contains no
  * credential. Method: a worker with real targets, issuers and clients that are misconfigured in one way each.
  */
+import { catalog } from '#shared/plugins/catalog.ts'
 import { once } from 'node:events'
 import { createServer } from 'node:https'
 import type { AddressInfo } from 'node:net'
@@ -10,7 +11,6 @@ import { describe, expect, onTestFinished, test } from 'vitest'
 import { errorOf, messageReply, withReason, type Reply } from '#gateway/plugin.ts'
 import { loadPluginCode } from '#gateway/request/phases/code.ts'
 import { reportUpstreams } from '#gateway/upstream/report.ts'
-import { ENTRIES } from '#shared/plugins/catalog.ts'
 import type { ApiSpec } from '#shared/definitions/api.ts'
 import type { PluginSet } from '#shared/plugins/schema.ts'
 import { errorMessage, TRAFFIC_MESSAGES } from '#shared/traffic-messages.ts'
@@ -52,7 +52,7 @@ test('every error of the gateway and of its plugins has a reason', async () => {
   const message = errorMessage as (name: string, values: object) => ReturnType<typeof errorMessage>
   const replies = [
     ...Object.keys(TRAFFIC_MESSAGES).map((name) => messageReply(message(name, values))),
-    ...[...ENTRIES.values()].flatMap(({ manifest = {} }) =>
+    ...[...catalog().plugins.values()].flatMap((manifest) =>
       Object.keys(manifest.errors ?? {}).map((code) => errorOf(manifest, code)),
     ),
   ]

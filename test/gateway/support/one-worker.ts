@@ -271,7 +271,13 @@ export async function startImpatientWorker(
   const { config } = extensions
   const services = new WorkerServices(
     pluginServices,
-    { ...own, ...clocks, ...counting, subrequest: subrequests({ ...clocks, upstreams }) },
+    {
+      workerMetrics: metrics,
+      ...own,
+      ...clocks,
+      ...counting,
+      subrequest: subrequests({ ...clocks, upstreams }),
+    },
     { worker: 0, config, shared: supervisor.shared, call: (...args) => supervisor.call(...args) },
   )
   const plugins = new Plugins(services.services, pluginCode)

@@ -10,7 +10,7 @@ import { withRevision } from '#shared/definitions/parse.ts'
 import { consumerSpecSchema } from '#shared/definitions/consumers/consumer.ts'
 import type { Consumers } from '#gateway/callers/consumers/consumers.ts'
 import { Secrets } from '#gateway/callers/secrets/secrets.ts'
-import { basicAuth } from '#plugins/auth/basic-auth/plugin.ts'
+import { basicAuth } from '#plugins/auth/basic-auth/setup.ts'
 import {
   PASSWORDS_AT_ONCE_MAX,
   PASSWORDS_WAITING_MAX,

@@ -8,7 +8,7 @@ import { connect } from 'node:http2'
 import { createServer } from 'node:https'
 import { buffer } from 'node:stream/consumers'
 import { expect, onTestFinished, test } from 'vitest'
-import { declaration } from '#plugins/auth/forward-auth/options.ts'
+import { schema } from '#plugins/auth/forward-auth/options.ts'
 import type { ForwardAuthOptions } from '#plugins/auth/forward-auth/options.ts'
 import { TargetGuard } from '#shared/net/target-guard.ts'
 import type { PluginSet } from '#shared/plugins/schema.ts'
@@ -493,7 +493,7 @@ test.each([
   { loginUrl: '/start?a={{secret.a}}' },
   { loginUrl: '{{request.uri}}' },
 ])('the options %j are rejected', (options) => {
-  expect(declaration.options.safeParse({ url: 'http://a', ...options }).success).toBe(false)
+  expect(schema.safeParse({ url: 'http://a', ...options }).success).toBe(false)
 })
 
 test.each([

@@ -7,11 +7,11 @@ import { createServer as createTlsServer } from 'node:https'
 import type { ServerResponse } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { afterEach, describe, expect, test } from 'vitest'
-import { jwt } from '#plugins/auth/jwt/plugin.ts'
+import { jwt } from '#plugins/auth/jwt/setup.ts'
 import { Secrets } from '#gateway/callers/secrets/secrets.ts'
 import { RequestContext } from '#gateway/request/context.ts'
 import type { DefinitionInput } from '#shared/definitions/kinds.ts'
-import { declaration, type JwtOptions } from '#plugins/auth/jwt/options.ts'
+import { schema, type JwtOptions } from '#plugins/auth/jwt/options.ts'
 import { api, targets } from '../../gateway/support/definitions.ts'
 import { startOpenIdProvider } from '../../gateway/support/openid-provider.ts'
 import { OPEN_GUARD } from '../../gateway/support/open-guard.ts'
@@ -772,7 +772,7 @@ describe('keys at a URL', () => {
     expect(await codeFor(ISSUER)).toBe('TOKEN_INVALID')
     expect(await codeFor(`${issuer}/`)).toBe('IDENTITY_UNAVAILABLE')
     for (const options of [{}, { issuers: ['ada'] }, { keys: [{}] }, { keys: [{ issuer: 'ada' }] }])
-      expect(declaration.options.safeParse(options).success).toBe(false)
+      expect(schema.safeParse(options).success).toBe(false)
   })
 
   test('keys are fetched as Kubernetes requires: with its authority, a token and their media type', async () => {
@@ -856,7 +856,7 @@ describe('validation on the leader', () => {
     ['no keys', { keys: [] }, false],
     ['two kinds in one key', { keys: [{ pem: PEM, secret: 'a' }] }, false],
   ])('%s', (_what, options, isTaken) => {
-    expect(declaration.options.safeParse(options).success).toBe(isTaken)
+    expect(schema.safeParse(options).success).toBe(isTaken)
   })
 })
 

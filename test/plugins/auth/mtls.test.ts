@@ -14,7 +14,7 @@ import {
 } from '#plugins/auth/mtls/client-certificate.ts'
 import type { CertificateSpec } from '#shared/definitions/certificate.ts'
 import type { DefinitionInput } from '#shared/definitions/kinds.ts'
-import { declaration, type MtlsOptions } from '#plugins/auth/mtls/options.ts'
+import { schema, type MtlsOptions } from '#plugins/auth/mtls/options.ts'
 import { fetchHttp2 } from '../../gateway/support/http2-client.ts'
 import { readUntil } from '../../gateway/support/raw-client.ts'
 import { sharedToken } from '../../gateway/support/tokens.ts'
@@ -258,9 +258,7 @@ describe('over TLS, for several hosts', () => {
     const rules: MtlsOptions['rules'] = [
       { field: 'dns', value: 'ada.clients.test', consumer: 'ada' },
     ]
-    expect(declaration.options.safeParse({ rules }).error?.issues).toMatchObject([
-      { path: ['authorities'] },
-    ])
+    expect(schema.safeParse({ rules }).error?.issues).toMatchObject([{ path: ['authorities'] }])
     // The same name as the trusted authority.
     const foreign = await TestAuthority.make('clients')
     const { certificate: cert, key } = await foreign.issue(['ada.clients.test'])

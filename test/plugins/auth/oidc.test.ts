@@ -6,7 +6,7 @@
 import { afterEach, describe, expect, test } from 'vitest'
 import type { DefinitionInput } from '#shared/definitions/kinds.ts'
 import { PROVIDER_CACHE_MS } from '#plugins/auth/oidc/provider.ts'
-import { declaration, type OidcOptions } from '#plugins/auth/oidc/options.ts'
+import { schema, type OidcOptions } from '#plugins/auth/oidc/options.ts'
 import type { PluginSet } from '#shared/plugins/schema.ts'
 import { api, targets } from '../../gateway/support/definitions.ts'
 import {
@@ -623,7 +623,7 @@ test.each<[string, object, boolean]>([
   ['a plain secret', { sessionSecret: SESSION_SECRET }, false],
 ])('the leader validates %s', (_what, options, isTaken) => {
   const given = { ...optionsFor('https://id.example'), ...options }
-  expect(declaration.options.safeParse(given).success).toBe(isTaken)
+  expect(schema.safeParse(given).success).toBe(isTaken)
 })
 
 type Shop = {

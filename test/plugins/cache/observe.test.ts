@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { manifest } from '#plugins/cache/manifest.ts'
+import plugin from '#plugins/cache/plugin.ts'
 import { pluginMetrics } from '../../gateway/support/metric-values.ts'
 import { benchOf } from '../support.ts'
 
@@ -31,12 +31,12 @@ test('access records and metrics report what the cache did, and why a response w
     ['pass', 'method'],
   ])
   const values = pluginMetrics(bench.worker)
-  const counted = manifest.metrics.requests.labels.outcome.map((name) => [
+  const counted = plugin.metrics.requests.labels.outcome.map((name) => [
     name,
     values[`cache_requests_total{outcome="${name}"}`],
   ])
   expect(Object.fromEntries(counted)).toMatchObject({ hit: 1, miss: 1, pass: 4, stale: 0 })
-  const reasons = manifest.metrics.notStored.labels.reason.map((name) => [
+  const reasons = plugin.metrics.notStored.labels.reason.map((name) => [
     name,
     values[`cache_not_stored_total{reason="${name}"}`],
   ])

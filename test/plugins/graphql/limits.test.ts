@@ -3,7 +3,7 @@ import { getIntrospectionQuery } from 'graphql'
 import { expect, test } from 'vitest'
 import { analyze } from '#plugins/graphql/analysis.ts'
 import { costOf } from '#plugins/graphql/cost.ts'
-import { declaration, type GraphqlOptions } from '#plugins/graphql/options.ts'
+import { schema, type GraphqlOptions } from '#plugins/graphql/options.ts'
 import { api, targets } from '../../gateway/support/definitions.ts'
 import { consumer, plan, withKey } from '../support.ts'
 import { graphqlBench } from './support.ts'
@@ -331,6 +331,6 @@ test.each<[GraphqlOptions, string]>([
   [{ operationNames: ['A'] }, 'operationNames requires `persistedQueries`'],
   [{ rules: [{ depthMax: 1 }] }, 'rules.0 needs `consumers`, `roles` or `plans`'],
 ])('options that would protect less than they appear to are invalid: %#', (options, issue) => {
-  const issues = declaration.options.safeParse(options).error?.issues ?? []
+  const issues = schema.safeParse(options).error?.issues ?? []
   expect(issues.map(({ path, message }) => `${path.join('.')} ${message}`).join()).toContain(issue)
 })

@@ -2,7 +2,7 @@ import { hash } from 'node:crypto'
 import type { ServerResponse } from 'node:http'
 import { gzipSync } from 'node:zlib'
 import { expect, onTestFinished, test } from 'vitest'
-import { declaration } from '#plugins/graphql/options.ts'
+import { schema } from '#plugins/graphql/options.ts'
 import { ErrorCounter } from '#plugins/graphql/response-errors.ts'
 import { connectHttp2, fetchHttp2 } from '../../gateway/support/http2-client.ts'
 import { pluginMetrics } from '../../gateway/support/metric-values.ts'
@@ -102,7 +102,7 @@ test.each([
 })
 
 test('the operator can allow variables of several megabytes', async () => {
-  const { options } = declaration
+  const options = schema
   const bench = await graphqlBench(options.parse({ bodyBytesMax: 10_000_000 }))
   const request = {
     query: 'mutation ($a: String) { save(a: $a) }',

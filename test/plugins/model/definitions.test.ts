@@ -1,7 +1,7 @@
 /** Goal: definitions for models are refused with a path and a reason if they could not work, or would leak a key. */
 import { expect, test } from 'vitest'
 import { secretRuleIssues } from '#control-plane/state-machine/secret-rules.ts'
-import { declaration } from '#plugins/model/options.ts'
+import { schema } from '#plugins/model/options.ts'
 import type { PluginSet } from '#shared/plugins/schema.ts'
 import { rateLimitsSchema } from '#shared/definitions/consumers/rate-limit.ts'
 import type { Definition, DefinitionInput } from '#shared/definitions/kinds.ts'
@@ -54,10 +54,10 @@ test.each<readonly [readonly DefinitionInput[], string]>([
 
 test('options that contradict each other are refused', () => {
   const misspelt = { ...MODEL, models: { small: [{ provider: 'mian' }] } }
-  expect(declaration.options.safeParse(misspelt).error?.issues).toMatchObject([
+  expect(schema.safeParse(misspelt).error?.issues).toMatchObject([
     { path: ['models', 'small', 0, 'provider'], message: expect.stringContaining('"main"?') },
   ])
-  expect(declaration.options.safeParse({ providers: MODEL.providers }).success).toBe(false)
+  expect(schema.safeParse({ providers: MODEL.providers }).success).toBe(false)
   expect(rateLimitsSchema.safeParse([{ ...LIMITS[0], cost: 2 }]).success).toBe(false)
   const concurrent = { name: 'a', limit: 1, algorithm: 'concurrency', count: 'tokens' }
   expect(rateLimitsSchema.safeParse([concurrent]).success).toBe(false)

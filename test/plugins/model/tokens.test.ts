@@ -2,7 +2,7 @@
 // stand-in for the provider whose calls use 42 tokens.
 import { expect, onTestFinished, test } from 'vitest'
 import { hashApiKey } from '#shared/definitions/consumers/api-key.ts'
-import { longWindowMs } from '#test/gateway/support/long-window.ts'
+import { longWindowMs } from '../../gateway/support/long-window.ts'
 import { eventually } from '../../kit/until.ts'
 import { startStandIn } from './stand-in.ts'
 import { call, Fleet, type Json } from '../../processes/processes.ts'

@@ -1,4 +1,5 @@
 // A worker thread that keeps looking up all Consumers of its step while the test changes the store.
+import '#bin/modules.ts'
 import { parentPort, workerData } from 'node:worker_threads'
 import { Consumers } from '#gateway/callers/consumers/consumers.ts'
 import type { ConsumerMemory } from '#gateway/callers/consumers/consumer-memory.ts'

@@ -56,7 +56,7 @@ async function start(plugin: Plugin, stepMs = 4) {
     if (route?.api === 'busy') [skippedMs, hooks.extraMs] = [skippedMs + hooks.extraMs, 0]
     hooks.onStep()
   }
-  const pluginCode = new Map(await loadPluginCode()).set('headers', (_options, _services, site) =>
+  const pluginCode = new Map(await loadPluginCode()).set('headers', (_options, site) =>
     plugin(block, site),
   )
   const target = await startTarget((request, response) =>

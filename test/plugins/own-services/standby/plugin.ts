@@ -1,44 +1,53 @@
-import { errorOf, namedUpstream, RequestState, type CompilePlugin } from 'raftway/plugin'
-import { manifest } from './manifest.ts'
-import type { declaration } from './options.ts'
+import { definePlugin, z, namedUpstream, RequestState } from 'raftway/plugin'
 import { service } from './service.ts'
 
 const SEEN = new RequestState<{ total: number; failures: string[] }>()
 
-export const compile: CompilePlugin<typeof declaration> = ({ fault, upstream }, services) => {
-  const { call, count, worker } = services.service(service)
-  const spare = namedUpstream(services, upstream)
-  return {
-    async request(context) {
-      count()
-      if (context.exchange.query === 'uncloneable') await call('uncloneable')
-      const total = await call(context.exchange.query === 'fail' ? 'fail' : 'total')
-      SEEN.set(context, { total, failures: [] })
-      if (context.exchange.query !== 'ask' || spare === null) return undefined
-      const request = {
-        upstream: spare,
-        method: 'POST',
-        path: '/',
-        lines: '',
-        body: Buffer.from('sub'),
-      }
-      const response = await services.subrequest({
-        ...request,
-        timeoutMs: 60_000,
-        responseBytesMax: 100,
-      })
-      return 'failure' in response
-        ? undefined
-        : { status: 200, lines: '', body: response.body, code: null }
-    },
-    upstreamHead: (status) => (status === 418 ? errorOf(manifest, 'TEAPOT') : undefined),
-    attemptFailed(context, { code, status }) {
-      if (fault === 'throws') throw new Error('planted in attemptFailed')
-      const failures = SEEN.get(context)?.failures.push(code ?? String(status))
-      return fault === 'loops' ? context.upstream : failures === 1 ? spare : null
-    },
-    responseHead(_status, head, context) {
-      head.set('X-Seen', JSON.stringify({ ...SEEN.get(context), worker }))
-    },
-  }
-}
+export default definePlugin({
+  name: 'standby',
+  summary: 'Uses the parts of the plugin API that outlive a phase.',
+  example: { upstream: 'spare' },
+  options: z.strictObject({ upstream: z.string(), fault: z.enum(['throws', 'loops']).optional() }),
+  errors: { TEAPOT: { status: 502, message: 'the target is a teapot' } },
+  definition: {
+    upstreams: ({ upstream }) => [{ path: 'upstream', upstream }],
+  },
+  service,
+  setup: ({ fault, upstream }, host) => {
+    const { call, count, worker } = host.service(service)
+    const spare = namedUpstream(host, upstream)
+    return {
+      async request(context) {
+        count()
+        if (context.exchange.query === 'uncloneable') await call('uncloneable')
+        const total = await call(context.exchange.query === 'fail' ? 'fail' : 'total')
+        SEEN.set(context, { total, failures: [] })
+        if (context.exchange.query !== 'ask' || spare === null) return undefined
+        const request = {
+          upstream: spare,
+          method: 'POST',
+          path: '/',
+          lines: '',
+          body: Buffer.from('sub'),
+        }
+        const response = await host.subrequest({
+          ...request,
+          timeoutMs: 60_000,
+          responseBytesMax: 100,
+        })
+        return 'failure' in response
+          ? undefined
+          : { status: 200, lines: '', body: response.body, code: null }
+      },
+      upstreamHead: (status) => (status === 418 ? host.refuse('TEAPOT') : undefined),
+      attemptFailed(context, { code, status }) {
+        if (fault === 'throws') throw new Error('planted in attemptFailed')
+        const failures = SEEN.get(context)?.failures.push(code ?? String(status))
+        return fault === 'loops' ? context.upstream : failures === 1 ? spare : null
+      },
+      responseHead(_status, head, context) {
+        head.set('X-Seen', JSON.stringify({ ...SEEN.get(context), worker }))
+      },
+    }
+  },
+})

@@ -1,0 +1,79 @@
+import { definePlugin, secretNameSchema, z, RequestState } from 'raftway/plugin'
+
+const TIMEOUT_MS = 3_000
+const TOKENS_MAX = 10_000
+
+type Swapped = { readonly token: string; readonly untilMs: number }
+
+export default definePlugin({
+  name: 'token-exchange',
+  summary: 'Swaps the token of the caller for one of the target, at a login server (RFC 8693).',
+  example: {
+    url: 'https://login.example.com/token',
+    clientId: 'gateway',
+    clientSecret: { secret: 'login' },
+    audience: 'orders',
+  },
+  options: z.strictObject({
+    url: z.url().describe('Where tokens are swapped.'),
+    clientId: z.string().min(1),
+    clientSecret: secretNameSchema,
+    audience: z.string().min(1).describe('Who the new token is for.'),
+  }),
+  errors: {
+    TOKEN_NOT_SWAPPED: { status: 401, message: 'the login server does not take this token' },
+    LOGIN_SERVER_AWAY: { status: 503, message: 'the login server gives no response' },
+  },
+  setup: (options, host) => {
+    /** By the `Authorization` of callers. */
+    const known = new Map<string, Swapped>()
+    const tokens = new RequestState<string>()
+
+    async function swap(given: string): Promise<Swapped | null> {
+      const secret = host.secrets.getFor(options.clientSecret.secret, options.url)
+      if (secret === null) throw new Error(`no Secret "${options.clientSecret.secret}"`)
+      const response = await fetch(options.url, {
+        method: 'POST',
+        signal: AbortSignal.timeout(TIMEOUT_MS),
+        headers: { authorization: `Basic ${btoa(`${options.clientId}:${secret}`)}` },
+        body: new URLSearchParams({
+          grant_type: 'urn:ietf:params:oauth:grant-type:token-exchange',
+          subject_token_type: 'urn:ietf:params:oauth:token-type:access_token',
+          subject_token: given.replace(/^bearer /i, ''),
+          audience: options.audience,
+        }),
+      })
+      if (response.status >= 500) throw new Error(`the login server answers ${response.status}`)
+      if (!response.ok) return null
+      const { access_token: token, expires_in: seconds = 60 } = (await response.json()) as {
+        readonly access_token: string
+        readonly expires_in?: number
+      }
+      return { token, untilMs: host.epochMs() + seconds * 1_000 }
+    }
+
+    return {
+      async request(context) {
+        const given = context.exchange.header('authorization') ?? ''
+        let swapped = known.get(given) ?? null
+        if (swapped === null || swapped.untilMs <= host.epochMs()) {
+          try {
+            swapped = await swap(given)
+          } catch (error) {
+            host.warn({ reason: String(error) }, 'tokens cannot be swapped')
+            return host.refuse('LOGIN_SERVER_AWAY')
+          }
+          if (swapped === null) return host.refuse('TOKEN_NOT_SWAPPED')
+          const [oldest] = known.keys()
+          if (known.size >= TOKENS_MAX && oldest !== undefined) known.delete(oldest)
+          known.set(given, swapped)
+        }
+        tokens.set(context, swapped.token)
+        return undefined
+      },
+      requestHead(head, context) {
+        head.set('Authorization', `Bearer ${tokens.get(context) ?? ''}`)
+      },
+    }
+  },
+})

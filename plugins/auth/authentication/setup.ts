@@ -1,0 +1,441 @@
+import {
+  catalog,
+  errorReply,
+  fieldLine,
+  Identity,
+  IDENTITY_FIELDS,
+  isStricterFor,
+  markAsPersonal,
+  mayCall,
+  MISDIRECTED,
+  refuseAmbiguousPath,
+  removeForged,
+  RequestState,
+  validityFor,
+  withRetryAfter,
+  withReason,
+  type Authenticated,
+  type Authenticator,
+  type Check,
+  type Setup,
+  type Consumer,
+  type Entitlements,
+  type Exchange,
+  type Lockout,
+  type PluginServices,
+  type PluginSite,
+  type Reply,
+  type RequestContext,
+  type StageResult,
+  type Validity,
+} from '#gateway/plugin.ts'
+import { sameJson } from '#shared/routing/same-json.ts'
+import { pluginsOf, type CompiledDefaults } from '#shared/routing/table.ts'
+import { claimText, type Claims } from '#shared/callers/claims.ts'
+import { verifiedClaimAt } from '../tokens/claim-values.ts'
+import type { AuthenticationOptions } from './options.ts'
+import { Attempts } from './attempts.ts'
+import { service } from './service.ts'
+import type plugin from './plugin.ts'
+
+/** Failed logins allowed per address, and the time in which the allowance refills. */
+const FAILED_CREDENTIALS_DEFAULT = 20
+const FAILED_CREDENTIALS_MS = 60_000
+
+const CONSUMER_DISABLED = errorReply('CONSUMER_DISABLED')
+const CONSUMER_EXPIRED = errorReply('CONSUMER_EXPIRED')
+const NOT_FROM_HERE = errorReply('ACCESS_DENIED.consumer-place')
+const OTHER_NETWORK = withReason(
+  NOT_FROM_HERE,
+  'the address of the client is not in the networks of the Consumer',
+)
+const OTHER_PAGE = withReason(
+  NOT_FROM_HERE,
+  'neither Referer nor Origin matches the referers of the Consumer',
+)
+const NOT_IN_PLAN = errorReply('ACCESS_DENIED.plans')
+const NOT_FOR_API = errorReply('ACCESS_DENIED.key')
+const TOO_MANY_ATTEMPTS = errorReply('TOO_MANY_ATTEMPTS')
+const USUAL_ATTEMPTS = { limit: FAILED_CREDENTIALS_DEFAULT, windowMs: FAILED_CREDENTIALS_MS }
+const NO_ANONYMOUS = errorReply('PLUGIN_UNUSABLE.anonymous')
+const NOBODY: readonly Identity[] = []
+
+export const setup: Setup<typeof plugin> = (options, host) => ({
+  request: authentication(options, host, host),
+})
+
+/** Authenticates a client by any or all authenticators, then checks whether its Consumer may send this request. */
+function authentication(
+  options: AuthenticationOptions,
+  { authenticators, plugins }: PluginSite,
+  dependencies: PluginServices,
+): Check {
+  const { admit, strip, refuse, lockout } = admission(options, authenticators, dependencies)
+  const needsAll = options.require === 'all'
+  const missingOf = missingReplies(authenticators)
+  const differenceOf = comparePeople(options.agreeOn, { trustEmail: trustsEmail(plugins) })
+  const validityByName: Validity = (identity) =>
+    validityFor(identity, dependencies.consumers.byName(identity.consumer?.name ?? ''))
+
+  function nobody(context: RequestContext): StageResult {
+    const isOptional = options.require === 'none' || authenticators.length === 0
+    // The calling API may have authenticated the caller.
+    if (context.identity !== null && (isOptional || options.anonymous !== undefined)) {
+      return admit(context, context.identity)
+    }
+    strip(context)
+    if (options.anonymous !== undefined) {
+      const consumer = dependencies.consumers.byName(options.anonymous)
+      if (consumer === null) return NO_ANONYMOUS
+      return admit(context, anonymousIdentity(consumer, validityByName))
+    }
+    return isOptional ? undefined : missingOf(context)
+  }
+
+  /**
+   * Continues with the authenticator at `from`. With `require: all`, `known` has the identities that the previous ones
+   * found.
+   */
+  function ask(context: RequestContext, from: number, known: readonly Identity[]): StageResult {
+    for (let at = from; at < authenticators.length; at++) {
+      const result = authenticators[at]?.authenticate(context, lockout) ?? null
+      if (result instanceof Promise) {
+        return result.then((later) => take(context, at, known, later))
+      }
+      if (result !== null || needsAll) return take(context, at, known, result)
+    }
+    const [first] = known
+    if (first === undefined) return nobody(context)
+    context.access.others = known.slice(1)
+    return admit(context, first)
+  }
+
+  function take(
+    context: RequestContext,
+    at: number,
+    known: readonly Identity[],
+    result: Authenticated,
+  ): StageResult {
+    if (result !== null && !(result instanceof Identity)) return refuse(context, result)
+    if (!needsAll) return result === null ? ask(context, at + 1, NOBODY) : admit(context, result)
+    if (result === null) {
+      // With `require: all`, credentials may be missing only if all are missing, and only if the options allow that.
+      return at === 0 ? restAbsent(context) : missingOf(context)
+    }
+    for (const each of known) {
+      const difference = differenceOf(each, result)
+      if (difference !== null) return difference
+    }
+    return ask(context, at + 1, [...known, result])
+  }
+
+  /** The first credential is missing. The others must be missing too. */
+  function restAbsent(context: RequestContext): StageResult {
+    const given = authenticators.slice(1).map(({ authenticate }) => authenticate(context, lockout))
+    if (given.every((each) => each === null)) return nobody(context)
+    return Promise.all(given.map(async (each) => each)).then((all) =>
+      all.every((each) => each === null) ? nobody(context) : missingOf(context),
+    )
+  }
+
+  const fields = authenticators.flatMap((each) => each.fields)
+  return (context) => {
+    context.access.fields = fields
+    const known = knownBefore(context, dependencies.current.table.defaults)
+    return known === null ? ask(context, 0, NOBODY) : admit(context, known)
+  }
+}
+
+function trustsEmail(plugins: PluginSite['plugins']): boolean {
+  const all = [plugins.jwt, plugins.oidc, plugins['oauth2-introspection']]
+  return all.some((options) => options?.trustEmail === true)
+}
+
+/** Returns one identity per Consumer, because results are cached in it. */
+function anonymousIdentity(consumer: Consumer, validity: Validity): Identity {
+  let identity = ANONYMOUS.get(consumer)
+  if (identity === undefined) {
+    identity = new Identity({ consumer, credential: null, key: '', validity })
+    ANONYMOUS.set(consumer, identity)
+  }
+  return identity
+}
+
+const ANONYMOUS = new WeakMap<Consumer, Identity>()
+
+type Admission = {
+  /** Admits an authenticated client, or returns the refusal. */
+  readonly admit: (context: RequestContext, identity: Identity) => Reply | undefined
+  /** Returns the response for invalid credentials, and counts the attempt. */
+  readonly refuse: (context: RequestContext, reply: Reply) => Reply
+  readonly lockout: Lockout
+  /** Removes headers with which a client tries to impersonate another. */
+  readonly strip: (context: RequestContext) => void
+}
+
+function admission(
+  { attempts, headers }: AuthenticationOptions,
+  authenticators: readonly Authenticator[],
+  dependencies: PluginServices,
+): Admission {
+  const fields = identityFields(headers, authenticators)
+  const { steadyMs, workerMetrics } = dependencies
+  const { counters } = dependencies.service(service)
+  const onFull = (): void => workerMetrics.noRoom('attempts', 1)
+  const guard =
+    attempts === false
+      ? null
+      : new Attempts(attempts ?? USUAL_ATTEMPTS, { counters, steadyMs, onFull })
+  return {
+    lockout: ({ exchange: { clientAddress } }) => {
+      const waitMs = guard?.lockoutMs(clientAddress) ?? 0
+      return waitMs === 0 ? null : withRetryAfter(TOO_MANY_ATTEMPTS, waitMs)
+    },
+    refuse: ({ access, exchange }, reply) => {
+      // Only a wrong credential that can be guessed counts as an attempt. Server errors and long random keys do not.
+      const isAttempt = access.isGuessable && reply.status === 401
+      const waitMs = isAttempt ? (guard?.failed(exchange.clientAddress) ?? 0) : 0
+      if (waitMs === 0) return reply
+      noteProxy(exchange, dependencies)
+      return withRetryAfter(TOO_MANY_ATTEMPTS, waitMs)
+    },
+    strip: fields.strip,
+    admit: (context, identity) => {
+      const { consumer } = identity
+      context.access.presented = identity
+      const waitMs = context.access.isGuessable
+        ? (guard?.succeeded(identity, context.exchange.clientAddress) ?? 0)
+        : 0
+      if (waitMs > 0) return withRetryAfter(TOO_MANY_ATTEMPTS, waitMs)
+      const refusal = consumer === null ? undefined : refusalOf(consumer, context, dependencies)
+      if (refusal !== undefined) return refusal
+      const outside = refuseOtherApi(context, identity, dependencies)
+      if (outside !== undefined) return outside
+      const { route, exchange } = context
+      const entitlements = identity.entitlements(dependencies.current.table.plans)
+      const { method } = exchange
+      if (route !== null && !mayCall(entitlements, route, method)) return notInPlan(entitlements)
+      const ambiguous = refuseAmbiguousPath(
+        context,
+        { current: dependencies.current, metrics: dependencies.workerMetrics },
+        (other, chosen) => isStricterFor(entitlements, { other, chosen }, method),
+      )
+      if (ambiguous !== undefined) return ambiguous
+      context.identity = identity
+      context.access.entitlements = entitlements
+      fields.strip(context)
+      fields.tell(context, identity, entitlements)
+      return undefined
+    },
+  }
+}
+
+/** Refuses a request with a key that is restricted to other APIs. With `require: all`, the key need not come first. */
+function refuseOtherApi(
+  context: RequestContext,
+  identity: Identity,
+  dependencies: PluginServices,
+): Reply | undefined {
+  const { others } = context.access
+  const apis = identity.apis ?? (others.length === 0 ? null : others.find(hasApis)?.apis) ?? null
+  if (apis === null) return undefined
+  // A key for an API is also valid for the internal APIs that it calls.
+  for (let at: RequestContext | null = context; at !== null; at = at.calledBy) {
+    if (at.route === null || !apis.includes(at.route.api)) continue
+    if (at !== context) return undefined
+    return refuseAmbiguousPath(
+      context,
+      { current: dependencies.current, metrics: dependencies.workerMetrics },
+      ({ api }) => !apis.includes(api),
+    )
+  }
+  return withReason(NOT_FOR_API, `the key is restricted to these APIs: ${apis.join(', ')}`)
+}
+
+function hasApis({ apis }: Identity): boolean {
+  return apis !== null
+}
+
+/**
+ * An address with X-Forwarded-For may be a proxy. If it is blocked, all clients behind it are. The log tells the
+ * operator how to trust it.
+ */
+function noteProxy(exchange: Exchange, { warn }: PluginServices): void {
+  const { clientAddress, isFromProxy } = exchange
+  if (isFromProxy || exchange.header('x-forwarded-for') === undefined) return
+  const cure = `--trusted-proxies ${clientAddress}`
+  warn(
+    { address: clientAddress, cure },
+    'an address that looks like a proxy is blocked for invalid credentials, along with all clients behind it',
+  )
+}
+
+function notInPlan({ plans }: Entitlements): Reply {
+  const names = [...plans].join(', ') || 'none'
+  return withReason(NOT_IN_PLAN, `no Plan of the caller permits this request; its Plans: ${names}`)
+}
+
+function refusalOf(
+  consumer: Consumer,
+  { exchange }: RequestContext,
+  { epochMs }: PluginServices,
+): Reply | undefined {
+  if (!consumer.isEnabled) return CONSUMER_DISABLED
+  if (consumer.expiresAtMs !== Infinity && consumer.expiresAtMs <= epochMs())
+    return CONSUMER_EXPIRED
+  const { networks, referers } = consumer
+  if (networks !== null && !networks.hasText(exchange.clientAddress)) return OTHER_NETWORK
+  if (referers === null) return undefined
+  const isAllowed = referers.has(exchange.header('referer'), exchange.header('origin'))
+  return isAllowed ? undefined : OTHER_PAGE
+}
+
+/** Returns the response for missing credentials. 421 if the client could send them over another connection. */
+function missingReplies(
+  authenticators: readonly Authenticator[],
+): (context: RequestContext) => Reply {
+  const missing = missingReply(authenticators)
+  const movable = authenticators.flatMap(({ isElsewhere }) => isElsewhere ?? [])
+  if (movable.length === 0) return () => missing
+  return (context) => (movable.some((isElsewhere) => isElsewhere(context)) ? MISDIRECTED : missing)
+}
+
+/** The response of the first authenticator, with the challenges of all. */
+function missingReply(authenticators: readonly Authenticator[]): Reply {
+  const [first, ...others] = authenticators.map(({ missing }) => missing)
+  if (first === undefined) return errorReply('CREDENTIALS_MISSING')
+  const more = others.flatMap(({ lines }) => /WWW-Authenticate: [^\r]*\r\n/.exec(lines) ?? [])
+  return { ...first, lines: first.lines + [...new Set(more)].join('') }
+}
+
+/** Set if a calling API has checked the credentials of a request. */
+const INHERITED = new RequestState<true>()
+
+const LOGIN: readonly string[] = [catalog().authentication, ...catalog().authenticators]
+
+/**
+ * Whether an internal API has exactly the same authentication as the API that calls it. A credential is then checked only once: a
+ * signature cannot be used twice, and would not match a rewritten path.
+ */
+function hasSameLogin(
+  { calledBy, route }: Pick<RequestContext, 'calledBy' | 'route'>,
+  defaults: CompiledDefaults,
+): boolean {
+  const callingRoute = calledBy?.route ?? null
+  if (callingRoute === null || route === null) return false
+  const before: Readonly<Record<string, unknown>> = pluginsOf(defaults, callingRoute) ?? {}
+  const now: Readonly<Record<string, unknown>> = pluginsOf(defaults, route) ?? {}
+  return LOGIN.every((name) => sameJson(before[name], now[name]))
+}
+
+/** The caller, if the calling API has checked the same credentials. Null: they are checked here, and the calling APIs are notified. */
+function knownBefore(context: RequestContext, defaults: CompiledDefaults): Identity | null {
+  if (context.identity !== null && hasSameLogin(context, defaults)) {
+    INHERITED.set(context, true)
+    return context.identity
+  }
+  markAsPersonal(context)
+  return null
+}
+
+const OTHER_CONSUMER = errorReply('CREDENTIALS_INVALID.several')
+const NO_CONSUMER = errorReply('CREDENTIALS_INVALID.consumer-and-none')
+const OTHER_SUBJECT = errorReply('CREDENTIALS_INVALID.subject')
+
+type Trust = Parameters<typeof verifiedClaimAt>[2]
+
+/** Returns the refusal if two credentials of a request belong to different people, else null. */
+type Compare = (a: Identity, b: Identity) => Reply | null
+
+/**
+ * Two credentials belong to the same person if they have the same Consumer. Without Consumers, the issuer and subject of both tokens
+ * must be equal. `claim` specifies a claim to compare instead, even within one Consumer. False: any two may be combined.
+ */
+function comparePeople(claim: string | false | undefined, trust: Trust): Compare {
+  if (claim === false) return () => null
+  const wanted = claim === undefined ? ['iss', 'sub'] : [claim]
+  const otherToken =
+    claim === undefined ? OTHER_SUBJECT : errorReply('CREDENTIALS_INVALID.other-claim', { claim })
+  return (a, b) => {
+    // Compare names: each lookup may return a new object.
+    if (a.consumer?.name !== b.consumer?.name) {
+      return a.consumer === null || b.consumer === null ? NO_CONSUMER : OTHER_CONSUMER
+    }
+    // Keys and passwords have no claims, so the Consumer is enough.
+    const isToken = a.claims !== null && b.claims !== null
+    if (a.consumer !== null && (claim === undefined || !isToken)) return null
+    return wanted.every((each) => isEqual(a.claims, b.claims, each, trust)) ? null : otherToken
+  }
+}
+
+/** A claim that is missing, empty or not a plain value matches nothing. */
+function isEqual(a: Claims | null, b: Claims | null, claim: string, trust: Trust): boolean {
+  if (a === null || b === null) return false
+  const value = verifiedClaimAt(a, claim, trust)
+  const isName = (typeof value === 'string' && value !== '') || typeof value === 'number'
+  return isName && value === verifiedClaimAt(b, claim, trust)
+}
+
+/** Header fields that identify the client to a target. */
+type IdentityFields = {
+  /** Removes the same fields from the client's request, since they would be forged, and the credentials that were not verified. */
+  readonly strip: (context: RequestContext) => void
+  readonly tell: (context: RequestContext, identity: Identity, entitlements: Entitlements) => void
+}
+
+/**
+ * Returns the fields of the options, and the default ones where the options specify no other. Clients can send neither: see `dropForged`.
+ */
+function identityFields(
+  headers: AuthenticationOptions['headers'],
+  authenticators: readonly Authenticator[],
+): IdentityFields {
+  const consumerField = headers?.consumer ?? 'X-Consumer-Name'
+  const credentialField = headers?.credential ?? 'X-Consumer-Credential'
+  const rolesField = headers?.roles ?? 'X-Consumer-Roles'
+  const labels = Object.entries(headers?.labels ?? {})
+  const metadata = Object.entries(headers?.metadata ?? {})
+  const claims = Object.entries(headers?.claims ?? {})
+  const more = [...labels, ...metadata, ...claims].map(([, name]) => name)
+  const own = [consumerField, credentialField, rolesField, ...more].map((name) =>
+    name.toLowerCase(),
+  )
+  const names = [...new Set([...IDENTITY_FIELDS, ...own])]
+  function linesOf(identity: Identity, { roles }: Entitlements): string {
+    const { consumer, credential, claims: given } = identity
+    // `join` returns a flat string, which V8 need not flatten for each request.
+    const usual = [
+      consumer === null ? '' : `${consumerField}: ${consumer.name}\r\n`,
+      lineOf(credentialField, credential),
+      lineOf(rolesField, roles.size === 0 ? null : [...roles].join(',')),
+    ]
+    if (more.length === 0) return usual.join('')
+    return [
+      ...usual,
+      ...labels.map(([label, name]) => lineOf(name, consumer?.labels[label])),
+      ...metadata.map(([key, name]) => lineOf(name, consumer?.spec.metadata?.[key])),
+      ...claims.map(([claim, name]) => lineOf(name, claimText(given, claim))),
+    ].join('')
+  }
+
+  return {
+    strip(context) {
+      removeForged(context, names)
+      // The calling API has removed them, and what it has kept must stay.
+      if (INHERITED.get(context) === true) return
+      for (const { removeUnverified } of authenticators) removeUnverified?.(context)
+    },
+    tell: (context, identity, entitlements) => {
+      let { told } = identity
+      if (told === null || told.by !== names || told.entitlements !== entitlements) {
+        told = { by: names, entitlements, text: linesOf(identity, entitlements) }
+        identity.told = told
+      }
+      context.outgoing.added += told.text
+    },
+  }
+}
+
+function lineOf(name: string, value: string | null | undefined): string {
+  return value === undefined || value === null ? '' : fieldLine(name, value)
+}

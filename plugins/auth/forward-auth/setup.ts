@@ -1,0 +1,273 @@
+import {
+  catalog,
+  assignRequestId,
+  dropFields,
+  errorReply,
+  fieldText,
+  Identity,
+  isLoop,
+  markAsPersonal,
+  RequestState,
+  variableValue,
+  VIA,
+  isRpc,
+  withReason,
+  without,
+  type Authenticator,
+  type Check,
+  type Setup,
+  type PluginServices,
+  type Reply,
+  type RequestContext,
+} from '#gateway/plugin.ts'
+import { sameJson } from '#shared/routing/same-json.ts'
+import { parseValueTemplate, type Variable } from '#shared/text/value-template.ts'
+import { withoutSecrets } from '../tokens/remote-document.ts'
+import { identifier } from '../tokens/token-identity.ts'
+import {
+  AuthService,
+  linesOf,
+  type Decision,
+  type Header,
+  type Permission,
+} from './auth-service.ts'
+import { normalHeaderName } from '#shared/text/name-spellings.ts'
+import { selectHeaders } from './header-names.ts'
+import type { ForwardAuthOptions } from './options.ts'
+import type plugin from './plugin.ts'
+
+/** A request that the service has allowed. */
+type Allowed = {
+  readonly options: ForwardAuthOptions
+  readonly permission: Permission
+  /** The client's headers that the service got. */
+  readonly sent: readonly Header[]
+}
+
+const ALLOWED = new RequestState<Allowed>()
+const NO_CREDENTIALS = errorReply('CREDENTIALS_MISSING')
+const DOT_SEGMENT = withReason(
+  errorReply('BAD_REQUEST'),
+  'urlSuffix of forward-auth would contain a dot segment, and lead to another path of the service',
+)
+const LOOP = withReason(
+  errorReply('BAD_REQUEST.loop'),
+  'the url of forward-auth may lead to a route that has forward-auth',
+)
+
+/**
+ * The service decides on every request: it is never an alternative to another authentication plugin. If it identifies callers, it is
+ * asked before those plugins. Otherwise it is asked after them, and is told who the caller is.
+ */
+export const setup: Setup<typeof plugin> = (options, host) => {
+  const check = forwardAuth(options, host)
+  const effects = { requestEdits: options, credentialsOf }
+  if (options.identityHeader === undefined) return { effects, request: check }
+  return {
+    effects,
+    authenticator: authenticatorOf(options, host),
+    around: {
+      plugin: catalog().authentication,
+      check: (inner) => (context) => {
+        const authenticate = (reply: Reply | undefined) =>
+          reply ?? (context.isOver ? undefined : inner?.(context))
+        const result = check(context)
+        return result instanceof Promise ? result.then(authenticate) : authenticate(result)
+      },
+    },
+  }
+}
+
+function forwardAuth(options: ForwardAuthOptions, services: PluginServices): Check {
+  const service = new AuthService(options, services)
+  const owned = [options.copyHeaders ?? [], options.identityHeader ?? []].flat()
+  const names = [...new Set(owned.flatMap((name) => [name.toLowerCase(), normalHeaderName(name)]))]
+  const isSent = selectHeaders(options.sendHeaders, names)
+  const set = Object.entries(options.setHeaders ?? {}).map(([name, text]) => ({
+    name,
+    template: templateOf(text),
+  }))
+  const replaced = set.map(({ name }) => normalHeaderName(name))
+  const refuse = compileRefusal(options)
+  const urlOf = compileUrl(options)
+
+  function apply(context: RequestContext, decision: Decision, sent: readonly Header[]) {
+    // The connection may have reused the fields for another request.
+    if (context.isOver) return undefined
+    if (decision.type === 'refuse') return refuse(context, decision.reply)
+    clientOf(context).response.cookies += decision.cookies
+    replaceHeaders(context, names, decision.copied)
+    ALLOWED.set(context, { options, permission: decision, sent })
+    return undefined
+  }
+
+  return (context) => {
+    const before = allowedBefore(context, options)
+    if (before !== null) return apply(context, { ...before.permission, cookies: '' }, before.sent)
+    if (isLoop(context.exchange.header('via') ?? '')) return LOOP
+    markAsPersonal(context)
+    const { fields } = context.exchange
+    const sent: Header[] = []
+    for (let at = 0; at < fields.count; at++) {
+      const name = fields.nameAt(at).toLowerCase()
+      if (isSent(name)) sent.push([name, fields.valueAt(at)])
+    }
+    const usual = [...sent, ...factsOf(context)]
+    // With an id, no two requests would share a decision.
+    if (!options.cacheSeconds) usual.push(['X-Request-Id', assignRequestId(context)])
+    const headers = usual.filter(([name]) => !replaced.includes(normalHeaderName(name)))
+    for (const { name, template } of set) {
+      const value = template.map((part) => textOf(part, context)).join('')
+      if (value !== '') headers.push([name, fieldText(value)])
+    }
+    const url = urlOf(context)
+    if (url === null) return DOT_SEGMENT
+    const decision = service.decide({ url, headers })
+    if (decision instanceof Promise) return decision.then((later) => apply(context, later, sent))
+    return apply(context, decision, sent)
+  }
+}
+
+/** The request that came from the client. In an internal API, it is that of the first API. */
+function clientOf(context: RequestContext): RequestContext {
+  return context.calledBy === null ? context : clientOf(context.calledBy)
+}
+
+/** Finds a calling API with the same options. Asking again would renew a session twice, with a spent refresh token. */
+function allowedBefore({ calledBy }: RequestContext, options: ForwardAuthOptions): Allowed | null {
+  if (calledBy === null) return null
+  const allowed = ALLOWED.get(calledBy)
+  return allowed && sameJson(allowed.options, options) ? allowed : allowedBefore(calledBy, options)
+}
+
+/** The headers that describe the request and its caller. None of them is the client's own claim. */
+function factsOf(context: RequestContext): Header[] {
+  const { authority, clientAddress, hasQuery, isTls, method, path, query } =
+    clientOf(context).exchange
+  const via = context.exchange.header('via')
+  const told = (context.identity?.told?.text ?? '').matchAll(/([^:]+): ([^\r]*)\r\n/g)
+  return [
+    ['X-Forwarded-Method', method],
+    ['X-Forwarded-Proto', isTls ? 'https' : 'http'],
+    ['X-Forwarded-Host', authority],
+    ['X-Forwarded-Uri', hasQuery ? `${path}?${query}` : path],
+    ['X-Forwarded-For', clientAddress],
+    ['X-Real-IP', clientAddress],
+    ['Via', via === undefined ? VIA : `${via}, ${VIA}`],
+    ...Array.from(told, ([, name = '', value = '']): Header => [name, value]),
+  ]
+}
+
+/** Replaces the client's headers of these names, in every spelling, for the target and for later plugins. */
+function replaceHeaders(
+  context: RequestContext,
+  names: readonly string[],
+  copied: readonly Header[],
+): void {
+  if (names.length === 0) return
+  const { exchange, outgoing } = context
+  const { fields } = exchange
+  // This also covers trailers.
+  dropFields(context, names)
+  outgoing.added = without(outgoing.added, names) + linesOf(copied)
+  fields.keep((at) => !names.includes(normalHeaderName(fields.nameAt(at))))
+  for (const [name, value] of copied) fields.append(name, value)
+}
+
+/** If the service identifies nobody, any header that it got may be the credential. */
+function credentialsOf(context: RequestContext): string {
+  const allowed = ALLOWED.get(context)
+  return allowed?.permission.user === null
+    ? linesOf(allowed.sent)
+    : (allowed?.permission.user ?? '')
+}
+
+/** Identifies the caller by the response that the service has already sent. */
+function authenticatorOf(
+  { url, consumer, identityHeader }: ForwardAuthOptions,
+  { consumers }: PluginServices,
+): Authenticator {
+  const identify = identifier(consumer === undefined ? {} : { consumer }, consumers)
+  const iss = withoutSecrets(url)
+  return {
+    authenticate(context) {
+      const sub = ALLOWED.get(context)?.permission.user ?? null
+      if (sub === null) return null
+      const claims = { iss, sub }
+      const found = identify(claims)
+      if (!(found instanceof Identity)) return found
+      const { consumer: owner, key, validity } = found
+      return new Identity({ consumer: owner, credential: sub, key, claims, validity })
+    },
+    fields: [],
+    missing: withReason(
+      NO_CREDENTIALS,
+      `the forward-auth service allowed the request, but did not send exactly one ${identityHeader}`,
+    ),
+  }
+}
+
+/** Returns the function that adapts a refusal to clients that cannot use it as it is. */
+function compileRefusal({
+  loginUrl = '',
+}: ForwardAuthOptions): (context: RequestContext, reply: Reply) => Reply {
+  const parts = templateOf(loginUrl)
+  return (context, reply) => {
+    const { status, reason = '' } = reply
+    // RPC clients map error statuses to their own, but have none for a redirect.
+    if (isRpc(context.exchange)) return status < 400 ? withReason(NO_CREDENTIALS, reason) : reply
+    const wantsJson = context.exchange.header('accept')?.includes('application/json') === true
+    if (status !== 401 || loginUrl === '' || wantsJson) return reply
+    let location = ''
+    for (const part of parts) {
+      const isLiteral =
+        typeof part === 'string' || (location === '' && part.name === 'request.origin')
+      location += isLiteral ? textOf(part, context) : encoded(textOf(part, context))
+    }
+    const cookies = reply.lines.match(/^set-cookie: [^\r]*\r\n/gm)?.join('') ?? ''
+    const lines = `Location: ${location}\r\nCache-Control: no-store\r\n${cookies}`
+    return { status: 302, lines, body: Buffer.alloc(0), code: null, reason, isLogin: true }
+  }
+}
+
+/** Returns the function that builds the URL of the service. Null: a value would leave the path of `url`. */
+function compileUrl({
+  url,
+  urlSuffix,
+}: ForwardAuthOptions): (context: RequestContext) => string | null {
+  if (urlSuffix === undefined) return () => url
+  // It has a path, so no suffix can change the host.
+  const { href } = new URL(url)
+  const parts = templateOf(urlSuffix)
+  return (context) => {
+    let address = href
+    for (const part of parts) {
+      const text = textOf(part, context)
+      if (typeof part === 'string') address += text
+      else if (!/^request\.(?:uri|path)$/.test(part.name) || address.includes('?'))
+        address += encoded(text.toWellFormed())
+      else address = address.replace(/\/$/, '') + text.replace(/^\/?/, '/').replaceAll('\\', '%5C')
+    }
+    return /^[^?]*\/(?:\.|%2e){1,2}(?:[/?]|$)/i.test(address) ? null : address
+  }
+}
+
+/** Keeps colons, so that a host keeps its port. */
+function encoded(value: string): string {
+  return encodeURIComponent(value).replaceAll('%3A', ':')
+}
+
+function templateOf(text: string): readonly (string | Variable)[] {
+  const parsed = parseValueTemplate(text)
+  return parsed.ok ? parsed.template : []
+}
+
+/** Only headers and claims are those of the current API: a client's headers are gone when the cache revalidates in the background. */
+function textOf(part: string | Variable, context: RequestContext): string {
+  if (typeof part === 'string') return part
+  if (part.name === 'request.id') return assignRequestId(context)
+  return (
+    variableValue(part, ['header', 'claims'].includes(part.name) ? context : clientOf(context)) ??
+    ''
+  )
+}

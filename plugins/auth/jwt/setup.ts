@@ -1,0 +1,185 @@
+import { SKEW_SECONDS_DEFAULT } from '#shared/limits.ts'
+import type { JwtOptions } from './options.ts'
+import {
+  Identity,
+  withReason,
+  type Authenticator,
+  type Setup,
+  type PluginSite,
+  type Reply,
+  type RequestContext,
+} from '#gateway/plugin.ts'
+import { TOKEN_REPLIES, tokenLocations } from '../tokens/bearer.ts'
+import type { Claims } from '#shared/callers/claims.ts'
+import { secondsOf } from '../tokens/claim-values.ts'
+import { KnownTokens, tokenHash } from '../tokens/known-tokens.ts'
+import { isForRequest, listedAudiences } from '../tokens/resource-urls.ts'
+import { identifier, type TokenDependencies } from '../tokens/token-identity.ts'
+import { isAccessToken, mayPresent } from '../tokens/token-purpose.ts'
+import { keySources, type KeySource } from '../tokens/token-sources.ts'
+import { verifyToken, type TokenRules, type Verified } from '../tokens/verify-token.ts'
+import type plugin from './plugin.ts'
+
+/** How long a valid token without expiry is cached. */
+const KNOWN_TOKEN_MS_MAX = 300_000
+/** Tokens whose claims stay in memory. Others are parsed and checked again, but their signatures are remembered too. */
+const PARSED_TOKENS_MAX = 1_000
+
+const NOT_COMPACT = withReason(
+  TOKEN_REPLIES.invalid,
+  'the token is not a signed JWT, or is too long',
+)
+
+/** Where the plugin is used. */
+type JwtSite = Partial<Pick<PluginSite, 'schedule'>> & {
+  /** Leave tokens that are not JWTs to another plugin. */
+  readonly leavesOpaque: boolean
+  /** With `oauth-resource`: the audiences, below which tokens may name a URL. */
+  readonly resources?: readonly string[] | undefined
+}
+
+/** A token, with the stamp of the keys and the time at the start of its verification. */
+type Verifying = {
+  readonly token: string
+  readonly hashed: string
+  readonly before: number
+  readonly nowMs: number
+}
+
+export const setup: Setup<typeof plugin> = (options, host) => {
+  const { plugins, schedule } = host
+
+  const leavesOpaque = plugins['oauth2-introspection'] !== undefined
+  const resources = plugins['oauth-resource'] && listedAudiences({ jwt: options })
+  return { authenticator: jwt(options, host, { leavesOpaque, resources, schedule }) }
+}
+
+/** Authenticates clients by a token that an issuer has signed. */
+export function jwt(
+  options: JwtOptions,
+  dependencies: TokenDependencies,
+  { leavesOpaque, resources, schedule }: JwtSite,
+): Authenticator {
+  const { consumers, secrets, epochMs } = dependencies
+  const places = tokenLocations(options)
+  const sources = keySources(options, dependencies)
+  const currentStamp = keyStamp(sources, secrets)
+  const known = new KnownTokens(identifier(options, consumers), consumers, PARSED_TOKENS_MAX)
+  const revoked = new Set(options.revoked)
+  const isRevoked = (claims: Claims | null): boolean =>
+    typeof claims?.['jti'] === 'string' && revoked.has(claims['jti'])
+  const rules = { ...rulesOf(options), allowsUrlsBelow: resources !== undefined }
+  let stamp = -1
+
+  function authenticate(
+    context: RequestContext,
+  ): Identity | Reply | null | Promise<Identity | Reply> {
+    const token = places.find(context.exchange)
+    if (token === null) return null
+    if (!isCompact(token)) return leavesOpaque ? null : NOT_COMPACT
+    const now = currentStamp()
+    if (now !== stamp) known.clear()
+    stamp = now
+    const hashed = tokenHash(token)
+    const found = known.find(hashed, epochMs())
+    return found === null ? verify(context, token, hashed) : admitted(context, found)
+  }
+
+  function verify(
+    context: RequestContext,
+    token: string,
+    hashed: string,
+  ): Identity | Reply | Promise<Identity | Reply> {
+    const given = { token, hashed, before: stamp, nowMs: epochMs() }
+    const inTurn = schedule && (<T>(work: () => T) => schedule(context, 0, work))
+    const verified = verifyToken<Reply>(token, sources, { rules, nowMs: given.nowMs }, inTurn)
+    if (!(verified instanceof Promise)) return admitted(context, accept(verified, given))
+    return verified.then((later) =>
+      'status' in later ? later : admitted(context, accept(later, given)),
+    )
+  }
+
+  function accept(
+    verified: Verified,
+    { token, hashed, before, nowMs }: Verifying,
+  ): Identity | Reply {
+    if (verified.type !== 'good') return withReason(TOKEN_REPLIES[verified.type], verified.reason)
+    const { claims, headerType } = verified
+    // The option `type` has already decided about the header.
+    if (!isAccessToken(claims, options, options.type === undefined ? headerType : undefined))
+      return TOKEN_REPLIES.otherType
+    if (isRevoked(claims)) return TOKEN_REPLIES.revoked
+    // If keys changed during the verification, do not cache the result: it may depend on an old key.
+    const untilMs = before === currentStamp() ? goodUntilMs(claims, rules, nowMs) : nowMs
+    return known.offer(hashed, { claims, untilMs, chars: token.length })
+  }
+
+  function admitted(context: RequestContext, result: Identity | Reply): Identity | Reply {
+    if (!(result instanceof Identity)) return result
+    if (!mayPresent(result.claims, context, options, dependencies.tls)) return TOKEN_REPLIES.bound
+    if (!isForRequest(result.claims, resources, context)) return TOKEN_REPLIES.otherUrl
+    places.accept(context)
+    return result
+  }
+
+  return {
+    authenticate,
+    fields: places.fields,
+    removeUnverified: places.removeUnverified,
+    parameter: options.query,
+    missing: TOKEN_REPLIES.missing,
+    isRevoked: (identity) => isRevoked(identity.claims),
+  }
+}
+
+/**
+ * Returns a function whose result changes whenever keys or Secrets change, so that cached tokens are dropped. It also reloads old keys
+ * in the background.
+ */
+function keyStamp(
+  sources: readonly KeySource[],
+  secrets: TokenDependencies['secrets'],
+): () => number {
+  const documents = sources.flatMap(({ document }) => (document === null ? [] : [document]))
+  return () => {
+    let sum = secrets.version
+    for (const document of documents) {
+      document.keepFresh()
+      sum += document.version
+    }
+    return sum
+  }
+}
+
+function rulesOf(options: JwtOptions): TokenRules {
+  return {
+    algorithms: options.algorithms === undefined ? null : new Set(options.algorithms),
+    audiences: options.audiences ?? null,
+    skewSeconds: options.skewSeconds ?? SKEW_SECONDS_DEFAULT,
+    maxAgeSeconds: options.maxAgeSeconds ?? null,
+    expiresWithinSeconds: options.expiresWithinSeconds,
+    needsExpiry: options.requireExpiry !== false,
+    type: options.type ?? null,
+  }
+}
+
+/** How long a valid token may be cached: until it expires, or reaches the maximum age of the rules. */
+function goodUntilMs(
+  claims: Claims,
+  { skewSeconds, maxAgeSeconds }: TokenRules,
+  nowMs: number,
+): number {
+  const expiry = secondsOf(claims['exp'])
+  const madeAt = secondsOf(claims['iat'])
+  const endMs = expiry === null ? nowMs + KNOWN_TOKEN_MS_MAX : (expiry + skewSeconds) * 1_000
+  if (maxAgeSeconds === null || madeAt === null) return endMs
+  return Math.min(endMs, (madeAt + maxAgeSeconds + skewSeconds) * 1_000)
+}
+
+/** Whether a token has the three non-empty parts of a signed token. */
+function isCompact(token: string): boolean {
+  const first = token.indexOf('.')
+  const second = token.indexOf('.', first + 1)
+  if (first <= 0 || second <= first + 1 || second === token.length - 1) return false
+  return !token.includes('.', second + 1)
+}

@@ -1,0 +1,35 @@
+import type { BrownoutOptions } from './options.ts'
+import {
+  errorReply,
+  withRetryAfter,
+  type Check,
+  type Setup,
+  type PluginServices,
+} from '#gateway/plugin.ts'
+import type plugin from './plugin.ts'
+
+const USUAL = errorReply('SCHEDULED_BROWNOUT')
+
+export const setup: Setup<typeof plugin> = (options, host) => ({
+  request: brownout(options, host),
+})
+
+/** Refuses all requests during a period: 410 SCHEDULED_BROWNOUT, with `Cache-Control: no-store`. */
+function brownout(
+  { periods }: BrownoutOptions,
+  { epochMs }: Pick<PluginServices, 'epochMs'>,
+): Check {
+  const compiled = periods.map(({ from, until, message }) => {
+    const reply = message === undefined ? USUAL : errorReply('SCHEDULED_BROWNOUT.own', { message })
+    return {
+      fromMs: Date.parse(from),
+      untilMs: Date.parse(until),
+      reply: { ...reply, lines: `${reply.lines}Cache-Control: no-store\r\n` },
+    }
+  })
+  return () => {
+    const nowMs = epochMs()
+    const found = compiled.find(({ fromMs, untilMs }) => fromMs <= nowMs && nowMs < untilMs)
+    return found === undefined ? undefined : withRetryAfter(found.reply, found.untilMs - nowMs)
+  }
+}

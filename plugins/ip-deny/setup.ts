@@ -1,0 +1,15 @@
+import { Networks } from '#shared/addresses/networks.ts'
+import { errorReply, withReason, type Setup } from '#gateway/plugin.ts'
+import type plugin from './plugin.ts'
+
+const NOT_FROM_HERE = withReason(
+  errorReply('ACCESS_DENIED.address'),
+  'the address of the client is in the networks of ip-deny',
+)
+
+export const setup: Setup<typeof plugin> = ({ networks }) => {
+  const denied = new Networks(networks)
+  return {
+    request: ({ exchange }) => (denied.hasText(exchange.clientAddress) ? NOT_FROM_HERE : undefined),
+  }
+}

@@ -1,0 +1,189 @@
+import {
+  errorReply,
+  fitsUnit,
+  retryAfterLines,
+  withReason,
+  type Check,
+  type Setup,
+  type PluginServices,
+  type QuotaOwner,
+  type Reply,
+  type RequestContext,
+} from '#gateway/plugin.ts'
+import { holds, mergedQuotas, ownerOf, type MergedQuota } from '../merged-quotas.ts'
+import { countsQueryCost, isForCall, tokensOf } from '#shared/callers/model-counts.ts'
+import type { QuotaOptions } from './options.ts'
+import type { QuotaSpec } from '#shared/definitions/consumers/quota.ts'
+import { isEnforced } from '#shared/plugins/enforce.ts'
+import type plugin from './plugin.ts'
+
+const OVER_QUOTA = errorReply('OVER_QUOTA')
+
+export const setup: Setup<typeof plugin> = (options, host) => {
+  const { api } = host
+  return {
+    around: { plugin: 'rate-limit', check: (limits) => quota(options, { api, limits }, host) },
+  }
+}
+
+/**
+ * Checks a request against all quotas of its Consumer, with the rate limits (`limits`) in between. If any of them
+ * refuses, none counts. This is the last check, because refused requests must not use quota. Clients without a Consumer
+ * have no quotas.
+ */
+function quota(
+  options: QuotaOptions,
+  { api, limits }: { readonly api: string; readonly limits: Check | null },
+  services: PluginServices,
+): Check {
+  const { usage, epochMs } = services
+  const { cost: requestCost = 1, headers = true } = options
+  const quotasOf = countedQuotas(options, api)
+  /** The quotas of the last checked request: the first `count` items. Later items are left over from other requests. */
+  const checked: QuotaState[] = []
+  let count = 0
+  let nowMs = 0
+
+  function look(context: RequestContext): Reply | undefined {
+    const { identity } = context
+    const { entitlements } = context.access
+    count = 0
+    if (identity === null || identity.consumer === null || entitlements === null) return undefined
+    const quotas = quotasOf(entitlements)
+    if (quotas.length === 0) return undefined
+    nowMs = epochMs()
+    for (const merged of quotas) {
+      const { spec, countsTokens } = merged
+      if (!applies(merged, context, identity.consumer.name)) continue
+      const cost = countsTokens ? 0 : costOf(spec, context, requestCost)
+      const needed = countsTokens ? 1 : cost
+      const owner = ownerOf(merged, identity.consumer, identity)
+      const entry = usage.entry(owner, spec, nowMs)
+      const left = usage.left(entry, spec)
+      // A free request passes, even if the gateways together have exceeded the limit.
+      if (spec.onExceeded !== 'count' && left < needed && needed > 0) {
+        usage.watch(entry, owner)
+        const reply = refusal(context, headers ? left : null, infoOf(usage, entry, spec, nowMs))
+        return withReason(reply, `the quota "${spec.name}" of ${spec.limit} is exhausted`)
+      }
+      checked[count++] = { spec, owner, entry, left, cost, countsTokens }
+    }
+    return undefined
+  }
+
+  function use(context: RequestContext, checked: readonly QuotaState[], count: number): void {
+    let tightest: QuotaState | null = null
+    for (let at = 0; at < count; at++) {
+      const one = checked[at] as QuotaState // `at` is within bounds.
+      usage.use(one.entry, one.cost, one.owner)
+      if (one.countsTokens) useTokensLater(context, one, services)
+      if (tightest === null || one.left < tightest.left) tightest = one
+    }
+    if (headers && tightest !== null) {
+      const { cost, entry, left, spec } = tightest
+      context.response.lines += lines(left - cost, infoOf(usage, entry, spec, nowMs))
+    }
+  }
+
+  /** Waits for the rate limits in Redis. Meanwhile other requests are checked, so this one's share is reserved. */
+  async function wait(
+    context: RequestContext,
+    limited: Promise<Reply | undefined>,
+    checked: readonly QuotaState[],
+  ): Promise<Reply | undefined> {
+    for (const { cost, entry } of checked) usage.reserve(entry, cost)
+    const reply = await limited
+    for (const { cost, entry } of checked) usage.reserve(entry, -cost)
+    // If the client disconnected while waiting, nothing is used.
+    if (reply === undefined && !context.isOver) use(context, checked, checked.length)
+    return reply
+  }
+
+  return (context) => {
+    if (context.access.isExempt) return undefined
+    const refused = look(context)
+    if (refused !== undefined) return refused
+    const limited = limits?.(context)
+    if (limited instanceof Promise) return wait(context, limited, checked.slice(0, count))
+    if (limited === undefined) use(context, checked, count)
+    return limited
+  }
+}
+
+/** A trial of the route's quotas omits those of Consumers and Plans, which are enforced and counted separately. */
+function countedQuotas(options: QuotaOptions, api: string): ReturnType<typeof mergedQuotas> {
+  const all = mergedQuotas(options.quotas ?? [], api)
+  if (isEnforced(options) || options.quotas === undefined) return all
+  return (entitlements) => all(entitlements).filter(({ isConsumers }) => !isConsumers)
+}
+
+function costOf(spec: QuotaSpec, { access }: RequestContext, requestCost: number): number {
+  return countsQueryCost(spec) ? (access.queryCost ?? 0) : requestCost
+}
+
+/** Whether a request counts against a quota here. */
+function applies(merged: MergedQuota, context: RequestContext, consumer: string): boolean {
+  const { calledBy, metering } = context
+  const isCost = countsQueryCost(merged.spec)
+  if (!fitsUnit(isCost, context)) return false
+  if (merged.isForModels && !isForCall(merged.spec, metering)) return false
+  // An internal API continues a request that was already charged to the Consumer's quotas. Tokens and query cost are the
+  // exceptions, because only some routes count them.
+  const isCounted =
+    calledBy?.identity?.consumer?.name === consumer &&
+    (!merged.isForModels || calledBy.metering !== null) &&
+    (!isCost || calledBy.access.queryCost !== null)
+  return !(isCounted && merged.isConsumers) && holds(merged, context)
+}
+
+/** Counts the tokens of a model call in the period in which it ends, even beyond the quota. */
+function useTokensLater(
+  context: RequestContext,
+  { owner, spec }: QuotaState,
+  { epochMs, usage }: PluginServices,
+): void {
+  context.whenOver({
+    requestOver() {
+      if (context.metering === null) return
+      usage.use(usage.entry(owner, spec, epochMs()), tokensOf(spec, context.metering), owner)
+    },
+  })
+}
+
+type QuotaState = {
+  readonly spec: QuotaSpec
+  readonly owner: QuotaOwner
+  readonly entry: number
+  readonly left: number
+  /** The amount charged immediately. */
+  readonly cost: number
+  readonly countsTokens: boolean
+}
+
+/** Values for the quota headers. Times in milliseconds since 1970. `endMs` is Infinity while unknown. */
+type QuotaInfo = { readonly limit: number; readonly endMs: number; readonly nowMs: number }
+
+function infoOf(
+  usage: PluginServices['usage'],
+  entry: number,
+  spec: QuotaSpec,
+  nowMs: number,
+): QuotaInfo {
+  return { limit: spec.limit, endMs: usage.endMs(entry, spec), nowMs }
+}
+
+/** `left` is null if the headers are switched off. */
+function refusal(context: RequestContext, left: number | null, info: QuotaInfo): Reply {
+  if (left !== null) context.response.lines += lines(left, info)
+  if (info.endMs === Infinity) return OVER_QUOTA
+  return { ...OVER_QUOTA, lines: OVER_QUOTA.lines + retryAfterLines(secondsTo(info)) }
+}
+
+function lines(left: number, info: QuotaInfo): string {
+  const reset = info.endMs === Infinity ? '' : `X-Quota-Reset: ${secondsTo(info)}\r\n`
+  return `X-Quota-Limit: ${info.limit}\r\nX-Quota-Remaining: ${Math.max(0, left)}\r\n${reset}`
+}
+
+function secondsTo({ endMs, nowMs }: QuotaInfo): number {
+  return Math.max(1, Math.ceil((endMs - nowMs) / 1_000))
+}

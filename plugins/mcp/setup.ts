@@ -1,0 +1,40 @@
+import { CALLS, McpCall } from './call.ts'
+import {
+  errorReply,
+  type CompiledPlugin,
+  type PluginServices,
+  type RequestContext,
+} from '#gateway/plugin.ts'
+import { recordCall } from './record.ts'
+import { errorReader } from './response-errors.ts'
+import { McpSessions } from './sessions.ts'
+import { hasAllowedOrigin } from './origin.ts'
+
+const ORIGIN_DENIED = errorReply('ORIGIN_DENIED')
+
+/** Keeps sessions with their target, retries calls that change nothing, and rejects requests from other origins. */
+export function setup(_options: unknown, services: PluginServices): CompiledPlugin {
+  const sessions = new McpSessions(services.affinityKey)
+  const callOf = (context: RequestContext): McpCall =>
+    CALLS.get(context) ?? CALLS.set(context, new McpCall(context.exchange, sessions))
+  return {
+    effects: { responseHeaders: ['Mcp-Session-Id'] },
+    sessionTarget: (context) => callOf(context).session?.token ?? null,
+    request(context) {
+      context.access.isExempt = callOf(context).isFree
+      context.response.isLive = true
+      return hasAllowedOrigin(context, services.current.table) ? undefined : ORIGIN_DENIED
+    },
+    requestHead: (head, context) => callOf(context).enter(head, context),
+    requestBody: (context) => callOf(context).reader(),
+    respond: (context) => callOf(context).prepare(context),
+    responseHead(_status, head, { attempt: { token } }) {
+      const id = head.get('mcp-session-id')
+      if (id !== undefined && token !== null)
+        head.set('Mcp-Session-Id', sessions.tagged({ id, token }))
+    },
+    responseBody: (context) =>
+      context.status === 200 && context.exchange.method === 'POST' ? errorReader(context) : null,
+    done: (context) => recordCall(context, callOf(context), context.attempt.count > 0, services),
+  }
+}

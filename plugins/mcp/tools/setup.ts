@@ -1,0 +1,326 @@
+import {
+  allowedUpgrade,
+  errorReply,
+  rateLimit,
+  RequestState,
+  withReason,
+  type BodyFilter,
+  type Check,
+  type Setup,
+  type HeadEdits,
+  type PluginServices,
+  type Reply,
+  type RequestContext,
+  type StreamedBody,
+  type TakeBytes,
+} from '#gateway/plugin.ts'
+import {
+  asResponseTo,
+  asToolResult,
+  isEncoded,
+  isObject,
+  isPlainJson,
+  parseExactly,
+  readStrictly,
+  type Header,
+} from '../messages.ts'
+import type { ErrorCode } from '#shared/errors.ts'
+import { readLines } from '#shared/http1/read-lines.ts'
+import { toolMatcher } from '../operation.ts'
+import { CALLS } from '../call.ts'
+import { accessOf } from './access.ts'
+import type { McpToolsOptions } from './options.ts'
+import type plugin from './plugin.ts'
+
+/** The last body of a request that passed. `tools` are those that limits have counted for it. */
+type Allowed = {
+  readonly body: Buffer
+  readonly id: unknown
+  readonly isListening: boolean
+  /** The response cannot contain a list of tools. */
+  readonly isListless: boolean
+  readonly tools: readonly string[]
+}
+
+const UNREADABLE = errorReply('BAD_REQUEST.mcp-message')
+const NOT_THIS_TOOL = errorReply('ACCESS_DENIED.tool')
+/** Refusals that the model can act on. Others are for the client, which logs in again after 401. */
+const REFUSALS: ReadonlySet<ErrorCode> = new Set(['ACCESS_DENIED', 'OVER_RATE_LIMIT', 'OVER_QUOTA'])
+const BAD_RESPONSE = withReason(
+  errorReply('UPSTREAM_BAD_RESPONSE'),
+  'the MCP server compressed its response, so mcp-tools cannot filter it',
+)
+/** For a response that is compressed, although the gateway has asked for none. It may hold a list of tools. */
+const REFUSE: BodyFilter = { bytesMax: 0, tooLarge: BAD_RESPONSE, whole: () => BAD_RESPONSE }
+
+/** The id of a request that is one call of a tool. */
+const CALL_IDS = new RequestState<unknown>()
+
+/** Refuses calls of tools that a caller may not call, and removes them from lists. */
+export const setup: Setup<typeof plugin> = (options, host) => {
+  const { bucket } = host
+
+  const mayCall = accessOf(options)
+  const limits = limitsOf(options, host, bucket)
+  const filters = new RequestState<BodyFilter>()
+  const allowed = new RequestState<Allowed>()
+
+  async function check(
+    context: RequestContext,
+    body: Buffer,
+    header: Header,
+  ): Promise<Buffer | Reply> {
+    const { exchange } = context
+    const read = readStrictly(body, header)
+    if (read === null) return UNREADABLE
+    const counted = allowed.get(context)?.tools
+    const mismatch = counted === undefined ? CALLS.get(context)?.learn(read.operations) : undefined
+    if (mismatch !== undefined) return mismatch
+    const calls = read.operations.filter(({ method }) => method === 'tools/call')
+    const tools = calls.map(({ name }) => name ?? '')
+    const uncounted = tools.filter((tool, at) => counted?.[at] !== tool)
+    const isAllowed = tools.every((tool) => mayCall(tool, context))
+    const refusal = isAllowed ? await limited(uncounted, context, limits) : NOT_THIS_TOOL
+    const isCall = read.id !== undefined && calls.length === 1
+    if (isCall) CALL_IDS.set(context, read.id)
+    if (refusal !== undefined) return isCall ? refusal : asResponseTo(read.id, refusal)
+    // In a session, a server may send the response to one request on the stream of another.
+    const isAlone = exchange.method === 'POST' && exchange.header('mcp-session-id') === undefined
+    const isListless = isAlone && calls.length === read.operations.length
+    const isListening =
+      isAlone && read.operations.every(({ method }) => method === 'subscriptions/listen')
+    allowed.set(context, { body: read.body, id: read.id, isListening, isListless, tools })
+    return read.body
+  }
+
+  return {
+    requestHead(head, { exchange }) {
+      // Messages in a tunnel, such as a WebSocket, would pass unseen.
+      if (exchange.wantsUpgrade && allowedUpgrade(exchange.header('upgrade') ?? '') !== null)
+        return UNREADABLE
+      // Tool lists in the response must be readable.
+      head.set('Accept-Encoding', 'identity')
+      return undefined
+    },
+    requestBody(context) {
+      if (isRestCall(context)) return null
+      return {
+        bytesMax: MCP_MESSAGE_BYTES_MAX,
+        whole: (body) => check(context, body, (name) => context.exchange.header(name)),
+      }
+    },
+    // The route's limits and quotas wait for the body, because their refusal needs its id.
+    beforeLimits: () => undefined,
+    // Later plugins may have changed the body or its type.
+    async respond(context) {
+      const { body: gathered, lines } = context.outgoing
+      if (gathered === null || isRestCall(context)) return undefined
+      const fields = readLines(lines)
+      const header: Header = (name) => fields.get(name)
+      if (isPlainJson(header) && allowed.get(context)?.body.equals(gathered) === true)
+        return undefined
+      const checked = await check(context, gathered, header)
+      if (!Buffer.isBuffer(checked)) return checked
+      context.outgoing.body = checked
+      context.outgoing.bodyLength = checked.length
+      return undefined
+    },
+    responseHead(status, head, context) {
+      if (status !== 200 || allowed.get(context)?.isListless === true || isRestCall(context)) return
+      const filter = listFilter(head, allowed.get(context), (tool) => mayCall(tool, context))
+      if (filter !== null) filters.set(context, filter)
+    },
+    responseBody: (context) => filters.get(context) ?? null,
+    ownError: forModel,
+  }
+}
+
+/** Turns the refusal of a tool call into its result. */
+function forModel(context: RequestContext, reply: Reply): Reply {
+  const id = CALL_IDS.get(context)
+  const isRefusal = reply.code !== null && REFUSALS.has(reply.code)
+  return id === undefined || !isRefusal ? reply : asToolResult(id, reply, context.exchange)
+}
+
+/** A request that a tool of `mcp-from-openapi` makes is not an MCP message, unless it goes to an MCP server. */
+function isRestCall(context: RequestContext): boolean {
+  return context.access.sentBy !== null && CALLS.get(context) === undefined
+}
+
+function limitsOf({ limits = [] }: McpToolsOptions, services: PluginServices, bucket: string) {
+  return limits.map(({ tools, limits: own }) => ({
+    isMeant: toolMatcher(tools),
+    check: rateLimit(
+      { limits: own, headers: 'none', bucket: `${bucket} tools`, isAlone: true },
+      services,
+    ),
+  }))
+}
+
+async function limited(
+  tools: readonly string[],
+  context: RequestContext,
+  limits: readonly { readonly isMeant: (tool: string) => boolean; readonly check: Check }[],
+): Promise<Reply | undefined> {
+  for (const tool of tools) {
+    for (const { isMeant, check } of limits) {
+      const refusal = isMeant(tool) ? await check(context) : undefined
+      if (refusal !== undefined) return refusal
+    }
+  }
+  return undefined
+}
+
+/** Returns the filter that removes tools from the lists in a response. Null: it has none. */
+function listFilter(
+  head: HeadEdits,
+  request: Allowed | undefined,
+  mayCall: (tool: string) => boolean,
+): BodyFilter | null {
+  if (isEncoded(head.get('content-encoding'))) return REFUSE
+  const edit = (text: string): string | null => withoutTools(text, mayCall)
+  const type = head.get('content-type') ?? ''
+  if (/^text\/event-stream\b/i.test(type)) {
+    return eventFilter(edit, MCP_MESSAGE_BYTES_MAX, (start, end) =>
+      errorEventFor(start, end, request?.id),
+    )
+  }
+  // The JSON response to `subscriptions/listen` may never end.
+  if (!/^application\/json\b/i.test(type) || request?.isListening === true) return null
+  return {
+    bytesMax: MCP_MESSAGE_BYTES_MAX,
+    tooLarge: tooLargeFor(request?.id),
+    whole(body) {
+      const edited = edit(body.toString('utf8'))
+      return edited === null ? body : Buffer.from(edited)
+    },
+  }
+}
+
+/** Removes tools that a caller may not call, in a JSON-RPC response or a batch of them. Null: the text stays as it is. */
+function withoutTools(text: string, mayCall: (name: string) => boolean): string | null {
+  // Most messages are results of tools, which need not be parsed.
+  if (!text.includes('"tools"')) return null
+  const value = parseExactly(text)
+  let isChanged = false
+  const kept = (message: unknown): unknown => {
+    const result = isObject(message) ? message['result'] : undefined
+    const tools = isObject(result) ? result['tools'] : undefined
+    if (!isObject(message) || !isObject(result) || !Array.isArray(tools)) return message
+    const visible = tools.filter(
+      (tool: unknown) =>
+        isObject(tool) && typeof tool['name'] === 'string' && mayCall(tool['name']),
+    )
+    // The list now depends on the caller, so no cache may give it to another one.
+    const isShared = result['cacheScope'] === 'public'
+    if (visible.length === tools.length && !isShared) return message
+    isChanged = true
+    const scope = isShared ? { cacheScope: 'private' } : {}
+    return { ...message, result: { ...result, tools: visible, ...scope } }
+  }
+  const left = Array.isArray(value) ? value.map(kept) : kept(value)
+  return isChanged ? JSON.stringify(left) : null
+}
+
+/** Size of an MCP message on a route with `mcp-tools`. @limit Other plugins */
+const MCP_MESSAGE_BYTES_MAX = 4 * 1_024 * 1_024
+
+const TOO_LARGE = errorReply('RESPONSE_TOO_LARGE', { bytesMax: MCP_MESSAGE_BYTES_MAX })
+
+const ID = String.raw`"id":\s*(-?\d+|"(?:[^"\\]|\\.)*")`
+const VERSION = String.raw`"jsonrpc":\s*"2\.0"`
+const OPENING = String.raw`^data: ?\{\s*(?:${VERSION},\s*)?`
+const FIRST_ID = new RegExp(OPENING + ID, 'm')
+const LAST_ID = new RegExp(String.raw`${ID}(?:,\s*${VERSION})?\s*\}\s*$`)
+const METHOD = new RegExp(String.raw`${OPENING}(?:${ID},\s*)?"method"`, 'm')
+
+/** The JSON-RPC error for a result that is too large to check. Its status is 200, because clients read only such a body. */
+function tooLargeFor(id: unknown): Reply {
+  return id === undefined ? TOO_LARGE : { ...asResponseTo(id, TOO_LARGE), status: 200 }
+}
+
+/**
+ * The data that replaces an event that is too large. Servers write the id before or after the result. Otherwise the event counts as
+ * the response to `requestId`. Null: it is not a response, so no client waits for it.
+ */
+function errorEventFor(start: string, end: string, requestId: unknown): string | null {
+  if (METHOD.test(start)) return null
+  const written = (FIRST_ID.exec(start) ?? LAST_ID.exec(end))?.[1]
+  const id = written === undefined ? requestId : parseExactly(written)
+  return id === undefined ? null : tooLargeFor(id).body.toString()
+}
+
+/** The end of an event: two line endings, each LF, CRLF or CR (WHATWG HTML 9.2.5). */
+const END = /(?:\r\n|\n|\r(?=[^\n]))(?:\r\n|\n|\r(?=[^\n]))/g
+/** The longest end of an event, without its last character. */
+const TAIL_CHARS = 3
+/** How much is kept of both ends of an event that is too large. */
+const EDGE_CHARS = 512
+
+/**
+ * Edits the data of events in a stream, one event after the other. `edit` returns null to leave an event as it is. An event that is
+ * too large is replaced with the data that `replace` returns for its first and last characters, or dropped if that is null.
+ */
+export function eventFilter(
+  edit: (data: string) => string | null,
+  eventBytesMax: number,
+  replace: (start: string, end: string) => string | null,
+): StreamedBody {
+  /** The start of an event, with one character per byte. Only `tail` may hold a part of its end, so `held` is not searched again. */
+  let held = ''
+  let tail = ''
+  /** The start of an event that is too large. `held` then has only its latest characters. Null: it is not too large. */
+  let start: string | null = null
+  const emit = (event: string, pass: TakeBytes): boolean => {
+    const bytes = Buffer.from(event, 'latin1')
+    const text = bytes.toString('utf8')
+    const edited =
+      start === null
+        ? editEvent(text, edit)
+        : replaceEvent(start, replace(start, text.slice(-EDGE_CHARS)))
+    start = null
+    const sent = edited === null ? bytes : Buffer.from(edited)
+    return sent.length === 0 || pass(sent, 0, sent.length)
+  }
+  return {
+    data(bytes, from, to, pass) {
+      const text = tail + bytes.toString('latin1', from, to)
+      let mayContinue = true
+      let at = 0
+      for (const { index, 0: end } of text.matchAll(END)) {
+        mayContinue = emit(held + text.slice(at, index + end.length), pass)
+        held = ''
+        at = index + end.length
+      }
+      const tailAt = Math.max(at, text.length - TAIL_CHARS)
+      held += text.slice(at, tailAt)
+      tail = text.slice(tailAt)
+      if (held.length > eventBytesMax) {
+        start ??= Buffer.from(held.slice(0, EDGE_CHARS), 'latin1').toString()
+        held = held.slice(-EDGE_CHARS)
+      }
+      return mayContinue
+    },
+    end(pass) {
+      if (tail !== '') emit(held + tail, pass)
+      return undefined
+    },
+  }
+}
+
+/** Keeps the event's id, so that a client that resumes does not get it again. */
+function replaceEvent(start: string, data: string | null): string {
+  const id = /^id:.*(?=[\r\n])/m.exec(start)?.[0]
+  return data === null ? '' : `${id === undefined ? '' : `${id}\n`}data: ${data}\n\n`
+}
+
+function editEvent(event: string, edit: (data: string) => string | null): string | null {
+  const lines = event.split(/\r\n|\n|\r/)
+  const isData = (line: string): boolean => /^data(?::|$)/.test(line)
+  const data = lines.filter(isData).map((line) => line.replace(/^data:? ?/, ''))
+  if (data.length === 0) return null
+  const edited = edit(data.join('\n'))
+  if (edited === null) return null
+  const others = lines.filter((line) => line !== '' && !isData(line))
+  return [...others, `data: ${edited}`, '', ''].join('\n')
+}

@@ -1,0 +1,62 @@
+import { RequestState, type Setup, type WholeBody } from '#gateway/plugin.ts'
+import { ACCOUNT_HEADERS, dropOverrides, dropUnknownHeaders } from './client-head.ts'
+import { formatOf } from './endpoints.ts'
+import { ModelCall, type CallSettings } from './model-call.ts'
+import { providerError } from './own-responses.ts'
+import { compileProviders, usesCallersAccount } from './providers.ts'
+import type plugin from './plugin.ts'
+
+/** The default for the plugin's `bodyBytesMax`: the largest request body of a model call. */
+const MODEL_BODY_BYTES_DEFAULT = 32 * 1_024 * 1_024
+
+const CALLS = new RequestState<ModelCall>()
+
+/** Serves calls to models: sends each to a provider, and reads the tokens that it used. */
+export const setup: Setup<typeof plugin> = (options, host) => {
+  const { api, plugins } = host
+
+  const { bodyBytesMax = MODEL_BODY_BYTES_DEFAULT, prices = {}, teamLabel = 'team' } = options
+  const providers = compileProviders(options)
+  const settings: CallSettings = {
+    api,
+    providers,
+    prices: new Map(Object.entries(prices)),
+    teamLabel,
+    services: host,
+  }
+  const listed = [
+    ...(options.forwardHeaders ?? []).map((name) => name.toLowerCase()),
+    ...(usesCallersAccount(providers, plugins) ? ACCOUNT_HEADERS : []),
+  ]
+  const gathered: WholeBody = { bytesMax: bodyBytesMax, whole: (body) => body }
+  return {
+    request(context) {
+      const call = CALLS.set(context, new ModelCall(context, settings))
+      context.metering = call
+      if (call.endpoint === null) return undefined
+      dropUnknownHeaders(context, listed)
+      dropOverrides(context)
+      // The provider must read the body as the gateway does, and the gateway reads the response.
+      context.outgoing.added += 'Content-Type: application/json\r\nAccept-Encoding: identity\r\n'
+      return undefined
+    },
+    requestBody: (context) => (CALLS.get(context)?.endpoint === null ? null : gathered),
+    beforeLimits: (context) => CALLS.get(context)?.read(),
+    respond: (context) => CALLS.get(context)?.start(),
+    upstreamHead: (status, fields, context) => CALLS.get(context)?.accept(status, fields),
+    attemptFailed: (context) => CALLS.get(context)?.next() ?? null,
+    responseHead(status, head, context) {
+      const response = CALLS.get(context)?.response ?? null
+      if (status >= 300 || response === null) return
+      // Clients retry a call whose response was aborted, and the model would run again.
+      head.set('X-Should-Retry', 'false')
+      if (response.isDecoded) head.remove('Content-Encoding')
+    },
+    responseBody: (context) => CALLS.get(context)?.response?.reader ?? null,
+    responseWriter: (context, _owner, out) =>
+      CALLS.get(context)?.response?.held.writeTo(out) ?? out,
+    ownError: ({ exchange, requestId }, reply) =>
+      providerError(reply, formatOf(exchange), requestId ?? ''),
+    done: (context) => CALLS.get(context)?.settle(),
+  }
+}

@@ -1,0 +1,28 @@
+import {
+  bodyTooLarge,
+  boundedBody,
+  errorReply,
+  type Setup,
+  type RequestContext,
+} from '#gateway/plugin.ts'
+import type plugin from './plugin.ts'
+
+const LENGTH_REQUIRED = errorReply('LENGTH_REQUIRED')
+
+/** Limits request bodies: immediately if there is a Content-Length, otherwise while they stream. */
+export const setup: Setup<typeof plugin> = ({ bytes, consumers, requireLength }) => {
+  const ofConsumers = new Map(Object.entries(consumers ?? {}))
+  const needsLength = requireLength === true
+  const mostOf = ({ identity }: RequestContext): number =>
+    ofConsumers.get(identity?.consumer?.name ?? '') ?? bytes
+  return {
+    request(context) {
+      const { bodyLength } = context.exchange
+      if (bodyLength === null && needsLength) return LENGTH_REQUIRED
+      const bytesMax = mostOf(context)
+      return (bodyLength ?? 0) > bytesMax ? bodyTooLarge(bytesMax) : undefined
+    },
+    requestBody: (context) =>
+      context.exchange.bodyLength === null ? boundedBody(mostOf(context)) : null,
+  }
+}

@@ -1,0 +1,195 @@
+import {
+  bodyRules,
+  compileValue,
+  errorOf,
+  errorReply,
+  withReason,
+  type BodyRules,
+  type Setup,
+  type HeadEdits,
+  type PluginServices,
+  type PluginSite,
+  type Reply,
+  type RequestContext,
+  type ResponseWriter,
+  type Value,
+  type WholeBody,
+} from '#gateway/plugin.ts'
+import { parseBodyTemplate } from './template/parse.ts'
+import { renderBodyTemplate } from './render.ts'
+import type { Variable } from '#shared/text/value-template.ts'
+import { codingOf, isKnownCoding, unpackedOrFault } from '#shared/plugins/unpack.ts'
+import { workScale } from '#shared/plugins/work-scale.ts'
+import plugin from './plugin.ts'
+import type { BodyOptions } from './options.ts'
+import { CONTENT_TYPE_DEFAULT, outputFormat } from './output-format.ts'
+import { isReadable, parseBody, type Fault } from './parse-body.ts'
+
+const FAILED = errorOf(plugin, 'TRANSFORM_FAILED')
+
+/** Headers that become invalid when the body changes. */
+const OF_OLD_BODY = [
+  'Accept-Ranges',
+  'Content-Digest',
+  'Content-Encoding',
+  'Content-MD5',
+  'Digest',
+  'ETag',
+  'Repr-Digest',
+]
+
+/** How to read a body. */
+type Source = { readonly contentType: string; readonly coding: string | null }
+
+export const setup: Setup<typeof plugin> = ({ request, response, ...options }, host) => ({
+  ...(request !== undefined && requestPhases(request, bodyRules('transform', options), host, host)),
+  ...(response !== undefined &&
+    responsePhases(response, bodyRules('transform', options), host, host)),
+  requestHead(head, context) {
+    if (context.isGrpc || context.exchange.wantsUpgrade) return
+    if (response !== undefined) {
+      // Parts of a body cannot be transformed.
+      head.remove('Range', 'If-Range')
+      head.set('Accept-Encoding', 'identity')
+    }
+    if (request !== undefined && requestSource(context) !== null) adaptHead(head, request)
+  },
+})
+
+function requestPhases(
+  options: BodyOptions,
+  rules: BodyRules,
+  services: PluginServices,
+  site: PluginSite,
+) {
+  const transform = compileTransform(
+    options,
+    { bytesMax: rules.bytesMax, tooLarge: rules.requestTooLarge },
+    services,
+    site,
+  )
+  const refuse: Refuse = ({ fault, isLimit }) =>
+    isLimit === true
+      ? errorReply('BODY_TOO_LARGE.limit', { plugin: 'transform', reason: fault })
+      : errorReply('REQUEST_INVALID', { issue: `the body ${fault}` })
+  return {
+    requestBody(context: RequestContext): WholeBody | null {
+      const source = requestSource(context)
+      return source === null ? null : transform(context, source, refuse)
+    },
+  }
+}
+
+function responsePhases(
+  options: BodyOptions,
+  rules: BodyRules,
+  services: PluginServices,
+  site: PluginSite,
+) {
+  const transform = compileTransform(
+    options,
+    { bytesMax: rules.bytesMax, tooLarge: rules.responseTooLarge },
+    services,
+    site,
+  )
+  const refuse: Refuse = ({ fault }) => {
+    services.warn({ api: site.api, reason: `it ${fault}` }, 'a response could not be transformed')
+    return withReason(FAILED, `the response ${fault}`)
+  }
+  const sources = new WeakMap<RequestContext, Source>()
+  return {
+    responseHead(status: number, head: HeadEdits, context: RequestContext): void {
+      const isWhole = status >= 200 && status < 300 && status !== 206
+      const source = isWhole && !context.isGrpc ? sourceOf(head.get) : null
+      if (source === null || !rules.readsResponse(source.contentType)) return
+      sources.set(context, source)
+      adaptHead(head, options)
+    },
+    responseBody(context: RequestContext): WholeBody | null {
+      const source = sources.get(context)
+      return source === undefined ? null : transform(context, source, refuse)
+    },
+    responseWriter: (context: RequestContext, _owner: unknown, out: ResponseWriter) =>
+      context.exchange.method === 'HEAD' && sources.has(context) ? withoutLength(out) : out,
+  }
+}
+
+/** Null: the request has no body, or one that passes as it is. */
+function requestSource({ exchange, isGrpc }: RequestContext): Source | null {
+  if (exchange.bodyLength === 0 || isGrpc) return null
+  return sourceOf((name) => exchange.header(name))
+}
+
+function sourceOf(get: (name: string) => string | undefined): Source | null {
+  const contentType = get('content-type') ?? ''
+  const coding = codingOf(get('content-encoding'))
+  return isReadable(contentType) && isKnownCoding(coding) ? { contentType, coding } : null
+}
+
+function adaptHead(head: HeadEdits, { contentType = CONTENT_TYPE_DEFAULT }: BodyOptions): void {
+  head.remove(...OF_OLD_BODY)
+  head.set('Content-Type', contentType)
+}
+
+type Refuse = (fault: Fault) => Reply
+
+type Transform = (context: RequestContext, source: Source, refuse: Refuse) => WholeBody
+
+function compileTransform(
+  { template: text, contentType = CONTENT_TYPE_DEFAULT }: BodyOptions,
+  limit: Required<Omit<WholeBody, 'whole'>>,
+  services: PluginServices,
+  site: PluginSite,
+): Transform {
+  const parsed = parseBodyTemplate(text, outputFormat(contentType))
+  const values = new Map<Variable, Value>()
+  const valueOf = (variable: Variable, context: RequestContext): string | null => {
+    let value = values.get(variable)
+    if (value === undefined) {
+      const { name, of } = variable
+      value = compileValue(of === '' ? `{{${name}}}` : `{{${name}.${of}}}`, services)
+      values.set(variable, value)
+    }
+    const found = value(context)
+    return typeof found === 'string' ? found : null
+  }
+  return (context, { contentType: given, coding }, refuse) => {
+    const transformed = (body: Buffer): Buffer | Reply => {
+      if (!parsed.ok) return refuse({ fault: 'needs a newer gateway' })
+      const scale = workScale(body.length, limit.bytesMax)
+      const data = parseBody(body, given, scale)
+      if ('fault' in data) return refuse(data)
+      const rendered = renderBodyTemplate(parsed.template, {
+        data,
+        bytes: body.length,
+        scale,
+        valueOf: (variable) => valueOf(variable, context),
+      })
+      return rendered.ok
+        ? Buffer.from(rendered.text)
+        : refuse({ ...rendered, fault: rendered.reason })
+    }
+    const whole: WholeBody['whole'] = (body) => {
+      if (body.length === 0) return body
+      if (coding === null) return transformed(body)
+      return unpackedOrFault(body, coding, limit.bytesMax).then((plain) => {
+        if (plain === 'too large') return limit.tooLarge
+        if (plain === 'damaged') return refuse({ fault: `cannot be decompressed as ${coding}` })
+        return site.schedule(context, plain.length, () => transformed(plain))
+      })
+    }
+    return { ...limit, whole }
+  }
+}
+
+/** For HEAD: the length is unknown without the transformed body. */
+function withoutLength(out: ResponseWriter): ResponseWriter {
+  return {
+    start: (status, lines) => out.start(status, lines, null),
+    write: () => true,
+    flush: () => out.flush(),
+    endResponse: (trailers) => out.endResponse(trailers),
+    end: (trailers) => out.end(trailers),
+    abort: () => out.abort(),
+  }
+}

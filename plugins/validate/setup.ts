@@ -1,0 +1,336 @@
+import { setImmediate } from 'node:timers/promises'
+import {
+  bodyRules,
+  errorReply,
+  Preparation,
+  whenReady,
+  withIssues,
+  type Awaitable,
+  type Setup,
+  type PluginServices,
+  type PluginSite,
+  type Reply,
+  type RequestContext,
+  type WholeBody,
+} from '#gateway/plugin.ts'
+import type { Issue } from '#shared/errors.ts'
+import { Matching, OutOfTime } from './json-schema/matching.ts'
+import { Run, SCHEMA_STEPS_MAX, TooMuchToCheck } from './json-schema/run.ts'
+import { parseMediaType } from '#shared/text/media-types.ts'
+import type { BodyMedia } from './openapi/request-body.ts'
+import { codingOf, isKnownCoding, unpackedOrFault } from '#shared/plugins/unpack.ts'
+import { workScale } from '#shared/plugins/work-scale.ts'
+import { getOrCreate } from '#shared/get-or-create.ts'
+import type { RequestParts } from './openapi/parameters.ts'
+import { bodyReaderFor, VALIDATED_BYTES_DEFAULT, type BodyReader } from './body-reader.ts'
+import type { ValidateOptions } from './options.ts'
+import { compileRules, type BodyRules, type FindRules, type RequestRules } from './request-rules.ts'
+import { normalHeaderName } from '#shared/text/name-spellings.ts'
+import { checkMemberCase } from './other-spellings.ts'
+import { splitForm } from './form-values.ts'
+import type plugin from './plugin.ts'
+
+/** Issues listed in one response. @limit Request validation */
+const REQUEST_ISSUES_MAX = 20
+
+/** The requirements for a request body, once its head is valid. */
+type ExpectedBody = {
+  readonly reader: BodyReader
+  readonly media: BodyMedia
+  /** The content coding. Null: none. */
+  readonly coding: string | null
+  readonly isRequired: boolean
+  /** For any body that is not empty. Null: the schema decides. */
+  readonly refusal: Reply | null
+}
+
+/** A check whose patterns have used up their time continues in another turn: once for each so many bytes, up to TURNS_MAX times. */
+const BYTES_PER_TURN = 32 * 1_024
+const TURNS_MAX = 16
+const SLOW_PARAMETERS = errorReply('REQUEST_INVALID.limit')
+const SLOW_BODY = limitReply('takes too long to validate. Raise bodyBytesMax to allow more work')
+const BODY_REQUIRED: readonly Issue[] = [{ path: 'body', message: 'is required' }]
+const ANY_MEDIA: BodyMedia = { schema: null, itemSchema: null, encoding: {} }
+const UNKNOWN_CODING = errorReply('UNSUPPORTED_MEDIA_TYPE.coding')
+
+/** Routes share the options of their API. */
+const RULES = new WeakMap<ValidateOptions, Preparation<FindRules>>()
+
+export const setup: Setup<typeof plugin> = (options, host) => {
+  const findRules = RULES.get(options) ?? new Preparation(() => compileRules(options))
+  RULES.set(options, findRules)
+  const { bodyBytesMax, formats } = options
+  const place = { site: host, services: host, bodyBytesMax, checksFormats: formats !== false }
+  const limits = new Map<number, BodyLimit>()
+  const expected = new WeakMap<RequestContext, ExpectedBody>()
+  const checkHead = (context: RequestContext, rules: RequestRules): Reply | undefined => {
+    const refusal = rules.parameters.length === 0 ? undefined : judgeHead(context, rules, place)
+    if (refusal !== undefined) return refusal
+    const body = bodyFor(context, rules.body)
+    if (body === null || 'status' in body) return body ?? undefined
+    expected.set(context, body)
+    return undefined
+  }
+  const check = (context: RequestContext, find: FindRules): Awaitable<Reply | undefined> => {
+    const rules = find(context)
+    if ('message' in rules) return invalidReply([rules])
+    return whenReady(rules.preparation, context, () => checkHead(context, rules))
+  }
+  return {
+    request: (context) =>
+      context.access.isEnvelope
+        ? undefined
+        : whenReady(findRules, context, (find) => check(context, find)),
+    requestBody(context) {
+      const body = expected.get(context)
+      if (body === undefined) return null
+      const limit = getOrCreate(limits, bodyBytesMax ?? body.reader.bytesMax, bodyLimit)
+      const { bytesMax, tooLarge } = limit
+      const whole: WholeBody['whole'] = (bytes) => {
+        const reply = checkBody(bytes, { context, expected: body, limit, place })
+        return reply instanceof Promise ? reply.then((later) => later ?? bytes) : (reply ?? bytes)
+      }
+      return { bytesMax, tooLarge, whole }
+    },
+  }
+}
+
+type BodyLimit = { readonly bytesMax: number; readonly tooLarge: Reply }
+
+function bodyLimit(bytesMax: number): BodyLimit {
+  return { bytesMax, tooLarge: bodyRules('validate', { bodyBytesMax: bytesMax }).requestTooLarge }
+}
+
+function limitReply(reason: string): Reply {
+  return errorReply('BODY_TOO_LARGE.limit', { plugin: 'validate', reason })
+}
+
+function judgeHead(
+  context: RequestContext,
+  rules: RequestRules,
+  place: RouteContext,
+): Reply | undefined {
+  const run = new Run([], REQUEST_ISSUES_MAX)
+  run.checksFormats = place.checksFormats
+  run.isFromText = true
+  const outcome = outcomeOf(run, () => checkParameters(context, rules, run))
+  return typeof outcome === 'string' ? tooSlow(SLOW_PARAMETERS, place) : outcome
+}
+
+/** Reports the issues of the path interpretation that has the fewest. */
+function checkParameters(
+  context: RequestContext,
+  { parameters, pathValues }: RequestRules,
+  run: Run,
+): void {
+  const parts = requestPartsOf(context)
+  let closest: readonly Issue[] | null = null
+  for (const path of pathValues) {
+    const request = { ...parts, path }
+    const issues = run.attempt(
+      () => parameters.filter((each) => !each.check(request, run)).length === 0,
+    )
+    if (issues === null) return
+    if (closest === null || issues.length < closest.length) closest = issues
+  }
+  run.failWith(closest ?? [])
+}
+
+/** Decides from the head how to check the body. Null: it passes. */
+function bodyFor({ exchange }: RequestContext, rules: BodyRules): ExpectedBody | Reply | null {
+  const { isRequired, mediaFor } = rules
+  if (mediaFor === null) return null
+  if (exchange.bodyLength === 0) return isRequired ? invalidReply(BODY_REQUIRED) : null
+  const expected = expectedBody(exchange, rules)
+  if (expected === null || !('status' in expected) || exchange.bodyLength !== null) return expected
+  // Only its end shows whether there is a body at all.
+  const reader = { bytesMax: VALIDATED_BYTES_DEFAULT, read: () => ({ values: [null] }) as const }
+  return { reader, refusal: expected, media: ANY_MEDIA, coding: null, isRequired }
+}
+
+function expectedBody(
+  exchange: RequestContext['exchange'],
+  { isRequired, mediaFor, types }: BodyRules,
+): ExpectedBody | Reply | null {
+  if (types.length === 0) return invalidReply([{ path: 'body', message: 'must be empty' }])
+  const type = parseMediaType(exchange.header('content-type') ?? '')
+  const media = type === null ? undefined : mediaFor?.(type.type)
+  const reader = type === null || media === undefined ? null : bodyReaderFor(type, media)
+  if (media === undefined || reader === null) {
+    return errorReply('UNSUPPORTED_MEDIA_TYPE', { types: types.join(', ') })
+  }
+  if (reader === 'passes') return null
+  const coding = codingOf(exchange.header('content-encoding'))
+  if (!isKnownCoding(coding)) return UNKNOWN_CODING
+  return { reader, refusal: null, media, coding, isRequired }
+}
+
+type RouteContext = {
+  readonly site: PluginSite
+  readonly services: PluginServices
+  readonly checksFormats: boolean
+  readonly bodyBytesMax: number | undefined
+}
+
+type BodyCheck = {
+  readonly context: RequestContext
+  readonly expected: ExpectedBody
+  readonly limit: BodyLimit
+  readonly place: RouteContext
+}
+
+/** A refusal, or undefined for a valid request. `needs time`: another turn may get further. */
+type Outcome = Reply | undefined | 'needs time' | 'too many steps'
+
+/** Returns the reply for a body that is refused. */
+function checkBody(bytes: Buffer, check: BodyCheck): Awaitable<Reply | undefined> {
+  const { refusal, coding, isRequired } = check.expected
+  if (bytes.length === 0) return isRequired ? invalidReply(BODY_REQUIRED) : undefined
+  if (refusal !== null) return refusal
+  if (coding === null) return judgeInTurns(bytes, check)
+  const { context, limit, place } = check
+  return unpackedOrFault(bytes, coding, limit.bytesMax).then(
+    async (body): Promise<Reply | undefined> => {
+      if (body === 'too large') return limit.tooLarge
+      if (body === 'damaged')
+        return invalidReply([{ path: 'body', message: `cannot be decompressed as ${coding}` }])
+      return await place.site.schedule(context, body.length, () => judgeInTurns(body, check))
+    },
+  )
+}
+
+/** Each turn parses the body again, so that a waiting request holds little more than its bytes. */
+function judgeInTurns(body: Buffer, check: BodyCheck): Awaitable<Reply | undefined> {
+  const { context, place } = check
+  const matching = new Matching(workScale(body.length, place.bodyBytesMax))
+  let turns = Math.min(TURNS_MAX, Math.floor(body.length / BYTES_PER_TURN))
+  const judge = (): Outcome => judgeBody(body, check, matching)
+  const conclude = (outcome: Outcome): Awaitable<Reply | undefined> => {
+    if (typeof outcome !== 'string') return outcome
+    if (outcome === 'too many steps' || turns-- === 0) return tooSlow(SLOW_BODY, place)
+    matching.nextTurn()
+    return setImmediate()
+      .then(() => place.site.schedule(context, body.length, judge))
+      .then(conclude)
+  }
+  return conclude(judge())
+}
+
+function judgeBody(body: Buffer, { expected, place }: BodyCheck, matching: Matching): Outcome {
+  const { reader, media } = expected
+  const scale = workScale(body.length, place.bodyBytesMax)
+  const attempt = (extraSteps: number, work: (run: Run) => void): Outcome => {
+    const run = new Run(
+      ['body'],
+      REQUEST_ISSUES_MAX,
+      scale * SCHEMA_STEPS_MAX + extraSteps,
+      matching,
+    )
+    run.checksFormats = place.checksFormats
+    run.isFromText = reader.isForm === true
+    run.readNumbers(body)
+    return outcomeOf(run, () => work(run))
+  }
+  let values: readonly unknown[] = []
+  let limit: Reply | undefined
+  // Reading a form takes up to a step for each byte, besides its files.
+  let outcome = attempt(Math.min(body.length, scale * VALIDATED_BYTES_DEFAULT), (run) => {
+    const read = reader.read(body, run)
+    if (!('fault' in read)) values = read.values
+    else if (read.isLimit) limit = limitReply(read.fault)
+    else run.fail(read.fault)
+  })
+  for (const value of values) outcome ??= attempt(0, (run) => checkValue(value, media, run))
+  return limit ?? outcome
+}
+
+function checkValue(value: unknown, { schema, itemSchema }: BodyMedia, run: Run): void {
+  if (schema?.check(value, run) === true) checkMemberCase(schema, value, run)
+  if (itemSchema === null || !Array.isArray(value)) return
+  for (const [at, item] of value.entries()) {
+    run.down(at)
+    if (itemSchema.check(item, run)) checkMemberCase(itemSchema, item, run)
+    run.up()
+  }
+}
+
+/** Runs a check that records its issues in `run`. */
+function outcomeOf(run: Run, check: () => void): Outcome {
+  try {
+    check()
+  } catch (error) {
+    if (error instanceof OutOfTime) return 'needs time'
+    if (!(error instanceof TooMuchToCheck)) throw error
+    if (run.issues.length === 0) return 'too many steps'
+  }
+  return run.issues.length === 0 ? undefined : invalidReply(run.issues)
+}
+
+function tooSlow(reply: Reply, { site, services }: RouteContext): Reply {
+  const fields = { plugin: 'validate', api: site.api }
+  services.warn(fields, 'a request was refused because validating it takes too long')
+  return reply
+}
+
+/** Returns 400 REQUEST_INVALID with at least one issue. The message has the first one, for forms without a list. */
+function invalidReply(issues: readonly Issue[]): Reply {
+  const [{ path, message } = { path: '', message: '' }] = issues
+  const more = issues.length > 1 ? ` (and ${issues.length - 1} more)` : ''
+  const reply = errorReply('REQUEST_INVALID', { issue: `${path} ${message}${more}` })
+  return withIssues(reply, issues)
+}
+
+/** Returns the parts of a request as its target gets them: without what earlier plugins have removed. */
+function requestPartsOf({
+  exchange,
+  outgoing: { query: edited },
+}: RequestContext): Omit<RequestParts, 'path'> {
+  const query = edited ?? exchange.query
+  return {
+    query,
+    queryValues: rawValues(splitForm(query)),
+    header: headersOf(exchange),
+    cookies: cookiesOf(exchange.header('cookie')),
+  }
+}
+
+function rawValues(
+  pairs: readonly { readonly name: string; readonly raw: string }[],
+): ReadonlyMap<string, readonly string[]> {
+  const values = new Map<string, string[]>()
+  for (const { name, raw } of pairs) {
+    const known = values.get(name)
+    if (known === undefined) values.set(name, [raw])
+    else known.push(raw)
+  }
+  return values
+}
+
+/** Returns headers by lower-case name. Many servers read `X_Name` and `X.Name` as `X-Name`, so all count. */
+function headersOf({ fields }: RequestContext['exchange']): (name: string) => string | undefined {
+  let values: Map<string, string> | null = null
+  return (name) => {
+    if (values === null) {
+      values = new Map()
+      for (let at = 0; at < fields.count; at++) {
+        const key = normalHeaderName(fields.nameAt(at))
+        const before = values.get(key)
+        values.set(
+          key,
+          before === undefined ? fields.valueAt(at) : `${before}, ${fields.valueAt(at)}`,
+        )
+      }
+    }
+    return values.get(normalHeaderName(name))
+  }
+}
+
+function cookiesOf(header: string | undefined): ReadonlyMap<string, readonly string[]> {
+  const pairs = (header ?? '').split(';').flatMap((pair) => {
+    const equals = pair.indexOf('=')
+    return equals < 0
+      ? []
+      : [{ name: pair.slice(0, equals).trim(), raw: pair.slice(equals + 1).trim() }]
+  })
+  return rawValues(pairs)
+}

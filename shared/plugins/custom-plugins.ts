@@ -1,0 +1,96 @@
+import { existsSync, readdirSync, statSync } from 'node:fs'
+import * as nodeModule from 'node:module'
+import { join, parse, resolve } from 'node:path'
+import { pathToFileURL } from 'node:url'
+import { describeError, RaftwayError } from '../errors.ts'
+import { registered } from '../registry.ts'
+import { isObject } from '../text/json.ts'
+import { addCustomPlugins, listBuiltInPlugins } from './catalog.ts'
+import { PLUGIN_STAGES, type Plugin, type PluginError } from './definition.ts'
+import { isText } from './sections.ts'
+
+const ENDINGS = ['.ts', '.js', '.mjs']
+const MEMBERS =
+  `name summary group since codes commands stage refuses role ownLimits appliesWithoutRoute errors fields metrics flags
+  cookies options example documents definition setup service load`.split(/\s+/)
+
+/**
+ * Adds the plugins in the folder RAFTWAY_PLUGINS to the catalog. The option `--plugins` sets this variable, so that all threads and child
+ * processes load the same plugins. Each is a file, or `plugin.ts` in a subfolder. Throws PLUGIN_UNUSABLE if one is invalid.
+ */
+export async function loadCustomPlugins(): Promise<void> {
+  const folder = process.env['RAFTWAY_PLUGINS']
+  if (!folder) return
+  provideEntries()
+  const plugins: Plugin[] = []
+  for (const [name, file] of listPlugins(resolve(folder))) {
+    try {
+      const module: { default?: unknown } = await import(pathToFileURL(file).href)
+      plugins.push(checkPlugin(module.default, name, plugins))
+    } catch (error) {
+      const detail = `--plugins: ${file} cannot be loaded: ${describeError(error)}`
+      throw new RaftwayError('PLUGIN_UNUSABLE', detail, { cause: error })
+    }
+  }
+  if (plugins.length > 0) addCustomPlugins(plugins)
+}
+
+/** Plugins import the entries of this program, such as `raftway/plugin`, whatever folder they are in. */
+function provideEntries(): void {
+  const { resolveEntry } = registered()
+  nodeModule.registerHooks({
+    resolve(specifier, context, next) {
+      const url = resolveEntry?.(specifier) ?? null
+      return url === null ? next(specifier, context) : { url, shortCircuit: true }
+    },
+  })
+}
+
+/** Returns the name and the main file of each plugin, in alphabetical order. */
+function listPlugins(folder: string): readonly (readonly [name: string, file: string])[] {
+  try {
+    return readdirSync(folder)
+      .filter((entry) => !/^\.|^node_modules$|\.(test|spec|d|config)\.\w+$/.test(entry))
+      .toSorted()
+      .flatMap((entry) => {
+        const path = join(folder, entry)
+        const { ext, name } = parse(entry)
+        if (!statSync(path).isDirectory())
+          return ENDINGS.includes(ext) ? [[name, path] as const] : []
+        const files = ENDINGS.map((ending) => join(path, `plugin${ending}`))
+        return [[entry, files.find((file) => existsSync(file)) ?? join(path, 'plugin.ts')] as const]
+      })
+  } catch (error) {
+    const detail = `--plugins: the folder ${folder} cannot be read: ${describeError(error)}`
+    throw new RaftwayError('PLUGIN_UNUSABLE', detail, { cause: error })
+  }
+}
+
+/** Operators' plugins are not type-checked. The other sections are checked where they are used. */
+function checkPlugin(value: unknown, name: string, earlier: readonly Plugin[]): Plugin {
+  if (!isObject(value)) throw new Error('its default export must be the result of definePlugin()')
+  const plugin = value as Plugin
+  const unknown = Object.keys(plugin).find((member) => !MEMBERS.includes(member))
+  if (unknown !== undefined) throw new Error(`"${unknown}" is not one of ${MEMBERS.join(', ')}`)
+  if (plugin.name !== name)
+    throw new Error(`its name must be "${name}", like that of its file or folder`)
+  if (!isText(name, /^[a-z][a-z0-9]*(-[a-z0-9]+)*$/))
+    throw new Error('its name must be in kebab-case')
+  if ([...listBuiltInPlugins(), ...earlier].some((other) => other.name === name))
+    throw new Error('there is already a plugin with this name')
+  if (plugin.stage !== undefined && !PLUGIN_STAGES.includes(plugin.stage))
+    throw new Error(`stage must be one of ${PLUGIN_STAGES.join(', ')}`)
+  if (typeof plugin.setup !== 'function' && plugin.load?.setup === undefined)
+    throw new Error('it needs the function `setup`')
+  for (const [code, error] of Object.entries(plugin.errors ?? {})) {
+    const fault = findErrorFault(code, Object(error))
+    if (fault !== null) throw new Error(`errors.${code}: ${fault}`)
+  }
+  return plugin
+}
+
+function findErrorFault(code: string, { status, message }: PluginError): string | null {
+  if (!isText(code, /^[A-Z][A-Z0-9_]*$/)) return 'the code must be in capitals, like LOGIN_FAILED'
+  if (!Number.isInteger(status) || status < 400 || status > 599) return 'status must be 400 to 599'
+  return typeof message === 'string' ? null : 'message must be a string'
+}

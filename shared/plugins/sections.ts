@@ -1,0 +1,73 @@
+import { RaftwayError } from '../errors.ts'
+import type { Plugins } from '../registry.ts'
+import { catalog } from './catalog.ts'
+import type { DefinitionRules, Plugin } from './definition.ts'
+
+type Sections = 'errors' | 'fields' | 'metrics' | 'flags' | 'cookies'
+type Intersection<Union> = (Union extends unknown ? (each: Union) => void : never) extends (
+  all: infer All,
+) => void
+  ? All
+  : never
+
+/** One section of all built-in plugins, merged into one type. */
+export type BuiltIn<Section extends Sections> = Intersection<
+  | {}
+  | {
+      [Name in keyof Plugins]: NonNullable<Plugins[Name][Section & keyof Plugins[Name]]>
+    }[keyof Plugins]
+>
+
+/**
+ * Returns the entries of one section of all plugins. `faultOf` validates an entry, and sees the entries before it. Throws
+ * PLUGIN_UNUSABLE for the first invalid one.
+ */
+export function declaredIn<Section extends Sections>(
+  section: Section,
+  faultOf: (entry: Declared<Section>, earlier: readonly Declared<Section>[]) => string | null,
+): readonly Declared<Section>[] {
+  const entries: Declared<Section>[] = []
+  const { custom, plugins } = catalog()
+  // The order of the fields in a record follows from it, and must not depend on the operator's plugins.
+  const builtIn = [...plugins.keys()].filter((name) => !custom.includes(name)).toSorted()
+  for (const plugin of [...builtIn, ...custom]) {
+    for (const [key, spec] of Object.entries(plugins.get(plugin)?.[section] ?? {})) {
+      const entry = { plugin, key, spec } as Declared<Section> // `faultOf` checks it.
+      const fault = Object(spec) === spec ? faultOf(entry, entries) : 'must be an object'
+      if (fault !== null) {
+        const detail = `the plugin "${plugin}" is invalid: ${section}.${key}: ${fault}`
+        throw new RaftwayError('PLUGIN_UNUSABLE', detail)
+      }
+      entries.push(entry)
+    }
+  }
+  return entries
+}
+
+/** Returns the enabled plugins of a set that have definition rules, with their options. */
+export function withRules(
+  plugins: object | null | undefined,
+): readonly { readonly name: string; readonly rules: DefinitionRules; readonly options: never }[] {
+  return Object.entries(plugins ?? {}).flatMap(([name, options]) => {
+    const rules = catalog().rules.get(name)
+    // The rules of each plugin accept its own options.
+    return rules === undefined || !options ? [] : [{ name, rules, options: options as never }]
+  })
+}
+
+/** Returns the options of a plugin in a set. Undefined: the set does not contain it. */
+export function optionsOf(plugins: object | null | undefined, name: string): unknown {
+  return (plugins as Readonly<Record<string, unknown>> | null | undefined)?.[name]
+}
+
+/** An entry in a section of a plugin. */
+export type Declared<Section extends Sections> = {
+  readonly plugin: string
+  readonly key: string
+  readonly spec: NonNullable<Plugin[Section]>[string]
+}
+
+/** Whether a value from a plugin is a string that matches. Operators' plugins are not type-checked. */
+export function isText(value: unknown, pattern = /^.+$/): boolean {
+  return typeof value === 'string' && pattern.test(value)
+}

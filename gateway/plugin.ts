@@ -19,6 +19,7 @@ export type { ServiceLink, SupervisorHost } from './request/phases/service.ts'
 export {
   RequestContext,
   RequestState,
+  addSessionCookies,
   allowsOrigin,
   chargeQueryCost,
   copyError,
@@ -32,9 +33,9 @@ export {
   type Fetching,
   type FinalRequest,
   type Forwarder,
-  type HeadEdits,
   type Metering,
   type ResponseError,
+  type ResponseHead,
   type TargetCredential,
 } from './request/context.ts'
 export { effectiveStatus, reportResponseError } from './request/outcome.ts'
@@ -47,13 +48,10 @@ export type {
 } from './request/phases/body-filter.ts'
 export type { TunnelFilter, TunnelWriter } from './request/phases/tunnel-filter.ts'
 export { errorOf } from './request/phases/error-of.ts'
-export type {
-  ClientCertificateFacts,
-  CutOff,
-  Exchange,
-  ExchangeHandler,
-  ResponseWriter,
-} from './http/exchange.ts'
+export type { ClientCertificateFacts, CutOff, Exchange, ExchangeHandler } from './http/exchange.ts'
+export type { ResponseWriter } from './request/phases/response-writer.ts'
+export type { PluginRequest } from './request/plugin-request.ts'
+export type { PluginResponse } from './request/plugin-response.ts'
 export type { Subrequest, Subresponse } from './request/forward/subrequest.ts'
 export { Envelope } from './request/forward/envelope.ts'
 export type { InnerMessage, InnerResponse } from './request/forward/inner-exchange.ts'
@@ -61,13 +59,13 @@ export type { InnerMessage, InnerResponse } from './request/forward/inner-exchan
 // Replies
 export {
   BODY_TOO_LARGE,
-  JSON_LINE,
   MISDIRECTED,
   NOT_FOUND,
   bodyTooLarge,
   errorReply,
   messageReply,
-  replyLines,
+  reply,
+  withHeaders,
   withIssues,
   withReason,
   type Reply,
@@ -77,20 +75,28 @@ export {
 export { refusedResponse } from './request/forward/filtered-response.ts'
 export { replyFor } from './request/forward/upstream-replies.ts'
 export { httpsRedirect, httpsUrl } from './request/https-redirect.ts'
-export { retryAfterLines, withRetryAfter } from './request/limits/retry-after.ts'
+export { retryAfterHeaders, withRetryAfter } from './request/limits/retry-after.ts'
 
 // Reading and changing messages
 export {
+  HttpHeaders,
+  NO_HEADERS,
+  encodeHeaderValue,
+  headerReader,
+  maySetHeader,
+  type HeadersInput,
+  type ReadonlyHeaders,
+} from './http/headers.ts'
+export {
   dropCookies,
-  dropFields,
   dropParameter,
-  fieldLine,
-  fieldText,
+  removeOtherSpellings,
+  replaceReceivedHeaders,
 } from './request/phases/header-edits.ts'
 export { privateCookie } from './request/private-cookies.ts'
 export { isLoop } from './request/forward/rewrite-request.ts'
-export { VIA, without } from './http/hop-by-hop.ts'
-export { grpcLines, isGrpcType } from './http/grpc.ts'
+export { VIA } from './http/hop-by-hop.ts'
+export { grpcStatusHeaders, isGrpcType } from './http/grpc.ts'
 export { grpcWebCallOf, isRpc, type GrpcWebCall } from './http/rpc-clients.ts'
 export { httpDate } from './http/http-date.ts'
 export {
@@ -110,7 +116,6 @@ export { attachGuarded } from './request/phases/guarded-plugin.ts'
 export { assignRequestId } from './request/request-id.ts'
 export { allowedUpgrade } from './request/rewrite.ts'
 export { withAddress } from './request/target-address.ts'
-export { requiredUpgrade, rewriteResponse } from './request/forward/rewrite-response.ts'
 export { namesAddresses } from './request/forward/translate-addresses.ts'
 
 // Callers, credentials and Secrets

@@ -443,6 +443,22 @@ test('a plugin imports only its own folder, gateway/plugin.ts, sdk/ and shared/'
   expect(prying.map(({ path }) => path)).toEqual([])
 })
 
+test('no plugin reads or builds header lines', () => {
+  const line = /[\w}]: [^\n]*\\r\\n/
+  const name =
+    /\b(?:HeadEdits|fieldLine|dropFields|JSON_LINE|readLines|readerOf)\b|\bwithout\(|\b(?:outgoing|response|reply)\.(?:lines|added|dropped)\b|\bexchange\.(?:fields|forwardedLines|start|inform|end|endResponse)\b|http1\/fields\.ts/
+  // Their protocols have such lines in the body.
+  const inBodies = /grpc-web\/web-response|mcp\/openapi\/request|upstream-auth\/aws-chunked/
+  const found = sources
+    .filter(({ path }) => /^(?:examples\/)?plugins\/|^extensions\/portal\/gateway\//.test(path))
+    .filter(
+      ({ path, text }) =>
+        name.test(withoutComments(text)) ||
+        (line.test(withoutComments(text)) && !inBodies.test(path)),
+    )
+  expect(found.map(({ path }) => path)).toEqual([])
+})
+
 test('the request context has at most 20 members', () => {
   const context = new RequestContext({} as Exchange, 0)
   const methods = Object.getOwnPropertyNames(RequestContext.prototype).filter(

@@ -1,4 +1,4 @@
-import { definePlugin, secretNameSchema, z, RequestState } from 'raftway/plugin'
+import { definePlugin, encodeHeaderValue, RequestState, secretNameSchema, z } from 'raftway/plugin'
 
 const TIMEOUT_MS = 3_000
 const TOKENS_MAX = 10_000
@@ -54,7 +54,7 @@ export default definePlugin({
 
     return {
       async request(context) {
-        const given = context.exchange.header('authorization') ?? ''
+        const given = context.request.receivedHeaders.get('authorization') ?? ''
         let swapped = known.get(given) ?? null
         if (swapped === null || swapped.untilMs <= host.epochMs()) {
           try {
@@ -71,8 +71,9 @@ export default definePlugin({
         tokens.set(context, swapped.token)
         return undefined
       },
-      requestHead(head, context) {
-        head.set('Authorization', `Bearer ${tokens.get(context) ?? ''}`)
+      requestHead(context) {
+        const token = encodeHeaderValue(tokens.get(context) ?? '')
+        context.request.headers.set('Authorization', `Bearer ${token}`)
       },
     }
   },

@@ -1,6 +1,6 @@
 import type { Server } from 'node:tls'
 import type { ConfigChange } from '#gateway/base/config-watchers.ts'
-import type { Reply } from '#gateway/http/reply.ts'
+import { reply, type Reply } from '#gateway/http/reply.ts'
 import type { WorkerHost } from '#gateway/process/extensions.ts'
 import { openedText } from '#shared/definitions/secrets/opened-secret.ts'
 import type { SealKeys } from '#shared/definitions/secrets/seal.ts'
@@ -9,7 +9,7 @@ import { describeError } from '#shared/errors.ts'
 import type { Challenge } from './challenge.ts'
 
 const PREFIX = '/.well-known/acme-challenge/'
-const LINES = 'Content-Type: application/octet-stream\r\nCache-Control: no-store\r\n'
+const HEADERS = { 'Content-Type': 'application/octet-stream', 'Cache-Control': 'no-store' }
 const PROTOCOL = 'acme-tls/1'
 
 /** Answers the challenges of Certificates. Other tokens and names go to the routes and Streams, because a target may run its own client. */
@@ -73,8 +73,8 @@ class PendingChallenges {
 
   #add(name: string, at: number, challenge: Challenge): void {
     if (challenge.type === 'http-01') {
-      const reply = { status: 200, lines: LINES, body: detachBytes(challenge.response), code: null }
-      this.#replies.set(PREFIX + challenge.token, reply)
+      const body = detachBytes(challenge.response)
+      this.#replies.set(PREFIX + challenge.token, reply({ headers: HEADERS, body }))
       return
     }
     let server: Promise<Server> | undefined

@@ -187,7 +187,12 @@ type SpanTimes = {
 
 /** Returns the spans of a finished request: the gateway's, and that of the target call if there was one. */
 function spansOf(context: RequestContext, trace: Trace, times: SpanTimes): readonly OtlpSpan[] {
-  const { exchange, route, status, code } = context
+  const {
+    exchange,
+    route,
+    response: { status },
+    code,
+  } = context
   const { target, count: attempts } = context.attempt
   const { traceId, parentId, spanId: serverId, clientId, state } = trace
   const method = exchange.method

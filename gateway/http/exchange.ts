@@ -116,8 +116,8 @@ export type Exchange = {
   abort(): void
 }
 
-/** Receives a response: the exchange, or a filter in front of it. */
-export type ResponseWriter = Pick<
+/** Receives a response with header lines: the exchange, or a filter in front of it. */
+export type LineWriter = Pick<
   Exchange,
   'start' | 'write' | 'flush' | 'endResponse' | 'end' | 'abort'
 > & {

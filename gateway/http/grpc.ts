@@ -1,5 +1,6 @@
 import type { ErrorCode } from '#shared/errors.ts'
 import type { Exchange } from './exchange.ts'
+import { fromLines, type ReadonlyHeaders } from './headers.ts'
 
 /** Longest gRPC timeout that a timer can hold. Longer ones are ignored. */
 const GRPC_TIMEOUT_MS_MAX = 2 ** 31 - 1
@@ -124,6 +125,11 @@ export function statusLines({ status, message }: GrpcError): string {
 /** The `statusLines` of an error of the gateway. */
 export function grpcLines(code: ErrorCode, reply: ErrorFacts): string {
   return statusLines(grpcErrorOf(code, reply))
+}
+
+/** Returns the trailers that end a gRPC call with an error of the gateway. */
+export function grpcStatusHeaders(code: ErrorCode, reply: ErrorFacts): ReadonlyHeaders {
+  return fromLines(grpcLines(code, reply))
 }
 
 /** Encodes everything but visible ASCII and spaces, and `%` itself. */

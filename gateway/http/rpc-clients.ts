@@ -11,6 +11,7 @@ import {
   type GrpcError,
 } from './grpc.ts'
 import { without } from './hop-by-hop.ts'
+import { fromLines, type ReadonlyHeaders } from './headers.ts'
 
 /** The parts of a request that identify its RPC protocol. */
 export type RpcRequest = Pick<Exchange, 'method' | 'protocol' | 'query' | 'header'>
@@ -18,7 +19,7 @@ export type RpcRequest = Pick<Exchange, 'method' | 'protocol' | 'query' | 'heade
 /** The members of a `Reply` that depend on the client's protocol. */
 type Formatted = ErrorFacts & {
   readonly code: ErrorCode | null
-  readonly lines: string
+  readonly headers: ReadonlyHeaders
   readonly body: Buffer
 }
 
@@ -85,14 +86,18 @@ export function rpcReply(request: RpcRequest, reply: Formatted): Formatted {
     const lines = statusLines(error ?? { status: grpcStatusOf(status), message: `HTTP ${status}` })
     // A calling API or a proxy may still allow the origin.
     const typed = retyped(reply, web.responseType) + lines + EXPOSE_LINE
-    return { ...reply, status: 200, lines: typed, body: NOTHING }
+    return { ...reply, status: 200, headers: fromLines(typed), body: NOTHING }
   }
   if (error === null) return reply
   if (!isGrpc(request)) return connectReply(request, reply, error)
   // A gRPC error without a message is a single head (gRPC over HTTP/2, Trailers-Only).
-  const cookies = reply.lines.match(/^Set-Cookie: [^\r]*\r\n/gm)?.join('') ?? ''
+  const cookies =
+    reply.headers
+      .serialize()
+      .match(/^Set-Cookie: [^\r]*\r\n/gm)
+      ?.join('') ?? ''
   const lines = `Content-Type: application/grpc\r\n${cookies}${statusLines(error)}`
-  return { ...reply, status: 200, lines, body: NOTHING }
+  return { ...reply, status: 200, headers: fromLines(lines), body: NOTHING }
 }
 
 /** Connect protocol, "Error and EndStreamResponse". */
@@ -105,10 +110,10 @@ function connectReply(
   const streamType = connectStreamTypeOf(request)
   if (streamType !== undefined) {
     const body = envelope(END_OF_STREAM, Buffer.from(JSON.stringify({ error })))
-    return { ...reply, status: 200, lines: retyped(reply, streamType), body }
+    return { ...reply, status: 200, headers: fromLines(retyped(reply, streamType)), body }
   }
   const body = Buffer.from(JSON.stringify(error))
-  return { ...reply, lines: retyped(reply, 'application/json'), body }
+  return { ...reply, headers: fromLines(retyped(reply, 'application/json')), body }
 }
 
 function connectStreamTypeOf(request: RpcRequest): string | undefined {
@@ -122,6 +127,6 @@ function isConnectUnary(request: RpcRequest): boolean {
   return request.method === 'GET' && CONNECT_QUERY.test(request.query)
 }
 
-function retyped({ lines }: Formatted, type: string): string {
-  return `Content-Type: ${type}\r\n${without(lines, ABOUT_BODY)}`
+function retyped({ headers }: Formatted, type: string): string {
+  return `Content-Type: ${type}\r\n${without(headers.serialize(), ABOUT_BODY)}`
 }

@@ -5,7 +5,7 @@ import type { RequestSecrets } from '../callers/secrets/request-secrets.ts'
 import type { FieldValue, FieldValues } from '#shared/records/access-record.ts'
 import type { Identity } from '../callers/consumers/identity.ts'
 import type { Fields } from '#shared/http1/fields.ts'
-import type { Exchange, ExchangeHandler, ResponseWriter } from '../http/exchange.ts'
+import type { Exchange, ExchangeHandler } from '../http/exchange.ts'
 import type { BodyFilter } from './phases/body-filter.ts'
 import type { TunnelFilter, TunnelWriter } from './phases/tunnel-filter.ts'
 import { PLUGIN_SCOPE, type PluginScope } from './phases/plugin-scope.ts'
@@ -15,6 +15,10 @@ import type { Reply, ResponseHandler, StageResult } from '../http/reply.ts'
 import { setPluginFields } from './records/plugin-fields.ts'
 import type { TraceParent } from './trace-parent.ts'
 import type { FetchHandler } from './fetch-handler.ts'
+import { toLines, type ReadonlyHeaders } from '../http/headers.ts'
+import { PluginResponse } from './plugin-response.ts'
+import { PluginRequest } from './plugin-request.ts'
+import type { ResponseWriter } from './phases/response-writer.ts'
 
 const NO_FIELDS: readonly string[] = []
 const NO_IDENTITIES: readonly Identity[] = []
@@ -61,16 +65,8 @@ export class RequestContext {
     startedAtMs: 0,
     upstreamMs: null,
   }
-  readonly response: OutgoingResponse = {
-    lines: '',
-    cookies: '',
-    dropped: null,
-    bytes: 0,
-    isPersonal: false,
-    isLive: false,
-  }
-  /** The status sent to the client. 0: none yet, or the client has disconnected. */
-  status = 0
+  /** The response for the client. */
+  readonly response: PluginResponse
   /** Why the gateway responded itself, or aborted a response. Null otherwise. */
   code: ErrorCode | null = null
   /** Not part of the plugin API. */
@@ -99,20 +95,30 @@ export class RequestContext {
     copyOf: null,
     pipeline: null,
     cookies: undefined,
+    request: null,
+    requestLines: null,
+    addedLines: '',
+    requestDropped: null,
+    isRequestFinal: false,
+    received: null,
+    responseLines: '',
+    responseDropped: null,
+    cookieLines: '',
+    sentLines: null,
+    trailersDropped: null,
   }
 
   constructor(exchange: Exchange, startedAtMs: number) {
     this.exchange = exchange
     this.startedAtMs = startedAtMs
     this.isGrpc = exchange.protocol === 'HTTP/2' && isGrpc(exchange)
+    this.response = new PluginResponse(this.internal)
     this.outgoing = {
       method: exchange.method,
       path: '',
       query: null,
       address: null,
-      lines: '',
-      added: '',
-      dropped: null,
+
       upgrade: null,
       body: null,
       bodyLength: exchange.bodyLength,
@@ -122,6 +128,11 @@ export class RequestContext {
       isRepeatable: false,
       idleMs: null,
     }
+  }
+
+  /** The request: what the client has asked for, and the headers for the target. */
+  get request(): PluginRequest {
+    return (this.internal.request ??= new PluginRequest(this))
   }
 
   /** Whether the request has ended. */
@@ -179,8 +190,8 @@ export type Metering = {
 export type ChosenAddress = { readonly path: string | null; readonly query: string | null }
 
 /**
- * The request for the target. Up to the phase `requestHead`, plugins change `added`, `dropped`, `query` and `address`. The gateway
- * then derives `lines` and `path` from them, and later phases change those.
+ * The request for the target, except its headers. Up to the phase `requestHead`, plugins change `query` and `address`. The gateway
+ * then derives `path` from them, and later phases change that.
  */
 type OutgoingRequest = {
   method: string
@@ -190,12 +201,7 @@ type OutgoingRequest = {
   query: string | null
   /** Null: the route decides. */
   address: ChosenAddress | null
-  /** All header lines, each with its CRLF. */
-  lines: string
-  /** Header lines that plugins have added. */
-  added: string
-  /** Lower-case names of the client's headers that are not forwarded. Null: all are forwarded. */
-  dropped: readonly string[] | null
+
   /** The protocol in the Upgrade header. Null: none. */
   upgrade: string | null
   /** The whole body, if a filter needs it. Null: the body is streamed. */
@@ -218,7 +224,7 @@ type OutgoingRequest = {
 type Attempt = {
   /** The origin of the target. Null: no attempt yet. */
   target: string | null
-  /** Identifies the target that has responded, on every gateway. Set before the phase `responseHead`. */
+  /** Identifies the target that has responded, on every gateway. Set before the phase `response`. */
   token: string | null
   /** The phase `credential` has authenticated it. */
   hasCredential: boolean
@@ -228,22 +234,6 @@ type Attempt = {
   startedAtMs: number
   /** From the start of the attempt to the response head. Null: no response yet. */
   upstreamMs: number | null
-}
-
-/** The response for the client. */
-type OutgoingResponse = {
-  /** Header lines to add, each with its CRLF. The gateway's own replies get them too. */
-  lines: string
-  /** Set-Cookie lines that renew a session. Every final response gets them, including 101. Header edits and scripts cannot remove them. */
-  cookies: string
-  /** Lower-case names of the target's headers that the client does not get. Null: it gets all. */
-  dropped: readonly string[] | null
-  /** Body bytes sent. */
-  bytes: number
-  /** An internal API has made the response depend on a credential, a header or the client's address. */
-  isPersonal: boolean
-  /** The client waits for each piece, so the response must not be stored or held back. */
-  isLive: boolean
 }
 
 /** An error that a target has reported in its own protocol, usually with HTTP status 200. */
@@ -312,6 +302,28 @@ type Internal = {
   pipeline: object | null
   /** The Cookie header as received, if private cookies were removed from it. */
   cookies: string | undefined
+  /** Null until a plugin needs it. */
+  request: PluginRequest | null
+  /** All header lines for the target, each with its CRLF. Null until they are derived, after the phase `requestHead`. */
+  requestLines: string | null
+  /** The request header lines that plugins have added. */
+  addedLines: string
+  /** Lower-case names of the client's headers that are not forwarded. Null: all are forwarded. */
+  requestDropped: readonly string[] | null
+  /** The request headers have been sent, or never will be. */
+  isRequestFinal: boolean
+  /** The headers of the target or of a reply. Null: there are none yet, or no plugin can read them. */
+  received: ReadonlyHeaders | null
+  /** Header lines to add to the response. The gateway's own replies get them too. */
+  responseLines: string
+  /** Lower-case names of the target's headers that the client does not get. Null: it gets all. */
+  responseDropped: readonly string[] | null
+  /** Set-Cookie lines that renew a session. See `addSessionCookies`. */
+  cookieLines: string
+  /** The header lines of the response after the phase `response`. Null: they can still be edited. */
+  sentLines: string | null
+  /** `responseDropped` after that phase. It applies to trailers too. */
+  trailersDropped: readonly string[] | null
 }
 
 /** Private data of a plugin for each request. Create it once, in the plugin's module or in `compile`. */
@@ -347,6 +359,14 @@ export function copyError(context: RequestContext, from: RequestContext): void {
   context.internal.reason = from.internal.reason
 }
 
+/**
+ * Adds Set-Cookie headers that renew a session. Every final response gets them, including 101. Header edits and scripts cannot remove
+ * them. Call it before the response starts.
+ */
+export function addSessionCookies({ internal }: RequestContext, cookies: readonly string[]): void {
+  internal.cookieLines += toLines(cookies.map((cookie) => ['Set-Cookie', cookie] as const))
+}
+
 /** Marks the response as private to this caller in all calling APIs. */
 export function markAsPersonal({ calledBy }: RequestContext): void {
   for (let each = calledBy; each !== null; each = each.calledBy) each.response.isPersonal = true
@@ -369,7 +389,7 @@ export function allowsOrigin(context: RequestContext): boolean {
 export function chargeQueryCost(context: RequestContext, cost: number): StageResult {
   context.access.queryCost = cost
   // The head has been sent, so the lines of limits would only pile up.
-  context.response.lines = ''
+  context.internal.responseLines = ''
   return context.internal.plugins?.lateLimits?.(context)
 }
 
@@ -390,16 +410,8 @@ export function endRequest({ internal }: RequestContext): void {
   }
 }
 
-/** Edits the headers of a request or response. Names may have any case. Values may be any text, and are sent as UTF-8. */
-export type HeadEdits = {
-  /** The header as received. Repeated headers are joined by `, `. */
-  readonly get: (name: string) => string | undefined
-  /** Replaces all headers of this name. Throws for a header that only the gateway may set, such as Host. */
-  readonly set: (name: string, value: string) => void
-  /** Adds a header. Throws like `set`. */
-  readonly add: (name: string, value: string) => void
-  readonly remove: (...names: readonly string[]) => void
-}
+/** The head of a target's response, as received. */
+export type ResponseHead = { readonly status: number; readonly headers: ReadonlyHeaders }
 
 /** Checks a request. Returns a reply to end it, or `undefined` to continue. Returns a promise only if it must wait. */
 export type Check = (context: RequestContext) => StageResult
@@ -416,24 +428,25 @@ export type Fetching = {
 /** The head of a response that a plugin serves. */
 export type ServedHead = {
   readonly status: number
-  /** Header lines, each with its CRLF. */
-  readonly lines: string
+  readonly headers: ReadonlyHeaders
   /** Null: unknown until the body ends. */
   readonly length: number | null
-  /** Whether the lines may contain addresses of the target. See `namesAddresses`. */
+  /** Whether the headers may contain addresses of the target. See `namesAddresses`. */
   readonly hasAddresses: boolean
-  /** Returns a header by its lower-case name, for other plugins. */
-  readonly get: (name: string) => string | undefined
+  /** What other plugins see, such as the headers of the whole response for a 304. Default: `headers`. */
+  readonly receivedHeaders?: ReadonlyHeaders
 }
 
 /** For a plugin that serves requests itself. Each request must end in one of `forward`, `reply` and `ended`. */
 export type Forwarder = {
   /** Forwards the request as if the plugin did not exist. */
   forward(context: RequestContext): void
-  /** Adds a `responseHead` phase to this request, before those of all plugins. */
-  editResponseHead(context: RequestContext, edit: NonNullable<PluginPhases['responseHead']>): void
-  /** Sends a copy of this request that does not depend on the client. `lines` replace its header lines. */
-  fetch(context: RequestContext, lines: string, handler: FetchHandler): Fetching
+  /** Adds a `response` phase to this request, before those of all plugins. */
+  addResponsePhase(context: RequestContext, edit: NonNullable<PluginPhases['response']>): void
+  /** Sends a copy of this request that does not depend on the client. `headers` replace its own. */
+  fetch(context: RequestContext, headers: ReadonlyHeaders, handler: FetchHandler): Fetching
+  /** Sends an interim response (1xx), before `start`. */
+  inform(context: RequestContext, head: ResponseHead): void
   /** Sends the events of the exchange to the handler. Until `release`, it is cut off if its route or its credential is removed. */
   hold(context: RequestContext, handler: ExchangeHandler): void
   release(handler: ExchangeHandler): void
@@ -458,7 +471,8 @@ export type AttemptTarget = {
 }
 
 /** A request as the target receives it, with the values of Secrets. */
-export type FinalRequest = Pick<OutgoingRequest, 'method' | 'path' | 'lines' | 'bodyLength'> & {
+export type FinalRequest = Pick<OutgoingRequest, 'method' | 'path' | 'bodyLength'> & {
+  readonly headers: ReadonlyHeaders
   readonly host: string
   /** Null: there is none, or it is streamed. */
   readonly body: Buffer | null
@@ -467,18 +481,18 @@ export type FinalRequest = Pick<OutgoingRequest, 'method' | 'path' | 'lines' | '
 /** Authenticates the gateway to the target of one attempt. */
 export type TargetCredential = {
   /** Adds the credential to the request. Other plugins, mirrors and records never see the result. */
-  readonly sign: (request: FinalRequest) => Pick<FinalRequest, 'path' | 'lines'>
+  readonly sign: (request: FinalRequest) => Pick<FinalRequest, 'path' | 'headers'>
   /**
    * Inspects the head of the response. True: the target has rejected the credential, and another one may succeed. The request is then
    * sent once more, unless its body was streamed.
    */
-  readonly shouldReplay?: (status: number, fields: Fields) => boolean
+  readonly shouldReplay?: (response: ResponseHead) => boolean
 }
 
 /** The phases of a plugin after `request`, in the order in which they run. */
 export type PluginPhases = {
-  /** Edits the request headers for the target. A reply ends the request. */
-  readonly requestHead?: (head: HeadEdits, context: RequestContext) => Reply | undefined | void
+  /** Edits the request headers for the target, after all plugins have admitted the request. A reply ends the request. */
+  readonly requestHead?: (context: RequestContext) => Reply | undefined | void
   /** Returns a filter for the request body, or null. Not called without a body. */
   readonly requestBody?: (context: RequestContext) => BodyFilter | null
   /** Responds instead of the target, after all checks, including those of the body. Returns `undefined` to forward the request. */
@@ -490,15 +504,11 @@ export type PluginPhases = {
    * the target's health. With a credential, Host defaults to the target's name.
    */
   readonly credential?: (
-    target: AttemptTarget,
     context: RequestContext,
+    target: AttemptTarget,
   ) => TargetCredential | Reply | null | Promise<TargetCredential | Reply>
   /** Inspects the head of a target's response, after the upstream's retries. A reply replaces the response. */
-  readonly upstreamHead?: (
-    status: number,
-    fields: Fields,
-    context: RequestContext,
-  ) => Reply | undefined
+  readonly upstreamHead?: (context: RequestContext, head: ResponseHead) => Reply | undefined
   /**
    * The upstream has failed, after its own retries: with 429 or 5xx or their equivalent in its protocol, with an `UPSTREAM_…` error, or
    * because a Secret may not go to its target. Returns another upstream to send the request to, or null. Not called once a
@@ -509,7 +519,7 @@ export type PluginPhases = {
     failure: { readonly status: number; readonly code: ErrorCode | null },
   ) => CompiledUpstream | null
   /** Edits the response headers for the client, including those of the gateway's own replies. */
-  readonly responseHead?: (status: number, head: HeadEdits, context: RequestContext) => void
+  readonly response?: (context: RequestContext) => void
   /** Returns a filter for the body of a target's response, or null. Not called without a body. */
   readonly responseBody?: (context: RequestContext) => BodyFilter | null
   /**

@@ -6,11 +6,11 @@ import type { ApiErrors } from '#shared/definitions/api-errors.ts'
 import { isRpc } from '../http/rpc-clients.ts'
 import { httpsUrl } from './https-redirect.ts'
 import { without } from '../http/hop-by-hop.ts'
-import { fieldText } from './phases/header-edits.ts'
-import { responseEdits } from './phases/head-edits.ts'
-import { JSON_LINE, type Reply } from '../http/reply.ts'
+import { JSON_LINE, withHeaders, type Reply } from '../http/reply.ts'
 import { noteError, type RequestContext } from './context.ts'
 import type { SharedServices } from './phases/plugin.ts'
+import { encodeHeaderValue, findValue, fromLines } from '../http/headers.ts'
+import { editResponse } from './plugin-response.ts'
 
 /**
  * Prepares a reply for its client: errors in the format that it asked for, and the response headers of plugins. Stores status,
@@ -22,35 +22,21 @@ export function finalReply(context: RequestContext, given: Reply, services: Shar
     return given
   }
   const reply = written(context, given, services)
-  const phase = context.internal.plugins === null ? null : context.internal.plugins.responseHead
-  let { lines } = reply
-  if (phase !== null) {
-    const head = responseEdits(context, { get: (name) => valueIn(reply.lines, name) })
-    for (const edit of phase) edit(reply.status, head, context)
-    const { dropped: responseDropped } = context.response
-    if (responseDropped !== null) lines = without(lines, responseDropped)
-  }
-  lines += context.response.lines
+  const phase = context.internal.plugins?.response ?? null
+  context.response.status = reply.status
+  let lines = editResponse(context, reply.headers, reply.headers.serialize())
   // With the lifetime of the content, a browser would repeat the redirect after the login.
   if (reply.isLogin === true && phase !== null) lines = without(lines, CACHE_CONTROL) + NO_STORE
-  let sent = { ...reply, lines: lines + context.response.cookies }
+  let sent = { ...reply, headers: fromLines(lines + context.internal.cookieLines) }
   const changes =
     context.internal.plugins?.[reply.code === null ? 'ownResponse' : 'ownError'] ?? null
   if (changes !== null) for (const change of changes) sent = change(context, sent)
-  context.status = sent.status
+  context.response.status = sent.status
+  context.internal.sentLines = sent.headers.serialize()
   // An API may have replaced the message with a text that explains less.
   noteError(context, sent.code === given.code ? given : sent)
   context.response.bytes = sent.body.length
   return sent
-}
-
-/** Returns the value of a field by its lower-case name. Repeated fields are joined. */
-function valueIn(lines: string, name: string): string | undefined {
-  const values = lines
-    .split('\r\n')
-    .filter((line) => line.toLowerCase().startsWith(`${name}:`))
-    .map((line) => line.slice(name.length + 1).trim())
-  return values.length === 0 ? undefined : values.join(', ')
 }
 
 function written(context: RequestContext, reply: Reply, services: SharedServices): Reply {
@@ -66,7 +52,7 @@ function written(context: RequestContext, reply: Reply, services: SharedServices
   const errors = given === null ? null : compiledOf(given)
   const vary = format.isNegotiated ? VARY_LINE : ''
   // Most errors are JSON. Their body is already there.
-  if (errors === null && format.format === 'json') return { ...reply, lines: reply.lines + vary }
+  if (errors === null && format.format === 'json') return withHeaders(reply, fromLines(vary))
   const status = errors?.statuses.get(code) ?? reply.status
   const facts = {
     code,
@@ -81,17 +67,25 @@ function written(context: RequestContext, reply: Reply, services: SharedServices
   const bytes = Buffer.from(body)
   // Without a charset, browsers guess the encoding of a text.
   const charset = format.type.startsWith('text/') && bytes.length > body.length ? UTF_8 : ''
-  const typed = reply.lines.replace(JSON_LINE, `Content-Type: ${format.type}${charset}\r\n`) + vary
+  const typed =
+    reply.headers.serialize().replace(JSON_LINE, `Content-Type: ${format.type}${charset}\r\n`) +
+    vary
   const lines =
-    cacheControl === null ? typed : `${typed}Cache-Control: ${fieldText(cacheControl)}\r\n`
-  return { ...reply, status, message, lines: withHeaders(lines, given?.headers), body: bytes }
+    cacheControl === null ? typed : `${typed}Cache-Control: ${encodeHeaderValue(cacheControl)}\r\n`
+  return {
+    ...reply,
+    status,
+    message,
+    headers: fromLines(withDefaults(lines, given?.headers)),
+    body: bytes,
+  }
 }
 
 /** Adds the headers that the lines do not have yet. */
-function withHeaders(lines: string, headers: ApiErrors['headers']): string {
+function withDefaults(lines: string, headers: ApiErrors['headers']): string {
   let all = lines
   for (const [name, value] of Object.entries(headers ?? {})) {
-    if (valueIn(all, name.toLowerCase()) === undefined) all += `${name}: ${value}\r\n`
+    if (findValue(all, name.toLowerCase()) === undefined) all += `${name}: ${value}\r\n`
   }
   return all
 }

@@ -1,5 +1,6 @@
 import type { Exchange } from '../http/exchange.ts'
-import type { Reply } from '../http/reply.ts'
+import { reply, type Reply } from '../http/reply.ts'
+import { fromLines } from '../http/headers.ts'
 
 const HTTPS_PORT = 443
 
@@ -19,10 +20,6 @@ export function httpsUrl(
  */
 export function httpsRedirect(exchange: Exchange, port: number | null): Reply {
   const { method } = exchange
-  return {
-    status: method === 'GET' || method === 'HEAD' ? 301 : 308,
-    lines: `Location: ${httpsUrl(exchange, port)}\r\n`,
-    body: Buffer.alloc(0),
-    code: null,
-  }
+  const status = method === 'GET' || method === 'HEAD' ? 301 : 308
+  return reply({ status, headers: fromLines(`Location: ${httpsUrl(exchange, port)}\r\n`) })
 }

@@ -66,7 +66,7 @@ export function matchStage(context: RequestContext, services: RequestServices): 
   if (context.calledBy !== null && isChosenByHeader(context, route, table)) markAsPersonal(context)
   const { ownPlugins, traits, upstreamKey } = route
   const { bodyBytesMax, mirrors, split, varyLine } = traits
-  if (varyLine !== null) context.response.lines = varyLine
+  if (varyLine !== null) context.internal.responseLines = varyLine
   const hasPlugins =
     ownPlugins.merged !== null ||
     table.defaults.plugins !== null ||

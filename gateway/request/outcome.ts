@@ -10,7 +10,8 @@ import type { RequestContext, ResponseError } from './context.ts'
 import { PLUGIN_SCOPE } from './phases/plugin-scope.ts'
 
 /** The parts of a request that decide its outcome. */
-export type Ended = Pick<RequestContext, 'status' | 'code'> & {
+export type Ended = Pick<RequestContext, 'code'> & {
+  readonly response: { readonly status: number }
   readonly internal: Pick<RequestContext['internal'], 'codeStatus' | 'responseError'>
 }
 
@@ -36,7 +37,7 @@ const UNREADABLE_REQUEST = new RegExp(
 const EXPIRED_DEADLINE = /deadline.exceeded|exceed context deadline|context canceled/i
 
 /** Returns the HTTP status that describes how a request ended, whatever its client received. 499: the client disconnected first. */
-export function effectiveStatus({ status, code, internal }: Ended): number {
+export function effectiveStatus({ response: { status }, code, internal }: Ended): number {
   if (code === null) return internal.responseError?.status ?? (status || CLIENT_GONE)
   const usual = statusOfCode(code) ?? internal.codeStatus
   // The response may have begun before the error, and an API may give an error any status.

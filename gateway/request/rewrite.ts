@@ -1,5 +1,4 @@
 import { KEEP_PATH } from '#shared/routing/compile/rewrite.ts'
-import { requestEdits } from './phases/head-edits.ts'
 import { errorReply, type StageResult } from '../http/reply.ts'
 import type { RequestContext } from './context.ts'
 import type { RequestServices } from './services.ts'
@@ -20,18 +19,18 @@ export function rewriteStage(
   if (plugins !== null && plugins.requestHead !== null) {
     // A plugin may have needed it before.
     context.requestId ??= requestIdOf(exchange, requestIds)
-    const head = requestEdits(context)
+
     for (const edit of plugins.requestHead) {
-      const reply = edit(head, context)
+      const reply = edit(context)
       if (reply !== undefined) return reply
     }
   }
-  const { dropped, added } = context.outgoing
+  const { requestDropped: dropped, addedLines: added } = context.internal
   const ids = plugins === null ? requestIds : idsOf(context, requestIds)
   const { lines: given, requestId, isLoop } = rewriteRequest(exchange, ids, dropped)
   if (isLoop) return LOOP
   const lines = given + added
-  context.outgoing.lines = tracer === null ? lines : tracer.propagate(context, lines)
+  context.internal.requestLines = tracer === null ? lines : tracer.propagate(context, lines)
   context.requestId = requestId
   if (exchange.wantsUpgrade && exchange.bodyLength === 0) {
     context.outgoing.upgrade = allowedUpgrade(exchange.header('upgrade') ?? '')

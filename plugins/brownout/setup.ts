@@ -1,10 +1,11 @@
 import type { BrownoutOptions } from './options.ts'
 import {
   errorReply,
+  withHeaders,
   withRetryAfter,
   type Check,
-  type Setup,
   type PluginServices,
+  type Setup,
 } from '#gateway/plugin.ts'
 import type plugin from './plugin.ts'
 
@@ -24,7 +25,7 @@ function brownout(
     return {
       fromMs: Date.parse(from),
       untilMs: Date.parse(until),
-      reply: { ...reply, lines: `${reply.lines}Cache-Control: no-store\r\n` },
+      reply: withHeaders(reply, { 'Cache-Control': 'no-store' }),
     }
   })
   return () => {

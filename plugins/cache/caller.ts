@@ -1,10 +1,4 @@
-import {
-  effectsOf,
-  without,
-  type Effects,
-  type Identity,
-  type RequestContext,
-} from '#gateway/plugin.ts'
+import { effectsOf, type Effects, type Identity, type RequestContext } from '#gateway/plugin.ts'
 import { digest } from './policy/variant.ts'
 
 /** Claims that change with each token and do not identify the caller. */
@@ -40,9 +34,10 @@ export function compileCaller(
   return (context) => {
     const caller = callerOf(context)
     const { calledBy, identity } = context
-    const { added } = context.outgoing
-    const told = identity?.told?.text ?? ''
-    const isUnedited = !mayDiffer && (added === told || without(added, ignored) === told)
+    const added = context.request.addedHeaders
+    const told = identity?.told?.headers.serialize() ?? ''
+    const isUnedited =
+      !mayDiffer && (added.serialize() === told || added.omit(ignored).serialize() === told)
     const signed = signers.length === 0 ? '' : signers.map((each) => each(context)).join('\n')
     if (isUnedited && calledBy === null && signed === '') return caller
     let given = editsOf(context, ignored) + signed
@@ -56,10 +51,10 @@ export function compileCaller(
 }
 
 function editsOf(context: RequestContext, ignored: readonly string[]): string {
-  const { added, dropped } = context.outgoing
-  const removed = dropped?.filter((name) => !ignored.includes(name)).join()
+  const { addedHeaders, removedNames } = context.request
+  const removed = removedNames.filter((name) => !ignored.includes(name)).join()
   const credentials = effectsOf(context).flatMap((each) => each.credentialsOf?.(context) ?? [])
-  return `${without(added, ignored)}${removed}\n${credentials.join('\n')}`
+  return `${addedHeaders.omit(ignored).serialize()}${removed}\n${credentials.join('\n')}`
 }
 
 /** Lower-case names of the headers that do not identify a caller. Some differ with every request. */
@@ -84,7 +79,7 @@ export function callerOf({
 }
 
 function one(identity: Identity): string {
-  const told = identity.told?.text ?? ''
+  const told = identity.told?.headers.serialize() ?? ''
   const known = KNOWN.get(identity)
   if (known?.told === told) return known.caller
   const claims = Object.entries(identity.claims ?? {}).filter(([name]) => !OF_TOKEN.has(name))

@@ -23,25 +23,32 @@ export function routesOf(context: RequestContext): string {
 }
 
 /**
- * Header lines that frameworks act on without listing them in Vary: method overrides, proxy headers that describe the original
+ * Headers that frameworks act on without listing them in Vary: method overrides, proxy headers that describe the original
  * request, and names with `_`, which CGI servers read as another header. Excludes the client's address, and the host and scheme of the
  * URL.
  */
 const OVERRIDES = new RegExp(
-  `^(?:${METHOD_OVERRIDES.join('|')}|forwarded|x-forwarded-(?!for:|host:|proto:)[^:]*|[^:_]*_[^:]*):.*`,
-  'gim',
+  `^(?:${METHOD_OVERRIDES.join('|')}|forwarded|x-forwarded-(?!(?:for|host|proto)$).*|.*_.*)$`,
+  'i',
 )
 
-/** The header lines that change how a target reads the request, as a part of the key. */
-export function overridesOf({ exchange, outgoing: { lines } }: RequestContext): string {
-  const { fields, isFromProxy } = exchange
-  if (!isFromProxy && !/_|method/i.test(fields.text)) return ''
-  const found = (lines.match(OVERRIDES) ?? []).filter(
-    (line) => isFromProxy || !/^x-forwarded-/i.test(line),
-  )
-  return found.map((line) => `\n+${withoutAddresses(line)}`).join('')
+/** The headers that change how a target reads the request, as a part of the key. */
+export function overridesOf({ exchange: { isFromProxy }, request }: RequestContext): string {
+  if (!isFromProxy && !request.receivedHeaders.rawNames().some(mayOverride)) return ''
+  return request.headers
+    .rawEntries()
+    .filter(([name]) => OVERRIDES.test(name) && (isFromProxy || !/^x-forwarded-/i.test(name)))
+    .map(
+      ([name, value]) =>
+        `\n+${name}: ${/^forwarded$/i.test(name) ? withoutAddresses(value) : value}`,
+    )
+    .join('')
 }
 
-function withoutAddresses(line: string): string {
-  return /^forwarded:/i.test(line) ? line.replaceAll(/\b(?:for|by)=[^;,]*/gi, '') : line
+function mayOverride(name: string): boolean {
+  return /_|method/i.test(name)
+}
+
+function withoutAddresses(forwarded: string): string {
+  return forwarded.replaceAll(/\b(?:for|by)=[^;,]*/gi, '')
 }

@@ -3,15 +3,16 @@ import type { Transform } from 'node:stream'
 import {
   attachGuarded,
   errorReply,
+  NO_HEADERS,
   withReason,
   type CutOff,
   type ExchangeHandler,
   type PluginSite,
+  type ReadonlyHeaders,
   type RequestContext,
   type ResponseHandler,
   type ResponseWriter,
 } from '#gateway/plugin.ts'
-import type { Fields } from '#shared/http1/fields.ts'
 import { PoolTurns } from './pool-turns.ts'
 
 /** A streamed body is compressed in blocks of this size, unless the target pauses. */
@@ -70,7 +71,7 @@ export class CodedBody implements BodyWriter, ExchangeHandler {
   #pieceBytes = 0
   #bytesIn = 0
   #bytesOut = 0
-  #trailers = ''
+  #trailers = NO_HEADERS
   /** `response`: the client may still send the request body. `exchange`: everything has ended for the owner. */
   #ended: 'none' | 'response' | 'exchange' = 'none'
   #isSent = false
@@ -102,7 +103,7 @@ export class CodedBody implements BodyWriter, ExchangeHandler {
     )
   }
 
-  endResponse(trailers: string): void {
+  endResponse(trailers: ReadonlyHeaders): void {
     this.#ended = 'response'
     this.#trailers = trailers
     const isWhole = this.#bytesIn === 0 && this.#pieceBytes < CODED_BLOCK_BYTES
@@ -113,7 +114,7 @@ export class CodedBody implements BodyWriter, ExchangeHandler {
     this.#onCoded()
   }
 
-  end(trailers = ''): void {
+  end(trailers = NO_HEADERS): void {
     const wasEnded = this.#ended !== 'none'
     if (!wasEnded) this.endResponse(trailers)
     this.#ended = 'exchange'
@@ -130,7 +131,7 @@ export class CodedBody implements BodyWriter, ExchangeHandler {
     return this.#ended !== 'exchange' && this.#owner.onBodyData(bytes, from, to)
   }
 
-  onBodyEnd(trailers: Fields | null): void {
+  onBodyEnd(trailers: Parameters<ExchangeHandler['onBodyEnd']>[0]): void {
     if (this.#ended !== 'exchange') this.#owner.onBodyEnd(trailers)
   }
 
@@ -145,7 +146,7 @@ export class CodedBody implements BodyWriter, ExchangeHandler {
   onAbort(): void {
     this.#close()
     if (this.#ended !== 'exchange') return this.#owner.onAbort()
-    this.#context.status = 0
+    this.#context.response.status = 0
     this.#out.abort()
   }
 

@@ -1,10 +1,12 @@
 import {
   isSignedForTarget,
-  type Setup,
-  type HeadEdits,
+  NO_HEADERS,
+  type HttpHeaders,
+  type ReadonlyHeaders,
   type Reply,
   type RequestContext,
   type ResponseWriter,
+  type Setup,
 } from '#gateway/plugin.ts'
 import { typeMatcher } from '#shared/text/type-patterns.ts'
 import { targetTags } from './entity-tags.ts'
@@ -39,9 +41,9 @@ export const setup: Setup<typeof plugin> = ({ types, bytesMin = BYTES_MIN }, { a
   const rules = { isCompressible: compressibleTypes(types), bytesMin }
   return {
     effects: { compresses: rules.isCompressible },
-    requestHead(head, context) {
+    requestHead(context) {
       if (context.exchange.wantsUpgrade || context.isGrpc || isSignedForTarget(context)) return
-      restoreTags(head, context)
+      restoreTags(context)
     },
     responseWriter: (context, owner, out) =>
       context.isGrpc || context.response.isLive || isSignedForTarget(context)
@@ -53,16 +55,16 @@ export const setup: Setup<typeof plugin> = ({ types, bytesMin = BYTES_MIN }, { a
 }
 
 /** Restores the target's original entity tags in the request. */
-function restoreTags(head: HeadEdits, { exchange }: RequestContext): void {
-  const ifMatch = head.get('if-match')
-  if (ifMatch !== undefined) restore(head, 'If-Match', ifMatch, () => true)
-  const ifNoneMatch = head.get('if-none-match')
+function restoreTags({ exchange, request: { headers } }: RequestContext): void {
+  const ifMatch = exchange.header('if-match')
+  if (ifMatch !== undefined) restore(headers, 'If-Match', ifMatch, () => true)
+  const ifNoneMatch = exchange.header('if-none-match')
   if (ifNoneMatch === undefined) return
   const given = exchange.header('accept-encoding')
   const accepted = given === undefined ? null : parseAcceptEncoding(given)
   // A shared cache may send the tags of all its copies. A 304 must not choose one that this client cannot read.
   restore(
-    head,
+    headers,
     'If-None-Match',
     ifNoneMatch,
     (coding) => accepted === null || coding === 'identity' || accepts(accepted, coding),
@@ -70,13 +72,13 @@ function restoreTags(head: HeadEdits, { exchange }: RequestContext): void {
 }
 
 function restore(
-  head: HeadEdits,
+  headers: HttpHeaders,
   name: string,
   value: string,
   isMeant: (coding: string) => boolean,
 ): void {
   const restored = targetTags(value, isMeant)
-  if (restored !== value) head.set(name, restored)
+  if (restored !== value) headers.set(name, restored)
 }
 
 /** Returns the test for the content types that `compress` compresses with these `types`. gRPC has its own compression. */
@@ -113,10 +115,10 @@ class CompressedResponse implements ResponseWriter {
     this.#rules = rules
   }
 
-  start(status: number, lines: string, length: number | null): void {
+  start(status: number, headers: ReadonlyHeaders, length: number | null): void {
     const { exchange } = this.#context
     const { out } = this.#parts
-    const plan = planResponse({ status, lines, length, ...wishesOf(this.#context) }, this.#rules)
+    const plan = planResponse({ status, headers, length, ...wishesOf(this.#context) }, this.#rules)
     if (plan.type === 'compress' && exchange.method !== 'HEAD') {
       this.#plan = plan
       this.#status = status
@@ -124,7 +126,7 @@ class CompressedResponse implements ResponseWriter {
       return
     }
     this.#isChanged = plan.type !== 'keep'
-    out.start(status, plan.lines, plan.type === 'keep' ? length : null)
+    out.start(status, plan.headers, plan.type === 'keep' ? length : null)
     this.#body =
       plan.type === 'decompress' && exchange.method !== 'HEAD'
         ? new CodedBody(this.#context, this.#parts, {
@@ -154,11 +156,11 @@ class CompressedResponse implements ResponseWriter {
     this.#body?.flush()
   }
 
-  endResponse(trailers: string): void {
+  endResponse(trailers: ReadonlyHeaders): void {
     this.#finish(trailers).endResponse(this.#isChanged ? changedTrailers(trailers) : trailers)
   }
 
-  end(trailers = ''): void {
+  end(trailers = NO_HEADERS): void {
     this.#finish(trailers).end(this.#isChanged ? changedTrailers(trailers) : trailers)
   }
 
@@ -172,7 +174,7 @@ class CompressedResponse implements ResponseWriter {
     const plan = this.#plan
     if (plan === null) return
     this.#isChanged = true
-    out.start(this.#status, plan.lines, null)
+    out.start(this.#status, plan.headers, null)
     out.flush()
     const body = new CodedBody(this.#context, this.#parts, { open: () => compressor(plan.coding) })
     for (const piece of this.#pieces) body.write(piece, 0, piece.length)
@@ -181,7 +183,7 @@ class CompressedResponse implements ResponseWriter {
   }
 
   /** Sends a body that is complete and small. Returns the writer to end. */
-  #finish(trailers: string): BodyWriter {
+  #finish(trailers: ReadonlyHeaders): BodyWriter {
     const { out } = this.#parts
     const plan = this.#plan
     if (this.#body !== null || plan === null) return this.#body ?? out
@@ -190,8 +192,8 @@ class CompressedResponse implements ResponseWriter {
     const body = isSmall ? plain() : (this.#compressed ?? compressWhole(plan.coding, plain()))
     this.#isChanged = !isSmall
     // Trailers need a body without a length.
-    const length = trailers === '' ? body.length : null
-    out.start(this.#status, isSmall ? plan.plainLines : plan.lines, length)
+    const length = trailers.isEmpty ? body.length : null
+    out.start(this.#status, isSmall ? plan.plainHeaders : plan.headers, length)
     out.write(body, 0, body.length)
     this.#body = out
     return out
@@ -215,13 +217,13 @@ function wishesOf({
 
 /** Compresses a response generated by the gateway. */
 function compressedReply(context: RequestContext, reply: Reply, rules: PlanRules): Reply {
-  const { body, lines, status } = reply
-  const plan = planResponse({ status, lines, length: body.length, ...wishesOf(context) }, rules)
+  const { body, headers, status } = reply
+  const plan = planResponse({ status, headers, length: body.length, ...wishesOf(context) }, rules)
   if (plan.type === 'decompress') return reply
-  if (plan.type === 'keep') return { ...reply, lines: plan.lines }
+  if (plan.type === 'keep') return { ...reply, headers: plan.headers }
   const known = COMPRESSED.get(body) ?? new Map<Coding, Buffer>()
   COMPRESSED.set(body, known)
   const compressed = known.get(plan.coding) ?? compressWhole(plan.coding, body)
   known.set(plan.coding, compressed)
-  return { ...reply, lines: plan.lines, body: compressed }
+  return { ...reply, headers: plan.headers, body: compressed }
 }

@@ -2,12 +2,19 @@ import type { CorsOptions } from './options.ts'
 import { compileRegex, quoteRegex } from '#shared/routing/compile/regex.ts'
 import {
   effectsOf,
+  encodeHeaderValue,
   errorReply,
+  HttpHeaders,
+  NO_HEADERS,
+  reply,
   withReason,
-  type Setup,
   type Exchange,
+  type HeadersInput,
+  type PluginRequest,
+  type ReadonlyHeaders,
   type Reply,
   type RequestContext,
+  type Setup,
 } from '#gateway/plugin.ts'
 import { DecisionCache } from '#shared/decision-cache.ts'
 import type plugin from './plugin.ts'
@@ -35,82 +42,79 @@ export const setup: Setup<typeof plugin> = (options) => {
   const { permissionOf, vary } = compileOrigins(options)
   const preflight = compilePreflight(options, vary)
   const isStrict = options.others === 'deny'
-  const { exposed: listed = [], exposedOnly = false } = options
-  const permissionFor = ({ exchange }: RequestContext): string => {
-    const origin = exchange.header('origin')
-    return origin === undefined ? '' : permissionOf(origin)
+  const { exposedOnly = false } = options
+  const listed = options.exposed?.map(encodeHeaderValue) ?? []
+  const permissionFor = ({ request }: RequestContext): ReadonlyHeaders | null => {
+    const origin = request.receivedHeaders.get('origin')
+    return origin === null ? null : permissionOf(origin)
   }
   return {
     allowsOrigin: (context) =>
-      permissionFor(context) !== '' && allowsAnnounced(options, context.exchange),
+      permissionFor(context) !== null && allowsAnnounced(options, context.request),
     request(context) {
-      const { exchange, isPreflight } = context
+      const { exchange, isPreflight, request } = context
       if (!isPreflight && !isStrict) return undefined
       const permission = permissionFor(context)
-      const origin = exchange.header('origin')
-      if (permission === '' && isStrict && origin !== undefined && !isOwn(origin, exchange)) {
+      const origin = request.receivedHeaders.get('origin')
+      if (permission === null && isStrict && origin !== null && !isOwn(origin, exchange)) {
         return withReason(
           DENIED,
           `cors does not allow the origin ${URL.parse(origin)?.origin ?? 'null'}`,
         )
       }
-      return isPreflight ? preflight(context, permission) : undefined
+      return isPreflight ? preflight(request, permission) : undefined
     },
-    responseHead(_status, head, context) {
+    response(context) {
       // The response to a preflight is ours, and complete.
       if (context.isPreflight) return
-      head.remove(...FIELDS_OF_TARGETS)
+      const { response } = context
+      response.headers.deleteAll(FIELDS_OF_TARGETS)
       const permission = permissionFor(context)
-      if (permission === '') {
-        context.response.lines += vary
-        return
-      }
+      if (permission === null) return response.headers.appendAll(vary)
       const sticky = context.upstream?.sticky
       const names = [
-        ...(head.get('access-control-expose-headers')?.split(',') ?? []),
+        ...(response.receivedHeaders.get(EXPOSE)?.split(',') ?? []),
         ...listed,
         'X-Request-Id',
         ...effectsOf(context)
           .toReversed()
           .flatMap(({ responseHeaders = [] }) => responseHeaders),
-        ...namesIn(context.response.lines),
+        ...response.addedHeaders.rawNames(),
         ...(sticky?.type === 'header' ? [sticky.name] : []),
       ]
-      context.response.lines += permission + exposeLine(exposedOnly ? listed : names) + vary
+      response.headers.appendAll(permission.concat(exposing(exposedOnly ? listed : names), vary))
     },
     // Gateway errors have additional headers, such as Retry-After and WWW-Authenticate.
-    ownError(_context, reply) {
-      if (exposedOnly) return reply
-      const lines = reply.lines.replace(EXPOSE_LINE, (_line, names: string) =>
-        exposeLine([...names.split(','), ...namesIn(reply.lines)]),
-      )
-      return { ...reply, lines }
+    ownError(_context, error) {
+      const names = error.headers.get(EXPOSE)?.split(',')
+      if (exposedOnly || names === undefined) return error
+      const exposed = exposing([...names, ...error.headers.rawNames()])
+      return { ...error, headers: error.headers.omit([EXPOSE]).concat(exposed) }
     },
   }
 }
 
-const EXPOSE_LINE = /^Access-Control-Expose-Headers: (.*)\r\n/m
+const EXPOSE = 'Access-Control-Expose-Headers'
 
 /** Pages can always read these headers (Fetch, CORS-safelisted response-header name), can never read them, or have no use for them. */
 const NOT_EXPOSED = /^(?:access-control-.*|cache-control|content-type|date|set-cookie|vary|via|)$/i
 
-function exposeLine(names: readonly string[]): string {
+function exposing(names: readonly string[]): HeadersInput {
   const byKey = new Map(names.map((name) => [name.trim().toLowerCase(), name.trim()]))
   const listed = [...byKey.values()].filter((name) => !NOT_EXPOSED.test(name))
-  return listed.length === 0 ? '' : `Access-Control-Expose-Headers: ${listed.join(', ')}\r\n`
-}
-
-function namesIn(lines: string): readonly string[] {
-  return lines.match(/^[^:\r\n]+/gm) ?? []
+  return listed.length === 0 ? NO_HEADERS : [[EXPOSE, listed.join(', ')]]
 }
 
 /** Whether the method and the headers that a preflight announces are allowed. True for other requests. */
-function allowsAnnounced({ headers, methods = METHODS }: CorsOptions, exchange: Exchange): boolean {
-  const method = exchange.header('access-control-request-method')
-  if (exchange.method !== 'OPTIONS' || method === undefined) return true
+function allowsAnnounced(
+  { headers, methods = METHODS }: CorsOptions,
+  request: PluginRequest,
+): boolean {
+  const method = request.receivedHeaders.get('access-control-request-method')
+  if (request.method !== 'OPTIONS' || method === null) return true
   const announced =
-    exchange
-      .header('access-control-request-headers')
+    request.receivedHeaders
+      .get('access-control-request-headers')
       ?.toLowerCase()
       .match(/[^\s,]+/g) ?? []
   const allowed = headers?.map((name) => name.toLowerCase())
@@ -127,17 +131,18 @@ function isOwn(origin: string, { isTls, authority }: Exchange): boolean {
 }
 
 type Origins = {
-  /** Header lines that allow an origin. Empty if it is not allowed. */
-  readonly permissionOf: (origin: string) => string
+  /** The headers that allow an origin. Null if it is not allowed. */
+  readonly permissionOf: (origin: string) => ReadonlyHeaders | null
   /** For responses that depend on the origin. */
-  readonly vary: string
+  readonly vary: ReadonlyHeaders
 }
 
 function compileOrigins({ origins, credentials }: CorsOptions): Origins {
   if (origins.includes('*')) {
-    return { permissionOf: () => 'Access-Control-Allow-Origin: *\r\n', vary: '' }
+    const forAll = new HttpHeaders({ 'Access-Control-Allow-Origin': '*' })
+    return { permissionOf: () => forAll, vary: NO_HEADERS }
   }
-  const more = credentials === true ? 'Access-Control-Allow-Credentials: true\r\n' : ''
+  const more = { 'Access-Control-Allow-Credentials': credentials === true ? 'true' : null }
   const exact = new Set<string>()
   const tests: ((origin: string) => boolean)[] = []
   for (const origin of origins) {
@@ -148,9 +153,12 @@ function compileOrigins({ origins, credentials }: CorsOptions): Origins {
   const decisions = new DecisionCache((origin) => {
     const lower = origin.toLowerCase()
     const isAllowed = exact.has(lower) || tests.some((test) => test(lower))
-    return isAllowed ? `Access-Control-Allow-Origin: ${origin}\r\n${more}` : ''
+    return isAllowed ? new HttpHeaders({ 'Access-Control-Allow-Origin': origin, ...more }) : null
   })
-  return { permissionOf: (origin) => decisions.of(origin), vary: 'Vary: Origin\r\n' }
+  return {
+    permissionOf: (origin) => decisions.of(origin),
+    vary: new HttpHeaders({ Vary: 'Origin' }),
+  }
 }
 
 function wildcard(origin: string): string {
@@ -166,34 +174,33 @@ function testOf(source: string): (origin: string) => boolean {
 /** Answers preflight requests. An origin that is not allowed gets no CORS headers. */
 function compilePreflight(
   options: CorsOptions,
-  vary: string,
-): (context: RequestContext, permission: string) => Reply {
-  const listed =
-    options.methods?.includes('*') === true ? null : (options.methods ?? METHODS).join(', ')
+  vary: ReadonlyHeaders,
+): (request: PluginRequest, permission: ReadonlyHeaders | null) => Reply {
+  const { methods = METHODS, maxAgeSeconds } = options
+  const allowedMethods = methods.includes('*') ? null : encodeHeaderValue(methods.join(', '))
+  const allowedHeaders = options.headers?.map(encodeHeaderValue).join(', ')
   // Browsers ignore it here, but the Gateway API requires it.
-  const exposed = options.exposedOnly === true ? exposeLine(options.exposed ?? []) : ''
-  const { maxAgeSeconds: seconds } = options
-  const age = seconds === undefined ? '' : `Access-Control-Max-Age: ${seconds}\r\n`
-  const headers = options.headers?.join(', ')
-  const varied =
-    (vary === '' ? 'Vary: ' : 'Vary: Origin, ') +
-    'Access-Control-Request-Method, Access-Control-Request-Headers\r\n'
-  return (context, permission) => {
-    const { exchange } = context
-    if (permission === '') return answer(varied)
-    const methods = `Access-Control-Allow-Methods: ${listed ?? exchange.header('access-control-request-method')}\r\n`
-    const asked = headers ?? exchange.header('access-control-request-headers') ?? ''
-    const allowed = asked === '' ? '' : `Access-Control-Allow-Headers: ${asked}\r\n`
+  const exposed = exposing(
+    options.exposedOnly === true ? (options.exposed?.map(encodeHeaderValue) ?? []) : [],
+  )
+  const varied = {
+    Vary: `${vary.isEmpty ? '' : 'Origin, '}Access-Control-Request-Method, Access-Control-Request-Headers`,
+  }
+  return ({ receivedHeaders: received }, permission) => {
+    if (permission === null) return reply({ status: 204, headers: varied })
     const isPrivate =
       options.privateNetwork === true &&
-      exchange.header('access-control-request-private-network') === 'true'
-    const network = isPrivate ? 'Access-Control-Allow-Private-Network: true\r\n' : ''
-    return answer(permission + methods + allowed + exposed + network + age + varied)
+      received.get('access-control-request-private-network') === 'true'
+    const allowed = {
+      'Access-Control-Allow-Methods':
+        allowedMethods ?? received.get('access-control-request-method'),
+      'Access-Control-Allow-Headers':
+        (allowedHeaders ?? received.get('access-control-request-headers')) || null,
+    }
+    const more = {
+      'Access-Control-Allow-Private-Network': isPrivate ? 'true' : null,
+      'Access-Control-Max-Age': maxAgeSeconds?.toString(),
+    }
+    return reply({ status: 204, headers: permission.concat(allowed, exposed, more, varied) })
   }
-}
-
-const NOTHING = Buffer.alloc(0)
-
-function answer(lines: string): Reply {
-  return { status: 204, lines, body: NOTHING, code: null }
 }

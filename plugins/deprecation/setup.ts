@@ -1,4 +1,4 @@
-import { errorOf, type Setup } from '#gateway/plugin.ts'
+import { encodeHeaderValue, errorOf, type Setup } from '#gateway/plugin.ts'
 import plugin from './plugin.ts'
 
 const GONE = errorOf(plugin, 'GONE')
@@ -10,11 +10,13 @@ export const setup: Setup<typeof plugin> = (options, { epochMs }) => {
   return {
     effects: { responseHeaders: ['Deprecation', 'Sunset', 'Link'] },
     ...(refuse === true && { request: () => (epochMs() < sunsetMs ? undefined : GONE) }),
-    responseHead: (_status, head) => {
+    response: ({ response: { headers } }) => {
       // RFC 9745 2.1: a date is a structured field, in seconds since 1970.
-      if (since !== undefined) head.set('Deprecation', `@${Math.floor(Date.parse(since) / 1_000)}`)
-      if (sunset !== undefined) head.set('Sunset', new Date(sunsetMs).toUTCString())
-      if (link !== undefined) head.add('Link', `<${link}>; rel="deprecation"`)
+      if (since !== undefined)
+        headers.set('Deprecation', `@${Math.floor(Date.parse(since) / 1_000)}`)
+      if (sunset !== undefined) headers.set('Sunset', new Date(sunsetMs).toUTCString())
+      if (link !== undefined)
+        headers.append('Link', `<${encodeHeaderValue(link)}>; rel="deprecation"`)
     },
   }
 }

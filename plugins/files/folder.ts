@@ -6,6 +6,7 @@ import type { Coding } from '#shared/http1/accept-encoding.ts'
 import { describeError } from '#shared/errors.ts'
 import { isHidden } from './names.ts'
 import { lastModified, versionOf } from './versions.ts'
+import { HttpHeaders, type ReadonlyHeaders } from '#gateway/plugin.ts'
 
 /** `files` reads files up to this size into memory, and streams larger ones. @limit Other plugins */
 const SMALL_FILE_BYTES_MAX = 64 * 1_024
@@ -45,10 +46,10 @@ export type Found = {
 /** One representation of a file. */
 export type Variant = Source & {
   readonly size: number
-  /** The header lines of a 304. */
-  readonly validatorLines: string
-  /** The header lines of a 200. */
-  readonly lines: string
+  /** The headers of a 304. */
+  readonly validators: ReadonlyHeaders
+  /** The headers of a 200. */
+  readonly headers: ReadonlyHeaders
   /** Null: the file is large. */
   readonly body: Buffer | null
 }
@@ -213,11 +214,14 @@ function variantOf(
 ): Variant {
   const size = body?.length ?? stats.size
   const modified = lastModified(stats)
-  const validatorLines =
-    `ETag: "${version}${coding === null ? '' : `-${coding}`}"\r\n` +
-    (modified === null ? '' : `Last-Modified: ${modified}\r\n`) +
-    (hasOthers ? 'Vary: Accept-Encoding\r\n' : '')
-  const encoding = coding === null ? '' : `Content-Encoding: ${coding}\r\n`
-  const lines = `Content-Type: ${type}\r\n${encoding}${validatorLines}Accept-Ranges: bytes\r\n`
-  return { path, coding, type, hasOthers, size, validatorLines, lines, body }
+  const validators = new HttpHeaders({
+    ETag: `"${version}${coding === null ? '' : `-${coding}`}"`,
+    'Last-Modified': modified,
+    Vary: hasOthers ? 'Accept-Encoding' : null,
+  })
+  const headers = new HttpHeaders({ 'Content-Type': type, 'Content-Encoding': coding }).concat(
+    validators,
+    { 'Accept-Ranges': 'bytes' },
+  )
+  return { path, coding, type, hasOthers, size, validators, headers, body }
 }

@@ -1,11 +1,13 @@
 import {
   errorOf,
+  headerReader,
   httpDate,
   noteError,
   replyFor,
   withReason,
   type CutOff,
   type Forwarder,
+  type ReadonlyHeaders,
   type Reply,
   type RequestContext,
   type ResponseHandler,
@@ -13,7 +15,6 @@ import {
 } from '#gateway/plugin.ts'
 import { describeError } from '#shared/errors.ts'
 import { meetsPreconditions, selectAnswer } from '#shared/http1/conditions.ts'
-import { readerOf } from '#shared/http1/field-lines.ts'
 import { parseDate } from '#shared/http1/parse-date.ts'
 import type { OpenFile, Variant } from './folder.ts'
 import plugin from './plugin.ts'
@@ -29,15 +30,14 @@ const CONDITIONS = [
   'if-modified-since',
   'if-unmodified-since',
 ]
-const CONDITION_SIZES = CONDITIONS.reduce((bits, { length }) => bits | (1 << length), 0)
 
 /** The file for a request. `file` is null if the variant has its body. It is closed when the request ends. */
 export type Chosen = { readonly variant: Variant; readonly file: OpenFile | null }
 
-/** What a client receives: the header lines, and the bytes `[from, to)` of the file. */
+/** What a client receives: the headers, and the bytes `[from, to)` of the file. */
 type Part = {
   readonly status: number
-  readonly lines: string
+  readonly headers: ReadonlyHeaders
   readonly from: number
   readonly to: number
 }
@@ -59,16 +59,16 @@ export class FileResponse implements ResponseHandler {
 
   send({ variant, file }: Chosen): void {
     const context = this.#context
-    const { status, lines, from, to } = partFor(context, variant)
+    const { status, headers, from, to } = partFor(context, variant)
     const hasBody = to > from && context.exchange.method !== 'HEAD'
     // A small file ends in this tick, and needs no events. But it must replace the handler of a stage that has waited.
     if (file !== null || context.exchange.handler !== null) this.#forwarder.hold(context, this)
     const writer = this.#forwarder.start(context, this, {
       status,
-      lines: `${lines}Date: ${httpDate()}\r\n`,
+      headers: headers.concat({ Date: httpDate() }),
       length: status === 304 ? null : to - from,
       hasAddresses: false,
-      get: readerOf(lines),
+      receivedHeaders: headers,
     })
     if (this.#isOver) return
     this.#writer = writer
@@ -92,7 +92,7 @@ export class FileResponse implements ResponseHandler {
 
   onAbort(): void {
     if (!this.#end()) return
-    this.#context.status = 0
+    this.#context.response.status = 0
     this.#forwarder.ended(this.#context)
   }
 
@@ -164,14 +164,14 @@ export class FileResponse implements ResponseHandler {
 
 /** Applies the conditions and the range of the request, as other plugins have left them (RFC 9110 13.2.2). */
 function partFor(
-  { exchange, outgoing }: RequestContext,
-  { lines, size, validatorLines }: Variant,
+  { request: { headers: sent }, outgoing }: RequestContext,
+  { headers, size, validators }: Variant,
 ): Part {
-  const whole = { status: 200, lines, from: 0, to: size }
-  if (outgoing.added === '' && !exchange.fields.hasAny(CONDITIONS, CONDITION_SIZES)) return whole
-  const request = readerOf(outgoing.lines)
-  const response = readerOf(`${validatorLines}Date: ${httpDate()}\r\n`)
-  const empty = { lines: validatorLines, from: 0, to: 0 }
+  const whole = { status: 200, headers, from: 0, to: size }
+  if (!sent.hasAny(CONDITIONS)) return whole
+  const request = headerReader(sent)
+  const response = headerReader(validators.concat({ Date: httpDate() }))
+  const empty = { headers: validators, from: 0, to: 0 }
   if (!meetsPreconditions(request, response)) return { ...empty, status: 412 }
   // A rollback brings back an older time, so only the file's own date shows that the client has this content.
   const isCurrent =
@@ -183,11 +183,15 @@ function partFor(
   if (answer.type === 'whole') return whole
   if (answer.type === 'not-modified') return { ...empty, status: 304 }
   if (answer.type === 'no-such-part')
-    return { ...empty, status: 416, lines: `${validatorLines}Content-Range: bytes */${size}\r\n` }
+    return {
+      ...empty,
+      status: 416,
+      headers: validators.concat({ 'Content-Range': `bytes */${size}` }),
+    }
   const { from, to } = answer
   return {
     status: 206,
-    lines: `${lines}Content-Range: bytes ${from}-${to - 1}/${size}\r\n`,
+    headers: headers.concat({ 'Content-Range': `bytes ${from}-${to - 1}/${size}` }),
     from,
     to,
   }

@@ -1,19 +1,20 @@
 import { hash } from 'node:crypto'
 import {
+  encodeHeaderValue,
   errorOf,
   errorReply,
+  reply,
   RequestState,
+  withHeaders,
   withReason,
   type Awaitable,
-  type Setup,
-  type HeadEdits,
   type PluginServices,
   type Reply,
   type RequestContext,
+  type Setup,
 } from '#gateway/plugin.ts'
 import { describeError } from '#shared/errors.ts'
 import { parseAcceptEncoding } from '#shared/http1/accept-encoding.ts'
-import { readerOf } from '#shared/http1/field-lines.ts'
 import { codeOf, lookUp, reopen, type Folder, type Found, type Variant } from './folder.ts'
 import plugin from './plugin.ts'
 import { decodePath, isHidden } from './names.ts'
@@ -25,7 +26,7 @@ import { detachText } from '#shared/detach.ts'
 
 const NO_FILE = errorReply('NOT_FOUND.file')
 const NOT_A_READ = errorReply('METHOD_NOT_ALLOWED.file')
-const WRONG_METHOD: Reply = { ...NOT_A_READ, lines: `${NOT_A_READ.lines}Allow: GET, HEAD\r\n` }
+const WRONG_METHOD = withHeaders(NOT_A_READ, { Allow: 'GET, HEAD' })
 const ROOT_UNKNOWN = errorOf(plugin, 'FILES_ROOT_UNKNOWN')
 const UNAVAILABLE = errorOf(plugin, 'FILES_UNAVAILABLE')
 const FORBIDDEN = errorOf(plugin, 'FILE_FORBIDDEN')
@@ -43,8 +44,9 @@ export const setup: Setup<typeof plugin> = (options, host) => {
   const dir = host.service(service).roots.get(root)
   const site = dir === undefined ? null : new Site(dir, options, host)
   const headers = Object.entries(options.headers ?? {})
-  const editHead = (status: number, head: HeadEdits): void => {
-    if (status < 400) for (const [name, value] of headers) head.set(name, value)
+  const setHeaders = ({ response }: RequestContext): void => {
+    if (response.status < 400)
+      for (const [name, value] of headers) response.headers.set(name, encodeHeaderValue(value))
   }
   return {
     respond(context) {
@@ -60,7 +62,7 @@ export const setup: Setup<typeof plugin> = (options, host) => {
     serve(context, forwarder) {
       const chosen = CHOSEN.get(context)
       if (chosen === undefined) return false
-      if (headers.length > 0) forwarder.editResponseHead(context, editHead)
+      if (headers.length > 0) forwarder.addResponsePhase(context, setHeaders)
       new FileResponse(context, forwarder).send(chosen)
       return true
     },
@@ -193,16 +195,13 @@ function redirectOf({ exchange: { path, query } }: RequestContext, end: '/' | ''
   // Browsers read `//name` and `/\name` as another host.
   const merged = path.replace(/^[/\\]+/, '/').replaceAll(/\/{2,}/g, '/')
   const location = `${merged}${end}${query === '' ? '' : `?${query}`}`
-  return { status: 301, lines: `Location: ${location}\r\n`, body: Buffer.alloc(0), code: null }
+  return reply({ status: 301, headers: { Location: location } })
 }
 
 /** The variant with the highest weight in Accept-Encoding, as other plugins have left it (RFC 9110 12.5.3). */
-function variantFor(
-  { outgoing }: RequestContext,
-  { plain, variants }: NonNullable<Found>,
-): Variant {
+function variantFor({ request }: RequestContext, { plain, variants }: NonNullable<Found>): Variant {
   if (variants.length === 1) return plain
-  const accepted = parseAcceptEncoding(readerOf(outgoing.lines)('accept-encoding') ?? '')
+  const accepted = parseAcceptEncoding(request.headers.get('accept-encoding') ?? '')
   let best = plain
   let bestWeight = 0
   for (const variant of variants) {

@@ -1,5 +1,5 @@
 import { isAscii, isUtf8 } from 'node:buffer'
-import type { RequestContext } from '#gateway/plugin.ts'
+import type { ReadonlyHeaders, RequestContext } from '#gateway/plugin.ts'
 import { isObject, memberOf, type JsonObject } from '#shared/text/json.ts'
 import { splitMultipart } from '#shared/text/multipart.ts'
 import {
@@ -11,8 +11,6 @@ import {
   splitJson,
 } from './parameters.ts'
 import { badRequest } from './refusal.ts'
-
-type Outgoing = RequestContext['outgoing']
 
 /** How to read requests. */
 export type Reading = {
@@ -30,16 +28,19 @@ const TEXT_TYPE =
 /** The defaults of Java's HTTP clients. They read ASCII as UTF-8 does. */
 const LATIN_CHARSET = /;\s*charset=(?:iso-8859-1|us-ascii)$/i
 const FORM_TYPE = /^multipart\/form-data\s*;\s*boundary=("?)([\w'+.-]+)\1$/i
-const USUAL_LINE = 'Content-Type: application/json'
+
 /** CGI servers do not distinguish `_` from `-`. */
-const CONTENT_LINES = /^content[-_](?:type|encoding):.*/gim
-const AMPERSAND_HOST = /^(?:x-forwarded-)?host:.*&/im
+const CONTENT_NAME = /^content[-_](?:type|encoding)$/i
 
 /**
  * Checks the request that the target will get, and replaces the ids of persisted queries in it. Throws a Refusal for everything
  * that might contain an operation and cannot be checked. A GET without GraphQL parameters passes, such as one for GraphiQL.
  */
-export function checkHttpRequest(outgoing: Outgoing, reading: Reading): void {
+export function checkHttpRequest(context: RequestContext, reading: Reading): void {
+  const {
+    outgoing,
+    request: { headers },
+  } = context
   const { method, body, path } = outgoing
   const question = path.indexOf('?')
   const base = question < 0 ? path : path.slice(0, question)
@@ -54,17 +55,14 @@ export function checkHttpRequest(outgoing: Outgoing, reading: Reading): void {
         throw badRequest('a POST must have its GraphQL parameters in the body, not in the URL')
       return reading.check(request)
     }
-    outgoing.body = checkBody(body, contentTypeOf(outgoing.lines), { ...reading, check })
+    outgoing.body = checkBody(body, contentTypeOf(headers), { ...reading, check })
     outgoing.bodyLength = outgoing.body.length
     return
   }
   if (!['GET', 'HEAD', 'OPTIONS'].includes(method) || (body?.length ?? outgoing.bodyLength) !== 0)
     throw badRequest('a GraphQL request must be a POST with a body, or a GET without one')
   // Servers disagree on where the parameters of such a URL begin.
-  if (
-    question < 0 &&
-    (`${reading.authority}${path}`.includes('&') || AMPERSAND_HOST.test(outgoing.lines))
-  )
+  if (question < 0 && `${reading.authority}${path}${headers.get('x-forwarded-host')}`.includes('&'))
     throw badRequest('the host and the path must not contain an ampersand')
   if (deciding.length === 0) return
   // A preflight has the URL of the request that it announces, and must succeed for the client to see a refusal.
@@ -122,13 +120,15 @@ function editQuery(pairs: readonly Pair[], edits: JsonObject): string {
   return kept.length + added.length === 0 ? '' : `?${[...kept, ...added].join('&')}`
 }
 
-function contentTypeOf(lines: string): string {
-  const all = lines.match(CONTENT_LINES) ?? []
-  if (all.length === 1 && all[0] === USUAL_LINE) return 'application/json'
-  const found = all.filter((line) => !/encoding:\s*identity$/i.test(line))
-  const [line = ''] = found
-  if (found.length === 1 && /^content-type:/i.test(line))
-    return line.slice('content-type:'.length).trim()
+function contentTypeOf(headers: ReadonlyHeaders): string {
+  const found = headers
+    .rawEntries()
+    .filter(
+      ([name, value]) =>
+        CONTENT_NAME.test(name) && !(/encoding$/i.test(name) && /^identity$/i.test(value)),
+    )
+  const [name = '', value = ''] = found[0] ?? []
+  if (found.length === 1 && name.toLowerCase() === 'content-type') return value
   throw badRequest('the request must have one Content-Type, and no Content-Encoding')
 }
 

@@ -1,4 +1,4 @@
-import { errorOf, without, type Reply } from '#gateway/plugin.ts'
+import { errorOf, HttpHeaders, type Reply } from '#gateway/plugin.ts'
 import plugin from './plugin.ts'
 
 /** Messages may quote names from a query. */
@@ -17,8 +17,8 @@ export class Refusal extends Error {
     const reply = errorOf(plugin, code)
     const message = text?.slice(0, MESSAGE_CHARS_MAX) ?? plugin.errors[code].message
     // The same URL may succeed for another caller, or once its hash is registered.
-    const lines = `${reply.lines}Cache-Control: no-store\r\n`
-    this.reply = { ...reply, lines, message, reason: reason ?? message, isFormatted: true }
+    const headers = reply.headers.concat({ 'Cache-Control': 'no-store' })
+    this.reply = { ...reply, headers, message, reason: reason ?? message, isFormatted: true }
   }
 }
 
@@ -48,11 +48,14 @@ export function graphqlError({ code, message = '' }: Reply): object {
  */
 export function asGraphqlResponse(reply: Reply, accept = '', batchSize = 0): Reply {
   const type = accept.includes(GRAPHQL_TYPE) ? GRAPHQL_TYPE : 'application/json'
-  const vary = reply.lines.includes('Vary: Accept\r\n') ? '' : 'Vary: Accept\r\n'
-  const lines = `Content-Type: ${type}\r\n${without(reply.lines, ['content-type'])}${vary}`
+  const varies = reply.headers.get('vary')?.split(', ').includes('Accept') === true
+  const headers = new HttpHeaders({ 'Content-Type': type }).concat(
+    reply.headers.omit(['content-type']),
+    { Vary: varies ? null : 'Accept' },
+  )
   const result = { errors: [graphqlError(reply)] }
   const isList = type === GRAPHQL_TYPE && batchSize > 0 && batchSize <= RESULTS_MAX
   const results = isList ? Array.from({ length: batchSize }, () => result) : result
   const body = Buffer.from(`${JSON.stringify(results)}\n`)
-  return { ...reply, lines, body }
+  return { ...reply, headers, body }
 }

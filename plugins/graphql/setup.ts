@@ -33,7 +33,9 @@ type Call = Findings & {
   refusal: Reply | undefined
   errors: ErrorCounter | null
   /** The request as it was after the check. */
-  readonly checked: Pick<RequestContext['outgoing'], 'method' | 'path' | 'lines' | 'body'>
+  readonly checked: Pick<RequestContext['outgoing'], 'method' | 'path' | 'body'> & {
+    readonly headers: string
+  }
 }
 
 type Settings = {
@@ -64,14 +66,15 @@ export const setup: Setup<typeof plugin> = (options, host) => {
         return call.refusal
       return check(context, settings).refusal
     },
-    responseHead(status, head, context) {
+    response(context) {
+      const { receivedHeaders, status } = context.response
       const call = CALLS.get(context)
       if (status !== 200 || call === undefined || call.operations.length === 0) return
-      const coding = codingOf(head.get('content-encoding'))
+      const coding = codingOf(receivedHeaders.get('content-encoding') ?? undefined)
       // Yoga sends event streams with `Content-Encoding: none`.
       call.errors = new ErrorCounter(
         coding === 'none' ? null : coding,
-        Number(head.get('content-length')),
+        Number(receivedHeaders.get('content-length') ?? NaN),
       )
     },
     responseBody: (context) => CALLS.get(context)?.errors ?? null,
@@ -111,8 +114,8 @@ function check(context: RequestContext, { checker, bodyBytesMax, allowsUploads }
   const { outgoing } = context
   const findings: Findings = { operations: [], cost: 0 }
   const refusal = orRefusal(() => {
-    if (outgoing.upgrade !== null) restrictHandshake(outgoing)
-    checkHttpRequest(outgoing, {
+    if (outgoing.upgrade !== null) restrictHandshake(context)
+    checkHttpRequest(context, {
       bodyBytesMax,
       allowsUploads,
       authority: context.exchange.authority,
@@ -128,24 +131,24 @@ function check(context: RequestContext, { checker, bodyBytesMax, allowsUploads }
   // A refused query has used the gateway's time, too.
   context.access.queryCost = refusal === undefined ? cost || null : 1
   context.response.isLive ||= operations.some(({ isStreamed }) => isStreamed)
-  const { method, path, lines, body } = outgoing
+  const { method, path, body } = outgoing
   return CALLS.set(context, {
     operations,
     cost,
     batchSize,
     refusal,
     errors: null,
-    checked: { method, path, lines, body },
+    checked: { method, path, headers: context.request.headers.serialize(), body },
   })
 }
 
 /** Another plugin may change the request in its own `beforeLimits` or `respond`. */
-function isUnchanged({ checked }: Call, { outgoing }: RequestContext): boolean {
-  const { method, path, lines, body } = outgoing
+function isUnchanged({ checked }: Call, { outgoing, request }: RequestContext): boolean {
+  const { method, path, body } = outgoing
   return (
     checked.body === body &&
     checked.path === path &&
-    checked.lines === lines &&
+    checked.headers === request.headers.serialize() &&
     checked.method === method
   )
 }

@@ -1,12 +1,10 @@
-import {
-  without,
-  type Reply,
-  type RequestContext,
-  type StageResult,
-  type TunnelFilter,
-  type TunnelWriter,
+import type {
+  Reply,
+  RequestContext,
+  StageResult,
+  TunnelFilter,
+  TunnelWriter,
 } from '#gateway/plugin.ts'
-import { readLines } from '#shared/http1/read-lines.ts'
 import { isObject, type JsonObject } from '#shared/text/json.ts'
 import { applyMask, frameFor, FrameReader, OPCODE, type FrameHead } from './frames.ts'
 import type { Reading } from './http-request.ts'
@@ -37,15 +35,15 @@ const CONTROL_BYTES_MAX = 125
 const FRAGMENTS_MAX = 1_024
 
 /** Restricts a handshake to what the gateway can read: a GraphQL subprotocol without compression. Throws a Refusal if there is none. */
-export function restrictHandshake(outgoing: RequestContext['outgoing']): void {
-  const offered = readLines(outgoing.lines).get('sec-websocket-protocol')?.split(',') ?? []
+export function restrictHandshake({ outgoing, request: { headers } }: RequestContext): void {
+  const offered = headers.get('sec-websocket-protocol')?.split(',') ?? []
   const known = offered.map((name) => name.trim()).filter((name) => PROTOCOLS.includes(name))
   if (outgoing.upgrade?.toLowerCase() !== 'websocket' || known.length === 0)
     throw badRequest(
       `an upgrade must be a WebSocket with the subprotocol ${PROTOCOLS.join(' or ')}`,
     )
-  const others = without(outgoing.lines, ['sec-websocket-protocol', 'sec-websocket-extensions'])
-  outgoing.lines = `${others}Sec-WebSocket-Protocol: ${known.join(', ')}\r\n`
+  headers.delete('Sec-WebSocket-Extensions')
+  headers.set('Sec-WebSocket-Protocol', known.join(', '))
 }
 
 /** The checks for the operations of one connection. */

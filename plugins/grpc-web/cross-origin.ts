@@ -6,6 +6,7 @@ import {
   type Check,
   type CompiledPlugin,
   type PluginSite,
+  type ReadonlyHeaders,
   type RequestContext,
 } from '#gateway/plugin.ts'
 
@@ -14,18 +15,17 @@ export type CrossOriginRules = {
   readonly phases: CompiledPlugin
   /** Replaces the check of `cors` on a route without it. */
   readonly check: Check
-  /** Returns the header lines of a response, with a line that lets the page read them, if its origin is allowed. */
-  readonly expose: (lines: string) => string
+  /** Returns the headers of a response, with one more that lets the page read them, if its origin is allowed. */
+  readonly expose: (headers: ReadonlyHeaders) => ReadonlyHeaders
 }
 
 /** The request headers of gRPC-Web clients. */
 const ALLOWED = 'content-type, grpc-timeout, x-grpc-web, x-user-agent'
-const ALLOW_LINE = /^Access-Control-Allow-Headers: [^\r]*/m
-const PERMISSION = /^Access-Control-Allow-Origin:/im
+const ALLOW = 'Access-Control-Allow-Headers'
 /** The status of a call. Clients cannot work without it. */
-const STATUS = /^grpc-[^:]*/gim
+const STATUS = /^grpc-/i
 /** Every other header of a gRPC response is metadata for the client. */
-const METADATA = /^(?!access-control-|(?:content-type|date|set-cookie|vary|via):)[^:\r\n]+/gim
+const METADATA = /^(?!access-control-|(?:content-type|date|set-cookie|vary|via)$)/i
 
 const FOREIGN = withReason(
   errorReply('ORIGIN_DENIED'),
@@ -37,17 +37,24 @@ const FOREIGN = withReason(
  * pages of the same origin may call.
  */
 export function crossOriginRules({ cors }: PluginSite['plugins']): CrossOriginRules {
-  const expose = (lines: string): string => {
-    const names = lines.match(cors?.exposedOnly === true ? STATUS : METADATA)
-    if (names === null || !PERMISSION.test(lines)) return lines
-    return `${lines}Access-Control-Expose-Headers: ${[...new Set(names)].join(', ')}\r\n`
+  const exposed = cors?.exposedOnly === true ? STATUS : METADATA
+  const expose = (headers: ReadonlyHeaders): ReadonlyHeaders => {
+    const names = new Set(headers.rawNames().filter((name) => exposed.test(name)))
+    if (names.size === 0 || !headers.has('access-control-allow-origin')) return headers
+    return headers.concat({ 'Access-Control-Expose-Headers': [...names].join(', ') })
   }
   return { phases: cors === undefined ? {} : WITH_CORS, check, expose }
 }
 
 const WITH_CORS: CompiledPlugin = {
-  ownResponse: ({ isPreflight }, reply) =>
-    isPreflight ? { ...reply, lines: reply.lines.replace(ALLOW_LINE, `$&, ${ALLOWED}`) } : reply,
+  ownResponse({ isPreflight }, reply) {
+    const allowed = isPreflight ? reply.headers.get(ALLOW) : null
+    if (allowed === null) return reply
+    return {
+      ...reply,
+      headers: reply.headers.omit([ALLOW]).concat({ [ALLOW]: `${allowed}, ${ALLOWED}` }),
+    }
+  },
 }
 
 /** A target's own CORS headers may have allowed the preflight. */

@@ -20,13 +20,13 @@ export const setup: Setup<typeof plugin> = (_options, { plugins }) => {
     ...phases,
     // Preflights have no credentials, so this runs first. The body is decoded later, because a signature covers it as it was sent.
     around: { plugin: 'cors', check: begin },
-    requestHead(head, { exchange }) {
+    requestHead({ exchange, request }) {
       const call = grpcWebCallOf(exchange)
       if (call === null) return
-      head.set('Content-Type', `application/grpc${call.subtype}`)
+      request.headers.set('Content-Type', `application/grpc${call.subtype}`)
       // Browser clients cannot decompress messages, and do not say so.
-      if (head.get('grpc-accept-encoding') === undefined)
-        head.set('grpc-accept-encoding', 'identity')
+      if (!request.receivedHeaders.has('grpc-accept-encoding'))
+        request.headers.set('grpc-accept-encoding', 'identity')
     },
     requestBody: ({ exchange }) => (grpcWebCallOf(exchange)?.sendsText ? base64Decoder() : null),
     responseWriter(context, _owner, out) {

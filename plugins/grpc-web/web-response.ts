@@ -1,9 +1,12 @@
 import {
   errorReply,
-  grpcLines,
+  grpcStatusHeaders,
+  HttpHeaders,
   isGrpcType,
+  NO_HEADERS,
   noteError,
   type GrpcWebCall,
+  type ReadonlyHeaders,
   type RequestContext,
   type ResponseWriter,
 } from '#gateway/plugin.ts'
@@ -13,14 +16,12 @@ type Dependencies = {
   readonly context: RequestContext
   readonly call: GrpcWebCall
   readonly out: ResponseWriter
-  /** Adds CORS headers to the lines of the head. */
-  readonly expose: (lines: string) => string
+  /** Adds CORS headers to the head. */
+  readonly expose: (headers: ReadonlyHeaders) => ReadonlyHeaders
 }
 
 /** The flag of the last envelope, which contains the trailers. */
 const TRAILERS = 0x80
-const TYPE_LINE = /^content-type: *([^\r]*)/im
-const STATUS_LINE = /^grpc-status:/im
 
 const NO_STATUS = errorReply('UPSTREAM_BAD_RESPONSE.no-grpc-status')
 const PARTIAL_MESSAGE = errorReply('UPSTREAM_BAD_RESPONSE.partial-message')
@@ -39,11 +40,14 @@ export class WebResponse implements ResponseWriter {
     this.#dependencies = dependencies
   }
 
-  start(status: number, lines: string, length: number | null): void {
+  start(status: number, headers: ReadonlyHeaders, length: number | null): void {
     const { call, expose, out } = this.#dependencies
-    if (!isGrpcType(TYPE_LINE.exec(lines)?.[1])) return out.start(status, lines, length)
-    this.#phase = status !== 200 || STATUS_LINE.test(lines) ? 'head-only' : 'messages'
-    const typed = lines.replace(TYPE_LINE, () => `Content-Type: ${call.responseType}`)
+    if (!isGrpcType(headers.get('content-type') ?? undefined))
+      return out.start(status, headers, length)
+    this.#phase = status !== 200 || headers.has('grpc-status') ? 'head-only' : 'messages'
+    const typed = new HttpHeaders({ 'Content-Type': call.responseType }).concat(
+      headers.omit(['content-type']),
+    )
     out.start(status, expose(typed), null)
   }
 
@@ -57,11 +61,11 @@ export class WebResponse implements ResponseWriter {
     this.#dependencies.out.flush()
   }
 
-  endResponse(trailers: string): void {
-    if (this.#finish(trailers)) this.#dependencies.out.endResponse('')
+  endResponse(trailers: ReadonlyHeaders): void {
+    if (this.#finish(trailers)) this.#dependencies.out.endResponse(NO_HEADERS)
   }
 
-  end(trailers = ''): void {
+  end(trailers = NO_HEADERS): void {
     if (this.#finish(trailers)) this.#dependencies.out.end()
   }
 
@@ -74,24 +78,26 @@ export class WebResponse implements ResponseWriter {
   }
 
   /** Sends the trailers. False: the response was aborted instead. */
-  #finish(trailers: string): boolean {
+  #finish(trailers: ReadonlyHeaders): boolean {
     const { context, out } = this.#dependencies
     const phase = this.#phase
     this.#phase = 'unchanged'
-    if (phase === 'unchanged' || (phase === 'head-only' && trailers === '')) return true
+    if (phase === 'unchanged' || (phase === 'head-only' && trailers.isEmpty)) return true
     if (this.#headBytes > 0 || this.#missingBytes > 0) {
       // The client would read the trailers as the rest of the message.
       if (context.code === null) noteError(context, PARTIAL_MESSAGE)
       out.abort()
       return false
     }
-    let lines = trailers
-    if (!STATUS_LINE.test(lines)) {
+    const all = new HttpHeaders(trailers)
+    if (!all.has('grpc-status')) {
       // Google's client would report success.
       noteError(context, NO_STATUS)
-      lines += grpcLines('UPSTREAM_BAD_RESPONSE', NO_STATUS)
+      all.appendAll(grpcStatusHeaders('UPSTREAM_BAD_RESPONSE', NO_STATUS))
     }
-    const last = envelope(TRAILERS, Buffer.from(lines, 'latin1'))
+    // The protocol writes trailers into the body in the syntax of HTTP/1.
+    const block = all.rawEntries().map(([name, value]) => `${name}: ${value}\r\n`)
+    const last = envelope(TRAILERS, Buffer.from(block.join(''), 'latin1'))
     this.#send(last, 0, last.length)
     return true
   }

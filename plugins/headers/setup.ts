@@ -1,12 +1,14 @@
 import {
   compileValue,
+  encodeHeaderValue,
   errorReply,
   UNUSABLE_SECRET,
   withReason,
-  type Setup,
-  type HeadEdits,
+  type HttpHeaders,
   type PluginServices,
+  type ReadonlyHeaders,
   type RequestContext,
+  type Setup,
   type Value,
 } from '#gateway/plugin.ts'
 import type { HeaderEdits } from './options.ts'
@@ -35,17 +37,17 @@ export const setup: Setup<typeof plugin> = ({ request, response, success }, host
       responseHeaders: [response, success].flatMap(entriesOf).map(([name]) => name),
     },
     ...(ofRequest !== null && {
-      requestHead(head, context) {
-        if (ofRequest(head, context)) return undefined
+      requestHead(context) {
+        if (ofRequest(context.request, context)) return undefined
         const upstream = context.upstream?.key
         host.warn({ plugin: 'headers', api, upstream }, REFUSED)
         return NO_SECRET
       },
     }),
     ...((ofResponse ?? ofSuccess) !== null && {
-      responseHead: (status, head, context) => {
-        ofResponse?.(head, context)
-        if (status < 400) ofSuccess?.(head, context)
+      response: (context) => {
+        ofResponse?.(context.response, context)
+        if (context.response.status < 400) ofSuccess?.(context.response, context)
       },
     }),
   }
@@ -56,16 +58,19 @@ function entriesOf(edits: HeaderEdits | undefined): readonly (readonly [string, 
   return [edits?.set, edits?.add, edits?.default].flatMap((each) => Object.entries(each ?? {}))
 }
 
-type Edit = (head: HeadEdits, name: string, value: string) => void
+/** The request or the response. */
+type Message = { readonly headers: HttpHeaders; readonly receivedHeaders: ReadonlyHeaders }
+
+type Edit = (message: Message, name: string, value: string) => void
 
 const EDITS: Readonly<Record<'replace' | 'set' | 'add' | 'default', Edit>> = {
-  replace: (head, name, value) => {
-    if (head.get(name) !== undefined) head.set(name, value)
+  replace: ({ headers, receivedHeaders }, name, value) => {
+    if (receivedHeaders.has(name)) headers.set(name, value)
   },
-  set: (head, name, value) => head.set(name, value),
-  add: (head, name, value) => head.add(name, value),
-  default: (head, name, value) => {
-    if (head.get(name) === undefined) head.add(name, value)
+  set: ({ headers }, name, value) => headers.set(name, value),
+  add: ({ headers }, name, value) => headers.append(name, value),
+  default: ({ headers, receivedHeaders }, name, value) => {
+    if (!receivedHeaders.has(name)) headers.append(name, value)
   },
 }
 
@@ -75,23 +80,23 @@ type Step = { readonly edit: Edit; readonly name: string; readonly valueOf: Valu
 function compileEdits(
   options: HeaderEdits,
   services: PluginServices,
-): (head: HeadEdits, context: RequestContext) => boolean {
+): (message: Message, context: RequestContext) => boolean {
   const steps = compileSteps(options, services)
   const { remove = [] } = options
-  return (head, context) => {
-    if (remove.length > 0) head.remove(...remove)
+  return (message, context) => {
+    if (remove.length > 0) message.headers.deleteAll(remove)
     for (const { edit, name, valueOf } of steps) {
       const value = valueOf(context)
       if (value === UNUSABLE_SECRET) return false
-      if (value !== null) edit(head, name, value)
-      else if (edit === EDITS.set || edit === EDITS.replace) head.remove(name)
+      if (value !== null) edit(message, name, encodeHeaderValue(value))
+      else if (edit === EDITS.set || edit === EDITS.replace) message.headers.delete(name)
     }
     return true
   }
 }
 
 /**
- * `head.get` returns the received value, so the effect of earlier steps is computed here: `default` applies after an empty value of
+ * Conditions test the received value, so the effect of earlier steps is computed here: `default` applies after an empty value of
  * `set`, and after `remove`.
  */
 function compileSteps(options: HeaderEdits, services: PluginServices): readonly Step[] {

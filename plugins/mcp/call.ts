@@ -1,9 +1,9 @@
 import { isRepeatableMethod, operationOfHeaders, type McpOperation } from './operation.ts'
 import {
+  encodeHeaderValue,
   errorReply,
   RequestState,
   type Exchange,
-  type HeadEdits,
   type Reply,
   type RequestContext,
   type WholeBody,
@@ -59,10 +59,10 @@ export class McpCall {
   }
 
   /** Restores the target's own session id. Returns a reply if no target has the session. */
-  enter(head: HeadEdits, { outgoing }: RequestContext): Reply | undefined {
+  enter({ outgoing, request }: RequestContext): Reply | undefined {
     if (this.#isForeign) return LOST_SESSION
     if (this.session === null) return undefined
-    head.set('Mcp-Session-Id', this.session.id)
+    request.headers.set('Mcp-Session-Id', encodeHeaderValue(this.session.id))
     outgoing.pinned = { token: this.session.token, lost: LOST_SESSION }
     return undefined
   }

@@ -1,6 +1,5 @@
 import type { McpOperation } from './operation.ts'
-import { JSON_LINE, without, type Exchange, type Reply } from '#gateway/plugin.ts'
-import { readLines } from '#shared/http1/read-lines.ts'
+import { HttpHeaders, type Exchange, type Reply } from '#gateway/plugin.ts'
 
 /** Returns a header by its lower-case name. */
 export type Header = (name: string) => string | undefined
@@ -52,17 +51,20 @@ export function asResponseTo(id: unknown, reply: Reply): Reply {
  * try again. They pass on a result with `isError`.
  */
 export function asToolResult(id: unknown, reply: Reply, exchange: Exchange): Reply {
-  const { code, lines, message = '' } = reply
-  const wait = readLines(lines).get('retry-after')
+  const { code, headers, message = '' } = reply
+  const wait = headers.get('retry-after')
   const advice =
     code === 'ACCESS_DENIED'
       ? 'Do not call this tool again.'
-      : `A limit is exceeded. Wait before the next call.${wait === undefined ? '' : `\nRetry-After: ${wait}`}`
+      : `A limit is exceeded. Wait before the next call.${wait === null ? '' : `\nRetry-After: ${wait}`}`
   const content = [{ type: 'text', text: `${code}: ${message}\n${advice}` }]
   const isModern = (exchange.header('mcp-protocol-version') ?? '') >= STATELESS_SINCE
   const result = { content, isError: true, ...(isModern && { resultType: 'complete' }) }
   const body = Buffer.from(JSON.stringify({ jsonrpc: '2.0', id, result }))
-  return { ...reply, status: 200, lines: JSON_LINE + without(lines, ['content-type']), body }
+  const typed = new HttpHeaders({ 'Content-Type': 'application/json' }).concat(
+    headers.omit(['content-type']),
+  )
+  return { ...reply, status: 200, headers: typed, body }
 }
 
 /** Reads the operations in a body, for logging and retries. Empty: it is not JSON. */

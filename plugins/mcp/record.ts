@@ -10,7 +10,7 @@ export function recordCall(
   { workerMetrics, now }: PluginServices,
 ): void {
   const { identity, route } = context
-  const status = context.status === 0 ? 0 : effectiveStatus(context)
+  const status = context.response.status === 0 ? 0 : effectiveStatus(context)
   if (method === null) return
   context.record({ operation: name === null ? method : `${method} ${name}` })
   // Rejected anonymous clients get no series: they could fill the table with arbitrary names.

@@ -25,16 +25,18 @@ export function setup(_options: unknown, services: PluginServices): CompiledPlug
       context.response.isLive = true
       return hasAllowedOrigin(context, services.current.table) ? undefined : ORIGIN_DENIED
     },
-    requestHead: (head, context) => callOf(context).enter(head, context),
+    requestHead: (context) => callOf(context).enter(context),
     requestBody: (context) => callOf(context).reader(),
     respond: (context) => callOf(context).prepare(context),
-    responseHead(_status, head, { attempt: { token } }) {
-      const id = head.get('mcp-session-id')
-      if (id !== undefined && token !== null)
-        head.set('Mcp-Session-Id', sessions.tagged({ id, token }))
+    response({ attempt: { token }, response }) {
+      const id = response.receivedHeaders.get('mcp-session-id')
+      if (id !== null && token !== null)
+        response.headers.set('Mcp-Session-Id', sessions.tagged({ id, token }))
     },
     responseBody: (context) =>
-      context.status === 200 && context.exchange.method === 'POST' ? errorReader(context) : null,
+      context.response.status === 200 && context.exchange.method === 'POST'
+        ? errorReader(context)
+        : null,
     done: (context) => recordCall(context, callOf(context), context.attempt.count > 0, services),
   }
 }

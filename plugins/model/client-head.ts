@@ -1,5 +1,5 @@
-import { dropCookies, dropFields, type RequestContext } from '#gateway/plugin.ts'
-import { FIELD, type FieldId } from '#shared/http1/field-names.ts'
+import { dropCookies, type RequestContext } from '#gateway/plugin.ts'
+import { FIELD, fieldIdOfName, type FieldId } from '#shared/http1/field-names.ts'
 import { parameterName } from '#shared/routing/match/query-parameters.ts'
 import { normalParameterName } from '#shared/text/name-spellings.ts'
 import { isModelMember } from './other-models.ts'
@@ -25,15 +25,15 @@ const FORWARDED: ReadonlySet<FieldId> = new Set([FIELD.OTHER, FIELD.OF_PROXIES])
 
 /** Removes the client's headers, except the known ones and those in `listed`, which are in lower case. */
 export function dropUnknownHeaders(context: RequestContext, listed: readonly string[]): void {
-  const { fields } = context.exchange
-  // The plugin sets these itself.
-  const dropped = ['accept-encoding', 'content-type']
-  for (let at = 0; at < fields.count; at++) {
-    const name = fields.nameAt(at).toLowerCase()
-    if (FORWARDED.has(fields.idAt(at)) && !KNOWN.test(name) && !listed.includes(name))
-      dropped.push(name)
-  }
-  dropFields(context, dropped)
+  const { request } = context
+  const unknown = request.receivedHeaders
+    .rawNames()
+    .map((name) => name.toLowerCase())
+    .filter(
+      (name) => FORWARDED.has(fieldIdOfName(name)) && !KNOWN.test(name) && !listed.includes(name),
+    )
+  // The plugin sets the first two itself.
+  request.removeReceived(['accept-encoding', 'content-type', ...unknown])
   // A plugin that removes one cookie adds the others again.
   if (!listed.includes('cookie')) dropCookies(context, () => true)
 }

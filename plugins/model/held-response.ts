@@ -1,4 +1,4 @@
-import { JSON_LINE, without, type PluginServices, type ResponseWriter } from '#gateway/plugin.ts'
+import type { PluginServices, ReadonlyHeaders, ResponseWriter } from '#gateway/plugin.ts'
 
 /** How long `model` holds back a response without output, so that another provider can still take over. @limit Other plugins */
 const MODEL_HOLD_MS_MAX = 10_000
@@ -69,12 +69,16 @@ export class HeldResponse implements ResponseWriter {
     if (this.#phase === 'holding') this.#leave('dropping')
   }
 
-  start(status: number, lines: string, length: number | null): void {
-    this.#head = [status, lines, length]
-    if (this.#phase === 'passing') this.#out?.start(status, lines, length)
+  start(status: number, headers: ReadonlyHeaders, length: number | null): void {
+    this.#head = [status, headers, length]
+    if (this.#phase === 'passing') this.#out?.start(status, headers, length)
     if (this.#replacement === null) return
     const { status: own, body } = this.#replacement
-    this.#out?.start(own, without(lines, OF_BODY) + JSON_LINE, body.length)
+    this.#out?.start(
+      own,
+      headers.omit(OF_BODY).concat({ 'Content-Type': 'application/json' }),
+      body.length,
+    )
     this.#out?.write(body, 0, body.length)
     this.#out?.flush()
   }
@@ -90,12 +94,12 @@ export class HeldResponse implements ResponseWriter {
     if (this.#phase === 'passing') this.#out?.flush()
   }
 
-  endResponse(trailers: string): void {
+  endResponse(trailers: ReadonlyHeaders): void {
     this.release()
     if (this.#phase !== 'dropping') this.#out?.endResponse(trailers)
   }
 
-  end(trailers?: string): void {
+  end(trailers?: ReadonlyHeaders): void {
     this.release()
     if (this.#phase !== 'dropping') this.#out?.end(trailers)
   }

@@ -1,11 +1,14 @@
 import {
   errorReply,
+  HttpHeaders,
+  NO_HEADERS,
   type Metering,
   type PluginServices,
+  type ReadonlyHeaders,
   type Reply,
   type RequestContext,
+  type ResponseHead,
 } from '#gateway/plugin.ts'
-import type { Fields } from '#shared/http1/fields.ts'
 import { MODEL_NAME_CHARS_MAX } from '#shared/limits.ts'
 import type { CompiledUpstream } from '#shared/routing/types.ts'
 import { codingOf } from '#shared/plugins/unpack.ts'
@@ -21,7 +24,13 @@ import {
 import { priceCall, undated } from './cost.ts'
 import type { Price } from './options.ts'
 import { modelEntry, modelList, type ModelRefusal } from './own-responses.ts'
-import { NO_PROVIDER, providerUpstream, withKey, type Choice, type Providers } from './providers.ts'
+import {
+  NO_PROVIDER,
+  providerUpstream,
+  keyHeadersFor,
+  type Choice,
+  type Providers,
+} from './providers.ts'
 import { readBody, type CallBody } from './request-body.ts'
 import plugin from './plugin.ts'
 import { ProviderResponse } from './provider-response.ts'
@@ -81,7 +90,9 @@ export class ModelCall implements Metering {
   /** Null: the route has only its upstream, so the call's state is not read. */
   #state: CallState | null = null
   /** The request as the route has prepared it, before a provider's key and path. */
-  #prepared = { lines: '', path: '' }
+  #prepared = { headers: NO_HEADERS, path: '' }
+  /** The name of the header with the current provider's key. Empty: it has none. */
+  #keyNames: readonly string[] = []
   /** The current provider has refused the call, which costs nothing. */
   #isDeclined = false
 
@@ -144,7 +155,10 @@ export class ModelCall implements Metering {
       return names.includes(model) ? modelEntry(model, this.#format) : NO_MODEL
     }
     context.outgoing.upgrade = null
-    this.#prepared = { lines: context.outgoing.lines, path: context.outgoing.path }
+    this.#prepared = {
+      headers: new HttpHeaders(context.request.headers),
+      path: context.outgoing.path,
+    }
     this.#choices = this.#candidates()
     if (this.#choices.length === 0) return FOREIGN_STATE
     const paths = { client: context.exchange.path, target: pathOf(context.outgoing.path) }
@@ -164,17 +178,12 @@ export class ModelCall implements Metering {
       const { provider, upstreamKey: key } = choice
       context.upstream = providerUpstream(key, services)
       if (context.upstream === null) continue
-      const lines = withKey(
-        this.#prepared.lines,
-        { format: this.#format, provider },
-        context,
-        services,
-      )
-      if (lines === null) {
+      const keyHeaders = keyHeadersFor({ format: this.#format, provider }, context, services)
+      if (keyHeaders === null) {
         services.warn({ plugin: 'model', api, upstream: key, secret: provider.secret }, SKIPPED)
         continue
       }
-      context.outgoing.lines = lines
+      this.#useKey(keyHeaders)
       if (this.#current !== null) services.workerMetrics.of(plugin).failovers.add(1)
       context.record({ upstream: key })
       this.#address(choice)
@@ -184,8 +193,18 @@ export class ModelCall implements Metering {
     return null
   }
 
+  /** Replaces the key of the previous provider, and restores the header that it had replaced. */
+  #useKey(keyHeaders: ReadonlyHeaders): void {
+    const { headers } = this.#context.request
+    headers.deleteAll(this.#keyNames)
+    headers.appendAll(this.#prepared.headers.pick(this.#keyNames))
+    this.#keyNames = keyHeaders.rawNames()
+    headers.deleteAll(this.#keyNames)
+    headers.appendAll(keyHeaders)
+  }
+
   /** Inspects the head of a provider's response. Returns a reply if the client must not get the response. */
-  accept(status: number, fields: Fields): Reply | undefined {
+  accept({ status, headers }: ResponseHead): Reply | undefined {
     const { providers, services } = this.#settings
     const context = this.#context
     const body = this.#body
@@ -195,7 +214,7 @@ export class ModelCall implements Metering {
     if (status === 401 && isOurs) return KEY_REFUSED
     const type = this.endpoint?.type ?? 'free'
     if (status >= 300 || body === null || type === 'free') return undefined
-    const isStream = /^text\/event-stream\b/i.test(fields.get('content-type') ?? '')
+    const isStream = /^text\/event-stream\b/i.test(headers.get('content-type') ?? '')
     // Clients read such a response as a stream without events, and report no error.
     if (body.isStreamed && !isStream) return NO_EVENTS
     this.#isDeclined = false
@@ -203,7 +222,7 @@ export class ModelCall implements Metering {
     const tag = this.#current?.tag ?? ''
     const isTagged = type !== 'embeddings' && (providers.hasSeveralAccounts || this.#isSplit)
     const account = isTagged ? { tag, isOfFirst: tag === this.#firstTag() } : null
-    const coding = codingOf(fields.get('content-encoding'))
+    const coding = codingOf(headers.get('content-encoding') ?? undefined)
     const accepted = { body, type, isStream, coding, account, hasOurKey: isOurs }
     this.response = new ProviderResponse(accepted, context, services)
     return undefined
@@ -227,10 +246,11 @@ export class ModelCall implements Metering {
     const body = this.#body
     const reading = this.response?.reader.reading()
     // The client disconnected after the provider received the request.
-    const isLeft = context.status === 0 && context.attempt.count > 0 && !this.#isDeclined
+    const isLeft = context.response.status === 0 && context.attempt.count > 0 && !this.#isDeclined
     const isFree = this.endpoint?.type === 'free' || this.response?.isRefusal === true
     if (body === null || isFree || (reading === undefined && !isLeft)) return
-    if (reading?.isCut === true && context.status !== 0) context.code ??= 'UPSTREAM_BAD_RESPONSE'
+    if (reading?.isCut === true && context.response.status !== 0)
+      context.code ??= 'UPSTREAM_BAD_RESPONSE'
     const usage = reading?.usage ?? NO_USAGE
     const estimate = this.endpoint?.type === 'embeddings' ? 0 : (reading?.estimate ?? 0)
     // Some providers send zeros until the end. llama.cpp reports the usage of one choice only.

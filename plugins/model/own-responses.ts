@@ -1,9 +1,17 @@
-import { JSON_LINE, without, type Reply } from '#gateway/plugin.ts'
+import {
+  HttpHeaders,
+  NO_HEADERS,
+  reply,
+  type HeadersInput,
+  type ReadonlyHeaders,
+  type Reply,
+} from '#gateway/plugin.ts'
 import { ERROR_CODES, type ErrorCode } from '#shared/errors.ts'
 import type { Format } from './endpoints.ts'
 
 /** Stops the retries of OpenAI's and Anthropic's clients. */
-export const NO_RETRY_LINE = 'X-Should-Retry: false\r\n'
+export const NO_RETRY = { 'X-Should-Retry': 'false' }
+const JSON_TYPE: ReadonlyHeaders = new HttpHeaders({ 'Content-Type': 'application/json' })
 
 /** Anthropic's types of errors by status. */
 const TYPES: Readonly<Record<number, string>> = {
@@ -35,18 +43,18 @@ export function providerError(reply: ModelRefusal, format: Format, requestId: st
     format === 'anthropic'
       ? { type: 'error', error: { type, message }, request_id: requestId }
       : { error: { message, type, param: null, code: known ?? code } }
-  const idLine = format === 'anthropic' && requestId !== '' ? `Request-Id: ${requestId}\r\n` : ''
-  const lines = JSON_LINE + without(reply.lines, ['content-type']) + idLine + retryLine(reply)
-  return { ...reply, lines, body: Buffer.from(`${JSON.stringify(error)}\n`) }
+  const id = { 'Request-Id': format === 'anthropic' && requestId !== '' ? requestId : null }
+  const headers = JSON_TYPE.concat(reply.headers.omit(['content-type']), id, retryAdvice(reply))
+  return { ...reply, headers, body: Buffer.from(`${JSON.stringify(error)}\n`) }
 }
 
 /** Clients retry 408, 409, 429 and 5xx. With Retry-After, the limit has already indicated whether waiting helps. */
-function retryLine({ code, lines, status }: Reply): string {
-  if (/^(?:retry-after|x-should-retry):/im.test(lines)) return ''
+function retryAdvice({ code, headers, status }: Reply): HeadersInput {
+  if (headers.hasAny(['retry-after', 'x-should-retry'])) return NO_HEADERS
   const isCallers = status < 500 && status !== 408
   const isFinal =
     code !== null && Object.hasOwn(ERROR_CODES, code) && ERROR_CODES[code].retry === 'never'
-  return isCallers || isFinal ? NO_RETRY_LINE : ''
+  return isCallers || isFinal ? NO_RETRY : NO_HEADERS
 }
 
 /** The response to `GET /models`. */
@@ -73,10 +81,5 @@ function describeModel(id: string, format: Format): object {
 }
 
 function jsonReply(value: object): Reply {
-  return {
-    status: 200,
-    lines: JSON_LINE,
-    body: Buffer.from(`${JSON.stringify(value)}\n`),
-    code: null,
-  }
+  return reply({ headers: JSON_TYPE, body: `${JSON.stringify(value)}\n` })
 }

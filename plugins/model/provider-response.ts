@@ -92,7 +92,7 @@ export class ProviderResponse {
 
   /** Call it when the request has ended. */
   close(): void {
-    if (this.#context.status === 0) this.held.drop()
+    if (this.#context.response.status === 0) this.held.drop()
     else this.held.stopTimer()
     if (this.#error === null || this.#context.code?.startsWith('UPSTREAM_') !== true) return
     // The provider has disconnected after its error, which explains more.
@@ -128,7 +128,7 @@ export class ProviderResponse {
     else if (!held.isHolding) held.conclude()
     else {
       // With a status, clients wait and retry as they do for any other refusal.
-      this.#context.status = error.status
+      this.#context.response.status = error.status
       held.replace(error.status, Buffer.from(`${errorJson(error)}\n`))
     }
     return error

@@ -1,13 +1,14 @@
 import {
   errorReply,
-  fieldLine,
+  HttpHeaders,
+  NO_HEADERS,
   secretsOf,
-  without,
+  withHeaders,
   type PluginServices,
-  type Reply,
+  type ReadonlyHeaders,
   type RequestContext,
 } from '#gateway/plugin.ts'
-import { NO_RETRY_LINE } from './own-responses.ts'
+import { NO_RETRY } from './own-responses.ts'
 import { definitionKey } from '#shared/changes.ts'
 import { upstreamOf } from '#shared/routing/table.ts'
 import type { CompiledUpstream } from '#shared/routing/types.ts'
@@ -118,24 +119,21 @@ export function usesCallersAccount({ choices, ofRoute }: Providers, plugins: obj
 
 const NO_KEY = errorReply('PLUGIN_UNUSABLE.secret')
 /** The reply when no provider's key can be used. */
-export const NO_PROVIDER: Reply = { ...NO_KEY, lines: NO_KEY.lines + NO_RETRY_LINE }
+export const NO_PROVIDER = withHeaders(NO_KEY, NO_RETRY)
 const MODEL = { plugin: 'model', reply: NO_PROVIDER }
 
-/** Returns the header lines for a provider, with a placeholder for its key. Null: the Secret is missing. */
-export function withKey(
-  lines: string,
+/** Returns the header with a placeholder for a provider's key, if it has one. Null: the Secret is missing. */
+export function keyHeadersFor(
   { format, provider }: { readonly format: Format; readonly provider: Provider },
   context: RequestContext,
   services: Pick<PluginServices, 'secrets' | 'warn'>,
-): string | null {
+): ReadonlyHeaders | null {
   const { secret } = provider
-  if (secret === null) return lines
+  if (secret === null) return NO_HEADERS
   const text = services.secrets.get(secret)?.trim()
   if (text === undefined) return null
   const key = secretsOf(context, services).add({ text, names: [secret] }, MODEL)
   const header = provider.keyHeader ?? (format === 'openai' ? 'Authorization' : 'X-Api-Key')
   const name = header.toLowerCase()
-  return (
-    without(lines, [name]) + fieldLine(header, name === 'authorization' ? `Bearer ${key}` : key)
-  )
+  return new HttpHeaders([[header, name === 'authorization' ? `Bearer ${key}` : key]])
 }

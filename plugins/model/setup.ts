@@ -1,4 +1,4 @@
-import { RequestState, type Setup, type WholeBody } from '#gateway/plugin.ts'
+import { HttpHeaders, RequestState, type Setup, type WholeBody } from '#gateway/plugin.ts'
 import { ACCOUNT_HEADERS, dropOverrides, dropUnknownHeaders } from './client-head.ts'
 import { formatOf } from './endpoints.ts'
 import { ModelCall, type CallSettings } from './model-call.ts'
@@ -8,6 +8,11 @@ import type plugin from './plugin.ts'
 
 /** The default for the plugin's `bodyBytesMax`: the largest request body of a model call. */
 const MODEL_BODY_BYTES_DEFAULT = 32 * 1_024 * 1_024
+
+const READABLE = new HttpHeaders({
+  'Content-Type': 'application/json',
+  'Accept-Encoding': 'identity',
+})
 
 const CALLS = new RequestState<ModelCall>()
 
@@ -37,20 +42,21 @@ export const setup: Setup<typeof plugin> = (options, host) => {
       dropUnknownHeaders(context, listed)
       dropOverrides(context)
       // The provider must read the body as the gateway does, and the gateway reads the response.
-      context.outgoing.added += 'Content-Type: application/json\r\nAccept-Encoding: identity\r\n'
+      context.request.headers.appendAll(READABLE)
       return undefined
     },
     requestBody: (context) => (CALLS.get(context)?.endpoint === null ? null : gathered),
     beforeLimits: (context) => CALLS.get(context)?.read(),
     respond: (context) => CALLS.get(context)?.start(),
-    upstreamHead: (status, fields, context) => CALLS.get(context)?.accept(status, fields),
+    upstreamHead: (context, head) => CALLS.get(context)?.accept(head),
     attemptFailed: (context) => CALLS.get(context)?.next() ?? null,
-    responseHead(status, head, context) {
+    response(context) {
+      const { headers, status } = context.response
       const response = CALLS.get(context)?.response ?? null
       if (status >= 300 || response === null) return
       // Clients retry a call whose response was aborted, and the model would run again.
-      head.set('X-Should-Retry', 'false')
-      if (response.isDecoded) head.remove('Content-Encoding')
+      headers.set('X-Should-Retry', 'false')
+      if (response.isDecoded) headers.delete('Content-Encoding')
     },
     responseBody: (context) => CALLS.get(context)?.response?.reader ?? null,
     responseWriter: (context, _owner, out) =>

@@ -1,17 +1,21 @@
 import {
   compileValue,
+  encodeHeaderValue,
   errorReply,
-  fieldLine,
   HEADER_VALUE_CHARS_MAX,
+  HttpHeaders,
+  maySetHeader,
   NOT_FOUND,
   Preparation,
+  reply,
   variableValue,
   whenReady,
+  withHeaders,
   withReason,
-  type Setup,
   type PluginServices,
   type Reply,
   type RequestContext,
+  type Setup,
 } from '#gateway/plugin.ts'
 import { asTargetText } from '#shared/routing/compile/rewrite.ts'
 import { rawPathValue } from '#shared/routing/compile/template.ts'
@@ -19,7 +23,6 @@ import { parseValueTemplate, type Variable } from '#shared/text/value-template.t
 import { BoundedMap } from '#shared/bounded-map.ts'
 import { deref, readOpenApi } from '#sdk/openapi/document.ts'
 import { findOperation, methodsOf } from '#sdk/openapi/find-operation.ts'
-import { isEditable } from '#shared/http1/gateway-fields.ts'
 import { isObject, type JsonObject } from '#shared/text/json.ts'
 import { isJsonType } from '#shared/text/media-types.ts'
 import { fillBody, parseBody, type Body } from './body.ts'
@@ -57,7 +60,7 @@ export const setup: Setup<typeof plugin> = (options, host) => {
     respond: (context) => {
       const address = addressOf(context)
       if (address === null) return TOO_LONG
-      return { status, lines: fieldLine('Location', address), body: NOTHING, code: null }
+      return reply({ status, headers: { Location: encodeHeaderValue(address) } })
     },
   }
 }
@@ -77,16 +80,17 @@ function compileFixed(
   const values = Object.entries(headers)
     .filter(([name]) => parsed === null || name.toLowerCase() !== 'content-type')
     .map(([name, template]) => ({ name, valueOf: compileValue(template, services) }))
+  const type = new HttpHeaders({ 'Content-Type': parsed && encodeHeaderValue(parsed.type) })
   return (context) => {
-    let lines = parsed === null ? '' : fieldLine('Content-Type', parsed.type)
+    const all = new HttpHeaders(type)
     for (const { name, valueOf } of values) {
       const value = valueOf(context)
-      if (typeof value === 'string') lines += fieldLine(name, value)
+      if (typeof value === 'string') all.append(name, encodeHeaderValue(value))
     }
     if (parsed === null || fixed !== null)
-      return { status, lines, body: fixed ?? NOTHING, code: null }
+      return reply({ status, headers: all, body: fixed ?? NOTHING })
     const filled = fillBody(parsed, (variable) => variableValue(variable, context))
-    return filled === null ? TOO_LONG : { status, lines, body: Buffer.from(filled), code: null }
+    return filled === null ? TOO_LONG : reply({ status, headers: all, body: filled })
   }
 }
 
@@ -167,12 +171,12 @@ function* compileMock(text: string): Generator<undefined, (context: RequestConte
 
 function refusal(methods: readonly string[]): Reply {
   if (methods.length === 0) return NOT_FOUND
-  return { ...WRONG_METHOD, lines: `${WRONG_METHOD.lines}Allow: ${methods.join(', ')}\r\n` }
+  return withHeaders(WRONG_METHOD, { Allow: encodeHeaderValue(methods.join(', ')) })
 }
 
 function replyOf({ status, headers, body }: ExampleResponse): Reply {
-  const lines = headers.map(([name, value]) => fieldLine(name, value)).join('')
-  return { status, lines, body: detachBytes(body), code: null }
+  const encoded = headers.map(([name, value]) => [name, encodeHeaderValue(value)] as const)
+  return reply({ status, headers: encoded, body: detachBytes(body) })
 }
 
 function wantedBy(accept = '', prefer = ''): Wanted {
@@ -186,9 +190,6 @@ function wantedBy(accept = '', prefer = ''): Wanted {
   return { accept, code: preference('code'), example: preference('example') }
 }
 
-/** RFC 9110 5.1. The document may have any text. */
-const NAME = /^[!#$%&'*+.^_`|~0-9A-Za-z-]+$/
-
 /** Returns an example response of an operation: the first success, unless the client wants another one. */
 function exampleResponse(root: JsonObject, operation: JsonObject, wanted: Wanted): ExampleResponse {
   const responses = deref(root, operation['responses']) ?? {}
@@ -196,7 +197,7 @@ function exampleResponse(root: JsonObject, operation: JsonObject, wanted: Wanted
   const status = statusOf(key, wanted.code)
   const response = deref(root, responses[key]) ?? {}
   const headers = Object.entries(deref(root, response['headers']) ?? {})
-    .filter(([name]) => NAME.test(name) && isEditable(name) && !/^content-type$/i.test(name))
+    .filter(([name]) => maySetHeader(name) && !/^content-type$/i.test(name))
     .map(
       ([name, header]) => [name, exampleText(root, deref(root, header) ?? {}, '', false)] as const,
     )

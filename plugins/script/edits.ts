@@ -1,8 +1,8 @@
 import {
-  fieldLine,
-  without,
+  encodeHeaderValue,
+  HttpHeaders,
+  reply,
   type ChosenAddress,
-  type HeadEdits,
   type Reply,
 } from '#gateway/plugin.ts'
 import type { Changes, HeaderChange, ScriptOutput } from './sandbox/changes.ts'
@@ -24,23 +24,22 @@ const OF_BODY = [
 /** The gateway adds these to every response that it generates. */
 const OF_GATEWAY = ['date', 'x-request-id']
 
-export function editHead(head: HeadEdits, change: HeaderChange): void {
-  if (change[0] === 'remove') head.remove(change[1])
-  else head[change[0]](change[1], change[2])
-}
-
-/** Edits CRLF-terminated header lines. If the body changed, removes the headers that described the old one. */
-export function editLines(
-  lines: string,
+/** Applies the changes of a script. If the body changed, removes the headers that described the old one. */
+export function editHeaders(
+  headers: HttpHeaders,
   changes: readonly HeaderChange[],
   newBody: ScriptBody = null,
-): string {
-  let edited = newBody === null ? lines : without(lines, OF_BODY)
+): void {
+  if (newBody !== null) headers.deleteAll(OF_BODY)
   for (const [kind, name, value = ''] of changes) {
-    if (kind !== 'add') edited = without(edited, [name.toLowerCase()])
-    if (kind !== 'remove') edited += fieldLine(name, value)
+    if (kind !== 'add') headers.deleteAll([name])
+    if (kind !== 'remove') headers.append(name, encodeHeaderValue(value))
   }
-  return edited
+}
+
+/** Converts headers that a script has written as text. */
+export function encodeHeaders(pairs: readonly (readonly [string, string])[]): HttpHeaders {
+  return new HttpHeaders(pairs.map(([name, value]) => [name, encodeHeaderValue(value)] as const))
 }
 
 /** Path and query that a script has chosen, encoded. Each is null if the script did not change it. A new path keeps the client's query. */
@@ -68,11 +67,9 @@ export function scriptReply(
   { status, headers }: NonNullable<ScriptOutput['reply']>,
   body: ScriptBody,
 ): Reply {
-  const lines = headers.map(([name, value]) => fieldLine(name, value)).join('')
-  return {
+  return reply({
     status,
-    lines: without(lines, OF_GATEWAY),
+    headers: encodeHeaders(headers).omit(OF_GATEWAY),
     body: Buffer.from(body ?? ''),
-    code: null,
-  }
+  })
 }

@@ -1,6 +1,5 @@
 import { isUtf8 } from 'node:buffer'
-import type { Fields } from '#shared/http1/fields.ts'
-import type { RequestContext } from '#gateway/plugin.ts'
+import type { ReadonlyHeaders, RequestContext } from '#gateway/plugin.ts'
 import { codingOf, unpacked } from '#shared/plugins/unpack.ts'
 
 /** Headers as scripts read them, in their order. */
@@ -33,26 +32,25 @@ export type ResponseFacts = {
 }
 
 /**
- * Decompresses a body for a script. `lines` are its headers. A body that cannot be decompressed, or would be too large, is returned
+ * Decompresses a body for a script.  A body that cannot be decompressed, or would be too large, is returned
  * unchanged.
  */
-export async function plainBody(body: Buffer, lines: string, bytesMax: number): Promise<Buffer> {
-  const field = pairsInLines(lines).find(([name]) => name.toLowerCase() === 'content-encoding')
-  const coding = codingOf(field?.[1])
+export async function plainBody(
+  body: Buffer,
+  headers: ReadonlyHeaders,
+  bytesMax: number,
+): Promise<Buffer> {
+  const coding = codingOf(headers.get('content-encoding') ?? undefined)
   return coding === null ? body : ((await unpacked(body, coding, bytesMax)) ?? body)
 }
 
-/** Parses CRLF-terminated header lines. */
-export function pairsInLines(lines: string): Pairs {
-  const all = lines.split('\r\n').slice(0, -1)
-  return all.map((line) => {
-    const colon = line.indexOf(':')
-    return [line.slice(0, colon), textOf(line.slice(colon + 1).trim())]
-  })
+/** Returns headers as a script reads them. */
+export function pairsOf(headers: ReadonlyHeaders): Pairs {
+  return headers.rawEntries().map(([name, value]) => [name, textOf(value)])
 }
 
-export function requestFacts({ exchange, identity }: RequestContext): RequestFacts {
-  const { method, host, path, query, clientAddress, isTls, fields } = exchange
+export function requestFacts({ exchange, identity, request }: RequestContext): RequestFacts {
+  const { method, host, path, query, clientAddress, isTls } = exchange
   const consumer = identity?.consumer ?? null
   return {
     method,
@@ -63,15 +61,8 @@ export function requestFacts({ exchange, identity }: RequestContext): RequestFac
     isTls,
     consumer: consumer === null ? null : { name: consumer.name, labels: consumer.labels },
     claims: identity?.claims ?? null,
-    headers: pairsOf(fields),
+    headers: pairsOf(request.receivedHeaders),
   }
-}
-
-function pairsOf(fields: Fields): Pairs {
-  return Array.from({ length: fields.count }, (_, at): [string, string] => [
-    fields.nameAt(at),
-    textOf(fields.valueAt(at)),
-  ])
 }
 
 /** Header values have one character per byte. Most are ASCII, and the rest are usually UTF-8. */

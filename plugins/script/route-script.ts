@@ -55,7 +55,7 @@ export type Changed =
 const UNCHANGED: Changed = { reply: null, changes: { headers: [] }, body: null }
 
 /** Whether a request has ended because its client left. */
-export function isAbandoned({ isOver, status }: RequestContext): boolean {
+export function isAbandoned({ isOver, response: { status } }: RequestContext): boolean {
   return isOver && status === 0
 }
 

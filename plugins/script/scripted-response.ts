@@ -1,19 +1,26 @@
 import {
+  HttpHeaders,
+  NO_HEADERS,
   refusedResponse,
+  type ReadonlyHeaders,
   type Reply,
   type RequestContext,
   type ResponseHandler,
   type ResponseWriter,
 } from '#gateway/plugin.ts'
-import { editLines } from './edits.ts'
-import { pairsInLines, plainBody } from './message.ts'
+import { editHeaders } from './edits.ts'
+import { pairsOf, plainBody } from './message.ts'
 import { isAbandoned, type RouteScript } from './route-script.ts'
 
 const RESPONSE = ['responseHead', 'responseBody'] as const
 
-type Head = { readonly status: number; readonly lines: string; readonly length: number | null }
+type Head = {
+  readonly status: number
+  readonly headers: ReadonlyHeaders
+  readonly length: number | null
+}
 
-type End = { readonly isFinal: boolean; readonly trailers: string | undefined }
+type End = { readonly isFinal: boolean; readonly trailers: ReadonlyHeaders | undefined }
 
 type Dependencies = {
   readonly script: RouteScript
@@ -29,7 +36,7 @@ export class ScriptedResponse implements ResponseWriter {
   readonly #context: RequestContext
   readonly #owner: ResponseHandler
   readonly #out: ResponseWriter
-  #head: Head = { status: 0, lines: '', length: null }
+  #head: Head = { status: 0, headers: NO_HEADERS, length: null }
   /** The script wants the whole body. */
   #isGathering = false
   #pieces: Buffer[] = []
@@ -46,16 +53,14 @@ export class ScriptedResponse implements ResponseWriter {
     this.#out = out
   }
 
-  start(status: number, lines: string, length: number | null): void {
-    this.#head = { status, lines, length }
+  start(status: number, headers: ReadonlyHeaders, length: number | null): void {
+    this.#head = { status, headers, length }
     const hasBody = status !== 204 && status !== 304 && length !== 0
-    const isRead = this.#script.bodies.readsResponse(
-      /^content-type:[ \t]*(.*)/im.exec(lines)?.[1] ?? '',
-    )
+    const isRead = this.#script.bodies.readsResponse(headers.get('content-type') ?? '')
     const isChanged = hasBody && isRead && !this.#context.isGrpc && this.#script.has('responseBody')
     const isHead = this.#context.exchange.method === 'HEAD'
     // The length is unknown without the new body.
-    if (isChanged && isHead) this.#head = { status, lines, length: null }
+    if (isChanged && isHead) this.#head = { status, headers, length: null }
     this.#isGathering = isChanged && !isHead
     if (!this.#isGathering) void this.#run(null)
   }
@@ -77,12 +82,12 @@ export class ScriptedResponse implements ResponseWriter {
     if (this.#phase === 'open') this.#out.flush()
   }
 
-  endResponse(trailers: string): void {
+  endResponse(trailers: ReadonlyHeaders): void {
     if (this.#phase === 'open') this.#out.endResponse(trailers)
     else this.#hold({ isFinal: false, trailers })
   }
 
-  end(trailers?: string): void {
+  end(trailers?: ReadonlyHeaders): void {
     if (this.#phase === 'open') this.#out.end(trailers)
     else this.#hold({ isFinal: true, trailers: trailers ?? this.#end?.trailers })
   }
@@ -106,8 +111,8 @@ export class ScriptedResponse implements ResponseWriter {
 
   /** Never rejects. */
   async #run(body: Buffer | null): Promise<void> {
-    const { status, lines, length } = this.#head
-    const response = { status, headers: pairsInLines(lines) }
+    const { status, headers, length } = this.#head
+    const response = { status, headers: pairsOf(headers) }
     const hasLeft = (): boolean => this.#phase === 'closed' || isAbandoned(this.#context)
     const changed =
       body === null
@@ -115,7 +120,7 @@ export class ScriptedResponse implements ResponseWriter {
         : await this.#script.call(this.#context, RESPONSE, {
             response,
             hasLeft,
-            body: await plainBody(body, lines, this.#script.bodies.bytesMax),
+            body: await plainBody(body, headers, this.#script.bodies.bytesMax),
           })
     if (this.#phase === 'closed') return
     if (changed.reply !== null) {
@@ -123,9 +128,11 @@ export class ScriptedResponse implements ResponseWriter {
       return
     }
     if (body !== null) this.#pieces = [changed.body === null ? body : Buffer.from(changed.body)]
+    const edited = new HttpHeaders(headers)
+    editHeaders(edited, changed.changes.headers, changed.body)
     this.#open({
       status,
-      lines: editLines(lines, changed.changes.headers, changed.body),
+      headers: edited,
       length: body === null ? length : (this.#pieces[0]?.length ?? 0),
     })
   }
@@ -137,21 +144,21 @@ export class ScriptedResponse implements ResponseWriter {
       this.#owner.onRefused(reply, false)
       return
     }
-    const { status, lines, body } = refusedResponse(this.#context, reply)
+    const { status, headers, body } = refusedResponse(this.#context, reply)
     this.#pieces = [body]
     // The target's trailers would override the error's grpc-status.
-    this.#end = { ...this.#end, trailers: '' }
-    this.#open({ status, lines, length: body.length })
+    this.#end = { ...this.#end, trailers: NO_HEADERS }
+    this.#open({ status, headers, length: body.length })
   }
 
-  #open({ status, lines, length }: Head): void {
+  #open({ status, headers, length }: Head): void {
     this.#phase = 'open'
-    this.#out.start(status, lines, length)
+    this.#out.start(status, headers, length)
     let mayContinue = true
     for (const piece of this.#pieces) mayContinue = this.#out.write(piece, 0, piece.length)
     this.#pieces = []
     if (this.#end?.isFinal === true) this.#out.end(this.#end.trailers)
-    else if (this.#end !== null) this.#out.endResponse(this.#end.trailers ?? '')
+    else if (this.#end !== null) this.#out.endResponse(this.#end.trailers ?? NO_HEADERS)
     else {
       this.#out.flush()
       // The target was paused while the script ran.

@@ -18,10 +18,10 @@ import {
   defineService,
   namedUpstream,
   errorReply,
-  fieldLine,
   RequestSecrets,
   type PluginServices,
 } from '#gateway/plugin.ts'
+import { encodeHeaders } from './edits.ts'
 import { tcpTargetAt } from '#shared/routing/compile/tcp-targets.ts'
 import { hostsInScript } from './names.ts'
 
@@ -183,17 +183,14 @@ async function fetchForScript(
     upstream,
     method,
     path,
-    lines: request.headers.map(([field, value]) => fieldLine(field, value)).join(''),
+    headers: encodeHeaders(request.headers),
     body: Buffer.from(request.body ?? ''),
     secrets,
     timeoutMs: SCRIPT_FETCH_MS_MAX,
     responseBytesMax: SCRIPT_BODY_BYTES_MAX,
   })
   if ('failure' in response) return refused(response.failure)
-  const { body, fields, status } = response
-  const headers = Array.from({ length: fields.count }, (_, at) => [
-    fields.nameAt(at),
-    fields.valueAt(at),
-  ])
+  const { body, status } = response
+  const headers = response.headers.rawEntries()
   return { answer: JSON.stringify({ id, status, headers }), body }
 }

@@ -6,13 +6,13 @@ import {
   type Setup,
   type RequestContext,
 } from '#gateway/plugin.ts'
-import { chosenAddress, editHead, editLines } from './edits.ts'
+import { chosenAddress, editHeaders } from './edits.ts'
 import { plainBody } from './message.ts'
 import { RouteScript } from './route-script.ts'
 import { ScriptedResponse } from './scripted-response.ts'
 import type plugin from './plugin.ts'
 
-/** Runs the functions of a script in the phases of the same names. */
+/** Runs the functions of a script in the corresponding phases. */
 export const setup: Setup<typeof plugin> = ({ source, ...options }, host) => {
   const script = new RouteScript(source, host, bodyRules('script', options), host)
   return {
@@ -27,15 +27,16 @@ export const setup: Setup<typeof plugin> = ({ source, ...options }, host) => {
       script.stateOf(context).changes = changed.changes
       return undefined
     },
-    requestHead(head, context) {
+    requestHead(context) {
+      const { headers } = context.request
       // The script reads text, and a byte range may not be valid text.
       if (script.has('responseBody')) {
-        head.set('Accept-Encoding', 'identity')
-        head.remove('Range', 'If-Range')
+        headers.set('Accept-Encoding', 'identity')
+        headers.deleteAll(['range', 'if-range'])
       }
       const { changes, facts } = script.stateOf(context)
       if (changes === null) return
-      for (const change of changes.headers) editHead(head, change)
+      editHeaders(headers, changes.headers)
       context.outgoing.address = chosenAddress(changes, facts)
     },
     requestBody: (context) =>
@@ -46,7 +47,10 @@ export const setup: Setup<typeof plugin> = ({ source, ...options }, host) => {
         : out,
     done(context) {
       if (!script.has('done') || !script.hasBegun(context)) return
-      const { code, status } = context
+      const {
+        code,
+        response: { status },
+      } = context
       // Not awaited. It also runs if the client has left.
       void script.call(context, ['done'], {
         response: { status, code, headers: [] },
@@ -61,11 +65,11 @@ function bodyFilter(script: RouteScript, context: RequestContext): BodyFilter {
     bytesMax: script.bodies.bytesMax,
     tooLarge: script.bodies.requestTooLarge,
     async whole(given) {
-      const plain = await plainBody(given, context.outgoing.lines, script.bodies.bytesMax)
+      const plain = await plainBody(given, context.request.headers, script.bodies.bytesMax)
       const changed = await script.call(context, ['requestBody'], { body: plain })
       if (changed.reply !== null) return changed.reply
       const { body, changes } = changed
-      context.outgoing.lines = editLines(context.outgoing.lines, changes.headers, body)
+      editHeaders(context.request.headers, changes.headers, body)
       const { facts } = script.stateOf(context)
       context.outgoing.path = withAddress(context.outgoing.path, chosenAddress(changes, facts))
       return body === null ? given : Buffer.from(body)

@@ -1,17 +1,19 @@
 import {
   bodyRules,
   compileValue,
+  encodeHeaderValue,
   errorOf,
   errorReply,
   withReason,
   type BodyRules,
-  type Setup,
-  type HeadEdits,
+  type HttpHeaders,
   type PluginServices,
   type PluginSite,
+  type ReadonlyHeaders,
   type Reply,
   type RequestContext,
   type ResponseWriter,
+  type Setup,
   type Value,
   type WholeBody,
 } from '#gateway/plugin.ts'
@@ -45,14 +47,15 @@ export const setup: Setup<typeof plugin> = ({ request, response, ...options }, h
   ...(request !== undefined && requestPhases(request, bodyRules('transform', options), host, host)),
   ...(response !== undefined &&
     responsePhases(response, bodyRules('transform', options), host, host)),
-  requestHead(head, context) {
+  requestHead(context) {
+    const { headers } = context.request
     if (context.isGrpc || context.exchange.wantsUpgrade) return
     if (response !== undefined) {
       // Parts of a body cannot be transformed.
-      head.remove('Range', 'If-Range')
-      head.set('Accept-Encoding', 'identity')
+      headers.deleteAll(['range', 'if-range'])
+      headers.set('Accept-Encoding', 'identity')
     }
-    if (request !== undefined && requestSource(context) !== null) adaptHead(head, request)
+    if (request !== undefined && requestSource(context) !== null) adaptHeaders(headers, request)
   },
 })
 
@@ -98,12 +101,13 @@ function responsePhases(
   }
   const sources = new WeakMap<RequestContext, Source>()
   return {
-    responseHead(status: number, head: HeadEdits, context: RequestContext): void {
+    response(context: RequestContext): void {
+      const { headers, receivedHeaders, status } = context.response
       const isWhole = status >= 200 && status < 300 && status !== 206
-      const source = isWhole && !context.isGrpc ? sourceOf(head.get) : null
+      const source = isWhole && !context.isGrpc ? sourceOf(receivedHeaders) : null
       if (source === null || !rules.readsResponse(source.contentType)) return
       sources.set(context, source)
-      adaptHead(head, options)
+      adaptHeaders(headers, options)
     },
     responseBody(context: RequestContext): WholeBody | null {
       const source = sources.get(context)
@@ -115,20 +119,23 @@ function responsePhases(
 }
 
 /** Null: the request has no body, or one that passes as it is. */
-function requestSource({ exchange, isGrpc }: RequestContext): Source | null {
+function requestSource({ exchange, isGrpc, request }: RequestContext): Source | null {
   if (exchange.bodyLength === 0 || isGrpc) return null
-  return sourceOf((name) => exchange.header(name))
+  return sourceOf(request.receivedHeaders)
 }
 
-function sourceOf(get: (name: string) => string | undefined): Source | null {
-  const contentType = get('content-type') ?? ''
-  const coding = codingOf(get('content-encoding'))
+function sourceOf(headers: ReadonlyHeaders): Source | null {
+  const contentType = headers.get('content-type') ?? ''
+  const coding = codingOf(headers.get('content-encoding') ?? undefined)
   return isReadable(contentType) && isKnownCoding(coding) ? { contentType, coding } : null
 }
 
-function adaptHead(head: HeadEdits, { contentType = CONTENT_TYPE_DEFAULT }: BodyOptions): void {
-  head.remove(...OF_OLD_BODY)
-  head.set('Content-Type', contentType)
+function adaptHeaders(
+  headers: HttpHeaders,
+  { contentType = CONTENT_TYPE_DEFAULT }: BodyOptions,
+): void {
+  headers.deleteAll(OF_OLD_BODY)
+  headers.set('Content-Type', encodeHeaderValue(contentType))
 }
 
 type Refuse = (fault: Fault) => Reply
@@ -185,7 +192,7 @@ function compileTransform(
 /** For HEAD: the length is unknown without the transformed body. */
 function withoutLength(out: ResponseWriter): ResponseWriter {
   return {
-    start: (status, lines) => out.start(status, lines, null),
+    start: (status, headers) => out.start(status, headers, null),
     write: () => true,
     flush: () => out.flush(),
     endResponse: (trailers) => out.endResponse(trailers),

@@ -3,7 +3,7 @@
 import {
   errorReply,
   type BodyFilter,
-  type HeadEdits,
+  type PluginRequest,
   type Reply,
   type StreamedBody,
   type TakeBytes,
@@ -26,25 +26,27 @@ const INCOMPLETE = errorReply('BAD_REQUEST.last-chunk')
  * it is. A reply: it cannot be converted.
  */
 export function convertChunks(
-  head: HeadEdits,
+  { headers, receivedHeaders }: PluginRequest,
   { isS3 }: { readonly isS3: boolean },
 ): BodyFilter | Reply | null {
-  const form = head.get('x-amz-content-sha256') ?? ''
+  const form = receivedHeaders.get('x-amz-content-sha256') ?? ''
   if (!/STREAMING-/i.test(form) || (isS3 && form === UNSIGNED_CHUNKS)) return null
   const match = isS3 ? SIGNED_CHUNKS.exec(form) : null
   if (match === null) return UNKNOWN_FORM
-  const declared = head.get(DECODED_LENGTH) ?? ''
+  const declared = receivedHeaders.get(DECODED_LENGTH) ?? ''
   if (!/^\d{1,15}$/.test(declared)) return WRONG_LENGTH
   const length = Number(declared)
   // The trailer has the checksum, which S3 verifies and stores. It can only follow chunks.
   if (match[1] !== undefined) {
-    head.set('x-amz-content-sha256', UNSIGNED_CHUNKS)
+    headers.set('x-amz-content-sha256', UNSIGNED_CHUNKS)
     return new ChunkFilter(length, 'unsigned chunks')
   }
-  const codings = (head.get('content-encoding') ?? '').split(',').map((each) => each.trim())
+  const codings = (receivedHeaders.get('content-encoding') ?? '')
+    .split(',')
+    .map((each) => each.trim())
   const others = codings.filter((each) => each !== '' && each.toLowerCase() !== 'aws-chunked')
-  head.remove('x-amz-content-sha256', DECODED_LENGTH, 'content-encoding')
-  if (others.length > 0) head.set('content-encoding', others.join(', '))
+  headers.deleteAll(['x-amz-content-sha256', DECODED_LENGTH, 'content-encoding'])
+  if (others.length > 0) headers.set('content-encoding', others.join(', '))
   const filter = new ChunkFilter(length, 'plain')
   if (length > 0) return filter
   // A request of length 0 is complete with its head, so the body must be checked before that is sent.

@@ -23,7 +23,7 @@ export function awsLogin(options: AwsOptions, services: PluginServices): Login {
   })
   return {
     ...(!isS3(options.service) && { bodyBytesMax: options.bodyBytesMax ?? BODY_BYTES_DEFAULT }),
-    convertBody: (head) => convertChunks(head, { isS3: isS3(options.service) }),
+    convertBody: (request) => convertChunks(request, { isS3: isS3(options.service) }),
     credential(target) {
       if (options.secretAccessKey !== undefined) {
         const given = givenCredentials(options, target, services)

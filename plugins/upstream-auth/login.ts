@@ -1,11 +1,12 @@
 import {
+  encodeHeaderValue,
   errorOf,
-  without,
+  HttpHeaders,
   withReason,
   type AttemptTarget,
   type Awaitable,
   type BodyFilter,
-  type HeadEdits,
+  type PluginRequest,
   type PluginServices,
   type Reply,
   type RequestContext,
@@ -25,7 +26,7 @@ export type Login = {
   /** The whole request body is needed, up to this size. */
   readonly bodyBytesMax?: number
   /** Edits the headers of a request whose body must be converted for this login, and returns the filter. A reply refuses it. */
-  readonly convertBody?: (head: HeadEdits) => BodyFilter | Reply | null
+  readonly convertBody?: (request: PluginRequest) => BodyFilter | Reply | null
   /** A rejected request is sent again, if the gateway still has its body. */
   readonly replays?: true
   /** The public keys that verify the credential, as JWKs. */
@@ -75,12 +76,14 @@ export function bearer(
   removed: readonly string[] = [],
 ): TargetCredential['sign'] {
   const name = header.toLowerCase()
-  const line = `${header}: ${name === 'authorization' ? 'Bearer ' : ''}${token}\r\n`
+  const own = new HttpHeaders([
+    [header, `${name === 'authorization' ? 'Bearer ' : ''}${encodeHeaderValue(token)}`],
+  ])
   // CGI servers read `_` in a header name as `-`.
   const isForged = (each: string): boolean =>
-    each.replaceAll('_', '-') === name.replaceAll('_', '-')
-  return ({ path, lines }) => {
-    const others = lines.includes('_') ? (lines.toLowerCase().match(/^[^:\n]+/gm) ?? []) : []
-    return { path, lines: without(lines, [name, ...removed, ...others.filter(isForged)]) + line }
-  }
+    each.toLowerCase().replaceAll('_', '-') === name.replaceAll('_', '-')
+  return ({ path, headers }) => ({
+    path,
+    headers: headers.omit([...removed, ...headers.rawNames().filter(isForged)]).concat(own),
+  })
 }

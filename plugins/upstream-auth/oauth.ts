@@ -1,6 +1,7 @@
 import { hash } from 'node:crypto'
 import {
   errorReply,
+  withHeaders,
   withReason,
   type PluginServices,
   type Reply,
@@ -56,8 +57,8 @@ export function oauthLogin(options: OauthOptions, services: PluginServices): Log
           return token.isCallers ? withReason(BAD_SUBJECT, token.reason) : failure(token.reason)
         return {
           sign: bearer(token.value, options.header, exchange === null ? [] : [header]),
-          shouldReplay(status, fields) {
-            if (status !== 401 && fields.get('grpc-status') !== GRPC_UNAUTHENTICATED) return false
+          shouldReplay({ status, headers }) {
+            if (status !== 401 && headers.get('grpc-status') !== GRPC_UNAUTHENTICATED) return false
             services.workerMetrics.of(plugin).rejections.add(1)
             return tokens.reject(source, token)
           },
@@ -90,5 +91,5 @@ function callerToken({ exchange }: RequestContext, header: string): string {
 }
 
 function challenged(reply: Reply, challenge: string): Reply {
-  return { ...reply, lines: `${reply.lines}WWW-Authenticate: ${challenge}\r\n` }
+  return withHeaders(reply, { 'WWW-Authenticate': challenge })
 }

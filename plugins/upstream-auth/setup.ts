@@ -1,14 +1,13 @@
 import {
-  JSON_LINE,
   markAsPersonal,
+  reply,
   RequestState,
   type BodyFilter,
-  type Setup,
-  type HeadEdits,
   type PluginServices,
   type PluginSite,
   type Reply,
   type RequestContext,
+  type Setup,
   type WholeBody,
 } from '#gateway/plugin.ts'
 import { definitionKey } from '#shared/changes.ts'
@@ -78,8 +77,8 @@ export const setup: Setup<typeof plugin> = (options, host) => {
       return undefined
     },
     ...(logins.some(({ convertBody }) => convertBody) && {
-      requestHead: (head, context) =>
-        prepareBody(loginFor(context.upstream?.key ?? onlyKey, STATES.get(context)), head, context),
+      requestHead: (context) =>
+        prepareBody(loginFor(context.upstream?.key ?? onlyKey, STATES.get(context)), context),
     }),
     requestBody: (context) => STATES.get(context)?.conversion ?? buffering(context),
     respond(context) {
@@ -89,7 +88,7 @@ export const setup: Setup<typeof plugin> = (options, host) => {
       state.subjects = new Map(personal.map((login) => [login, login.subjectOf?.(context) ?? '']))
       return undefined
     },
-    credential(target, context) {
+    credential(context, target) {
       const state = STATES.get(context)
       const login = loginFor(target.upstream.key, state)
       if (login === null) return null
@@ -119,12 +118,12 @@ function onlyUpstreamOf({ plugins }: PluginSite): string | undefined {
 
 function prepareBody(
   login: Login | Reply | null,
-  head: HeadEdits,
+
   context: RequestContext,
 ): Reply | undefined {
   const state = STATES.get(context)
   if (login === null || 'status' in login || state === undefined) return undefined
-  const result = context.exchange.bodyLength === 0 ? null : login.convertBody?.(head)
+  const result = context.exchange.bodyLength === 0 ? null : login.convertBody?.(context.request)
   if (result && 'status' in result) return result
   if (result) state.conversion = result
   return undefined
@@ -154,10 +153,8 @@ function keySet(logins: readonly Login[]): Reply {
     // Verifiers reject a set that lists a key twice.
     for (const key of found) keys.set(key.kid, key)
   }
-  return {
-    status: 200,
-    lines: `${JSON_LINE}Cache-Control: max-age=60\r\n`,
-    body: Buffer.from(JSON.stringify({ keys: [...keys.values()] })),
-    code: null,
-  }
+  return reply({
+    headers: { 'Content-Type': 'application/json', 'Cache-Control': 'max-age=60' },
+    body: JSON.stringify({ keys: [...keys.values()] }),
+  })
 }

@@ -1,6 +1,6 @@
 // AWS Signature Version 4. The SDK's signer is asynchronous, and does not return the path and query in the form that it has signed.
 import { createHmac, hash } from 'node:crypto'
-import { without, type FinalRequest } from '#gateway/plugin.ts'
+import { encodeHeaderValue, type FinalRequest, type ReadonlyHeaders } from '#gateway/plugin.ts'
 
 /** An AWS access key. */
 export type AwsCredentials = {
@@ -11,35 +11,36 @@ export type AwsCredentials = {
 
 const REPLACED = ['authorization', 'x-amz-date', 'x-amz-security-token', 'x-amz-content-sha256']
 /** Proxies may change other headers. */
-const SIGNED_LINE = /^(content-type|x-amz-[^:]*):([^\r]*)/gim
+const SIGNED_NAME = /^(?:content-type$|x-amz-)/
 /** AWS rejects a request with a second signature. */
 const PRESIGNED =
   /^X-Amz-(?:Algorithm|Credential|Date|Expires|Security-Token|Signature|SignedHeaders)$/i
 /** The body has the SDKs' `aws-chunked` framing without signatures, which S3 must know. */
 export const UNSIGNED_CHUNKS = 'STREAMING-UNSIGNED-PAYLOAD-TRAILER'
-const CLIENTS_PAYLOAD = /^x-amz-content-sha256:[ \t]*(\S*)/im
 
 /** Whether a service follows the rules of S3: paths are not normalized, and the body need not be signed. */
 export function isS3(service: string): boolean {
   return service === 's3' || service.startsWith('s3-')
 }
 
-/** Returns the path and the header lines of the signed request. The query keeps its order and its encoding. */
+/** Returns the path and the headers of the signed request. The query keeps its order and its encoding. */
 export function signV4(
   request: FinalRequest,
   { region, service }: { readonly region: string; readonly service: string },
   { accessKeyId, secretAccessKey, sessionToken }: AwsCredentials,
   nowMs: number,
-): Pick<FinalRequest, 'path' | 'lines'> {
+): Pick<FinalRequest, 'path' | 'headers'> {
   const [givenPath, givenQuery] = splitAt(request.path, '?')
   const path = isS3(service) ? givenPath.split('/').map(reencoded).join('/') : givenPath
   const query = unambiguousQuery(givenQuery)
   const time = new Date(nowMs).toISOString().replaceAll(/[-:]|\.\d+/g, '')
   const payload = payloadOf(request, service)
-  const lines =
-    `${without(request.lines, REPLACED)}X-Amz-Date: ${time}\r\nX-Amz-Content-Sha256: ${payload}\r\n` +
-    (sessionToken ? `X-Amz-Security-Token: ${sessionToken}\r\n` : '')
-  const headers = signedHeaders(request.host, lines)
+  const sent = request.headers.omit(REPLACED).concat({
+    'X-Amz-Date': time,
+    'X-Amz-Content-Sha256': payload,
+    'X-Amz-Security-Token': sessionToken ? encodeHeaderValue(sessionToken) : null,
+  })
+  const headers = signedHeaders(request.host, sent)
   const names = headers.map(([name]) => name).join(';')
   const canonical = [
     request.method,
@@ -64,22 +65,29 @@ export function signV4(
     .toString('hex')
   return {
     path: query === '' ? path : `${path}?${query}`,
-    lines: `${lines}Authorization: AWS4-HMAC-SHA256 Credential=${accessKeyId}/${scope.join('/')}, SignedHeaders=${names}, Signature=${signature}\r\n`,
+    headers: sent.concat({
+      Authorization: encodeHeaderValue(
+        `AWS4-HMAC-SHA256 Credential=${accessKeyId}/${scope.join('/')}, SignedHeaders=${names}, Signature=${signature}`,
+      ),
+    }),
   }
 }
 
-function payloadOf({ body, bodyLength, lines }: FinalRequest, service: string): string {
-  const given = isS3(service) ? (CLIENTS_PAYLOAD.exec(lines)?.[1] ?? '') : ''
+function payloadOf({ body, bodyLength, headers }: FinalRequest, service: string): string {
+  const given = isS3(service)
+    ? (headers.get('x-amz-content-sha256')?.split(/[\s,]/, 1)[0] ?? '')
+    : ''
   if (given === UNSIGNED_CHUNKS) return given
   if (body !== null || bodyLength === 0) return hash('sha256', body ?? '')
   // With the client's hash, S3 rejects an upload that was damaged on its way.
   return /^[\da-f]{64}$/.test(given) ? given : 'UNSIGNED-PAYLOAD'
 }
 
-function signedHeaders(host: string, lines: string): [string, string][] {
+function signedHeaders(host: string, sent: ReadonlyHeaders): [string, string][] {
   const headers = new Map([['host', host]])
-  for (const [, given = '', text = ''] of lines.matchAll(SIGNED_LINE)) {
+  for (const [given, text] of sent.rawEntries()) {
     const name = given.toLowerCase()
+    if (!SIGNED_NAME.test(name)) continue
     const value = text.replaceAll(/[ \t]+/g, ' ').replaceAll(/^ | $/g, '')
     headers.set(name, headers.has(name) ? `${headers.get(name)},${value}` : value)
   }

@@ -6,11 +6,12 @@ import {
   whenReady,
   withIssues,
   type Awaitable,
-  type Setup,
   type PluginServices,
   type PluginSite,
+  type ReadonlyHeaders,
   type Reply,
   type RequestContext,
+  type Setup,
   type WholeBody,
 } from '#gateway/plugin.ts'
 import type { Issue } from '#shared/errors.ts'
@@ -284,12 +285,13 @@ function invalidReply(issues: readonly Issue[]): Reply {
 function requestPartsOf({
   exchange,
   outgoing: { query: edited },
+  request,
 }: RequestContext): Omit<RequestParts, 'path'> {
   const query = edited ?? exchange.query
   return {
     query,
     queryValues: rawValues(splitForm(query)),
-    header: headersOf(exchange),
+    header: headersOf(request.receivedHeaders),
     cookies: cookiesOf(exchange.header('cookie')),
   }
 }
@@ -307,18 +309,15 @@ function rawValues(
 }
 
 /** Returns headers by lower-case name. Many servers read `X_Name` and `X.Name` as `X-Name`, so all count. */
-function headersOf({ fields }: RequestContext['exchange']): (name: string) => string | undefined {
+function headersOf(headers: ReadonlyHeaders): (name: string) => string | undefined {
   let values: Map<string, string> | null = null
   return (name) => {
     if (values === null) {
       values = new Map()
-      for (let at = 0; at < fields.count; at++) {
-        const key = normalHeaderName(fields.nameAt(at))
+      for (const [given, value] of headers.rawEntries()) {
+        const key = normalHeaderName(given)
         const before = values.get(key)
-        values.set(
-          key,
-          before === undefined ? fields.valueAt(at) : `${before}, ${fields.valueAt(at)}`,
-        )
+        values.set(key, before === undefined ? value : `${before}, ${value}`)
       }
     }
     return values.get(normalHeaderName(name))

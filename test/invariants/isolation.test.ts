@@ -7,7 +7,7 @@ import { connect } from 'node:net'
 import { expect, test } from 'vitest'
 import { SLOT } from '#gateway/base/metrics/slots.ts'
 import type { RequestContext } from '#gateway/request/context.ts'
-import type { ResponseWriter } from '#gateway/http/exchange.ts'
+import type { ResponseWriter } from '#gateway/request/phases/response-writer.ts'
 import { isWhole, type BodyFilter } from '#gateway/request/phases/body-filter.ts'
 import type { CompiledPlugin } from '#gateway/request/phases/plugin.ts'
 import { NOT_FOUND } from '#gateway/http/reply.ts'
@@ -117,8 +117,8 @@ function failLater(fault: string, { context, fail, run, given }: Call): unknown 
   if (fault === 'watcher') context.whenOver({ requestOver: fail })
   if (fault.startsWith('on')) {
     const forwarder = given[1] as Parameters<NonNullable<CompiledPlugin['serve']>>[1]
-    const fetch: typeof forwarder.fetch = (copied, lines, taker) =>
-      forwarder.fetch(copied, lines, Object.assign(taker, { [fault]: fail }))
+    const fetch: typeof forwarder.fetch = (copied, headers, taker) =>
+      forwarder.fetch(copied, headers, Object.assign(taker, { [fault]: fail }))
     return run(context, { ...forwarder, fetch })
   }
   const result = run(...given)

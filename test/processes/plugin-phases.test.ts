@@ -34,7 +34,7 @@ const PATHS = {
       'requestHead',
       'requestBody',
       'respond',
-      'responseHead',
+      'response',
       'responseBody',
       'done',
       'timer',
@@ -147,7 +147,7 @@ test.each([
   ['respond', 500],
   ['timer', 500],
   ['promise', 500],
-  ['responseHead', 500],
+  ['response', 500],
   ['responseBody', 500],
   ['done', 200],
 ])('a plugin that throws in %s ends only one request, and is logged', async (phase, outcome) => {

@@ -1,7 +1,7 @@
-import type { Reply } from '#gateway/plugin.ts'
+import { withHeaders, type Reply } from '#gateway/plugin.ts'
 import type { Action } from '../contracts.ts'
 import { accountPage, keyPage } from './account-pages.ts'
-import { sessionLine, sessionOf, withForm, type Form } from './forms.ts'
+import { sessionCookie, sessionOf, withForm, type Form } from './forms.ts'
 import { askLeader, refusalOf, type Refusal } from './leader.ts'
 import { loginPage } from './login.ts'
 import { messagePage, notFound, redirect, type Visit } from './page.ts'
@@ -63,5 +63,5 @@ function actionOf(form: Form, session: string): Action | null {
 }
 
 function withoutSession(visit: Visit, reply: Reply): Reply {
-  return { ...reply, lines: reply.lines + sessionLine(visit, '') }
+  return withHeaders(reply, { 'Set-Cookie': sessionCookie(visit, '') })
 }

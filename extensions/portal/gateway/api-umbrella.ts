@@ -1,13 +1,21 @@
 // `POST api-umbrella/v1/users`, for sign-up pages that were made for API Umbrella. They may be on any site, and send no cookie.
-import { JSON_LINE, type Reply } from '#gateway/plugin.ts'
+import { reply, type Reply } from '#gateway/plugin.ts'
 import { tryParseJson } from '#shared/text/json.ts'
 import { formOf, type Form } from './forms.ts'
 import { askLeader, refusalOf } from './leader.ts'
-import { NO_STORE, notFound, SAFETY_LINES, type Handler, type Visit } from './page.ts'
+import { NO_STORE, notFound, SAFETY_HEADERS, type Handler, type Visit } from './page.ts'
 
-const LINES = `Access-Control-Allow-Origin: *\r\n${NO_STORE}${SAFETY_LINES}`
+const HEADERS = { 'Access-Control-Allow-Origin': '*', ...NO_STORE, ...SAFETY_HEADERS }
 /** The script of API Umbrella sends a key, which is not needed here. */
-const PREFLIGHT_LINES = `${LINES}Access-Control-Allow-Methods: POST\r\nAccess-Control-Allow-Headers: Content-Type, X-Api-Key\r\nAccess-Control-Max-Age: 600\r\n`
+const PREFLIGHT = reply({
+  status: 204,
+  headers: {
+    ...HEADERS,
+    'Access-Control-Allow-Methods': 'POST',
+    'Access-Control-Allow-Headers': 'Content-Type, X-Api-Key',
+    'Access-Control-Max-Age': '600',
+  },
+})
 
 /** The fields of a user, with their maximum lengths. */
 const FIELDS = {
@@ -24,9 +32,7 @@ const PAUSED =
 
 /** Responds to the CORS preflight of the form. */
 export const allowSignUp: Handler = (visit) =>
-  visit.options.apiUmbrella === undefined
-    ? notFound(visit)
-    : { status: 204, lines: PREFLIGHT_LINES, body: Buffer.alloc(0), code: null }
+  visit.options.apiUmbrella === undefined ? notFound(visit) : PREFLIGHT
 
 /** Sends a link that leads to the key. Responds as API Umbrella does with `verify_email`, so never with the key. */
 export const signUp: Handler = async (visit) => {
@@ -92,5 +98,9 @@ function errorOf({
 }
 
 function json(status: number, body: object): Reply {
-  return { status, lines: JSON_LINE + LINES, body: Buffer.from(JSON.stringify(body)), code: null }
+  return reply({
+    status,
+    headers: { 'Content-Type': 'application/json', ...HEADERS },
+    body: JSON.stringify(body),
+  })
 }

@@ -1,8 +1,8 @@
 import { hash } from 'node:crypto'
 import { promisify } from 'node:util'
 import { gzip } from 'node:zlib'
-import type { Reply } from '#gateway/plugin.ts'
-import { SAFETY_LINES, type Visit } from './page.ts'
+import { reply, type Reply } from '#gateway/plugin.ts'
+import { SAFETY_HEADERS, type Visit } from './page.ts'
 
 /** A large text that is compressed once, and sent many times. */
 export type CompressedFile = {
@@ -26,17 +26,23 @@ export async function fileOf(type: string, text: string): Promise<CompressedFile
 /** Responds with a file, or with 304 if the client has it. */
 export function sendFile({ context }: Visit, file: CompressedFile, cacheControl: string): Reply {
   const { exchange } = context
-  const lines = `ETag: W/"${file.hash}"\r\nCache-Control: ${cacheControl}\r\nVary: Accept-Encoding\r\n${SAFETY_LINES}`
+  const headers = {
+    ETag: `W/"${file.hash}"`,
+    'Cache-Control': cacheControl,
+    Vary: 'Accept-Encoding',
+    ...SAFETY_HEADERS,
+  }
   if (exchange.header('if-none-match')?.includes(`"${file.hash}"`) === true)
-    return { status: 304, lines, body: Buffer.alloc(0), code: null }
+    return reply({ status: 304, headers })
   const isGzipped = /\bgzip\b(?!\s*;\s*q=0(\.0*)?\s*(,|$))/i.test(
     exchange.header('accept-encoding') ?? '',
   )
-  const coding = isGzipped ? 'Content-Encoding: gzip\r\n' : ''
-  return {
-    status: 200,
-    lines: `Content-Type: ${file.type}; charset=utf-8\r\n${coding}${lines}`,
+  return reply({
+    headers: {
+      'Content-Type': `${file.type}; charset=utf-8`,
+      'Content-Encoding': isGzipped ? 'gzip' : null,
+      ...headers,
+    },
     body: isGzipped ? file.gzipped : file.plain,
-    code: null,
-  }
+  })
 }

@@ -1,5 +1,5 @@
 // What the login and the account pages have in common: forms, the session cookie and the protection against other sites.
-import { privateCookie, type Reply } from '#gateway/plugin.ts'
+import { encodeHeaderValue, privateCookie, type Reply } from '#gateway/plugin.ts'
 import { SESSION_COOKIE } from '../manifest.ts'
 import { SESSION_SECONDS } from '../settings.ts'
 import { html, type Content } from './html.ts'
@@ -54,8 +54,8 @@ export function sessionOf({ context }: Visit): string {
   return (privateCookie(context, SESSION_COOKIE) ?? '').slice(0, VALUE_CHARS_MAX)
 }
 
-/** The header line that sets the session cookie. An empty session removes it. */
-export function sessionLine(visit: Visit, session: string): string {
+/** The Set-Cookie value for the session cookie. An empty session removes it. */
+export function sessionCookie(visit: Visit, session: string): string {
   const { base, context, options } = visit
   const { isTls, host } = context.exchange
   // A proxy that is not trusted may end TLS.
@@ -63,7 +63,9 @@ export function sessionLine(visit: Visit, session: string): string {
   const secure = isTls || (url?.protocol === 'https:' && url.hostname === host) ? '; Secure' : ''
   const seconds = session === '' ? 0 : SESSION_SECONDS
   // With SameSite=Strict, the redirect after a login with OpenID would arrive without it.
-  return `Set-Cookie: ${SESSION_COOKIE}=${session}; Path=${base}account; Max-Age=${seconds}; HttpOnly; SameSite=Lax${secure}\r\n`
+  return encodeHeaderValue(
+    `${SESSION_COOKIE}=${session}; Path=${base}account; Max-Age=${seconds}; HttpOnly; SameSite=Lax${secure}`,
+  )
 }
 
 /** Browsers send Sec-Fetch-Site only to secure origins, and Origin with every POST. */

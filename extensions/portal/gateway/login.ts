@@ -1,10 +1,10 @@
 // Logging in and signing up, which are the same steps: with a code from a mail, or with OpenID.
-import type { Reply } from '#gateway/plugin.ts'
+import { addSessionCookies, withHeaders, type Reply } from '#gateway/plugin.ts'
 import { ID_TOKEN, type Claims } from '#shared/callers/claims.ts'
 import type { Result } from '../contracts.ts'
 import { CODE_MINUTES } from '../settings.ts'
 import { keyPage } from './account-pages.ts'
-import { alertOf, personalPage, sessionLine, withForm } from './forms.ts'
+import { alertOf, personalPage, sessionCookie, withForm } from './forms.ts'
 import { html, type Content } from './html.ts'
 import { admits, askLeader, refusalOf, TOO_MANY, type Refusal } from './leader.ts'
 import { notFound, redirect, type Handler, type Visit } from './page.ts'
@@ -88,7 +88,7 @@ export const logInWithOpenId: Handler = async (visit) => {
   if (options.openid === undefined) return notFound(visit)
   const claims: Claims = context.identity?.claims ?? {}
   const idToken = claims[ID_TOKEN]
-  context.response.cookies += withoutOidcSession(visit)
+  addSessionCookies(context, withoutOidcSession(visit))
   if (idToken === undefined) {
     services.warn({ api }, plugins.oidc === undefined ? NO_OIDC : NO_ID_TOKEN)
     const message = `The login with ${options.openid.title} is not set up correctly. Use a code.`
@@ -99,15 +99,14 @@ export const logInWithOpenId: Handler = async (visit) => {
 }
 
 /** The cookies of `oidc` are sent to every path of the host, and would log in their holder again, even after a logout. */
-function withoutOidcSession({ context, plugins }: Visit): string {
+function withoutOidcSession({ context, plugins }: Visit): string[] {
   const own = plugins.oidc?.cookie ?? 'raftway-session'
   const secure = context.exchange.isTls ? '; Secure' : ''
   return (context.exchange.header('cookie') ?? '')
     .split(';')
     .map((pair) => pair.replace(/=.*/, '').trim())
     .filter((name) => name.replace(/\.\d+$/, '') === own)
-    .map((name) => `Set-Cookie: ${name}=; Path=/; Max-Age=0${secure}\r\n`)
-    .join('')
+    .map((name) => `${name}=; Path=/; Max-Age=0${secure}`)
 }
 
 /** A sign-up with the form of API Umbrella ends with a key. */
@@ -116,7 +115,7 @@ function loggedIn(
   { secret, session = '' }: Extract<Result, { type: 'account' }>,
 ): Reply {
   const reply = secret === undefined ? redirect(`${visit.base}account`) : keyPage(visit, secret)
-  return { ...reply, lines: reply.lines + sessionLine(visit, session), isLogin: true }
+  return { ...withHeaders(reply, { 'Set-Cookie': sessionCookie(visit, session) }), isLogin: true }
 }
 
 function codePage(

@@ -1,5 +1,12 @@
 import { hash } from 'node:crypto'
-import type { PluginServices, PluginSite, Reply, RequestContext } from '#gateway/plugin.ts'
+import {
+  encodeHeaderValue,
+  reply,
+  type PluginServices,
+  type PluginSite,
+  type Reply,
+  type RequestContext,
+} from '#gateway/plugin.ts'
 import type { PortalOptions } from '../options.ts'
 import { html, type Content } from './html.ts'
 
@@ -38,8 +45,6 @@ export type Page = {
   readonly width?: 'narrow' | 'wide'
   /** Adds or replaces directives of the content security policy. */
   readonly policy?: Readonly<Record<string, string>>
-  /** Header lines, each with its CRLF. */
-  readonly lines?: string
 }
 
 /** A file that browsers may keep. Its `name` contains a hash of its content. */
@@ -56,14 +61,17 @@ const POLICY = {
   'frame-ancestors': "'none'",
 }
 
-/** Header lines for every response of a portal. With `no-referrer`, browsers would send forms with `Origin: null`. */
-export const SAFETY_LINES = 'X-Content-Type-Options: nosniff\r\nReferrer-Policy: same-origin\r\n'
-export const NO_STORE = 'Cache-Control: no-store\r\n'
+/** Headers for every response of a portal. With `no-referrer`, browsers would send forms with `Origin: null`. */
+export const SAFETY_HEADERS = {
+  'X-Content-Type-Options': 'nosniff',
+  'Referrer-Policy': 'same-origin',
+}
+export const NO_STORE = { 'Cache-Control': 'no-store' }
 
 /** Returns a page in the layout of the portal. No cache stores it. */
 export function page(visit: Visit, content: Page): Reply {
   const { base, options, style } = visit
-  const { title, body, status = 200, head, width = '', policy, lines = '' } = content
+  const { title, body, status = 200, head, width = '', policy } = content
   const { text } = html`<!doctype html>
     <html lang="en">
       <head>
@@ -86,13 +94,13 @@ export function page(visit: Visit, content: Page): Reply {
       </body>
     </html>`
   const directives = Object.entries({ ...POLICY, ...policy }).map((each) => each.join(' '))
-  const own = `Content-Type: text/html; charset=utf-8\r\nContent-Security-Policy: ${directives.join('; ')}\r\n`
-  return {
-    status,
-    lines: own + SAFETY_LINES + NO_STORE + lines,
-    body: Buffer.from(text),
-    code: null,
+  const headers = {
+    'Content-Type': 'text/html; charset=utf-8',
+    'Content-Security-Policy': encodeHeaderValue(directives.join('; ')),
+    ...SAFETY_HEADERS,
+    ...NO_STORE,
   }
+  return reply({ status, headers, body: text })
 }
 
 /** Returns a page that only has a message. No cache stores it, whatever other plugins set. */
@@ -109,18 +117,22 @@ export function notFound(visit: Visit): Reply {
 }
 
 /** Sends the browser to a path of this host, with GET. No cache stores it, whatever other plugins set. */
-export function redirect(path: string, lines = ''): Reply {
-  const all = `Location: ${path}\r\n${NO_STORE}${lines}`
-  return { status: 303, lines: all, body: Buffer.alloc(0), code: null, isLogin: true }
+export function redirect(path: string): Reply {
+  const headers = { Location: encodeHeaderValue(path), ...NO_STORE }
+  return { ...reply({ status: 303, headers }), isLogin: true }
 }
 
 /** Returns a style sheet or a script, named `assets/HASH.EXTENSION`. */
 export function assetOf(extension: 'css' | 'js', text: string): Asset {
   const type = extension === 'css' ? 'text/css' : 'text/javascript'
-  const lines = `Content-Type: ${type}; charset=utf-8\r\nCache-Control: public, max-age=31536000, immutable\r\n${SAFETY_LINES}`
+  const headers = {
+    'Content-Type': `${type}; charset=utf-8`,
+    'Cache-Control': 'public, max-age=31536000, immutable',
+    ...SAFETY_HEADERS,
+  }
   return {
     name: `assets/${hash('sha256', text).slice(0, 16)}.${extension}`,
-    reply: { status: 200, lines, body: Buffer.from(text), code: null },
+    reply: reply({ headers, body: text }),
   }
 }
 

@@ -2,10 +2,10 @@
 import { createChallenge, verifySolution } from 'altcha-lib'
 import { deriveKey } from 'altcha-lib/algorithms/pbkdf2'
 import { createHmac, randomInt } from 'node:crypto'
-import { JSON_LINE, type Reply } from '#gateway/plugin.ts'
+import { reply, type Reply } from '#gateway/plugin.ts'
 import { PROOF_SECONDS } from '../settings.ts'
 import { admits, TOO_MANY } from './leader.ts'
-import { NO_STORE, SAFETY_LINES, type Handler, type Visit } from './page.ts'
+import { NO_STORE, SAFETY_HEADERS, type Handler, type Visit } from './page.ts'
 
 /** Iterations of PBKDF2 for one try. The gateway pays for one try per challenge, and for two HMACs per verification. */
 const COST = 2_000
@@ -28,8 +28,8 @@ export const sendChallenge: Handler = async (visit) => {
 
 /** A proof works once, so visitors must not share a challenge from a cache. */
 function uncached(status: number, body: object): Reply {
-  const lines = JSON_LINE + NO_STORE + SAFETY_LINES
-  return { status, lines, body: Buffer.from(JSON.stringify(body)), code: null, isLogin: true }
+  const headers = { 'Content-Type': 'application/json', ...NO_STORE, ...SAFETY_HEADERS }
+  return { ...reply({ status, headers, body: JSON.stringify(body) }), isLogin: true }
 }
 
 /** Verifies `{challenge, solution}` as JSON, and returns the nonce that identifies it. Null: it is invalid or has expired. */

@@ -1,4 +1,4 @@
-import type { Setup, Reply, WholeBody } from '#gateway/plugin.ts'
+import { withHeaders, type Reply, type Setup, type WholeBody } from '#gateway/plugin.ts'
 import { optionsOf } from '#shared/plugins/sections.ts'
 import { apiOf } from '#shared/routing/table.ts'
 import { changeAccount, showAccount } from './account.ts'
@@ -99,7 +99,7 @@ function dispatch(visit: Visit): Reply | Promise<Reply> {
     `This page does not accept ${method}.`,
   )
   const allowed = Object.keys(handlers).join(', ').replace('GET', 'GET, HEAD')
-  return { ...reply, lines: `${reply.lines}Allow: ${allowed}\r\n` }
+  return withHeaders(reply, { Allow: allowed })
 }
 
 function showAsset(visit: Visit): Reply {

@@ -1,6 +1,7 @@
 import type { PlanSpec } from '#shared/definitions/consumers/plan.ts'
 import type { Consumer } from './consumer.ts'
 import { Grants, type Entitlements } from './grants.ts'
+import type { ReadonlyHeaders } from '../../http/headers.ts'
 
 /**
  * The sender of a request, and the credential that proves it. There is one object per credential, not per request. It caches results
@@ -26,7 +27,7 @@ export class Identity {
   goodFrom = ''
   goodFor: object | null = null
   /** The most recent header lines for a target, and the plugin that created them. */
-  told: IdentityLines | null = null
+  told: CallerHeaders | null = null
 
   constructor(parts: {
     readonly consumer: Consumer | null
@@ -58,11 +59,11 @@ export class Identity {
   }
 }
 
-/** Header lines that identify the client to a target. Valid for the given plugin options and entitlements. */
-export type IdentityLines = {
+/** Headers that identify the client to a target. Valid for the given plugin options and entitlements. */
+export type CallerHeaders = {
   readonly by: object
   readonly entitlements: Entitlements
-  readonly text: string
+  readonly headers: ReadonlyHeaders
 }
 
 const NOTHING = new Grants({})

@@ -1,6 +1,5 @@
 import { secretHostOf } from '#shared/definitions/secrets/secret-hosts.ts'
 import type { CompiledTarget, CompiledUpstream } from '#shared/routing/types.ts'
-import { fieldText } from '../phases/header-edits.ts'
 import type {
   UpstreamCall,
   UpstreamHandler,
@@ -12,6 +11,7 @@ import type { RequestSecrets, SecretUser, Used } from '../../callers/secrets/req
 import type { Secrets } from '../../callers/secrets/secrets.ts'
 import { withReason } from '../../http/reply.ts'
 import type { AttemptTarget, RequestContext, TargetCredential } from '../context.ts'
+import { encodeHeaderValue, fromLines } from '../../http/headers.ts'
 
 /** Why a request with a Secret was not sent. `reason` is for the operator. */
 export type SecretRefusal = SecretUser & { readonly reason: string; readonly secret?: string }
@@ -59,9 +59,14 @@ export function callWithSecrets(
   }
   // An internal API shares the placeholders, and inserts the values for its own target.
   if (used.length === 0 || isApi(target.target)) return signedCall(outgoing, handler)
-  for (const [, { text }] of inPath) inUrl.add(encodeForUrl(text)).add(fieldText(text))
+  for (const [, { text }] of inPath) inUrl.add(encodeForUrl(text)).add(encodeHeaderValue(text))
   const path = placeholders.open(request.path, encodeForUrl)
-  const opened = { ...request, host, path, lines: placeholders.open(request.lines, fieldText) }
+  const opened = {
+    ...request,
+    host,
+    path,
+    lines: placeholders.open(request.lines, encodeHeaderValue),
+  }
   if (inBody.length === 0) return signedCall({ ...outgoing, request: opened }, handler)
   const encode = encodingFor(/^content-type:(.*)/im.exec(request.lines)?.[1] ?? '')
   const open = (bytes: Buffer): Buffer => {
@@ -86,8 +91,16 @@ export function signedCall(
   if (!credential) return target.connection.call(request, handler)
   // The body that a calling API has gathered may still change while it streams.
   const isFinal = request.context?.outgoing.body !== null
-  const { path, lines } = credential.sign({ ...request, body: isFinal ? body : null })
-  return target.connection.call({ ...request, path, lines }, handler)
+  const { method, host, bodyLength } = request
+  const { path, headers } = credential.sign({
+    method,
+    host,
+    path: request.path,
+    headers: fromLines(request.lines),
+    bodyLength,
+    body: isFinal ? body : null,
+  })
+  return target.connection.call({ ...request, path, lines: headers.serialize() }, handler)
 }
 
 /** Describes where a request with this Host goes. */

@@ -13,8 +13,9 @@ import { dropCookies, dropFields, dropParameter } from '../phases/header-edits.t
 import { traceParentText } from '../trace-parent.ts'
 import { InnerExchange, type InnerMessage, type InnerResponse } from './inner-exchange.ts'
 import type { RequestServices } from '../services.ts'
+import { fromLines } from '../../http/headers.ts'
 
-/** A request that a plugin makes for a client. Path, query and header lines must be valid and encoded. */
+/** A request that a plugin makes for a client. Path and query must be valid and encoded. */
 export type InnerRequest = InnerMessage & {
   /** Chooses the route. `matched` is the route of this API for the request, if any. Null, or a route of another API: none. */
   readonly route: (matched: CompiledRoute | null) => CompiledRoute | null
@@ -85,7 +86,7 @@ export class Envelope {
     const ofClient = this.#clientLines()
     const own = (route: CompiledRoute | null) => (route?.api === outer.route?.api ? route : null)
     const match = (message: InnerMessage): CompiledRoute | null => {
-      const fields = readLines(message.lines)
+      const fields = readLines(message.headers.serialize())
       const header = (name: string): string | undefined => fields.get(name)
       return own(matchRoute(current.table, { ...message, host, localPort, header }))
     }
@@ -105,7 +106,7 @@ export class Envelope {
     metrics.requestBegan()
     this.#run(inner)
     const response = await exchange.response
-    outer.response.cookies ||= inner.response.cookies
+    outer.internal.cookieLines ||= inner.internal.cookieLines
     return response
   }
 
@@ -137,7 +138,7 @@ export class Envelope {
     const headers = [...outer.headers, ...inner.headers, ...taken].map((name) =>
       name.replaceAll('_', '-'),
     )
-    const given = readLines(request.lines)
+    const given = readLines(request.headers.serialize())
     given.keep((at) => !given.isNamed(at, headers))
     const parameters = [...outer.parameters, ...inner.parameters]
     const query = [
@@ -149,17 +150,17 @@ export class Envelope {
     const length = request.body.length === 0 ? '' : `Content-Length: ${request.body.length}\r\n`
     return {
       ...request,
-      lines: ofClient + given.lines(0, given.count) + length,
+      headers: fromLines(ofClient + given.lines(0, given.count) + length),
       query: query.filter((pair) => pair !== '').join('&'),
     }
   }
 
   /** What the envelope's route hides from targets stays hidden, even on a route that does not know it as a credential. */
   #hideCredentials(inner: RequestContext): void {
-    const { access, outgoing } = this.#context
-    const isHidden = (name: string): boolean => outgoing.dropped?.includes(name) === true
+    const { access, internal, outgoing } = this.#context
+    const isHidden = (name: string): boolean => internal.requestDropped?.includes(name) === true
     if (isHidden('cookie')) {
-      const kept = readLines(outgoing.lines).get('cookie')
+      const kept = readLines(internal.requestLines ?? '').get('cookie')
       dropCookies(inner, (name) => cookieValue(kept, name) === undefined)
     }
     for (const name of this.credentialNames().parameters) {

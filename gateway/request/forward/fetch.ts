@@ -6,7 +6,11 @@ import type { ByteStream, Exchange, ExchangeHandler, TlsFacts } from '../../http
 import type { FetchHandler } from '../fetch-handler.ts'
 import type { Reply } from '../../http/reply.ts'
 import type { RequestServices } from '../services.ts'
+import { httpDate } from '../../http/http-date.ts'
 import { Forwarding } from './forward.ts'
+import { requiredUpgrade, rewriteResponse } from './rewrite-response.ts'
+import { fromLines } from '../../http/headers.ts'
+import { fromFields } from '../plugin-response.ts'
 
 /**
  * A request that the gateway originates, copied from a client's request. It continues if the client disconnects. `Forwarding` treats
@@ -38,6 +42,7 @@ export class Fetch implements Exchange {
   /** The request as it is forwarded. */
   readonly context: RequestContext
   readonly #receiver: FetchHandler
+  readonly #clientProtocol: Exchange['protocol']
   #handler: ExchangeHandler | null = null
   #received: { readonly fields: Fields; readonly stickyLine: string } | null = null
   #isOver = false
@@ -60,6 +65,7 @@ export class Fetch implements Exchange {
     this.tls = exchange.tls
     this.fields = exchange.fields.copy()
     this.#receiver = receiver
+    this.#clientProtocol = exchange.protocol
     this.context = new RequestContext(this, nowMs)
   }
 
@@ -88,7 +94,9 @@ export class Fetch implements Exchange {
       context.internal.states = client.internal.states ??= new Map()
       context.identity = client.identity
     }
-    context.outgoing.lines = lines
+    context.internal.requestLines = lines
+    // No client gets the response headers of the copy.
+    context.internal.sentLines = ''
     new Forwarding(context, upstream, services).start()
     return fetch
   }
@@ -135,12 +143,24 @@ export class Fetch implements Exchange {
   }
 
   inform(status: number, lines: string): void {
-    if (!this.#isOver) this.#receiver.onInterim(status, lines)
+    if (!this.#isOver) this.#receiver.onInterim({ status, headers: fromLines(lines) })
   }
 
   start(status: number, _lines: string, length: number | null): void {
     if (this.#isOver || this.#received === null) return
-    this.#receiver.onHead({ status, length, ...this.#received })
+    const { fields, stickyLine } = this.#received
+    const upgrade = status === 426 ? requiredUpgrade(fields, this.#clientProtocol) : ''
+    const isHttp1 = fields.text.startsWith('HTTP/')
+    const isFramed =
+      length !== null || status === 204 || fields.get('transfer-encoding') !== undefined
+    this.#receiver.onHead({
+      status,
+      length,
+      receivedHeaders: fromFields(fields),
+      headers: fromLines(rewriteResponse(fields, httpDate)),
+      endsWithConnection: isHttp1 && !isFramed,
+      clientHeaders: fromLines(stickyLine + upgrade),
+    })
   }
 
   write(bytes: Buffer, from: number, to: number): boolean {
@@ -158,7 +178,7 @@ export class Fetch implements Exchange {
   end(trailers = ''): void {
     if (this.#isOver) return
     this.#isOver = true
-    this.#receiver.onEnd(trailers)
+    this.#receiver.onEnd(fromLines(trailers))
   }
 
   switchProtocols(): ByteStream {

@@ -5,26 +5,33 @@ import {
   type BodyFilter,
   type StreamedBody,
 } from '../phases/body-filter.ts'
-import type { CutOff, ResponseWriter } from '../../http/exchange.ts'
+import type { CutOff, LineWriter } from '../../http/exchange.ts'
 import { errorReply, replyLines, type Reply, type ResponseHandler } from '../../http/reply.ts'
 import { rpcReply } from '../../http/rpc-clients.ts'
-import { noteError, type RequestContext, type ServedHead } from '../context.ts'
+import { noteError, type RequestContext } from '../context.ts'
 import { keepLength, responseFilters } from '../phases/body-filters.ts'
 import { GatheredBody } from '../phases/gathered-body.ts'
 import { isSkippedStep } from '../scheduling/scheduler.ts'
+import { fromLines, NO_HEADERS } from '../../http/headers.ts'
+import { withResponseEdits } from '../plugin-response.ts'
+import {
+  WriterForGateway,
+  WriterForPlugins,
+  type ResponseWriter,
+} from '../phases/response-writer.ts'
 
 const FAILED = errorReply('INTERNAL')
 
 /** `out`: where the filtered response goes. */
 type Dependencies = {
   readonly context: RequestContext
-  readonly out: ResponseWriter
+  readonly out: LineWriter
   readonly owner: ResponseHandler
 }
 
 /** The first writer of each chain refers to the last. A WeakMap would keep every request alive until the next full garbage collection. */
 const LAST = Symbol('last writer')
-type FirstWriter = ResponseWriter & { [LAST]?: LastWriter }
+type FirstWriter = LineWriter & { [LAST]?: LastWriter }
 
 /**
  * Runs `record` when the outcome for the client is certain. That is immediately, unless plugins are still processing the response and
@@ -38,11 +45,15 @@ export function whenDecided(response: FirstWriter | null, record: () => void): v
 
 /** Starts a response with the exchange, or with the result of `responseWriter`. Either way, the client gets the cookies of its session. */
 export function startResponse(
-  { exchange, response }: RequestContext,
-  writer: ResponseWriter,
-  { status, lines, length }: Pick<ServedHead, 'status' | 'lines' | 'length'>,
+  { exchange, internal }: RequestContext,
+  writer: LineWriter,
+  {
+    status,
+    lines,
+    length,
+  }: { readonly status: number; readonly lines: string; readonly length: number | null },
 ): void {
-  writer.start(status, writer === exchange ? lines + response.cookies : lines, length)
+  writer.start(status, writer === exchange ? lines + internal.cookieLines : lines, length)
 }
 
 /** Returns the exchange, or what plugins put in front of it: body filters after `first`, followed by a writer. */
@@ -50,13 +61,9 @@ export function responseWriter(
   context: RequestContext,
   owner: ResponseHandler,
   first: BodyFilter | null = null,
-): ResponseWriter {
+): LineWriter {
   const last = new LastWriter(context, owner)
-  let out: FirstWriter = last
-  // The writer of the last plugin is next to the client.
-  for (const writerOf of context.internal.plugins?.responseWriter?.toReversed() ?? []) {
-    out = writerOf(context, last, out)
-  }
+  let out: FirstWriter = withPluginWriters(context, last)
   const filters = [...(first === null ? [] : [first]), ...(responseFilters(context) ?? [])]
   if (filters.length > 0) {
     const dependencies = { context, out, owner: last }
@@ -72,11 +79,20 @@ export function responseWriter(
   return out
 }
 
+/** The writer of the last plugin is next to the client. */
+function withPluginWriters(context: RequestContext, last: LastWriter): LineWriter {
+  const phase = context.internal.plugins?.responseWriter ?? null
+  if (phase === null) return last
+  const end: ResponseWriter = new WriterForPlugins(last)
+  const first = phase.reduceRight((out, writerOf) => writerOf(context, last, out), end)
+  return first === end ? last : new WriterForGateway(first)
+}
+
 /**
  * Passes the output of plugins to the client, and their events to the owner of the response. Whichever plugin aborts or refuses the
  * response, and however late, the client's response ends and the record gets a code.
  */
-class LastWriter implements ResponseWriter, ResponseHandler {
+class LastWriter implements LineWriter, ResponseHandler {
   readonly #context: RequestContext
   readonly #owner: ResponseHandler
   /** Set when the owner has passed on the whole response, and handles no more refusals. */
@@ -113,9 +129,9 @@ class LastWriter implements ResponseWriter, ResponseHandler {
 
   start(status: number, lines: string, length: number | null): void {
     this.#isStarted = true
-    const { exchange, response } = this.#context
+    const { exchange, internal } = this.#context
     // Added last, because a plugin may have replaced the whole response.
-    if (!this.#isOver) exchange.start(status, lines + response.cookies, length)
+    if (!this.#isOver) exchange.start(status, lines + internal.cookieLines, length)
   }
 
   write(bytes: Buffer, from: number, to: number): boolean {
@@ -136,7 +152,8 @@ class LastWriter implements ResponseWriter, ResponseHandler {
 
   abort(): void {
     // Status 0 means that the client has disconnected.
-    if (!this.#isOver && this.#context.status !== 0) this.#context.code ??= 'UPSTREAM_BAD_RESPONSE'
+    if (!this.#isOver && this.#context.response.status !== 0)
+      this.#context.code ??= 'UPSTREAM_BAD_RESPONSE'
     if (this.#finish()) this.#context.exchange.abort()
   }
 
@@ -145,8 +162,8 @@ class LastWriter implements ResponseWriter, ResponseHandler {
     if (this.#isOver) return
     noteError(this.#context, reply)
     if (isStarted) return this.abort()
-    const { status, lines, body } = refusedResponse(this.#context, reply)
-    this.start(status, lines, body.length)
+    const { status, headers, body } = refusedResponse(this.#context, reply)
+    this.start(status, headers.serialize(), body.length)
     this.write(body, 0, body.length)
     this.end()
   }
@@ -184,7 +201,7 @@ class LastWriter implements ResponseWriter, ResponseHandler {
   }
 }
 
-class StreamedResponse implements ResponseWriter {
+class StreamedResponse implements LineWriter {
   readonly #dependencies: Dependencies
   readonly #chain: FilterChain
   readonly #keepsLength: boolean
@@ -235,10 +252,10 @@ class StreamedResponse implements ResponseWriter {
 }
 
 /** Gathers the body, and sends the response when it is complete. */
-class WholeResponse implements ResponseWriter {
+class WholeResponse implements LineWriter {
   readonly #dependencies: Dependencies
   readonly #body: GatheredBody
-  #head: { readonly status: number; readonly lines: string } = { status: 0, lines: '' }
+  #head = { status: 0, headers: NO_HEADERS }
   /** Null until the body is complete. */
   #sending: Promise<void> | null = null
   /** The client may still send the request body. */
@@ -250,7 +267,7 @@ class WholeResponse implements ResponseWriter {
   }
 
   start(status: number, lines: string): void {
-    this.#head = { status, lines }
+    this.#head = { status, headers: fromLines(lines) }
   }
 
   write(bytes: Buffer, from: number, to: number): boolean {
@@ -291,9 +308,10 @@ class WholeResponse implements ResponseWriter {
     const { context, out } = this.#dependencies
     const body = await Promise.try(() => this.#body.filtered()).catch(() => FAILED)
     // The client has left, and the filters have not run.
-    if (context.status === 0 && !Buffer.isBuffer(body) && isSkippedStep(body)) return out.abort()
+    if (context.response.status === 0 && !Buffer.isBuffer(body) && isSkippedStep(body))
+      return out.abort()
     const sent = Buffer.isBuffer(body) ? { ...this.#head, body } : refusedResponse(context, body)
-    out.start(sent.status, sent.lines, sent.body.length)
+    out.start(sent.status, sent.headers.serialize(), sent.body.length)
     if (sent.body.length > 0) out.write(sent.body, 0, sent.body.length)
     // The target's trailers would override the grpc-status of an error.
     const kept = Buffer.isBuffer(body) ? trailers : ''
@@ -306,11 +324,12 @@ class WholeResponse implements ResponseWriter {
 export function refusedResponse(
   context: RequestContext,
   reply: Reply,
-): Pick<Reply, 'status' | 'lines' | 'body'> {
-  const sent = rpcReply(context.exchange, reply)
+): Pick<Reply, 'status' | 'headers' | 'body'> {
+  const headers = fromLines(withResponseEdits(context.internal, reply.headers.serialize()))
+  const sent = rpcReply(context.exchange, { ...reply, headers })
   const { body, status } = sent
-  context.status = reply.status
+  context.response.status = reply.status
   noteError(context, reply)
   context.response.bytes = body.length
-  return { status, lines: replyLines(sent, context.requestId ?? ''), body }
+  return { status, headers: fromLines(replyLines(sent, context.requestId ?? '')), body }
 }

@@ -1,6 +1,6 @@
 import { assert } from '#shared/assert.ts'
 import type { CompiledUpstream } from '#shared/routing/types.ts'
-import type { ByteStream, CutOff, ExchangeHandler, ResponseWriter } from '../../http/exchange.ts'
+import type { ByteStream, CutOff, ExchangeHandler, LineWriter } from '../../http/exchange.ts'
 import { grpcLines, grpcTimeoutMs, isGrpcType, isPastDeadline } from '../../http/grpc.ts'
 import type { RouteHolder } from '../route-drain.ts'
 import type { Fields } from '#shared/http1/fields.ts'
@@ -10,6 +10,7 @@ import {
   noteError,
   type RequestContext,
   type ResponseError,
+  type ResponseHead,
   type RoutePhases,
   type TargetCredential,
 } from '../context.ts'
@@ -36,6 +37,7 @@ import type { LiveTarget } from '../../upstream/live-upstreams.ts'
 import { callTarget, credentialFor } from './upstream-request.ts'
 import { isTargetsFault, notGrpcReply, replyFor } from './upstream-replies.ts'
 import { rewriteResponse } from './rewrite-response.ts'
+import { fromFields } from '../plugin-response.ts'
 
 /** Upstreams that plugins may choose for one request after a failure. @limit Upstreams */
 const FAILOVERS_MAX = 16
@@ -69,7 +71,7 @@ export class Forwarding implements ExchangeHandler, HedgeOwner, BodyOwner, Route
   /** Null until the body starts to stream. After that, no retry is possible. */
   #body: RequestBody | null = null
   /** The exchange, or body filters in front of it. */
-  #response: ResponseWriter
+  #response: LineWriter
   /**
    * `waiting`: for the head of a response. `uploading`: the response is complete, and the target still reads the request
    * body.
@@ -148,7 +150,11 @@ export class Forwarding implements ExchangeHandler, HedgeOwner, BodyOwner, Route
       this.#retry()
       return
     }
-    if (this.#credential?.shouldReplay?.(status, fields) === true && this.#replay()) return
+    if (
+      this.#credential?.shouldReplay?.({ status, headers: fromFields(fields) }) === true &&
+      this.#replay()
+    )
+      return
     const { plugins } = this.#context.internal
     if (plugins !== null && this.#isDeclined(plugins, { status, effective }, fields)) return
     if (this.#context.isGrpc && !isGrpcType(fields.get('content-type'))) {
@@ -159,7 +165,7 @@ export class Forwarding implements ExchangeHandler, HedgeOwner, BodyOwner, Route
     }
     if (this.#timers !== null) this.#stopWaiting()
     this.#phase = 'responding'
-    this.#context.status = status
+    this.#context.response.status = status
     this.#context.internal.forwarding = this
     this.#judgeHead(effective)
     const lines = responseHead(this.#context, fields, this.#compiled.sticky, this.#attempts.target)
@@ -227,7 +233,9 @@ export class Forwarding implements ExchangeHandler, HedgeOwner, BodyOwner, Route
     if (next === null) return false
     held.discard()
     internal.filteredResponse = null
-    this.#context.status = 0
+    internal.sentLines = null
+    internal.received = null
+    response.status = 0
     response.bytes = 0
     this.#call?.abort()
     this.#failOver(next)
@@ -305,10 +313,11 @@ export class Forwarding implements ExchangeHandler, HedgeOwner, BodyOwner, Route
     this.#isClientGone = true
     const { internal } = this.#context
     // Plugins may still hold the complete response.
-    if (!internal.isOver && internal.filteredResponse?.isStarted === false) this.#context.status = 0
+    if (!internal.isOver && internal.filteredResponse?.isStarted === false)
+      this.#context.response.status = 0
     if (this.#phase === 'over') return
     this.#call?.abort()
-    if (this.#phase !== 'uploading') this.#context.status = 0
+    if (this.#phase !== 'uploading') this.#context.response.status = 0
     this.#attempts.cancel()
     this.#finish()
   }
@@ -326,7 +335,11 @@ export class Forwarding implements ExchangeHandler, HedgeOwner, BodyOwner, Route
   }
 
   #readLastStatus(trailers: Fields | null): void {
-    const { internal, isGrpc, status } = this.#context
+    const {
+      internal,
+      isGrpc,
+      response: { status },
+    } = this.#context
     const given = this.#rpcEnd?.status ?? readGrpcStatus(trailers)
     const isMissing = isGrpc && status === 200 && internal.grpcStatus === null
     if (given !== null || isMissing) noteGrpcStatus(this.#context, given)
@@ -487,9 +500,10 @@ export class Forwarding implements ExchangeHandler, HedgeOwner, BodyOwner, Route
     fields: Fields,
   ): boolean {
     if (upstreamHead === null && attemptFailed === null) return false
-    let refusal: Reply | null = null
-    for (const inspect of upstreamHead ?? [])
-      refusal ??= inspect(status, fields, this.#context) ?? null
+    const refusal =
+      upstreamHead === null
+        ? null
+        : inspectHead(this.#context, upstreamHead, { status, headers: fromFields(fields) })
     const isFailure = refusal === null && warrantsFailover(effective)
     const next = isFailure ? this.#nextUpstream({ status: effective, code: null }) : null
     if (refusal === null && next === null) return false
@@ -504,10 +518,12 @@ export class Forwarding implements ExchangeHandler, HedgeOwner, BodyOwner, Route
   #nextUpstream({ status, code }: Pick<Reply, 'status' | 'code'>): CompiledUpstream | null {
     const { internal } = this.#context
     if (this.#isBodyGone || internal.failovers >= FAILOVERS_MAX) return null
+    internal.isRequestFinal = false
     for (const choose of internal.plugins?.attemptFailed ?? []) {
       const upstream = choose(this.#context, { status, code })
       if (upstream !== null && maySwitchTo(upstream, this.#context, this.#services)) return upstream
     }
+    internal.isRequestFinal = true
     return null
   }
 
@@ -662,6 +678,20 @@ export class Forwarding implements ExchangeHandler, HedgeOwner, BodyOwner, Route
     this.#call = null
     this.#attempts.end()
   }
+}
+
+/** Runs the phase `upstreamHead`, and returns the first reply. */
+function inspectHead(
+  context: RequestContext,
+  phase: NonNullable<RoutePhases['upstreamHead']>,
+  head: ResponseHead,
+): Reply | null {
+  let refusal: Reply | null = null
+  context.internal.received = head.headers
+  for (const inspect of phase) refusal ??= inspect(context, head) ?? null
+  // Another response may still replace this one.
+  context.internal.received = null
+  return refusal
 }
 
 function warrantsFailover(status: number): boolean {

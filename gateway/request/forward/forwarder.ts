@@ -10,15 +10,17 @@ import { Forwarding } from './forward.ts'
 import { attachGuarded } from '../phases/guarded-plugin.ts'
 import { responseWriter, startResponse, whenDecided } from './filtered-response.ts'
 import { servedHead } from './response-head.ts'
+import { toLines } from '../../http/headers.ts'
+import { WriterForPlugins } from '../phases/response-writer.ts'
 
 /** The ways in which a request can end, for plugins that serve requests themselves. */
 export function forwarderOf(services: RequestServices): Forwarder {
   return {
     forward: (context) => new Forwarding(context, upstreamOf(context), services).start(),
-    editResponseHead({ internal }, edit) {
+    addResponsePhase({ internal }, edit) {
       const { plugins } = internal
       if (plugins !== null)
-        internal.plugins = { ...plugins, responseHead: [edit, ...(plugins.responseHead ?? [])] }
+        internal.plugins = { ...plugins, response: [edit, ...(plugins.response ?? [])] }
     },
     hold(context, handler) {
       attachGuarded(context, handler)
@@ -26,22 +28,26 @@ export function forwarderOf(services: RequestServices): Forwarder {
     },
     release: (handler) => services.routeDrain.release(handler),
     start(context, owner, head) {
-      context.status = head.status
+      context.response.status = head.status
       const lines = servedHead(context, head)
       const isFiltered = context.internal.plugins?.changesResponse === true
       const writer = isFiltered ? responseWriter(context, owner) : context.exchange
       startResponse(context, writer, { status: head.status, lines, length: head.length })
-      return writer
+      return new WriterForPlugins(writer)
     },
-    fetch: (context, lines, receiver) =>
-      Fetch.start(context, upstreamOf(context), { lines, receiver }, services),
+    inform: ({ exchange }, { status, headers }) => exchange.inform(status, toLines(headers)),
+    fetch: (context, headers, receiver) =>
+      Fetch.start(context, upstreamOf(context), { lines: toLines(headers), receiver }, services),
     reply(context, given) {
       const reply = finalReply(context, given, services)
       // Count first: a client that has the response must find it in the metrics.
       record(context, services)
       sendReply(context.exchange, reply, context.requestId ?? '')
     },
-    ended: (context, writer = null) => whenDecided(writer, () => record(context, services)),
+    ended: (context, writer) =>
+      whenDecided(writer instanceof WriterForPlugins ? writer.out : null, () =>
+        record(context, services),
+      ),
   }
 }
 

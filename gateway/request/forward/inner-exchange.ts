@@ -3,6 +3,7 @@ import type { Fields } from '#shared/http1/fields.ts'
 import { readLines } from '#shared/http1/read-lines.ts'
 import type { ByteStream, Exchange, ExchangeHandler } from '../../http/exchange.ts'
 import type { SharedServices } from '../phases/plugin.ts'
+import { fromLines, type ReadonlyHeaders } from '../../http/headers.ts'
 
 /** A complete request, and the bounds of its response. */
 export type InnerMessage = {
@@ -10,8 +11,7 @@ export type InnerMessage = {
   readonly path: string
   /** Without the `?`. */
   readonly query: string
-  /** Header lines, each with its CRLF. */
-  readonly lines: string
+  readonly headers: ReadonlyHeaders
   readonly body: Buffer
   /** The request is cancelled when its response body is larger, or is not complete after `timeoutMs`. */
   readonly responseBytesMax: number
@@ -22,7 +22,7 @@ export type InnerMessage = {
 export type InnerResponse = {
   /** 0: no response has started. */
   readonly status: number
-  readonly fields: Fields
+  readonly headers: ReadonlyHeaders
   readonly body: Buffer
   /** Unless it is `complete`, `body` is only the beginning. */
   readonly outcome: 'complete' | 'too-large' | 'timeout' | 'broken'
@@ -78,7 +78,7 @@ export class InnerExchange implements Exchange {
     this.forwardedLines = client.forwardedLines
     this.tls = client.tls
     this.protocol = client.protocol
-    this.fields = readLines(message.lines)
+    this.fields = readLines(message.headers.serialize())
     this.bodyLength = message.body.length
     this.#message = message
     this.#room = message.responseBytesMax
@@ -167,7 +167,7 @@ export class InnerExchange implements Exchange {
   #resolve(outcome: InnerResponse['outcome']): void {
     this.#result.resolve({
       status: this.#head.status,
-      fields: readLines(this.#head.lines),
+      headers: fromLines(this.#head.lines),
       body: Buffer.concat(this.#chunks),
       outcome: this.#room < 0 ? 'too-large' : outcome,
     })

@@ -155,7 +155,8 @@ export class Mirror implements UpstreamHandler {
 
   #begin(target: LiveTarget, compiled: CompiledUpstream): void {
     const { exchange } = this.#context
-    const { method, path: targetPath, lines, secrets } = this.#context.outgoing
+    const { method, path: targetPath, secrets } = this.#context.outgoing
+    const lines = this.#context.internal.requestLines ?? ''
     const { firstByteMs, idleMs } = compiled
     this.#target = target
     this.#live.mirroring.underWay += 1

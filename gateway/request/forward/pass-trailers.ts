@@ -51,7 +51,11 @@ const FRAMING: ReadonlySet<FieldId> = new Set([
  * we drop every field that is removed from a head, or that the gateway sets there.
  */
 export function requestTrailers(
-  { exchange, outgoing: { added, dropped }, access: { fields: credentialFields } }: RequestContext,
+  {
+    exchange,
+    internal: { addedLines: added, requestDropped: dropped },
+    access: { fields: credentialFields },
+  }: RequestContext,
   trailers: Fields,
 ): string {
   const refused = [
@@ -77,7 +81,7 @@ export function requestTrailers(
  * translates to gRPC always gets them.
  */
 export function responseTrailers(
-  { exchange, isGrpc, response: { dropped: responseDropped } }: RequestContext,
+  { exchange, isGrpc, internal: { trailersDropped } }: RequestContext,
   trailers: Fields,
 ): string {
   const areRead = isGrpc || exchange.protocol === 'HTTP/2'
@@ -87,7 +91,7 @@ export function responseTrailers(
     if (!FRAMING.has(trailers.idAt(i)) && !trailers.isNamed(i, ABOUT_BODY))
       lines += trailers.lines(i, i + 1)
   }
-  return responseDropped === null ? lines : without(lines, responseDropped)
+  return trailersDropped === null ? lines : without(lines, trailersDropped)
 }
 
 /** The lower-case names in these header lines. */

@@ -45,7 +45,11 @@ export class RequestBody {
    * error, nor in gRPC, where the response ends the call. A client that waits for `100 Continue` need not send a body.
    */
   get mustContinue(): boolean {
-    const { exchange, isGrpc, status } = this.#context
+    const {
+      exchange,
+      isGrpc,
+      response: { status },
+    } = this.#context
     const { bytes: requestBytes } = this.#context.outgoing
     if (this.#isWhole || status >= 300 || isGrpc) return false
     return requestBytes > 0 || !exchange.isBodyUncertain

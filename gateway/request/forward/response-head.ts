@@ -4,11 +4,11 @@ import type { RequestContext, ServedHead } from '../context.ts'
 import type { Exchange } from '../../http/exchange.ts'
 import { httpDate } from '../../http/http-date.ts'
 import { tokenOf, type LiveTarget } from '../../upstream/live-upstreams.ts'
-import { responseEdits } from '../phases/head-edits.ts'
-import { without } from '../../http/hop-by-hop.ts'
 import { requiredUpgrade, rewriteResponse } from './rewrite-response.ts'
 import { targetLine } from './sticky.ts'
 import { ADDRESS_NAMES, ADDRESS_SIZES, translateAddresses } from './translate-addresses.ts'
+import { toLines } from '../../http/headers.ts'
+import { editResponse, fromFields } from '../plugin-response.ts'
 
 /** The header lines of a target's response for the client, with the edits of plugins and the sticky session. */
 export function responseHead(
@@ -17,27 +17,20 @@ export function responseHead(
   sticky: StickyOptions | null,
   from: LiveTarget | null,
 ): string {
-  const { exchange, requestId, status } = context
+  const { exchange, requestId } = context
   const { fetch, plugins } = context.internal
-  const { lines: before } = context.response
   if (fetch !== null) {
     fetch.takeHead(fields, stickyLineOf(sticky, from, exchange))
     return ''
   }
-  if (plugins !== null && plugins.responseHead !== null) {
+  if (plugins !== null && plugins.response !== null)
     context.attempt.token = from === null ? null : tokenOf(from)
-    const head = responseEdits(context, fields)
-    for (const edit of plugins.responseHead) edit(status, head, context)
-  }
-  const { dropped: responseDropped, lines: responseLines } = context.response
   const received = rewriteResponse(fields, httpDate, requestId)
   const hasAddresses = fields.hasAny(ADDRESS_NAMES, ADDRESS_SIZES)
   const given = hasAddresses ? translateAddresses(received, context) : received
-  const kept = responseDropped === null ? given : without(given, responseDropped)
+  const edited = editResponse(context, plugins === null ? null : fromFields(fields), given)
   const lines =
-    kept + responseLines + (status === 426 ? requiredUpgrade(fields, exchange.protocol) : '')
-  // If a reply replaces this response, plugins edit it again.
-  context.response.lines = before
+    context.response.status === 426 ? edited + requiredUpgrade(fields, exchange.protocol) : edited
   return sticky === null ? lines : lines + stickyLineOf(sticky, from, exchange)
 }
 
@@ -52,18 +45,9 @@ function stickyLineOf(
 /** The header lines for the client of a response that a plugin serves. */
 export function servedHead(
   context: RequestContext,
-  { get, hasAddresses, lines }: ServedHead,
+  { hasAddresses, headers, receivedHeaders = headers }: ServedHead,
 ): string {
-  const { requestId, status } = context
-  const { plugins } = context.internal
-  const { lines: before } = context.response
-  if (plugins !== null && plugins.responseHead !== null) {
-    const head = responseEdits(context, { get })
-    for (const edit of plugins.responseHead) edit(status, head, context)
-  }
-  const { dropped: responseDropped, lines: responseLines } = context.response
+  const lines = toLines(headers)
   const given = hasAddresses ? translateAddresses(lines, context) : lines
-  const kept = responseDropped === null ? given : without(given, responseDropped)
-  context.response.lines = before
-  return `${kept}${responseLines}X-Request-Id: ${requestId}\r\n`
+  return `${editResponse(context, receivedHeaders, given)}X-Request-Id: ${context.requestId}\r\n`
 }

@@ -14,6 +14,8 @@ import { assert } from '#shared/assert.ts'
 import { callBegan, callEnded } from '../../upstream/target-state.ts'
 import { callWithSecrets } from './call-with-secrets.ts'
 import { isTargetsFault } from './upstream-replies.ts'
+import type { ReadonlyHeaders } from '../../http/headers.ts'
+import { fromFields } from '../plugin-response.ts'
 
 /** A request that a plugin sends to an upstream. It is not retried, recorded or counted in the route's metrics. */
 export type Subrequest = {
@@ -21,8 +23,7 @@ export type Subrequest = {
   readonly method: string
   /** Path and query, encoded. */
   readonly path: string
-  /** Header lines, each with its CRLF. */
-  readonly lines: string
+  readonly headers: ReadonlyHeaders
   readonly body: Buffer
   /** The Secrets whose placeholders the request may contain. */
   readonly secrets?: RequestSecrets
@@ -33,7 +34,7 @@ export type Subrequest = {
 
 /** The complete response to a subrequest, or the reason why there is none. */
 export type Subresponse =
-  | { readonly status: number; readonly fields: Fields; readonly body: Buffer }
+  | { readonly status: number; readonly headers: ReadonlyHeaders; readonly body: Buffer }
   | { readonly failure: string }
 
 type Dependencies = {
@@ -62,7 +63,7 @@ class Call implements UpstreamHandler {
   #target: LiveTarget | null = null
   #call: UpstreamCall | null = null
   #stopTimer: (() => void) | null = null
-  #head: { readonly status: number; readonly fields: Fields } | null = null
+  #head: { readonly status: number; readonly headers: ReadonlyHeaders } | null = null
   #bytes = 0
 
   constructor(
@@ -77,7 +78,7 @@ class Call implements UpstreamHandler {
   }
 
   start(): void {
-    const { body, lines, method, path, secrets, timeoutMs } = this.#request
+    const { body, headers, method, path, secrets, timeoutMs } = this.#request
     const { compiled, selector } = this.#live
     const target = selector.choose('', [], this.#dependencies.now())
     if (target === null) return this.#end({ failure: 'the Upstream has no available target' })
@@ -90,7 +91,7 @@ class Call implements UpstreamHandler {
       method,
       path,
       host: target.target.authority,
-      lines,
+      lines: headers.serialize(),
       bodyLength: body.length,
       expectsContinue: false,
       upgrade: null,
@@ -117,7 +118,7 @@ class Call implements UpstreamHandler {
   }
 
   onStart(status: number, fields: Fields): void {
-    this.#head = { status, fields: (this.#request.secrets?.redact(fields) ?? fields).copy() }
+    this.#head = { status, headers: fromFields(this.#request.secrets?.redact(fields) ?? fields) }
   }
 
   onData(bytes: Buffer, from: number, to: number): boolean {

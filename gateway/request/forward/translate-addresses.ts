@@ -3,6 +3,7 @@ import { isInternalHost } from '#shared/routing/match/hosts.ts'
 import type { CompiledTarget } from '#shared/routing/types.ts'
 import type { RequestContext } from '../context.ts'
 import { httpsUrl } from '../https-redirect.ts'
+import type { ReadonlyHeaders } from '../../http/headers.ts'
 
 /** Response headers in which a target may include its own address: those for `translateAddresses`. */
 export const ADDRESS_NAMES = ['location', 'content-location', 'set-cookie', 'link', 'refresh']
@@ -11,8 +12,8 @@ export const ADDRESS_SIZES = ADDRESS_NAMES.reduce((bits, { length }) => bits | (
 const LINES = /^(location|content-location|set-cookie|link|refresh):([^\r\n]*)/gim
 
 /** Whether `translateAddresses` may find something in header lines. Decided once for a stored response. */
-export function namesAddresses(lines: string): boolean {
-  return lines.search(LINES) >= 0
+export function namesAddresses(headers: ReadonlyHeaders): boolean {
+  return headers.serialize().search(LINES) >= 0
 }
 
 /**

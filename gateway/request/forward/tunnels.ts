@@ -9,6 +9,7 @@ import { translateAddresses } from './translate-addresses.ts'
 import { filteredTunnel } from '../phases/tunnel-filter.ts'
 import { WebSocketCloser } from './websocket-closer.ts'
 import { Splice, type SpliceOwner } from '../splice.ts'
+import { withResponseEdits } from '../plugin-response.ts'
 
 /** How often a tunnel checks for inactivity. */
 const TUNNEL_CHECK_MS = 2_000
@@ -138,9 +139,11 @@ export function openTunnel(
 ): void {
   const { exchange } = context
   const { upgrade } = context.outgoing
-  context.status = 101
+  context.response.status = 101
   const lines = translateAddresses(rewriteUpgrade(fields, upgrade ?? '', httpDate), context)
-  const client = exchange.switchProtocols(lines + context.response.cookies)
+  const { internal } = context
+  internal.sentLines = withResponseEdits(internal, lines)
+  const client = exchange.switchProtocols(internal.sentLines + internal.cookieLines)
   // The filter of the last plugin is next to the target.
   const filtered = (context.internal.plugins?.tunnel ?? []).reduceRight(
     (inner, filterOf) => filteredTunnel(inner, (writer) => filterOf(context, writer)),

@@ -65,7 +65,10 @@ export function noTargetReply({
 /** The reply while the circuit breaker is open. Retry-After specifies when it admits requests again. */
 export function openReply(retryAfterMs: number): Reply {
   const seconds = Math.ceil(retryAfterMs / 1_000)
-  return { ...OPEN, lines: OPEN.lines.replace('Retry-After: 1', `Retry-After: ${seconds}`) }
+  return {
+    ...OPEN,
+    headers: OPEN.headers.omit(['retry-after']).concat({ 'Retry-After': String(seconds) }),
+  }
 }
 
 /** Whether a failure counts against the target's health. A full queue or a request that cannot be sent does not. */

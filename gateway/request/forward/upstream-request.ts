@@ -48,14 +48,12 @@ export function callTarget(
     credential === null
       ? hostFor(target, upstream, exchange)
       : signedHost(target, upstream, exchange)
+  const given = context.internal.requestLines ?? ''
+  context.internal.isRequestFinal = true
   const lines =
     method === 'MOVE' || method === 'COPY'
-      ? translateDestination(
-          context.outgoing.lines,
-          `${target.isTls ? 'https' : 'http'}://${host}`,
-          context,
-        )
-      : context.outgoing.lines
+      ? translateDestination(given, `${target.isTls ? 'https' : 'http'}://${host}`, context)
+      : given
   const request = {
     method,
     path: context.outgoing.path,
@@ -100,10 +98,11 @@ export function credentialFor(
 ): ReturnType<NonNullable<PluginPhases['credential']>> {
   const phases = context.internal.plugins?.credential ?? null
   if (phases === null) return null
+  context.internal.isRequestFinal = false
   const { target } = live
   const described = attemptTarget(target, upstream, signedHost(target, upstream, context.exchange))
   for (const credentialOf of phases) {
-    const credential = credentialOf(described, context)
+    const credential = credentialOf(context, described)
     if (credential !== null) return credential
   }
   return null

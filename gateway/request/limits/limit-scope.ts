@@ -11,6 +11,9 @@ export function isFor(
 }
 
 /** Whether a limit or quota counts now. Query cost needs a query. Requests are not counted again for the queries in their tunnel. */
-export function fitsUnit(countsQueryCost: boolean, { access, status }: RequestContext): boolean {
+export function fitsUnit(
+  countsQueryCost: boolean,
+  { access, response: { status } }: RequestContext,
+): boolean {
   return countsQueryCost ? access.queryCost !== null : status !== 101
 }

@@ -106,7 +106,7 @@ export function rateLimit(options: RateLimitOptions, dependencies: PluginService
     }
     const states = statesOf(all, counters.charged)
     if (states.length === 0 && stored === null) return undefined
-    if (isOldForm) context.response.dropped = OLD_FIELDS
+    if (isOldForm) context.internal.responseDropped = OLD_FIELDS
     const refusing = states.length === 0 ? -1 : decide(context)
     if (context.metering !== null && refusing < 0)
       countTokensLater(context, states, stored, dependencies)
@@ -116,7 +116,10 @@ export function rateLimit(options: RateLimitOptions, dependencies: PluginService
       return askStore(context, here, stored, { store, counters, metrics, fields, steadyMs, refuse })
     }
     // V8 is slow when an array is read out of bounds.
-    context.response.lines += fields(states, refusing < 0 ? null : (states[refusing] ?? null))
+    context.internal.responseLines += fields(
+      states,
+      refusing < 0 ? null : (states[refusing] ?? null),
+    )
     if (refusing >= 0) return refuse(counters.waitMs, states[refusing]?.limit)
     for (let at = 0; at < states.length; at++) keepHold(context, counters, counters.at(at))
     shareCounts(states, counters, sharedCounts)
@@ -218,7 +221,7 @@ async function askStore(
   )
   const limit = refusing < 0 ? undefined : stored[refusing]?.limit
   const exceeded = all.find((state) => state.limit === limit) ?? null
-  context.response.lines += fields(all, exceeded)
+  context.internal.responseLines += fields(all, exceeded)
   if (limit !== undefined) {
     const reply = refuse(decision?.waitMs ?? 1, limit)
     if (exceeded !== null) return reply

@@ -17,7 +17,10 @@ export function requestFilters(context: RequestContext): readonly BodyFilter[] |
 
 /** Returns the filters for the body of a target's response. Null: none, as for most responses. */
 export function responseFilters(context: RequestContext): readonly BodyFilter[] | null {
-  const { exchange, status } = context
+  const {
+    exchange,
+    response: { status },
+  } = context
   const { plugins } = context.internal
   const phase = plugins === null ? null : plugins.responseBody
   if (phase === null || exchange.method === 'HEAD' || status === 204 || status === 304) return null

@@ -1,4 +1,4 @@
-import { JSON_LINE, type Reply } from '../../http/reply.ts'
+import { JSON_HEADERS, type Reply } from '../../http/reply.ts'
 import type { ErrorCode } from '#shared/errors.ts'
 import type { PluginFacts } from '#shared/plugins/definition.ts'
 
@@ -9,5 +9,5 @@ export function errorOf({ errors }: Pick<PluginFacts, 'errors'>, code: string): 
   const { message, status } = error
   const body = Buffer.from(`${JSON.stringify({ error: { code, message } })}\n`)
   // Access records and clients get the code like one of the gateway's own codes.
-  return { status, lines: JSON_LINE, body, code: code as ErrorCode, message }
+  return { status, headers: JSON_HEADERS, body, code: code as ErrorCode, message }
 }

@@ -9,7 +9,7 @@ import type {
   RequestContext,
   TargetCredential,
 } from '../context.ts'
-import type { ExchangeHandler, ResponseWriter } from '../../http/exchange.ts'
+import type { ExchangeHandler } from '../../http/exchange.ts'
 import type { FetchHandler } from '../fetch-handler.ts'
 import { errorReply, withReason, type Reply } from '../../http/reply.ts'
 import { isWhole, type BodyFilter } from './body-filter.ts'
@@ -17,6 +17,8 @@ import { PLUGIN_SCOPE, sharedScope, type PluginScope } from './plugin-scope.ts'
 import type { Authenticator, CompiledPlugin, SharedServices } from './plugin.ts'
 import { Step, type Scheduler, type StepKind } from '../scheduling/scheduler.ts'
 import type { PluginWork } from './plugin.ts'
+import { HttpHeaders, type ReadonlyHeaders } from '../../http/headers.ts'
+import type { ResponseWriter } from './response-writer.ts'
 
 type Reporting = Pick<SharedServices, 'warn' | 'metrics'>
 
@@ -52,7 +54,7 @@ const FREQUENT = new Set([
   'requestBody',
   'beforeLimits',
   'respond',
-  'responseHead',
+  'response',
   'responseBody',
   'done',
 ])
@@ -265,8 +267,8 @@ function isFilter(result: unknown): boolean {
 }
 
 function isReply(result: unknown): result is Reply {
-  const { status, lines, body } = Object(result) as Partial<Reply>
-  return typeof status === 'number' && typeof lines === 'string' && Buffer.isBuffer(body)
+  const { status, headers, body } = Object(result) as Partial<Reply>
+  return typeof status === 'number' && headers instanceof HttpHeaders && Buffer.isBuffer(body)
 }
 
 /** The type requires a wrapper for each phase, so a new phase cannot be forgotten. */
@@ -280,22 +282,22 @@ const WRAPPERS: Wrappers = {
   }),
   authenticator: guardedAuthenticator,
   allowsOrigin: (allows, guard) => (context) => guard(context).run(() => allows(context), false),
-  requestHead: (edit, guard) => (head, context) =>
-    guard(context).expect(() => edit(head, context), isUndefined),
+  requestHead: (edit, guard) => (context) =>
+    guard(context).expect(() => edit(context), isUndefined),
   requestBody: guardedFilters,
   serve: guardedServe,
   credential: guardedCredential,
-  upstreamHead: (inspect, guard) => (status, fields, context) =>
-    guard(context).expect(() => inspect(status, fields, context), isUndefined),
+  upstreamHead: (inspect, guard) => (context, head) =>
+    guard(context).expect(() => inspect(context, head), isUndefined),
   attemptFailed: (choose, guard) => (context, failure) => {
     const upstream = guard(context).expect(() => choose(context, failure), isUpstream)
     return isReply(upstream) ? null : upstream
   },
   sessionTarget: (tokenOf, guard) => (context) => guard(context).run(() => tokenOf(context), null),
   effects: (effects) => effects,
-  responseHead: (edit, guard) => (status, head, context) => {
+  response: (edit, guard) => (context) => {
     const scope = guard(context)
-    if (scope.expect(() => edit(status, head, context), isNoPromise) !== FAILED) return
+    if (scope.expect(() => edit(context), isNoPromise) !== FAILED) return
     // The plugin may have to remove a header, so the response must not reach the client.
     withholdResponse(context)
     scope.fail()
@@ -349,23 +351,24 @@ function guardedCredential(
   credentialOf: NonNullable<PluginPhases['credential']>,
   guard: Guard,
 ): NonNullable<PluginPhases['credential']> {
-  return (target, context) => {
+  return (context, target) => {
     const scope = guard(context)
     const wrap = (given: TargetCredential | Reply | null): TargetCredential | Reply => {
       if (given === null || isReply(given)) return given ?? FAILED
       return {
         sign(request) {
           const signed = scope.runOrFail(() => given.sign(request), request)
-          if (typeof signed?.path === 'string' && typeof signed.lines === 'string') return signed
+          if (typeof signed?.path === 'string' && signed.headers instanceof HttpHeaders)
+            return signed
           scope.fail()
           return request
         },
-        shouldReplay: (status, fields) =>
-          scope.runOrFail(() => given.shouldReplay?.(status, fields), false) === true,
+        shouldReplay: (response) =>
+          scope.runOrFail(() => given.shouldReplay?.(response), false) === true,
       }
     }
     const result = scope.await<TargetCredential | Reply | null>(
-      () => credentialOf(target, context),
+      () => credentialOf(context, target),
       isCredential,
     )
     if (result === null) return null
@@ -451,7 +454,7 @@ function guardedServe(
     if (isServed !== null) return isServed
     // Runs after `fail`, for a plugin that threw before it attached a handler or ended its response.
     queueMicrotask(() => {
-      if (!context.isOver && context.status === 0) return forwarder.reply(context, FAILED)
+      if (!context.isOver && context.response.status === 0) return forwarder.reply(context, FAILED)
       if (!context.isOver) forwarder.ended(context)
       context.exchange.abort()
     })
@@ -464,9 +467,9 @@ function guardedForwarder(forwarder: Forwarder, scope: Scope, guard: Guard): For
   return {
     ...forwarder,
     forward: (context) => PLUGIN_SCOPE.exit(() => forwarder.forward(context)),
-    editResponseHead: (context, edit) =>
-      forwarder.editResponseHead(context, WRAPPERS.responseHead(edit, guard)),
-    fetch(context, lines, receiver) {
+    addResponsePhase: (context, edit) =>
+      forwarder.addResponsePhase(context, WRAPPERS.response(edit, guard)),
+    fetch(context, headers, receiver) {
       const onThrown = (): void =>
         queueMicrotask(() => {
           fetching.cancel()
@@ -474,7 +477,7 @@ function guardedForwarder(forwarder: Forwarder, scope: Scope, guard: Guard): For
           scope.run(() => receiver.onBreak(), undefined)
         })
       const safe = guardedHandler(receiver, scope, onThrown)
-      const fetching = PLUGIN_SCOPE.exit(() => forwarder.fetch(context, lines, safe))
+      const fetching = PLUGIN_SCOPE.exit(() => forwarder.fetch(context, headers, safe))
       return fetching
     },
   }
@@ -491,7 +494,7 @@ function guardedHandler(receiver: FetchHandler, scope: Scope, onThrown: () => vo
     return undefined
   }
   return {
-    onInterim: (status, lines) => call(() => receiver.onInterim(status, lines)),
+    onInterim: (head) => call(() => receiver.onInterim(head)),
     onHead: (head) => call(() => receiver.onHead(head)),
     onData: (bytes, from, to) => call(() => receiver.onData(bytes, from, to)) ?? true,
     onPause: () => call(() => receiver.onPause()),
@@ -506,7 +509,7 @@ function withholdResponse(context: RequestContext): void {
   if (context.internal.plugins === null) return
   context.internal.plugins = {
     ...context.internal.plugins,
-    responseHead: null,
+    response: null,
     responseBody: null,
     responseWriter: [(_context, _owner, out) => new GuardedWriter(null, out, null)],
     changesResponse: true,
@@ -528,8 +531,8 @@ class GuardedWriter implements ResponseWriter {
     this.#scope = scope
   }
 
-  start(status: number, lines: string, length: number | null): void {
-    this.#call((writer) => writer.start(status, lines, length))
+  start(status: number, headers: ReadonlyHeaders, length: number | null): void {
+    this.#call((writer) => writer.start(status, headers, length))
   }
 
   write(bytes: Buffer, from: number, to: number): boolean {
@@ -540,11 +543,11 @@ class GuardedWriter implements ResponseWriter {
     this.#call((writer) => writer.flush())
   }
 
-  endResponse(trailers: string): void {
+  endResponse(trailers: ReadonlyHeaders): void {
     this.#call((writer) => writer.endResponse(trailers))
   }
 
-  end(trailers?: string): void {
+  end(trailers?: ReadonlyHeaders): void {
     this.#call((writer) => writer.end(trailers))
   }
 

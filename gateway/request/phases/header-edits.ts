@@ -1,12 +1,14 @@
 import { parameterName } from '#shared/routing/match/query-parameters.ts'
+import { normalHeaderName } from '#shared/text/name-spellings.ts'
 import { withoutCookies } from '#shared/text/cookies.ts'
 import type { RequestContext } from '../context.ts'
+import type { ReadonlyHeaders } from '../../http/headers.ts'
 
-/** Removes request headers. `names` are in lower case. Use a constant list: the result is cached by it. */
+/** Removes the client's headers, before the lines for the target are derived. `names` are in lower case. Use a constant list: the result is cached by it. */
 export function dropFields(context: RequestContext, names: readonly string[]): void {
-  const { dropped: before } = context.outgoing
+  const { requestDropped: before } = context.internal
   if (before === null) {
-    context.outgoing.dropped = names
+    context.internal.requestDropped = names
     return
   }
   // Most requests to a route drop the same lists in the same order, so the joined list is cached.
@@ -15,7 +17,7 @@ export function dropFields(context: RequestContext, names: readonly string[]): v
     known = { names, joined: [...before, ...names] }
     JOINED.set(before, known)
   }
-  context.outgoing.dropped = known.joined
+  context.internal.requestDropped = known.joined
 }
 
 type Joined = { readonly names: readonly string[]; readonly joined: readonly string[] }
@@ -23,19 +25,33 @@ type Joined = { readonly names: readonly string[]; readonly joined: readonly str
 /** By first list: the last second list, and both joined. */
 const JOINED = new WeakMap<readonly string[], Joined>()
 
-/** Returns a header line. The value may be any text. */
-export function fieldLine(name: string, value: string): string {
-  return `${name}: ${fieldText(value)}\r\n`
+/**
+ * Replaces the client's headers of these lower-case names, in every spelling, as if the client had sent `headers` instead. Unlike an
+ * edit of `request.headers`, this also changes what later authenticators, templates and scripts read.
+ */
+export function replaceReceivedHeaders(
+  context: RequestContext,
+  names: readonly string[],
+  headers: ReadonlyHeaders,
+): void {
+  const { fields } = context.exchange
+  context.request.headers.deleteAll(names)
+  context.request.headers.appendAll(headers)
+  fields.keep((at) => !names.includes(normalHeaderName(fields.nameAt(at))))
+  for (const [name, value] of headers.rawEntries()) fields.append(name, value)
 }
 
-/** Encodes a header value as UTF-8, one character per byte. Replaces control characters with spaces, so that none ends the line. */
-export function fieldText(value: string): string {
-  if (PLAIN.test(value)) return value
-  // oxlint-disable-next-line no-control-regex -- those are what must not be in it
-  return Buffer.from(value.replace(/[\x00-\x1f\x7f]/g, ' ')).toString('latin1')
+/**
+ * Removes the client's headers that a server may take for the one with this lower-case name, such as `X_Key` for `x-key`. Later plugins
+ * do not see them either. Call it in the phase `request`.
+ */
+export function removeOtherSpellings({ exchange: { fields } }: RequestContext, name: string): void {
+  const names = [normalHeaderName(name)]
+  const isOther = (at: number): boolean =>
+    fields.isNamed(at, names) && fields.nameAt(at).toLowerCase() !== name
+  for (let at = 0; at < fields.count; at++)
+    if (isOther(at)) return fields.keep((each) => !isOther(each))
 }
-
-const PLAIN = /^[\x20-\x7e]*$/
 
 /** Removes a query parameter from the forwarded request. The others stay unchanged. */
 export function dropParameter(context: RequestContext, name: string): void {
@@ -49,20 +65,11 @@ export function dropParameter(context: RequestContext, name: string): void {
 
 /** Removes cookies from the forwarded request. The others stay in order. */
 export function dropCookies(context: RequestContext, isDropped: (name: string) => boolean): void {
-  // Another plugin may have removed cookies before.
-  const left = COOKIE_LINE.exec(context.outgoing.added)
-  const field = left === null ? context.exchange.header('cookie') : left[1]
-  if (
-    field === undefined ||
-    (left === null && context.outgoing.dropped?.includes('cookie') === true)
-  )
-    return
+  const { headers } = context.request
+  const field = headers.get('cookie')
+  if (field === null) return
   const kept = withoutCookies(field, isDropped)
   if (kept === field) return
-  if (left === null) dropFields(context, COOKIE)
-  else context.outgoing.added = context.outgoing.added.replace(COOKIE_LINE, '')
-  if (kept !== '') context.outgoing.added += `Cookie: ${kept}\r\n`
+  if (kept === '') headers.delete('Cookie')
+  else headers.set('Cookie', kept)
 }
-
-const COOKIE = ['cookie']
-const COOKIE_LINE = /^Cookie: (.*)\r\n/m

@@ -282,7 +282,7 @@ function byPhase(
     credential: phase('credential'),
     upstreamHead: phase('upstreamHead'),
     attemptFailed: phase('attemptFailed'),
-    responseHead: phase('responseHead'),
+    response: phase('response'),
     responseBody: phase('responseBody'),
     responseWriter: phase('responseWriter'),
     changesResponse: plugins.some((plugin) => plugin.responseBody ?? plugin.responseWriter),

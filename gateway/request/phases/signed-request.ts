@@ -9,9 +9,9 @@ const SIGNED_QUERY = /(?:^|&)(?:X-(?:Amz|Goog)-Signature|AWSAccessKeyId)=/i
  * Whether the target gets a signature of the client, which may cover Range, If-None-Match and Accept-Encoding. The signature is not
  * verified, and anyone can add one. So it may turn off an optimization, but never a check.
  */
-export function isSignedForTarget({ exchange, outgoing: { dropped } }: RequestContext): boolean {
+export function isSignedForTarget({ exchange, internal }: RequestContext): boolean {
   const forwarded = (name: string): string | undefined =>
-    dropped?.includes(name) === true ? undefined : exchange.header(name)
+    internal.requestDropped?.includes(name) === true ? undefined : exchange.header(name)
   return (
     SIGNING_SCHEME.test(forwarded('authorization') ?? '') ||
     forwarded('signature-input') !== undefined ||

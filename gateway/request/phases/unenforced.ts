@@ -32,12 +32,12 @@ export function unenforced(plugin: CompiledPlugin, enforced: CompiledPlugin): Co
 function observed(check: Check, first: Check | null): Check {
   const observe: Check = (context) => {
     if (hasRefusal(context)) return undefined
-    const { response } = context
-    const { lines, dropped } = response
+    const { internal } = context
+    const { responseLines: lines, responseDropped: dropped } = internal
     const pass = (reply: Reply | undefined): undefined => {
       // Clients must not slow down for a limit that does not apply.
-      response.lines = lines
-      response.dropped = dropped
+      internal.responseLines = lines
+      internal.responseDropped = dropped
       note(context, reply)
     }
     const result = check(context)

@@ -15,11 +15,11 @@ export type NewRecord = CoreRecord & FieldValues
 export type Timing = { readonly startedAtMs: number; readonly durationMs: number }
 
 /** The parts of a request that records use. */
-export type Recorded = Pick<RequestContext, 'requestId' | 'status' | 'code' | 'route'> & {
+export type Recorded = Pick<RequestContext, 'requestId' | 'code' | 'route'> & {
   readonly access: Pick<RequestContext['access'], 'presented'>
   readonly attempt: Pick<RequestContext['attempt'], 'target' | 'count' | 'upstreamMs'>
   readonly outgoing: { readonly bytes: number }
-  readonly response: { readonly bytes: number }
+  readonly response: { readonly status: number; readonly bytes: number }
   readonly internal: Pick<
     RequestContext['internal'],
     'fields' | 'reason' | 'revision' | 'trace' | 'codeStatus' | 'grpcStatus' | 'responseError'
@@ -56,7 +56,11 @@ export function requestRecord(
   { gateway, group, query }: BlockSettings,
   { startedAtMs, durationMs }: Timing,
 ): NewRecord {
-  const { exchange, route, status } = context
+  const {
+    exchange,
+    route,
+    response: { status },
+  } = context
   const { fields, revision, trace } = context.internal
   const { presented: shown } = context.access
   const referer = exchange.header('referer')
@@ -100,7 +104,7 @@ export function requestRecord(
   return fields === null ? record : Object.assign(record, fields)
 }
 
-function reasonOf({ attempt, code, internal, status }: Recorded): string {
+function reasonOf({ attempt, code, internal, response: { status } }: Recorded): string {
   const { reason, responseError } = internal
   if (code !== null) return reason ?? usualReason(code)
   if (responseError !== null) return responseError.reason
@@ -121,12 +125,11 @@ export function recordedRefusal(refused: RefusedRequest, revision: number): Reco
     exchange: { clientAddress, isTls, protocol, method, host: '', path, query, header },
     requestId,
     code,
-    status,
     route: null,
     access: { presented: null },
     attempt: { target: null, count: 0, upstreamMs: null },
     outgoing: { bytes: 0 },
-    response: { bytes: responseBytes },
+    response: { status, bytes: responseBytes },
     internal: {
       trace: null,
       fields: null,

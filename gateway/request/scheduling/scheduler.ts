@@ -181,7 +181,10 @@ export class Scheduler {
     },
   ): Promise<T | Reply> {
     const { context, size, step, reservedMs, work } = given
-    const { route, status } = context
+    const {
+      route,
+      response: { status },
+    } = context
     const waited = new Promise<unknown>((resolve) => {
       const [bytes, isResponse, sinceMs] = [size + REQUEST_BYTES, status !== 0, this.#workMs]
       const item = { step, context, size, bytes, isResponse, sinceMs, reservedMs, work, resolve }
@@ -273,7 +276,14 @@ function learn(step: Step, size: number, ms: number): void {
   step.msPerByte += (ms / (size + OVERHEAD_BYTES) - step.msPerByte) * LATEST_WEIGHT
 }
 
-function isAbandoned({ context: { isOver, status }, isResponse, step }: Waiting): boolean {
+function isAbandoned({
+  context: {
+    isOver,
+    response: { status },
+  },
+  isResponse,
+  step,
+}: Waiting): boolean {
   return step.kind === 'body' ? status === 0 && (isResponse || isOver) : isOver
 }
 

@@ -1,31 +1,35 @@
 import {
   catalog,
+  encodeHeaderValue,
   errorReply,
-  fieldLine,
+  HttpHeaders,
   Identity,
   IDENTITY_FIELDS,
   isStricterFor,
   markAsPersonal,
   mayCall,
+  maySetHeader,
   MISDIRECTED,
   refuseAmbiguousPath,
   removeForged,
   RequestState,
   validityFor,
-  withRetryAfter,
+  withHeaders,
   withReason,
+  withRetryAfter,
   type Authenticated,
   type Authenticator,
   type Check,
-  type Setup,
   type Consumer,
   type Entitlements,
   type Exchange,
   type Lockout,
   type PluginServices,
   type PluginSite,
+  type ReadonlyHeaders,
   type Reply,
   type RequestContext,
+  type Setup,
   type StageResult,
   type Validity,
 } from '#gateway/plugin.ts'
@@ -304,8 +308,13 @@ function missingReplies(
 function missingReply(authenticators: readonly Authenticator[]): Reply {
   const [first, ...others] = authenticators.map(({ missing }) => missing)
   if (first === undefined) return errorReply('CREDENTIALS_MISSING')
-  const more = others.flatMap(({ lines }) => /WWW-Authenticate: [^\r]*\r\n/.exec(lines) ?? [])
-  return { ...first, lines: first.lines + [...new Set(more)].join('') }
+  const more = others.flatMap(
+    ({ headers }) => headers.pick(['www-authenticate']).rawEntries()[0]?.[1] ?? [],
+  )
+  return withHeaders(
+    first,
+    [...new Set(more)].map((value) => ['WWW-Authenticate', value] as const),
+  )
 }
 
 /** Set if a calling API has checked the credentials of a request. */
@@ -401,21 +410,16 @@ function identityFields(
     name.toLowerCase(),
   )
   const names = [...new Set([...IDENTITY_FIELDS, ...own])]
-  function linesOf(identity: Identity, { roles }: Entitlements): string {
+  function headersOf(identity: Identity, { roles }: Entitlements): ReadonlyHeaders {
     const { consumer, credential, claims: given } = identity
-    // `join` returns a flat string, which V8 need not flatten for each request.
-    const usual = [
-      consumer === null ? '' : `${consumerField}: ${consumer.name}\r\n`,
-      lineOf(credentialField, credential),
-      lineOf(rolesField, roles.size === 0 ? null : [...roles].join(',')),
-    ]
-    if (more.length === 0) return usual.join('')
-    return [
-      ...usual,
-      ...labels.map(([label, name]) => lineOf(name, consumer?.labels[label])),
-      ...metadata.map(([key, name]) => lineOf(name, consumer?.spec.metadata?.[key])),
-      ...claims.map(([claim, name]) => lineOf(name, claimText(given, claim))),
-    ].join('')
+    return new HttpHeaders([
+      ...entryOf(consumerField, consumer?.name),
+      ...entryOf(credentialField, credential),
+      ...entryOf(rolesField, roles.size === 0 ? null : [...roles].join(',')),
+      ...labels.flatMap(([label, name]) => entryOf(name, consumer?.labels[label])),
+      ...metadata.flatMap(([key, name]) => entryOf(name, consumer?.spec.metadata?.[key])),
+      ...claims.flatMap(([claim, name]) => entryOf(name, claimText(given, claim))),
+    ])
   }
 
   return {
@@ -428,14 +432,15 @@ function identityFields(
     tell: (context, identity, entitlements) => {
       let { told } = identity
       if (told === null || told.by !== names || told.entitlements !== entitlements) {
-        told = { by: names, entitlements, text: linesOf(identity, entitlements) }
+        told = { by: names, entitlements, headers: headersOf(identity, entitlements) }
         identity.told = told
       }
-      context.outgoing.added += told.text
+      context.request.headers.appendAll(told.headers)
     },
   }
 }
 
-function lineOf(name: string, value: string | null | undefined): string {
-  return value === undefined || value === null ? '' : fieldLine(name, value)
+function entryOf(name: string, value: string | null | undefined): [string, string][] {
+  const isSent = value !== undefined && value !== null && maySetHeader(name)
+  return isSent ? [[name, encodeHeaderValue(value)]] : []
 }

@@ -1,4 +1,9 @@
-import { dropCookies, dropFields, RequestState, type RequestContext } from '#gateway/plugin.ts'
+import {
+  dropCookies,
+  removeOtherSpellings,
+  RequestState,
+  type RequestContext,
+} from '#gateway/plugin.ts'
 import { parameterName } from '#shared/routing/match/query-parameters.ts'
 import { normalHeaderName, normalParameterName } from '#shared/text/name-spellings.ts'
 
@@ -32,15 +37,14 @@ type Remover = (context: RequestContext, kept: string | null) => void
 
 function headerRemover(name: string): Remover {
   const names = [normalHeaderName(name)]
+  const isAlike = (given: string): boolean =>
+    given.length === name.length && normalHeaderName(given) === names[0]
   return (context, kept) => {
-    const { fields } = context.exchange
-    // Repeated fields were joined before they were verified.
-    const isUnverified = (at: number): boolean =>
-      fields.isNamed(at, names) && fields.nameAt(at).toLowerCase() !== kept
-    for (let at = 0; at < fields.count; at++) {
-      if (!isUnverified(at)) continue
-      return kept === null ? dropFields(context, names) : fields.keep((each) => !isUnverified(each))
-    }
+    const { request } = context
+    // Repeated headers were joined before they were verified.
+    if (kept !== null) removeOtherSpellings(context, kept)
+    else if (request.receivedHeaders.has(name) || request.receivedHeaders.rawNames().some(isAlike))
+      request.removeReceived(names)
   }
 }
 

@@ -1,16 +1,16 @@
 import { BoundedMap } from '#shared/bounded-map.ts'
 import type { BasicAuthOptions } from './options.ts'
 import {
-  dropFields,
+  encodeHeaderValue,
   errorReply,
+  withHeaders,
   withReason,
   type Authenticated,
   type Authenticator,
-  type Setup,
   type Lockout,
   type PluginServices,
-  type Reply,
   type RequestContext,
+  type Setup,
 } from '#gateway/plugin.ts'
 import { createHmac, randomBytes } from 'node:crypto'
 import { basicCredentials } from './basic-credentials.ts'
@@ -40,9 +40,13 @@ export function basicAuth(
   const { htpasswd } = options
   const users =
     htpasswd === undefined ? consumerUsers(consumers) : htpasswdUsers(htpasswd.secret, secrets)
-  const challenge = `WWW-Authenticate: Basic realm="${options.realm ?? 'api'}", charset="UTF-8"\r\n`
-  const missing = withChallenge(errorReply('CREDENTIALS_MISSING.password'), challenge)
-  const invalid = withChallenge(errorReply('CREDENTIALS_INVALID.password'), challenge)
+  const challenge = {
+    'WWW-Authenticate': encodeHeaderValue(
+      `Basic realm="${options.realm ?? 'api'}", charset="UTF-8"`,
+    ),
+  }
+  const missing = withHeaders(errorReply('CREDENTIALS_MISSING.password'), challenge)
+  const invalid = withHeaders(errorReply('CREDENTIALS_INVALID.password'), challenge)
   const wrong = withReason(invalid, 'the password is wrong')
   const unknown = withReason(invalid, users.unknown)
   const malformed = withReason(
@@ -69,7 +73,7 @@ export function basicAuth(
     const field = context.exchange.header('authorization')
     if (field === undefined || !/^basic( |$)/i.test(field)) return null
     if (options.keep === true) keepCredential(context, LOCATION)
-    else dropFields(context, AUTHORIZATION)
+    else context.request.removeReceived(AUTHORIZATION)
     context.access.isGuessable = true
     const given = basicCredentials(field)
     if (given === null) return malformed
@@ -123,8 +127,4 @@ class Remembered {
     this.#underWay.set(key, own)
     return own
   }
-}
-
-function withChallenge(reply: Reply, challenge: string): Reply {
-  return { ...reply, lines: reply.lines + challenge }
 }

@@ -1,7 +1,12 @@
 import { hash } from 'node:crypto'
-import { withReason, type PluginServices, type Reply } from '#gateway/plugin.ts'
+import {
+  maySetHeader,
+  reply,
+  withReason,
+  type PluginServices,
+  type Reply,
+} from '#gateway/plugin.ts'
 import { BoundedMap } from '#shared/bounded-map.ts'
-import { isEditable } from '#shared/http1/gateway-fields.ts'
 import { describeConnectionFailure } from '#shared/net/connection-failure.ts'
 import { headerPairs, httpRequest, type HttpResponse } from '#shared/net/http-client.ts'
 import { TOKEN_REPLIES } from '../tokens/bearer.ts'
@@ -30,8 +35,8 @@ export type Permission = {
   readonly copied: readonly Header[]
   /** The value of `identityHeader`. Null: it is missing, empty or repeated. */
   readonly user: string | null
-  /** Set-Cookie lines for the client, each with its CRLF. */
-  readonly cookies: string
+  /** Values of Set-Cookie for the client. */
+  readonly cookies: readonly string[]
 }
 
 export type Decision = Permission | { readonly type: 'refuse'; readonly reply: Reply }
@@ -82,7 +87,7 @@ export class AuthService {
     this.#pending.delete(key)
     const untilMs = this.#services.steadyMs() + (this.#options.cacheSeconds ?? 0) * 1_000
     if (decision.type === 'allow')
-      this.#cached.set(key, { permission: { ...decision, cookies: '' }, untilMs })
+      this.#cached.set(key, { permission: { ...decision, cookies: [] }, untilMs })
     return decision
   }
 
@@ -136,7 +141,7 @@ function permissionOf(
     type: 'allow',
     copied: copyHeaders.flatMap(headersOf),
     user: user === '' || others.length > 0 ? null : Buffer.from(user, 'latin1').toString(),
-    cookies: linesOf(headersOf('Set-Cookie')),
+    cookies: valuesOf('Set-Cookie'),
   }
 }
 
@@ -149,14 +154,9 @@ function refusalOf(response: HttpResponse): Decision {
     .toLowerCase()
     .split(/\s*,\s*/)
   const passed = headerPairs(response).filter(
-    ([name]) => isEditable(name) && !NOT_PASSED.includes(name) && !named.includes(name),
+    ([name]) => maySetHeader(name) && !NOT_PASSED.includes(name) && !named.includes(name),
   )
   const reason = `the forward-auth service responded with ${status}`
-  const reply = { status, lines: linesOf(passed), body, code: null, reason }
-  return { type: 'refuse', reply: status < 400 ? { ...reply, isLogin: true } : reply }
-}
-
-/** Returns header lines, each with its CRLF. */
-export function linesOf(headers: readonly Header[]): string {
-  return headers.map(([name, value]) => `${name}: ${value}\r\n`).join('')
+  const refusal = { ...reply({ status, headers: passed, body }), reason }
+  return { type: 'refuse', reply: status < 400 ? { ...refusal, isLogin: true } : refusal }
 }

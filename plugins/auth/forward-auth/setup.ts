@@ -1,36 +1,32 @@
 import {
-  catalog,
+  addSessionCookies,
   assignRequestId,
-  dropFields,
+  catalog,
+  encodeHeaderValue,
   errorReply,
-  fieldText,
+  HttpHeaders,
   Identity,
   isLoop,
+  isRpc,
   markAsPersonal,
+  replaceReceivedHeaders,
+  reply,
   RequestState,
   variableValue,
   VIA,
-  isRpc,
   withReason,
-  without,
   type Authenticator,
   type Check,
-  type Setup,
   type PluginServices,
   type Reply,
   type RequestContext,
+  type Setup,
 } from '#gateway/plugin.ts'
 import { sameJson } from '#shared/routing/same-json.ts'
 import { parseValueTemplate, type Variable } from '#shared/text/value-template.ts'
 import { withoutSecrets } from '../tokens/remote-document.ts'
 import { identifier } from '../tokens/token-identity.ts'
-import {
-  AuthService,
-  linesOf,
-  type Decision,
-  type Header,
-  type Permission,
-} from './auth-service.ts'
+import { AuthService, type Decision, type Header, type Permission } from './auth-service.ts'
 import { normalHeaderName } from '#shared/text/name-spellings.ts'
 import { selectHeaders } from './header-names.ts'
 import type { ForwardAuthOptions } from './options.ts'
@@ -95,30 +91,28 @@ function forwardAuth(options: ForwardAuthOptions, services: PluginServices): Che
     // The connection may have reused the fields for another request.
     if (context.isOver) return undefined
     if (decision.type === 'refuse') return refuse(context, decision.reply)
-    clientOf(context).response.cookies += decision.cookies
-    replaceHeaders(context, names, decision.copied)
+    addSessionCookies(clientOf(context), decision.cookies)
+    if (names.length > 0) replaceReceivedHeaders(context, names, new HttpHeaders(decision.copied))
     ALLOWED.set(context, { options, permission: decision, sent })
     return undefined
   }
 
   return (context) => {
     const before = allowedBefore(context, options)
-    if (before !== null) return apply(context, { ...before.permission, cookies: '' }, before.sent)
+    if (before !== null) return apply(context, { ...before.permission, cookies: [] }, before.sent)
     if (isLoop(context.exchange.header('via') ?? '')) return LOOP
     markAsPersonal(context)
-    const { fields } = context.exchange
-    const sent: Header[] = []
-    for (let at = 0; at < fields.count; at++) {
-      const name = fields.nameAt(at).toLowerCase()
-      if (isSent(name)) sent.push([name, fields.valueAt(at)])
-    }
+    const sent = context.request.receivedHeaders
+      .rawEntries()
+      .map(([name, value]): Header => [name.toLowerCase(), value])
+      .filter(([name]) => isSent(name))
     const usual = [...sent, ...factsOf(context)]
     // With an id, no two requests would share a decision.
     if (!options.cacheSeconds) usual.push(['X-Request-Id', assignRequestId(context)])
     const headers = usual.filter(([name]) => !replaced.includes(normalHeaderName(name)))
     for (const { name, template } of set) {
       const value = template.map((part) => textOf(part, context)).join('')
-      if (value !== '') headers.push([name, fieldText(value)])
+      if (value !== '') headers.push([name, encodeHeaderValue(value)])
     }
     const url = urlOf(context)
     if (url === null) return DOT_SEGMENT
@@ -145,7 +139,6 @@ function factsOf(context: RequestContext): Header[] {
   const { authority, clientAddress, hasQuery, isTls, method, path, query } =
     clientOf(context).exchange
   const via = context.exchange.header('via')
-  const told = (context.identity?.told?.text ?? '').matchAll(/([^:]+): ([^\r]*)\r\n/g)
   return [
     ['X-Forwarded-Method', method],
     ['X-Forwarded-Proto', isTls ? 'https' : 'http'],
@@ -154,31 +147,15 @@ function factsOf(context: RequestContext): Header[] {
     ['X-Forwarded-For', clientAddress],
     ['X-Real-IP', clientAddress],
     ['Via', via === undefined ? VIA : `${via}, ${VIA}`],
-    ...Array.from(told, ([, name = '', value = '']): Header => [name, value]),
+    ...(context.identity?.told?.headers.rawEntries() ?? []),
   ]
-}
-
-/** Replaces the client's headers of these names, in every spelling, for the target and for later plugins. */
-function replaceHeaders(
-  context: RequestContext,
-  names: readonly string[],
-  copied: readonly Header[],
-): void {
-  if (names.length === 0) return
-  const { exchange, outgoing } = context
-  const { fields } = exchange
-  // This also covers trailers.
-  dropFields(context, names)
-  outgoing.added = without(outgoing.added, names) + linesOf(copied)
-  fields.keep((at) => !names.includes(normalHeaderName(fields.nameAt(at))))
-  for (const [name, value] of copied) fields.append(name, value)
 }
 
 /** If the service identifies nobody, any header that it got may be the credential. */
 function credentialsOf(context: RequestContext): string {
   const allowed = ALLOWED.get(context)
   return allowed?.permission.user === null
-    ? linesOf(allowed.sent)
+    ? JSON.stringify(allowed.sent)
     : (allowed?.permission.user ?? '')
 }
 
@@ -212,21 +189,24 @@ function compileRefusal({
   loginUrl = '',
 }: ForwardAuthOptions): (context: RequestContext, reply: Reply) => Reply {
   const parts = templateOf(loginUrl)
-  return (context, reply) => {
-    const { status, reason = '' } = reply
+  return (context, refusal) => {
+    const { status, reason = '' } = refusal
     // RPC clients map error statuses to their own, but have none for a redirect.
-    if (isRpc(context.exchange)) return status < 400 ? withReason(NO_CREDENTIALS, reason) : reply
+    if (isRpc(context.exchange)) return status < 400 ? withReason(NO_CREDENTIALS, reason) : refusal
     const wantsJson = context.exchange.header('accept')?.includes('application/json') === true
-    if (status !== 401 || loginUrl === '' || wantsJson) return reply
+    if (status !== 401 || loginUrl === '' || wantsJson) return refusal
     let location = ''
     for (const part of parts) {
       const isLiteral =
         typeof part === 'string' || (location === '' && part.name === 'request.origin')
       location += isLiteral ? textOf(part, context) : encoded(textOf(part, context))
     }
-    const cookies = reply.lines.match(/^set-cookie: [^\r]*\r\n/gm)?.join('') ?? ''
-    const lines = `Location: ${location}\r\nCache-Control: no-store\r\n${cookies}`
-    return { status: 302, lines, body: Buffer.alloc(0), code: null, reason, isLogin: true }
+    const headers = new HttpHeaders({
+      Location: encodeHeaderValue(location),
+      'Cache-Control': 'no-store',
+    })
+    headers.appendAll(refusal.headers.pick(['set-cookie']))
+    return { ...reply({ status: 302, headers }), reason, isLogin: true }
   }
 }
 

@@ -1,17 +1,17 @@
 import { createHmac, timingSafeEqual } from 'node:crypto'
 import {
-  dropFields,
   errorReply,
   Identity,
   RequestState,
+  withHeaders,
   withReason,
   type Authenticated,
   type Authenticator,
-  type Setup,
   type HmacSecret,
   type PluginServices,
   type Reply,
   type RequestContext,
+  type Setup,
   type StreamedBody,
 } from '#gateway/plugin.ts'
 import { openedText } from '#shared/definitions/secrets/opened-secret.ts'
@@ -39,10 +39,10 @@ const HASHES: Readonly<Record<HmacAlgorithm, string>> = {
   'hmac-sha512': 'sha512',
 }
 
-const CHALLENGE = 'WWW-Authenticate: Signature\r\n'
+const CHALLENGE = { 'WWW-Authenticate': 'Signature' }
 
 function challenged(reply: Reply): Reply {
-  return { ...reply, lines: reply.lines + CHALLENGE }
+  return withHeaders(reply, CHALLENGE)
 }
 
 const MISSING = challenged(errorReply('CREDENTIALS_MISSING.signature'))
@@ -109,7 +109,7 @@ function hmac(options: HmacOptions, dependencies: PluginServices, digests: Diges
   }
 
   function consume(context: RequestContext, names: readonly string[]): void {
-    if (options.keep !== true) return dropFields(context, names)
+    if (options.keep !== true) return context.request.removeReceived(names)
     for (const name of names) keepCredential(context, { place: 'header', name })
   }
 

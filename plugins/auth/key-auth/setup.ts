@@ -1,12 +1,12 @@
 import {
   dropCookies,
-  dropFields,
   dropParameter,
   errorReply,
+  HttpHeaders,
+  withHeaders,
   withReason,
   type Authenticated,
   type Authenticator,
-  type Setup,
   type Consumers,
   type Exchange,
   type KnownKey,
@@ -14,6 +14,7 @@ import {
   type PluginServices,
   type Reply,
   type RequestContext,
+  type Setup,
 } from '#gateway/plugin.ts'
 import { cookieValue } from '#shared/text/cookies.ts'
 import { queryValues } from '#shared/routing/match/query-parameters.ts'
@@ -187,11 +188,8 @@ function strip(
 ): void {
   // Another plugin may admit the request, and it may have a key in another spelling.
   if (sent === null)
-    dropFields(
-      context,
-      fields.filter((name) => name !== 'authorization'),
-    )
-  if (sent?.place === 'header') dropFields(context, [sent.name])
+    context.request.removeReceived(fields.filter((name) => name !== 'authorization'))
+  if (sent?.place === 'header') context.request.removeReceived([sent.name])
   if (query !== null) dropParameter(context, query)
   if (cookie !== null) dropCookies(context, (name) => name === cookie)
 }
@@ -204,11 +202,11 @@ function refusalsOf({ cookie, fields, isBasic, query }: KeyLocations, api: strin
     ...(cookie === null ? [] : [`the cookie ${cookie}`]),
     ...(isBasic ? ['basic authentication'] : []),
   ]
-  const basic = isBasic ? `WWW-Authenticate: Basic realm="${api}", charset="UTF-8"\r\n` : ''
-  const challenged = (reply: Reply): Reply => ({
-    ...reply,
-    lines: `${reply.lines}${basic}WWW-Authenticate: ApiKey\r\n`,
+  const challenges = new HttpHeaders({
+    'WWW-Authenticate': isBasic ? `Basic realm="${api}", charset="UTF-8"` : null,
   })
+  challenges.append('WWW-Authenticate', 'ApiKey')
+  const challenged = (reply: Reply): Reply => withHeaders(reply, challenges)
   return {
     missing: challenged(
       withReason(errorReply('API_KEY_MISSING'), `there is no key in ${places.join(' or ')}`),

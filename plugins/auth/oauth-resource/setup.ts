@@ -1,11 +1,13 @@
 import { isDeepStrictEqual } from 'node:util'
 import {
+  encodeHeaderValue,
   NOT_FOUND,
+  reply,
   withReason,
-  type Setup,
   type Exchange,
   type PluginSite,
   type Reply,
+  type Setup,
 } from '#gateway/plugin.ts'
 import { detachBytes } from '#shared/detach.ts'
 import { matchRoute, pluginsOf, type RoutingTable } from '#shared/routing/table.ts'
@@ -23,7 +25,8 @@ const NO_RESOURCE = withReason(
 const OWN_METADATA = /(?:, *)?\bresource_metadata *= *(?:"[^"]*"|[^\s,]*)/gi
 
 export const setup: Setup<typeof plugin> = (options, { current, plugins }) => {
-  const scope = options.scopes === undefined ? '' : `, scope="${options.scopes.join(' ')}"`
+  const scope =
+    options.scopes === undefined ? '' : `, scope="${encodeHeaderValue(options.scopes.join(' '))}"`
   return {
     request({ exchange }) {
       const { method, path } = exchange
@@ -35,19 +38,19 @@ export const setup: Setup<typeof plugin> = (options, { current, plugins }) => {
       const url = `${originOf(exchange)}${asked}${exchange.hasQuery ? `?${exchange.query}` : ''}`
       return metadataReply(pluginsAt(asked, exchange, current.table) ?? plugins, url)
     },
-    responseHead(status, head, { exchange }) {
-      if (status !== 401) return
+    response({ exchange, response }) {
+      if (response.status !== 401) return
       const path = advertisedPath(plugins, exchange, current.table).replaceAll(
         /["\\]/g,
         encodeURIComponent,
       )
       const metadata = `resource_metadata="${originOf(exchange)}${METADATA_PATH}${path}"${scope}`
-      const given = head
+      const given = response.receivedHeaders
         .get('www-authenticate')
         ?.replaceAll(OWN_METADATA, '')
         .replace(/\bBearer +, */i, 'Bearer ')
         .trim()
-      head.set('WWW-Authenticate', withParameters(given, metadata))
+      response.headers.set('WWW-Authenticate', withParameters(given, metadata))
     },
   }
 }
@@ -88,12 +91,10 @@ function metadataReply(plugins: Plugins, url: string): Reply {
     bearer_methods_supported: ['header'],
     ...(options.scopes !== undefined && { scopes_supported: options.scopes }),
   }
-  return {
-    status: 200,
-    lines: 'Content-Type: application/json\r\n',
+  return reply({
+    headers: { 'Content-Type': 'application/json' },
     body: detachBytes(JSON.stringify(body)),
-    code: null,
-  }
+  })
 }
 
 /** Returns the URL, or the nearest audience if tokens for the URL would be refused. A client then reports that before the login. */

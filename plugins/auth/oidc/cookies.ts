@@ -1,5 +1,6 @@
 import { createCipheriv, createDecipheriv, hkdfSync, randomBytes } from 'node:crypto'
 import { cookieValue } from '#shared/text/cookies.ts'
+import { encodeHeaderValue } from '#gateway/plugin.ts'
 
 /** Characters in one session cookie, and cookies per session. Browsers keep 4 KiB of each. */
 const SESSION_COOKIE_CHARS_MAX = 3_600
@@ -61,7 +62,7 @@ export type CookieOptions = {
 }
 
 /**
- * Returns a Set-Cookie line. With SameSite=Lax, browsers send the cookie when a user follows a link here. They do not
+ * Returns a value of Set-Cookie. With SameSite=Lax, browsers send the cookie when a user follows a link here. They do not
  * send it with other requests from foreign sites.
  */
 export function setCookie(
@@ -70,23 +71,25 @@ export function setCookie(
   { path, isSecure, seconds }: CookieOptions,
 ): string {
   const secure = isSecure ? '; Secure' : ''
-  return `Set-Cookie: ${name}=${value}; Path=${path}; Max-Age=${seconds}; HttpOnly; SameSite=Lax${secure}\r\n`
+  return encodeHeaderValue(
+    `${name}=${value}; Path=${path}; Max-Age=${seconds}; HttpOnly; SameSite=Lax${secure}`,
+  )
 }
 
 /**
- * Returns the Set-Cookie lines for a text, split over several cookies if necessary. The first one contains their
+ * Returns the Set-Cookie values for a text, split over several cookies if necessary. The first one contains their
  * number. Null if it needs more than SESSION_COOKIES_MAX.
  */
-export function setCookies(name: string, text: string, options: CookieOptions): string | null {
+export function setCookies(name: string, text: string, options: CookieOptions): string[] | null {
   const count = Math.ceil(text.length / SESSION_COOKIE_CHARS_MAX)
   if (count > SESSION_COOKIES_MAX) return null
-  let lines = ''
+  const cookies: string[] = []
   for (let at = 0; at < count; at++) {
     const from = at * SESSION_COOKIE_CHARS_MAX
     const piece = text.slice(from, from + SESSION_COOKIE_CHARS_MAX)
-    lines += setCookie(pieceName(name, at), at === 0 ? `${count}.${piece}` : piece, options)
+    cookies.push(setCookie(pieceName(name, at), at === 0 ? `${count}.${piece}` : piece, options))
   }
-  return lines
+  return cookies
 }
 
 /** Reads the text of `setCookies` from a Cookie field. Null if it is missing or incomplete. */
@@ -104,19 +107,19 @@ export function readCookies(field: string | undefined, name: string): string | n
   return text
 }
 
-/** Returns the Set-Cookie lines that delete all cookies of a text. */
+/** Returns the Set-Cookie values that delete all cookies of a text. */
 export function clearCookies(
   field: string | undefined,
   name: string,
   options: Omit<CookieOptions, 'seconds'>,
-): string {
-  let lines = ''
+): string[] {
+  const cookies: string[] = []
   for (let at = 0; at < SESSION_COOKIES_MAX; at++) {
     const each = pieceName(name, at)
     if (cookieValue(field, each) === undefined) continue
-    lines += setCookie(each, '', { ...options, seconds: 0 })
+    cookies.push(setCookie(each, '', { ...options, seconds: 0 }))
   }
-  return lines
+  return cookies
 }
 
 function pieceName(name: string, at: number): string {

@@ -1,16 +1,22 @@
 import { createHash } from 'node:crypto'
 import { BoundedMap } from '#shared/bounded-map.ts'
 import {
+  addSessionCookies,
   dropCookies,
+  encodeHeaderValue,
   errorReply,
+  HttpHeaders,
+  reply,
+  withHeaders,
   withReason,
   type Authenticator,
-  type Setup,
   type Exchange,
+  type HeadersInput,
   type Identity,
   type PluginServices,
   type Reply,
   type RequestContext,
+  type Setup,
 } from '#gateway/plugin.ts'
 import { SHARED_KEY_BYTES_MIN } from '#shared/limits.ts'
 import { withRules } from '#shared/plugins/sections.ts'
@@ -46,7 +52,7 @@ const KNOWN_SESSIONS_MAX = 10_000
 const LOGIN_REQUIRED = errorReply('LOGIN_REQUIRED')
 const LOGIN_FAILED = errorReply('LOGIN_FAILED')
 const TOO_LARGE = errorReply('LOGIN_FAILED.too-large')
-const NO_STORE = 'Cache-Control: no-store\r\n'
+
 /** Each open tab has its own login cookie. Longer URLs share one set of cookies, or the callback would get 431. */
 const LOGIN_PATH_CHARS_MAX = 1_024
 /** A session remembers the page of its login up to this length. It is sent with every request. */
@@ -214,11 +220,12 @@ class RelyingParty {
     const nowMs = this.#dependencies.epochMs()
     // The user may have logged out during the call.
     if (outcome === 'refused' || this.#isEnded(session)) {
-      context.response.lines += clearCookies(
+      const cleared = clearCookies(
         context.exchange.header('cookie'),
         this.#cookie,
         this.#cookieOptions(context.exchange),
       )
+      if (!context.isOver) context.response.headers.appendAll(cookieHeaders(cleared))
       return this.#withoutSession(context, seal)
     }
     if (outcome === 'too-large') return TOO_LARGE
@@ -230,7 +237,7 @@ class RelyingParty {
       return this.#known.keep(hashed, claims)
     }
     const text = seal.seal('session', outcome)
-    context.response.cookies += this.#sessionLines(context.exchange, text, outcome)
+    addSessionCookies(context, this.#sessionCookies(context.exchange, text, outcome))
     return this.#keep(tokenHash(text), outcome, text.length)
   }
 
@@ -286,9 +293,9 @@ class RelyingParty {
     const options = { ...this.#loginCookieOptions(exchange), seconds: LOGIN_SECONDS_MAX }
     const cookie = setCookie(this.#loginCookie(state), seal.seal('login', login), options)
     if (wanted === login.path || wanted.length > RETURN_PATH_CHARS_MAX)
-      return redirect(url.href, cookie)
+      return redirect(url.href, [cookie])
     const long = setCookies(this.#loginCookie('url'), seal.seal(`url ${state}`, wanted), options)
-    return redirect(url.href, cookie + (long ?? ''))
+    return redirect(url.href, [cookie, ...(long ?? [])])
   }
 
   #unavailable(): Reply {
@@ -315,14 +322,12 @@ class RelyingParty {
     const cookies = exchange.header('cookie')
     const long = seal.open(`url ${state}`, readCookies(cookies, this.#loginCookie('url')) ?? '')
     const path = typeof long === 'string' ? long : login.path
-    const gone =
-      setCookie(name, '', { ...options, seconds: 0 }) +
-      (long === null ? '' : clearCookies(cookies, this.#loginCookie('url'), options))
-    const failed = (reason: string): Reply => ({
-      ...LOGIN_FAILED,
-      lines: LOGIN_FAILED.lines + gone,
-      reason,
-    })
+    const gone = [
+      setCookie(name, '', { ...options, seconds: 0 }),
+      ...(long === null ? [] : clearCookies(cookies, this.#loginCookie('url'), options)),
+    ]
+    const failed = (reason: string): Reply =>
+      withReason(withHeaders(LOGIN_FAILED, cookieHeaders(gone)), reason)
     if (login.untilMs <= this.#dependencies.epochMs()) return failed('the login took too long')
     if (code === undefined || code === '')
       return failed('the provider returned no code: it or the user refused the login')
@@ -353,8 +358,8 @@ class RelyingParty {
         unavailable: this.#unavailable(),
         'too-large': TOO_LARGE,
       }[session]
-    const lines = this.#sessionLines(exchange, seal.seal('session', session), session)
-    return redirect(this.#base(exchange) + path, lines + gone)
+    const started = this.#sessionCookies(exchange, seal.seal('session', session), session)
+    return redirect(this.#base(exchange) + path, [...started, ...gone])
   }
 
   /**
@@ -372,8 +377,8 @@ class RelyingParty {
     const isOrigin = state.startsWith(session.login.state)
     if (!isOrigin && login !== null && login.untilMs > nowMs) return null
     const parent = this.#options.callbackPath.replace(/[^/]+\/?$/, '')
-    const path = login?.path ?? (isOrigin ? session.login.path : null) ?? parent
-    return redirect(this.#base(exchange) + path, '')
+    const path = login?.path ?? (isOrigin ? session.login.path : null) ?? encodeHeaderValue(parent)
+    return redirect(this.#base(exchange) + path, [])
   }
 
   #sessionIn(exchange: Exchange, seal: CookieSeal): Session | null {
@@ -398,18 +403,18 @@ class RelyingParty {
     const { afterLogout = '/', clientId } = this.#options
     const after = afterLogout.startsWith('/') ? this.#base(exchange) + afterLogout : afterLogout
     const provider = await this.#client.provider()
-    const lines = clearCookies(
+    const cleared = clearCookies(
       exchange.header('cookie'),
       this.#cookie,
       this.#cookieOptions(exchange),
     )
     const endpoint = provider?.endSessionEndpoint ?? null
-    if (endpoint === null) return redirect(after, lines)
+    if (endpoint === null) return redirect(encodeHeaderValue(after), cleared)
     const url = new URL(endpoint)
     url.searchParams.set('client_id', clientId)
     if (session?.idToken) url.searchParams.set('id_token_hint', session.idToken)
     url.searchParams.set('post_logout_redirect_uri', after)
-    return redirect(url.href, lines)
+    return redirect(url.href, cleared)
   }
 
   /** Removes this plugin's cookies from the request for the target. */
@@ -421,10 +426,10 @@ class RelyingParty {
     )
   }
 
-  #sessionLines(exchange: Exchange, text: string, { endsAtMs }: Session): string {
+  #sessionCookies(exchange: Exchange, text: string, { endsAtMs }: Session): string[] {
     const seconds = Math.max(1, Math.ceil((endsAtMs - this.#dependencies.epochMs()) / 1_000))
     // Every session fits: see `fitsInCookies`.
-    return setCookies(this.#cookie, text, { ...this.#cookieOptions(exchange), seconds }) ?? ''
+    return setCookies(this.#cookie, text, { ...this.#cookieOptions(exchange), seconds }) ?? []
   }
 
   #cookieOptions(exchange: Exchange): { readonly path: string; readonly isSecure: boolean } {
@@ -460,14 +465,14 @@ function isNavigation(exchange: Exchange): boolean {
   return exchange.header('accept')?.includes('text/html') === true
 }
 
-function redirect(location: string, lines: string): Reply {
-  return {
-    status: 302,
-    lines: `Location: ${location}\r\n${NO_STORE}${lines}`,
-    body: Buffer.alloc(0),
-    code: null,
-    isLogin: true,
-  }
+function redirect(location: string, cookies: readonly string[]): Reply {
+  const headers = new HttpHeaders({ Location: location, 'Cache-Control': 'no-store' })
+  headers.appendAll(cookieHeaders(cookies))
+  return { ...reply({ status: 302, headers }), isLogin: true }
+}
+
+function cookieHeaders(cookies: readonly string[]): HeadersInput {
+  return cookies.map((cookie) => ['Set-Cookie', cookie] as const)
 }
 
 type Claims = Readonly<Record<string, unknown>>

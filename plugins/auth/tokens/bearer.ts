@@ -3,8 +3,10 @@ import { queryValues } from '#shared/routing/match/query-parameters.ts'
 import { cookieValue } from '#shared/text/cookies.ts'
 import { errorMessage, type ErrorMessage } from '#shared/traffic-messages.ts'
 import {
+  encodeHeaderValue,
   errorReply,
   messageReply,
+  withHeaders,
   type Exchange,
   type Reply,
   type RequestContext,
@@ -51,7 +53,7 @@ function invalid(told: ErrorMessage): Reply {
 
 function challenged(reply: Reply, parameters: string): Reply {
   const challenge = parameters === '' ? 'Bearer' : `Bearer ${parameters}`
-  return { ...reply, lines: `${reply.lines}WWW-Authenticate: ${challenge}\r\n` }
+  return withHeaders(reply, { 'WWW-Authenticate': encodeHeaderValue(challenge) })
 }
 
 /** RFC 6749 3.3: characters allowed in a quoted scope. */

@@ -1,11 +1,10 @@
 import type { MessagePort } from 'node:worker_threads'
 import type { WorkerCache } from '../store/worker-cache.ts'
 import { isStreamType } from '#shared/text/type-patterns.ts'
-import { errorOf } from '#gateway/plugin.ts'
+import { errorOf, headerReader } from '#gateway/plugin.ts'
 import plugin from '../plugin.ts'
 import { hasDemands, meetsDemands } from '../policy/conditions.ts'
 import { clientSays } from '../policy/directives.ts'
-import { readerOf } from '#shared/http1/field-lines.ts'
 import { isFor, mayLookUp, reuse, wantsOnlyStored } from '../policy/reuse.ts'
 import { type LookupRequest, RESULTS } from './lookup-request.ts'
 import { BodyKeeper, type KeptBody } from './body-keeper.ts'
@@ -146,7 +145,7 @@ export class CacheLookup implements FlightOwner {
     const body = this.#body()
     if (body === null) return false
     if (!lookup.isPlain) {
-      const get = readerOf(head.lines)
+      const get = headerReader(head.headers)
       const bodyBytes = 'file' in body ? body.length : body.to - body.from
       const stored = { rules: head.rules, status: head.status, get, bodyBytes }
       if (!meetsDemands(request, stored)) return false

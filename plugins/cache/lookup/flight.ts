@@ -1,14 +1,17 @@
 import {
-  effectsOf,
   copyError,
+  effectsOf,
+  headerReader,
+  NO_HEADERS,
   type FetchedHead,
   type FetchHandler,
   type Fetching,
+  type ReadonlyHeaders,
   type Reply,
+  type ResponseHead,
 } from '#gateway/plugin.ts'
 import { mayAnswerOnError } from '../policy/reuse.ts'
-import { validationLines } from '../policy/validation.ts'
-import { readerOf } from '#shared/http1/field-lines.ts'
+import { validationHeaders } from '../policy/validation.ts'
 import type { LookupRequest } from './lookup-request.ts'
 import type { BodyKeeper, KeptBody } from './body-keeper.ts'
 import { CatchUp } from './catch-up.ts'
@@ -70,7 +73,7 @@ export class Flight implements FetchHandler {
   #from = 0
   #droppedBytes = 0
   /** Null: the body is not complete yet. */
-  #trailers: string | null = null
+  #trailers: ReadonlyHeaders | null = null
 
   constructor(
     lookup: LookupRequest,
@@ -92,8 +95,8 @@ export class Flight implements FetchHandler {
     this.#first = first
     if (first === null) this.#isWanted = true
     else this.#followers.set(first, { next: 0, isBehind: false, late: null })
-    const stored = { get: readerOf(this.stale?.lines ?? '') }
-    this.#fetch = forwarder.fetch(context, validationLines(context.outgoing.lines, stored), this)
+    const stored = { get: headerReader(this.stale?.headers ?? NO_HEADERS) }
+    this.#fetch = forwarder.fetch(context, validationHeaders(context.request.headers, stored), this)
   }
 
   /** Adds a follower. It may receive the whole response before this returns. */
@@ -170,8 +173,8 @@ export class Flight implements FetchHandler {
     this.#goOn()
   }
 
-  onInterim(status: number, lines: string): void {
-    this.#first?.onInterim(status, lines)
+  onInterim(head: ResponseHead): void {
+    this.#first?.onInterim(head)
   }
 
   onHead(fetched: FetchedHead): void {
@@ -211,7 +214,7 @@ export class Flight implements FetchHandler {
     for (const [follower, { isBehind }] of this.#followers) if (!isBehind) follower.onPause()
   }
 
-  onEnd(trailers: string): void {
+  onEnd(trailers: ReadonlyHeaders): void {
     const keeper = this.#keeper
     const shared = this.#shared
     if (keeper === null || shared === null) {
@@ -251,7 +254,7 @@ export class Flight implements FetchHandler {
     for (const follower of this.#end()) follower.onBreak()
   }
 
-  #complete(trailers: string): void {
+  #complete(trailers: ReadonlyHeaders): void {
     const isOwn = this.#phase === 'own'
     this.#phase = 'over'
     this.#trailers = trailers
@@ -271,12 +274,12 @@ export class Flight implements FetchHandler {
   }
 
   /** The response can be shared. */
-  #share({ head, ownLines }: Extract<Judged, { type: 'store' }>, length: number | null): void {
+  #share({ head, ownHeaders }: Extract<Judged, { type: 'store' }>, length: number | null): void {
     this.#phase = 'shared'
     this.#shared = { head, length }
     this.#keeper = this.#owner.keeperOf(this, length, () => this.#goOn())
     for (const follower of this.#followers.keys()) {
-      if (follower === this.#first) this.#first.onHead(head, length, ownLines)
+      if (follower === this.#first) this.#first.onHead(head, length, ownHeaders)
       else follower.onHead(forOthers(head), length)
     }
   }
@@ -297,7 +300,7 @@ export class Flight implements FetchHandler {
   #answerFromStore(judged: Extract<Judged, { type: 'validated' | 'stale' }>): void {
     const { type, head } = judged
     const refusal = type === 'validated' ? judged.refusal : null
-    const ownLines = type === 'validated' ? judged.ownLines : ''
+    const ownHeaders = type === 'validated' ? judged.ownHeaders : NO_HEADERS
     const body = this.#owner.bodyOf(this)
     if (refusal !== null) this.#owner.refuse(this, refusal)
     else if (body !== null && type === 'validated') this.#owner.store(this, head, keptOf(body))
@@ -309,7 +312,7 @@ export class Flight implements FetchHandler {
       if (body === null || (refusal !== null && !isFirst)) follower.onAlone()
       else if (!isFirst) follower.onStored(forOthers(head), body, type)
       else {
-        const own = { ...head, lines: head.lines + ownLines, hasAddresses: true }
+        const own = { ...head, headers: head.headers.concat(ownHeaders), hasAddresses: true }
         follower.onStored(own, body, type)
       }
     }
@@ -324,7 +327,7 @@ export class Flight implements FetchHandler {
     }
     if (following.isBehind || this.#trailers === null) return
     this.#followers.delete(follower)
-    follower.onEnd(follower === this.#first ? this.#trailers : '')
+    follower.onEnd(follower === this.#first ? this.#trailers : NO_HEADERS)
   }
 
   #goOn(): void {

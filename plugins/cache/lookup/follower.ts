@@ -1,4 +1,4 @@
-import type { Reply } from '#gateway/plugin.ts'
+import type { ReadonlyHeaders, Reply, ResponseHead } from '#gateway/plugin.ts'
 import type { Body } from './stored-body.ts'
 import type { Reason, StoredHead } from './stored-entry.ts'
 
@@ -13,7 +13,7 @@ export type Follower = {
   onData(bytes: Buffer, from: number, to: number): boolean
   /** No more data for now. */
   onPause(): void
-  onEnd(trailers: string): void
+  onEnd(trailers: ReadonlyHeaders): void
   /** A whole response from the store. */
   onStored(head: StoredHead, body: Body, outcome: Outcome): void
   /** The gateway generates the response. */
@@ -27,9 +27,9 @@ export type Follower = {
 /** The client whose request is sent. */
 export type FirstFollower = Omit<Follower, 'onHead'> & {
   /** It is not yet known whether the response can be shared. */
-  onInterim(status: number, lines: string): void
-  /** `ownLines` replace the lines of the head for this client. Omitted for a follower that only joined. */
-  onHead(head: StoredHead, length: number | null, ownLines?: string): void
+  onInterim(head: ResponseHead): void
+  /** `ownHeaders` replace those of the head for this client. Omitted for a follower that only joined. */
+  onHead(head: StoredHead, length: number | null, ownHeaders?: ReadonlyHeaders): void
   /** The response is for this client only. */
   onOwnHead(head: OwnHead, length: number | null): void
 }
@@ -37,6 +37,6 @@ export type FirstFollower = Omit<Follower, 'onHead'> & {
 /** The head of a response that is not stored. */
 export type OwnHead = {
   readonly status: number
-  readonly lines: string
+  readonly headers: ReadonlyHeaders
   readonly reason: Reason
 }

@@ -1,40 +1,37 @@
 import {
-  httpDate,
+  headerReader,
   namesAddresses,
-  requiredUpgrade,
-  rewriteResponse,
-  without,
   type FetchedHead,
+  type ReadonlyHeaders,
 } from '#gateway/plugin.ts'
 import { CONSUMED, directivesOf } from '../policy/directives.ts'
-import { only, readerOf } from '#shared/http1/field-lines.ts'
 import { bornAt } from '../policy/freshness.ts'
 import { isErrorStatus, mayAnswerOnError } from '../policy/reuse.ts'
 import { mayStore } from '../policy/storage.ts'
 import type { FieldReader } from '#shared/http1/field-lines.ts'
 import type { StorageDecision, TargetResponse } from '../policy/types.ts'
-import { isValidated, updatedLines } from '../policy/validation.ts'
+import { isValidated, updatedHeaders } from '../policy/validation.ts'
 import type { LookupRequest } from './lookup-request.ts'
 import type { Reason, StoredHead } from './stored-entry.ts'
 
 /** How a response is handled. */
 export type Judged =
-  /** `ownLines`: the header lines for the client whose request was sent. */
-  | { readonly type: 'store'; readonly head: StoredHead; readonly ownLines: string }
+  /** `ownHeaders`: the headers for the client whose request was sent. */
+  | { readonly type: 'store'; readonly head: StoredHead; readonly ownHeaders: ReadonlyHeaders }
   | {
       readonly type: 'own'
       readonly status: number
-      readonly lines: string
+      readonly headers: ReadonlyHeaders
       readonly reason: Reason
     }
   /**
-   * The stored response is still valid, and has this updated head. `ownLines` are for the client whose request was sent. `refusal`:
+   * The stored response is still valid, and has this updated head. `ownHeaders` are for the client whose request was sent. `refusal`:
    * why it may no longer be stored and is private to that client, or null.
    */
   | {
       readonly type: 'validated'
       readonly head: StoredHead
-      readonly ownLines: string
+      readonly ownHeaders: ReadonlyHeaders
       readonly refusal: Reason | null
     }
   /** The target failed, and the stored response may be served instead. */
@@ -59,9 +56,9 @@ const RULES = ['cache-control', 'expires', 'vary', ...CONSUMED, 'cdn-cache-contr
 /** Decides how to handle a response once its head has arrived. */
 export function judge(question: SentRequest, fetched: FetchedHead, nowMs: number): Judged {
   const { lookup, stale, askedAtMs } = question
-  const { status, fields } = fetched
+  const { status, headers } = fetched
   const { options } = lookup.route
-  const get: FieldReader = (name) => fields.get(name)
+  const get = headerReader(fetched.receivedHeaders)
   const response = {
     status,
     get,
@@ -70,7 +67,7 @@ export function judge(question: SentRequest, fetched: FetchedHead, nowMs: number
     epochMs: Date.now(),
   }
   if (stale !== null) {
-    if (status === 304 && isValidated({ get: readerOf(stale.lines) }, get)) {
+    if (status === 304 && isValidated({ get: headerReader(stale.headers) }, get)) {
       return refreshed(stale, question, response, fetched)
     }
     if (isErrorStatus(status) && mayAnswerOnError(stale.rules, options, nowMs)) {
@@ -78,23 +75,19 @@ export function judge(question: SentRequest, fetched: FetchedHead, nowMs: number
     }
   }
   if (status === 304) return { type: 'unclear' }
-  const lines = rewriteResponse(fields, httpDate)
-  const ownLines = without(lines, OF_ONE_CLIENT) + fetched.stickyLine
+  const ownHeaders = headers.omit(OF_ONE_CLIENT).concat(fetched.clientHeaders)
   const decision = decide(lookup, response)
   // The next cache needs the age of a response that this one does not store.
-  const passed = { type: 'own', status, lines: ownLines + only(lines, ['age']) } as const
-  if (status === 426) {
-    const upgrade = requiredUpgrade(fields, lookup.context.exchange.protocol)
-    return { ...passed, lines: passed.lines + upgrade, reason: 'status' }
-  }
+  const passed = { type: 'own', status, headers: ownHeaders.concat(headers.pick(['age'])) } as const
+  if (status === 426) return { ...passed, reason: 'status' }
   if (decision.type === 'pass') return { ...passed, reason: decision.reason }
   const reason = reasonOfBody(lookup, fetched)
   if (reason !== null) return { ...passed, reason }
   const { rules, dropped } = decision
   return {
     type: 'store',
-    ownLines,
-    head: headOf(question, { status, rules, lines: without(lines, dropped), get }),
+    ownHeaders,
+    head: headOf(question, { status, rules, headers: headers.omit(dropped), get }),
   }
 }
 
@@ -112,13 +105,10 @@ function decide(
 /** Why a response with this body cannot be stored, or null if it can. */
 function reasonOfBody(
   lookup: LookupRequest,
-  { status, fields, length }: FetchedHead,
+  { endsWithConnection, length }: FetchedHead,
 ): Reason | null {
   if (length !== null) return length > bodyBytesMax(lookup) ? 'too-large' : null
-  const isHttp1 = fields.text.startsWith('HTTP/')
-  const hasEnd = !isHttp1 || status === 204 || fields.get('transfer-encoding') !== undefined
-  // The body ends when the connection closes, which also happens when the target crashes.
-  return hasEnd ? null : 'no-end'
+  return endsWithConnection ? 'no-end' : null
 }
 
 /** The largest body that is stored for a request. */
@@ -131,20 +121,20 @@ function refreshed(
   stale: StoredHead,
   question: SentRequest,
   response: TargetResponse,
-  { fields }: FetchedHead,
+  fetched: FetchedHead,
 ): Extract<Judged, { type: 'validated' }> {
-  const given = without(rewriteResponse(fields, httpDate), OF_ONE_CLIENT)
-  const updated = updatedLines(stale.lines, given)
-  // The fields meant for this cache are not in the stored lines.
-  const reading = (text: string): FieldReader => {
-    const read = readerOf(text)
+  const given = fetched.headers.omit(OF_ONE_CLIENT)
+  const updated = updatedHeaders(stale.headers, given)
+  // The fields meant for this cache are not in the stored headers.
+  const reading = (stored: ReadonlyHeaders): FieldReader => {
+    const read = headerReader(stored)
     return (name) => (CONSUMED.includes(name) ? response.get(name) : read(name))
   }
   // Cookies and private fields are for the client whose request was sent.
   const own = ['set-cookie', ...directivesOf(reading(updated)).directives.privateFields]
-  const ownLines = only(given, own)
-  const lines = without(updated, own)
-  const get = reading(lines)
+  const ownHeaders = given.pick(own)
+  const headers = updated.omit(own)
+  const get = reading(headers)
   const { status } = stale
   const { lookup } = question
   const decision = decide(lookup, { ...response, status, get })
@@ -152,15 +142,18 @@ function refreshed(
   const aged = { ...stale.rules, bornAtMs: bornAt(response) }
   const rules = hasRules && decision.type === 'store' ? decision.rules : aged
   const refusal = hasRules && decision.type === 'pass' ? decision.reason : null
-  const head = headOf(question, { status, rules, lines, get })
-  return { type: 'validated', head, ownLines, refusal }
+  const head = headOf(question, { status, rules, headers, get })
+  return { type: 'validated', head, ownHeaders, refusal }
 }
 
 function headOf(
   { askedAtMs, purge }: SentRequest,
-  { get, ...head }: Pick<StoredHead, 'status' | 'rules' | 'lines'> & { readonly get: FieldReader },
+  {
+    get,
+    ...head
+  }: Pick<StoredHead, 'status' | 'rules' | 'headers'> & { readonly get: FieldReader },
 ): StoredHead {
   const tags = (get('cache-tag') ?? '').split(/[\s,]+/).filter((tag) => tag !== '')
-  const hasAddresses = namesAddresses(head.lines)
+  const hasAddresses = namesAddresses(head.headers)
   return { type: 'response', ...head, hasAddresses, askedAtMs, purge, tags }
 }

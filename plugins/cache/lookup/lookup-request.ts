@@ -1,14 +1,15 @@
 import {
-  fieldText,
+  encodeHeaderValue,
+  HttpHeaders,
   RequestState,
   UNUSABLE_SECRET,
   type Forwarder,
+  type ReadonlyHeaders,
   type RequestContext,
   type Value,
 } from '#gateway/plugin.ts'
 import { overridesOf, routesOf } from '../key-parts.ts'
 import type { CacheSettings } from '../settings.ts'
-import { readerOf } from '#shared/http1/field-lines.ts'
 import type { CacheRequest } from '../policy/types.ts'
 import type plugin from '../plugin.ts'
 
@@ -53,7 +54,7 @@ export function lookupRequestOf(
   forwarder: Forwarder,
 ): LookupRequest {
   const url = urlOf(context)
-  const isBare = isPlain(context)
+  const isBare = !context.request.headers.hasAny(DECIDING_FIELDS)
   return {
     context,
     forwarder,
@@ -78,20 +79,10 @@ const DECIDING_FIELDS = [
   'if-unmodified-since',
   'range',
 ]
-const IN_LINES = new RegExp(`^(?:${DECIDING_FIELDS.join('|')}):`, 'im')
-
-/** Whether the request to the target has none of these fields. */
-function isPlain({ exchange, outgoing: { added } }: RequestContext): boolean {
-  const { fields } = exchange
-  for (let at = 0; at < fields.count; at++) if (fields.isNamed(at, DECIDING_FIELDS)) return false
-  return added === '' || !IN_LINES.test(added)
-}
 
 /** The request to the target, in the form that the policy uses. */
 function requestOf(route: CacheRoute, context: RequestContext, isBare: boolean): CacheRequest {
-  const read = readerOf(
-    context.outgoing.secrets?.hashed(context.outgoing.lines) ?? context.outgoing.lines,
-  )
+  const read = readerWithHashes(new HttpHeaders(context.request.headers), context)
   return {
     method: context.exchange.method,
     hasBody: context.exchange.bodyLength !== 0,
@@ -102,12 +93,22 @@ function requestOf(route: CacheRoute, context: RequestContext, isBare: boolean):
 }
 
 /** Whether all credentials for the target were added by the gateway. */
-function isOfGateway(
-  credentials: string | undefined,
-  { exchange, outgoing: { added, secrets } }: RequestContext,
-) {
-  if (credentials === undefined || credentials === exchange.header('authorization')) return false
-  return credentials === readerOf(secrets?.hashed(added) ?? added)('authorization')
+function isOfGateway(credentials: string | undefined, context: RequestContext): boolean {
+  const { addedHeaders, receivedHeaders } = context.request
+  if (credentials === undefined || credentials === receivedHeaders.get('authorization'))
+    return false
+  return credentials === readerWithHashes(addedHeaders, context)('authorization')
+}
+
+/** The placeholder of a Secret differs between requests, but its hash does not. */
+function readerWithHashes(
+  headers: ReadonlyHeaders,
+  { outgoing: { secrets } }: RequestContext,
+): CacheRequest['get'] {
+  return (name) => {
+    const value = headers.get(name)
+    return value === null ? undefined : (secrets?.hashed(value) ?? value)
+  }
 }
 
 /** The URL that the client requested, without credentials in its query. */
@@ -140,7 +141,7 @@ ${url}${differences(api, url, context)}${routesOf(context)}${overridesOf(context
   if (told !== '') text += `\n#${told}`
   for (const valueOf of key) {
     const value = valueOf(context)
-    text += value === null || value === UNUSABLE_SECRET ? '\n' : `\n=${fieldText(value)}`
+    text += value === null || value === UNUSABLE_SECRET ? '\n' : `\n=${encodeHeaderValue(value)}`
   }
   return context.outgoing.secrets?.hashed(text) ?? text
 }

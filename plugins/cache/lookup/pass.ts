@@ -2,6 +2,7 @@ import type { WorkerCache } from '../store/worker-cache.ts'
 import { CONSUMED } from '../policy/directives.ts'
 import { outdatedUrls } from '../policy/invalidation.ts'
 import { type LookupRequest, RESULTS } from './lookup-request.ts'
+import { headerReader } from '#gateway/plugin.ts'
 
 /**
  * Forwards a request without the cache. Fields meant for this cache are removed from the response. An unsafe request invalidates the
@@ -15,11 +16,15 @@ export function pass(
   if (RESULTS.get(context) === undefined) {
     RESULTS.set(context, { cache: 'pass', notStored: hasBody ? 'request-body' : 'method' })
   }
-  const line = method === 'GET' ? 'raftway; fwd=miss' : 'raftway; fwd=method'
-  forwarder.editResponseHead(context, (status, head) => {
-    if (CONSUMED.some((name) => head.get(name) !== undefined)) head.remove(...CONSUMED)
-    head.add('Cache-Status', line)
-    const outdated = outdatedUrls({ method, url }, { status, get: head.get }, route.options)
+  const cacheStatus = method === 'GET' ? 'raftway; fwd=miss' : 'raftway; fwd=method'
+  forwarder.addResponsePhase(context, ({ response: { headers, receivedHeaders, status } }) => {
+    if (receivedHeaders.hasAny(CONSUMED)) headers.deleteAll(CONSUMED)
+    headers.append('Cache-Status', cacheStatus)
+    const outdated = outdatedUrls(
+      { method, url },
+      { status, get: headerReader(receivedHeaders) },
+      route.options,
+    )
     for (const each of outdated) cache.outdated.mark(each, cache.nowMs())
   })
 }

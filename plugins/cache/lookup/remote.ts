@@ -1,5 +1,5 @@
 import type { MessagePort } from 'node:worker_threads'
-import type { Reply } from '#gateway/plugin.ts'
+import { HttpHeaders, type ReadonlyHeaders, type Reply } from '#gateway/plugin.ts'
 import type { Follower, Outcome } from './follower.ts'
 import type { Body } from './stored-body.ts'
 import type { StoredHead } from './stored-entry.ts'
@@ -8,20 +8,28 @@ import type { Source } from './waiter.ts'
 /** Maximum bytes in flight to another worker. */
 const UNDER_WAY_BYTES_MAX = 262_144
 
+/** Headers cross threads in their serialized form. */
+type SentHead = Omit<StoredHead, 'headers'> & { readonly headers: string }
+
 /** Messages from the fetching worker to a waiting one. */
 type ToWaiting =
-  | { readonly type: 'head'; readonly head: StoredHead; readonly length: number | null }
+  | { readonly type: 'head'; readonly head: SentHead; readonly length: number | null }
   | { readonly type: 'data'; readonly bytes: Uint8Array }
   | { readonly type: 'pause' }
   | { readonly type: 'break' | 'alone' }
   | { readonly type: 'end'; readonly trailers: string }
   | {
       readonly type: 'stored'
-      readonly head: StoredHead
+      readonly head: SentHead
       readonly body: Body
       readonly outcome: Outcome
     }
-  | { readonly type: 'reply'; readonly reply: Omit<Reply, 'body'>; readonly bytes: Uint8Array }
+  | {
+      readonly type: 'reply'
+      readonly reply: Omit<Reply, 'body' | 'headers'>
+      readonly headers: string
+      readonly bytes: Uint8Array
+    }
 
 /** Messages to the fetching worker: the client has consumed this many bytes, or has disconnected. */
 type ToFetching = { readonly taken: number } | { readonly isServed: boolean }
@@ -60,7 +68,7 @@ export class RemoteFollower implements Follower {
   }
 
   onHead(head: StoredHead, length: number | null): void {
-    this.#tell({ type: 'head', head, length })
+    this.#tell({ type: 'head', head: sentHead(head), length })
   }
 
   onData(bytes: Buffer, from: number, to: number): boolean {
@@ -73,16 +81,16 @@ export class RemoteFollower implements Follower {
     this.#tell({ type: 'pause' })
   }
 
-  onEnd(trailers: string): void {
-    this.#tell({ type: 'end', trailers })
+  onEnd(trailers: ReadonlyHeaders): void {
+    this.#tell({ type: 'end', trailers: trailers.serialize() })
   }
 
   onStored(head: StoredHead, body: Body, outcome: Outcome): void {
-    this.#tell({ type: 'stored', head, body, outcome })
+    this.#tell({ type: 'stored', head: sentHead(head), body, outcome })
   }
 
-  onReply({ body, ...reply }: Reply): void {
-    this.#tell({ type: 'reply', reply, bytes: body })
+  onReply({ body, headers, ...reply }: Reply): void {
+    this.#tell({ type: 'reply', reply, headers: headers.serialize(), bytes: body })
   }
 
   onBreak(): void {
@@ -140,7 +148,7 @@ export class RemoteSource implements Source {
     const follower = this.#follower
     switch (message.type) {
       case 'head':
-        follower.onHead(message.head, message.length)
+        follower.onHead(receivedHead(message.head), message.length)
         return
       case 'data':
         this.#take(asBuffer(message.bytes))
@@ -159,13 +167,17 @@ export class RemoteSource implements Source {
     const follower = this.#follower
     switch (message.type) {
       case 'end':
-        follower.onEnd(message.trailers)
+        follower.onEnd(HttpHeaders.deserialize(message.trailers))
         return
       case 'stored':
-        follower.onStored(message.head, receivedBody(message.body), message.outcome)
+        follower.onStored(receivedHead(message.head), receivedBody(message.body), message.outcome)
         return
       case 'reply':
-        follower.onReply({ ...message.reply, body: asBuffer(message.bytes) })
+        follower.onReply({
+          ...message.reply,
+          headers: HttpHeaders.deserialize(message.headers),
+          body: asBuffer(message.bytes),
+        })
         return
       case 'alone':
         follower.onAlone()
@@ -180,6 +192,14 @@ export class RemoteSource implements Source {
     if (!this.#follower.onData(bytes, 0, bytes.length)) this.#isBehind = true
     if (!this.#isBehind) this.resume()
   }
+}
+
+function sentHead(head: StoredHead): SentHead {
+  return { ...head, headers: head.headers.serialize() }
+}
+
+function receivedHead(head: SentHead): StoredHead {
+  return { ...head, headers: HttpHeaders.deserialize(head.headers) }
 }
 
 function receivedBody(body: Body): Body {

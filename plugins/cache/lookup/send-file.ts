@@ -64,7 +64,7 @@ export class FileSender implements ResponseHandler {
 
   onAbort(): void {
     if (!this.#end()) return
-    this.#context.status = 0
+    this.#context.response.status = 0
     this.#lookup.forwarder.ended(this.#context)
   }
 

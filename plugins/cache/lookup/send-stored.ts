@@ -1,13 +1,14 @@
 import {
-  without,
+  headerReader,
+  HttpHeaders,
   type CutOff,
+  type ReadonlyHeaders,
   type Reply,
   type RequestContext,
   type ResponseHandler,
   type ResponseWriter,
 } from '#gateway/plugin.ts'
-import { answerFor, notModifiedLines } from '../policy/conditions.ts'
-import { readerOf } from '#shared/http1/field-lines.ts'
+import { answerFor, notModifiedHeaders } from '../policy/conditions.ts'
 import { ageSeconds } from '../policy/reuse.ts'
 import type { LookupRequest } from './lookup-request.ts'
 import type { Outcome } from './follower.ts'
@@ -15,10 +16,10 @@ import { FileSender } from './send-file.ts'
 import type { Body } from './stored-body.ts'
 import type { StoredHead } from './stored-entry.ts'
 
-const STATUS_LINES: Readonly<Record<Outcome, string>> = {
-  hit: 'Cache-Status: raftway; hit\r\n',
-  stale: 'Cache-Status: raftway; hit; detail=stale\r\n',
-  validated: 'Cache-Status: raftway; fwd=stale; fwd-status=304\r\n',
+const CACHE_STATUS: Readonly<Record<Outcome, ReadonlyHeaders>> = {
+  hit: new HttpHeaders({ 'Cache-Status': 'raftway; hit' }),
+  stale: new HttpHeaders({ 'Cache-Status': 'raftway; hit; detail=stale' }),
+  validated: new HttpHeaders({ 'Cache-Status': 'raftway; fwd=stale; fwd-status=304' }),
 }
 
 type Sending = {
@@ -40,17 +41,19 @@ export function sendStored(
   const { context, forwarder } = lookup
   const { rules } = head
   const isValidated = how.outcome === 'validated' || rules.withheld === ''
-  const given = isValidated ? head.lines : without(head.lines, rules.withheld.split(','))
+  const given = isValidated ? head.headers : head.headers.omit(rules.withheld.split(','))
   const part = partFor(lookup, head, given, 'file' in body ? body.length : body.to - body.from)
   const { from, status, to } = part
   const begin = (owner: ResponseHandler): ResponseWriter => {
-    const about = `Age: ${ageSeconds(rules, how.nowMs)}\r\n${STATUS_LINES[how.outcome]}`
+    const headers = new HttpHeaders(part.headers)
+    headers.append('Age', String(ageSeconds(rules, how.nowMs)))
+    headers.appendAll(CACHE_STATUS[how.outcome])
     return forwarder.start(context, owner, {
       status,
-      lines: part.lines + about,
+      headers,
       length: status === 304 || status === 204 ? null : to - from,
       hasAddresses: head.hasAddresses,
-      get: readerOf(head.lines),
+      receivedHeaders: head.headers,
     })
   }
   const hasBody = to > from && context.exchange.method !== 'HEAD'
@@ -73,34 +76,34 @@ export function sendStored(
   writer.end()
 }
 
-/** The part of a stored response that a client receives: `lines`, and the body bytes `[from, to)`. */
+/** The part of a stored response that a client receives: `headers`, and the body bytes `[from, to)`. */
 type Part = {
   readonly status: number
-  readonly lines: string
+  readonly headers: ReadonlyHeaders
   readonly from: number
   readonly to: number
 }
 
 function partFor(
   { isPlain, request }: LookupRequest,
-  { lines: stored, rules, status }: StoredHead,
-  lines: string,
+  { headers: stored, rules, status }: StoredHead,
+  headers: ReadonlyHeaders,
   bodyBytes: number,
 ): Part {
-  const whole = { status, lines, from: 0, to: bodyBytes }
+  const whole = { status, headers, from: 0, to: bodyBytes }
   if (isPlain) return whole
-  const answer = answerFor(request, { rules, status, get: readerOf(stored), bodyBytes })
+  const answer = answerFor(request, { rules, status, get: headerReader(stored), bodyBytes })
   if (answer.type === 'whole') return whole
   if (answer.type === 'not-modified') {
-    return { status: 304, lines: notModifiedLines(lines), from: 0, to: 0 }
+    return { status: 304, headers: notModifiedHeaders(headers), from: 0, to: 0 }
   }
   if (answer.type === 'no-such-part') {
-    const range = `Content-Range: bytes */${bodyBytes}\r\n`
-    return { status: 416, lines: notModifiedLines(lines) + range, from: 0, to: 0 }
+    const range = { 'Content-Range': `bytes */${bodyBytes}` }
+    return { status: 416, headers: notModifiedHeaders(headers).concat(range), from: 0, to: 0 }
   }
   const { from, to } = answer
-  const range = `Content-Range: bytes ${from}-${to - 1}/${bodyBytes}\r\n`
-  return { status: 206, lines: lines + range, from, to }
+  const range = { 'Content-Range': `bytes ${from}-${to - 1}/${bodyBytes}` }
+  return { status: 206, headers: headers.concat(range), from, to }
 }
 
 /** Owns a stored response while plugins are still sending it. */

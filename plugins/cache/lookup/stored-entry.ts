@@ -1,4 +1,4 @@
-import { namesAddresses, without } from '#gateway/plugin.ts'
+import { HttpHeaders, namesAddresses, type ReadonlyHeaders } from '#gateway/plugin.ts'
 import type { NotStored, StoredRules } from '../policy/types.ts'
 
 /** The head of a stored response. Its body is stored separately. */
@@ -6,9 +6,9 @@ export type StoredHead = {
   readonly type: 'response'
   readonly rules: StoredRules
   readonly status: number
-  /** Field lines for all clients. */
-  readonly lines: string
-  /** Whether addresses in `lines` may have to be translated for each client. */
+  /** The headers for all clients. */
+  readonly headers: ReadonlyHeaders
+  /** Whether addresses in `headers` may have to be translated for each client. */
   readonly hasAddresses: boolean
   /** Number of the newest known purge when the request was sent. */
   readonly purge: number
@@ -20,7 +20,7 @@ export type StoredHead = {
 /** The head for clients whose own request was not sent. It omits fields that require validation (`no-cache="…"`, RFC 9111 5.2.2.4). */
 export function forOthers(head: StoredHead): StoredHead {
   const { withheld } = head.rules
-  return withheld === '' ? head : { ...head, lines: without(head.lines, withheld.split(',')) }
+  return withheld === '' ? head : { ...head, headers: head.headers.omit(withheld.split(',')) }
 }
 
 /** The value stored under a key. */
@@ -41,11 +41,11 @@ export type Reason = NotStored | 'too-large' | 'no-end' | 'no-disk'
 export function entryText(entry: StoredEntry): string {
   if (entry.type === 'variants') return ascii(['v', entry.vary, entry.hasOwner])
   if (entry.type === 'not-stored') return ascii(['n', Math.round(entry.untilMs), entry.reason])
-  const { rules, status, lines, purge, askedAtMs, tags } = entry
+  const { rules, status, headers, purge, askedAtMs, tags } = entry
   const { bornAtMs, freshMs, staleWhileRevalidateMs, staleIfErrorMs } = rules
   const times = [Math.round(bornAtMs), freshMs, staleWhileRevalidateMs, staleIfErrorMs]
   const texts = [rules.owner, rules.vary, rules.variant, rules.withheld, ...tags]
-  return `${ascii(['r', status, purge, Math.floor(askedAtMs), ...times, ...texts])}\n${lines}`
+  return `${ascii(['r', status, purge, Math.floor(askedAtMs), ...times, ...texts])}\n${headers.serialize()}`
 }
 
 /** Parses the output of `entryText`. */
@@ -58,9 +58,9 @@ export function readEntry(text: string): StoredEntry {
   const [staleIfErrorMs, owner, vary, variant, withheld, ...tags] = more
   const times = { bornAtMs, freshMs, staleWhileRevalidateMs, staleIfErrorMs }
   const rules = { ...times, owner, vary, variant, withheld }
-  const lines = text.slice(end + 1)
-  const hasAddresses = namesAddresses(lines)
-  return { type: 'response', rules, status, purge, askedAtMs, tags, lines, hasAddresses }
+  const headers = HttpHeaders.deserialize(text.slice(end + 1))
+  const hasAddresses = namesAddresses(headers)
+  return { type: 'response', rules, status, purge, askedAtMs, tags, headers, hasAddresses }
 }
 
 /** Only `entryText` writes it. */

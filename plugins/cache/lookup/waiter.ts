@@ -1,13 +1,17 @@
 import {
-  replyFor,
+  headerReader,
+  HttpHeaders,
+  NO_HEADERS,
   noteError,
+  replyFor,
   type CutOff,
+  type ReadonlyHeaders,
   type Reply,
   type ResponseHandler,
+  type ResponseHead,
   type ResponseWriter,
 } from '#gateway/plugin.ts'
 import { answerFor } from '../policy/conditions.ts'
-import { readerOf } from '#shared/http1/field-lines.ts'
 import { ageSeconds, isFor } from '../policy/reuse.ts'
 import { type LookupRequest, RESULTS } from './lookup-request.ts'
 import type { FirstFollower, Follower, Outcome, OwnHead } from './follower.ts'
@@ -33,9 +37,9 @@ type WaiterDependencies = {
 }
 
 const BROKEN_OFF = replyFor({ code: 'UPSTREAM_BAD_RESPONSE' })
-const JOINED_LINE = 'Cache-Status: raftway; fwd=miss; collapsed\r\n'
-const MISS_LINE = 'Cache-Status: raftway; fwd=miss; stored\r\n'
-const PASS_LINE = 'Cache-Status: raftway; fwd=miss\r\n'
+const JOINED = new HttpHeaders({ 'Cache-Status': 'raftway; fwd=miss; collapsed' })
+const MISS = new HttpHeaders({ 'Cache-Status': 'raftway; fwd=miss; stored' })
+const PASS = new HttpHeaders({ 'Cache-Status': 'raftway; fwd=miss' })
 
 /** A client that waits for a response that may be shared. */
 export class Waiter implements ResponseHandler, FirstFollower {
@@ -57,22 +61,23 @@ export class Waiter implements ResponseHandler, FirstFollower {
     this.#source = source
   }
 
-  onInterim(status: number, lines: string): void {
-    const { exchange, upstream } = this.#lookup.context
+  onInterim(head: ResponseHead): void {
+    const { context, forwarder } = this.#lookup
+    const { exchange, upstream } = context
     // Some HTTP/1.1 clients mistake it for the final response.
     if (exchange.protocol === 'HTTP/2' || upstream?.earlyHints === 'all')
-      exchange.inform(status, lines)
+      forwarder.inform(context, head)
   }
 
-  onHead(head: StoredHead, length: number | null, ownLines?: string): void {
+  onHead(head: StoredHead, length: number | null, ownHeaders?: ReadonlyHeaders): void {
     const { context, request, route } = this.#lookup
-    const { rules, status, lines } = head
+    const { rules, status, headers } = head
     if (!isFor(rules, request, route.options)) {
       this.#source?.leave(this, false)
       this.again()
       return
     }
-    const get = readerOf(lines)
+    const get = headerReader(headers)
     // The client's conditions were not forwarded. While the body is still arriving, a range request gets the full response.
     const answer = answerFor(request, { rules, status, get, bodyBytes: Infinity })
     if (answer.type === 'not-modified') {
@@ -88,15 +93,15 @@ export class Waiter implements ResponseHandler, FirstFollower {
       return
     }
     const age = ageSeconds(rules, this.#dependencies.nowMs())
-    const ageLine = age === 0 ? '' : `Age: ${age}\r\n`
-    const isFirst = ownLines !== undefined
+    const ageHeader = { Age: age === 0 ? null : String(age) }
+    const isFirst = ownHeaders !== undefined
     RESULTS.set(context, { cache: isFirst ? 'miss' : 'joined', notStored: null })
-    this.#begin(status, (ownLines ?? lines) + ageLine + (isFirst ? MISS_LINE : JOINED_LINE), length)
+    this.#begin(status, (ownHeaders ?? headers).concat(ageHeader, isFirst ? MISS : JOINED), length)
   }
 
-  onOwnHead({ status, lines, reason }: OwnHead, length: number | null): void {
+  onOwnHead({ status, headers, reason }: OwnHead, length: number | null): void {
     RESULTS.set(this.#lookup.context, { cache: 'pass', notStored: reason })
-    this.#begin(status, lines + PASS_LINE, length)
+    this.#begin(status, headers.concat(PASS), length)
   }
 
   onData(bytes: Buffer, from: number, to: number): boolean {
@@ -108,7 +113,7 @@ export class Waiter implements ResponseHandler, FirstFollower {
     this.#response?.flush()
   }
 
-  onEnd(trailers: string): void {
+  onEnd(trailers: ReadonlyHeaders): void {
     if (this.#isOver) return
     this.#end()
     this.#lookup.forwarder.ended(this.#lookup.context, this.#response)
@@ -179,7 +184,7 @@ export class Waiter implements ResponseHandler, FirstFollower {
   onAbort(): void {
     if (this.#isOver) return
     this.#leave(false)
-    this.#lookup.context.status = 0
+    this.#lookup.context.response.status = 0
     this.#lookup.forwarder.ended(this.#lookup.context)
   }
 
@@ -191,9 +196,9 @@ export class Waiter implements ResponseHandler, FirstFollower {
     else this.onBreak(replyFor({ code }))
   }
 
-  #begin(status: number, lines: string, length: number | null): void {
+  #begin(status: number, headers: ReadonlyHeaders, length: number | null): void {
     const { context, forwarder } = this.#lookup
-    const head = { status, lines, length, hasAddresses: true, get: readerOf(lines) }
+    const head = { status, headers, length, hasAddresses: true }
     this.#response = forwarder.start(context, this, head)
   }
 
@@ -209,8 +214,8 @@ export class Waiter implements ResponseHandler, FirstFollower {
 }
 
 /** HTTP/1.1 clients receive trailers only if they request them (RFC 9110 6.5.1). */
-function trailersFor({ context }: LookupRequest, trailers: string): string {
+function trailersFor({ context }: LookupRequest, trailers: ReadonlyHeaders): ReadonlyHeaders {
   const { exchange } = context
   const takes = exchange.protocol === 'HTTP/2' || /\btrailers\b/i.test(exchange.header('te') ?? '')
-  return takes ? trailers : ''
+  return takes ? trailers : NO_HEADERS
 }

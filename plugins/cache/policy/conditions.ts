@@ -1,6 +1,6 @@
-import { without } from '#gateway/plugin.ts'
 import { meetsPreconditions, selectAnswer, type ClientAnswer } from '#shared/http1/conditions.ts'
 import type { CacheRequest, StoredResponse } from './types.ts'
+import type { ReadonlyHeaders } from '#gateway/plugin.ts'
 
 /** Applies a client's conditions, then its range, to a stored response. They only apply to a 200 (RFC 9110 13.2.1). */
 export function answerFor({ method, get }: CacheRequest, stored: StoredResponse): ClientAnswer {
@@ -31,7 +31,7 @@ const OF_BODY: readonly string[] = [
   'content-type',
 ]
 
-/** The field lines of a 304 that replaces a 200. Omits those that describe the body, which the client already has (RFC 9110 15.4.5). */
-export function notModifiedLines(lines: string): string {
-  return without(lines, OF_BODY)
+/** The headers of a 304 that replaces a 200. Omits those that describe the body, which the client already has (RFC 9110 15.4.5). */
+export function notModifiedHeaders(headers: ReadonlyHeaders): ReadonlyHeaders {
+  return headers.omit(OF_BODY)
 }

@@ -1,7 +1,7 @@
 import { opaqueTag } from '#shared/http1/conditions.ts'
-import { without } from '#gateway/plugin.ts'
 import type { FieldReader } from '#shared/http1/field-lines.ts'
 import type { StoredResponse } from './types.ts'
+import type { ReadonlyHeaders } from '#gateway/plugin.ts'
 
 const CONDITIONS: readonly string[] = [
   'if-match',
@@ -13,15 +13,16 @@ const CONDITIONS: readonly string[] = [
 ]
 
 /**
- * The field lines of a request that revalidates a stored response (RFC 9111 4.3.1). The client's own conditions are removed, because a
+ * The headers of a request that revalidates a stored response (RFC 9111 4.3.1). The client's own conditions are removed, because a
  * 304 must refer to the stored response. If that has no validator, the target sends a full response.
  */
-export function validationLines(request: string, { get }: Pick<StoredResponse, 'get'>): string {
-  const tag = get('etag')
-  const modified = get('last-modified')
-  const byTag = tag === undefined ? '' : `If-None-Match: ${tag}\r\n`
-  const byDate = modified === undefined ? '' : `If-Modified-Since: ${modified}\r\n`
-  return without(request, CONDITIONS) + byTag + byDate
+export function validationHeaders(
+  request: ReadonlyHeaders,
+  { get }: Pick<StoredResponse, 'get'>,
+): ReadonlyHeaders {
+  return request
+    .omit(CONDITIONS)
+    .concat({ 'If-None-Match': get('etag'), 'If-Modified-Since': get('last-modified') })
 }
 
 /** Whether a 304 applies to this stored response: it does not identify a different one (RFC 9111 4.3.4). */
@@ -41,11 +42,8 @@ const OF_BODY: readonly string[] = [
   'etag',
 ]
 
-/** The field lines of a stored response after a 304: those of the 304 replace the old ones (RFC 9111 3.2). */
-export function updatedLines(stored: string, given: string): string {
-  const lines = without(given, OF_BODY)
-  const names = lines
-    .split('\r\n')
-    .flatMap((line) => (line === '' ? [] : [line.slice(0, line.indexOf(':')).toLowerCase()]))
-  return without(stored, names) + lines
+/** The headers of a stored response after a 304: those of the 304 replace the old ones (RFC 9111 3.2). */
+export function updatedHeaders(stored: ReadonlyHeaders, given: ReadonlyHeaders): ReadonlyHeaders {
+  const headers = given.omit(OF_BODY)
+  return stored.omit(headers.rawNames()).concat(headers)
 }

@@ -1,14 +1,15 @@
 import {
   errorReply,
   fitsUnit,
-  retryAfterLines,
+  retryAfterHeaders,
+  withHeaders,
   withReason,
   type Check,
-  type Setup,
   type PluginServices,
   type QuotaOwner,
   type Reply,
   type RequestContext,
+  type Setup,
 } from '#gateway/plugin.ts'
 import { holds, mergedQuotas, ownerOf, type MergedQuota } from '../merged-quotas.ts'
 import { countsQueryCost, isForCall, tokensOf } from '#shared/callers/model-counts.ts'
@@ -81,7 +82,7 @@ function quota(
     }
     if (headers && tightest !== null) {
       const { cost, entry, left, spec } = tightest
-      context.response.lines += lines(left - cost, infoOf(usage, entry, spec, nowMs))
+      addHeaders(context, left - cost, infoOf(usage, entry, spec, nowMs))
     }
   }
 
@@ -174,14 +175,18 @@ function infoOf(
 
 /** `left` is null if the headers are switched off. */
 function refusal(context: RequestContext, left: number | null, info: QuotaInfo): Reply {
-  if (left !== null) context.response.lines += lines(left, info)
+  if (left !== null) addHeaders(context, left, info)
   if (info.endMs === Infinity) return OVER_QUOTA
-  return { ...OVER_QUOTA, lines: OVER_QUOTA.lines + retryAfterLines(secondsTo(info)) }
+  return withHeaders(OVER_QUOTA, retryAfterHeaders(secondsTo(info)))
 }
 
-function lines(left: number, info: QuotaInfo): string {
-  const reset = info.endMs === Infinity ? '' : `X-Quota-Reset: ${secondsTo(info)}\r\n`
-  return `X-Quota-Limit: ${info.limit}\r\nX-Quota-Remaining: ${Math.max(0, left)}\r\n${reset}`
+function addHeaders({ response }: RequestContext, left: number, info: QuotaInfo): void {
+  // A query in a tunnel is charged after the head was sent.
+  if (response.status !== 0) return
+  const { headers } = response
+  headers.append('X-Quota-Limit', String(info.limit))
+  headers.append('X-Quota-Remaining', String(Math.max(0, left)))
+  if (info.endMs !== Infinity) headers.append('X-Quota-Reset', String(secondsTo(info)))
 }
 
 function secondsTo({ endMs, nowMs }: QuotaInfo): number {

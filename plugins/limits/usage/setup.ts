@@ -1,18 +1,18 @@
 import {
   countByGroups,
-  JSON_LINE,
   MergedLimits,
   PAGE_FULL,
   placeOf,
+  reply,
   StoreKey,
   type Check,
   type CompiledLimit,
-  type Setup,
   type PluginServices,
   type PluginSite,
   type QuotaOwner,
   type Reply,
   type RequestContext,
+  type Setup,
   type StoreCharge,
 } from '#gateway/plugin.ts'
 import { holds, mergedQuotas, ownerOf } from '../merged-quotas.ts'
@@ -162,5 +162,8 @@ function unitOf({ count, models }: Counted): Counted {
 
 function documentReply(document: object): Reply {
   const body = Buffer.from(`${JSON.stringify(document)}\n`)
-  return { status: 200, lines: `${JSON_LINE}Cache-Control: no-store\r\n`, body, code: null }
+  return reply({
+    headers: { 'Content-Type': 'application/json', 'Cache-Control': 'no-store' },
+    body,
+  })
 }

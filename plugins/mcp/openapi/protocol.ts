@@ -1,4 +1,4 @@
-import { JSON_LINE, type Exchange, type Reply } from '#gateway/plugin.ts'
+import { reply, withHeaders, type Exchange, type Reply } from '#gateway/plugin.ts'
 import { BODY_DEPTH_MAX } from '#shared/limits.ts'
 import { sizeOfJson } from '#shared/text/json-size.ts'
 import { isObject, membersOf, type JsonObject } from '#shared/text/json.ts'
@@ -36,12 +36,16 @@ export const CODES = {
 export const META = 'io.modelcontextprotocol/'
 
 /** The response to a notification. */
-export const ACCEPTED: Reply = { status: 202, lines: '', body: Buffer.alloc(0), code: null }
+export const ACCEPTED = reply({ status: 202 })
 
 /** Returns a JSON-RPC response. `member` is the JSON text of `"result": …` or `"error": …`. */
 export function rpcReply(id: unknown, member: string, status = 200): Reply {
   const body = Buffer.from(`{"jsonrpc":"2.0","id":${JSON.stringify(id ?? null)},${member}}`)
-  return { status, lines: `${JSON_LINE}Cache-Control: no-store\r\n`, body, code: null }
+  return reply({
+    status,
+    headers: { 'Content-Type': 'application/json', 'Cache-Control': 'no-store' },
+    body,
+  })
 }
 
 /** Returns a JSON-RPC error. */
@@ -59,7 +63,7 @@ export function readMessage(exchange: Exchange, body: Buffer): Message | Reply {
     rpcError(null, status, { code, message })
   if (exchange.method !== 'POST') {
     const reply = refuse(405, CODES.request, 'this MCP server has no sessions or streams: use POST')
-    return { ...reply, lines: `${reply.lines}Allow: POST\r\n` }
+    return withHeaders(reply, { Allow: 'POST' })
   }
   if (!isPlainJson((name) => exchange.header(name)))
     return refuse(415, CODES.request, 'the body must be uncompressed application/json in UTF-8')

@@ -1,5 +1,5 @@
 import { randomUUID } from 'node:crypto'
-import { fieldLine, type InnerMessage } from '#gateway/plugin.ts'
+import { encodeHeaderValue, HttpHeaders, maySetHeader, type InnerMessage } from '#gateway/plugin.ts'
 import { HEAD_BYTES_MAX, TARGET_LINE_BYTES_MAX } from '#shared/limits.ts'
 import { deref } from '#sdk/openapi/document.ts'
 import { isJsonType } from '#shared/text/media-types.ts'
@@ -11,7 +11,7 @@ import { normalParameterName } from '#shared/text/name-spellings.ts'
 import type { Catalog, Tool } from './tools.ts'
 
 /** The HTTP request of a tool call. */
-export type ToolRequest = Pick<InnerMessage, 'method' | 'path' | 'query' | 'lines' | 'body'>
+export type ToolRequest = Pick<InnerMessage, 'method' | 'path' | 'query' | 'headers' | 'body'>
 
 /** A name and a value, not encoded. The parts of the value are joined by a separator. */
 type Pair = readonly [name: string, parts: readonly string[], separator?: string]
@@ -51,18 +51,24 @@ export function requestOf(tool: Tool, given: JsonObject, catalog: Catalog): Tool
     const query = [fixed, encodePairs(pairs, TARGET_LINE_BYTES_MAX, isReserved)]
       .filter(Boolean)
       .join('&')
-    const headers = at('header').map(([parameter, value]) =>
-      fieldLine(textIn(parameter, 'name'), partsOf(value, parameter['explode'] === true).join()),
-    )
+    const own = at('header')
+      .map(([parameter, value]): [string, string] => [
+        textIn(parameter, 'name'),
+        encodeHeaderValue(partsOf(value, parameter['explode'] === true).join()),
+      ])
+      .filter(([name]) => maySetHeader(name))
     if (
       path.length + query.length > TARGET_LINE_BYTES_MAX ||
-      headers.join('').length > HEAD_BYTES_MAX
+      own.flat().join(': ').length > HEAD_BYTES_MAX
     )
       throw tooLong()
     const { type, body } = bodyOf(tool, values, catalog.root)
-    const typeLine = body === '' ? '' : fieldLine('Content-Type', type)
-    const lines = `Accept: application/json, */*;q=0.5\r\nAccept-Encoding: identity\r\n${typeLine}${headers.join('')}`
-    return { method: operation.method, path, query, lines, body: Buffer.from(body) }
+    const headers = new HttpHeaders({
+      Accept: 'application/json, */*;q=0.5',
+      'Accept-Encoding': 'identity',
+      'Content-Type': body === '' ? null : encodeHeaderValue(type),
+    }).concat(own)
+    return { method: operation.method, path, query, headers, body: Buffer.from(body) }
   } catch (error) {
     if (error instanceof BadArguments) return error.message
     throw error

@@ -28,7 +28,7 @@ export function toolError(text: string): ToolResult {
 
 /** Describes a response for a model. A successful one begins with its body, unchanged. An error begins with its status. */
 export async function resultOf(response: InnerResponse, bytesMax: number): Promise<ToolResult> {
-  const { fields, outcome, status } = response
+  const { headers, outcome, status } = response
   const failure =
     outcome === 'timeout' ? 'took too long' : outcome === 'broken' ? 'broke off' : null
   if (status === 0) return toolError(`The request ${failure}. ${UNCERTAIN}`)
@@ -40,9 +40,7 @@ export async function resultOf(response: InnerResponse, bytesMax: number): Promi
     outcome === 'too-large'
       ? `The response is truncated after ${bytesMax} bytes. Request less, with a filter or a smaller page.`
       : [],
-    SHOWN.filter((name) => fields.get(name.toLowerCase()) !== undefined).map(
-      (name) => `${name}: ${fields.get(name.toLowerCase())}`,
-    ),
+    SHOWN.filter((name) => headers.has(name)).map((name) => `${name}: ${headers.get(name)}`),
   ].flat()
   const head = [`HTTP ${status} ${STATUS_CODES[status] ?? ''}`.trim(), ...notes].join('\n')
   if (isError)
@@ -55,16 +53,16 @@ export async function resultOf(response: InnerResponse, bytesMax: number): Promi
 
 /** Returns the body as text, or as an image or audio item. Other binary data is only described. */
 async function contentOf(
-  { body: sent, fields, outcome }: InnerResponse,
+  { body: sent, headers, outcome }: InnerResponse,
   bytesMax: number,
 ): Promise<string | object> {
   if (sent.length === 0) return ''
   // Some targets ignore Accept-Encoding.
-  const coding = codingOf(fields.get('content-encoding'))
+  const coding = codingOf(headers.get('content-encoding') ?? undefined)
   const body = coding === null ? sent : await unpacked(sent, coding, bytesMax)
   if (body === null)
     return `The body is compressed, and is damaged or larger than ${bytesMax} bytes.`
-  const media = parseMediaType(fields.get('content-type') ?? '')
+  const media = parseMediaType(headers.get('content-type') ?? '')
   const mimeType = media?.type ?? 'an unknown type'
   const type = /^(image|audio)\/(?!svg)/.exec(mimeType)?.[1]
   const stream = outcome !== 'complete'

@@ -12,7 +12,6 @@ import {
   type Reply,
   type RequestContext,
 } from '#gateway/plugin.ts'
-import { readLines } from '#shared/http1/read-lines.ts'
 import { apiOf } from '#shared/routing/compile/draft.ts'
 import { pluginsOf } from '#shared/routing/table.ts'
 import { ifEnforced } from '#shared/plugins/enforce.ts'
@@ -99,7 +98,8 @@ export const setup: Setup<typeof plugin> = (options, host) => {
     respond: (context) => calls.get(context)?.respond?.(),
     done(context) {
       const operation = calls.get(context)?.operation
-      if (operation !== undefined) recordCall(context, operation, context.status === 200, host)
+      if (operation !== undefined)
+        recordCall(context, operation, context.response.status === 200, host)
     },
   }
 }
@@ -215,7 +215,7 @@ class Server {
     context.access.isExempt = false
     const refusal = isAlone ? undefined : await this.#ownLimits?.(context)
     const response = refusal
-      ? { ...refusal, fields: readLines(refusal.lines), outcome: 'complete' as const }
+      ? { ...refusal, outcome: 'complete' as const }
       : await envelope.send({
           ...request,
           responseBytesMax,

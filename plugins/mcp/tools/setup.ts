@@ -1,16 +1,17 @@
 import {
   allowedUpgrade,
   errorReply,
+  headerReader,
   rateLimit,
   RequestState,
   withReason,
   type BodyFilter,
   type Check,
-  type Setup,
-  type HeadEdits,
   type PluginServices,
+  type ReadonlyHeaders,
   type Reply,
   type RequestContext,
+  type Setup,
   type StreamedBody,
   type TakeBytes,
 } from '#gateway/plugin.ts'
@@ -25,7 +26,6 @@ import {
   type Header,
 } from '../messages.ts'
 import type { ErrorCode } from '#shared/errors.ts'
-import { readLines } from '#shared/http1/read-lines.ts'
 import { toolMatcher } from '../operation.ts'
 import { CALLS } from '../call.ts'
 import { accessOf } from './access.ts'
@@ -94,12 +94,12 @@ export const setup: Setup<typeof plugin> = (options, host) => {
   }
 
   return {
-    requestHead(head, { exchange }) {
+    requestHead({ exchange, request }) {
       // Messages in a tunnel, such as a WebSocket, would pass unseen.
       if (exchange.wantsUpgrade && allowedUpgrade(exchange.header('upgrade') ?? '') !== null)
         return UNREADABLE
       // Tool lists in the response must be readable.
-      head.set('Accept-Encoding', 'identity')
+      request.headers.set('Accept-Encoding', 'identity')
       return undefined
     },
     requestBody(context) {
@@ -113,10 +113,9 @@ export const setup: Setup<typeof plugin> = (options, host) => {
     beforeLimits: () => undefined,
     // Later plugins may have changed the body or its type.
     async respond(context) {
-      const { body: gathered, lines } = context.outgoing
+      const { body: gathered } = context.outgoing
       if (gathered === null || isRestCall(context)) return undefined
-      const fields = readLines(lines)
-      const header: Header = (name) => fields.get(name)
+      const header = headerReader(context.request.headers)
       if (isPlainJson(header) && allowed.get(context)?.body.equals(gathered) === true)
         return undefined
       const checked = await check(context, gathered, header)
@@ -125,9 +124,12 @@ export const setup: Setup<typeof plugin> = (options, host) => {
       context.outgoing.bodyLength = checked.length
       return undefined
     },
-    responseHead(status, head, context) {
+    response(context) {
+      const { receivedHeaders, status } = context.response
       if (status !== 200 || allowed.get(context)?.isListless === true || isRestCall(context)) return
-      const filter = listFilter(head, allowed.get(context), (tool) => mayCall(tool, context))
+      const filter = listFilter(receivedHeaders, allowed.get(context), (tool) =>
+        mayCall(tool, context),
+      )
       if (filter !== null) filters.set(context, filter)
     },
     responseBody: (context) => filters.get(context) ?? null,
@@ -173,13 +175,13 @@ async function limited(
 
 /** Returns the filter that removes tools from the lists in a response. Null: it has none. */
 function listFilter(
-  head: HeadEdits,
+  headers: ReadonlyHeaders,
   request: Allowed | undefined,
   mayCall: (tool: string) => boolean,
 ): BodyFilter | null {
-  if (isEncoded(head.get('content-encoding'))) return REFUSE
+  if (isEncoded(headers.get('content-encoding') ?? undefined)) return REFUSE
   const edit = (text: string): string | null => withoutTools(text, mayCall)
-  const type = head.get('content-type') ?? ''
+  const type = headers.get('content-type') ?? ''
   if (/^text\/event-stream\b/i.test(type)) {
     return eventFilter(edit, MCP_MESSAGE_BYTES_MAX, (start, end) =>
       errorEventFor(start, end, request?.id),

@@ -66,12 +66,11 @@ function endedRequest(at: number): RequestContext {
     exchange: EXCHANGE,
     route: ROUTE,
     requestId: `0123456789abcdef01-${at.toString(36)}`,
-    status: 200,
     code: null,
     access: { presented: null },
     attempt: { target: 'http://10.0.0.7:9001', count: 1, upstreamMs: (at % 50) / 10 },
     outgoing: { bytes: 0 },
-    response: { bytes: 100 },
+    response: { status: 200, bytes: 100 },
     internal: {
       trace: null,
       fields: null,

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest'
+import { fromLines } from '#gateway/http/headers.ts'
 import { Identity } from '#gateway/callers/consumers/identity.ts'
 import { Grants } from '#gateway/callers/consumers/grants.ts'
 import { callerOf } from '#plugins/cache/caller.ts'
@@ -6,7 +7,11 @@ import { callerOf } from '#plugins/cache/caller.ts'
 function identity(key: string, claims: Record<string, unknown> = {}, told = ''): Identity {
   const parts = { consumer: null, credential: null, key, claims, validity: () => Infinity }
   const made = new Identity(parts)
-  made.told = { by: {}, entitlements: new Grants({}).entitlements(new Map()), text: told }
+  made.told = {
+    by: {},
+    entitlements: new Grants({}).entitlements(new Map()),
+    headers: fromLines(told && `${told}\r\n`),
+  }
   return made
 }
 

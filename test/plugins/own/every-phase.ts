@@ -34,7 +34,7 @@ export default definePlugin({
         'requestHead',
         'requestBody',
         'respond',
-        'responseHead',
+        'response',
         'responseBody',
         'done',
         'timer',
@@ -49,7 +49,7 @@ export default definePlugin({
       if (options.throws === phase) throw new Error(`by a plugin in ${phase}`)
     }
     return {
-      request({ exchange }) {
+      request({ request }) {
         begin('request')
         if (options.throws === 'null') return JSON.parse('null')
         if (options.throws === 'timer' || options.throws === 'promise') {
@@ -58,31 +58,31 @@ export default definePlugin({
           // The callback would have settled it.
           return new Promise(() => {})
         }
-        return exchange.header('x-rude') === 'yes' ? refuse('TOO_RUDE') : undefined
+        return request.headers.get('x-rude') === 'yes' ? refuse('TOO_RUDE') : undefined
       },
-      requestHead(head) {
+      requestHead({ request: { headers } }) {
         begin('requestHead')
-        head.set('X-Told', head.get('x-said') ?? '')
-        head.remove('X-Said')
+        headers.set('X-Told', headers.get('x-said') ?? '')
+        headers.delete('X-Said')
       },
       requestBody() {
         begin('requestBody')
         return capitals(options.request, refuse('TOO_RUDE'))
       },
-      respond({ exchange }) {
+      respond({ request }) {
         begin('respond')
-        return exchange.header('x-rude') === 'last' ? refuse('TOO_RUDE') : undefined
+        return request.headers.get('x-rude') === 'last' ? refuse('TOO_RUDE') : undefined
       },
-      responseHead(status, head) {
-        begin('responseHead')
-        head.remove('Server')
-        head.add('X-Status', String(status))
+      response({ response: { headers, status } }) {
+        begin('response')
+        headers.delete('Server')
+        headers.append('X-Status', String(status))
       },
       responseBody() {
         begin('responseBody')
         return capitals(options.response, refuse('TOO_RUDE'))
       },
-      done({ status }) {
+      done({ response: { status } }) {
         begin('done')
         warn({ status }, 'a request is done')
       },

@@ -83,7 +83,6 @@ function requestOf(random: Random): RequestContext {
     route: orNull(random, route as RequestContext['route']),
     access: { presented: orNull(random, shown as Identity) },
     requestId: orNull(random, textOf(random)),
-    status: random.below(2) * (100 + random.below(500)),
     code: orNull(random, 'UPSTREAM_TIMEOUT'),
     attempt: {
       target: orNull(random, 'http://[::1]:9001'),
@@ -91,7 +90,7 @@ function requestOf(random: Random): RequestContext {
       upstreamMs: orNull(random, (numberOf(random) - 1_000) / 999),
     },
     outgoing: { bytes: numberOf(random) },
-    response: { bytes: numberOf(random) },
+    response: { status: random.below(2) * (100 + random.below(500)), bytes: numberOf(random) },
     internal: {
       trace: null,
       fields: orNull(random, ofPlugins),

@@ -34,7 +34,7 @@ export function referenceJson(
     ['path', value(exchange.path)],
     ['query', value(recordedQuery(exchange.query, query))],
     ['protocol', value(exchange.protocol)],
-    ['status', String(context.status === 0 ? 499 : context.status)],
+    ['status', String(context.response.status === 0 ? 499 : context.response.status)],
     ['grpcStatus', String(context.internal.grpcStatus)],
     ['outcome', value(outcomeOf(context))],
     ['code', value(context.code)],
@@ -76,14 +76,19 @@ export function referenceJson(
 }
 
 /** The only code in these tests is UPSTREAM_TIMEOUT. */
-function outcomeOf({ code, status }: RequestContext): string {
+function outcomeOf({ code, response: { status } }: RequestContext): string {
   if (code !== null) return 'failed'
   if (status === 0 || status === 499) return 'cancelled'
   if (status < 400) return 'ok'
   return status < 500 || [501, 505].includes(status) ? 'refused' : 'failed'
 }
 
-function reasonOf({ attempt, code, internal: { reason }, status }: RequestContext): string | null {
+function reasonOf({
+  attempt,
+  code,
+  internal: { reason },
+  response: { status },
+}: RequestContext): string | null {
   if (code !== null) return reason ?? usualReason(code)
   if (status === 0) return 'the client disconnected before the response was complete'
   if (status < 400) return null

@@ -25,7 +25,7 @@ const whole = (block: Block) => (context: RequestContext) => ({
 })
 const inCheck: Plugin = (block) => ({ request: block })
 const inResponseHead: Plugin = (block) => ({
-  responseHead: (_status, _head, context) => block(context),
+  response: (context) => block(context),
 })
 const inRequestBody: Plugin = (block) => ({ requestBody: whole(block) })
 const inResponseBody: Plugin = (block) => ({ responseBody: whole(block) })

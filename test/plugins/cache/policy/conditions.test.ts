@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest'
-import { answerFor, meetsDemands, notModifiedLines } from '#plugins/cache/policy/conditions.ts'
+import { fromLines } from '#gateway/http/headers.ts'
+import { answerFor, meetsDemands, notModifiedHeaders } from '#plugins/cache/policy/conditions.ts'
 import { linesOf, request, stored } from './support.ts'
 
 const MODIFIED = 'Thu, 01 Jan 2026 10:00:00 GMT'
@@ -129,5 +130,5 @@ test('RFC 9110 15.4.5: a 304 says nothing about the body', () => {
   const lines = linesOf(
     `Content-Type: text/plain | ${kept} | Content-Length: 5 | Content-Encoding: gzip`,
   )
-  expect(notModifiedLines(lines)).toBe(linesOf(kept))
+  expect(notModifiedHeaders(fromLines(lines)).serialize()).toBe(linesOf(kept))
 })

@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest'
-import { isValidated, updatedLines, validationLines } from '#plugins/cache/policy/validation.ts'
+import { fromLines, NO_HEADERS } from '#gateway/http/headers.ts'
+import { isValidated, updatedHeaders, validationHeaders } from '#plugins/cache/policy/validation.ts'
 import { fields, linesOf } from './support.ts'
 
 const MODIFIED = 'Thu, 01 Jan 2026 10:00:00 GMT'
@@ -15,15 +16,15 @@ test.each([
   ],
   ['RFC 9111 4.3.1', 'X-A: 1', ''],
 ])('%s: a response with %s is validated by %s', (_section, text, expected) => {
-  expect(validationLines('', { get: fields(text) })).toBe(linesOf(expected))
+  expect(validationHeaders(NO_HEADERS, { get: fields(text) }).serialize()).toBe(linesOf(expected))
 })
 
 test("RFC 9111 4.3.2: the client's own conditions do not reach the target", () => {
   const conditions =
     'If-None-Match: "old" | Range: bytes=0-1 | If-Range: "old" | If-Modified-Since: x | If-Match: "a" | If-Unmodified-Since: x'
-  const lines = validationLines(linesOf(`X-A: 1 | ${conditions} | X-B: 2`), {
+  const lines = validationHeaders(fromLines(linesOf(`X-A: 1 | ${conditions} | X-B: 2`)), {
     get: fields('ETag: "a"'),
-  })
+  }).serialize()
   expect(lines).toBe(linesOf('X-A: 1 | X-B: 2 | If-None-Match: "a"'))
 })
 
@@ -51,6 +52,8 @@ describe('RFC 9111 3.2: fields of a 304', () => {
     ['Content-Encoding: gzip | Content-Range: bytes 0-1/5', before],
     ['', before],
   ])('%s', (given, after) => {
-    expect(updatedLines(linesOf(before), linesOf(given))).toBe(linesOf(after))
+    expect(updatedHeaders(fromLines(linesOf(before)), fromLines(linesOf(given))).serialize()).toBe(
+      linesOf(after),
+    )
   })
 })

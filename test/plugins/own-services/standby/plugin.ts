@@ -1,4 +1,4 @@
-import { definePlugin, z, namedUpstream, RequestState } from 'raftway/plugin'
+import { definePlugin, namedUpstream, NO_HEADERS, reply, RequestState, z } from 'raftway/plugin'
 import { service } from './service.ts'
 
 const SEEN = new RequestState<{ total: number; failures: string[] }>()
@@ -27,7 +27,7 @@ export default definePlugin({
           upstream: spare,
           method: 'POST',
           path: '/',
-          lines: '',
+          headers: NO_HEADERS,
           body: Buffer.from('sub'),
         }
         const response = await host.subrequest({
@@ -35,18 +35,16 @@ export default definePlugin({
           timeoutMs: 60_000,
           responseBytesMax: 100,
         })
-        return 'failure' in response
-          ? undefined
-          : { status: 200, lines: '', body: response.body, code: null }
+        return 'failure' in response ? undefined : reply({ body: response.body })
       },
-      upstreamHead: (status) => (status === 418 ? host.refuse('TEAPOT') : undefined),
+      upstreamHead: (_context, { status }) => (status === 418 ? host.refuse('TEAPOT') : undefined),
       attemptFailed(context, { code, status }) {
         if (fault === 'throws') throw new Error('planted in attemptFailed')
         const failures = SEEN.get(context)?.failures.push(code ?? String(status))
         return fault === 'loops' ? context.upstream : failures === 1 ? spare : null
       },
-      responseHead(_status, head, context) {
-        head.set('X-Seen', JSON.stringify({ ...SEEN.get(context), worker }))
+      response(context) {
+        context.response.headers.set('X-Seen', JSON.stringify({ ...SEEN.get(context), worker }))
       },
     }
   },

@@ -94,7 +94,7 @@ export {
   replaceReceivedHeaders,
 } from './request/phases/header-edits.ts'
 export { privateCookie } from './request/private-cookies.ts'
-export { isLoop } from './request/forward/rewrite-request.ts'
+export { IDENTITY_FIELDS, isLoop } from './request/forward/rewrite-request.ts'
 export { VIA } from './http/hop-by-hop.ts'
 export { grpcStatusHeaders, isGrpcType } from './http/grpc.ts'
 export { grpcWebCallOf, isRpc, type GrpcWebCall } from './http/rpc-clients.ts'
@@ -124,7 +124,7 @@ export { Consumers, type HmacSecret, type KnownKey } from './callers/consumers/c
 export { isStricterFor, mayCall, type Entitlements } from './callers/consumers/grants.ts'
 export { Identity, validityFor, type Validity } from './callers/consumers/identity.ts'
 export { Referers } from './callers/consumers/referers.ts'
-export { IDENTITY_FIELDS, removeForged } from './request/identity-fields.ts'
+export { removeForged } from './request/identity-fields.ts'
 export { refuseAmbiguousPath } from './request/ambiguous-path.ts'
 export { RequestSecrets, secretsOf } from './callers/secrets/request-secrets.ts'
 export { Authorities, clientFactsOf } from './downstream/tls/authorities.ts'

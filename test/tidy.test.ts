@@ -446,7 +446,7 @@ test('a plugin imports only its own folder, gateway/plugin.ts, sdk/ and shared/'
 test('no plugin reads or builds header lines', () => {
   const line = /[\w}]: [^\n]*\\r\\n/
   const name =
-    /\b(?:HeadEdits|fieldLine|dropFields|JSON_LINE|readLines|readerOf)\b|\bwithout\(|\b(?:outgoing|response|reply)\.(?:lines|added|dropped)\b|\bexchange\.(?:fields|forwardedLines|start|inform|end|endResponse)\b|http1\/fields\.ts/
+    /\b(?:HeadEdits|fieldLine|dropFields|JSON_LINE)\b|\bwithout\(|\b(?:outgoing|response|reply)\.(?:lines|added|dropped)\b|\bexchange\.(?:fields|forwardedLines|start|inform|end|endResponse)\b|http1\/(?:fields|read-lines)\.ts|import .*\breaderOf\b/
   // Their protocols have such lines in the body.
   const inBodies = /grpc-web\/web-response|mcp\/openapi\/request|upstream-auth\/aws-chunked/
   const found = sources

@@ -1,4 +1,4 @@
-import { isEditable } from '#shared/http1/gateway-fields.ts'
+import { GATEWAY_FIELDS, isEditable } from '#shared/http1/gateway-fields.ts'
 import { fieldSeparator } from '#shared/text/cookies.ts'
 import { without } from './hop-by-hop.ts'
 
@@ -23,13 +23,18 @@ export type HeaderStore = {
   remove?(names: readonly string[]): void
 }
 
-let create: (source: string | HeaderStore, access: 'read' | 'write') => HttpHeaders
+/** `received`: they may contain headers that only the gateway sets, which must not be copied into another message. */
+type Origin = 'checked' | 'received'
+
+let create: (source: string | HeaderStore, access: 'read' | 'write', origin?: Origin) => HttpHeaders
+let originOf: (headers: HttpHeaders) => Origin
 
 /**
  * The headers of a message, with the methods of the standard `Headers`. Names may have any case. Values are byte strings, with one
  * character per byte: use `encodeHeaderValue` for other text. Order, case and repeated headers are preserved on the wire.
  *
- * An edit throws a TypeError for an invalid name or value, and for a header that only the gateway sets, such as Content-Length.
+ * An edit throws a TypeError for an invalid name or value, and for a header that only the gateway sets, such as Content-Length. When
+ * received headers are copied into another message, those are omitted.
  *
  * @example
  * const headers = new HttpHeaders({ 'Cache-Control': 'no-store' })
@@ -38,11 +43,14 @@ let create: (source: string | HeaderStore, access: 'read' | 'write') => HttpHead
 export class HttpHeaders {
   #source: string | HeaderStore
   #isReadonly = false
+  #origin: Origin = 'checked'
 
   static {
-    create = (source, access) => {
+    originOf = (headers) => headers.#origin
+    create = (source, access, origin = 'checked') => {
       const headers = new HttpHeaders()
       headers.#source = source
+      headers.#origin = origin
       headers.#isReadonly = access === 'read'
       return headers
     }
@@ -175,12 +183,12 @@ export class HttpHeaders {
   concat(...others: readonly HeadersInput[]): HttpHeaders {
     let lines = this.serialize()
     for (const other of others) lines += toLines(other)
-    return create(lines, 'write')
+    return create(lines, 'write', this.#origin)
   }
 
   /** Returns a copy without the headers of these names. */
   omit(names: readonly string[]): HttpHeaders {
-    return create(without(this.serialize(), lowerCased(names)), 'write')
+    return create(without(this.serialize(), lowerCased(names)), 'write', this.#origin)
   }
 
   /** Returns a copy with only the headers of these names. */
@@ -190,7 +198,7 @@ export class HttpHeaders {
     for (let at = 0; at < lines.length; at = nextLine(lines, at)) {
       if (keys.some((key) => isNamed(lines, at, key))) kept += lines.slice(at, nextLine(lines, at))
     }
-    return create(kept, 'write')
+    return create(kept, 'write', this.#origin)
   }
 
   /** Returns an opaque byte string, to store, compare or hash the headers. `HttpHeaders.deserialize` restores them. */
@@ -244,14 +252,22 @@ export function fromLines(lines: string): ReadonlyHeaders {
   return lines === '' ? NO_HEADERS : create(lines, 'read')
 }
 
+/** Like `fromLines`, for the lines of a message as it was received. */
+export function fromReceivedLines(lines: string): ReadonlyHeaders {
+  return create(lines, 'read', 'received')
+}
+
 /** Returns headers that show the current state of a message, and edit it if the store can. */
 export function createView(store: HeaderStore): HttpHeaders {
-  return create(store, store.add === undefined ? 'read' : 'write')
+  return create(store, store.add === undefined ? 'read' : 'write', 'received')
 }
 
 /** Returns header lines, each with its CRLF. Throws a TypeError for an invalid header. */
 export function toLines(headers: HeadersInput): string {
-  if (headers instanceof HttpHeaders) return headers.serialize()
+  if (headers instanceof HttpHeaders)
+    return originOf(headers) === 'checked'
+      ? headers.serialize()
+      : without(headers.serialize(), GATEWAY_FIELDS)
   if (typeof headers !== 'object')
     throw new TypeError("headers must be an object, such as { 'Cache-Control': 'no-store' }")
   let lines = ''

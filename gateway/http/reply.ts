@@ -145,7 +145,7 @@ export function refusedRequest(
 
 /** The header lines of a reply that is sent now. */
 export function replyLines(reply: Reply, requestId: string): string {
-  return `${reply.headers.serialize()}X-Request-Id: ${requestId}\r\nDate: ${httpDate()}\r\n`
+  return `${toLines(reply.headers)}X-Request-Id: ${requestId}\r\nDate: ${httpDate()}\r\n`
 }
 
 export const NO_CONFIG = errorReply('NO_CONFIG')

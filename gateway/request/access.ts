@@ -1,5 +1,5 @@
-import { IDENTITY_FIELDS } from './identity-fields.ts'
-import { dropFields } from './phases/header-edits.ts'
+import { IDENTITY_FIELDS } from './forward/rewrite-request.ts'
+import { dropFields } from './plugin-request.ts'
 import { shedLoad } from './phases/shed-load.ts'
 import type { StageResult } from '../http/reply.ts'
 import type { Check, RequestContext } from './context.ts'

@@ -16,8 +16,8 @@ import { setPluginFields } from './records/plugin-fields.ts'
 import type { TraceParent } from './trace-parent.ts'
 import type { FetchHandler } from './fetch-handler.ts'
 import { toLines, type ReadonlyHeaders } from '../http/headers.ts'
-import { PluginResponse } from './plugin-response.ts'
-import { PluginRequest } from './plugin-request.ts'
+import { PluginResponse, type ResponseHeaderState } from './plugin-response.ts'
+import { PluginRequest, type RequestHeaderState } from './plugin-request.ts'
 import type { ResponseWriter } from './phases/response-writer.ts'
 
 const NO_FIELDS: readonly string[] = []
@@ -249,7 +249,9 @@ export type ResponseError = {
 /** Notified when a request has ended. */
 type RequestWatcher = { requestOver(): void }
 
-type Internal = {
+type HeaderState = RequestHeaderState & ResponseHeaderState
+
+type Internal = HeaderState & {
   isOver: boolean
   /** The revision of the config that serves the request. */
   revision: number
@@ -304,26 +306,6 @@ type Internal = {
   cookies: string | undefined
   /** Null until a plugin needs it. */
   request: PluginRequest | null
-  /** All header lines for the target, each with its CRLF. Null until they are derived, after the phase `requestHead`. */
-  requestLines: string | null
-  /** The request header lines that plugins have added. */
-  addedLines: string
-  /** Lower-case names of the client's headers that are not forwarded. Null: all are forwarded. */
-  requestDropped: readonly string[] | null
-  /** The request headers have been sent, or never will be. */
-  isRequestFinal: boolean
-  /** The headers of the target or of a reply. Null: there are none yet, or no plugin can read them. */
-  received: ReadonlyHeaders | null
-  /** Header lines to add to the response. The gateway's own replies get them too. */
-  responseLines: string
-  /** Lower-case names of the target's headers that the client does not get. Null: it gets all. */
-  responseDropped: readonly string[] | null
-  /** Set-Cookie lines that renew a session. See `addSessionCookies`. */
-  cookieLines: string
-  /** The header lines of the response after the phase `response`. Null: they can still be edited. */
-  sentLines: string | null
-  /** `responseDropped` after that phase. It applies to trailers too. */
-  trailersDropped: readonly string[] | null
 }
 
 /** Private data of a plugin for each request. Create it once, in the plugin's module or in `compile`. */

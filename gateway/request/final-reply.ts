@@ -9,8 +9,8 @@ import { without } from '../http/hop-by-hop.ts'
 import { JSON_LINE, withHeaders, type Reply } from '../http/reply.ts'
 import { noteError, type RequestContext } from './context.ts'
 import type { SharedServices } from './phases/plugin.ts'
-import { encodeHeaderValue, findValue, fromLines } from '../http/headers.ts'
-import { editResponse } from './plugin-response.ts'
+import { encodeHeaderValue, findValue, fromLines, toLines } from '../http/headers.ts'
+import { editResponse } from './phases/header-edits.ts'
 
 /**
  * Prepares a reply for its client: errors in the format that it asked for, and the response headers of plugins. Stores status,
@@ -24,7 +24,7 @@ export function finalReply(context: RequestContext, given: Reply, services: Shar
   const reply = written(context, given, services)
   const phase = context.internal.plugins?.response ?? null
   context.response.status = reply.status
-  let lines = editResponse(context, reply.headers, reply.headers.serialize())
+  let lines = editResponse(context, reply.headers, toLines(reply.headers))
   // With the lifetime of the content, a browser would repeat the redirect after the login.
   if (reply.isLogin === true && phase !== null) lines = without(lines, CACHE_CONTROL) + NO_STORE
   let sent = { ...reply, headers: fromLines(lines + context.internal.cookieLines) }

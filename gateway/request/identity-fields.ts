@@ -2,10 +2,8 @@ import { FIELD, fieldIdOfName } from '#shared/http1/field-names.ts'
 import type { IdentityHeaders } from '#shared/plugins/identity-headers.ts'
 import { normalHeaderName } from '#shared/text/name-spellings.ts'
 import type { Check, RequestContext } from './context.ts'
-import { dropFields } from './phases/header-edits.ts'
-
-/** Lower-case names of the default fields that identify the caller to a target. */
-export const IDENTITY_FIELDS = ['x-consumer-name', 'x-consumer-credential', 'x-consumer-roles']
+import { IDENTITY_FIELDS } from './forward/rewrite-request.ts'
+import { dropFields } from './plugin-request.ts'
 
 /**
  * Removes identity fields on routes without authentication. The target may trust these fields, because another route sets them. In an

@@ -10,18 +10,38 @@ import {
   type ReadonlyHeaders,
 } from '../http/headers.ts'
 import { without } from '../http/hop-by-hop.ts'
-import type { RequestContext } from './context.ts'
+import type { Exchange } from '../http/exchange.ts'
 import { ADDED, rewriteRequest } from './forward/rewrite-request.ts'
-import { dropFields } from './phases/header-edits.ts'
 import { assignRequestId } from './request-id.ts'
+
+/** What the gateway keeps about the headers of a request. */
+export type RequestHeaderState = {
+  /** All header lines for the target, each with its CRLF. Null until they are derived, after the phase `requestHead`. */
+  requestLines: string | null
+  /** The request header lines that plugins have added. */
+  addedLines: string
+  /** Lower-case names of the client's headers that are not forwarded. Null: all are forwarded. */
+  requestDropped: readonly string[] | null
+  /** The request headers have been sent, or never will be. */
+  isRequestFinal: boolean
+}
+
+/** The part of the request context that the headers depend on. */
+type Owner = {
+  readonly exchange: Exchange
+  readonly internal: RequestHeaderState & { readonly isOver: boolean }
+  readonly outgoing: { readonly bodyLength: number | null }
+  readonly isOver: boolean
+  requestId: string | null
+}
 
 /** The request, as `context.request`. */
 export class PluginRequest {
-  readonly #context: RequestContext
+  readonly #context: Owner
   #headers: HttpHeaders | null = null
   #receivedHeaders: ReadonlyHeaders | null = null
 
-  constructor(context: RequestContext) {
+  constructor(context: Owner) {
     this.#context = context
   }
 
@@ -94,9 +114,9 @@ const USUAL_NAME = /^[a-z\d-]+$/
 
 /** Edits are noted as changes to the client's headers. Once the gateway has derived the lines for the target, they change those too. */
 class OutgoingStore implements HeaderStore {
-  readonly #context: RequestContext
+  readonly #context: Owner
 
-  constructor(context: RequestContext) {
+  constructor(context: Owner) {
     this.#context = context
   }
 
@@ -141,9 +161,9 @@ class OutgoingStore implements HeaderStore {
 
 /** After the end of a request, the connection reuses its fields for the next one, which may be another client's. */
 class ReceivedStore implements HeaderStore {
-  readonly #context: RequestContext
+  readonly #context: Owner
 
-  constructor(context: RequestContext) {
+  constructor(context: Owner) {
     this.#context = context
   }
 
@@ -163,17 +183,38 @@ function isForwardedAsReceived(name: string): boolean {
 }
 
 /** Adds the spellings in which the client has sent these headers. */
-function withSpellings({ exchange: { fields } }: RequestContext, names: readonly string[]) {
+function withSpellings({ exchange: { fields } }: Owner, names: readonly string[]) {
   const all = [...names]
   for (let at = 0; at < fields.count; at++)
     if (fields.isNamed(at, names)) all.push(fields.nameAt(at).toLowerCase())
   return all
 }
 
-/** A plugin cannot prevent that the client disconnects while it waits, so that is not an error. */
-function assertEditable({ internal }: RequestContext): void {
+/** An edit after the client has disconnected does not throw, because a plugin that waits cannot prevent it. */
+function assertEditable({ internal }: Owner): void {
   if (!internal.isRequestFinal) return
   throw new TypeError(
     'the request headers can no longer be changed: edit them before the request is forwarded, for example in the phase `request`',
   )
 }
+
+/** Removes the client's headers, before the lines for the target are derived. `names` are in lower case. Use a constant list: the result is cached by it. */
+export function dropFields(context: Owner, names: readonly string[]): void {
+  const { requestDropped: before } = context.internal
+  if (before === null) {
+    context.internal.requestDropped = names
+    return
+  }
+  // Most requests to a route drop the same lists in the same order, so the joined list is cached.
+  let known = JOINED.get(before)
+  if (known === undefined || known.names !== names) {
+    known = { names, joined: [...before, ...names] }
+    JOINED.set(before, known)
+  }
+  context.internal.requestDropped = known.joined
+}
+
+type Joined = { readonly names: readonly string[]; readonly joined: readonly string[] }
+
+/** By first list: the last second list, and both joined. */
+const JOINED = new WeakMap<readonly string[], Joined>()

@@ -4,15 +4,29 @@ import {
   createView,
   findValue,
   fromLines,
+  fromReceivedLines,
   NO_HEADERS,
   type HeaderStore,
   type HttpHeaders,
   type ReadonlyHeaders,
 } from '../http/headers.ts'
 import { without } from '../http/hop-by-hop.ts'
-import type { RequestContext } from './context.ts'
 
-type Internal = RequestContext['internal']
+/** What the gateway keeps about the headers of a response. */
+export type ResponseHeaderState = {
+  /** The headers of the target or of a reply. Null: there are none yet, or no plugin can read them. */
+  received: ReadonlyHeaders | null
+  /** Header lines to add to the response. The gateway's own replies get them too. */
+  responseLines: string
+  /** Lower-case names of the target's headers that the client does not get. Null: it gets all. */
+  responseDropped: readonly string[] | null
+  /** Set-Cookie lines that renew a session. See `addSessionCookies`. */
+  cookieLines: string
+  /** The header lines of the response after the phase `response`. Null: they can still be edited. */
+  sentLines: string | null
+  /** `responseDropped` after that phase. It applies to trailers too. */
+  trailersDropped: readonly string[] | null
+}
 
 /** The response for the client, as `context.response`. */
 export class PluginResponse {
@@ -24,10 +38,10 @@ export class PluginResponse {
   isPersonal = false
   /** The client waits for each piece, so the response must not be stored or held back. */
   isLive = false
-  readonly #internal: Internal
+  readonly #internal: ResponseHeaderState
   #headers: HttpHeaders | null = null
 
-  constructor(internal: Internal) {
+  constructor(internal: ResponseHeaderState) {
     this.#internal = internal
   }
 
@@ -53,43 +67,19 @@ export class PluginResponse {
 
 /** Returns the headers of a head that has just been read. They stay valid when the connection reuses the fields. */
 export function fromFields(fields: Fields): ReadonlyHeaders {
-  return fromLines(fields.lines(0, fields.count))
-}
-
-/**
- * Runs the phase `response`, and returns `lines` with all edits. `received` is what plugins see as the response. The edits of this
- * phase are then forgotten: if another response replaces this one, plugins edit it again.
- */
-export function editResponse(
-  context: RequestContext,
-  received: ReadonlyHeaders | null,
-  lines: string,
-): string {
-  const { internal } = context
-  const { plugins, responseLines, responseDropped } = internal
-  internal.isRequestFinal = true
-  internal.received = received
-  internal.sentLines = null
-  if (plugins !== null && plugins.response !== null)
-    for (const edit of plugins.response) edit(context)
-  const edited = withResponseEdits(internal, lines)
-  internal.sentLines = edited
-  internal.trailersDropped = internal.responseDropped
-  internal.responseLines = responseLines
-  internal.responseDropped = responseDropped
-  return edited
+  return fromReceivedLines(fields.lines(0, fields.count))
 }
 
 /** Applies the edits that plugins have made so far to the header lines of a response. */
-export function withResponseEdits(internal: Internal, lines: string): string {
+export function withResponseEdits(internal: ResponseHeaderState, lines: string): string {
   const { responseDropped, responseLines } = internal
   return (responseDropped === null ? lines : without(lines, responseDropped)) + responseLines
 }
 
 class ResponseStore implements HeaderStore {
-  readonly #internal: Internal
+  readonly #internal: ResponseHeaderState
 
-  constructor(internal: Internal) {
+  constructor(internal: ResponseHeaderState) {
     this.#internal = internal
   }
 

@@ -1,5 +1,5 @@
 /** Fields that only the gateway sets: they frame a message, or are hop-by-hop (RFC 9110 7.6.1). */
-const OF_GATEWAY: ReadonlySet<string> = new Set([
+export const GATEWAY_FIELDS: readonly string[] = [
   'host',
   'connection',
   'content-length',
@@ -10,7 +10,9 @@ const OF_GATEWAY: ReadonlySet<string> = new Set([
   'trailer',
   'transfer-encoding',
   'upgrade',
-])
+]
+
+const OF_GATEWAY: ReadonlySet<string> = new Set(GATEWAY_FIELDS)
 
 /** Whether plugins and definitions may set a field, regardless of the case of its name. */
 export function isEditable(name: string): boolean {

@@ -11,7 +11,7 @@ import type { RequestSecrets, SecretUser, Used } from '../../callers/secrets/req
 import type { Secrets } from '../../callers/secrets/secrets.ts'
 import { withReason } from '../../http/reply.ts'
 import type { AttemptTarget, RequestContext, TargetCredential } from '../context.ts'
-import { encodeHeaderValue, fromLines } from '../../http/headers.ts'
+import { encodeHeaderValue, fromLines, toLines } from '../../http/headers.ts'
 
 /** Why a request with a Secret was not sent. `reason` is for the operator. */
 export type SecretRefusal = SecretUser & { readonly reason: string; readonly secret?: string }
@@ -100,7 +100,7 @@ export function signedCall(
     bodyLength,
     body: isFinal ? body : null,
   })
-  return target.connection.call({ ...request, path, lines: headers.serialize() }, handler)
+  return target.connection.call({ ...request, path, lines: toLines(headers) }, handler)
 }
 
 /** Describes where a request with this Host goes. */

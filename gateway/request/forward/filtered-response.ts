@@ -12,7 +12,7 @@ import { noteError, type RequestContext } from '../context.ts'
 import { keepLength, responseFilters } from '../phases/body-filters.ts'
 import { GatheredBody } from '../phases/gathered-body.ts'
 import { isSkippedStep } from '../scheduling/scheduler.ts'
-import { fromLines, NO_HEADERS } from '../../http/headers.ts'
+import { fromLines, NO_HEADERS, toLines } from '../../http/headers.ts'
 import { withResponseEdits } from '../plugin-response.ts'
 import {
   WriterForGateway,
@@ -325,7 +325,7 @@ export function refusedResponse(
   context: RequestContext,
   reply: Reply,
 ): Pick<Reply, 'status' | 'headers' | 'body'> {
-  const headers = fromLines(withResponseEdits(context.internal, reply.headers.serialize()))
+  const headers = fromLines(withResponseEdits(context.internal, toLines(reply.headers)))
   const sent = rpcReply(context.exchange, { ...reply, headers })
   const { body, status } = sent
   context.response.status = reply.status

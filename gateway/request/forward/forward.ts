@@ -10,7 +10,6 @@ import {
   noteError,
   type RequestContext,
   type ResponseError,
-  type ResponseHead,
   type RoutePhases,
   type TargetCredential,
 } from '../context.ts'
@@ -30,7 +29,7 @@ import { Mirror } from './mirror.ts'
 import { responseTrailers } from './pass-trailers.ts'
 import { RequestBody, type BodyOwner } from './request-body.ts'
 import { RequestTimers, type TimerName } from './request-timers.ts'
-import { responseHead } from './response-head.ts'
+import { inspectHead, responseHead } from './response-head.ts'
 import { openTunnel } from './tunnels.ts'
 import { responseWriter, startResponse, whenDecided } from './filtered-response.ts'
 import type { LiveTarget } from '../../upstream/live-upstreams.ts'
@@ -678,20 +677,6 @@ export class Forwarding implements ExchangeHandler, HedgeOwner, BodyOwner, Route
     this.#call = null
     this.#attempts.end()
   }
-}
-
-/** Runs the phase `upstreamHead`, and returns the first reply. */
-function inspectHead(
-  context: RequestContext,
-  phase: NonNullable<RoutePhases['upstreamHead']>,
-  head: ResponseHead,
-): Reply | null {
-  let refusal: Reply | null = null
-  context.internal.received = head.headers
-  for (const inspect of phase) refusal ??= inspect(context, head) ?? null
-  // Another response may still replace this one.
-  context.internal.received = null
-  return refusal
 }
 
 function warrantsFailover(status: number): boolean {

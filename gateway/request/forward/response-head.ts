@@ -1,6 +1,7 @@
 import type { StickyOptions } from '#shared/routing/types.ts'
 import type { Fields } from '#shared/http1/fields.ts'
-import type { RequestContext, ServedHead } from '../context.ts'
+import type { RequestContext, ResponseHead, RoutePhases, ServedHead } from '../context.ts'
+import type { Reply } from '../../http/reply.ts'
 import type { Exchange } from '../../http/exchange.ts'
 import { httpDate } from '../../http/http-date.ts'
 import { tokenOf, type LiveTarget } from '../../upstream/live-upstreams.ts'
@@ -8,7 +9,8 @@ import { requiredUpgrade, rewriteResponse } from './rewrite-response.ts'
 import { targetLine } from './sticky.ts'
 import { ADDRESS_NAMES, ADDRESS_SIZES, translateAddresses } from './translate-addresses.ts'
 import { toLines } from '../../http/headers.ts'
-import { editResponse, fromFields } from '../plugin-response.ts'
+import { editResponse } from '../phases/header-edits.ts'
+import { fromFields } from '../plugin-response.ts'
 
 /** The header lines of a target's response for the client, with the edits of plugins and the sticky session. */
 export function responseHead(
@@ -50,4 +52,18 @@ export function servedHead(
   const lines = toLines(headers)
   const given = hasAddresses ? translateAddresses(lines, context) : lines
   return `${editResponse(context, receivedHeaders, given)}X-Request-Id: ${context.requestId}\r\n`
+}
+
+/** Runs the phase `upstreamHead`, and returns the first reply. */
+export function inspectHead(
+  context: RequestContext,
+  phase: NonNullable<RoutePhases['upstreamHead']>,
+  head: ResponseHead,
+): Reply | null {
+  let refusal: Reply | null = null
+  context.internal.received = head.headers
+  for (const inspect of phase) refusal ??= inspect(context, head) ?? null
+  // Another response may still replace this one.
+  context.internal.received = null
+  return refusal
 }

@@ -1,6 +1,5 @@
 import type { Exchange } from '../../http/exchange.ts'
 import { FIELD } from '#shared/http1/field-names.ts'
-import { IDENTITY_FIELDS } from '../identity-fields.ts'
 import { isRequestId, type RequestIds } from '../request-id.ts'
 import { VIA, without } from '../../http/hop-by-hop.ts'
 
@@ -16,6 +15,9 @@ export type RewrittenHead = {
 
 /** Begins with the CRLF of the line before it. */
 const VIA_LINE = `\r\nVia: ${VIA}\r\n`
+
+/** Lower-case names of the default fields that identify the caller to a target. */
+export const IDENTITY_FIELDS = ['x-consumer-name', 'x-consumer-credential', 'x-consumer-roles']
 
 /** Lower-case names of the fields that the gateway adds to every request. */
 export const ADDED: ReadonlySet<string> = new Set([

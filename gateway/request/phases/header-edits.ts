@@ -3,27 +3,7 @@ import { normalHeaderName } from '#shared/text/name-spellings.ts'
 import { withoutCookies } from '#shared/text/cookies.ts'
 import type { RequestContext } from '../context.ts'
 import type { ReadonlyHeaders } from '../../http/headers.ts'
-
-/** Removes the client's headers, before the lines for the target are derived. `names` are in lower case. Use a constant list: the result is cached by it. */
-export function dropFields(context: RequestContext, names: readonly string[]): void {
-  const { requestDropped: before } = context.internal
-  if (before === null) {
-    context.internal.requestDropped = names
-    return
-  }
-  // Most requests to a route drop the same lists in the same order, so the joined list is cached.
-  let known = JOINED.get(before)
-  if (known === undefined || known.names !== names) {
-    known = { names, joined: [...before, ...names] }
-    JOINED.set(before, known)
-  }
-  context.internal.requestDropped = known.joined
-}
-
-type Joined = { readonly names: readonly string[]; readonly joined: readonly string[] }
-
-/** By first list: the last second list, and both joined. */
-const JOINED = new WeakMap<readonly string[], Joined>()
+import { withResponseEdits } from '../plugin-response.ts'
 
 /**
  * Replaces the client's headers of these lower-case names, in every spelling, as if the client had sent `headers` instead. Unlike an
@@ -72,4 +52,28 @@ export function dropCookies(context: RequestContext, isDropped: (name: string) =
   if (kept === field) return
   if (kept === '') headers.delete('Cookie')
   else headers.set('Cookie', kept)
+}
+
+/**
+ * Runs the phase `response`, and returns `lines` with all edits. `received` is what plugins see as the response. The edits of this
+ * phase are then forgotten: if another response replaces this one, plugins edit it again.
+ */
+export function editResponse(
+  context: RequestContext,
+  received: ReadonlyHeaders | null,
+  lines: string,
+): string {
+  const { internal } = context
+  const { plugins, responseLines, responseDropped } = internal
+  internal.isRequestFinal = true
+  internal.received = received
+  internal.sentLines = null
+  if (plugins !== null && plugins.response !== null)
+    for (const edit of plugins.response) edit(context)
+  const edited = withResponseEdits(internal, lines)
+  internal.sentLines = edited
+  internal.trailersDropped = internal.responseDropped
+  internal.responseLines = responseLines
+  internal.responseDropped = responseDropped
+  return edited
 }

@@ -1,5 +1,10 @@
 import { expect, test } from 'vitest'
-import { encodeHeaderValue, HttpHeaders, NO_HEADERS } from '#gateway/http/headers.ts'
+import {
+  encodeHeaderValue,
+  fromReceivedLines,
+  HttpHeaders,
+  NO_HEADERS,
+} from '#gateway/http/headers.ts'
 import { reply, withHeaders } from '#gateway/http/reply.ts'
 
 const PAIRS: [string, string][] = [
@@ -59,4 +64,14 @@ test('a reply is shared by requests, so its headers cannot be changed', () => {
   expect(shared.headers.get('vary')).toBe('A')
   for (const headers of [shared.headers, NO_HEADERS])
     expect(() => (headers as HttpHeaders).append('Vary', 'C')).toThrow(/read-only/)
+})
+
+test('a copy of received headers omits those that frame their message', () => {
+  const received = fromReceivedLines('Content-Length: 9\r\nX-A: 1\r\nConnection: close\r\n')
+  expect(received.get('content-length')).toBe('9')
+  for (const copy of [
+    new HttpHeaders(received),
+    reply({ headers: received.omit(['x-b']) }).headers,
+  ])
+    expect(copy.rawNames()).toEqual(['X-A'])
 })

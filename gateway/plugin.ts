@@ -52,9 +52,9 @@ export type { ClientCertificateFacts, CutOff, Exchange, ExchangeHandler } from '
 export type { ResponseWriter } from './request/phases/response-writer.ts'
 export type { PluginRequest } from './request/plugin-request.ts'
 export type { PluginResponse } from './request/plugin-response.ts'
-export type { Subrequest, Subresponse } from './request/forward/subrequest.ts'
+export type { InnerRequest } from './request/forward/inner-request.ts'
 export { Envelope } from './request/forward/envelope.ts'
-export type { InnerMessage, InnerResponse } from './request/forward/inner-exchange.ts'
+export type { InnerFailure, InnerResponse } from './request/forward/inner-message.ts'
 
 // Replies
 export {

@@ -32,20 +32,25 @@ export default definePlugin({
     async function swap(given: string): Promise<Swapped | null> {
       const secret = host.secrets.getFor(options.clientSecret.secret, options.url)
       if (secret === null) throw new Error(`no Secret "${options.clientSecret.secret}"`)
-      const response = await fetch(options.url, {
+      const { status, body, failure } = await host.send({
+        url: options.url,
         method: 'POST',
-        signal: AbortSignal.timeout(TIMEOUT_MS),
-        headers: { authorization: `Basic ${btoa(`${options.clientId}:${secret}`)}` },
+        timeoutMs: TIMEOUT_MS,
+        headers: {
+          Authorization: `Basic ${btoa(`${options.clientId}:${secret}`)}`,
+          'Content-Type': 'application/x-www-form-urlencoded',
+        },
         body: new URLSearchParams({
           grant_type: 'urn:ietf:params:oauth:grant-type:token-exchange',
           subject_token_type: 'urn:ietf:params:oauth:token-type:access_token',
           subject_token: given.replace(/^bearer /i, ''),
           audience: options.audience,
-        }),
+        }).toString(),
       })
-      if (response.status >= 500) throw new Error(`the login server answers ${response.status}`)
-      if (!response.ok) return null
-      const { access_token: token, expires_in: seconds = 60 } = (await response.json()) as {
+      if (failure !== null) throw new Error(failure.reason)
+      if (status >= 500) throw new Error(`the login server answers ${status}`)
+      if (status >= 300) return null
+      const { access_token: token, expires_in: seconds = 60 } = JSON.parse(body.toString()) as {
         readonly access_token: string
         readonly expires_in?: number
       }

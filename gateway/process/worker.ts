@@ -22,7 +22,7 @@ import { TableAdopter } from '../config/table-adopter.ts'
 import type { DrainTimes } from '../downstream/http1.ts'
 import { listOpenSockets } from '../downstream/listening-port.ts'
 import { withInheritedSockets } from '../downstream/listening-sockets.ts'
-import { subrequests } from '../request/forward/subrequest.ts'
+import { innerSender } from '../request/forward/inner-request.ts'
 import { Tunnels } from '../request/forward/tunnels.ts'
 import { loadPluginCode, loadPluginServices, mentionedPlugins } from '../request/phases/code.ts'
 import { Plugins } from '../request/phases/route-plugins.ts'
@@ -118,7 +118,7 @@ function createParts(loaded: Awaited<ReturnType<typeof loadModules>>) {
       ...shared,
       ...callers,
       ...system,
-      subrequest: subrequests({ ...shared, upstreams }),
+      send: innerSender({ ...shared, guard, upstreams }),
     },
     { worker, config, shared: start.services, call: (...args) => calls.callService(...args) },
   )

@@ -179,7 +179,7 @@ async function fetchForScript(
   if (tcpTargetAt(upstream.spec) !== -1) return refused(`"${name}" is not an HTTP upstream`)
   const secrets = new RequestSecrets(services)
   for (const [placeholder, value] of request.secrets) secrets.add(value, SCRIPT, placeholder)
-  const response = await services.subrequest({
+  const response = await services.send({
     upstream,
     method,
     path,
@@ -189,7 +189,7 @@ async function fetchForScript(
     timeoutMs: SCRIPT_FETCH_MS_MAX,
     responseBytesMax: SCRIPT_BODY_BYTES_MAX,
   })
-  if ('failure' in response) return refused(response.failure)
+  if (response.failure !== null) return refused(response.failure.reason)
   const { body, status } = response
   const headers = response.headers.rawEntries()
   return { answer: JSON.stringify({ id, status, headers }), body }

@@ -56,6 +56,9 @@ export type HttpResponse = {
   readonly text: string
 }
 
+/** The body of a response exceeds `responseBytesMax`. */
+export class ResponseTooLarge extends Error {}
+
 const POOLS = new WeakMap<object, Undici.Agent>()
 
 /**
@@ -168,7 +171,8 @@ async function send(
     bytes += chunk.length
     if (bytes <= responseBytesMax) chunks.push(chunk)
     else if (call.truncates === true) break
-    else throw new Error(`the response is too large: more than ${responseBytesMax} bytes`)
+    else
+      throw new ResponseTooLarge(`the response is too large: more than ${responseBytesMax} bytes`)
   }
   const whole = Buffer.concat(chunks)
   return { ...head, bytes: whole, text: whole.toString() }

@@ -12,15 +12,13 @@ import { RequestContext } from '../context.ts'
 import { dropCookies, dropParameter } from '../phases/header-edits.ts'
 import { dropFields } from '../plugin-request.ts'
 import { traceParentText } from '../trace-parent.ts'
-import { InnerExchange, type InnerMessage, type InnerResponse } from './inner-exchange.ts'
+import { InnerExchange } from './inner-exchange.ts'
+import { failedResponse, type InnerMessage, type InnerResponse } from './inner-message.ts'
+import { SEND_INSIDE, type ChooseRoute } from './inner-request.ts'
 import type { RequestServices } from '../services.ts'
 import { fromLines } from '../../http/headers.ts'
 
-/** A request that a plugin makes for a client. Path and query must be valid and encoded. */
-export type InnerRequest = InnerMessage & {
-  /** Chooses the route. `matched` is the route of this API for the request, if any. Null, or a route of another API: none. */
-  readonly route: (matched: CompiledRoute | null) => CompiledRoute | null
-}
+const NO_ROUTE = failedResponse('no-route', 'the API has no route for the request')
 
 /** Where the authentication plugins of a route look for credentials. Header names are in lower case. */
 type CredentialNames = {
@@ -47,7 +45,8 @@ export class InnerPipeline {
 
 /**
  * A client's request that only carries other requests, such as an MCP tool call. Each inner request passes the whole pipeline of the
- * same API as if the client had sent it: with the client's address, certificate, credentials and other headers.
+ * same API as if the client had sent it: with the client's address, certificate, credentials and other headers. Pass it
+ * to `send` as `envelope`, in the phase `respond`.
  */
 export class Envelope {
   readonly #context: RequestContext
@@ -77,10 +76,10 @@ export class Envelope {
   }
 
   /**
-   * Sends a request, from the phase `respond`. It is cancelled when the envelope ends. Its headers and query cannot replace a header
-   * of the client, or add a credential: those are omitted. Resolves with null if there is no route. Never rejects.
+   * Sends a request. It is cancelled when the envelope ends. Its headers and query cannot replace a header
+   * of the client, or add a credential: those are omitted.  Never rejects.
    */
-  async send(request: InnerRequest): Promise<InnerResponse | null> {
+  async [SEND_INSIDE](request: InnerMessage, choose: ChooseRoute): Promise<InnerResponse> {
     const outer = this.#context
     const { current, metrics, now, after } = this.#services
     const { host, localPort } = outer.exchange
@@ -92,11 +91,11 @@ export class Envelope {
       return own(matchRoute(current.table, { ...message, host, localPort, header }))
     }
     const matched = match(this.#withCredentials(request, outer.route, ofClient))
-    const route = own(request.route(matched))
-    if (route === null || outer.isOver) return null
+    const route = own(choose(matched))
+    if (route === null || outer.isOver) return NO_ROUTE
     const message = this.#withCredentials(request, route, ofClient)
     // A header or parameter that is omitted as a credential of the route must not have selected that route.
-    if (match(message) !== matched) return null
+    if (match(message) !== matched) return NO_ROUTE
     const exchange = new InnerExchange(outer.exchange, message, after)
     const inner = new RequestContext(exchange, now())
     inner.access.sentBy = outer
@@ -130,7 +129,7 @@ export class Envelope {
   }
 
   #withCredentials(
-    request: InnerRequest,
+    request: InnerMessage,
     route: CompiledRoute | null,
     ofClient: string,
   ): InnerMessage {

@@ -2,31 +2,17 @@ import { assert } from '#shared/assert.ts'
 import type { Fields } from '#shared/http1/fields.ts'
 import { readLines } from '#shared/http1/read-lines.ts'
 import type { ByteStream, Exchange, ExchangeHandler } from '../../http/exchange.ts'
+import type { InnerMessage, InnerResponse } from './inner-message.ts'
 import type { SharedServices } from '../phases/plugin.ts'
-import { fromLines, type ReadonlyHeaders } from '../../http/headers.ts'
+import { fromReceivedLines } from '../../http/headers.ts'
 
-/** A complete request, and the bounds of its response. */
-export type InnerMessage = {
-  readonly method: string
-  readonly path: string
-  /** Without the `?`. */
-  readonly query: string
-  readonly headers: ReadonlyHeaders
-  readonly body: Buffer
-  /** The request is cancelled when its response body is larger, or is not complete after `timeoutMs`. */
-  readonly responseBytesMax: number
-  readonly timeoutMs: number
+const REASONS = {
+  'too-large': 'the response is too large',
+  timeout: 'the response took too long',
+  broken: 'the response broke off',
 }
 
-/** What a client would have received, including the gateway's own errors. */
-export type InnerResponse = {
-  /** 0: no response has started. */
-  readonly status: number
-  readonly headers: ReadonlyHeaders
-  readonly body: Buffer
-  /** Unless it is `complete`, `body` is only the beginning. */
-  readonly outcome: 'complete' | 'too-large' | 'timeout' | 'broken'
-}
+type Outcome = 'complete' | keyof typeof REASONS
 
 /** A request from memory, whose response is collected. Facts about the connection are those of the real client. */
 export class InnerExchange implements Exchange {
@@ -95,7 +81,7 @@ export class InnerExchange implements Exchange {
   }
 
   /** Ends the request like a client that disconnects. */
-  cancel(outcome: InnerResponse['outcome'] = 'broken'): void {
+  cancel(outcome: Outcome = 'broken'): void {
     const { handler } = this
     this.#finish(outcome)
     handler?.onAbort()
@@ -157,19 +143,20 @@ export class InnerExchange implements Exchange {
     assert(false, 'an inner request never requests an upgrade')
   }
 
-  #finish(outcome: InnerResponse['outcome']): void {
+  #finish(outcome: Outcome): void {
     if (this.#isOver) return
     this.#isOver = true
     this.#stopTimer()
     this.#resolve(outcome)
   }
 
-  #resolve(outcome: InnerResponse['outcome']): void {
+  #resolve(outcome: Outcome): void {
+    const type = this.#room < 0 ? 'too-large' : outcome
     this.#result.resolve({
       status: this.#head.status,
-      headers: fromLines(this.#head.lines),
+      headers: fromReceivedLines(this.#head.lines),
       body: Buffer.concat(this.#chunks),
-      outcome: this.#room < 0 ? 'too-large' : outcome,
+      failure: type === 'complete' ? null : { type, reason: REASONS[type] },
     })
   }
 }

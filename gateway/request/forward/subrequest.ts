@@ -3,7 +3,6 @@ import type { ByteStream } from '../../http/exchange.ts'
 import type { CompiledUpstream } from '#shared/routing/types.ts'
 import type { Fields } from '#shared/http1/fields.ts'
 import type { LiveTarget, LiveUpstream, LiveUpstreams } from '../../upstream/live-upstreams.ts'
-import { PLUGIN_SCOPE } from '../phases/plugin-scope.ts'
 import type { RequestSecrets } from '../../callers/secrets/request-secrets.ts'
 import type {
   UpstreamCall,
@@ -13,51 +12,41 @@ import type {
 import { assert } from '#shared/assert.ts'
 import { callBegan, callEnded } from '../../upstream/target-state.ts'
 import { callWithSecrets } from './call-with-secrets.ts'
+import {
+  failedResponse,
+  type InnerFailure,
+  type InnerMessage,
+  type InnerResponse,
+} from './inner-message.ts'
 import { isTargetsFault } from './upstream-replies.ts'
 import type { ReadonlyHeaders } from '../../http/headers.ts'
 import { fromFields } from '../plugin-response.ts'
 
-/** A request that a plugin sends to an upstream. It is not retried, recorded or counted in the route's metrics. */
-export type Subrequest = {
+/** An inner request to an upstream. It is not retried, recorded or counted in the route's metrics. */
+type Subrequest = InnerMessage & {
   readonly upstream: CompiledUpstream
-  readonly method: string
-  /** Path and query, encoded. */
-  readonly path: string
-  readonly headers: ReadonlyHeaders
-  readonly body: Buffer
-  /** The Secrets whose placeholders the request may contain. */
   readonly secrets?: RequestSecrets
-  /** For the whole response. */
-  readonly timeoutMs: number
-  readonly responseBytesMax: number
 }
 
-/** The complete response to a subrequest, or the reason why there is none. */
-export type Subresponse =
-  | { readonly status: number; readonly headers: ReadonlyHeaders; readonly body: Buffer }
-  | { readonly failure: string }
-
-type Dependencies = {
+/** What requests to upstreams need from a worker. */
+export type UpstreamDependencies = {
   readonly upstreams: LiveUpstreams
   readonly after: (ms: number, run: () => void) => () => void
   readonly now: () => number
 }
 
-/** Returns the function that sends subrequests. Its promise never rejects. */
-export function subrequests(
-  dependencies: Dependencies,
-): (request: Subrequest) => Promise<Subresponse> {
-  // Connections to targets outlive the call, so they are opened outside the plugin's scope.
-  return (request) =>
-    new Promise((resolve) =>
-      PLUGIN_SCOPE.exit(() => new Call(request, dependencies, resolve).start()),
-    )
+/** Sends a request to an upstream, and reads the whole response. Never rejects. */
+export function sendToUpstream(
+  request: Subrequest,
+  dependencies: UpstreamDependencies,
+): Promise<InnerResponse> {
+  return new Promise((resolve) => new Call(request, dependencies, resolve).start())
 }
 
 class Call implements UpstreamHandler {
   readonly #request: Subrequest
-  readonly #dependencies: Dependencies
-  readonly #resolve: (response: Subresponse) => void
+  readonly #dependencies: UpstreamDependencies
+  readonly #resolve: (response: InnerResponse) => void
   readonly #live: LiveUpstream
   readonly #pieces: Buffer[] = []
   #target: LiveTarget | null = null
@@ -68,8 +57,8 @@ class Call implements UpstreamHandler {
 
   constructor(
     request: Subrequest,
-    dependencies: Dependencies,
-    resolve: (response: Subresponse) => void,
+    dependencies: UpstreamDependencies,
+    resolve: (response: InnerResponse) => void,
   ) {
     this.#request = request
     this.#dependencies = dependencies
@@ -78,18 +67,19 @@ class Call implements UpstreamHandler {
   }
 
   start(): void {
-    const { body, headers, method, path, secrets, timeoutMs } = this.#request
+    const { body, headers, method, path, query, secrets, timeoutMs } = this.#request
     const { compiled, selector } = this.#live
     const target = selector.choose('', [], this.#dependencies.now())
-    if (target === null) return this.#end({ failure: 'the Upstream has no available target' })
+    if (target === null)
+      return this.#end(failedResponse('refused', 'the Upstream has no available target'))
     this.#target = target
     callBegan(target.state)
     this.#stopTimer = this.#dependencies.after(timeoutMs, () =>
-      this.#abort(`no complete response within ${timeoutMs} ms`),
+      this.#abort('timeout', `no complete response within ${timeoutMs} ms`),
     )
     const request = {
       method,
-      path,
+      path: query === '' ? path : `${path}?${query}`,
       host: target.target.authority,
       lines: headers.serialize(),
       bodyLength: body.length,
@@ -105,7 +95,7 @@ class Call implements UpstreamHandler {
       secrets === undefined
         ? target.connection.call(request, this)
         : callWithSecrets(secrets, { request, body, upstream: compiled, target }, this)
-    if ('reason' in call) return this.#end({ failure: call.reason })
+    if ('reason' in call) return this.#end(failedResponse('refused', call.reason))
     this.#call = call
     call.start()
   }
@@ -125,7 +115,7 @@ class Call implements UpstreamHandler {
     const { responseBytesMax } = this.#request
     this.#bytes += to - from
     if (this.#bytes > responseBytesMax)
-      this.#abort(`the response is larger than ${responseBytesMax} bytes`)
+      this.#abort('too-large', `the response is larger than ${responseBytesMax} bytes`)
     else this.#pieces.push(Buffer.from(bytes.subarray(from, to)))
     return true
   }
@@ -133,18 +123,20 @@ class Call implements UpstreamHandler {
   onEnd(): void {
     assert(this.#head !== null, 'a response has a head before it ends')
     this.#judge(outcomeOf(this.#head.status) !== 'failed')
-    this.#end({ ...this.#head, body: Buffer.concat(this.#pieces) })
+    this.#end({ ...this.#head, body: Buffer.concat(this.#pieces), failure: null })
   }
 
   onUpgrade(_fields: Fields, stream: ByteStream): void {
     stream.destroy()
-    this.#end({ failure: 'the target changed the protocol' })
+    this.#end(failedResponse('broken', 'the target changed the protocol'))
   }
 
   onError(failure: UpstreamFailure): void {
     this.#dependencies.upstreams.noteFailure(this.#live, this.#target, failure)
     if (isTargetsFault(failure)) this.#judge(false)
-    this.#end({ failure: failure.code })
+    this.#end(
+      failedResponse(failure.code === 'UPSTREAM_TIMEOUT' ? 'timeout' : 'broken', failure.code),
+    )
   }
 
   onInterim(): void {}
@@ -157,12 +149,12 @@ class Call implements UpstreamHandler {
     else this.#live.selector.failed(this.#target, this.#dependencies.now())
   }
 
-  #abort(failure: string): void {
+  #abort(type: InnerFailure['type'], reason: string): void {
     this.#call?.abort()
-    this.#end({ failure })
+    this.#end(failedResponse(type, reason))
   }
 
-  #end(response: Subresponse): void {
+  #end(response: InnerResponse): void {
     this.#stopTimer?.()
     if (this.#target !== null) callEnded(this.#target.state)
     this.#target = null

@@ -20,7 +20,7 @@ import type { Secrets } from '../../callers/secrets/secrets.ts'
 import type { AffinityMemory } from '../../base/affinity-key.ts'
 import type { Calls, ServiceLink, SupervisorHost, SupervisorPart, WorkerEvents } from './service.ts'
 import type { ClientCertificateFacts, Exchange } from '../../http/exchange.ts'
-import type { Subrequest, Subresponse } from '../forward/subrequest.ts'
+import type { SendInner } from '../forward/inner-request.ts'
 import type { CompiledRoute, CompiledUpstream, Definition } from '#shared/routing/types.ts'
 import { definitionKey } from '#shared/changes.ts'
 import { upstreamOf } from '#shared/routing/table.ts'
@@ -71,8 +71,14 @@ export type PluginServices = Omit<SharedServices, 'metrics'> & {
   readonly affinityKey: AffinityMemory
   /** Decides which URLs the gateway may call. */
   readonly guard: TargetGuard
-  /** Sends a request to an upstream, and reads the whole response. Never rejects. */
-  readonly subrequest: (request: Subrequest) => Promise<Subresponse>
+  /**
+   * Sends a request to a `url`, to an `upstream`, or through an `envelope` to the plugin's own API, and reads the whole response. It
+   * rejects only for an invalid header: check `failure` of the result.
+   *
+   * @example
+   * const { status, body, failure } = await host.send({ url, headers: { Accept: 'text/plain' } })
+   */
+  readonly send: SendInner
   /** Quota usage. */
   readonly usage: UsageBook
   /** The counters of rate limits, which all workers share. */

@@ -1,24 +1,19 @@
 import { hash } from 'node:crypto'
 import {
-  maySetHeader,
   reply,
   withReason,
+  type InnerResponse,
   type PluginServices,
   type Reply,
 } from '#gateway/plugin.ts'
 import { BoundedMap } from '#shared/bounded-map.ts'
-import { describeConnectionFailure } from '#shared/net/connection-failure.ts'
-import { headerPairs, httpRequest, type HttpResponse } from '#shared/net/http-client.ts'
+import { describeError } from '#shared/errors.ts'
 import { TOKEN_REPLIES } from '../tokens/bearer.ts'
 import { withoutSecrets } from '../tokens/remote-document.ts'
 import type { ForwardAuthOptions } from './options.ts'
 
 /** Concurrent calls of one `forward-auth` plugin in one worker. Further requests get 503. @limit Authentication */
 const FORWARD_AUTH_CALLS_MAX = 4_096
-/** Connections of one `forward-auth` plugin in one worker. Further calls wait. @limit Authentication */
-const FORWARD_AUTH_CONNECTIONS_MAX = 256
-/** Head of a response of the `forward-auth` service. @limit Authentication */
-const FORWARD_AUTH_HEAD_BYTES_MAX = 128 * 1_024
 /** Body of a response of the `forward-auth` service. @limit Authentication */
 const FORWARD_AUTH_BODY_BYTES_MAX = 1_024 * 1_024
 /** Decisions that one `forward-auth` plugin caches in one worker. @limit Authentication */
@@ -96,28 +91,28 @@ export class AuthService {
     this.#calls += 1
     try {
       const response = await this.#send(call)
+      if (response.failure !== null) return this.#failed(response.failure.reason)
       return response.status < 300 ? permissionOf(response, this.#options) : refusalOf(response)
     } catch (error) {
-      return this.#failed(describeConnectionFailure(error))
+      return this.#failed(describeError(error))
     } finally {
       this.#calls -= 1
     }
   }
 
   /** A client that disconnects does not cancel the call: the service may be renewing its session. */
-  #send({ url, headers }: Call): Promise<HttpResponse> {
+  #send({ url, headers }: Call): Promise<InnerResponse> {
     const { method = 'GET', ca, timeoutMs = 5_000 } = this.#options
-    return httpRequest({
+    const isHost = ([name]: Header): boolean => name.toLowerCase() === 'host'
+    return this.#services.send({
       url,
       method,
-      guard: this.#services.guard,
-      headers: headers.flat(),
+      host: headers.find(isHost)?.[1],
+      headers: headers.filter((each) => !isHost(each)),
       timeoutMs,
       responseBytesMax: FORWARD_AUTH_BODY_BYTES_MAX,
       pool: this,
-      connectionsMax: FORWARD_AUTH_CONNECTIONS_MAX,
-      headBytesMax: FORWARD_AUTH_HEAD_BYTES_MAX,
-      ...(ca !== undefined && { tls: () => ({ ca }) }),
+      ca,
     })
   }
 
@@ -130,11 +125,14 @@ export class AuthService {
 }
 
 function permissionOf(
-  { headers }: HttpResponse,
+  { headers }: InnerResponse,
   { copyHeaders = [], identityHeader = '' }: ForwardAuthOptions,
 ): Permission {
   const valuesOf = (name: string): readonly string[] =>
-    Object.hasOwn(headers, name.toLowerCase()) ? [headers[name.toLowerCase()] ?? []].flat() : []
+    headers
+      .pick([name])
+      .rawEntries()
+      .map(([, value]) => value)
   const headersOf = (name: string): Header[] => valuesOf(name).map((value) => [name, value])
   const [user = '', ...others] = valuesOf(identityHeader)
   return {
@@ -148,14 +146,9 @@ function permissionOf(
 /** The gateway sets the last two itself. */
 const NOT_PASSED = ['proxy-authenticate', 'date', 'x-request-id']
 
-function refusalOf(response: HttpResponse): Decision {
-  const { status, headers, bytes: body } = response
-  const named = String(headers['connection'] ?? '')
-    .toLowerCase()
-    .split(/\s*,\s*/)
-  const passed = headerPairs(response).filter(
-    ([name]) => maySetHeader(name) && !NOT_PASSED.includes(name) && !named.includes(name),
-  )
+function refusalOf({ status, headers, body }: InnerResponse): Decision {
+  const named = (headers.get('connection') ?? '').toLowerCase().split(/\s*,\s*/)
+  const passed = headers.omit([...NOT_PASSED, ...named])
   const reason = `the forward-auth service responded with ${status}`
   const refusal = { ...reply({ status, headers: passed, body }), reason }
   return { type: 'refuse', reply: status < 400 ? { ...refusal, isLogin: true } : refusal }

@@ -1,5 +1,10 @@
 import { randomUUID } from 'node:crypto'
-import { encodeHeaderValue, HttpHeaders, maySetHeader, type InnerMessage } from '#gateway/plugin.ts'
+import {
+  encodeHeaderValue,
+  HttpHeaders,
+  maySetHeader,
+  type ReadonlyHeaders,
+} from '#gateway/plugin.ts'
 import { HEAD_BYTES_MAX, TARGET_LINE_BYTES_MAX } from '#shared/limits.ts'
 import { deref } from '#sdk/openapi/document.ts'
 import { isJsonType } from '#shared/text/media-types.ts'
@@ -11,7 +16,14 @@ import { normalParameterName } from '#shared/text/name-spellings.ts'
 import type { Catalog, Tool } from './tools.ts'
 
 /** The HTTP request of a tool call. */
-export type ToolRequest = Pick<InnerMessage, 'method' | 'path' | 'query' | 'headers' | 'body'>
+export type ToolRequest = {
+  readonly method: string
+  readonly path: string
+  /** Without the `?`. */
+  readonly query: string
+  readonly headers: ReadonlyHeaders
+  readonly body: Buffer
+}
 
 /** A name and a value, not encoded. The parts of the value are joined by a separator. */
 type Pair = readonly [name: string, parts: readonly string[], separator?: string]

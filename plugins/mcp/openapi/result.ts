@@ -28,9 +28,14 @@ export function toolError(text: string): ToolResult {
 
 /** Describes a response for a model. A successful one begins with its body, unchanged. An error begins with its status. */
 export async function resultOf(response: InnerResponse, bytesMax: number): Promise<ToolResult> {
-  const { headers, outcome, status } = response
+  const { headers, status } = response
+  const outcome = response.failure?.type
   const failure =
-    outcome === 'timeout' ? 'took too long' : outcome === 'broken' ? 'broke off' : null
+    outcome === 'timeout'
+      ? 'took too long'
+      : outcome === 'broken' || outcome === 'refused'
+        ? 'broke off'
+        : null
   if (status === 0) return toolError(`The request ${failure}. ${UNCERTAIN}`)
   const body = await contentOf(response, bytesMax)
   const isError = status >= 400 || failure !== null
@@ -53,7 +58,7 @@ export async function resultOf(response: InnerResponse, bytesMax: number): Promi
 
 /** Returns the body as text, or as an image or audio item. Other binary data is only described. */
 async function contentOf(
-  { body: sent, headers, outcome }: InnerResponse,
+  { body: sent, headers, failure }: InnerResponse,
   bytesMax: number,
 ): Promise<string | object> {
   if (sent.length === 0) return ''
@@ -65,7 +70,7 @@ async function contentOf(
   const media = parseMediaType(headers.get('content-type') ?? '')
   const mimeType = media?.type ?? 'an unknown type'
   const type = /^(image|audio)\/(?!svg)/.exec(mimeType)?.[1]
-  const stream = outcome !== 'complete'
+  const stream = failure !== null
   if (type !== undefined && !stream) return { type, mimeType, data: body.toString('base64') }
   try {
     const charset = media?.parameters.get('charset') ?? 'utf-8'

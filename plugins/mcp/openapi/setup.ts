@@ -215,9 +215,11 @@ class Server {
     context.access.isExempt = false
     const refusal = isAlone ? undefined : await this.#ownLimits?.(context)
     const response = refusal
-      ? { ...refusal, outcome: 'complete' as const }
-      : await envelope.send({
+      ? { ...refusal, failure: null }
+      : await services.send({
           ...request,
+          envelope,
+          path: request.query === '' ? request.path : `${request.path}?${request.query}`,
           responseBytesMax,
           timeoutMs,
           route(matched) {
@@ -228,7 +230,7 @@ class Server {
               : matched
           },
         })
-    if (response !== null) return resultOf(response, responseBytesMax)
+    if (response.failure?.type !== 'no-route') return resultOf(response, responseBytesMax)
     const cure = 'a route for the operation in this API, or `basePath` of mcp-from-openapi'
     if (!context.isOver)
       services.warn({ api: site.api, cure }, 'the request of an MCP tool has no route')

@@ -65,7 +65,7 @@ import { Alarms } from '#shared/alarms.ts'
 import { SILENT } from '#shared/logger.ts'
 import { SupervisorServices } from '#gateway/process/supervisor-services.ts'
 import { WorkerServices } from '#gateway/request/phases/worker-services.ts'
-import { subrequests } from '#gateway/request/forward/subrequest.ts'
+import { innerSender } from '#gateway/request/forward/inner-request.ts'
 import { RecentTraffic } from '#gateway/base/metrics/recent-traffic.ts'
 import { parseChange } from '#gateway/base/definition-text.ts'
 
@@ -276,7 +276,7 @@ export async function startImpatientWorker(
       ...own,
       ...clocks,
       ...counting,
-      subrequest: subrequests({ ...clocks, upstreams }),
+      send: innerSender({ ...clocks, guard, upstreams }),
     },
     { worker: 0, config, shared: supervisor.shared, call: (...args) => supervisor.call(...args) },
   )

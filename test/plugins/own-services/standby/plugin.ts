@@ -1,4 +1,4 @@
-import { definePlugin, namedUpstream, NO_HEADERS, reply, RequestState, z } from 'raftway/plugin'
+import { definePlugin, namedUpstream, reply, RequestState, z } from 'raftway/plugin'
 import { service } from './service.ts'
 
 const SEEN = new RequestState<{ total: number; failures: string[] }>()
@@ -23,19 +23,15 @@ export default definePlugin({
         const total = await call(context.exchange.query === 'fail' ? 'fail' : 'total')
         SEEN.set(context, { total, failures: [] })
         if (context.exchange.query !== 'ask' || spare === null) return undefined
-        const request = {
+        const response = await host.send({
           upstream: spare,
           method: 'POST',
           path: '/',
-          headers: NO_HEADERS,
-          body: Buffer.from('sub'),
-        }
-        const response = await host.subrequest({
-          ...request,
+          body: 'sub',
           timeoutMs: 60_000,
           responseBytesMax: 100,
         })
-        return 'failure' in response ? undefined : reply({ body: response.body })
+        return response.failure !== null ? undefined : reply({ body: response.body })
       },
       upstreamHead: (_context, { status }) => (status === 418 ? host.refuse('TEAPOT') : undefined),
       attemptFailed(context, { code, status }) {

@@ -106,7 +106,7 @@ export function rateLimit(options: RateLimitOptions, dependencies: PluginService
     }
     const states = statesOf(all, counters.charged)
     if (states.length === 0 && stored === null) return undefined
-    if (isOldForm) context.internal.responseDropped = OLD_FIELDS
+    if (isOldForm) dropOldFields(context)
     const refusing = states.length === 0 ? -1 : decide(context)
     if (context.metering !== null && refusing < 0)
       countTokensLater(context, states, stored, dependencies)
@@ -116,10 +116,8 @@ export function rateLimit(options: RateLimitOptions, dependencies: PluginService
       return askStore(context, here, stored, { store, counters, metrics, fields, steadyMs, refuse })
     }
     // V8 is slow when an array is read out of bounds.
-    context.internal.responseLines += fields(
-      states,
-      refusing < 0 ? null : (states[refusing] ?? null),
-    )
+    const exceeded = refusing < 0 ? null : (states[refusing] ?? null)
+    context.internal.responseLines += fields(states, exceeded)
     if (refusing >= 0) return refuse(counters.waitMs, states[refusing]?.limit)
     for (let at = 0; at < states.length; at++) keepHold(context, counters, counters.at(at))
     shareCounts(states, counters, sharedCounts)
@@ -344,4 +342,9 @@ function storedLimit(context: RequestContext, limit: CompiledLimit): StoredLimit
   if (!limit.hashKey(context, storeKey)) return null
   const { rule, isOpen } = limit
   return { limit, rule, cost: limit.costOf(context), key: storeKey.of(limit), isClosed: !isOpen }
+}
+
+/** Keeps the names that plugins have removed before. */
+function dropOldFields({ internal }: RequestContext): void {
+  internal.responseDropped = internal.responseDropped?.concat(OLD_FIELDS) ?? OLD_FIELDS
 }

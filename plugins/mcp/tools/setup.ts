@@ -125,11 +125,9 @@ export const setup: Setup<typeof plugin> = (options, host) => {
       return undefined
     },
     response(context) {
-      const { receivedHeaders, status } = context.response
+      const { receivedHeaders: headers, status } = context.response
       if (status !== 200 || allowed.get(context)?.isListless === true || isRestCall(context)) return
-      const filter = listFilter(receivedHeaders, allowed.get(context), (tool) =>
-        mayCall(tool, context),
-      )
+      const filter = listFilter(headers, allowed.get(context), (tool) => mayCall(tool, context))
       if (filter !== null) filters.set(context, filter)
     },
     responseBody: (context) => filters.get(context) ?? null,

@@ -17,6 +17,7 @@ const pinnedNode = join('node_modules', 'node', 'bin', NODE_FILE)
 try {
   const reason = reasonToInstall()
   if (reason !== null) await install(reason)
+  await run(pinnedNode, ['deploy/bundle/exports.js', 'checkout'])
   await run(pinnedNode, ['console/build.js'])
 } catch (error) {
   console.error(`The checkout is not ready: ${error.message}`)

@@ -8,10 +8,10 @@ register({
   plugins: PLUGINS,
   extensions: Object.values(extensions),
   findEntryPoint: (name) => entryFile(`./${name}.ts`, import.meta.url),
-  resolveEntry: (specifier) =>
-    specifier !== 'raftway/plugin'
-      ? null
-      : import.meta.url.endsWith('.ts')
-        ? import.meta.resolve('#gateway/plugin-package.ts')
-        : new URL('plugin-package.mjs', import.meta.url).href,
+  resolveEntry(specifier) {
+    const name = specifier === 'zod' ? specifier : /^raftway\/([a-z-]+)$/.exec(specifier)?.[1]
+    if (name === undefined) return null
+    if (!import.meta.url.endsWith('.ts')) return new URL(`sdk/${name}.mjs`, import.meta.url).href
+    return import.meta.resolve(name === 'zod' ? name : `#sdk/${name}.ts`)
+  },
 })

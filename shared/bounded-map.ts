@@ -6,6 +6,10 @@ type SizeBound<V> = { readonly sizeMax: number; readonly sizeOf: (value: V) => n
 /**
  * A map for caches. When it is full, it evicts the entries that were set earliest. Reading does not change the order. It detaches
  * keys, so they may be slices of a request.
+ *
+ * @example
+ * const verdicts = new BoundedMap<string, boolean>(10_000)
+ * verdicts.set(token, true)
  */
 export class BoundedMap<K, V> {
   readonly #entries = new Map<K, V>()

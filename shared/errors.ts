@@ -1,5 +1,6 @@
 import { ACCESS_ERRORS, TRAFFIC_ERRORS, type ErrorSpec } from './traffic-errors.ts'
 
+/** Every error code of Raftway itself, with its status and whether a retry can help. */
 export const ERROR_CODES = {
   // Admin API: the request
   MALFORMED_BODY: {
@@ -291,6 +292,7 @@ export const ERROR_CODES = {
   ...ACCESS_ERRORS,
 } as const satisfies Record<string, ErrorSpec>
 
+/** A key of `ERROR_CODES`. */
 export type ErrorCode = keyof typeof ERROR_CODES
 
 /** One error in the input. `path` is dotted, and empty for the whole input. */

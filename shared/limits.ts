@@ -19,6 +19,7 @@ export const API_CALLS_MAX = 8
 export const REGEX_CHARS_MAX = 512
 /** Total size of the regular expressions of one API. @limit Routing */
 export const REGEX_SIZE_PER_API_MAX = 100_000
+/** Length of a text that a value of a request is compared with. */
 export const PREDICATE_CHARS_MAX = 1_024
 /** Size of `rewrite.regex`, measured like REGEX_SIZE_MAX. Capturing groups takes twenty times as long as matching. @limit Routing */
 export const REWRITE_REGEX_SIZE_MAX = 300
@@ -48,7 +49,9 @@ export const PLANS_PER_CONSUMER_MAX = 32
 /** Credentials of one type on one Consumer. @limit Consumers and rate limits */
 export const CREDENTIALS_PER_CONSUMER_MAX = 64
 export const USERNAME_CHARS_MAX = 256
+/** Length of the subject of a token or a certificate. */
 export const SUBJECT_CHARS_MAX = 512
+/** Patterns in a list of allowed referers. */
 export const REFERERS_MAX = 1_000
 /** Rate limits or quotas of one Consumer, Plan or route. @limit Consumers and rate limits */
 export const LIMITS_PER_OWNER_MAX = 32
@@ -99,6 +102,7 @@ export const PAGE_ITEMS_MAX = 1_000
 export const ISSUES_MAX = 100
 /** Longest timeout of `?wait=applied`. @limit Cluster and admin API */
 export const WAIT_APPLIED_MS_MAX = 120_000
+/** Nesting depth of a JSON value. */
 export const BODY_DEPTH_MAX = 100
 export const WATCH_LINE_BYTES_MAX = 64 * 1024 * 1024
 /** How long a member may be unavailable before we warn. A planned restart is shorter. */
@@ -124,7 +128,9 @@ export const LINK_LINE_BYTES_MAX = 64 * 1024
 export const EDITED_HEADERS_MAX = 100
 /** Highest `bodyBytesMax` of `script` and `transform`. @limit Other plugins */
 export const READ_BODY_BYTES_MAX = 4 * 1_024 * 1_024
+/** How long browsers may be told to cache a preflight response. */
 export const CORS_AGE_SECONDS_MAX = 86_400
+/** Highest accepted age of a request signature. */
 export const SIGNATURE_AGE_SECONDS_MAX = 86_400
 export const EVENTS_WAITING_MAX = 1_000
 export const REPORT_MS = 5_000

@@ -17,9 +17,12 @@ export type Modules = {
   /** Within a stage, plugins handle a request in this order, after those of extensions. */
   readonly plugins: readonly Plugin[]
   readonly extensions: readonly Extension[]
-  /** Returns an entry point. `main` is the command. `thread` registers the same modules, and then runs its last argument. */
-  readonly findEntryPoint?: (name: 'main' | 'thread') => URL
-  /** Returns the URL of a module that operators' plugins can import, such as `raftway/plugin`. Null: Node resolves the specifier. */
+  /**
+   * Returns an entry point. `main` is the command. `thread` registers the same modules, and then runs its last argument. `plugin-thread`
+   * does so for a file of an operator's plugin.
+   */
+  readonly findEntryPoint?: (name: 'main' | 'thread' | 'plugin-thread') => URL
+  /** Returns the URL of a module that operators' plugins can import, such as `raftway/plugin` or `zod`. Null: Node resolves the specifier. */
   readonly resolveEntry?: (specifier: string) => string | null
 }
 

@@ -14,19 +14,20 @@ const ROOT = join(import.meta.dirname, '..')
 const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   'shared/': ['shared/command/', 'shared/routing/', 'shared/definitions/'],
   'shared/definitions/': ['shared/'],
-  // Libraries for plugins and extensions.
-  'sdk/': ['shared/', 'shared/routing/'],
-  // What a route can do: options for nodes, code for gateways.
-  'plugins/': [
-    'sdk/',
-    'shared/command/',
+  // The public entries, and code that only plugins and extensions use.
+  'sdk/': [
     'shared/',
-    'shared/http1/',
+    'shared/command/',
     'shared/definitions/',
+    'shared/http1/',
     'shared/net/',
     'shared/routing/',
     'gateway/',
+    'control-plane/api/',
+    'cli/',
   ],
+  // What a route can do: options for nodes, code for gateways.
+  'plugins/': ['sdk/'],
   // What commands are made of, for cli/, extensions and plugins.
   'shared/command/': ['shared/', 'shared/documents/'],
   'shared/routing/': ['shared/', 'shared/definitions/'],
@@ -186,6 +187,7 @@ const PORTS = [
 /** Folders without clock, randomness or I/O. */
 const PURE = [
   'sdk/openapi/',
+  'sdk/http/',
   'shared/',
   'control-plane/access/',
   'control-plane/raft/',
@@ -258,7 +260,7 @@ function importsOf({
   text,
 }: Source): readonly { readonly target: string; readonly isType: boolean }[] {
   const pattern =
-    /(?:^|\n)\s*(import|export)( type)?(?:[^'"\n]*?(?:\{[^}]*\}[^'"\n]*?)?from)?\s+'((?:\.{1,2}\/|#)[^']+)'/g
+    /(?:^|\n)\s*(import|export)( type)?(?:[^'"\n]*?(?:\{[^}]*\}[^'"\n]*?)?from)?\s+'((?:\.{1,2}\/|#|raftway\/)[^']+)'/g
   return [...text.matchAll(pattern)].map(([, , type, specifier = '']) => ({
     target: resolveImport(path, specifier),
     isType: type !== undefined,
@@ -266,6 +268,7 @@ function importsOf({
 }
 
 function resolveImport(from: string, specifier: string): string {
+  if (specifier.startsWith('raftway/')) return `sdk/${specifier.slice('raftway/'.length)}.ts`
   return specifier.startsWith('#') ? specifier.slice(1) : normalize(join(dirname(from), specifier))
 }
 
@@ -274,9 +277,11 @@ function referencesOf({
   path,
   text,
 }: Source): readonly (readonly [target: string, specifier: string])[] {
-  return [...withoutComments(text).matchAll(/'((?:\.{1,2}\/|#)[^'*]+\.tsx?)'/g)].map(
-    ([, specifier = '']) => [resolveImport(path, specifier), specifier],
-  )
+  const pattern = /'((?:\.{1,2}\/|#)[^'*]+\.tsx?|(?<=(?:from |import\()')raftway\/[^']+)'/g
+  return [...withoutComments(text).matchAll(pattern)].map(([, specifier = '']) => [
+    resolveImport(path, specifier),
+    specifier,
+  ])
 }
 
 const topOf = (path: string): string => path.split('/')[0] ?? ''
@@ -319,7 +324,7 @@ test('imports use a subpath such as #shared/ to leave their top-level folder, or
     .filter(({ path }) => !path.startsWith('docs/.vitepress/'))
     .flatMap((source) =>
       referencesOf(source)
-        .filter(([, specifier]) => !specifier.startsWith('#'))
+        .filter(([, specifier]) => !/^(#|raftway\/)/.test(specifier))
         .filter(
           ([to, specifier]) =>
             topOf(to) !== topOf(source.path) || specifier.startsWith('../../../'),
@@ -367,7 +372,7 @@ test('an extension imports only the extensions that it needs, and the list has a
   expect(
     manifests
       .flatMap(valuesOf)
-      .filter(({ target }) => !/^(shared\/extension|gateway\/define-plugin)\.ts$/.test(target)),
+      .filter(({ target }) => !/^(shared\/extension|sdk\/(define|extension))\.ts$/.test(target)),
   ).toEqual([])
 })
 
@@ -404,8 +409,6 @@ const LAYERS = [
   'process',
   'main.ts',
   'define-plugin.ts',
-  'plugin.ts',
-  'plugin-package.ts',
 ]
 
 /** Returns the imports that break a rule, as `a → b`. */
@@ -426,16 +429,34 @@ test('a layer of the gateway imports only the layers below it', () => {
   ).toEqual([])
 })
 
-test('a plugin imports only its own folder, gateway/plugin.ts, sdk/ and shared/', () => {
-  const isAllowed = (from: string, to: string): boolean =>
-    to === 'gateway/plugin.ts' ||
-    to === 'gateway/define-plugin.ts' ||
-    to.startsWith('sdk/') ||
-    to.startsWith('shared/') ||
-    to.startsWith(`plugins/${from.split('/')[1]}/`)
-  expect(importsWhere((from, to) => /^plugins\/.+\//.test(from) && !isAllowed(from, to))).toEqual(
-    [],
+/** These are the models for operators' plugins, so each works as a copy of its folder alone. The others may share that of their family. */
+const SELF_CONTAINED = ['cors', 'auth/key-auth', 'cache', 'graphql'].map(
+  (name) => `plugins/${name}/`,
+)
+
+function importsBeyondPlugin(files: readonly Source[]): readonly string[] {
+  return files.flatMap((file) => {
+    const own =
+      SELF_CONTAINED.find((folder) => file.path.startsWith(folder)) ??
+      /^plugins\/[^/]+\//.exec(file.path)?.[0]
+    if (own === undefined) return []
+    const isAllowed = ([target, specifier]: readonly [string, string]): boolean =>
+      /^raftway\/[a-z-]+$/.test(specifier) || (specifier.startsWith('.') && target.startsWith(own))
+    return referencesOf(file)
+      .filter((reference) => !isAllowed(reference))
+      .map(([, specifier]) => `${file.path} → ${specifier}`)
+  })
+}
+
+test('the file that defines a plugin loads no entry but raftway/define, because every process loads it', () => {
+  const heavy = [...loadedFrom(['plugins/list.ts'])].filter(([path]) =>
+    /^sdk\/(?!define\.ts)[^/]+$/.test(path),
   )
+  expect(heavy.map(([, chain]) => chain)).toEqual([])
+})
+
+test('a plugin imports only its own folder, the public entries and libraries', () => {
+  expect(importsBeyondPlugin(sources)).toEqual([])
   const prying = sources.filter(
     ({ path, text }) =>
       path.startsWith('plugins/') && /\.internal\b|\binternal[:,]/.test(withoutComments(text)),
@@ -616,8 +637,15 @@ const GATEWAY = {
   filesMin: 100,
 }
 const GET = { from: ['bin/main.ts', 'bin/modules.ts', 'cli/commands/definitions.ts'], filesMin: 30 }
+const ENTRIES = {
+  from: sources
+    .map(({ path }) => path)
+    .filter((path) => /^sdk\/(?!(schemas|commands|testing)\.ts)[^/]+$/.test(path)),
+  filesMin: 100,
+}
 
 test.each([
+  ['the entries for code in gateways load', 'the schemas', 'zod', ENTRIES],
   // 20 MB, and half the time of a start.
   ['gateways start', 'the schemas', 'zod', GATEWAY],
   ['gateways start', 'a client of Redis', 'ioredis', GATEWAY],
@@ -635,6 +663,16 @@ test.each([
   ['raftway get runs', 'a WebSocket client', 'node:http', GET],
 ])('%s without %s', (_does, _what, library, { from, filesMin }) => {
   const byPath = new Map(sources.map((source) => [source.path, source]))
+  const seen = loadedFrom(from)
+  const loads = new RegExp(String.raw`^(import (?!type )|\} ).*from '${library}'`, 'm')
+  const loading = [...seen].filter(([path]) => loads.test(byPath.get(path)?.text ?? ''))
+  expect(seen.size).toBeGreaterThan(filesMin)
+  expect(loading.map(([, chain]) => chain)).toEqual([])
+})
+
+/** Returns the files that load with these, each with the chain of imports that leads to it. */
+function loadedFrom(from: readonly string[]): ReadonlyMap<string, string> {
+  const byPath = new Map(sources.map((source) => [source.path, source]))
   const seen = new Map<string, string>()
   const open = from.map((path) => [path, path] as const)
   for (let next = open.pop(); next !== undefined; next = open.pop()) {
@@ -643,11 +681,8 @@ test.each([
     seen.set(path, chain)
     for (const { target } of valuesOf(byPath.get(path))) open.push([target, `${chain} → ${target}`])
   }
-  const loads = new RegExp(String.raw`^(import (?!type )|\} ).*from '${library}'`, 'm')
-  const loading = [...seen].filter(([path]) => loads.test(byPath.get(path)?.text ?? ''))
-  expect(seen.size).toBeGreaterThan(filesMin)
-  expect(loading.map(([, chain]) => chain)).toEqual([])
-})
+  return seen
+}
 
 /** Returns the runtime imports of a source file, without types. */
 function valuesOf(source: Source | undefined): ReturnType<typeof importsOf> {
@@ -692,6 +727,16 @@ describe('the rules themselves', () => {
   ])('detect an upward import: %s', (text) => {
     expect(upwardImports([{ path: 'shared/b.ts', text }])).toEqual(['shared/b.ts → plugins/a.ts'])
     expect(upwardImports([{ path: 'bin/b.ts', text }])).toEqual([])
+  })
+
+  test.each([
+    "import type { A } from '#shared/a.ts'",
+    "import { a } from '#plugins/auth/key-auth/a.ts'",
+    "import { a } from 'raftway/openapi/document.ts'",
+    "const a = () => import('../tokens/a.ts')",
+    "type A = import('#gateway/a.ts').A",
+  ])('detect an import that a copy of a plugin cannot resolve: %s', (text) => {
+    expect(importsBeyondPlugin([{ path: 'plugins/auth/key-auth/b.ts', text }])).toHaveLength(1)
   })
 
   test('detect a multi-line import', () => {

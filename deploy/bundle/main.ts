@@ -2,23 +2,28 @@
 import { execFileSync } from 'node:child_process'
 import { globSync } from 'node:fs'
 import { cp, mkdir, rm, writeFile } from 'node:fs/promises'
-import { join, resolve } from 'node:path'
-import { rolldown, type OutputChunk } from 'rolldown'
+import { dirname, join, parse, resolve } from 'node:path'
+import { rolldown, type OutputChunk, type Plugin } from 'rolldown'
 import { rollup } from 'rollup'
 import '#bin/modules.ts'
 import { registered } from '#shared/registry.ts'
 import { licenceOf } from '../packages/licences.ts'
 import { INSTALLED, ROOT } from '../packages/program.ts'
 import { writeCodeCache } from './code-cache.ts'
+import { mergeWorkerChunks } from './worker-chunks.ts'
 
 /** The files with which a process or a thread starts. Each gets a file of the same name beside the loader. */
 const MAINS = [
-  'bin/{main,modules,thread}.ts',
+  'bin/{main,modules,plugin-thread,thread}.ts',
   'gateway/process/worker-thread.ts',
   '{control-plane,extensions,plugins}/**/*-{thread,process}.ts',
 ]
-/** `raftway/plugin`, which operators' plugins import as an ES module. */
-const PLUGIN_API = 'plugin-package'
+/** The modules that operators' plugins can import. Each gets an ES module of the same name in the folder `sdk`. */
+const ENTRIES = [
+  ...globSync('sdk/*.ts', { cwd: ROOT }).map((file) => parse(file).name),
+  'zod',
+].toSorted()
+const ENTRY_PREFIX = 'sdk-'
 /** Files of libraries that extensions read, such as scripts for browsers. */
 const LIBRARY_FILES = registered().extensions.flatMap(({ libraryFiles = [] }) => libraryFiles)
 
@@ -26,7 +31,7 @@ const out = resolve(process.argv[2] ?? join(ROOT, 'dist/raftway'))
 const chunks = await bundle()
 refuseCycles(chunks)
 await rm(out, { recursive: true, force: true })
-for (const folder of ['bin', 'chunks']) await mkdir(join(out, folder), { recursive: true })
+for (const folder of ['bin', 'chunks', 'sdk']) await mkdir(join(out, folder), { recursive: true })
 for (const chunk of chunks) await write(`chunks/${chunk.fileName}`, await asScript(chunk))
 for (const chunk of chunks) if (chunk.isEntry) await writeEntry(chunk)
 await cp(join(import.meta.dirname, 'loader.cjs'), join(out, 'loader.cjs'))
@@ -47,7 +52,15 @@ await writeCodeCache(out)
 async function bundle(): Promise<readonly OutputChunk[]> {
   await using build = await rolldown({
     cwd: ROOT,
-    input: globSync([...MAINS, `gateway/${PLUGIN_API}.ts`], { cwd: ROOT }).toSorted(),
+    input: [
+      ...globSync(MAINS, { cwd: ROOT }).toSorted(),
+      ...ENTRIES.map((name) => ENTRY_PREFIX + name),
+    ],
+    // A built-in plugin loads only the names that it imports from an entry.
+    treeshake: {
+      moduleSideEffects: (id) => (dirname(id) === join(ROOT, 'sdk') ? false : undefined),
+    },
+    plugins: [entryWrappers()],
     platform: 'node',
     // The `main` of jsonc-parser hides its imports from bundlers.
     resolve: { mainFields: ['module', 'main'] },
@@ -55,13 +68,37 @@ async function bundle(): Promise<readonly OutputChunk[]> {
     external: (id, importer = '') => INSTALLED.includes(id) && !importer.includes('node_modules'),
     preserveEntrySignatures: 'allow-extension',
   })
+  const draft = await build.generate({ format: 'es', minify: false })
+  const merged = mergeWorkerChunks(
+    draft.output.filter((file) => file.type === 'chunk'),
+    ({ name }) => name.startsWith(ENTRY_PREFIX),
+  )
   const { output } = await build.generate({
     format: 'es',
+    codeSplitting: {
+      includeDependenciesRecursively: false,
+      groups: [{ name: (id) => merged.get(id) ?? null, debugName: 'workers' }],
+    },
     // V8 keeps the source in memory. Names and lines stay, for stack traces.
     comments: false,
     minify: { compress: false, mangle: false, codegen: { removeWhitespace: false } },
   })
   return output.filter((file) => file.type === 'chunk')
+}
+
+/** Rolldown would keep an entry whole if it were an input itself. So the input is a module that re-exports it. */
+function entryWrappers(): Plugin {
+  return {
+    name: 'entry-wrappers',
+    resolveId: (id, importer) =>
+      importer === undefined && id.startsWith(ENTRY_PREFIX) ? id : null,
+    load(id) {
+      if (!id.startsWith(ENTRY_PREFIX)) return null
+      const name = id.slice(ENTRY_PREFIX.length)
+      if (name === 'zod') return `export * from 'zod'; export { default } from 'zod'`
+      return `export * from ${JSON.stringify(join(ROOT, `sdk/${name}.ts`))}`
+    },
+  }
 }
 
 /** The loader waits for the imports of a chunk, so it would never finish a cycle. */
@@ -93,13 +130,16 @@ function writeEntry({ name, fileName, exports }: OutputChunk): Promise<void> {
   const loading = `load('./${fileName}')`
   if (name === 'main') return cp(join(import.meta.dirname, 'main.cjs'), join(out, 'main.js'))
   if (name === 'modules') return Promise.resolve()
-  if (name !== PLUGIN_API) return write(`${name}.js`, `require('./loader.cjs').${loading}\n`)
+  if (!name.startsWith(ENTRY_PREFIX))
+    return write(`${name}.js`, `require('./loader.cjs').${loading}\n`)
+  // An export may be named like a keyword, such as `enum` of zod.
   const lines = [
-    `import loader from './loader.cjs'`,
+    `import loader from '../loader.cjs'`,
     `await loader.load('./modules.js')`,
-    `export const { ${exports.join(', ')} } = await loader.${loading}`,
+    `const { ${exports.map((each) => `${each}: _${each}`).join(', ')} } = await loader.${loading}`,
+    `export { ${exports.map((each) => `_${each} as ${each}`).join(', ')} }`,
   ]
-  return write(`${name}.mjs`, `${lines.join('\n')}\n`)
+  return write(`sdk/${name.slice(ENTRY_PREFIX.length)}.mjs`, `${lines.join('\n')}\n`)
 }
 
 /** Returns the licences of the libraries in the chunks. */

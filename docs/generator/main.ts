@@ -1,9 +1,10 @@
-// `npm run docs`: regenerates docs/reference/ and deploy/grafana/.
+// `npm run docs`: regenerates docs/reference/, deploy/grafana/ and sdk/api.txt.
 import '#bin/modules.ts'
 import { mkdir, rm, writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { dashboards } from './dashboards/dashboards.ts'
 import { referencePages } from './pages.ts'
+import { formatSnapshot, readEntries } from './public-api.ts'
 
 const FOLDER = join(import.meta.dirname, '../reference')
 const GRAFANA = join(import.meta.dirname, '../../deploy/grafana')
@@ -17,3 +18,5 @@ for (const [path, text] of await referencePages()) {
 
 await mkdir(GRAFANA, { recursive: true })
 for (const [name, text] of dashboards()) await writeFile(join(GRAFANA, name), text)
+
+await writeFile(join(import.meta.dirname, '../../sdk/api.txt'), formatSnapshot(readEntries()))

@@ -10,6 +10,7 @@ import { ACCESS_ERRORS, TRAFFIC_ERRORS, type ErrorSpec } from '#shared/traffic-e
 import { TRAFFIC_MESSAGES } from '#shared/traffic-messages.ts'
 import type { PluginDeclaration } from '#shared/plugins/declared.ts'
 import { DECLARATIONS } from '#shared/plugins/declared.ts'
+import { apiPages } from './api-pages.ts'
 import { commandPages, commandTable } from './commands.ts'
 import { limitsPage } from './limits.ts'
 import { anchor } from '#shared/text/markdown.ts'
@@ -27,6 +28,7 @@ export async function referencePages(): Promise<ReadonlyMap<string, string>> {
     ...definitionPages(),
     ...pluginPages(),
     ...commandPages(),
+    ...apiPages(),
     ['metrics.md', await metricsPage()],
     ['errors.md', errorsPage()],
     ['limits.md', limitsPage()],
@@ -46,6 +48,7 @@ function indexPage(): string {
       '- [Limits](limits.md), by name',
       '- [Metrics](metrics.md) of nodes and gateways',
       '- [Access records](access-records.md)',
+      '- [Plugin API](plugin-api.md): the modules that plugins import',
       '- [Admin API](../guides/admin-api.md): `GET /openapi.json` on any node describes it (OpenAPI 3.1)',
     ].join('\n'),
     '## Definitions',

@@ -1,12 +1,23 @@
+import { catalog } from '#shared/plugins/catalog.ts'
+import type { PluginSet } from '#shared/plugins/schema.ts'
+import { sameJson } from '#shared/routing/same-json.ts'
 import {
   EMPTY_TABLE,
+  apiOf,
   hasGuards,
   hasRoute,
   hasUpstream,
+  isStricter,
+  matchRoute,
+  pluginsOf,
+  upstreamOf,
   type RoutingTable,
 } from '#shared/routing/table.ts'
+import type { ApiSpec } from '#shared/definitions/api.ts'
+import type { RouteEntry } from '#shared/routing/match/route-entry.ts'
+import type { CompiledRoute, CompiledUpstream, RequestView } from '#shared/routing/types.ts'
 
-/** Holds the routing table for new requests. */
+/** Holds the routing table for new requests. Plugins get it as `host.current`, and query it with its methods. */
 export class CurrentTable {
   /** Read this once per request: a request keeps the table that it started with. Only `swap` writes it. */
   table: RoutingTable = EMPTY_TABLE
@@ -29,6 +40,39 @@ export class CurrentTable {
   /** Whether an upstream with this key exists now. */
   hasUpstream(key: string): boolean {
     return hasUpstream(this.table, key)
+  }
+
+  /** Returns the route that would serve a request. Null: none matches. */
+  matchRoute(request: RequestView): RouteEntry | null {
+    return matchRoute(this.table, request)
+  }
+
+  /** Returns the options of the plugins of a route, including those of its API and of Defaults. Null: it has none. */
+  pluginsOf(route: CompiledRoute): PluginSet | null {
+    return pluginsOf(this.table.defaults, route)
+  }
+
+  /** Returns the spec of an API by its name. */
+  apiOf(name: string): ApiSpec | undefined {
+    return apiOf(this.table, name)?.definition.spec
+  }
+
+  /** Returns an upstream by its key, as a route has it. */
+  upstreamOf(key: string): CompiledUpstream | undefined {
+    return upstreamOf(this.table, key)
+  }
+
+  /** Whether `other` can refuse requests that `chosen` allows. */
+  isStricter(other: CompiledRoute, chosen: CompiledRoute): boolean {
+    return isStricter(other, chosen, this.table)
+  }
+
+  /** Whether two routes authenticate callers with the same plugins and options. */
+  hasSameAuthentication(a: CompiledRoute, b: CompiledRoute): boolean {
+    const first: Readonly<Record<string, unknown>> = this.pluginsOf(a) ?? {}
+    const second: Readonly<Record<string, unknown>> = this.pluginsOf(b) ?? {}
+    const isSame = (name: string): boolean => sameJson(first[name], second[name])
+    return isSame(catalog().authentication) && catalog().authenticators.every(isSame)
   }
 
   /** Swaps the table. Everything that can fail has already succeeded. */

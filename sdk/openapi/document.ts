@@ -27,6 +27,7 @@ export type OpenApi = {
   readonly paths: ReadonlyMap<number, readonly ServedPath[]>
 }
 
+/** An operation of a document: one method of one path. */
 export type Operation = {
   /** In upper case: `GET`, or as `additionalOperations` names it. */
   readonly method: string

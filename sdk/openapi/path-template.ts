@@ -10,6 +10,7 @@ export type PathTemplate = {
 /** Literal strings, with a parameter between each pair. A segment without parameters has one string. */
 type Segment = { readonly texts: readonly string[]; readonly names: readonly string[] }
 
+/** Compiles a path of a document, such as `/pets/{id}`, for `matchPath`. */
 export function compilePath(path: string): PathTemplate {
   const segments = path.slice(1).split('/').map(compileSegment)
   const rank = segments

@@ -29,6 +29,7 @@ const VALIDATORS = new Map(
   ),
 )
 
+/** A text in the PEM format. `pemFault` checks its content. */
 export const pemSchema = z
   .string()
   .max(CERTIFICATE_CHARS_MAX)

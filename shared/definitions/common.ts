@@ -113,10 +113,12 @@ export const labelsSchema = z
 
 export const millisecondsSchema = z.int().min(1).max(TIMEOUT_MS_MAX)
 
+/** An HTTP method. */
 export const methodSchema = z
   .string()
   .regex(/^[!#$%&'*+.^_`|~0-9A-Z-]{1,32}$/, 'must be a method in upper case, such as GET')
 
+/** A list of one or more HTTP methods. */
 export const methodsSchema = z.array(methodSchema).min(1).max(METHODS_PER_ROUTE_MAX)
 
 /** A time in UTC. */
@@ -144,7 +146,13 @@ export const networksSchema = z
   .min(1)
   .max(NETWORKS_PER_LIST_MAX)
 
-/** A reference to a Secret. */
+/**
+ * A reference to a Secret.
+ *
+ * @example
+ * const schema = z.strictObject({ token: secretNameSchema })
+ * // In a phase: host.secrets.get(options.token.secret)
+ */
 export const secretNameSchema = z.strictObject({ secret: nameSchema.describe('Name of a Secret.') })
 
 /** The URL of a server that gateways call. */

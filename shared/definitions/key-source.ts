@@ -2,10 +2,12 @@ import { z } from 'zod'
 
 const COOKIE_NAME_CHARS_MAX = 128
 
+/** The name of a header. */
 export const headerNameSchema = z
   .string()
   .regex(/^[!#$%&'*+.^_`|~0-9A-Za-z-]{1,256}$/, 'must be a header name')
 
+/** The name of a cookie. */
 export const cookieNameSchema = z
   .string()
   .max(COOKIE_NAME_CHARS_MAX)

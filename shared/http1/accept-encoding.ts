@@ -1,6 +1,7 @@
 /** Content codings that we compress with, the cheapest first. */
 const CODINGS = ['zstd', 'br', 'gzip'] as const
 
+/** A content coding that the gateway compresses with. */
 export type Coding = (typeof CODINGS)[number]
 
 /** Codings for clients that accept any (`*`) but list none. Every client supports gzip. */

@@ -35,11 +35,16 @@ export async function loadCustomPlugins(): Promise<void> {
   if (plugins.length > 0) addCustomPlugins(plugins)
 }
 
-/** Plugins import the entries of this program, such as `raftway/plugin`, whatever folder they are in. */
-function provideEntries(): void {
+/** Plugins import the entries of this program, such as `raftway/plugin`, whatever folder they are in. They get its zod if they have none. */
+export function provideEntries(): void {
   const { resolveEntry } = registered()
   nodeModule.registerHooks({
     resolve(specifier, context, next) {
+      try {
+        if (specifier === 'zod') return next(specifier, context)
+      } catch {
+        // The plugin has not installed it.
+      }
       const url = resolveEntry?.(specifier) ?? null
       return url === null ? next(specifier, context) : { url, shortCircuit: true }
     },

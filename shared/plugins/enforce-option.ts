@@ -1,6 +1,11 @@
 import { z } from 'zod'
 
-/** The option of plugins that limit or validate requests. `gateway/request/phases/unenforced.ts` implements it. */
+/**
+ * The option of plugins that limit or validate requests. `gateway/request/phases/unenforced.ts` implements it.
+ *
+ * @example
+ * const schema = z.strictObject({ bytesMax: z.int(), ...enforceOption })
+ */
 export const enforceOption = {
   enforce: z
     .boolean()

@@ -20,7 +20,7 @@ export function withModules(file: URL): { readonly main: URL; readonly argv: str
 }
 
 /** Returns the main file of the command, or that of its threads. */
-export function findEntryPoint(name: 'main' | 'thread'): URL {
+export function findEntryPoint(name: 'main' | 'thread' | 'plugin-thread'): URL {
   const url = registered().findEntryPoint?.(name)
   assert(url !== undefined, 'the entry points are registered')
   return url

@@ -1,5 +1,5 @@
 // Goal: `npm pack` creates a working program. Method: pack it, install it into an empty folder, and run it there.
-import { cp, readdir, writeFile } from 'node:fs/promises'
+import { cp, mkdir, readdir, readFile, writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { request } from 'undici'
 import { beforeAll, expect, test } from 'vitest'
@@ -33,7 +33,7 @@ test('the package has the bundle and the examples, but no source', async () => {
   expect(files).toContain(
     `dist/raftway/cache/${process.version}-${process.platform}-${process.arch}/main.js.bin`,
   )
-  expect(files).toContain('dist/types/gateway/plugin-package.d.ts')
+  expect(files).toContain('dist/types/sdk/plugin.d.ts')
   // It has the path of the Node that built it.
   expect(files).not.toContain('dist/raftway/bin/raftway')
   expect(files).toContain('dist/console/index.html')
@@ -50,6 +50,55 @@ test('plugins in any folder can import the package', async () => {
   const schema = raftway('schema', 'api', 'spec.plugins.token-exchange', '--plugins', 'plugins')
   expect((await schema.ended).code).toBe(0)
   expect(schema.out).toContain('Where tokens are swapped.')
+})
+
+test('every entry has its code and its types in the package, and the checkout keeps its sources', async () => {
+  const exportsIn = async (root: string): Promise<Record<string, unknown>> =>
+    JSON.parse(await readFile(join(root, 'package.json'), 'utf8')).exports
+  expect(await exportsIn(ROOT)).toEqual(manifest.exports)
+  const root = join(folder, 'node_modules/raftway')
+  const { './package.json': _, ...entries } = await exportsIn(root)
+  const files = (await readdir(join(root, 'dist'), { recursive: true })).map(
+    (file) => `./dist/${file}`,
+  )
+  for (const [entry, targets] of Object.entries(entries)) {
+    expect(files).toEqual(expect.arrayContaining(Object.values(Object(targets))))
+    await pasteWell(`${process.execPath} -e "import('raftway${entry.slice(1)}')"`, folder)
+  }
+})
+
+test.each(['cors', 'auth/key-auth', 'cache', 'graphql', 'script'])(
+  'every file of a copy of plugins/%s loads with the package',
+  async (path) => {
+    const copy = join(folder, 'copies', path)
+    await cp(join(ROOT, 'plugins', path), copy, { recursive: true })
+    await writeFile(join(copy, 'package.json'), '{"type":"module"}')
+    const files = await readdir(copy, { recursive: true })
+    const imports = files
+      .filter((file) => /(?<!-thread|\.d)\.ts$/.test(file))
+      .map((file) => `import './${file}'\n`)
+    await writeFile(join(copy, 'all.js'), imports.join(''))
+    await pasteWell(`${process.execPath} all.js`, copy)
+  },
+)
+
+test('a plugin without installed packages gets zod and the entries, in its threads too', async () => {
+  const plugins = temporaryFolder()
+  await mkdir(join(plugins, 'threaded'))
+  const plugin = `import { once } from 'node:events'
+import { definePlugin } from 'raftway/plugin'
+import { startThread } from 'raftway/util'
+import { z } from 'zod'
+const [text] = await once(startThread('./thread.mjs', import.meta.url), 'message')
+export default definePlugin({ name: 'threaded', options: z.object({ a: z.string().describe(text) }), setup: () => ({}) })`
+  const thread = `import { parentPort } from 'node:worker_threads'
+import { describeError } from 'raftway/util'
+parentPort.postMessage(describeError(new Error('Sent by the thread.')))`
+  await writeFile(join(plugins, 'threaded/plugin.mjs'), plugin)
+  await writeFile(join(plugins, 'threaded/thread.mjs'), thread)
+  const schema = raftway('schema', 'api', 'spec.plugins.threaded', '--plugins', plugins)
+  expect((await schema.ended).code).toBe(0)
+  expect(schema.out).toContain('Sent by the thread.')
 })
 
 test('raftway version prints the version of the package', async () => {

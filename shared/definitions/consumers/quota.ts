@@ -92,5 +92,6 @@ export const quotasSchema = z
     message: 'lists a quota twice',
   })
 
+/** A quota, as a Consumer, a Plan or a route defines it. */
 export type QuotaSpec = z.infer<typeof quotaSchema>
 export type CalendarPeriod = (typeof CALENDAR_PERIODS)[number]

@@ -40,7 +40,13 @@ const EMPTY_WIDTH = 4
 const RUNE1 = 9
 const BEGIN_TEXT = 4
 
-/** Compiles an expression, or returns the reason why that fails, in one sentence. */
+/**
+ * Compiles an expression, or returns the reason why that fails, in one sentence.
+ *
+ * @example
+ * const compiled = compileRegex('^v[0-9]+$')
+ * const isVersion = compiled.ok && compiled.regex.test(text)
+ */
 export function compileRegex(
   source: string,
   sizeMax = REGEX_SIZE_MAX,

@@ -1,0 +1,52 @@
+import { block, code, page, table } from './markdown.ts'
+import { readEntries, type Entry, type PublicName } from './public-api.ts'
+
+/** Returns the pages of the plugin API: an overview, and one for each entry. */
+export function apiPages(): readonly (readonly [path: string, text: string])[] {
+  const entries = readEntries()
+  const overview = page(
+    '# Plugin API',
+    'Built-in plugins and [custom plugins](../guides/custom-plugins.md) import the same modules. Most plugins need only ' +
+      '`raftway/plugin`, and `zod` for their options. Raftway provides both, wherever the plugin is. To change a built-in plugin, copy ' +
+      'its folder, and give it another name.',
+    table(
+      ['module', 'purpose'],
+      entries.map(({ name, purpose }) => [
+        `[${code(`raftway/${name}`)}](api/${name}.md)`,
+        purpose.split(/(?<=\.)\s/)[0] ?? '',
+      ]),
+    ),
+  )
+  return [
+    ['plugin-api.md', overview],
+    ...entries.map((entry) => [`api/${entry.name}.md`, entryPage(entry)] as const),
+  ]
+}
+
+function entryPage({ name, purpose, names }: Entry): string {
+  const sections = Map.groupBy(names, ({ section }) => section || 'Exports')
+  return page(
+    `# raftway/${name}`,
+    prose(purpose),
+    'See [Plugin API](../plugin-api.md) for the other modules.',
+    ...[...sections].flatMap(([title, list]) => [`## ${title}`, ...list.map(nameSection)]),
+  )
+}
+
+function nameSection({ name, description, example, signature }: PublicName): string {
+  return page(
+    `### ${code(name)}`,
+    prose(description),
+    example === '' ? '' : block('ts', example),
+    example === '' ? '' : 'Declaration:',
+    block('ts', signature),
+  )
+}
+
+/** The site would read tags and double braces outside of code as markup. */
+function prose(text: string): string {
+  return text.replaceAll(/`[^`]*`|\{\{.*?\}\}|</g, (found) => {
+    if (found === '<') return '&lt;'
+    return found.startsWith('`') ? found : code(found)
+  })
+}

@@ -1,0 +1,46 @@
+// Goal: the public entries are documented, and change only on purpose. Method: read their declarations from the sources.
+import { readFileSync } from 'node:fs'
+import { expect, test } from 'vitest'
+import { formatSnapshot, readEntries } from '#docs/generator/public-api.ts'
+
+const entries = readEntries()
+const names = entries.flatMap((entry) => entry.names)
+
+test('the snapshot has every name and signature; `npm run docs` updates it', () => {
+  const committed = readFileSync(new URL('../../sdk/api.txt', import.meta.url), 'utf8')
+  expect(formatSnapshot(entries)).toBe(committed)
+})
+
+test('every entry states its purpose, and every public name has a docstring', () => {
+  expect(entries.filter(({ purpose }) => purpose === '').map(({ name }) => name)).toEqual([])
+  expect(names.filter(({ description }) => description === '').map(({ name }) => name)).toEqual([])
+})
+
+test.each([
+  'BoundedMap',
+  'RequestState',
+  'Setup',
+  'compileRegex',
+  'compileValue',
+  'defineExtension',
+  'definePlugin',
+  'defineService',
+  'enforceOption',
+  'errorReply',
+  'httpRequest',
+  'secretNameSchema',
+  'startThread',
+  'withReason',
+])('%s has an example', (name) => {
+  expect(names.find((each) => each.name === name)?.example).toContain(name)
+})
+
+test.each(entries)('raftway/$name exports no value that the snapshot lacks', async (entry) => {
+  const values = entry.names.filter(({ signature }) => !/^(type|interface) /.test(signature))
+  const loaded: object = await import(`raftway/${entry.name}`)
+  expect(Object.keys(loaded).toSorted()).toEqual(values.map(({ name }) => name).toSorted())
+})
+
+test('raftway/plugin stays small enough to read at once', () => {
+  expect(entries.find(({ name }) => name === 'plugin')?.names.length).toBeLessThanOrEqual(60)
+})

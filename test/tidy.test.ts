@@ -229,7 +229,6 @@ const IO_ALLOWED = [
   'shared/net/',
   'shared/process/',
   'shared/plugins/custom-plugins.ts',
-  'shared/plugins/unpack.ts',
 ]
 /** Node modules allowed in pure folders: they compute on bytes, without I/O. */
 const PURE_BUILTINS = ['node:crypto', 'node:zlib', 'node:buffer']

@@ -1,4 +1,7 @@
-import { definePlugin, encodeHeaderValue, RequestState, secretNameSchema, z } from 'raftway/plugin'
+import { encodeHeaderValue } from 'raftway/http'
+import { definePlugin, RequestState } from 'raftway/plugin'
+import { secretNameSchema } from 'raftway/schemas'
+import { z } from 'zod'
 
 const TIMEOUT_MS = 3_000
 const TOKENS_MAX = 10_000

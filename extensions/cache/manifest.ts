@@ -1,6 +1,12 @@
 import type { PurgeSpec } from '#plugins/cache/purge.ts'
 import { defineExtension } from '#shared/extension.ts'
 
+declare module '#shared/definitions/kind-spec.ts' {
+  interface Specs {
+    Purge: PurgeSpec
+  }
+}
+
 /** Purges responses from the plugin `cache` on all gateways. */
 export const cache = defineExtension({
   name: 'cache',

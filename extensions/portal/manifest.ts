@@ -1,4 +1,4 @@
-import { definePlugin } from '#gateway/define-plugin.ts'
+import { definePlugin } from 'raftway/define'
 import { defineExtension } from '#shared/extension.ts'
 
 type WithPlugins = { readonly plugins?: Readonly<Record<string, unknown>> | undefined }

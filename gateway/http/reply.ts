@@ -83,7 +83,12 @@ export function withHeaders(reply: Reply, headers: HeadersInput): Reply {
   return { ...reply, headers: fromLines(toLines(reply.headers) + toLines(headers)) }
 }
 
-/** The reply for a message of TRAFFIC_MESSAGES. Without values, create it once and reuse it. */
+/**
+ * The reply for a message of TRAFFIC_MESSAGES. Without values, create it once and reuse it.
+ *
+ * @example
+ * const DENIED = errorReply('ACCESS_DENIED')
+ */
 export function errorReply<Name extends MessageName>(
   name: Name,
   ...values: MessageValues<Name>
@@ -99,7 +104,12 @@ export function messageReply({ code, message }: ErrorMessage): Reply {
   return { status, headers, body, code, message }
 }
 
-/** Adds the cause of an error, for the operator. It goes into the access record, so it must not contain a credential. */
+/**
+ * Adds the cause of an error, for the operator. It goes into the access record, so it must not contain a credential.
+ *
+ * @example
+ * return withReason(errorReply('ACCESS_DENIED'), 'the tenant is suspended')
+ */
 export function withReason(reply: Reply, reason: string): Reply {
   return { ...reply, reason }
 }
@@ -107,13 +117,6 @@ export function withReason(reply: Reply, reason: string): Reply {
 /** The reply for a request body that exceeds a limit. */
 export function bodyTooLarge(bytesMax: number): Reply {
   return withReason(BODY_TOO_LARGE, `the request body exceeds the limit of ${bytesMax} bytes`)
-}
-
-/** Adds issues to an error. The usual JSON body lists them. */
-export function withIssues(reply: Reply, issues: readonly Issue[]): Reply {
-  const { code, message } = reply
-  const body = Buffer.from(`${JSON.stringify({ error: { code, message, issues } })}\n`)
-  return { ...reply, issues, body }
 }
 
 /** Sends a reply, with `requestId` in a header, so that clients can report it. */
@@ -151,6 +154,7 @@ export function replyLines(reply: Reply, requestId: string): string {
 export const NO_CONFIG = errorReply('NO_CONFIG')
 /** Without Retry-After: the target may have handled the request, and with it some clients would repeat even a POST. */
 export const GATEWAY_STOPPING: Reply = { ...errorReply('GATEWAY_STOPPING'), headers: JSON_HEADERS }
+/** 404 NOT_FOUND, as for a request that matches no route. */
 export const NOT_FOUND = errorReply('NOT_FOUND')
 export const NO_TRACE = withHeaders(errorReply('METHOD_NOT_ALLOWED'), {
   Allow: 'GET, HEAD, POST, PUT, PATCH, DELETE, OPTIONS',

@@ -308,7 +308,14 @@ type Internal = HeaderState & {
   request: PluginRequest | null
 }
 
-/** Private data of a plugin for each request. Create it once, in the plugin's module or in `compile`. */
+/**
+ * Private data of a plugin for each request. Create it once, in the plugin's module or in `compile`.
+ *
+ * @example
+ * const STARTED_MS = new RequestState<number>()
+ * // In one phase: STARTED_MS.set(context, host.now())
+ * // In a later one: STARTED_MS.get(context)
+ */
 export class RequestState<T> {
   /** Undefined until `set` is called for this request. */
   get({ internal }: RequestContext): T | undefined {

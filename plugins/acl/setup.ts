@@ -1,5 +1,5 @@
+import { errorReply, withReason, type Check, type Setup } from 'raftway/plugin'
 import type { AclOptions, AclRule } from './options.ts'
-import { errorReply, withReason, type Check, type Setup } from '#gateway/plugin.ts'
 import type plugin from './plugin.ts'
 
 const NOT_FOR_IT = errorReply('ACCESS_DENIED.labels')

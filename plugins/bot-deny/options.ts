@@ -1,6 +1,6 @@
 import { z } from 'zod'
-import { PREDICATE_CHARS_MAX, REGEX_CHARS_MAX } from '#shared/limits.ts'
-import { enforceOption } from '#shared/plugins/enforce-option.ts'
+import { PREDICATE_CHARS_MAX, REGEX_CHARS_MAX } from 'raftway/limits'
+import { enforceOption } from 'raftway/schemas'
 
 const USER_AGENT_PATTERNS_MAX = 1_000
 

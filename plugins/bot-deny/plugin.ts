@@ -1,5 +1,4 @@
-import { definePlugin } from '#gateway/define-plugin.ts'
-import { regexesIn } from '#shared/plugins/regexes.ts'
+import { definePlugin, regexesIn } from 'raftway/define'
 
 export default definePlugin({
   name: 'bot-deny',

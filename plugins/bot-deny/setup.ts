@@ -1,7 +1,7 @@
+import { compileRegex } from 'raftway/content'
+import { errorReply, withReason, type Check, type Setup } from 'raftway/plugin'
+import { DecisionCache } from 'raftway/util'
 import type { BotDenyOptions, UserAgentPattern } from './options.ts'
-import { errorReply, withReason, type Check, type Setup } from '#gateway/plugin.ts'
-import { compileRegex } from '#shared/routing/compile/regex.ts'
-import { DecisionCache } from '#shared/decision-cache.ts'
 import type plugin from './plugin.ts'
 
 export const setup: Setup<typeof plugin> = (options) => ({

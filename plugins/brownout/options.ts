@@ -1,5 +1,5 @@
 import { z } from 'zod'
-import { momentSchema } from '#shared/definitions/common.ts'
+import { momentSchema } from 'raftway/schemas'
 
 /** Planned outages of an API, and the length of their message. */
 const BROWNOUTS_MAX = 100

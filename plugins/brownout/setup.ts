@@ -1,4 +1,3 @@
-import type { BrownoutOptions } from './options.ts'
 import {
   errorReply,
   withHeaders,
@@ -6,7 +5,8 @@ import {
   type Check,
   type PluginServices,
   type Setup,
-} from '#gateway/plugin.ts'
+} from 'raftway/plugin'
+import type { BrownoutOptions } from './options.ts'
 import type plugin from './plugin.ts'
 
 const USUAL = errorReply('SCHEDULED_BROWNOUT')

@@ -1,4 +1,4 @@
-import { RequestState, type Setup } from '#gateway/plugin.ts'
+import { RequestState, type Setup } from 'raftway/plugin'
 import type plugin from './plugin.ts'
 
 /** Bytes that one worker collects at once for routes with `larger: stream`. Further bodies are streamed. @limit Other plugins */

@@ -1,4 +1,6 @@
-import { effectsOf, type Effects, type Identity, type RequestContext } from '#gateway/plugin.ts'
+import type { Identity } from 'raftway/callers'
+import type { Effects, RequestContext } from 'raftway/plugin'
+import { effectsOf } from 'raftway/routing'
 import { digest } from './policy/variant.ts'
 
 /** Claims that change with each token and do not identify the caller. */

@@ -1,6 +1,6 @@
-import type { RequestContext } from '#gateway/plugin.ts'
-import { METHOD_OVERRIDES } from '#shared/http1/method-overrides.ts'
-import type { CompiledRoute } from '#shared/routing/types.ts'
+import { METHOD_OVERRIDES } from 'raftway/http'
+import type { RequestContext } from 'raftway/plugin'
+import type { CompiledRoute } from 'raftway/routing'
 import { digest } from './policy/variant.ts'
 
 const ROUTE_KEYS = new WeakMap<CompiledRoute, string>()

@@ -1,6 +1,5 @@
 import { z } from 'zod'
-import { openTemplateSchema } from '#shared/text/value-template-schema.ts'
-import { typePatternsSchema } from '#shared/text/type-patterns-schema.ts'
+import { openTemplateSchema, typePatternsSchema } from 'raftway/schemas'
 
 /** Upper limit for durations in the options of `cache`: one year. */
 const CACHE_SECONDS_MAX = 31_536_000

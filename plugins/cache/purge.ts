@@ -1,5 +1,5 @@
 import { z } from 'zod'
-import { nameSchema } from '#shared/definitions/common.ts'
+import { nameSchema } from 'raftway/schemas'
 
 const PURGE_PREFIX_CHARS_MAX = 1_024
 const PURGE_TAG_CHARS_MAX = 256
@@ -61,8 +61,3 @@ export const purgeSpecSchema = z.strictObject({
 export type PurgeSpec = z.infer<typeof purgeSpecSchema>
 
 // The extension `cache` adds the kind. The plugin watches it, also in a build without that extension.
-declare module '#shared/definitions/kind-spec.ts' {
-  interface Specs {
-    Purge: PurgeSpec
-  }
-}

@@ -1,5 +1,8 @@
 import { randomInt } from 'node:crypto'
 import type { MessagePort } from 'node:worker_threads'
+import { defineService } from 'raftway/plugin'
+import type { Definition } from 'raftway/routing'
+import { PageLocks } from 'raftway/util'
 import { CacheFiles, clearFiles, fileStorageOf } from './store/cache-files.ts'
 import {
   type CacheMemory,
@@ -8,10 +11,8 @@ import {
   READING_WORDS,
   makeCacheMemory,
 } from './store/cache-memory.ts'
-import { PageLocks } from '#shared/process/page-locks.ts'
 import { CacheLookup } from './lookup/cache-lookup.ts'
 import { WorkerCache } from './store/worker-cache.ts'
-import { defineService } from '#gateway/plugin.ts'
 import { releaseClaims } from './store/fetch-claims.ts'
 
 /** The store that all workers share, and the fetches of one worker. */
@@ -34,7 +35,8 @@ export const service = defineService({
       sharedClockMs,
     )
     const lookup = new CacheLookup(cache)
-    config.watch(['Purge'], ({ puts }) => cache.purges.adopt(puts))
+    // The kind exists only if the extension `cache` does.
+    config.watch(['Purge' as Definition['kind']], ({ puts }) => cache.purges.adopt(puts))
     return {
       cache,
       lookup,

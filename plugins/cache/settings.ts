@@ -1,6 +1,6 @@
-import { typeMatcher } from '#shared/text/type-patterns.ts'
+import { typeMatcher } from 'raftway/http'
+import type { Effects } from 'raftway/plugin'
 import type { CacheOptions } from './options.ts'
-import type { Effects } from '#gateway/plugin.ts'
 
 /** The largest body that `cache` stores, and the largest that options may allow. */
 const CACHED_BODY_BYTES_DEFAULT = 10 * 1_024 * 1_024

@@ -1,11 +1,8 @@
+import { compileValue } from 'raftway/content'
+import { isSignedForTarget } from 'raftway/http'
+import type { Effects, Setup } from 'raftway/plugin'
+import { effectsOf } from 'raftway/routing'
 import type { WorkerCache } from './store/worker-cache.ts'
-import {
-  compileValue,
-  effectsOf,
-  isSignedForTarget,
-  type Setup,
-  type Effects,
-} from '#gateway/plugin.ts'
 import { CACHED_IN_MEMORY_BYTES_MAX } from './limits.ts'
 import { compileCaller } from './caller.ts'
 import plugin from './plugin.ts'

@@ -15,7 +15,7 @@ import {
   type ZlibOptions,
   type ZstdOptions,
 } from 'node:zlib'
-import type { Coding } from '#shared/http1/accept-encoding.ts'
+import type { Coding } from 'raftway/http'
 import type { Packed } from './response-plan.ts'
 import { reusedGzip } from './reused-gzip.ts'
 

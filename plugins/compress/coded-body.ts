@@ -1,18 +1,20 @@
 import { AsyncLocalStorage } from 'node:async_hooks'
 import type { Transform } from 'node:stream'
 import {
-  attachGuarded,
   errorReply,
   NO_HEADERS,
   withReason,
-  type CutOff,
-  type ExchangeHandler,
   type PluginSite,
   type ReadonlyHeaders,
   type RequestContext,
+} from 'raftway/plugin'
+import {
+  attachGuarded,
+  type CutOff,
+  type ExchangeHandler,
   type ResponseHandler,
   type ResponseWriter,
-} from '#gateway/plugin.ts'
+} from 'raftway/routing'
 import { PoolTurns } from './pool-turns.ts'
 
 /** A streamed body is compressed in blocks of this size, unless the target pauses. */

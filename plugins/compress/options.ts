@@ -1,5 +1,5 @@
 import { z } from 'zod'
-import { typePatternsSchema } from '#shared/text/type-patterns-schema.ts'
+import { typePatternsSchema } from 'raftway/schemas'
 
 /** The highest value of `bytesMin` of `compress`. */
 const COMPRESSED_BYTES_MIN_MAX = 1_024 * 1_024

@@ -1,4 +1,5 @@
-import { callerOf, FairQueue, type RequestContext } from '#gateway/plugin.ts'
+import type { RequestContext } from 'raftway/plugin'
+import { callerOf, FairQueue } from 'raftway/util'
 
 /** Input that is in the thread pool at a time: a few milliseconds of work. Files and name lookups use the same pool. */
 const IN_POOL_BYTES_MAX = 128 * 1_024

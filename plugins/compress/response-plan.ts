@@ -1,11 +1,6 @@
-import {
-  accepts,
-  preferredCoding,
-  type AcceptedCodings,
-  type Coding,
-} from '#shared/http1/accept-encoding.ts'
+import { accepts, preferredCoding, type AcceptedCodings, type Coding } from 'raftway/http'
+import { HttpHeaders, type ReadonlyHeaders } from 'raftway/plugin'
 import { clientTag, tagWith } from './entity-tags.ts'
-import { HttpHeaders, type ReadonlyHeaders } from '#gateway/plugin.ts'
 
 /** Codings of targets that we can decompress. */
 const PACKED = ['gzip', 'br', 'zstd', 'deflate'] as const

@@ -1,17 +1,21 @@
+import { unpackedAtOnce } from 'raftway/content'
 import {
+  accepts,
   isSignedForTarget,
+  parseAcceptEncoding,
+  typeMatcher,
+  type Coding,
+} from 'raftway/http'
+import {
   NO_HEADERS,
   type HttpHeaders,
   type ReadonlyHeaders,
   type Reply,
   type RequestContext,
-  type ResponseWriter,
   type Setup,
-} from '#gateway/plugin.ts'
-import { typeMatcher } from '#shared/text/type-patterns.ts'
+} from 'raftway/plugin'
+import type { ResponseWriter } from 'raftway/routing'
 import { targetTags } from './entity-tags.ts'
-import { accepts, parseAcceptEncoding, type Coding } from '#shared/http1/accept-encoding.ts'
-import { unpackedAtOnce } from '#shared/plugins/unpack.ts'
 import { COMPRESSED_AT_ONCE_BYTES_MAX, compressor, compressWhole, decompressor } from './codecs.ts'
 import { CodedBody, type BodyWriter, type ResponseParts } from './coded-body.ts'
 import {

@@ -1,7 +1,6 @@
 import { z } from 'zod'
-import { methodsSchema } from '#shared/definitions/common.ts'
-import { headerNameSchema } from '#shared/definitions/key-source.ts'
-import { CORS_AGE_SECONDS_MAX, REGEX_CHARS_MAX, URL_CHARS_MAX } from '#shared/limits.ts'
+import { CORS_AGE_SECONDS_MAX, REGEX_CHARS_MAX, URL_CHARS_MAX } from 'raftway/limits'
+import { headerNameSchema, methodsSchema } from 'raftway/schemas'
 
 /** Origins of `cors`. @limit Other plugins */
 const CORS_ORIGINS_MAX = 1_000

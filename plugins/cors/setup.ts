@@ -1,8 +1,6 @@
-import type { CorsOptions } from './options.ts'
-import { compileRegex, quoteRegex } from '#shared/routing/compile/regex.ts'
+import { compileRegex, quoteRegex } from 'raftway/content'
+import { encodeHeaderValue } from 'raftway/http'
 import {
-  effectsOf,
-  encodeHeaderValue,
   errorReply,
   HttpHeaders,
   NO_HEADERS,
@@ -15,8 +13,10 @@ import {
   type Reply,
   type RequestContext,
   type Setup,
-} from '#gateway/plugin.ts'
-import { DecisionCache } from '#shared/decision-cache.ts'
+} from 'raftway/plugin'
+import { effectsOf } from 'raftway/routing'
+import { DecisionCache } from 'raftway/util'
+import type { CorsOptions } from './options.ts'
 import type plugin from './plugin.ts'
 
 const DENIED = errorReply('ORIGIN_DENIED')

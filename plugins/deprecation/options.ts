@@ -1,6 +1,6 @@
 import { z } from 'zod'
-import { momentSchema } from '#shared/definitions/common.ts'
-import { URL_CHARS_MAX } from '#shared/limits.ts'
+import { URL_CHARS_MAX } from 'raftway/limits'
+import { momentSchema } from 'raftway/schemas'
 
 /** The options of the plugin. */
 export const schema = z

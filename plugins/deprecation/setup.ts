@@ -1,4 +1,5 @@
-import { encodeHeaderValue, errorOf, type Setup } from '#gateway/plugin.ts'
+import { encodeHeaderValue } from 'raftway/http'
+import { errorOf, type Setup } from 'raftway/plugin'
 import plugin from './plugin.ts'
 
 const GONE = errorOf(plugin, 'GONE')

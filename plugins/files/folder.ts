@@ -2,11 +2,11 @@ import { constants, type Stats } from 'node:fs'
 import { open, readlink, realpath, stat, type FileHandle } from 'node:fs/promises'
 import { extname } from 'node:path'
 import { contentType } from 'mime-types'
-import type { Coding } from '#shared/http1/accept-encoding.ts'
-import { describeError } from '#shared/errors.ts'
+import type { Coding } from 'raftway/http'
+import { HttpHeaders, type ReadonlyHeaders } from 'raftway/plugin'
+import { describeError } from 'raftway/util'
 import { isHidden } from './names.ts'
 import { lastModified, versionOf } from './versions.ts'
-import { HttpHeaders, type ReadonlyHeaders } from '#gateway/plugin.ts'
 
 /** `files` reads files up to this size into memory, and streams larger ones. @limit Other plugins */
 const SMALL_FILE_BYTES_MAX = 64 * 1_024

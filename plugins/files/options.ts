@@ -1,7 +1,7 @@
 import { z } from 'zod'
-import { headerNameSchema } from '#shared/definitions/key-source.ts'
-import { isEditable } from '#shared/http1/gateway-fields.ts'
-import { EDITED_HEADERS_MAX } from '#shared/limits.ts'
+import { isEditable } from 'raftway/http'
+import { EDITED_HEADERS_MAX } from 'raftway/limits'
+import { headerNameSchema } from 'raftway/schemas'
 import { isHidden, ROOT_NAME } from './names.ts'
 
 /** Names in `index`, and in `extensions`, of `files`. @limit Other plugins */

@@ -1,10 +1,7 @@
 // Routes protect paths, but one file has several: /docs/, /docs/index, /docs/index.html, and each precompressed variant.
 import { posix } from 'node:path'
-import type { PluginServices, RequestContext } from '#gateway/plugin.ts'
-import { normalPath } from '#shared/routing/match/normal-path.ts'
-import { takesAs } from '#shared/routing/match/match.ts'
-import { isStricter, matchRoute, pluginsOf } from '#shared/routing/table.ts'
-import type { CompiledRoute } from '#shared/routing/types.ts'
+import type { RequestContext } from 'raftway/plugin'
+import { normalPath, takesAs, type CompiledRoute, type CurrentTable } from 'raftway/routing'
 import { SUFFIXES } from './folder.ts'
 import { decodePath } from './names.ts'
 import type { FilesOptions } from './options.ts'
@@ -32,9 +29,9 @@ const AS_WRITTEN = { ignoresCase: false, ignoresSlash: false }
 export function findProtectingRoute(
   context: RequestContext,
   { options, file, isFallback }: Access,
-  { table, hasGuards }: PluginServices['current'],
+  current: CurrentTable,
 ): CompiledRoute | null {
-  if (!hasGuards) return null
+  if (!current.hasGuards) return null
   const names = namesOf(posix.normalize(file))
   const [sent = ''] = context.outgoing.path.split('?', 1)
   // An API that calls this one has its own routes and paths.
@@ -49,11 +46,11 @@ export function findProtectingRoute(
       const path = toClientPath(name)
       if (path === null || path === exchange.path) continue
       const request = { method, host, localPort, path, query, header }
-      const other = matchRoute(table, request)
-      if (other === null || other === route || !isStricter(other, route, table)) continue
-      const theirs = pluginsOf(table.defaults, other)?.files
+      const other = current.matchRoute(request)
+      if (other === null || other === route || !current.isStricter(other, route)) continue
+      const theirs = current.pluginsOf(other)?.files
       if (needs !== undefined && !needs(options) && !(theirs && needs(theirs))) continue
-      const isOwnRoute = isFallback && other === matchRoute(table, { ...request, path: asked })
+      const isOwnRoute = isFallback && other === current.matchRoute({ ...request, path: asked })
       if (isOwnRoute || !takesAs(other, request, normalPath(asked), AS_WRITTEN)) return other
     }
   }

@@ -1,21 +1,20 @@
+import { headerReader, httpDate, meetsPreconditions, parseDate, selectAnswer } from 'raftway/http'
 import {
   errorOf,
-  headerReader,
-  httpDate,
   noteError,
-  replyFor,
   withReason,
-  type CutOff,
-  type Forwarder,
   type ReadonlyHeaders,
   type Reply,
   type RequestContext,
+} from 'raftway/plugin'
+import {
+  replyFor,
+  type CutOff,
+  type Forwarder,
   type ResponseHandler,
   type ResponseWriter,
-} from '#gateway/plugin.ts'
-import { describeError } from '#shared/errors.ts'
-import { meetsPreconditions, selectAnswer } from '#shared/http1/conditions.ts'
-import { parseDate } from '#shared/http1/parse-date.ts'
+} from 'raftway/routing'
+import { describeError } from 'raftway/util'
 import type { OpenFile, Variant } from './folder.ts'
 import plugin from './plugin.ts'
 

@@ -1,8 +1,7 @@
 import { statSync } from 'node:fs'
 import { resolve } from 'node:path'
-import { defineService, type Awaitable } from '#gateway/plugin.ts'
-import { BoundedMap } from '#shared/bounded-map.ts'
-import { describeError } from '#shared/errors.ts'
+import { defineService, type Awaitable } from 'raftway/plugin'
+import { BoundedMap, describeError } from 'raftway/util'
 import type { Found } from './folder.ts'
 
 /** How long a worker reuses a small file, or the fact that a file is missing. @limit Other plugins */

@@ -1,6 +1,6 @@
 import { hash } from 'node:crypto'
+import { encodeHeaderValue, parseAcceptEncoding } from 'raftway/http'
 import {
-  encodeHeaderValue,
   errorOf,
   errorReply,
   reply,
@@ -12,9 +12,8 @@ import {
   type Reply,
   type RequestContext,
   type Setup,
-} from '#gateway/plugin.ts'
-import { describeError } from '#shared/errors.ts'
-import { parseAcceptEncoding } from '#shared/http1/accept-encoding.ts'
+} from 'raftway/plugin'
+import { describeError, detachText } from 'raftway/util'
 import { codeOf, lookUp, reopen, type Folder, type Found, type Variant } from './folder.ts'
 import plugin from './plugin.ts'
 import { decodePath, isHidden } from './names.ts'
@@ -22,7 +21,6 @@ import type { FilesOptions } from './options.ts'
 import { findProtectingRoute } from './other-names.ts'
 import { FileResponse, type Chosen } from './response.ts'
 import { service } from './service.ts'
-import { detachText } from '#shared/detach.ts'
 
 const NO_FILE = errorReply('NOT_FOUND.file')
 const NOT_A_READ = errorReply('METHOD_NOT_ALLOWED.file')

@@ -1,6 +1,6 @@
 import type { ArgumentNode, ValueNode } from 'graphql/language'
-import { getOrCreate } from '#shared/get-or-create.ts'
-import { memberOf, type JsonObject } from '#shared/text/json.ts'
+import { memberOf, type JsonObject } from 'raftway/content'
+import { getOrCreate } from 'raftway/util'
 
 /** Costs and counts saturate here, above every `costMax`. */
 export const COUNT_MAX = 2 ** 31 - 1

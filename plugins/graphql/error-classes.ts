@@ -1,4 +1,4 @@
-import type { ResponseError } from '#gateway/plugin.ts'
+import type { ResponseError } from 'raftway/plugin'
 
 /** Servers put the class of an error into `extensions.code`, or into one of the other two. */
 const CODE = /"(?:code|classification|errorType)"\s*:\s*"([\w-]+)"/g

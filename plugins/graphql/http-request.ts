@@ -1,7 +1,6 @@
 import { isAscii, isUtf8 } from 'node:buffer'
-import type { ReadonlyHeaders, RequestContext } from '#gateway/plugin.ts'
-import { isObject, memberOf, type JsonObject } from '#shared/text/json.ts'
-import { splitMultipart } from '#shared/text/multipart.ts'
+import { isObject, memberOf, splitMultipart, type JsonObject } from 'raftway/content'
+import type { ReadonlyHeaders, RequestContext } from 'raftway/plugin'
 import {
   checkSpelling,
   DECIDING,

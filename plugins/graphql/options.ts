@@ -1,8 +1,8 @@
 import { z } from 'zod'
-import { nameSchema, roleSchema } from '#shared/definitions/common.ts'
-import { describeError } from '#shared/errors.ts'
-import { ROLES_MAX } from '#shared/limits.ts'
-import type { DocumentRules } from '#shared/plugins/definition.ts'
+import type { DocumentRules } from 'raftway/define'
+import { ROLES_MAX } from 'raftway/limits'
+import { nameSchema, roleSchema } from 'raftway/schemas'
+import { describeError } from 'raftway/util'
 import { hasField, readSchema, reduceSchema, type Schema } from './schema.ts'
 
 /** Entries in one list of `graphql`, such as `rules` or `persistedQueries`. @limit Other plugins */

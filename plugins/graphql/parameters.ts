@@ -1,5 +1,4 @@
-import { parseJsonBody } from '#shared/text/json-body.ts'
-import { isObject, memberOf, type JsonObject } from '#shared/text/json.ts'
+import { isObject, memberOf, parseJsonBody, type JsonObject } from 'raftway/content'
 import { badRequest } from './refusal.ts'
 
 /** One operation as a client requests it (GraphQL over HTTP, "Request Parameters"). */

@@ -1,5 +1,5 @@
-import type { RequestContext } from '#gateway/plugin.ts'
-import { getOrCreate } from '#shared/get-or-create.ts'
+import type { RequestContext } from 'raftway/plugin'
+import { getOrCreate } from 'raftway/util'
 import type { Analysis } from './analysis.ts'
 import type { GraphqlOptions, PolicyOptions } from './options.ts'
 import { Refusal } from './refusal.ts'

@@ -1,4 +1,4 @@
-import { errorOf, HttpHeaders, type Reply } from '#gateway/plugin.ts'
+import { errorOf, HttpHeaders, type Reply } from 'raftway/plugin'
 import plugin from './plugin.ts'
 
 /** Messages may quote names from a query. */

@@ -1,5 +1,5 @@
-import type { ResponseError, StreamedBody, TakeBytes } from '#gateway/plugin.ts'
-import { unpackedSync } from '#shared/plugins/unpack.ts'
+import { unpackedSync } from 'raftway/content'
+import type { ResponseError, StreamedBody, TakeBytes } from 'raftway/plugin'
 import { classifyErrors } from './error-classes.ts'
 
 /** The part of a response without data that decides whose fault it is. */

@@ -1,7 +1,7 @@
 import { GraphQLError } from 'graphql/error/GraphQLError.js'
 import { parse } from 'graphql/language/parser.js'
 import type { TypeNode } from 'graphql/language'
-import { getOrCreate } from '#shared/get-or-create.ts'
+import { getOrCreate } from 'raftway/util'
 
 /** The parts of a schema that determine which type a selected field belongs to. */
 export type Schema = {

@@ -1,16 +1,17 @@
+import { codingOf } from 'raftway/content'
+import { chargeQueryCost } from 'raftway/counters'
 import {
   bodyTooLarge,
-  chargeQueryCost,
   noteError,
   reportResponseError,
   RequestState,
-  type Setup,
   type PluginServices,
   type Reply,
   type RequestContext,
+  type Setup,
   type WholeBody,
-} from '#gateway/plugin.ts'
-import { codingOf } from '#shared/plugins/unpack.ts'
+} from 'raftway/plugin'
+import { detachText } from 'raftway/util'
 import type { Analysis } from './analysis.ts'
 import { Checker, type Findings } from './checker.ts'
 import { checkHttpRequest } from './http-request.ts'
@@ -18,7 +19,6 @@ import plugin from './plugin.ts'
 import { asGraphqlResponse, badRequest, orRefusal } from './refusal.ts'
 import { ErrorCounter } from './response-errors.ts'
 import { restrictHandshake, SocketFilter, type SocketChecks } from './websocket.ts'
-import { detachText } from '#shared/detach.ts'
 
 /** The default for `bodyBytesMax`. */
 const BODY_BYTES_DEFAULT = 1_024 * 1_024

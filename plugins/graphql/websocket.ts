@@ -1,11 +1,5 @@
-import type {
-  Reply,
-  RequestContext,
-  StageResult,
-  TunnelFilter,
-  TunnelWriter,
-} from '#gateway/plugin.ts'
-import { isObject, type JsonObject } from '#shared/text/json.ts'
+import { isObject, type JsonObject } from 'raftway/content'
+import type { Reply, RequestContext, StageResult, TunnelFilter, TunnelWriter } from 'raftway/plugin'
 import { applyMask, frameFor, FrameReader, OPCODE, type FrameHead } from './frames.ts'
 import type { Reading } from './http-request.ts'
 import {

@@ -1,4 +1,4 @@
-import { errorReply, type Reply, type StreamedBody } from '#gateway/plugin.ts'
+import { errorReply, type Reply, type StreamedBody } from 'raftway/plugin'
 
 const INVALID_ARGUMENT = 3
 const NOT_BASE64: Reply = { ...errorReply('BAD_REQUEST.base64'), grpcStatus: INVALID_ARGUMENT }

@@ -1,14 +1,13 @@
+import { allowsOrigin, grpcWebCallOf } from 'raftway/http'
 import {
-  allowsOrigin,
   errorReply,
-  grpcWebCallOf,
   withReason,
   type Check,
   type CompiledPlugin,
   type PluginSite,
   type ReadonlyHeaders,
   type RequestContext,
-} from '#gateway/plugin.ts'
+} from 'raftway/plugin'
 
 /** The CORS behavior of one route. */
 export type CrossOriginRules = {

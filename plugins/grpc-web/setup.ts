@@ -1,4 +1,5 @@
-import { grpcWebCallOf, type Check, type Setup } from '#gateway/plugin.ts'
+import { grpcWebCallOf } from 'raftway/http'
+import type { Check, Setup } from 'raftway/plugin'
 import { base64Decoder } from './base64-decoder.ts'
 import { crossOriginRules } from './cross-origin.ts'
 import { WebResponse } from './web-response.ts'

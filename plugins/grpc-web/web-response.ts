@@ -1,16 +1,19 @@
 import {
-  errorReply,
+  envelope,
+  ENVELOPE_HEAD_BYTES,
   grpcStatusHeaders,
-  HttpHeaders,
   isGrpcType,
+  type GrpcWebCall,
+} from 'raftway/http'
+import {
+  errorReply,
+  HttpHeaders,
   NO_HEADERS,
   noteError,
-  type GrpcWebCall,
   type ReadonlyHeaders,
   type RequestContext,
-  type ResponseWriter,
-} from '#gateway/plugin.ts'
-import { envelope, ENVELOPE_HEAD_BYTES } from '#shared/net/grpc-envelope.ts'
+} from 'raftway/plugin'
+import type { ResponseWriter } from 'raftway/routing'
 
 type Dependencies = {
   readonly context: RequestContext

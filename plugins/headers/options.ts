@@ -1,8 +1,7 @@
 import { z } from 'zod'
-import { headerNameSchema } from '#shared/definitions/key-source.ts'
-import { isEditable } from '#shared/http1/gateway-fields.ts'
-import { openTemplateSchema, valueTemplateSchema } from '#shared/text/value-template-schema.ts'
-import { EDITED_HEADERS_MAX } from '#shared/limits.ts'
+import { isEditable } from 'raftway/http'
+import { EDITED_HEADERS_MAX } from 'raftway/limits'
+import { headerNameSchema, openTemplateSchema, valueTemplateSchema } from 'raftway/schemas'
 
 const nameSchema = headerNameSchema.refine(isEditable, {
   message: 'is a header that only the gateway sets',

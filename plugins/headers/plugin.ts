@@ -1,6 +1,5 @@
-import { definePlugin } from '#gateway/define-plugin.ts'
+import { definePlugin, secretsIn } from 'raftway/define'
 import { mergeHeaders } from './merge.ts'
-import { secretsIn } from '#shared/text/value-template.ts'
 
 export default definePlugin({
   name: 'headers',

@@ -1,16 +1,14 @@
+import { compileValue, UNUSABLE_SECRET, type Value } from 'raftway/content'
+import { encodeHeaderValue } from 'raftway/http'
 import {
-  compileValue,
-  encodeHeaderValue,
   errorReply,
-  UNUSABLE_SECRET,
   withReason,
   type HttpHeaders,
   type PluginServices,
   type ReadonlyHeaders,
   type RequestContext,
   type Setup,
-  type Value,
-} from '#gateway/plugin.ts'
+} from 'raftway/plugin'
 import type { HeaderEdits } from './options.ts'
 import type plugin from './plugin.ts'
 

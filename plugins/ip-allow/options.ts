@@ -1,6 +1,5 @@
 import { z } from 'zod'
-import { networksSchema } from '#shared/definitions/common.ts'
-import { enforceOption } from '#shared/plugins/enforce-option.ts'
+import { enforceOption, networksSchema } from 'raftway/schemas'
 
 /** Addresses and networks. */
 export const schema = z.strictObject({

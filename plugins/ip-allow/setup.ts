@@ -1,5 +1,5 @@
-import { Networks } from '#shared/addresses/networks.ts'
-import { errorReply, withReason, type Setup } from '#gateway/plugin.ts'
+import { Networks } from 'raftway/http'
+import { errorReply, withReason, type Setup } from 'raftway/plugin'
 import type plugin from './plugin.ts'
 
 const NOT_FROM_HERE = withReason(

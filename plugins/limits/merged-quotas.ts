@@ -1,14 +1,13 @@
+import type { Consumer, Entitlements, Identity } from 'raftway/callers'
 import {
+  countsTokens,
   isFor,
-  type Consumer,
-  type Entitlements,
-  type Identity,
+  isForModels,
+  sharedName,
   type QuotaOwner,
-  type RequestContext,
-} from '#gateway/plugin.ts'
-import type { QuotaSpec } from '#shared/definitions/consumers/quota.ts'
-import { countsTokens, isForModels } from '#shared/callers/model-counts.ts'
-import { sharedName } from '#shared/callers/quota-count.ts'
+  type QuotaSpec,
+} from 'raftway/counters'
+import type { RequestContext } from 'raftway/plugin'
 
 /** A quota as it applies on a route. */
 export type MergedQuota = {

@@ -1,13 +1,13 @@
-import { isRepeatableMethod, operationOfHeaders, type McpOperation } from './operation.ts'
+import { encodeHeaderValue } from 'raftway/http'
 import {
-  encodeHeaderValue,
   errorReply,
   RequestState,
   type Exchange,
   type Reply,
   type RequestContext,
   type WholeBody,
-} from '#gateway/plugin.ts'
+} from 'raftway/plugin'
+import { isRepeatableMethod, operationOfHeaders, type McpOperation } from './operation.ts'
 import { readOperations, readStrictly, STATELESS_SINCE } from './messages.ts'
 import type { McpSession, McpSessions } from './sessions.ts'
 

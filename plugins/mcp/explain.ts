@@ -1,4 +1,4 @@
-import type { RequestToExplain } from '#shared/plugins/definition.ts'
+import type { RequestToExplain } from 'raftway/define'
 import { isRepeatableMethod, operationOfHeaders, toolMatcher } from './operation.ts'
 import type { McpToolsOptions } from './tools/options.ts'
 

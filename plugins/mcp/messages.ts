@@ -1,5 +1,5 @@
+import { HttpHeaders, type Exchange, type Reply } from 'raftway/plugin'
 import type { McpOperation } from './operation.ts'
-import { HttpHeaders, type Exchange, type Reply } from '#gateway/plugin.ts'
 
 /** Returns a header by its lower-case name. */
 export type Header = (name: string) => string | undefined

@@ -1,4 +1,4 @@
-import type { RequestToExplain } from '#shared/plugins/definition.ts'
+import type { RequestToExplain } from 'raftway/define'
 
 /** The operation that a Model Context Protocol message requests. */
 export type McpOperation = {

@@ -1,4 +1,5 @@
-import { effectiveStatus, type PluginServices, type RequestContext } from '#gateway/plugin.ts'
+import type { PluginServices, RequestContext } from 'raftway/plugin'
+import { effectiveStatus } from 'raftway/routing'
 import plugin from './plugin.ts'
 import type { McpOperation } from './operation.ts'
 

@@ -1,5 +1,5 @@
-import { reportResponseError, type RequestContext, type StreamedBody } from '#gateway/plugin.ts'
-import { memberOf } from '#shared/text/json.ts'
+import { memberOf } from 'raftway/content'
+import { reportResponseError, type RequestContext, type StreamedBody } from 'raftway/plugin'
 import { parseExactly } from './messages.ts'
 
 /** A JSON-RPC error is looked for in this much of the end of a response. It is the last message of a stream. */

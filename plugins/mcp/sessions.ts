@@ -1,5 +1,5 @@
 import { createHmac, timingSafeEqual } from 'node:crypto'
-import type { AffinityMemory } from '#gateway/plugin.ts'
+import type { AffinityMemory } from 'raftway/routing'
 
 /** The content of a client's `Mcp-Session-Id`: the id that the target issued, and that target's token. */
 export type McpSession = { readonly id: string; readonly token: string }

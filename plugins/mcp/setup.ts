@@ -1,10 +1,10 @@
-import { CALLS, McpCall } from './call.ts'
 import {
   errorReply,
   type CompiledPlugin,
   type PluginServices,
   type RequestContext,
-} from '#gateway/plugin.ts'
+} from 'raftway/plugin'
+import { CALLS, McpCall } from './call.ts'
 import { recordCall } from './record.ts'
 import { errorReader } from './response-errors.ts'
 import { McpSessions } from './sessions.ts'
@@ -23,7 +23,7 @@ export function setup(_options: unknown, services: PluginServices): CompiledPlug
     request(context) {
       context.access.isExempt = callOf(context).isFree
       context.response.isLive = true
-      return hasAllowedOrigin(context, services.current.table) ? undefined : ORIGIN_DENIED
+      return hasAllowedOrigin(context, services.current) ? undefined : ORIGIN_DENIED
     },
     requestHead: (context) => callOf(context).enter(context),
     requestBody: (context) => callOf(context).reader(),

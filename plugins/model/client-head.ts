@@ -1,7 +1,11 @@
-import { dropCookies, type RequestContext } from '#gateway/plugin.ts'
-import { FIELD, fieldIdOfName, type FieldId } from '#shared/http1/field-names.ts'
-import { parameterName } from '#shared/routing/match/query-parameters.ts'
-import { normalParameterName } from '#shared/text/name-spellings.ts'
+import {
+  FIELD,
+  fieldIdOfName,
+  normalParameterName,
+  parameterName,
+  type FieldId,
+} from 'raftway/http'
+import { dropCookies, type RequestContext } from 'raftway/plugin'
 import { isModelMember } from './other-models.ts'
 
 /** Headers that select neither an account, nor a model, nor another call. The official clients describe themselves in `X-Stainless-…`. */

@@ -1,4 +1,4 @@
-import type { CompiledRoute } from '#shared/routing/types.ts'
+import type { CompiledRoute } from 'raftway/routing'
 
 /** The provider API format of a call. */
 export type Format = 'openai' | 'anthropic'

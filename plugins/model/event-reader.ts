@@ -1,4 +1,4 @@
-import type { TakeBytes } from '#gateway/plugin.ts'
+import type { TakeBytes } from 'raftway/plugin'
 import { memberOf, parseJson } from './json-members.ts'
 import { errorJson, readError, type ProviderError } from './provider-error.ts'
 import {

@@ -1,4 +1,5 @@
-import type { PluginServices, ReadonlyHeaders, ResponseWriter } from '#gateway/plugin.ts'
+import type { PluginServices, ReadonlyHeaders } from 'raftway/plugin'
+import type { ResponseWriter } from 'raftway/routing'
 
 /** How long `model` holds back a response without output, so that another provider can still take over. @limit Other plugins */
 const MODEL_HOLD_MS_MAX = 10_000

@@ -1,17 +1,17 @@
+import { codingOf } from 'raftway/content'
+import type { Metering } from 'raftway/counters'
+import { MODEL_NAME_CHARS_MAX } from 'raftway/limits'
 import {
   errorReply,
   HttpHeaders,
   NO_HEADERS,
-  type Metering,
   type PluginServices,
   type ReadonlyHeaders,
   type Reply,
   type RequestContext,
   type ResponseHead,
-} from '#gateway/plugin.ts'
-import { MODEL_NAME_CHARS_MAX } from '#shared/limits.ts'
-import type { CompiledUpstream } from '#shared/routing/types.ts'
-import { codingOf } from '#shared/plugins/unpack.ts'
+} from 'raftway/plugin'
+import type { CompiledUpstream } from 'raftway/routing'
 import {
   deploymentOf,
   endpointOf,

@@ -1,12 +1,15 @@
 import { z } from 'zod'
-import { byLabelSchema, nameSchema, secretNameSchema } from '#shared/definitions/common.ts'
-import { MODELS_MAX, modelNameSchema } from '#shared/definitions/consumers/counted.ts'
-import { headerNameSchema } from '#shared/definitions/key-source.ts'
-import { isEditable } from '#shared/http1/gateway-fields.ts'
-import { METHOD_OVERRIDES } from '#shared/http1/method-overrides.ts'
-import { normalHeaderName } from '#shared/text/name-spellings.ts'
-import { URL_CHARS_MAX } from '#shared/limits.ts'
-import { suggest } from '#shared/text/suggest.ts'
+import { isEditable, METHOD_OVERRIDES, normalHeaderName } from 'raftway/http'
+import { URL_CHARS_MAX } from 'raftway/limits'
+import {
+  byLabelSchema,
+  headerNameSchema,
+  modelNameSchema,
+  MODELS_MAX,
+  nameSchema,
+  secretNameSchema,
+} from 'raftway/schemas'
+import { suggest } from 'raftway/util'
 
 /** Providers of one `model` plugin. @limit Other plugins */
 const MODEL_PROVIDERS_MAX = 64

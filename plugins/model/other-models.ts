@@ -1,4 +1,4 @@
-import { foldCase } from '#shared/text/name-spellings.ts'
+import { foldCase } from 'raftway/http'
 import { parseJson, type Member } from './json-members.ts'
 
 /** The name of a model in a body, with the place of its JSON string, in bytes. */

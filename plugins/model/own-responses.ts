@@ -5,8 +5,8 @@ import {
   type HeadersInput,
   type ReadonlyHeaders,
   type Reply,
-} from '#gateway/plugin.ts'
-import { ERROR_CODES, type ErrorCode } from '#shared/errors.ts'
+} from 'raftway/plugin'
+import { ERROR_CODES, type ErrorCode } from 'raftway/util'
 import type { Format } from './endpoints.ts'
 
 /** Stops the retries of OpenAI's and Anthropic's clients. */

@@ -1,5 +1,4 @@
-import { definePlugin } from '#gateway/define-plugin.ts'
-import type { NamedSecret } from '#shared/plugins/definition.ts'
+import { definePlugin, type NamedSecret } from 'raftway/define'
 import type { ModelOptions } from './options.ts'
 
 export default definePlugin({

@@ -4,7 +4,7 @@ import {
   type PluginServices,
   type RequestContext,
   type ResponseError,
-} from '#gateway/plugin.ts'
+} from 'raftway/plugin'
 import type { Endpoint } from './endpoints.ts'
 import { HeldResponse } from './held-response.ts'
 import { errorJson, type ProviderError } from './provider-error.ts'

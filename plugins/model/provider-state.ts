@@ -2,7 +2,7 @@
 // value, and calls bring it back. So every gateway knows the account without a shared table. The tag is not signed: it selects only
 // among the providers of the requested model, and it must outlive any key.
 import { hash } from 'node:crypto'
-import type { StreamedBody } from '#gateway/plugin.ts'
+import type { StreamedBody } from 'raftway/plugin'
 import type { Endpoint } from './endpoints.ts'
 import { JsonStrings } from './json-strings.ts'
 

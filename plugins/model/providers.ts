@@ -1,17 +1,15 @@
+import { secretsOf } from 'raftway/callers'
 import {
   errorReply,
   HttpHeaders,
   NO_HEADERS,
-  secretsOf,
   withHeaders,
   type PluginServices,
   type ReadonlyHeaders,
   type RequestContext,
-} from '#gateway/plugin.ts'
+} from 'raftway/plugin'
+import { definitionKey, type CompiledUpstream } from 'raftway/routing'
 import { NO_RETRY } from './own-responses.ts'
-import { definitionKey } from '#shared/changes.ts'
-import { upstreamOf } from '#shared/routing/table.ts'
-import type { CompiledUpstream } from '#shared/routing/types.ts'
 import type { Format } from './endpoints.ts'
 import type { ModelOptions } from './options.ts'
 import { tagOf } from './provider-state.ts'
@@ -93,7 +91,7 @@ export function providerUpstream(
   key: string,
   { current }: Pick<PluginServices, 'current'>,
 ): CompiledUpstream | null {
-  const upstream = upstreamOf(current.table, key)
+  const upstream = current.upstreamOf(key)
   if (upstream === undefined) return null
   let fitted = FITTED.get(upstream)
   if (fitted === undefined) {

@@ -1,11 +1,11 @@
+import { unpackedSync } from 'raftway/content'
 import {
   errorReply,
   withReason,
   type Reply,
   type StreamedBody,
   type TakeBytes,
-} from '#gateway/plugin.ts'
-import { unpackedSync } from '#shared/plugins/unpack.ts'
+} from 'raftway/plugin'
 import { MODEL_READ_BYTES_MAX, EventReader, type EventReaderOptions } from './event-reader.ts'
 import { JsonMembers, memberOf, parseJson } from './json-members.ts'
 import { JsonStrings } from './json-strings.ts'

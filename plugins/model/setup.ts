@@ -1,4 +1,4 @@
-import { HttpHeaders, RequestState, type Setup, type WholeBody } from '#gateway/plugin.ts'
+import { HttpHeaders, RequestState, type Setup, type WholeBody } from 'raftway/plugin'
 import { ACCOUNT_HEADERS, dropOverrides, dropUnknownHeaders } from './client-head.ts'
 import { formatOf } from './endpoints.ts'
 import { ModelCall, type CallSettings } from './model-call.ts'

@@ -1,4 +1,4 @@
-import { sizeOfJson } from '#shared/text/json-size.ts'
+import { sizeOfJson } from 'raftway/content'
 import { memberOf, parseJson } from './json-members.ts'
 
 /** The most tokens of one type that one call counts. */

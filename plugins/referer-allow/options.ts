@@ -1,6 +1,6 @@
 import { z } from 'zod'
-import { REFERERS_MAX, URL_CHARS_MAX } from '#shared/limits.ts'
-import { enforceOption } from '#shared/plugins/enforce-option.ts'
+import { REFERERS_MAX, URL_CHARS_MAX } from 'raftway/limits'
+import { enforceOption } from 'raftway/schemas'
 
 /** Allows only requests from these pages. */
 export const schema = z.strictObject({

@@ -1,5 +1,6 @@
+import { Referers } from 'raftway/callers'
+import { errorReply, withReason, type Check, type Setup } from 'raftway/plugin'
 import type { RefererAllowOptions } from './options.ts'
-import { errorReply, Referers, withReason, type Check, type Setup } from '#gateway/plugin.ts'
 import type plugin from './plugin.ts'
 
 const NOT_FROM_THERE = withReason(

@@ -1,7 +1,13 @@
-import { escaped, quotesAfter, type Escaping } from '#shared/text/error-template.ts'
-import { isJson } from '#shared/text/json.ts'
-import { parseValueTemplate, secretsIn, type Variable } from '#shared/text/value-template.ts'
-import { xmlFault } from '#shared/text/xml-fault.ts'
+import {
+  escaped,
+  isJson,
+  parseValueTemplate,
+  quotesAfter,
+  type Escaping,
+  type Variable,
+} from 'raftway/content'
+import { secretsIn } from 'raftway/define'
+import { xmlFault } from 'raftway/schemas'
 
 const REPLY_FILLED_CHARS_MAX = 1_024 * 1_024
 

@@ -1,11 +1,10 @@
 import { z } from 'zod'
-import { headerNameSchema } from '#shared/definitions/key-source.ts'
-import { readOpenApi } from '#sdk/openapi/document.ts'
-import { openTemplateSchema } from '#shared/text/value-template-schema.ts'
-import { isEditable } from '#shared/http1/gateway-fields.ts'
-import { EDITED_HEADERS_MAX } from '#shared/limits.ts'
-import type { DocumentRules } from '#shared/plugins/definition.ts'
-import { parseValueTemplate } from '#shared/text/value-template.ts'
+import { parseValueTemplate } from 'raftway/content'
+import type { DocumentRules } from 'raftway/define'
+import { isEditable } from 'raftway/http'
+import { EDITED_HEADERS_MAX } from 'raftway/limits'
+import { readOpenApi } from 'raftway/openapi'
+import { headerNameSchema, openTemplateSchema } from 'raftway/schemas'
 import { bodyFault } from './body.ts'
 
 /** Where the host of an address ends and its path begins. It may be the host that the client called. */

@@ -1,33 +1,30 @@
 import {
   compileValue,
-  encodeHeaderValue,
-  errorReply,
-  HEADER_VALUE_CHARS_MAX,
-  HttpHeaders,
-  maySetHeader,
-  NOT_FOUND,
-  Preparation,
-  reply,
+  isObject,
+  parseValueTemplate,
+  rawPathValue,
   variableValue,
-  whenReady,
+  type JsonObject,
+  type Variable,
+} from 'raftway/content'
+import { asTargetText, encodeHeaderValue, isJsonType, maySetHeader } from 'raftway/http'
+import { HEADER_VALUE_CHARS_MAX } from 'raftway/limits'
+import { deref, findOperation, methodsOf, readOpenApi } from 'raftway/openapi'
+import {
+  errorReply,
+  HttpHeaders,
+  NOT_FOUND,
+  reply,
   withHeaders,
   withReason,
   type PluginServices,
   type Reply,
   type RequestContext,
   type Setup,
-} from '#gateway/plugin.ts'
-import { asTargetText } from '#shared/routing/compile/rewrite.ts'
-import { rawPathValue } from '#shared/routing/compile/template.ts'
-import { parseValueTemplate, type Variable } from '#shared/text/value-template.ts'
-import { BoundedMap } from '#shared/bounded-map.ts'
-import { deref, readOpenApi } from '#sdk/openapi/document.ts'
-import { findOperation, methodsOf } from '#sdk/openapi/find-operation.ts'
-import { isObject, type JsonObject } from '#shared/text/json.ts'
-import { isJsonType } from '#shared/text/media-types.ts'
+} from 'raftway/plugin'
+import { BoundedMap, detachBytes, Preparation, whenReady } from 'raftway/util'
 import { fillBody, parseBody, type Body } from './body.ts'
 import type { ReplyOptions } from './options.ts'
-import { detachBytes } from '#shared/detach.ts'
 import type plugin from './plugin.ts'
 
 /** The client's choice among the examples. An empty string means no preference. */

@@ -1,5 +1,5 @@
 import { z } from 'zod'
-import { momentSchema } from '#shared/definitions/common.ts'
+import { momentSchema } from 'raftway/schemas'
 
 /** Refuses requests without TLS, or redirects them to https. */
 export const schema = z.strictObject({

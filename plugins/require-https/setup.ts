@@ -1,15 +1,14 @@
+import { httpsRedirect, httpsUrl } from 'raftway/http'
 import {
   errorReply,
-  httpsRedirect,
-  httpsUrl,
   withReason,
   type Check,
-  type Setup,
   type Exchange,
   type Reply,
   type RequestContext,
+  type Setup,
   type StageResult,
-} from '#gateway/plugin.ts'
+} from 'raftway/plugin'
 import type plugin from './plugin.ts'
 
 const NO_HOST = errorReply('HTTPS_REQUIRED')

@@ -1,6 +1,6 @@
 import { z } from 'zod'
-import { roleSchema } from '#shared/definitions/common.ts'
-import { ROLES_MAX } from '#shared/limits.ts'
+import { ROLES_MAX } from 'raftway/limits'
+import { roleSchema } from 'raftway/schemas'
 
 /** Groups of roles. A caller needs one role of each. */
 const ROLE_GROUPS_MAX = 16

@@ -1,5 +1,5 @@
+import { errorReply, withReason, type Check, type Reply, type Setup } from 'raftway/plugin'
 import type { RolesOptions } from './options.ts'
-import { errorReply, withReason, type Check, type Setup, type Reply } from '#gateway/plugin.ts'
 import { roleGroupsOf } from './plugin.ts'
 import type plugin from './plugin.ts'
 

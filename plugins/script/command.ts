@@ -1,14 +1,20 @@
 import { readFile } from 'node:fs/promises'
 import { resolve } from 'node:path'
-import { headerPairs, httpRequest } from '#shared/net/http-client.ts'
+import {
+  colours,
+  defineCommand,
+  EXIT,
+  OUTPUT_OPTION,
+  printable,
+  printJson,
+  readHeader,
+  UsageError,
+  type Colours,
+} from 'raftway/commands'
+import { headerPairs, httpRequest } from 'raftway/http'
+import { describeError } from 'raftway/util'
 import { dryRun, type DryRunResult, type DryRunStep } from './sandbox/dry-run.ts'
-import { describeError } from '#shared/errors.ts'
 import { secretsInScript } from './names.ts'
-import { defineCommand } from '#shared/command/command.ts'
-import { EXIT } from '#shared/command/exit-codes.ts'
-import { readHeader, UsageError } from '#shared/command/failures.ts'
-import { printJson, OUTPUT_OPTION, printable } from '#shared/command/output.ts'
-import { colours, type Colours } from '#shared/command/colour.ts'
 
 /** Limits for a request that a script sends during a dry run. */
 const FETCH_MS_MAX = 300_000

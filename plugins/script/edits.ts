@@ -1,10 +1,6 @@
-import {
-  encodeHeaderValue,
-  HttpHeaders,
-  reply,
-  type ChosenAddress,
-  type Reply,
-} from '#gateway/plugin.ts'
+import { encodeHeaderValue } from 'raftway/http'
+import { HttpHeaders, reply, type Reply } from 'raftway/plugin'
+import type { ChosenAddress } from 'raftway/routing'
 import type { Changes, HeaderChange, ScriptOutput } from './sandbox/changes.ts'
 import type { ScriptBody } from './sandbox/sandbox.ts'
 

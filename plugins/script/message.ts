@@ -1,6 +1,6 @@
 import { isUtf8 } from 'node:buffer'
-import type { ReadonlyHeaders, RequestContext } from '#gateway/plugin.ts'
-import { codingOf, unpacked } from '#shared/plugins/unpack.ts'
+import { codingOf, unpacked } from 'raftway/content'
+import type { ReadonlyHeaders, RequestContext } from 'raftway/plugin'
 
 /** Headers as scripts read them, in their order. */
 type Pairs = readonly (readonly [string, string])[]

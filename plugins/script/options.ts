@@ -1,6 +1,6 @@
 import { Script } from 'node:vm'
 import { z } from 'zod'
-import { bodyOptions } from '#shared/plugins/body-options.ts'
+import { bodyOptions } from 'raftway/schemas'
 
 /** The sandbox runs scripts in strict mode. */
 const STRICT = "'use strict';"

@@ -1,4 +1,4 @@
-import { definePlugin } from '#gateway/define-plugin.ts'
+import { definePlugin } from 'raftway/define'
 import { hostsInScript, secretsInScript, upstreamsInScript } from './names.ts'
 
 export default definePlugin({

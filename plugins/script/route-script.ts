@@ -1,16 +1,16 @@
+import { secretsOf } from 'raftway/callers'
+import type { BodyRules } from 'raftway/content'
 import {
   assignRequestId,
-  callerOf,
   errorOf,
   RequestState,
-  secretsOf,
   withReason,
-  type BodyRules,
   type PluginServices,
   type PluginSite,
   type Reply,
   type RequestContext,
-} from '#gateway/plugin.ts'
+} from 'raftway/plugin'
+import { callerOf } from 'raftway/util'
 import type { Changes } from './sandbox/changes.ts'
 import { readOutput } from './sandbox/read-output.ts'
 import type { ScriptBody, ScriptFunction } from './sandbox/sandbox.ts'

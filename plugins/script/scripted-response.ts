@@ -1,13 +1,11 @@
 import {
   HttpHeaders,
   NO_HEADERS,
-  refusedResponse,
   type ReadonlyHeaders,
   type Reply,
   type RequestContext,
-  type ResponseHandler,
-  type ResponseWriter,
-} from '#gateway/plugin.ts'
+} from 'raftway/plugin'
+import { refusedResponse, type ResponseHandler, type ResponseWriter } from 'raftway/routing'
 import { editHeaders } from './edits.ts'
 import { pairsOf, plainBody } from './message.ts'
 import { isAbandoned, type RouteScript } from './route-script.ts'

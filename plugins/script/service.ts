@@ -1,3 +1,6 @@
+import { RequestSecrets } from 'raftway/callers'
+import { defineService, errorReply, type PluginServices } from 'raftway/plugin'
+import { namedUpstream, tcpTargetAt } from 'raftway/routing'
 import {
   SCRIPT_CALLS_MAX,
   SCRIPT_LOG_LINES_MAX,
@@ -14,15 +17,7 @@ import {
   type Fetched,
   type Requester,
 } from './sandbox/script-runner.ts'
-import {
-  defineService,
-  namedUpstream,
-  errorReply,
-  RequestSecrets,
-  type PluginServices,
-} from '#gateway/plugin.ts'
 import { encodeHeaders } from './edits.ts'
-import { tcpTargetAt } from '#shared/routing/compile/tcp-targets.ts'
 import { hostsInScript } from './names.ts'
 
 const SCRIPT = { plugin: 'script', reply: errorReply('PLUGIN_UNUSABLE.secret') }

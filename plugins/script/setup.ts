@@ -1,11 +1,6 @@
-import {
-  bodyRules,
-  markAsPersonal,
-  withAddress,
-  type BodyFilter,
-  type Setup,
-  type RequestContext,
-} from '#gateway/plugin.ts'
+import { bodyRules } from 'raftway/content'
+import { markAsPersonal, type BodyFilter, type RequestContext, type Setup } from 'raftway/plugin'
+import { withAddress } from 'raftway/routing'
 import { chosenAddress, editHeaders } from './edits.ts'
 import { plainBody } from './message.ts'
 import { RouteScript } from './route-script.ts'

@@ -1,7 +1,6 @@
 import { z } from 'zod'
-import { nameSchema } from '#shared/definitions/common.ts'
-import { BODY_BYTES_BOUND_MAX, EXEMPT_CONSUMERS_MAX } from '#shared/limits.ts'
-import { enforceOption } from '#shared/plugins/enforce-option.ts'
+import { BODY_BYTES_BOUND_MAX, EXEMPT_CONSUMERS_MAX } from 'raftway/limits'
+import { enforceOption, nameSchema } from 'raftway/schemas'
 
 const bytesSchema = z.int().min(0).max(BODY_BYTES_BOUND_MAX)
 

@@ -2,9 +2,9 @@ import {
   bodyTooLarge,
   boundedBody,
   errorReply,
-  type Setup,
   type RequestContext,
-} from '#gateway/plugin.ts'
+  type Setup,
+} from 'raftway/plugin'
 import type plugin from './plugin.ts'
 
 const LENGTH_REQUIRED = errorReply('LENGTH_REQUIRED')

@@ -1,6 +1,6 @@
 import { z } from 'zod'
+import { bodyOptions } from 'raftway/schemas'
 import { parseBodyTemplate } from './template/parse.ts'
-import { bodyOptions } from '#shared/plugins/body-options.ts'
 import { CONTENT_TYPE_DEFAULT, outputFormat } from './output-format.ts'
 
 /** Length of a `transform` template. @limit Other plugins */

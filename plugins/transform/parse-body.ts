@@ -1,6 +1,6 @@
 import { isAscii, isUtf8 } from 'node:buffer'
 import { SaxesParser } from 'saxes'
-import { parseJsonBody } from '#shared/text/json-body.ts'
+import { parseJsonBody } from 'raftway/content'
 import { ATTRIBUTE, LimitExceeded, RawText, REMEDY, TEXT, type BodyData } from './values.ts'
 import { isJsonType, isXmlType, mediaType } from './output-format.ts'
 

@@ -1,5 +1,4 @@
-import { escaped } from '#shared/text/error-template.ts'
-import type { Variable } from '#shared/text/value-template.ts'
+import { escaped, type Variable } from 'raftway/content'
 import type {
   BodyTemplate,
   Expression,

@@ -1,27 +1,31 @@
 import {
   bodyRules,
+  codingOf,
   compileValue,
-  encodeHeaderValue,
+  isKnownCoding,
+  unpackedOrFault,
+  workScale,
+  type BodyRules,
+  type Value,
+  type Variable,
+} from 'raftway/content'
+import { encodeHeaderValue } from 'raftway/http'
+import {
   errorOf,
   errorReply,
   withReason,
-  type BodyRules,
   type HttpHeaders,
   type PluginServices,
   type PluginSite,
   type ReadonlyHeaders,
   type Reply,
   type RequestContext,
-  type ResponseWriter,
   type Setup,
-  type Value,
   type WholeBody,
-} from '#gateway/plugin.ts'
+} from 'raftway/plugin'
+import type { ResponseWriter } from 'raftway/routing'
 import { parseBodyTemplate } from './template/parse.ts'
 import { renderBodyTemplate } from './render.ts'
-import type { Variable } from '#shared/text/value-template.ts'
-import { codingOf, isKnownCoding, unpackedOrFault } from '#shared/plugins/unpack.ts'
-import { workScale } from '#shared/plugins/work-scale.ts'
 import plugin from './plugin.ts'
 import type { BodyOptions } from './options.ts'
 import { CONTENT_TYPE_DEFAULT, outputFormat } from './output-format.ts'

@@ -7,7 +7,7 @@ import {
   type Reply,
   type StreamedBody,
   type TakeBytes,
-} from '#gateway/plugin.ts'
+} from 'raftway/plugin'
 import { UNSIGNED_CHUNKS } from './sigv4.ts'
 
 const SIGNED_CHUNKS = /^STREAMING-AWS4-(?:HMAC|ECDSA-P256)-SHA256-PAYLOAD(-TRAILER)?$/

@@ -1,10 +1,6 @@
-import {
-  type AttemptTarget,
-  type PluginServices,
-  type Reply,
-  type TargetCredential,
-} from '#gateway/plugin.ts'
-import { maySendTo } from '#shared/definitions/secrets/secret-hosts.ts'
+import { maySendTo } from 'raftway/callers'
+import type { PluginServices, Reply } from 'raftway/plugin'
+import type { AttemptTarget, TargetCredential } from 'raftway/routing'
 import { convertChunks } from './aws-chunked.ts'
 import { failure, targetRefusal, unlistedTarget, mapAwaitable, type Login } from './login.ts'
 import type { AwsOptions } from './options.ts'

@@ -1,12 +1,7 @@
 import { createPrivateKey, createPublicKey, hash, sign, type KeyObject } from 'node:crypto'
-import {
-  compileValue,
-  variableValue,
-  type PluginServices,
-  type Reply,
-  type RequestContext,
-} from '#gateway/plugin.ts'
-import { BoundedMap } from '#shared/bounded-map.ts'
+import { compileValue, variableValue } from 'raftway/content'
+import type { PluginServices, Reply, RequestContext } from 'raftway/plugin'
+import { BoundedMap } from 'raftway/util'
 import { bearer, failure, missingSecret, targetRefusal, type Login } from './login.ts'
 import type { JwtOptions } from './options.ts'
 import { isToken } from './token-sources.ts'

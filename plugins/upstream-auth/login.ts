@@ -1,18 +1,17 @@
+import { secretHostOf } from 'raftway/callers'
+import { encodeHeaderValue } from 'raftway/http'
 import {
-  encodeHeaderValue,
   errorOf,
   HttpHeaders,
   withReason,
-  type AttemptTarget,
   type Awaitable,
   type BodyFilter,
   type PluginRequest,
   type PluginServices,
   type Reply,
   type RequestContext,
-  type TargetCredential,
-} from '#gateway/plugin.ts'
-import { secretHostOf } from '#shared/definitions/secrets/secret-hosts.ts'
+} from 'raftway/plugin'
+import type { AttemptTarget, TargetCredential } from 'raftway/routing'
 import plugin from './plugin.ts'
 
 /** One way to authenticate to a target. */

@@ -6,7 +6,7 @@ import {
   type PluginServices,
   type Reply,
   type RequestContext,
-} from '#gateway/plugin.ts'
+} from 'raftway/plugin'
 import { bearer, failure, targetRefusal, mapAwaitable, type Login } from './login.ts'
 import plugin from './plugin.ts'
 import type { OauthOptions } from './options.ts'

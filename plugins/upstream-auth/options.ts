@@ -1,9 +1,13 @@
 import { z } from 'zod'
-import { nameSchema, remoteUrlSchema, secretNameSchema } from '#shared/definitions/common.ts'
-import { headerNameSchema } from '#shared/definitions/key-source.ts'
-import { isEditable } from '#shared/http1/gateway-fields.ts'
-import { PATH_CHARS_MAX, URL_CHARS_MAX } from '#shared/limits.ts'
-import { openTemplateSchema } from '#shared/text/value-template-schema.ts'
+import { isEditable } from 'raftway/http'
+import { PATH_CHARS_MAX, URL_CHARS_MAX } from 'raftway/limits'
+import {
+  headerNameSchema,
+  nameSchema,
+  openTemplateSchema,
+  remoteUrlSchema,
+  secretNameSchema,
+} from 'raftway/schemas'
 
 /** Scopes, form fields, claims or Upstreams in the options of `upstream-auth`. @limit Other plugins */
 const UPSTREAM_AUTH_ENTRIES_MAX = 64

@@ -1,5 +1,5 @@
-import { defineService } from '#gateway/plugin.ts'
-import { readSecretHost } from '#shared/definitions/secrets/secret-hosts.ts'
+import { readSecretHost } from 'raftway/callers'
+import { defineService } from 'raftway/plugin'
 import { TokenSources, type TokenSource } from './token-sources.ts'
 import { GatewayTokens, WorkerTokens, type HeldToken } from './tokens.ts'
 

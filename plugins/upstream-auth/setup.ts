@@ -9,9 +9,8 @@ import {
   type RequestContext,
   type Setup,
   type WholeBody,
-} from '#gateway/plugin.ts'
-import { definitionKey } from '#shared/changes.ts'
-import { withRules } from '#shared/plugins/sections.ts'
+} from 'raftway/plugin'
+import { definitionKey, withRules } from 'raftway/routing'
 import { awsLogin } from './aws.ts'
 import { jwtLogin } from './jwt.ts'
 import { failure, mapAwaitable, type Login } from './login.ts'

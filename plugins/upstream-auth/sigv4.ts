@@ -1,6 +1,8 @@
 // AWS Signature Version 4. The SDK's signer is asynchronous, and does not return the path and query in the form that it has signed.
 import { createHmac, hash } from 'node:crypto'
-import { encodeHeaderValue, type FinalRequest, type ReadonlyHeaders } from '#gateway/plugin.ts'
+import { encodeHeaderValue } from 'raftway/http'
+import type { ReadonlyHeaders } from 'raftway/plugin'
+import type { FinalRequest } from 'raftway/routing'
 
 /** An AWS access key. */
 export type AwsCredentials = {

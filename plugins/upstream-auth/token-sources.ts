@@ -1,10 +1,12 @@
-import { describeError } from '#shared/errors.ts'
-import { describeConnectionFailure } from '#shared/net/connection-failure.ts'
-import { closePool } from '#shared/net/http-client.ts'
-import { clientAuthentication, oauthClient } from '#shared/net/oauth-client.ts'
-import type { TargetGuard } from '#shared/net/target-guard.ts'
-import { BoundedMap } from '#shared/bounded-map.ts'
-import { tryParseJson } from '#shared/text/json.ts'
+import { tryParseJson } from 'raftway/content'
+import {
+  clientAuthentication,
+  closePool,
+  describeConnectionFailure,
+  oauthClient,
+  type TargetGuard,
+} from 'raftway/http'
+import { BoundedMap, describeError } from 'raftway/util'
 
 /** Length of a token that `upstream-auth` sends or exchanges. @limit Other plugins */
 const UPSTREAM_TOKEN_CHARS_MAX = 16 * 1_024

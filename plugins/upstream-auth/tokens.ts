@@ -1,6 +1,6 @@
 // The supervisor fetches each token once, and workers keep copies. All times are on the workers' clock `steadyMs`.
-import type { Awaitable, SupervisorHost } from '#gateway/plugin.ts'
-import { BoundedMap } from '#shared/bounded-map.ts'
+import type { Awaitable, SupervisorHost } from 'raftway/plugin'
+import { BoundedMap } from 'raftway/util'
 import { tokenFailure, type Issued, type TokenFailure, type TokenSource } from './token-sources.ts'
 
 /** Tokens that `upstream-auth` caches for callers. The oldest are dropped. @limit Other plugins */

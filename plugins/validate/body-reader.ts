@@ -1,10 +1,9 @@
 import { isUtf8 } from 'node:buffer'
+import { parseJsonBody, splitMultipart, type JsonBody } from 'raftway/content'
+import { isJsonType, type MediaType } from 'raftway/http'
 import type { Run } from './json-schema/run.ts'
 import { typesOf } from './json-schema/text-values.ts'
-import { isJsonType, type MediaType } from '#shared/text/media-types.ts'
 import type { BodyMedia } from './openapi/request-body.ts'
-import { parseJsonBody, type JsonBody } from '#shared/text/json-body.ts'
-import { splitMultipart } from '#shared/text/multipart.ts'
 import { formValue, splitForm } from './form-values.ts'
 
 /** The default `bodyBytesMax` of `validate`. @limit Request validation */

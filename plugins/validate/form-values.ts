@@ -1,14 +1,13 @@
+import { memberOf, parseJsonBody } from 'raftway/content'
+import { isJsonType, parseMediaType } from 'raftway/http'
 import type { Run } from './json-schema/run.ts'
 import type { SchemaNode } from './json-schema/schema.ts'
 import { spellingCheck } from './other-spellings.ts'
 import { memberNames, partOf, propertyOf, valueOfTexts } from './json-schema/text-values.ts'
 import { deepTexts, stepsAfter } from './openapi/deep-object.ts'
-import { memberOf } from '#shared/text/json.ts'
-import { isJsonType, parseMediaType } from '#shared/text/media-types.ts'
 import { decodeText, splitValue } from './openapi/parameter-styles.ts'
 import { shapeOf, styleFor } from './openapi/parameters.ts'
 import type { BodyMedia } from './openapi/request-body.ts'
-import { parseJsonBody } from '#shared/text/json-body.ts'
 
 /** One value of a form. */
 export type FormPart = {

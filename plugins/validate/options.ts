@@ -1,14 +1,13 @@
 import { z } from 'zod'
-import { isObject, type JsonObject } from '#shared/text/json.ts'
-import type { DocumentCheck, DocumentRules } from '#shared/plugins/definition.ts'
+import { isObject, sizeOfJson, type JsonObject } from 'raftway/content'
+import type { DocumentCheck, DocumentRules } from 'raftway/define'
+import { readOpenApi } from 'raftway/openapi'
+import type { Issue } from 'raftway/plugin'
+import { enforceOption } from 'raftway/schemas'
 import { requestDocument } from './openapi/request-document.ts'
-import type { Issue } from '#shared/errors.ts'
-import { readOpenApi } from '#sdk/openapi/document.ts'
-import { sizeOfJson } from '#shared/text/json-size.ts'
 import { PatternSet } from './json-schema/pattern.ts'
 import { jsonSchemaIssues } from './json-schema/schema-issues.ts'
 import { requestIssues } from './openapi/operation-rules.ts'
-import { enforceOption } from '#shared/plugins/enforce-option.ts'
 
 /**
  * Arrays, objects and names in all inline JSON Schemas of a definition. Every node and gateway parses them with the definition,

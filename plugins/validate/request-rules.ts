@@ -1,5 +1,15 @@
-import { Preparation, type RequestContext } from '#gateway/plugin.ts'
-import type { Issue } from '#shared/errors.ts'
+import { isJsonType } from 'raftway/http'
+import {
+  findOperation,
+  methodsOf,
+  readOpenApi,
+  type FoundOperation,
+  type OpenApi,
+  type Operation,
+} from 'raftway/openapi'
+import type { Issue, RequestContext } from 'raftway/plugin'
+import { isOdd, mostLenient } from 'raftway/routing'
+import { Preparation } from 'raftway/util'
 import { compileSchemas } from './json-schema/evaluation.ts'
 import { jsonSchema, type SchemaNode } from './json-schema/schema.ts'
 import {
@@ -9,14 +19,10 @@ import {
   valueOfTexts,
   type Texts,
 } from './json-schema/text-values.ts'
-import { readOpenApi, type OpenApi, type Operation } from '#sdk/openapi/document.ts'
-import { findOperation, methodsOf, type FoundOperation } from '#sdk/openapi/find-operation.ts'
-import { closestRange, isJsonType } from '#shared/text/media-types.ts'
 import { RulesOfDocument } from './openapi/operation-rules.ts'
 import { decodeText } from './openapi/parameter-styles.ts'
 import type { Parameter } from './openapi/parameters.ts'
 import type { BodyMedia } from './openapi/request-body.ts'
-import { isOdd, mostLenient } from '#shared/routing/match/normal-path.ts'
 import { spellingCheck, type SpellingCheck } from './other-spellings.ts'
 import type { ValidateOptions } from './options.ts'
 
@@ -197,4 +203,10 @@ function operationOf(
   if (methods.length > 0)
     return { path: 'method', message: `must be one of ${methods.join(', ')} here` }
   return { path: 'path', message: 'is not in the description of this API' }
+}
+
+/** Returns the value for the closest range: the type itself, then all of its group, then any. Undefined if none matches. */
+function closestRange<T>(ranges: ReadonlyMap<string, T>, type: string): T | undefined {
+  const slash = type.indexOf('/')
+  return ranges.get(type) ?? ranges.get(`${type.slice(0, slash)}/*`) ?? ranges.get('*/*')
 }

@@ -1,11 +1,10 @@
 import { setImmediate } from 'node:timers/promises'
+import { bodyRules, codingOf, isKnownCoding, unpackedOrFault, workScale } from 'raftway/content'
+import { normalHeaderName, parseMediaType } from 'raftway/http'
 import {
-  bodyRules,
   errorReply,
-  Preparation,
-  whenReady,
-  withIssues,
   type Awaitable,
+  type Issue,
   type PluginServices,
   type PluginSite,
   type ReadonlyHeaders,
@@ -13,20 +12,15 @@ import {
   type RequestContext,
   type Setup,
   type WholeBody,
-} from '#gateway/plugin.ts'
-import type { Issue } from '#shared/errors.ts'
+} from 'raftway/plugin'
+import { getOrCreate, Preparation, whenReady } from 'raftway/util'
 import { Matching, OutOfTime } from './json-schema/matching.ts'
 import { Run, SCHEMA_STEPS_MAX, TooMuchToCheck } from './json-schema/run.ts'
-import { parseMediaType } from '#shared/text/media-types.ts'
 import type { BodyMedia } from './openapi/request-body.ts'
-import { codingOf, isKnownCoding, unpackedOrFault } from '#shared/plugins/unpack.ts'
-import { workScale } from '#shared/plugins/work-scale.ts'
-import { getOrCreate } from '#shared/get-or-create.ts'
 import type { RequestParts } from './openapi/parameters.ts'
 import { bodyReaderFor, VALIDATED_BYTES_DEFAULT, type BodyReader } from './body-reader.ts'
 import type { ValidateOptions } from './options.ts'
 import { compileRules, type BodyRules, type FindRules, type RequestRules } from './request-rules.ts'
-import { normalHeaderName } from '#shared/text/name-spellings.ts'
 import { checkMemberCase } from './other-spellings.ts'
 import { splitForm } from './form-values.ts'
 import type plugin from './plugin.ts'
@@ -332,4 +326,11 @@ function cookiesOf(header: string | undefined): ReadonlyMap<string, readonly str
       : [{ name: pair.slice(0, equals).trim(), raw: pair.slice(equals + 1).trim() }]
   })
   return rawValues(pairs)
+}
+
+/** Adds issues to an error. The usual JSON body lists them. */
+function withIssues(reply: Reply, issues: readonly Issue[]): Reply {
+  const { code, message } = reply
+  const body = Buffer.from(`${JSON.stringify({ error: { code, message, issues } })}\n`)
+  return { ...reply, issues, body }
 }

@@ -32,12 +32,6 @@ export function parseMediaType(text: string): MediaType | null {
   return { type: (match[1] ?? '').toLowerCase(), parameters }
 }
 
-/** Returns the value for the closest range: the type itself, then all of its group, then any. Undefined if none matches. */
-export function closestRange<T>(ranges: ReadonlyMap<string, T>, type: string): T | undefined {
-  const slash = type.indexOf('/')
-  return ranges.get(type) ?? ranges.get(`${type.slice(0, slash)}/*`) ?? ranges.get('*/*')
-}
-
 /** Whether bodies of a type are JSON: `application/json`, or a name that ends with `+json`. */
 export function isJsonType(type: string): boolean {
   return /^[^/]+\/(?:[^/]+\+)?json$/.test(type)

@@ -91,7 +91,7 @@ export const GATEWAY_MUTANTS: readonly Mutant[] = [
   {
     name: 'validate-reads-the-last-name-only',
     fatal: 'a target that reads the first one gets a value that nobody has checked',
-    file: 'shared/text/json-body.ts',
+    file: 'sdk/content/json-body.ts',
     text: `if (known === names) return { values: [value] }`,
     replacement: `if (known <= names) return { values: [value] }`,
     suites: [VALIDATE],

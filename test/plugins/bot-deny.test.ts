@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import type { Definition } from '#shared/definitions/kinds.ts'
 import { compileTable } from '#shared/routing/table.ts'
-import { DecisionCache } from '#shared/decision-cache.ts'
+import { DecisionCache } from '#sdk/util/decision-cache.ts'
 import { golden, pluginBench } from './support.ts'
 
 const DENY = { deny: ['BadBot', { regex: '(?i)^curl/[0-6]\\.' }], allow: ['GoodBadBot'] }

@@ -2,7 +2,7 @@
 import { randomBytes } from 'node:crypto'
 import { brotliDecompressSync, gunzipSync, gzipSync, zstdDecompressSync } from 'node:zlib'
 import { expect, test } from 'vitest'
-import type { RequestContext } from '#gateway/plugin.ts'
+import type { RequestContext } from '#gateway/request/context.ts'
 import { COMPRESSED_AT_ONCE_BYTES_MAX, compressWhole } from '#plugins/compress/codecs.ts'
 import { PoolTurns } from '#plugins/compress/pool-turns.ts'
 import { reusedGzip } from '#plugins/compress/reused-gzip.ts'

@@ -44,7 +44,7 @@ function codesIn(path: string, seen = new Set<string>()): ReadonlySet<string> {
   for (const [, code = ''] of text.matchAll(/error(?:Reply|Message)\(\s*'(\w+)/g)) codes.add(code)
   for (const [, names = '', from = ''] of text.matchAll(/import \{([^}]*)\} from '([^']+)'/g)) {
     const target = from.startsWith('#') ? from.slice(1) : normalize(join(dirname(path), from))
-    if (target === 'gateway/plugin.ts') {
+    if (from.startsWith('raftway/')) {
       for (const name of names.split(/[\s,]+/)) if (name in ERROR_CODES) codes.add(name)
       if (/\brateLimit\b/.test(names)) codes.add('OVER_RATE_LIMIT')
       if (/\bbodyTooLarge\b/.test(names)) codes.add('BODY_TOO_LARGE')

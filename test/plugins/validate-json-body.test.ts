@@ -1,6 +1,6 @@
 import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { parseJsonBody } from '#shared/text/json-body.ts'
+import { parseJsonBody } from '#sdk/content/json-body.ts'
 
 /** An object as it appears in the text, where names may occur twice. */
 type Pairs = { readonly pairs: readonly (readonly [string, Tree])[] }

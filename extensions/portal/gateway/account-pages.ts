@@ -1,4 +1,4 @@
-import type { Reply } from '#gateway/plugin.ts'
+import type { Reply } from 'raftway/plugin'
 import type { Account, Action, Result } from '../contracts.ts'
 import { KEY_DEFAULTS, offersOf, type Offer } from '../settings.ts'
 import { alertOf, personalPage } from './forms.ts'

@@ -1,4 +1,4 @@
-import { withHeaders, type Reply } from '#gateway/plugin.ts'
+import { withHeaders, type Reply } from 'raftway/plugin'
 import type { Action } from '../contracts.ts'
 import { accountPage, keyPage } from './account-pages.ts'
 import { sessionCookie, sessionOf, withForm, type Form } from './forms.ts'

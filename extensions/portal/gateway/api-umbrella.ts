@@ -1,5 +1,5 @@
 // `POST api-umbrella/v1/users`, for sign-up pages that were made for API Umbrella. They may be on any site, and send no cookie.
-import { reply, type Reply } from '#gateway/plugin.ts'
+import { reply, type Reply } from 'raftway/plugin'
 import { tryParseJson } from '#shared/text/json.ts'
 import { formOf, type Form } from './forms.ts'
 import { askLeader, refusalOf } from './leader.ts'

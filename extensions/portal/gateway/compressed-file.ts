@@ -1,7 +1,7 @@
 import { hash } from 'node:crypto'
 import { promisify } from 'node:util'
 import { gzip } from 'node:zlib'
-import { reply, type Reply } from '#gateway/plugin.ts'
+import { reply, type Reply } from 'raftway/plugin'
 import { SAFETY_HEADERS, type Visit } from './page.ts'
 
 /** A large text that is compressed once, and sent many times. */

@@ -1,5 +1,6 @@
 // Logging in and signing up, which are the same steps: with a code from a mail, or with OpenID.
-import { addSessionCookies, withHeaders, type Reply } from '#gateway/plugin.ts'
+import { addSessionCookies } from 'raftway/http'
+import { withHeaders, type Reply } from 'raftway/plugin'
 import { ID_TOKEN, type Claims } from '#shared/callers/claims.ts'
 import type { Result } from '../contracts.ts'
 import { CODE_MINUTES } from '../settings.ts'

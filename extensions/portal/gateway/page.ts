@@ -1,12 +1,12 @@
 import { hash } from 'node:crypto'
+import { encodeHeaderValue } from 'raftway/http'
 import {
-  encodeHeaderValue,
   reply,
   type PluginServices,
   type PluginSite,
   type Reply,
   type RequestContext,
-} from '#gateway/plugin.ts'
+} from 'raftway/plugin'
 import type { PortalOptions } from '../options.ts'
 import { html, type Content } from './html.ts'
 

@@ -2,7 +2,7 @@
 import { createChallenge, verifySolution } from 'altcha-lib'
 import { deriveKey } from 'altcha-lib/algorithms/pbkdf2'
 import { createHmac, randomInt } from 'node:crypto'
-import { reply, type Reply } from '#gateway/plugin.ts'
+import { reply, type Reply } from 'raftway/plugin'
 import { PROOF_SECONDS } from '../settings.ts'
 import { admits, TOO_MANY } from './leader.ts'
 import { NO_STORE, SAFETY_HEADERS, type Handler, type Visit } from './page.ts'

@@ -1,4 +1,4 @@
-import { defineService, type SupervisorHost } from '#gateway/plugin.ts'
+import { defineService, type SupervisorHost } from 'raftway/plugin'
 import { describeError } from '#shared/errors.ts'
 import type { Action, Result } from '../contracts.ts'
 import { WindowCounts } from '../window-counts.ts'

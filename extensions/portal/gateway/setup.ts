@@ -1,4 +1,4 @@
-import { withHeaders, type Reply, type Setup, type WholeBody } from '#gateway/plugin.ts'
+import { withHeaders, type Reply, type Setup, type WholeBody } from 'raftway/plugin'
 import { optionsOf } from '#shared/plugins/sections.ts'
 import { apiOf } from '#shared/routing/table.ts'
 import { changeAccount, showAccount } from './account.ts'

@@ -106,7 +106,19 @@ export type PluginService<Shared = unknown, Own extends Calls = Calls, Part = Wo
   inWorker(this: void, services: PluginServices, link: ServiceLink<Shared, Own>): Part
 }
 
-/** Defines the service of a plugin. `service.ts` in the plugin's folder exports the result as `service`. */
+/**
+ * Defines the service of a plugin. `service.ts` in the plugin's folder exports the result as `service`.
+ *
+ * @example
+ * export const service = defineService({
+ *   inSupervisor: () => {
+ *     let last = 0
+ *     return { calls: { next: () => ++last } }
+ *   },
+ *   inWorker: (_services, { call }) => ({ next: () => call('next') }),
+ * })
+ * // In a phase: await host.service(service).next()
+ */
 export function defineService<Shared, Own extends Calls, Part extends object & WorkerEvents>(
   service: PluginService<Shared, Own, Part>,
 ): PluginService<Shared, Own, Part> {

@@ -23,7 +23,13 @@ type Services = Pick<PluginServices, 'secrets' | 'warn'>
 
 const NO_SECRET = errorReply('PLUGIN_UNUSABLE.secret')
 
-/** Compiles a template of `parseValueTemplate`. A template that this version cannot parse has no value. `plugin` is for the log. */
+/**
+ * Compiles a template of `parseValueTemplate`. A template that this version cannot parse has no value. `plugin` is for the log.
+ *
+ * @example
+ * const valueOf = compileValue('{{consumer.name}}', host)
+ * // In a phase: valueOf(context)
+ */
 export function compileValue(text: string, services: Services, plugin = ''): Value {
   const parsed = parseValueTemplate(text)
   if (!parsed.ok) return () => null

@@ -1,12 +1,12 @@
+import type { Identity } from 'raftway/callers'
 import {
   hashGroup,
+  KeyHash,
   networkText,
   PAGE_FULL,
   type Counters,
-  type Identity,
   type Rule,
-} from '#gateway/plugin.ts'
-import { KeyHash } from '#shared/callers/key-hash.ts'
+} from 'raftway/counters'
 
 /** Valid credentials that a worker remembers, with their client address. */
 const GOOD_CREDENTIALS_MAX = 10_000

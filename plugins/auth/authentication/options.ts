@@ -1,7 +1,6 @@
 import { z } from 'zod'
-import { headerNameSchema } from '#shared/definitions/key-source.ts'
-import { nameSchema } from '#shared/definitions/common.ts'
-import { LIMIT_MAX, LIMIT_WINDOW_MS_MAX } from '#shared/limits.ts'
+import { LIMIT_MAX, LIMIT_WINDOW_MS_MAX } from 'raftway/limits'
+import { headerNameSchema, nameSchema } from 'raftway/schemas'
 import { claimPathSchema } from '../tokens/options.ts'
 
 const fieldsSchema = z.strictObject({

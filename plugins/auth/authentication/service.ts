@@ -1,4 +1,5 @@
-import { Counters, defineService } from '#gateway/plugin.ts'
+import { Counters } from 'raftway/counters'
+import { defineService } from 'raftway/plugin'
 
 /** Addresses with failed logins that are counted individually. Further addresses are counted in groups. */
 const ATTEMPT_ADDRESSES_MAX = 65_536

@@ -1,29 +1,31 @@
 import {
-  catalog,
-  encodeHeaderValue,
-  errorReply,
-  HttpHeaders,
+  claimText,
   Identity,
-  IDENTITY_FIELDS,
   isStricterFor,
-  markAsPersonal,
   mayCall,
-  maySetHeader,
-  MISDIRECTED,
   refuseAmbiguousPath,
   removeForged,
-  RequestState,
   validityFor,
+  type Authenticated,
+  type Authenticator,
+  type Claims,
+  type Consumer,
+  type Entitlements,
+  type Lockout,
+  type Validity,
+} from 'raftway/callers'
+import { encodeHeaderValue, maySetHeader } from 'raftway/http'
+import {
+  errorReply,
+  HttpHeaders,
+  markAsPersonal,
+  MISDIRECTED,
+  RequestState,
   withHeaders,
   withReason,
   withRetryAfter,
-  type Authenticated,
-  type Authenticator,
   type Check,
-  type Consumer,
-  type Entitlements,
   type Exchange,
-  type Lockout,
   type PluginServices,
   type PluginSite,
   type ReadonlyHeaders,
@@ -31,11 +33,8 @@ import {
   type RequestContext,
   type Setup,
   type StageResult,
-  type Validity,
-} from '#gateway/plugin.ts'
-import { sameJson } from '#shared/routing/same-json.ts'
-import { pluginsOf, type CompiledDefaults } from '#shared/routing/table.ts'
-import { claimText, type Claims } from '#shared/callers/claims.ts'
+} from 'raftway/plugin'
+import { IDENTITY_FIELDS, type CurrentTable } from 'raftway/routing'
 import { verifiedClaimAt } from '../tokens/claim-values.ts'
 import type { AuthenticationOptions } from './options.ts'
 import { Attempts } from './attempts.ts'
@@ -145,7 +144,7 @@ function authentication(
   const fields = authenticators.flatMap((each) => each.fields)
   return (context) => {
     context.access.fields = fields
-    const known = knownBefore(context, dependencies.current.table.defaults)
+    const known = knownBefore(context, dependencies.current)
     return known === null ? ask(context, 0, NOBODY) : admit(context, known)
   }
 }
@@ -320,26 +319,23 @@ function missingReply(authenticators: readonly Authenticator[]): Reply {
 /** Set if a calling API has checked the credentials of a request. */
 const INHERITED = new RequestState<true>()
 
-const LOGIN: readonly string[] = [catalog().authentication, ...catalog().authenticators]
-
 /**
  * Whether an internal API has exactly the same authentication as the API that calls it. A credential is then checked only once: a
  * signature cannot be used twice, and would not match a rewritten path.
  */
 function hasSameLogin(
   { calledBy, route }: Pick<RequestContext, 'calledBy' | 'route'>,
-  defaults: CompiledDefaults,
+  current: CurrentTable,
 ): boolean {
   const callingRoute = calledBy?.route ?? null
-  if (callingRoute === null || route === null) return false
-  const before: Readonly<Record<string, unknown>> = pluginsOf(defaults, callingRoute) ?? {}
-  const now: Readonly<Record<string, unknown>> = pluginsOf(defaults, route) ?? {}
-  return LOGIN.every((name) => sameJson(before[name], now[name]))
+  return (
+    callingRoute !== null && route !== null && current.hasSameAuthentication(callingRoute, route)
+  )
 }
 
 /** The caller, if the calling API has checked the same credentials. Null: they are checked here, and the calling APIs are notified. */
-function knownBefore(context: RequestContext, defaults: CompiledDefaults): Identity | null {
-  if (context.identity !== null && hasSameLogin(context, defaults)) {
+function knownBefore(context: RequestContext, current: CurrentTable): Identity | null {
+  if (context.identity !== null && hasSameLogin(context, current)) {
     INHERITED.set(context, true)
     return context.identity
   }

@@ -1,8 +1,7 @@
-import { Worker } from 'node:worker_threads'
-import { Identity, type PluginServices } from '#gateway/plugin.ts'
-import { parseHtpasswd } from '#shared/callers/htpasswd.ts'
-import { getOrCreate } from '#shared/get-or-create.ts'
-import { entryFile } from '#shared/process/entry-file.ts'
+import type { Worker } from 'node:worker_threads'
+import { Identity, parseHtpasswd } from 'raftway/callers'
+import type { PluginServices } from 'raftway/plugin'
+import { getOrCreate, startThread } from 'raftway/util'
 import { PASSWORDS_WAITING_MAX } from './passwords.ts'
 import type { Login, Users } from './users.ts'
 
@@ -75,14 +74,14 @@ let thread: Thread | null = null
 /** Rejects if the thread fails. */
 function compareInThread(stored: string, password: string): Promise<boolean> {
   const result = Promise.withResolvers<boolean>()
-  thread ??= startThread()
+  thread ??= startVerifier()
   thread.pending.push(result)
   thread.worker.postMessage([stored, password], [])
   return result.promise
 }
 
-function startThread(): Thread {
-  const worker = new Worker(entryFile('./htpasswd-thread.ts', import.meta.url))
+function startVerifier(): Thread {
+  const worker = startThread('./htpasswd-thread.ts', import.meta.url)
   const pending: Thread['pending'] = []
   const stop = (): void => {
     if (thread?.worker === worker) thread = null

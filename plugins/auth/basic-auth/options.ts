@@ -1,5 +1,5 @@
 import { z } from 'zod'
-import { secretNameSchema } from '#shared/definitions/common.ts'
+import { secretNameSchema } from 'raftway/schemas'
 
 const REALM_CHARS_MAX = 128
 

@@ -1,6 +1,6 @@
 import { argon2, randomBytes, timingSafeEqual } from 'node:crypto'
-import type { Argon2Hash } from '#shared/callers/argon2-hash.ts'
-import { assert } from '#shared/assert.ts'
+import type { Argon2Hash } from 'raftway/callers'
+import { assert } from 'raftway/util'
 
 /** Password comparisons that a worker runs concurrently, and that may be queued. */
 export const PASSWORDS_AT_ONCE_MAX = 2

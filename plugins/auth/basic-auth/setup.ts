@@ -1,20 +1,23 @@
-import { BoundedMap } from '#shared/bounded-map.ts'
-import type { BasicAuthOptions } from './options.ts'
 import {
-  encodeHeaderValue,
-  errorReply,
-  withHeaders,
-  withReason,
+  basicCredentials,
+  keepCredential,
+  unverifiedRemover,
   type Authenticated,
   type Authenticator,
   type Lockout,
+} from 'raftway/callers'
+import { encodeHeaderValue } from 'raftway/http'
+import {
+  errorReply,
+  withHeaders,
+  withReason,
   type PluginServices,
   type RequestContext,
   type Setup,
-} from '#gateway/plugin.ts'
+} from 'raftway/plugin'
+import { BoundedMap } from 'raftway/util'
+import type { BasicAuthOptions } from './options.ts'
 import { createHmac, randomBytes } from 'node:crypto'
-import { basicCredentials } from './basic-credentials.ts'
-import { keepCredential, unverifiedRemover } from '../authentication/unverified.ts'
 import { htpasswdUsers } from './htpasswd-users.ts'
 import { consumerUsers } from './users.ts'
 import type plugin from './plugin.ts'

@@ -1,5 +1,5 @@
-import type { Identity, PluginServices } from '#gateway/plugin.ts'
-import { readArgon2Hash } from '#shared/callers/argon2-hash.ts'
+import { readArgon2Hash, type Identity } from 'raftway/callers'
+import type { PluginServices } from 'raftway/plugin'
 import { Passwords } from './passwords.ts'
 
 /** A user with the stored hash of their password. */

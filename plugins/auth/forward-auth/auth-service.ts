@@ -5,9 +5,8 @@ import {
   type InnerResponse,
   type PluginServices,
   type Reply,
-} from '#gateway/plugin.ts'
-import { BoundedMap } from '#shared/bounded-map.ts'
-import { describeError } from '#shared/errors.ts'
+} from 'raftway/plugin'
+import { BoundedMap, describeError } from 'raftway/util'
 import { TOKEN_REPLIES } from '../tokens/bearer.ts'
 import { withoutSecrets } from '../tokens/remote-document.ts'
 import type { ForwardAuthOptions } from './options.ts'

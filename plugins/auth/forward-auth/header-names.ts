@@ -1,6 +1,4 @@
-import { isEditable } from '#shared/http1/gateway-fields.ts'
-import { METHOD_OVERRIDES } from '#shared/http1/method-overrides.ts'
-import { normalHeaderName } from '#shared/text/name-spellings.ts'
+import { isEditable, METHOD_OVERRIDES, normalHeaderName } from 'raftway/http'
 
 /** The service gets these even if it replaces them for the target. */
 const CREDENTIALS = ['authorization', 'cookie']

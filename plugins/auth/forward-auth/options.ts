@@ -1,16 +1,14 @@
 import { z } from 'zod'
-import { methodSchema, remoteUrlSchema } from '#shared/definitions/common.ts'
-import { headerNameSchema } from '#shared/definitions/key-source.ts'
-import { isEditable } from '#shared/http1/gateway-fields.ts'
-import { URL_CHARS_MAX } from '#shared/limits.ts'
-import { parseValueTemplate } from '#shared/text/value-template.ts'
+import { parseValueTemplate } from 'raftway/content'
+import { isEditable, normalHeaderName } from 'raftway/http'
+import { URL_CHARS_MAX } from 'raftway/limits'
+import { headerNameSchema, methodSchema, remoteUrlSchema } from 'raftway/schemas'
 import {
   claimUse,
   remoteCaSchema,
   remoteSecondsSchema,
   remoteTimeoutSchema,
 } from '../tokens/options.ts'
-import { normalHeaderName } from '#shared/text/name-spellings.ts'
 import { maySend } from './header-names.ts'
 
 /** Headers in `copyHeaders`, `sendHeaders` or `setHeaders` of `forward-auth`. @limit Authentication */

@@ -1,33 +1,31 @@
+import { Identity, type Authenticator } from 'raftway/callers'
+import { parseValueTemplate, sameJson, variableValue, type Variable } from 'raftway/content'
 import {
   addSessionCookies,
-  assignRequestId,
-  catalog,
   encodeHeaderValue,
+  isRpc,
+  normalHeaderName,
+  replaceReceivedHeaders,
+  VIA,
+} from 'raftway/http'
+import {
+  assignRequestId,
   errorReply,
   HttpHeaders,
-  Identity,
-  isLoop,
-  isRpc,
   markAsPersonal,
-  replaceReceivedHeaders,
   reply,
   RequestState,
-  variableValue,
-  VIA,
   withReason,
-  type Authenticator,
   type Check,
   type PluginServices,
   type Reply,
   type RequestContext,
   type Setup,
-} from '#gateway/plugin.ts'
-import { sameJson } from '#shared/routing/same-json.ts'
-import { parseValueTemplate, type Variable } from '#shared/text/value-template.ts'
+} from 'raftway/plugin'
+import { isLoop } from 'raftway/routing'
 import { withoutSecrets } from '../tokens/remote-document.ts'
 import { identifier } from '../tokens/token-identity.ts'
 import { AuthService, type Decision, type Header, type Permission } from './auth-service.ts'
-import { normalHeaderName } from '#shared/text/name-spellings.ts'
 import { selectHeaders } from './header-names.ts'
 import type { ForwardAuthOptions } from './options.ts'
 import type plugin from './plugin.ts'
@@ -63,7 +61,7 @@ export const setup: Setup<typeof plugin> = (options, host) => {
     effects,
     authenticator: authenticatorOf(options, host),
     around: {
-      plugin: catalog().authentication,
+      plugin: 'authentication',
       check: (inner) => (context) => {
         const authenticate = (reply: Reply | undefined) =>
           reply ?? (context.isOver ? undefined : inner?.(context))

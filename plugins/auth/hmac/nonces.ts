@@ -1,5 +1,4 @@
-import { Counters, type CounterMemory } from '#gateway/plugin.ts'
-import { KeyHash } from '#shared/callers/key-hash.ts'
+import { Counters, KeyHash, type CounterMemory } from 'raftway/counters'
 
 /**
  * Nonces of signatures that are still valid, so that none is used twice at any worker of the gateway. Each one is a

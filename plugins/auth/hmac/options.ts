@@ -1,7 +1,7 @@
 import { z } from 'zod'
-import { headerNameSchema } from '#shared/definitions/key-source.ts'
+import { SIGNATURE_AGE_SECONDS_MAX } from 'raftway/limits'
+import { headerNameSchema } from 'raftway/schemas'
 import { SIGNED_COMPONENTS_MAX } from '../limits.ts'
-import { SIGNATURE_AGE_SECONDS_MAX } from '#shared/limits.ts'
 
 /** Algorithm names, the same in both signature schemes. */
 const ALGORITHMS = ['hmac-sha256', 'hmac-sha384', 'hmac-sha512'] as const

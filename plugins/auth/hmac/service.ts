@@ -1,5 +1,5 @@
+import { defineService } from 'raftway/plugin'
 import { Nonces } from './nonces.ts'
-import { defineService } from '#gateway/plugin.ts'
 
 /** Nonces that a gateway remembers. When the table is full, signatures with a new nonce are rejected. @limit Authentication */
 const NONCES_MAX = 100_000

@@ -1,25 +1,28 @@
 import { createHmac, timingSafeEqual } from 'node:crypto'
 import {
-  errorReply,
   Identity,
-  RequestState,
-  withHeaders,
-  withReason,
+  keepCredential,
+  openedText,
+  unverifiedRemover,
   type Authenticated,
   type Authenticator,
   type HmacSecret,
+} from 'raftway/callers'
+import { sameJson } from 'raftway/content'
+import {
+  errorReply,
+  RequestState,
+  withHeaders,
+  withReason,
   type PluginServices,
   type Reply,
   type RequestContext,
   type Setup,
   type StreamedBody,
-} from '#gateway/plugin.ts'
-import { openedText } from '#shared/definitions/secrets/opened-secret.ts'
-import { sameJson } from '#shared/routing/same-json.ts'
+} from 'raftway/plugin'
 import { SIGNED_COMPONENTS_MAX } from '../limits.ts'
 import type { HmacAlgorithm, HmacOptions } from './options.ts'
 import { BodyDigest, readContentDigest, readDigest, type ExpectedDigest } from './body-digest.ts'
-import { keepCredential, unverifiedRemover } from '../authentication/unverified.ts'
 import { readRfc9421 } from './rfc9421.ts'
 import {
   notCovered,

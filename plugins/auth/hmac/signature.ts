@@ -1,4 +1,4 @@
-import type { Exchange } from '#gateway/plugin.ts'
+import type { Exchange } from 'raftway/plugin'
 
 /** The parts of a request that a signature may cover. */
 export type SignedRequest = Pick<

@@ -1,7 +1,7 @@
 import { createPublicKey } from 'node:crypto'
 import { z } from 'zod'
-import { nameSchema, remoteUrlSchema, secretNameSchema } from '#shared/definitions/common.ts'
-import { CERTIFICATE_CHARS_MAX, TOKEN_KEYS_MAX, URL_CHARS_MAX } from '#shared/limits.ts'
+import { CERTIFICATE_CHARS_MAX, TOKEN_KEYS_MAX, URL_CHARS_MAX } from 'raftway/limits'
+import { nameSchema, remoteUrlSchema, secretNameSchema } from 'raftway/schemas'
 import {
   audiencesSchema,
   claimUse,

@@ -1,6 +1,4 @@
-import { definePlugin } from '#gateway/define-plugin.ts'
-import type { NamedSecret } from '#shared/plugins/definition.ts'
-import { keptHeaders } from '../tokens/kept-headers.ts'
+import { definePlugin, keptHeaders, type NamedSecret } from 'raftway/define'
 import { plansOfScopes } from '../tokens/scope-plans.ts'
 
 export default definePlugin({

@@ -1,16 +1,14 @@
-import { SKEW_SECONDS_DEFAULT } from '#shared/limits.ts'
-import type { JwtOptions } from './options.ts'
+import { Identity, type Authenticator, type Claims } from 'raftway/callers'
+import { SKEW_SECONDS_DEFAULT } from 'raftway/limits'
 import {
-  Identity,
   withReason,
-  type Authenticator,
-  type Setup,
   type PluginSite,
   type Reply,
   type RequestContext,
-} from '#gateway/plugin.ts'
+  type Setup,
+} from 'raftway/plugin'
+import type { JwtOptions } from './options.ts'
 import { TOKEN_REPLIES, tokenLocations } from '../tokens/bearer.ts'
-import type { Claims } from '#shared/callers/claims.ts'
 import { secondsOf } from '../tokens/claim-values.ts'
 import { KnownTokens, tokenHash } from '../tokens/known-tokens.ts'
 import { isForRequest, listedAudiences } from '../tokens/resource-urls.ts'

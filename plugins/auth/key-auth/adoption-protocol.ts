@@ -1,6 +1,6 @@
 import { z } from 'zod'
-import { nameSchema } from '#shared/definitions/common.ts'
-import { URL_CHARS_MAX } from '#shared/limits.ts'
+import { URL_CHARS_MAX } from 'raftway/limits'
+import { nameSchema } from 'raftway/schemas'
 
 const hashSchema = z.string().regex(/^[0-9a-f]{64}$/, 'must be 64 hex digits')
 

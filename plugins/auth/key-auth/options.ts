@@ -1,7 +1,6 @@
 import { z } from 'zod'
-import { momentSchema, nameSchema } from '#shared/definitions/common.ts'
-import { cookieNameSchema, headerNameSchema } from '#shared/definitions/key-source.ts'
-import { PLANS_PER_CONSUMER_MAX, REGEX_CHARS_MAX, URL_CHARS_MAX } from '#shared/limits.ts'
+import { PLANS_PER_CONSUMER_MAX, REGEX_CHARS_MAX, URL_CHARS_MAX } from 'raftway/limits'
+import { cookieNameSchema, headerNameSchema, momentSchema, nameSchema } from 'raftway/schemas'
 
 /** Authenticates clients by an API key. Locations are checked in the order header, query, cookie, basic. */
 export const schema = z.strictObject({

@@ -1,5 +1,4 @@
-import { definePlugin } from '#gateway/define-plugin.ts'
-import { keptHeaders } from '../tokens/kept-headers.ts'
+import { definePlugin, keptHeaders } from 'raftway/define'
 import type { KeyAuthOptions } from './options.ts'
 
 /** The name prefix of adopted Consumers. The hash of the key follows, so two gateways create the same Consumer. */

@@ -1,8 +1,7 @@
-import { httpRequest } from '#shared/net/http-client.ts'
-import { BoundedMap } from '#shared/bounded-map.ts'
-import { describeError } from '#shared/errors.ts'
+import { httpRequest } from 'raftway/http'
+import { defineService, type SupervisorHost } from 'raftway/plugin'
+import { BoundedMap, describeError } from 'raftway/util'
 import type { Adoption } from './adoption-protocol.ts'
-import { defineService, type SupervisorHost } from '#gateway/plugin.ts'
 
 /** Keys of an old gateway that a gateway adopts at the same time, and how long each step of that may take. */
 const ADOPTIONS_UNDER_WAY_MAX = 200

@@ -1,28 +1,30 @@
 import {
+  basicCredentials,
+  hashApiKey,
+  keepCredential,
+  unverifiedRemover,
+  type Authenticated,
+  type Authenticator,
+  type Consumers,
+  type KnownKey,
+  type Lockout,
+} from 'raftway/callers'
+import { compileRegex } from 'raftway/content'
+import { cookieValue, queryValues } from 'raftway/http'
+import { API_KEY_CHARS_MAX } from 'raftway/limits'
+import {
   dropCookies,
   dropParameter,
   errorReply,
   HttpHeaders,
   withHeaders,
   withReason,
-  type Authenticated,
-  type Authenticator,
-  type Consumers,
   type Exchange,
-  type KnownKey,
-  type Lockout,
   type PluginServices,
   type Reply,
   type RequestContext,
   type Setup,
-} from '#gateway/plugin.ts'
-import { cookieValue } from '#shared/text/cookies.ts'
-import { queryValues } from '#shared/routing/match/query-parameters.ts'
-import { keepCredential, unverifiedRemover } from '../authentication/unverified.ts'
-import { basicCredentials } from '../basic-auth/basic-credentials.ts'
-import { hashApiKey } from '#shared/definitions/consumers/api-key.ts'
-import { API_KEY_CHARS_MAX } from '#shared/limits.ts'
-import { compileRegex } from '#shared/routing/compile/regex.ts'
+} from 'raftway/plugin'
 import type { KeyAuthOptions } from './options.ts'
 import plugin from './plugin.ts'
 import { service, type AdoptionRequest } from './service.ts'

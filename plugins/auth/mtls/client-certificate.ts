@@ -1,7 +1,7 @@
 import { X509Certificate } from 'node:crypto'
-import { clientFactsOf, type ClientCertificateFacts } from '#gateway/plugin.ts'
-import { listElements } from '#shared/text/quoted-lists.ts'
-import { tryParseJson } from '#shared/text/json.ts'
+import { clientFactsOf, type ClientCertificateFacts } from 'raftway/callers'
+import { tryParseJson } from 'raftway/content'
+import { listElements } from 'raftway/http'
 
 /** The relevant parts of a client certificate. */
 export type ClientCertificate = {

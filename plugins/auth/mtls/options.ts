@@ -1,9 +1,6 @@
 import { z } from 'zod'
-import { pemFault } from '#shared/definitions/certificate-checks.ts'
-import { pemSchema } from '#shared/definitions/certificate.ts'
-import { nameSchema, networksSchema } from '#shared/definitions/common.ts'
-import { headerNameSchema } from '#shared/definitions/key-source.ts'
-import { PREDICATE_CHARS_MAX, REGEX_CHARS_MAX } from '#shared/limits.ts'
+import { PREDICATE_CHARS_MAX, REGEX_CHARS_MAX } from 'raftway/limits'
+import { headerNameSchema, nameSchema, networksSchema, pemFault, pemSchema } from 'raftway/schemas'
 
 const CERTIFICATE_RULES_MAX = 1_000
 

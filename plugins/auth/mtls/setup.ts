@@ -1,30 +1,33 @@
-import type { CertificateRule, MtlsOptions } from './options.ts'
 import {
   Authorities,
-  errorReply,
   Identity,
+  keepCredential,
+  unverifiedRemover,
   validityFor,
-  withReason,
-  type Reply,
   type Authenticated,
   type Authenticator,
   type ClientCertificateFacts,
-  type Setup,
-  type PluginServices,
-  type RequestContext,
   type Validity,
-} from '#gateway/plugin.ts'
-import { keepCredential, unverifiedRemover } from '../authentication/unverified.ts'
+} from 'raftway/callers'
+import { compileRegex } from 'raftway/content'
+import { Networks } from 'raftway/http'
+import {
+  errorReply,
+  withReason,
+  type PluginServices,
+  type Reply,
+  type RequestContext,
+  type Setup,
+} from 'raftway/plugin'
+import { DecisionCache } from 'raftway/util'
+import type { CertificateRule, MtlsOptions } from './options.ts'
 import { proxyHeaderName } from './plugin.ts'
-import { Networks } from '#shared/addresses/networks.ts'
-import { compileRegex } from '#shared/routing/compile/regex.ts'
 import {
   clientCertificateOf,
   readCertificateHeader,
   readXfcc,
   type ClientCertificate,
 } from './client-certificate.ts'
-import { DecisionCache } from '#shared/decision-cache.ts'
 import type plugin from './plugin.ts'
 
 /** Client certificates from proxy headers that a plugin caches, and the longest header that it caches. */

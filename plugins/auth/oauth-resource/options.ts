@@ -1,5 +1,5 @@
 import { z } from 'zod'
-import { PATH_CHARS_MAX, URL_CHARS_MAX } from '#shared/limits.ts'
+import { PATH_CHARS_MAX, URL_CHARS_MAX } from 'raftway/limits'
 
 /** Issuers and scopes that `oauth-resource` lists. */
 const OAUTH_SERVERS_MAX = 16

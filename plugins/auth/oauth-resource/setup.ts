@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util'
+import { encodeHeaderValue } from 'raftway/http'
 import {
-  encodeHeaderValue,
   NOT_FOUND,
   reply,
   withReason,
@@ -8,9 +8,9 @@ import {
   type PluginSite,
   type Reply,
   type Setup,
-} from '#gateway/plugin.ts'
-import { detachBytes } from '#shared/detach.ts'
-import { matchRoute, pluginsOf, type RoutingTable } from '#shared/routing/table.ts'
+} from 'raftway/plugin'
+import type { CurrentTable } from 'raftway/routing'
+import { detachBytes } from 'raftway/util'
 import { isBelow, listedAudiences, originOf } from '../tokens/resource-urls.ts'
 import type plugin from './plugin.ts'
 
@@ -36,11 +36,11 @@ export const setup: Setup<typeof plugin> = (options, { current, plugins }) => {
       if (asked === '') return metadataReply(plugins, `${originOf(exchange)}${options.path ?? '/'}`)
       // The APIs of a host share this route, and each has its own login.
       const url = `${originOf(exchange)}${asked}${exchange.hasQuery ? `?${exchange.query}` : ''}`
-      return metadataReply(pluginsAt(asked, exchange, current.table) ?? plugins, url)
+      return metadataReply(pluginsAt(asked, exchange, current) ?? plugins, url)
     },
     response({ exchange, response }) {
       if (response.status !== 401) return
-      const path = advertisedPath(plugins, exchange, current.table).replaceAll(
+      const path = advertisedPath(plugins, exchange, current).replaceAll(
         /["\\]/g,
         encodeURIComponent,
       )
@@ -56,12 +56,12 @@ export const setup: Setup<typeof plugin> = (options, { current, plugins }) => {
 }
 
 /** The plugins of the route that serves a path on the request's host. Null: no route does. */
-function pluginsAt(path: string, exchange: Exchange, table: RoutingTable): Plugins | null {
+function pluginsAt(path: string, exchange: Exchange, current: CurrentTable): Plugins | null {
   const { host, localPort, query } = exchange
   const header = (name: string): string | undefined => exchange.header(name)
   const found = ['POST', 'GET']
-    .flatMap((method) => matchRoute(table, { method, host, localPort, path, query, header }) ?? [])
-    .map((route) => pluginsOf(table.defaults, route) ?? {})
+    .flatMap((method) => current.matchRoute({ method, host, localPort, path, query, header }) ?? [])
+    .map((route) => current.pluginsOf(route) ?? {})
   return found.find((each) => each['oauth-resource'] !== undefined) ?? found[0] ?? null
 }
 
@@ -69,14 +69,14 @@ function pluginsAt(path: string, exchange: Exchange, table: RoutingTable): Plugi
  * The path of the audience that the request is below, because an authorization server may know no other resource. The SDK for Go
  * rejects that metadata unless it has its exact URL, and then asks for the metadata of that URL.
  */
-function advertisedPath(plugins: Plugins, exchange: Exchange, table: RoutingTable): string {
+function advertisedPath(plugins: Plugins, exchange: Exchange, current: CurrentTable): string {
   const url = `${originOf(exchange)}${exchange.path}`
   const [longest] = listedAudiences(plugins)
     .filter((audience) => isBelow(url, audience))
     .map((audience) => new URL(audience).pathname)
     .filter((path) => exchange.path.startsWith(path))
     .toSorted((a, b) => b.length - a.length)
-  const ofAudience = longest === undefined ? null : pluginsAt(longest, exchange, table)
+  const ofAudience = longest === undefined ? null : pluginsAt(longest, exchange, current)
   const isOurs = isDeepStrictEqual(ofAudience?.['oauth-resource'], plugins['oauth-resource'])
   return longest !== undefined && isOurs ? longest : exchange.path
 }

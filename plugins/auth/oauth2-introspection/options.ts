@@ -1,4 +1,5 @@
 import { z } from 'zod'
+import { remoteUrlSchema, secretNameSchema } from 'raftway/schemas'
 import { CLIENT_ID_CHARS_MAX } from '../limits.ts'
 import {
   audiencesSchema,
@@ -10,7 +11,6 @@ import {
   tokenLocations,
   tokenPurpose,
 } from '../tokens/options.ts'
-import { remoteUrlSchema, secretNameSchema } from '#shared/definitions/common.ts'
 
 /** Authenticates clients by a token that an authorization server validates (RFC 7662). */
 export const schema = z.strictObject({

@@ -1,5 +1,4 @@
-import { definePlugin } from '#gateway/define-plugin.ts'
-import { keptHeaders } from '../tokens/kept-headers.ts'
+import { definePlugin, keptHeaders } from 'raftway/define'
 import { plansOfScopes } from '../tokens/scope-plans.ts'
 
 export default definePlugin({

@@ -1,22 +1,18 @@
-import { SKEW_SECONDS_DEFAULT } from '#shared/limits.ts'
-import { transportOf, withJson } from '../tokens/discovery.ts'
-import { clientAuthentication, oauthClient } from '#shared/net/oauth-client.ts'
-import { BoundedMap } from '#shared/bounded-map.ts'
-import type { Oauth2IntrospectionOptions } from './options.ts'
+import { Identity, type Authenticator, type Claims } from 'raftway/callers'
 import {
-  Identity,
-  withReason,
-  type Authenticator,
-  type Setup,
-  type Reply,
-  type RequestContext,
-} from '#gateway/plugin.ts'
-import type { TargetGuard } from '#shared/net/target-guard.ts'
+  clientAuthentication,
+  describeConnectionFailure,
+  oauthClient,
+  type TargetGuard,
+} from 'raftway/http'
+import { SKEW_SECONDS_DEFAULT } from 'raftway/limits'
+import { withReason, type Reply, type RequestContext, type Setup } from 'raftway/plugin'
+import { BoundedMap } from 'raftway/util'
+import { transportOf, withJson } from '../tokens/discovery.ts'
+import type { Oauth2IntrospectionOptions } from './options.ts'
 import { TOKEN_REPLIES, tokenLocations, type TokenLocations } from '../tokens/bearer.ts'
-import type { Claims } from '#shared/callers/claims.ts'
 import { fitsClaim, otherClaim, secondsOf, timeText } from '../tokens/claim-values.ts'
 import { KnownTokens, tokenHash } from '../tokens/known-tokens.ts'
-import { describeConnectionFailure } from '#shared/net/connection-failure.ts'
 import { isForRequest, withUrlsBelow } from '../tokens/resource-urls.ts'
 import { withoutSecrets } from '../tokens/remote-document.ts'
 import { identifier, type TokenDependencies } from '../tokens/token-identity.ts'

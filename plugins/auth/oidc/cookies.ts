@@ -1,6 +1,5 @@
 import { createCipheriv, createDecipheriv, hkdfSync, randomBytes } from 'node:crypto'
-import { cookieValue } from '#shared/text/cookies.ts'
-import { encodeHeaderValue } from '#gateway/plugin.ts'
+import { cookieValue, encodeHeaderValue } from 'raftway/http'
 
 /** Characters in one session cookie, and cookies per session. Browsers keep 4 KiB of each. */
 const SESSION_COOKIE_CHARS_MAX = 3_600

@@ -1,5 +1,5 @@
-import type { Counted, CountSum } from '#shared/protocols/count-sum.ts'
-import { LIMIT_WINDOW_MS_MAX } from '#shared/limits.ts'
+import type { Counted, CountSum } from 'raftway/counters'
+import { LIMIT_WINDOW_MS_MAX } from 'raftway/limits'
 
 /** Logged-out sessions that are remembered until they expire. The gateways of one token may use 80 % of this. @limit Authentication */
 export const ENDED_SESSIONS_MAX = 100_000

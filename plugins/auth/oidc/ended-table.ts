@@ -1,5 +1,5 @@
+import { Counters, type CounterMemory, type Rule } from 'raftway/counters'
 import type { EndedSession } from './ended-sessions.ts'
-import { Counters, type CounterMemory, type Rule } from '#gateway/plugin.ts'
 
 /** Sessions that were ended by a logout, shared by all threads of a gateway. */
 export type EndedMemory = {

@@ -1,7 +1,7 @@
 import { z } from 'zod'
-import { cookieNameSchema } from '#shared/definitions/key-source.ts'
+import { PATH_CHARS_MAX, URL_CHARS_MAX } from 'raftway/limits'
+import { cookieNameSchema, remoteUrlSchema, secretNameSchema } from 'raftway/schemas'
 import { CLIENT_ID_CHARS_MAX } from '../limits.ts'
-import { PATH_CHARS_MAX, URL_CHARS_MAX } from '#shared/limits.ts'
 import {
   SCOPES_MAX,
   claimUse,
@@ -9,7 +9,6 @@ import {
   remoteTimeoutSchema,
   skewSchema,
 } from '../tokens/options.ts'
-import { remoteUrlSchema, secretNameSchema } from '#shared/definitions/common.ts'
 
 /** Longest lifetime of an `oidc` session. @limit Authentication */
 const SESSION_SECONDS_MAX = 2_592_000

@@ -1,4 +1,4 @@
-import { definePlugin } from '#gateway/define-plugin.ts'
+import { definePlugin } from 'raftway/define'
 import type { OidcOptions } from './options.ts'
 import { plansOfScopes } from '../tokens/scope-plans.ts'
 

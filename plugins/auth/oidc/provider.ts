@@ -1,9 +1,13 @@
-import { SKEW_SECONDS_DEFAULT } from '#shared/limits.ts'
-import { clientAuthentication, oauthClient, type OAuthTransport } from '#shared/net/oauth-client.ts'
-import { describeConnectionFailure } from '#shared/net/connection-failure.ts'
-import { isObject } from '#shared/text/json.ts'
+import type { Claims } from 'raftway/callers'
+import { isObject } from 'raftway/content'
+import {
+  clientAuthentication,
+  describeConnectionFailure,
+  oauthClient,
+  type OAuthTransport,
+} from 'raftway/http'
+import { SKEW_SECONDS_DEFAULT } from 'raftway/limits'
 import type { OidcOptions } from './options.ts'
-import type { Claims } from '#shared/callers/claims.ts'
 import { quotedClaim, secondsOf } from '../tokens/claim-values.ts'
 import { remoteKeys } from '../tokens/jwks.ts'
 import {

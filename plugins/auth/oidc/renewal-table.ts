@@ -1,4 +1,4 @@
-import { FairShares } from '#shared/fair-shares.ts'
+import { FairShares } from 'raftway/counters'
 import { SESSION_OVERLAP_MS } from './limits.ts'
 import type { RenewalCall, RenewalState } from './renewal-protocol.ts'
 

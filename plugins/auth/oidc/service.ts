@@ -1,11 +1,11 @@
+import { defineService, type SupervisorHost } from 'raftway/plugin'
+import { describeError } from 'raftway/util'
 import type { EndedSession } from './ended-sessions.ts'
 import { EndedTable } from './ended-table.ts'
 import { RENEWAL_RESULT_CHARS_MAX } from './limits.ts'
 import type { RenewalCall, RenewalState } from './renewal-protocol.ts'
 import { RenewalTable } from './renewal-table.ts'
 import { SessionKeeper } from './session-keeper.ts'
-import { defineService, type SupervisorHost } from '#gateway/plugin.ts'
-import { describeError } from '#shared/errors.ts'
 
 /** How often a gateway asks for sessions that have ended at other gateways. */
 const ENDED_SESSIONS_MS = 1_000

@@ -1,15 +1,14 @@
 import { join } from 'node:path'
-import type { Counted, CountSum } from '#shared/protocols/count-sum.ts'
+import { KeptList, type Counted, type CountSum } from 'raftway/counters'
+import type { SupervisorHost } from 'raftway/plugin'
+import { steadyMs } from 'raftway/util'
 import {
   ENDED_SESSIONS_MAX,
   EndedSessions,
   endedSessionIn,
   type EndedSession,
 } from './ended-sessions.ts'
-import { KeptList } from '#shared/process/kept-list.ts'
-import { steadyMs } from '#shared/process/steady-clock.ts'
 import { EndedTable, type EndedMemory } from './ended-table.ts'
-import type { SupervisorHost } from '#gateway/plugin.ts'
 
 const SAVE_MS = 1_000
 

@@ -1,9 +1,9 @@
 import { createHash } from 'node:crypto'
+import { ID_TOKEN, type Claims } from 'raftway/callers'
+import { isClientChosen } from 'raftway/counters'
 import type { EndedSession } from './ended-sessions.ts'
-import { isClientChosen } from '#shared/client-chosen-keys.ts'
 import { fitsInCookies } from './cookies.ts'
 import type { OidcOptions } from './options.ts'
-import { ID_TOKEN, type Claims } from '#shared/callers/claims.ts'
 import type { Granted, ProviderClient } from './provider.ts'
 
 /** How long before the provider's tokens expire a session is refreshed. */

@@ -1,27 +1,23 @@
 import { createHash } from 'node:crypto'
-import { BoundedMap } from '#shared/bounded-map.ts'
+import type { Authenticator, Identity } from 'raftway/callers'
+import { addSessionCookies, cookieValue, encodeHeaderValue, queryValues } from 'raftway/http'
+import { SHARED_KEY_BYTES_MIN } from 'raftway/limits'
 import {
-  addSessionCookies,
   dropCookies,
-  encodeHeaderValue,
   errorReply,
   HttpHeaders,
   reply,
   withHeaders,
   withReason,
-  type Authenticator,
   type Exchange,
   type HeadersInput,
-  type Identity,
   type PluginServices,
   type Reply,
   type RequestContext,
   type Setup,
-} from '#gateway/plugin.ts'
-import { SHARED_KEY_BYTES_MIN } from '#shared/limits.ts'
-import { withRules } from '#shared/plugins/sections.ts'
-import { queryValues } from '#shared/routing/match/query-parameters.ts'
-import { cookieValue } from '#shared/text/cookies.ts'
+} from 'raftway/plugin'
+import { withRules } from 'raftway/routing'
+import { BoundedMap } from 'raftway/util'
 import { TOKEN_REPLIES } from '../tokens/bearer.ts'
 import { KnownTokens, tokenHash } from '../tokens/known-tokens.ts'
 import { identifier, type TokenDependencies } from '../tokens/token-identity.ts'

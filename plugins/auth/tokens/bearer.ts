@@ -1,21 +1,20 @@
-import type { TokenLocationOptions } from './options.ts'
-import { queryValues } from '#shared/routing/match/query-parameters.ts'
-import { cookieValue } from '#shared/text/cookies.ts'
-import { errorMessage, type ErrorMessage } from '#shared/traffic-messages.ts'
 import {
-  encodeHeaderValue,
+  errorMessage,
+  keepCredential,
+  unverifiedRemover,
+  type CredentialLocation,
+  type ErrorMessage,
+} from 'raftway/callers'
+import { cookieValue, encodeHeaderValue, queryValues } from 'raftway/http'
+import {
   errorReply,
   messageReply,
   withHeaders,
   type Exchange,
   type Reply,
   type RequestContext,
-} from '#gateway/plugin.ts'
-import {
-  keepCredential,
-  unverifiedRemover,
-  type CredentialLocation,
-} from '../authentication/unverified.ts'
+} from 'raftway/plugin'
+import type { TokenLocationOptions } from './options.ts'
 
 /** Length of a bearer token. Longer tokens are rejected without a lookup. @limit Authentication */
 const BEARER_CHARS_MAX = 16 * 1024

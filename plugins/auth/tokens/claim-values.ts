@@ -1,4 +1,4 @@
-import { claimAt, type Claims } from '#shared/callers/claims.ts'
+import { claimAt, type Claims } from 'raftway/callers'
 
 /** Like `claimAt`, for a claim that decides about access. `email` counts only if it is known to be verified. */
 export function verifiedClaimAt(

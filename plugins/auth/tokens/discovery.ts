@@ -1,8 +1,6 @@
-import type { Claims } from '#shared/callers/claims.ts'
-import { httpRequest } from '#shared/net/http-client.ts'
-import type { OAuthTransport } from '#shared/net/oauth-client.ts'
-import type { TargetGuard } from '#shared/net/target-guard.ts'
-import { tryParseJson } from '#shared/text/json.ts'
+import type { Claims } from 'raftway/callers'
+import { tryParseJson } from 'raftway/content'
+import { httpRequest, type OAuthTransport, type TargetGuard } from 'raftway/http'
 
 const REMOTE_RESPONSE_BYTES_MAX = 512 * 1024
 

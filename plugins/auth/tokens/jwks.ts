@@ -1,5 +1,5 @@
-import { BoundedMap } from '#shared/bounded-map.ts'
-import { describeConnectionFailure } from '#shared/net/connection-failure.ts'
+import { describeConnectionFailure } from 'raftway/http'
+import { BoundedMap } from 'raftway/util'
 import {
   getJson,
   metadataIn,

@@ -1,7 +1,7 @@
 import { hash } from 'node:crypto'
-import { BoundedMap } from '#shared/bounded-map.ts'
-import type { Consumers, Identity, Reply } from '#gateway/plugin.ts'
-import type { Claims } from '#shared/callers/claims.ts'
+import type { Claims, Consumers, Identity } from 'raftway/callers'
+import type { Reply } from 'raftway/plugin'
+import { BoundedMap } from 'raftway/util'
 import type { Identify } from './token-identity.ts'
 
 /** Valid tokens that a plugin caches, and their characters in total. The oldest are dropped first. */

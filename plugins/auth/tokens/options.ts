@@ -1,8 +1,6 @@
 import { z } from 'zod'
-import { nameSchema } from '#shared/definitions/common.ts'
-import { clientTlsSchema } from '#shared/definitions/upstreams/upstream-tls.ts'
-import { cookieNameSchema, headerNameSchema } from '#shared/definitions/key-source.ts'
-import { SUBJECT_CHARS_MAX, URL_CHARS_MAX } from '#shared/limits.ts'
+import { SUBJECT_CHARS_MAX, URL_CHARS_MAX } from 'raftway/limits'
+import { clientTlsSchema, cookieNameSchema, headerNameSchema, nameSchema } from 'raftway/schemas'
 
 /** Issuers that one plugin accepts. @limit Authentication */
 const TOKEN_ISSUERS_MAX = 64

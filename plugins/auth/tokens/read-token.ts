@@ -1,5 +1,5 @@
 import { isUtf8 } from 'node:buffer'
-import type { Claims } from '#shared/callers/claims.ts'
+import type { Claims } from 'raftway/callers'
 import type { Signed } from './signature.ts'
 
 /** A token that has been parsed, but not verified. */

@@ -1,5 +1,5 @@
-import { backoffMs } from '#shared/backoff.ts'
-import { describeConnectionFailure } from '#shared/net/connection-failure.ts'
+import { describeConnectionFailure } from 'raftway/http'
+import { backoffMs } from 'raftway/util'
 import { REMOTE_RETRY_MS_MIN } from '../limits.ts'
 
 /** Shortest time between two fetches of an issuer's keys when a token references an unknown one. */

@@ -1,7 +1,7 @@
 // With `oauth-resource`, clients ask for a token for the URL that they call (RFC 8707). Some accept no other spelling of it than their
 // own, such as `/mcp/` or `/mcp?toolset=a`. A token for such a URL below an audience is valid, but only at that URL.
-import type { Exchange, PluginSite, RequestContext } from '#gateway/plugin.ts'
-import type { Claims } from '#shared/callers/claims.ts'
+import type { Claims } from 'raftway/callers'
+import type { Exchange, PluginSite, RequestContext } from 'raftway/plugin'
 
 /** A URL parser removes dot segments and white space, and reads a backslash as a slash. `/team/../mcp` must not become `/mcp`. */
 const DISGUISED = /^[^?]*(?:[\0- \\]|\/(?:\.|%2e){1,2}(?:[/?#]|$))/i

@@ -1,16 +1,16 @@
-import type { ClaimUseOptions } from './options.ts'
 import {
+  claimAt,
   Identity,
+  KEY_OWNER,
   validityFor,
-  withReason,
+  type Claims,
   type Consumer,
   type Consumers,
-  type PluginServices,
-  type Reply,
   type Validity,
-} from '#gateway/plugin.ts'
+} from 'raftway/callers'
+import { withReason, type PluginServices, type Reply } from 'raftway/plugin'
+import type { ClaimUseOptions } from './options.ts'
 import { insufficientScope, TOKEN_REPLIES } from './bearer.ts'
-import { claimAt, KEY_OWNER, type Claims } from '#shared/callers/claims.ts'
 import { fitsClaim, verifiedClaimAt, wordsOf } from './claim-values.ts'
 
 /** The dependencies of plugins that authenticate by token. */

@@ -1,5 +1,5 @@
 import { createPublicKey, createSecretKey, type KeyObject } from 'node:crypto'
-import { SHARED_KEY_BYTES_MIN } from '#shared/limits.ts'
+import { SHARED_KEY_BYTES_MIN } from 'raftway/limits'
 
 /** Keys accepted from one URL. @limit Authentication */
 const REMOTE_KEYS_MAX = 256

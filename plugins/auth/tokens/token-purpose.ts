@@ -1,6 +1,6 @@
+import type { Claims } from 'raftway/callers'
+import type { PluginServices, RequestContext } from 'raftway/plugin'
 import type { TokenPurposeOptions } from './options.ts'
-import type { PluginServices, RequestContext } from '#gateway/plugin.ts'
-import type { Claims } from '#shared/callers/claims.ts'
 
 /** Values of `token_use` and `token_type` that issuers use for access tokens. `dpop` also needs `allowBound`. */
 const ACCESS_TYPE = /^(?:bearer|dpop|jwt|access|access[_-]?token|urn:.*:(?:access_token|jwt))$/

@@ -1,5 +1,5 @@
+import { SHARED_KEY_BYTES_MIN } from 'raftway/limits'
 import type { JwtOptions } from '../jwt/options.ts'
-import { SHARED_KEY_BYTES_MIN } from '#shared/limits.ts'
 import { remoteKeys } from './jwks.ts'
 import type { RemoteDocument } from './remote-document.ts'
 import { keyOfJwk, keyOfPem, keyOfSecret, type TokenKey } from './token-keys.ts'

@@ -1,4 +1,4 @@
-import { KEY_OWNER, type Claims } from '#shared/callers/claims.ts'
+import { KEY_OWNER, type Claims } from 'raftway/callers'
 import { otherClaim, quotedClaim, secondsOf, timeText } from './claim-values.ts'
 import { needsExtension, readToken, type UnverifiedToken } from './read-token.ts'
 import { withUrlsBelow } from './resource-urls.ts'

@@ -1,15 +1,12 @@
+import { headerReader } from 'raftway/http'
+import { NO_HEADERS, type ReadonlyHeaders, type Reply, type ResponseHead } from 'raftway/plugin'
 import {
   copyError,
   effectsOf,
-  headerReader,
-  NO_HEADERS,
   type FetchedHead,
   type FetchHandler,
   type Fetching,
-  type ReadonlyHeaders,
-  type Reply,
-  type ResponseHead,
-} from '#gateway/plugin.ts'
+} from 'raftway/routing'
 import { mayAnswerOnError } from '../policy/reuse.ts'
 import { validationHeaders } from '../policy/validation.ts'
 import type { LookupRequest } from './lookup-request.ts'

@@ -1,4 +1,4 @@
-import type { ReadonlyHeaders, Reply, ResponseHead } from '#gateway/plugin.ts'
+import type { ReadonlyHeaders, Reply, ResponseHead } from 'raftway/plugin'
 import type { Body } from './stored-body.ts'
 import type { Reason, StoredHead } from './stored-entry.ts'
 

@@ -1,14 +1,10 @@
-import {
-  headerReader,
-  namesAddresses,
-  type FetchedHead,
-  type ReadonlyHeaders,
-} from '#gateway/plugin.ts'
+import { headerReader, type FieldReader } from 'raftway/http'
+import type { ReadonlyHeaders } from 'raftway/plugin'
+import { namesAddresses, type FetchedHead } from 'raftway/routing'
 import { CONSUMED, directivesOf } from '../policy/directives.ts'
 import { bornAt } from '../policy/freshness.ts'
 import { isErrorStatus, mayAnswerOnError } from '../policy/reuse.ts'
 import { mayStore } from '../policy/storage.ts'
-import type { FieldReader } from '#shared/http1/field-lines.ts'
 import type { StorageDecision, TargetResponse } from '../policy/types.ts'
 import { isValidated, updatedHeaders } from '../policy/validation.ts'
 import type { LookupRequest } from './lookup-request.ts'

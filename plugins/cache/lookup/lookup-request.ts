@@ -1,13 +1,12 @@
+import { UNUSABLE_SECRET, type Value } from 'raftway/content'
+import { encodeHeaderValue } from 'raftway/http'
 import {
-  encodeHeaderValue,
   HttpHeaders,
   RequestState,
-  UNUSABLE_SECRET,
-  type Forwarder,
   type ReadonlyHeaders,
   type RequestContext,
-  type Value,
-} from '#gateway/plugin.ts'
+} from 'raftway/plugin'
+import type { Forwarder } from 'raftway/routing'
 import { overridesOf, routesOf } from '../key-parts.ts'
 import type { CacheSettings } from '../settings.ts'
 import type { CacheRequest } from '../policy/types.ts'

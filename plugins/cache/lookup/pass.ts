@@ -1,8 +1,8 @@
+import { headerReader } from 'raftway/http'
 import type { WorkerCache } from '../store/worker-cache.ts'
 import { CONSUMED } from '../policy/directives.ts'
 import { outdatedUrls } from '../policy/invalidation.ts'
 import { type LookupRequest, RESULTS } from './lookup-request.ts'
-import { headerReader } from '#gateway/plugin.ts'
 
 /**
  * Forwards a request without the cache. Fields meant for this cache are removed from the response. An unsafe request invalidates the

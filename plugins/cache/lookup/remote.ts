@@ -1,5 +1,5 @@
 import type { MessagePort } from 'node:worker_threads'
-import { HttpHeaders, type ReadonlyHeaders, type Reply } from '#gateway/plugin.ts'
+import { HttpHeaders, type ReadonlyHeaders, type Reply } from 'raftway/plugin'
 import type { Follower, Outcome } from './follower.ts'
 import type { Body } from './stored-body.ts'
 import type { StoredHead } from './stored-entry.ts'

@@ -1,4 +1,4 @@
-import { BoundedMap } from '#shared/bounded-map.ts'
+import { BoundedMap } from 'raftway/util'
 import type { WorkerCache } from '../store/worker-cache.ts'
 import { ownerOf } from '../policy/storage.ts'
 import { variantOf } from '../policy/variant.ts'

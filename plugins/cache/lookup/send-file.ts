@@ -1,12 +1,6 @@
 import { createReadStream, fstat, type ReadStream } from 'node:fs'
-import {
-  replyFor,
-  type CutOff,
-  type Reply,
-  type RequestContext,
-  type ResponseHandler,
-  type ResponseWriter,
-} from '#gateway/plugin.ts'
+import type { Reply, RequestContext } from 'raftway/plugin'
+import { replyFor, type CutOff, type ResponseHandler, type ResponseWriter } from 'raftway/routing'
 import type { LookupRequest } from './lookup-request.ts'
 
 /** How much of a file is read at a time. */

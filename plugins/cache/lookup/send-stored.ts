@@ -1,13 +1,6 @@
-import {
-  headerReader,
-  HttpHeaders,
-  type CutOff,
-  type ReadonlyHeaders,
-  type Reply,
-  type RequestContext,
-  type ResponseHandler,
-  type ResponseWriter,
-} from '#gateway/plugin.ts'
+import { headerReader } from 'raftway/http'
+import { HttpHeaders, type ReadonlyHeaders, type Reply, type RequestContext } from 'raftway/plugin'
+import type { CutOff, ResponseHandler, ResponseWriter } from 'raftway/routing'
 import { answerFor, notModifiedHeaders } from '../policy/conditions.ts'
 import { ageSeconds } from '../policy/reuse.ts'
 import type { LookupRequest } from './lookup-request.ts'

@@ -1,4 +1,5 @@
-import { HttpHeaders, namesAddresses, type ReadonlyHeaders } from '#gateway/plugin.ts'
+import { HttpHeaders, type ReadonlyHeaders } from 'raftway/plugin'
+import { namesAddresses } from 'raftway/routing'
 import type { NotStored, StoredRules } from '../policy/types.ts'
 
 /** The head of a stored response. Its body is stored separately. */

@@ -1,16 +1,13 @@
+import { headerReader } from 'raftway/http'
 import {
-  headerReader,
   HttpHeaders,
   NO_HEADERS,
   noteError,
-  replyFor,
-  type CutOff,
   type ReadonlyHeaders,
   type Reply,
-  type ResponseHandler,
   type ResponseHead,
-  type ResponseWriter,
-} from '#gateway/plugin.ts'
+} from 'raftway/plugin'
+import { replyFor, type CutOff, type ResponseHandler, type ResponseWriter } from 'raftway/routing'
 import { answerFor } from '../policy/conditions.ts'
 import { ageSeconds, isFor } from '../policy/reuse.ts'
 import { type LookupRequest, RESULTS } from './lookup-request.ts'

@@ -1,6 +1,6 @@
-import { meetsPreconditions, selectAnswer, type ClientAnswer } from '#shared/http1/conditions.ts'
+import { meetsPreconditions, selectAnswer, type ClientAnswer } from 'raftway/http'
+import type { ReadonlyHeaders } from 'raftway/plugin'
 import type { CacheRequest, StoredResponse } from './types.ts'
-import type { ReadonlyHeaders } from '#gateway/plugin.ts'
 
 /** Applies a client's conditions, then its range, to a stored response. They only apply to a 200 (RFC 9110 13.2.1). */
 export function answerFor({ method, get }: CacheRequest, stored: StoredResponse): ClientAnswer {

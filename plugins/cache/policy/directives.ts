@@ -1,6 +1,5 @@
 import { parseDictionary, Token, type Dictionary } from 'structured-headers'
-import { listElements } from '#shared/text/quoted-lists.ts'
-import type { FieldReader } from '#shared/http1/field-lines.ts'
+import { listElements, type FieldReader } from 'raftway/http'
 
 /** A response's directives for a shared cache (RFC 9111 5.2.2, RFC 5861). Times are in seconds, or null if unspecified. */
 export type Directives = {

@@ -1,5 +1,5 @@
+import { parseDate } from 'raftway/http'
 import { SECONDS_MAX, type Directives } from './directives.ts'
-import { parseDate } from '#shared/http1/parse-date.ts'
 import type { PolicyOptions, TargetResponse } from './types.ts'
 
 /** The freshness lifetime of a response, in milliseconds. Null: neither the response nor the options specify one. */

@@ -1,4 +1,4 @@
-import type { FieldReader } from '#shared/http1/field-lines.ts'
+import type { FieldReader } from 'raftway/http'
 import type { PolicyOptions } from './types.ts'
 
 /** RFC 9110 9.2.1, 9.3; RFC 4918 9.1; the QUERY method. */

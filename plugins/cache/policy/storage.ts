@@ -1,4 +1,4 @@
-import { isStreamType } from '#shared/text/type-patterns.ts'
+import { isStreamType } from 'raftway/http'
 import { CONSUMED, clientSays, directivesOf, type Directives } from './directives.ts'
 import { bornAt, freshnessOf } from './freshness.ts'
 import type {

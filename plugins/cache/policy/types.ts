@@ -1,4 +1,4 @@
-import type { FieldReader } from '#shared/http1/field-lines.ts'
+import type { FieldReader } from 'raftway/http'
 import type { CacheSettings } from '../settings.ts'
 
 /** The options of the plugin that the policy needs. */

@@ -1,7 +1,6 @@
-import { opaqueTag } from '#shared/http1/conditions.ts'
-import type { FieldReader } from '#shared/http1/field-lines.ts'
+import { opaqueTag, type FieldReader } from 'raftway/http'
+import type { ReadonlyHeaders } from 'raftway/plugin'
 import type { StoredResponse } from './types.ts'
-import type { ReadonlyHeaders } from '#gateway/plugin.ts'
 
 const CONDITIONS: readonly string[] = [
   'if-match',

@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto'
-import type { FieldReader } from '#shared/http1/field-lines.ts'
+import type { FieldReader } from 'raftway/http'
 import type { CacheRequest } from './types.ts'
 
 /** Longer values are kept as their digest. */

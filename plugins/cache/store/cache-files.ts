@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto'
 import { createWriteStream, mkdirSync, unlink, type WriteStream } from 'node:fs'
 import { rm } from 'node:fs/promises'
 import { join } from 'node:path'
-import { hasCode } from '#shared/process/files.ts'
+import { hasCode } from 'raftway/util'
 import { LAST_FILE, type CacheMemory, type FileStorage } from './cache-memory.ts'
 
 /** Maximum number of files. */

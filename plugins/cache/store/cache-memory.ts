@@ -1,4 +1,4 @@
-import { WORKERS_MAX } from '#shared/limits.ts'
+import { WORKERS_MAX } from 'raftway/limits'
 
 /** The location of bodies that are too large for memory. */
 export type FileStorage = {

@@ -1,5 +1,5 @@
-import { PageLocks } from '#shared/process/page-locks.ts'
-import { KeyHash } from '#shared/callers/key-hash.ts'
+import { KeyHash } from 'raftway/counters'
+import { PageLocks } from 'raftway/util'
 import {
   BODY_BYTES,
   BUCKET_WORDS,

@@ -1,4 +1,4 @@
-import { KeyHash } from '#shared/callers/key-hash.ts'
+import { KeyHash } from 'raftway/counters'
 import type { CacheMemory } from './cache-memory.ts'
 
 /** Words in which one key may be claimed. */

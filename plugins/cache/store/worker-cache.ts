@@ -1,8 +1,7 @@
 import { MessageChannel, type MessagePort } from 'node:worker_threads'
-import { KeyHash } from '#shared/callers/key-hash.ts'
+import { KeyHash } from 'raftway/counters'
+import { normalPath } from 'raftway/routing'
 import type { PurgeSelection, PurgeSpec } from '../purge.ts'
-import type { Definition } from '#shared/routing/types.ts'
-import { normalPath } from '#shared/routing/match/normal-path.ts'
 import type { CacheMemory } from './cache-memory.ts'
 import { CacheFiles } from './cache-files.ts'
 import { CacheStore } from './cache-store.ts'
@@ -102,8 +101,8 @@ export class PurgeLog {
   #lengths: readonly number[] = []
 
   /** Extracts new purges from changed definitions. */
-  adopt(puts: readonly Definition[]): void {
-    const specs = puts.flatMap(({ kind, spec }) => (kind === 'Purge' ? spec : []))
+  adopt(puts: readonly { readonly kind: string; readonly spec: unknown }[]): void {
+    const specs = puts.flatMap(({ kind, spec }) => (kind === 'Purge' ? (spec as PurgeSpec) : []))
     if (specs.length > 0) this.#take(specs)
   }
 

@@ -1,5 +1,5 @@
 import { z } from 'zod'
-import { enforceOption } from '#shared/plugins/enforce-option.ts'
+import { enforceOption } from 'raftway/schemas'
 
 /** Highest value of a `concurrency-limit`. @limit Consumers and rate limits */
 const CONCURRENT_MAX = 100_000

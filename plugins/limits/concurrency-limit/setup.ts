@@ -1,17 +1,14 @@
-import type { ConcurrencyLimitOptions } from './options.ts'
+import { isEnforced, KeyHash, type Counters, type Rule } from 'raftway/counters'
 import {
   errorReply,
   withReason,
   type Check,
-  type Setup,
-  type Counters,
   type PluginServices,
   type Reply,
   type RequestContext,
-  type Rule,
-} from '#gateway/plugin.ts'
-import { KeyHash } from '#shared/callers/key-hash.ts'
-import { isEnforced } from '#shared/plugins/enforce.ts'
+  type Setup,
+} from 'raftway/plugin'
+import type { ConcurrencyLimitOptions } from './options.ts'
 import type plugin from './plugin.ts'
 
 /** How often a waiting request checks whether one in another worker has ended. */

@@ -1,6 +1,5 @@
 import { z } from 'zod'
-import { quotasSchema } from '#shared/definitions/consumers/quota.ts'
-import { enforceOption } from '#shared/plugins/enforce-option.ts'
+import { enforceOption, quotasSchema } from 'raftway/schemas'
 
 /** Maximum quota cost of one request. */
 const QUOTA_COST_MAX = 1_000_000

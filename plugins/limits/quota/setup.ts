@@ -1,21 +1,25 @@
 import {
-  errorReply,
+  countsQueryCost,
   fitsUnit,
-  retryAfterHeaders,
+  isEnforced,
+  isForCall,
+  tokensOf,
+  type QuotaOwner,
+  type QuotaSpec,
+} from 'raftway/counters'
+import { retryAfterHeaders } from 'raftway/http'
+import {
+  errorReply,
   withHeaders,
   withReason,
   type Check,
   type PluginServices,
-  type QuotaOwner,
   type Reply,
   type RequestContext,
   type Setup,
-} from '#gateway/plugin.ts'
+} from 'raftway/plugin'
 import { holds, mergedQuotas, ownerOf, type MergedQuota } from '../merged-quotas.ts'
-import { countsQueryCost, isForCall, tokensOf } from '#shared/callers/model-counts.ts'
 import type { QuotaOptions } from './options.ts'
-import type { QuotaSpec } from '#shared/definitions/consumers/quota.ts'
-import { isEnforced } from '#shared/plugins/enforce.ts'
 import type plugin from './plugin.ts'
 
 const OVER_QUOTA = errorReply('OVER_QUOTA')

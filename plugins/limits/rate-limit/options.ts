@@ -1,6 +1,5 @@
 import { z } from 'zod'
-import { rateLimitsSchema } from '#shared/definitions/consumers/rate-limit.ts'
-import { enforceOption } from '#shared/plugins/enforce-option.ts'
+import { enforceOption, rateLimitsSchema } from 'raftway/schemas'
 
 /** Limits the rate of requests. A request counts only if no limit refuses it. */
 export const schema = z.strictObject({

@@ -1,4 +1,5 @@
-import { rateLimit, type Setup } from '#gateway/plugin.ts'
+import { rateLimit } from 'raftway/counters'
+import type { Setup } from 'raftway/plugin'
 import type plugin from './plugin.ts'
 
 export const setup: Setup<typeof plugin> = (options, host) => ({

@@ -1,4 +1,4 @@
-import { definePlugin } from '#gateway/define-plugin.ts'
+import { definePlugin } from 'raftway/define'
 
 export default definePlugin({
   name: 'usage',

@@ -1,26 +1,28 @@
+import type { Counted } from 'raftway/callers'
 import {
   countByGroups,
+  ifEnforced,
+  KeyHash,
   MergedLimits,
   PAGE_FULL,
   placeOf,
-  reply,
   StoreKey,
-  type Check,
   type CompiledLimit,
+  type PluginSet,
+  type QuotaOwner,
+  type QuotaSpec,
+  type StoreCharge,
+} from 'raftway/counters'
+import {
+  reply,
+  type Check,
   type PluginServices,
   type PluginSite,
-  type QuotaOwner,
   type Reply,
   type RequestContext,
   type Setup,
-  type StoreCharge,
-} from '#gateway/plugin.ts'
+} from 'raftway/plugin'
 import { holds, mergedQuotas, ownerOf } from '../merged-quotas.ts'
-import type { Counted } from '#shared/definitions/consumers/counted.ts'
-import type { QuotaSpec } from '#shared/definitions/consumers/quota.ts'
-import type { PluginSet } from '#shared/plugins/schema.ts'
-import { KeyHash } from '#shared/callers/key-hash.ts'
-import { ifEnforced } from '#shared/plugins/enforce.ts'
 import type plugin from './plugin.ts'
 
 /** How long a usage request waits for the cluster's counts. */

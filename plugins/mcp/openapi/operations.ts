@@ -1,9 +1,9 @@
 import { hash } from 'node:crypto'
-import type { Issue } from '#shared/errors.ts'
-import { ISSUES_MAX } from '#shared/limits.ts'
-import { basePath, deref, type OpenApi, type Operation } from '#sdk/openapi/document.ts'
-import { isJsonType } from '#shared/text/media-types.ts'
-import { memberOf, membersOf, type JsonObject } from '#shared/text/json.ts'
+import { memberOf, membersOf, type JsonObject } from 'raftway/content'
+import { isJsonType } from 'raftway/http'
+import { ISSUES_MAX } from 'raftway/limits'
+import { basePath, deref, type OpenApi, type Operation } from 'raftway/openapi'
+import type { Issue } from 'raftway/plugin'
 import { toolMatcher } from '../operation.ts'
 
 /** An operation that becomes a tool. Its parameters and its body are as in the document, with references resolved. */

@@ -1,6 +1,6 @@
 import { z } from 'zod'
-import type { DocumentRules } from '#shared/plugins/definition.ts'
-import { memberOf } from '#shared/text/json.ts'
+import { memberOf } from 'raftway/content'
+import type { DocumentRules } from 'raftway/define'
 import { selectedDocument } from './selected-document.ts'
 import { readTools } from './tools.ts'
 

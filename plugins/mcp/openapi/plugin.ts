@@ -1,5 +1,4 @@
-import { definePlugin } from '#gateway/define-plugin.ts'
-import type { ApiToCheck } from '#shared/plugins/definition.ts'
+import { definePlugin, type ApiToCheck } from 'raftway/define'
 import { explainMcp } from '../explain.ts'
 import type { McpToolsOptions } from '../tools/options.ts'
 

@@ -1,7 +1,6 @@
-import { reply, withHeaders, type Exchange, type Reply } from '#gateway/plugin.ts'
-import { BODY_DEPTH_MAX } from '#shared/limits.ts'
-import { sizeOfJson } from '#shared/text/json-size.ts'
-import { isObject, membersOf, type JsonObject } from '#shared/text/json.ts'
+import { isObject, membersOf, sizeOfJson, type JsonObject } from 'raftway/content'
+import { BODY_DEPTH_MAX } from 'raftway/limits'
+import { reply, withHeaders, type Exchange, type Reply } from 'raftway/plugin'
 import { isPlainJson, parseExactly } from '../messages.ts'
 import { operationOfHeaders } from '../operation.ts'
 

@@ -1,18 +1,11 @@
 import { randomUUID } from 'node:crypto'
-import {
-  encodeHeaderValue,
-  HttpHeaders,
-  maySetHeader,
-  type ReadonlyHeaders,
-} from '#gateway/plugin.ts'
-import { HEAD_BYTES_MAX, TARGET_LINE_BYTES_MAX } from '#shared/limits.ts'
-import { deref } from '#sdk/openapi/document.ts'
-import { isJsonType } from '#shared/text/media-types.ts'
-import { matchPath } from '#sdk/openapi/path-template.ts'
-import { isObject, memberOf, membersOf, type JsonObject } from '#shared/text/json.ts'
+import { isObject, memberOf, membersOf, type JsonObject } from 'raftway/content'
+import { encodeHeaderValue, isJsonType, maySetHeader, normalParameterName } from 'raftway/http'
+import { HEAD_BYTES_MAX, TARGET_LINE_BYTES_MAX } from 'raftway/limits'
+import { deref, matchPath } from 'raftway/openapi'
+import { HttpHeaders, type ReadonlyHeaders } from 'raftway/plugin'
 import { bareType, FORMS, splitPath, textIn } from './operations.ts'
 import { LONG_INTEGER, withAlternatives, withLongIntegers } from './schemas.ts'
-import { normalParameterName } from '#shared/text/name-spellings.ts'
 import type { Catalog, Tool } from './tools.ts'
 
 /** The HTTP request of a tool call. */

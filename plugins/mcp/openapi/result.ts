@@ -1,7 +1,7 @@
 import { STATUS_CODES } from 'node:http'
-import type { InnerResponse } from '#gateway/plugin.ts'
-import { parseMediaType } from '#shared/text/media-types.ts'
-import { codingOf, unpacked } from '#shared/plugins/unpack.ts'
+import { codingOf, unpacked } from 'raftway/content'
+import { parseMediaType } from 'raftway/http'
+import type { InnerResponse } from 'raftway/plugin'
 
 /** The result of `tools/call`. It has no `structuredContent`: clients throw if it differs from a schema, after the call was made. */
 export type ToolResult = { readonly content: readonly object[]; readonly isError: boolean }

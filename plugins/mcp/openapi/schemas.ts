@@ -1,6 +1,6 @@
-import { BODY_DEPTH_MAX } from '#shared/limits.ts'
-import { deref } from '#sdk/openapi/document.ts'
-import { isObject, membersOf, resolvePointer, stepsOf, type JsonObject } from '#shared/text/json.ts'
+import { isObject, membersOf, resolvePointer, stepsOf, type JsonObject } from 'raftway/content'
+import { BODY_DEPTH_MAX } from 'raftway/limits'
+import { deref } from 'raftway/openapi'
 
 const words = (text: string): ReadonlySet<string> => new Set(text.split(/\s+/))
 

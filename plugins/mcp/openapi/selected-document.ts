@@ -1,6 +1,6 @@
-import { METHODS, readOpenApi, deref, type OpenApi } from '#sdk/openapi/document.ts'
-import { runToEnd } from '#shared/steps.ts'
-import { memberOf, membersOf, type JsonObject } from '#shared/text/json.ts'
+import { memberOf, membersOf, type JsonObject } from 'raftway/content'
+import { deref, METHODS, readOpenApi, type OpenApi } from 'raftway/openapi'
+import { runToEnd } from 'raftway/util'
 import {
   allOperations,
   OTHERS,

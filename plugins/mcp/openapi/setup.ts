@@ -1,22 +1,17 @@
+import { isObject } from 'raftway/content'
+import { ifEnforced, rateLimit } from 'raftway/counters'
 import {
   Envelope,
   errorReply,
-  Preparation,
-  rateLimit,
   reportResponseError,
   RequestState,
-  whenReady,
-  type Setup,
   type PluginServices,
   type PluginSite,
   type Reply,
   type RequestContext,
-} from '#gateway/plugin.ts'
-import { apiOf } from '#shared/routing/compile/draft.ts'
-import { pluginsOf } from '#shared/routing/table.ts'
-import { ifEnforced } from '#shared/plugins/enforce.ts'
-import { isObject } from '#shared/text/json.ts'
-import { VERSION } from '#shared/version.ts'
+  type Setup,
+} from 'raftway/plugin'
+import { Preparation, VERSION, whenReady } from 'raftway/util'
 import { MCP_FREE_BYTES_MAX, MCP_NAME_CHARS_MAX } from '../call.ts'
 import type { McpOperation } from '../operation.ts'
 import { hasAllowedOrigin } from '../origin.ts'
@@ -76,7 +71,7 @@ export const setup: Setup<typeof plugin> = (options, host) => {
     request(context) {
       // In an API that has only tools, their requests pass this route too.
       if (context.access.sentBy !== null) return undefined
-      if (!hasAllowedOrigin(context, host.current.table)) return ORIGIN_DENIED
+      if (!hasAllowedOrigin(context, host.current)) return ORIGIN_DENIED
       const envelope = new Envelope(context)
       const operation = { method: null, name: null }
       calls.set(context, { envelope, body: ACCEPTED.body, operation, respond: null })
@@ -209,8 +204,8 @@ class Server {
   ): Promise<ToolResult> {
     const { options, services, site } = this.#dependencies
     const { responseBytesMax = RESPONSE_BYTES_DEFAULT, timeoutMs = TIMEOUT_MS_DEFAULT } = options
-    const { table } = services.current
-    const spec = apiOf(table, site.api)?.definition.spec
+    const { current } = services
+    const spec = current.apiOf(site.api)
     const isAlone = spec !== undefined && hasOnlyTools(spec)
     context.access.isExempt = false
     const refusal = isAlone ? undefined : await this.#ownLimits?.(context)
@@ -225,9 +220,7 @@ class Server {
           route(matched) {
             if (isAlone) return matched ?? context.route
             // An MCP route may lack checks that the routes of operations have.
-            return matched && pluginsOf(table.defaults, matched)?.['mcp-from-openapi']
-              ? null
-              : matched
+            return matched && current.pluginsOf(matched)?.['mcp-from-openapi'] ? null : matched
           },
         })
     if (response.failure?.type !== 'no-route') return resultOf(response, responseBytesMax)

@@ -1,11 +1,8 @@
-import type { Issue } from '#shared/errors.ts'
-import { FIELD, fieldIdOfName } from '#shared/http1/field-names.ts'
-import { normalParameterName } from '#shared/text/name-spellings.ts'
-import { METHOD_OVERRIDES } from '#shared/http1/method-overrides.ts'
-import { deref, readOpenApi } from '#sdk/openapi/document.ts'
-import { compilePath, type PathTemplate } from '#sdk/openapi/path-template.ts'
-import { mapInSteps } from '#shared/steps.ts'
-import { isObject, memberOf, membersOf, type JsonObject } from '#shared/text/json.ts'
+import { isObject, memberOf, membersOf, type JsonObject } from 'raftway/content'
+import { FIELD, fieldIdOfName, METHOD_OVERRIDES, normalParameterName } from 'raftway/http'
+import { compilePath, deref, readOpenApi, type PathTemplate } from 'raftway/openapi'
+import type { Issue } from 'raftway/plugin'
+import { mapInSteps } from 'raftway/util'
 import {
   allOperations,
   NAME_CHARS_MAX,

@@ -1,4 +1,4 @@
-import type { RequestContext } from '#gateway/plugin.ts'
+import type { RequestContext } from 'raftway/plugin'
 import { toolMatcher } from '../operation.ts'
 import type { McpToolsOptions } from './options.ts'
 

@@ -1,7 +1,6 @@
 import { z } from 'zod'
-import { nameSchema, roleSchema } from '#shared/definitions/common.ts'
-import { rateLimitsSchema } from '#shared/definitions/consumers/rate-limit.ts'
-import { ROLES_MAX } from '#shared/limits.ts'
+import { ROLES_MAX } from 'raftway/limits'
+import { nameSchema, rateLimitsSchema, roleSchema } from 'raftway/schemas'
 
 /** Tool names in one list of `mcp-tools`. @limit Other plugins */
 const MCP_TOOLS_MAX = 1_000

@@ -1,4 +1,4 @@
-import { definePlugin } from '#gateway/define-plugin.ts'
+import { definePlugin } from 'raftway/define'
 import { explainMcp } from '../explain.ts'
 
 export default definePlugin({

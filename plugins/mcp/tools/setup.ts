@@ -1,8 +1,7 @@
+import { rateLimit } from 'raftway/counters'
+import { headerReader } from 'raftway/http'
 import {
-  allowedUpgrade,
   errorReply,
-  headerReader,
-  rateLimit,
   RequestState,
   withReason,
   type BodyFilter,
@@ -14,7 +13,9 @@ import {
   type Setup,
   type StreamedBody,
   type TakeBytes,
-} from '#gateway/plugin.ts'
+} from 'raftway/plugin'
+import { allowedUpgrade } from 'raftway/routing'
+import type { ErrorCode } from 'raftway/util'
 import {
   asResponseTo,
   asToolResult,
@@ -25,7 +26,6 @@ import {
   readStrictly,
   type Header,
 } from '../messages.ts'
-import type { ErrorCode } from '#shared/errors.ts'
 import { toolMatcher } from '../operation.ts'
 import { CALLS } from '../call.ts'
 import { accessOf } from './access.ts'

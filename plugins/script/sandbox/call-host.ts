@@ -1,5 +1,5 @@
 import { createHash, createHmac, randomUUID } from 'node:crypto'
-import { Placeholders } from '#shared/process/placeholders.ts'
+import { Placeholders } from 'raftway/callers'
 import { SCRIPT_FETCHES_MAX, SCRIPT_LOG_CHARS_MAX, SCRIPT_LOG_LINES_MAX } from './bounds.ts'
 import type { ScriptRequest } from './protocol.ts'
 import { fieldFault } from './read-output.ts'

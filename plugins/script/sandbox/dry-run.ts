@@ -1,5 +1,5 @@
-import { READ_BODY_BYTES_MAX } from '#shared/limits.ts'
-import { encodeForUrl, encodingFor, Placeholders } from '#shared/process/placeholders.ts'
+import { encodeForUrl, encodingFor, Placeholders } from 'raftway/callers'
+import { READ_BODY_BYTES_MAX } from 'raftway/limits'
 import type { Changes } from './changes.ts'
 import { readOutput } from './read-output.ts'
 import type { ScriptRequest } from './protocol.ts'

@@ -1,4 +1,4 @@
-import type { PlacedSecrets } from '#shared/process/placeholders.ts'
+import type { PlacedSecrets } from 'raftway/callers'
 import type { ScriptBody, ScriptFunction } from './sandbox.ts'
 
 /** Messages to a thread that runs scripts. */

@@ -1,5 +1,5 @@
-import { isEditable } from '#shared/http1/gateway-fields.ts'
-import { EDITED_HEADERS_MAX } from '#shared/limits.ts'
+import { isEditable } from 'raftway/http'
+import { EDITED_HEADERS_MAX } from 'raftway/limits'
 import type { Changes, HeaderChange, ScriptOutput } from './changes.ts'
 
 const FIELD_NAME = /^[!#$%&'*+.^_`|~0-9A-Za-z-]+$/

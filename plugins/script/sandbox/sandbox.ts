@@ -9,7 +9,7 @@ import {
   type QuickJSOptions,
   type Snapshot,
 } from 'quickjs-wasi'
-import { collectGarbage } from '#shared/process/settle-heap.ts'
+import { collectGarbage } from 'raftway/util'
 import { OUT_OF_TIME, SCRIPT_CPU_MS_MAX, SCRIPT_MEMORY_BYTES_MAX } from './bounds.ts'
 import { PRELUDE } from './prelude.ts'
 import { loadImage, takeBaseImage, takeImage, type Image } from './image.ts'

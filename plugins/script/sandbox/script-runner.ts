@@ -1,9 +1,6 @@
 import { isUtf8 } from 'node:buffer'
-import { Worker } from 'node:worker_threads'
-import { FairQueue } from '#gateway/plugin.ts'
-import { BoundedMap } from '#shared/bounded-map.ts'
-import { describeError } from '#shared/errors.ts'
-import { entryFile } from '#shared/process/entry-file.ts'
+import { BoundedMap, describeError, FairQueue, startThread } from 'raftway/util'
+import type { Worker } from 'node:worker_threads'
 import {
   OUT_OF_TIME,
   SCRIPT_CPU_MS_MAX,
@@ -276,7 +273,7 @@ export class ScriptRunner {
   #start(): Worker {
     this.#state.fill(0)
     this.#seen = null
-    const thread = new Worker(entryFile('./script-thread.ts', import.meta.url), {
+    const thread = startThread('./script-thread.ts', import.meta.url, {
       workerData: this.#state,
       name: 'raftway scripts',
     })

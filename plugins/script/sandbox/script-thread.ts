@@ -1,7 +1,6 @@
 import { parentPort, receiveMessageOnPort, workerData } from 'node:worker_threads'
-import { BoundedMap } from '#shared/bounded-map.ts'
-import { assert, unreachable } from '#shared/assert.ts'
-import type { PlacedSecrets, Placeholders } from '#shared/process/placeholders.ts'
+import type { PlacedSecrets, Placeholders } from 'raftway/callers'
+import { assert, BoundedMap, unreachable } from 'raftway/util'
 import {
   SCRIPT_CPU_MS_MAX,
   SCRIPT_IMAGES_MAX,

@@ -1,5 +1,4 @@
-import { quotesAfter } from '#shared/text/error-template.ts'
-import { parseValueTemplate } from '#shared/text/value-template.ts'
+import { parseValueTemplate, quotesAfter } from 'raftway/content'
 import {
   FUNCTIONS,
   type BodyTemplate,

@@ -1,4 +1,4 @@
-import type { Variable } from '#shared/text/value-template.ts'
+import type { Variable } from 'raftway/content'
 
 /** How values are escaped, by the content type of the output. `text` does not escape. */
 export type OutputFormat = 'json' | 'xml' | 'html' | 'csv' | 'form' | 'text'

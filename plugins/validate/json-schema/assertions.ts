@@ -1,5 +1,5 @@
 // The keywords that test a value without applying a subschema.
-import { isObject, memberOf, type JsonObject } from '#shared/text/json.ts'
+import { isObject, memberOf, type JsonObject } from 'raftway/content'
 import { hasFormat } from './formats.ts'
 import { hasChars, type Pattern } from './pattern.ts'
 import { LIGHT_STEP, type Run } from './run.ts'

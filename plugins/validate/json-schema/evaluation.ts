@@ -12,8 +12,7 @@ import {
   Validation,
   type EvaluationPlugin,
 } from '@hyperjump/json-schema/experimental'
-import { assert } from '#shared/assert.ts'
-import { sliced } from '#shared/process/slices.ts'
+import { assert, sliced } from 'raftway/util'
 import { FailureCollector } from './failures.ts'
 import { Instance } from './instance.ts'
 import type { Run } from './run.ts'

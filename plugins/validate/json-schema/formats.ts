@@ -1,4 +1,4 @@
-import { parseAddress } from '#shared/addresses/ip-address.ts'
+import { parseAddress } from 'raftway/http'
 import type { Run } from './run.ts'
 
 /** Longer strings match no format. The expressions below take linear time. */

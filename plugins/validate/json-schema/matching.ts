@@ -1,8 +1,8 @@
 // Bounds the time of matches on RE2. Most take a fraction of the worst case, which is the size of the pattern multiplied by that of the
 // text. So their time is measured, not estimated.
 import { createContext, Script, type Context } from 'node:vm'
-import { getOrCreate } from '#shared/get-or-create.ts'
-import { memberOf } from '#shared/text/json.ts'
+import { memberOf } from 'raftway/content'
+import { getOrCreate } from 'raftway/util'
 
 /** Processor time for matches in one turn, for each MiB of `bodyBytesMax`. */
 const TURN_MS_MAX = 20

@@ -1,7 +1,7 @@
 // Finds the patterns that JavaScript's own engine matches in linear time, twenty times as fast as RE2. They begin with `^` and are
 // deterministic: wherever the expression has a choice, the next character permits at most one way to go on. So after a mismatch, each
 // choice that the engine returns to fails at its first character. Source: Brüggemann-Klein and Wood, One-unambiguous regular languages.
-import { parseRegex, tokenize, type Term } from '#shared/text/regex-syntax.ts'
+import { parseRegex, tokenize, type Term } from 'raftway/content'
 
 /** A pattern that is safe for the native engine. */
 export type NativePattern = {

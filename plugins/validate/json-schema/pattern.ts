@@ -1,7 +1,13 @@
 import { RE2JS } from 're2js'
-import { compileRegex, type Regex } from '#shared/routing/compile/regex.ts'
-import { sizeOfRegex } from '#shared/routing/compile/regex-size.ts'
-import { parseRegex, sourceOf, tokenize, type Term } from '#shared/text/regex-syntax.ts'
+import {
+  compileRegex,
+  parseRegex,
+  sizeOfRegex,
+  sourceOf,
+  tokenize,
+  type Regex,
+  type Term,
+} from 'raftway/content'
 import { nativePattern, type NativePattern } from './native-pattern.ts'
 import { LIGHT_STEP, type Run } from './run.ts'
 

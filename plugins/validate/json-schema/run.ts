@@ -1,4 +1,4 @@
-import type { Issue } from '#shared/errors.ts'
+import type { Issue } from 'raftway/plugin'
 import { Matching } from './matching.ts'
 
 /** Steps that the validation of one value may take, for each MiB of `bodyBytesMax`. Most keywords take a fraction of a step. @limit Request validation */

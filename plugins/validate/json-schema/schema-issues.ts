@@ -1,7 +1,7 @@
-import type { Issue } from '#shared/errors.ts'
-import { ISSUES_MAX } from '#shared/limits.ts'
-import { isObject, type JsonObject } from '#shared/text/json.ts'
-import { suggest } from '#shared/text/suggest.ts'
+import { isObject, type JsonObject } from 'raftway/content'
+import { ISSUES_MAX } from 'raftway/limits'
+import type { Issue } from 'raftway/plugin'
+import { suggest } from 'raftway/util'
 import type { PatternSet } from './pattern.ts'
 import { jsonSchema, KEYWORD_NAMES, reachableSchemas, type SchemaNode } from './schema.ts'
 

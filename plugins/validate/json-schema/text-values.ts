@@ -1,5 +1,5 @@
-import { getOrCreate } from '#shared/get-or-create.ts'
-import { isObject, memberOf } from '#shared/text/json.ts'
+import { isObject, memberOf } from 'raftway/content'
+import { getOrCreate } from 'raftway/util'
 import type { Pattern } from './pattern.ts'
 import type { Run } from './run.ts'
 import { SchemaNode } from './schema.ts'

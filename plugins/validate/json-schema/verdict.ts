@@ -1,7 +1,7 @@
 // Decides whether a value is valid. Each schema is compiled to closures that return only true or false, so a valid value costs no
 // messages or paths. No code is generated.
-import { getOrCreate } from '#shared/get-or-create.ts'
-import { isObject, memberOf } from '#shared/text/json.ts'
+import { isObject, memberOf } from 'raftway/content'
+import { getOrCreate } from 'raftway/util'
 import { ASSERTIONS } from './assertions.ts'
 import type { Pattern } from './pattern.ts'
 import { isSlowToList, LIGHT_STEP, type Run } from './run.ts'

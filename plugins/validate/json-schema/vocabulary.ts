@@ -11,9 +11,8 @@ import {
   type ValidationContext,
 } from '@hyperjump/json-schema/experimental'
 import { entries } from '@hyperjump/json-schema/instance/experimental'
-import { assert } from '#shared/assert.ts'
-import { memberOf } from '#shared/text/json.ts'
-import { otherWork } from '#shared/process/turns.ts'
+import { memberOf } from 'raftway/content'
+import { assert, otherWork } from 'raftway/util'
 import { ASSERTIONS } from './assertions.ts'
 import { Instance } from './instance.ts'
 import type { Run } from './run.ts'

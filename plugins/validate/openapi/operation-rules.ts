@@ -1,4 +1,7 @@
-import type { Issue } from '#shared/errors.ts'
+import { isObject, memberOf } from 'raftway/content'
+import { ISSUES_MAX } from 'raftway/limits'
+import { deref, type OpenApi, type Operation } from 'raftway/openapi'
+import type { Issue } from 'raftway/plugin'
 import {
   DIALECT_WORDS,
   dialectOf,
@@ -9,9 +12,6 @@ import {
 import { PatternSet } from '../json-schema/pattern.ts'
 import { schemaIssues } from '../json-schema/schema-issues.ts'
 import { SCHEMA_ANCHORS_MAX, SchemaSet, type SchemaNode } from '../json-schema/schema.ts'
-import { ISSUES_MAX } from '#shared/limits.ts'
-import { deref, type OpenApi, type Operation } from '#sdk/openapi/document.ts'
-import { isObject, memberOf } from '#shared/text/json.ts'
 import { parametersOf, type Parameter } from './parameters.ts'
 import { requestBodyOf, type RequestBodyRules } from './request-body.ts'
 

@@ -1,3 +1,5 @@
+import { isObject, memberOf, tryParseJson, type JsonObject } from 'raftway/content'
+import { deref, type OpenApi, type Operation } from 'raftway/openapi'
 import type { Run } from '../json-schema/run.ts'
 import type { SchemaNode, SchemaSet } from '../json-schema/schema.ts'
 import { checkMemberCase, spellingCheck, type SpellingCheck } from '../other-spellings.ts'
@@ -10,8 +12,6 @@ import {
   type Texts,
 } from '../json-schema/text-values.ts'
 import { deepTexts, stepsAfter } from './deep-object.ts'
-import { deref, type OpenApi, type Operation } from '#sdk/openapi/document.ts'
-import { tryParseJson, isObject, memberOf, type JsonObject } from '#shared/text/json.ts'
 import {
   decodeText,
   readPathValue,

@@ -1,7 +1,7 @@
+import { isObject, memberOf, type JsonObject } from 'raftway/content'
+import { parseMediaType } from 'raftway/http'
+import { deref, type OpenApi, type Operation } from 'raftway/openapi'
 import type { SchemaNode, SchemaSet } from '../json-schema/schema.ts'
-import { deref, type OpenApi, type Operation } from '#sdk/openapi/document.ts'
-import { isObject, memberOf, type JsonObject } from '#shared/text/json.ts'
-import { parseMediaType } from '#shared/text/media-types.ts'
 
 /** The bodies that an operation accepts. */
 export type RequestBodyRules = {

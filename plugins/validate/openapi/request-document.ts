@@ -1,8 +1,14 @@
+import {
+  isObject,
+  memberOf,
+  resolvePointer,
+  setOwn,
+  stepsOf,
+  type JsonObject,
+} from 'raftway/content'
+import { DEFINITION_BYTES_MAX } from 'raftway/limits'
+import { METHODS } from 'raftway/openapi'
 import { KEYWORD_NAMES } from '../json-schema/schema.ts'
-import { DEFINITION_BYTES_MAX } from '#shared/limits.ts'
-import { setOwn } from '#shared/text/canonical-json.ts'
-import { METHODS } from '#sdk/openapi/document.ts'
-import { isObject, memberOf, resolvePointer, stepsOf, type JsonObject } from '#shared/text/json.ts'
 
 /** The kinds of objects that describe requests. `data` is copied as it is. */
 type Kind =

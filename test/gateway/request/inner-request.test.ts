@@ -1,14 +1,11 @@
 // Goal: `send` has the same request and the same response for each destination. Method: a plugin in a real worker sends one request
 // to each, and responds with the result.
 import { expect, test } from 'vitest'
-import {
-  Envelope,
-  reply,
-  RequestState,
-  type CompiledPlugin,
-  type InnerRequest,
-  type PluginHost,
-} from '#gateway/plugin.ts'
+import { reply } from '#gateway/http/reply.ts'
+import { RequestState } from '#gateway/request/context.ts'
+import { Envelope } from '#gateway/request/forward/envelope.ts'
+import type { InnerRequest } from '#gateway/request/forward/inner-request.ts'
+import type { CompiledPlugin, PluginHost } from '#gateway/request/phases/plugin.ts'
 import { loadPluginCode } from '#gateway/request/phases/code.ts'
 import { api, targets } from '../support/definitions.ts'
 import { startImpatientWorker } from '../support/one-worker.ts'

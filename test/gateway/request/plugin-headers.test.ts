@@ -1,7 +1,9 @@
 // Goal: `request.headers` and `response.headers` behave the same in every phase. Method: a plugin in a real worker edits and reads them,
 // and a target returns the headers that it got.
 import { expect, test } from 'vitest'
-import { reply, type CompiledPlugin, type RequestContext } from '#gateway/plugin.ts'
+import { reply } from '#gateway/http/reply.ts'
+import type { RequestContext } from '#gateway/request/context.ts'
+import type { CompiledPlugin } from '#gateway/request/phases/plugin.ts'
 import { loadPluginCode } from '#gateway/request/phases/code.ts'
 import { api, targets } from '../support/definitions.ts'
 import { startImpatientWorker } from '../support/one-worker.ts'

@@ -1,5 +1,6 @@
 import { isMainThread } from 'node:worker_threads'
-import { definePlugin, z } from 'raftway/plugin'
+import { definePlugin } from 'raftway/plugin'
+import { z } from 'zod'
 
 let isBroken = false
 

@@ -1,4 +1,5 @@
-import { definePlugin, z, type BodyFilter, type Reply } from 'raftway/plugin'
+import { definePlugin, type BodyFilter, type Reply } from 'raftway/plugin'
+import { z } from 'zod'
 
 const BYTES_MAX = 100_000
 

@@ -1,4 +1,6 @@
-import { definePlugin, namedUpstream, reply, RequestState, z } from 'raftway/plugin'
+import { definePlugin, reply, RequestState } from 'raftway/plugin'
+import { namedUpstream } from 'raftway/routing'
+import { z } from 'zod'
 import { service } from './service.ts'
 
 const SEEN = new RequestState<{ total: number; failures: string[] }>()

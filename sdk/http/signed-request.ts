@@ -1,4 +1,4 @@
-import type { RequestContext } from '../context.ts'
+import type { RequestContext } from '#gateway/request/context.ts'
 
 /** Schemes of Authorization that sign headers: S3 and compatible stores, Azure Storage, and draft-cavage. */
 const SIGNING_SCHEME = /^(?:(?:AWS|GOOG|OSS)\d?(?:-\S+)?|SharedKey(?:Lite)?|Signature) /i

@@ -1,7 +1,7 @@
 import { isUtf8 } from 'node:buffer'
-import { sizeOfJson } from './json-size.ts'
-import { tryParseJson } from './json.ts'
-import { setOwn } from './canonical-json.ts'
+import { sizeOfJson } from '#shared/text/json-size.ts'
+import { tryParseJson } from '#shared/text/json.ts'
+import { setOwn } from '#shared/text/canonical-json.ts'
 
 /** Nesting depth of a JSON body. @limit Request validation */
 const VALIDATED_DEPTH_MAX = 100

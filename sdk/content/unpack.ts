@@ -14,7 +14,7 @@ import {
   type ZlibOptions,
   type ZstdOptions,
 } from 'node:zlib'
-import { memberOf } from '../text/json.ts'
+import { memberOf } from '#shared/text/json.ts'
 
 type Unpack = (bytes: Buffer, options: { readonly maxOutputLength: number }) => Promise<Buffer>
 

@@ -1,9 +1,5 @@
-import {
-  dropCookies,
-  removeOtherSpellings,
-  RequestState,
-  type RequestContext,
-} from '#gateway/plugin.ts'
+import { RequestState, type RequestContext } from '#gateway/request/context.ts'
+import { dropCookies, removeOtherSpellings } from '#gateway/request/phases/header-edits.ts'
 import { parameterName } from '#shared/routing/match/query-parameters.ts'
 import { normalHeaderName, normalParameterName } from '#shared/text/name-spellings.ts'
 

@@ -1,4 +1,4 @@
-import { errorReply, type Reply } from '../../http/reply.ts'
+import { errorReply, type Reply } from '#gateway/http/reply.ts'
 import { isStreamType, typeMatcher } from '#shared/text/type-patterns.ts'
 
 /** The default and the highest `bodyBytesMax` of `script` and `transform`. */

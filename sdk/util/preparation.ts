@@ -1,4 +1,4 @@
-import type { RequestContext } from '../context.ts'
+import type { RequestContext } from '#gateway/request/context.ts'
 import { runInSlices } from '#shared/process/slices.ts'
 
 /**
@@ -30,6 +30,7 @@ export class Preparation<T> {
   }
 }
 
+/** A value, or a promise of it if the work had to wait. */
 export type Awaitable<T> = T | Promise<T>
 
 /** Continues a request once the value is ready, immediately if it already is. Skips requests that have ended meanwhile. */

@@ -1,5 +1,5 @@
 import { z } from 'zod'
-import { parseValueTemplate, secretsIn } from './value-template.ts'
+import { parseValueTemplate, secretsIn } from '#shared/text/value-template.ts'
 
 const HEADER_TEMPLATE_CHARS_MAX = 4_096
 

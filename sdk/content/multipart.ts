@@ -1,4 +1,4 @@
-import { parseMediaType } from './media-types.ts'
+import { parseMediaType } from '#shared/text/media-types.ts'
 
 /** A part of a multipart form. */
 export type MultipartPart = {

@@ -1,0 +1,12 @@
+// Reads OpenAPI documents, and finds the operation of a request.
+
+export {
+  basePath,
+  deref,
+  METHODS,
+  readOpenApi,
+  type OpenApi,
+  type Operation,
+} from './openapi/document.ts'
+export { findOperation, methodsOf, type FoundOperation } from './openapi/find-operation.ts'
+export { compilePath, matchPath, type PathTemplate } from './openapi/path-template.ts'

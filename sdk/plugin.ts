@@ -1,0 +1,70 @@
+// What a typical plugin needs: its definition, phases, requests, replies and services.
+
+// Defining a plugin
+export { definePlugin } from '#gateway/define-plugin.ts'
+export type {
+  CompiledPlugin,
+  PluginHost,
+  PluginServices,
+  PluginSite,
+  Setup,
+} from '#gateway/request/phases/plugin.ts'
+export type { Check, Effects } from '#gateway/request/context.ts'
+export type { Awaitable } from './util/preparation.ts'
+
+// Requests and responses
+export {
+  markAsPersonal,
+  RequestContext,
+  RequestState,
+  type ResponseHead,
+} from '#gateway/request/context.ts'
+export { PluginRequest } from '#gateway/request/plugin-request.ts'
+export { PluginResponse } from '#gateway/request/plugin-response.ts'
+export {
+  HttpHeaders,
+  NO_HEADERS,
+  type HeadersInput,
+  type ReadonlyHeaders,
+} from '#gateway/http/headers.ts'
+export type { Exchange } from '#gateway/http/exchange.ts'
+export { assignRequestId } from '#gateway/request/request-id.ts'
+export { dropCookies, dropParameter } from '#gateway/request/phases/header-edits.ts'
+
+// Replies and errors
+export {
+  bodyTooLarge,
+  errorReply,
+  messageReply,
+  MISDIRECTED,
+  NOT_FOUND,
+  reply,
+  withHeaders,
+  withReason,
+  type Reply,
+  type StageResult,
+} from '#gateway/http/reply.ts'
+export type { Issue } from '#shared/errors.ts'
+export { errorOf } from '#gateway/request/phases/error-of.ts'
+export { withRetryAfter } from '#gateway/request/limits/retry-after.ts'
+export { noteError, type ResponseError } from '#gateway/request/context.ts'
+export { reportResponseError } from '#gateway/request/outcome.ts'
+
+// Bodies and tunnels
+export type {
+  BodyFilter,
+  StreamedBody,
+  TakeBytes,
+  WholeBody,
+} from '#gateway/request/phases/body-filter.ts'
+export type { TunnelFilter, TunnelWriter } from '#gateway/request/phases/tunnel-filter.ts'
+export { boundedBody } from '#gateway/request/phases/body-filters.ts'
+
+// Inner requests
+export { Envelope } from '#gateway/request/forward/envelope.ts'
+export type { InnerFailure, InnerResponse } from '#gateway/request/forward/inner-message.ts'
+export type { InnerRequest } from '#gateway/request/forward/inner-request.ts'
+
+// Services
+export { defineService } from '#gateway/request/phases/plugin.ts'
+export type { ServiceLink, SupervisorHost } from '#gateway/request/phases/service.ts'

@@ -3,7 +3,7 @@
 // Headers
 export { normalHeaderName } from '#shared/text/name-spellings.ts'
 export { addSessionCookies, allowsOrigin } from '#gateway/request/context.ts'
-export { encodeHeaderValue, headerReader, maySetHeader } from '#gateway/http/headers.ts'
+export { headerReader, maySetHeader } from '#gateway/http/headers.ts'
 export { VIA } from '#gateway/http/hop-by-hop.ts'
 export { httpDate } from '#gateway/http/http-date.ts'
 export { retryAfterHeaders } from '#gateway/request/limits/retry-after.ts'

@@ -22,6 +22,7 @@ export {
 export { PluginRequest } from '#gateway/request/plugin-request.ts'
 export { PluginResponse } from '#gateway/request/plugin-response.ts'
 export {
+  encodeHeaderValue,
   HttpHeaders,
   NO_HEADERS,
   type HeadersInput,

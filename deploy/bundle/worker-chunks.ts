@@ -4,11 +4,14 @@ import type { OutputChunk } from 'rolldown'
 /**
  * Returns chunk names for the modules that a worker starts with, by module id. Each plugin imports other parts of them, which splits them
  * into dozens of chunks, and each chunk slows down the start. But `setup.ts` of a plugin loads only in a worker, which has them all. So
- * chunks are merged if only such importers distinguish them. `isIgnored` selects further importers that do not count.
+ * chunks are merged if only such importers distinguish them.
+ *
+ * The public entries count as one importer: they must not load more of the core
+ * than they import, because operators' plugins load before it.
  */
 export function mergeWorkerChunks(
   chunks: readonly OutputChunk[],
-  isIgnored: (chunk: OutputChunk) => boolean,
+  isPublic: (chunk: OutputChunk) => boolean,
 ): ReadonlyMap<string, string> {
   const byName = new Map(chunks.map((chunk) => [chunk.fileName, chunk]))
   const loadedBy = ({ fileName }: OutputChunk): ReadonlySet<string> => {
@@ -19,8 +22,9 @@ export function mergeWorkerChunks(
   const isRoot = (chunk: OutputChunk): boolean => chunk.isEntry || chunk.isDynamicEntry
   const isSetup = ({ facadeModuleId }: OutputChunk): boolean =>
     basename(facadeModuleId ?? '') === 'setup.ts'
-  const roots = chunks.filter((chunk) => isRoot(chunk) && !isSetup(chunk) && !isIgnored(chunk))
-  const loads = roots.map(loadedBy)
+  const roots = chunks.filter((chunk) => isRoot(chunk) && !isSetup(chunk) && !isPublic(chunk))
+  const byEntries = new Set(chunks.filter(isPublic).flatMap((chunk) => [...loadedBy(chunk)]))
+  const loads = [...roots.map(loadedBy), byEntries]
   const inWorker = loads[roots.findIndex(isWorker)]
   if (inWorker === undefined) throw new Error('the bundle has no chunk for workers')
   const groups = Map.groupBy(

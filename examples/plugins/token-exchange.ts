@@ -1,5 +1,4 @@
-import { encodeHeaderValue } from 'raftway/http'
-import { definePlugin, RequestState } from 'raftway/plugin'
+import { encodeHeaderValue, definePlugin, RequestState } from 'raftway/plugin'
 import { secretNameSchema } from 'raftway/schemas'
 import { z } from 'zod'
 

@@ -1,6 +1,6 @@
 import { compileRegex, quoteRegex } from 'raftway/content'
-import { encodeHeaderValue } from 'raftway/http'
 import {
+  encodeHeaderValue,
   errorReply,
   HttpHeaders,
   NO_HEADERS,

@@ -1,5 +1,4 @@
-import { encodeHeaderValue } from 'raftway/http'
-import { errorOf, type Setup } from 'raftway/plugin'
+import { encodeHeaderValue, errorOf, type Setup } from 'raftway/plugin'
 import plugin from './plugin.ts'
 
 const GONE = errorOf(plugin, 'GONE')

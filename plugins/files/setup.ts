@@ -1,6 +1,7 @@
 import { hash } from 'node:crypto'
-import { encodeHeaderValue, parseAcceptEncoding } from 'raftway/http'
+import { parseAcceptEncoding } from 'raftway/http'
 import {
+  encodeHeaderValue,
   errorOf,
   errorReply,
   reply,

@@ -1,6 +1,6 @@
 import { compileValue, UNUSABLE_SECRET, type Value } from 'raftway/content'
-import { encodeHeaderValue } from 'raftway/http'
 import {
+  encodeHeaderValue,
   errorReply,
   withReason,
   type HttpHeaders,

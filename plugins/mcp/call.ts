@@ -1,5 +1,5 @@
-import { encodeHeaderValue } from 'raftway/http'
 import {
+  encodeHeaderValue,
   errorReply,
   RequestState,
   type Exchange,

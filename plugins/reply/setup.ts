@@ -7,10 +7,11 @@ import {
   type JsonObject,
   type Variable,
 } from 'raftway/content'
-import { asTargetText, encodeHeaderValue, isJsonType, maySetHeader } from 'raftway/http'
+import { asTargetText, isJsonType, maySetHeader } from 'raftway/http'
 import { HEADER_VALUE_CHARS_MAX } from 'raftway/limits'
 import { deref, findOperation, methodsOf, readOpenApi } from 'raftway/openapi'
 import {
+  encodeHeaderValue,
   errorReply,
   HttpHeaders,
   NOT_FOUND,

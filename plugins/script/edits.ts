@@ -1,5 +1,4 @@
-import { encodeHeaderValue } from 'raftway/http'
-import { HttpHeaders, reply, type Reply } from 'raftway/plugin'
+import { encodeHeaderValue, HttpHeaders, reply, type Reply } from 'raftway/plugin'
 import type { ChosenAddress } from 'raftway/routing'
 import type { Changes, HeaderChange, ScriptOutput } from './sandbox/changes.ts'
 import type { ScriptBody } from './sandbox/sandbox.ts'

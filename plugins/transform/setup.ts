@@ -9,8 +9,8 @@ import {
   type Value,
   type Variable,
 } from 'raftway/content'
-import { encodeHeaderValue } from 'raftway/http'
 import {
+  encodeHeaderValue,
   errorOf,
   errorReply,
   withReason,

@@ -1,6 +1,6 @@
 import { secretHostOf } from 'raftway/callers'
-import { encodeHeaderValue } from 'raftway/http'
 import {
+  encodeHeaderValue,
   errorOf,
   HttpHeaders,
   withReason,

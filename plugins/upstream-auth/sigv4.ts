@@ -1,7 +1,6 @@
 // AWS Signature Version 4. The SDK's signer is asynchronous, and does not return the path and query in the form that it has signed.
 import { createHmac, hash } from 'node:crypto'
-import { encodeHeaderValue } from 'raftway/http'
-import type { ReadonlyHeaders } from 'raftway/plugin'
+import { encodeHeaderValue, type ReadonlyHeaders } from 'raftway/plugin'
 import type { FinalRequest } from 'raftway/routing'
 
 /** An AWS access key. */

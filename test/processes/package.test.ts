@@ -77,6 +77,7 @@ test.each(['cors', 'auth/key-auth', 'cache', 'graphql', 'script'])(
     const imports = files
       .filter((file) => /(?<!-thread|\.d)\.ts$/.test(file))
       .map((file) => `import './${file}'\n`)
+    expect(imports).toContain("import './setup.ts'\n")
     await writeFile(join(copy, 'all.js'), imports.join(''))
     await pasteWell(`${process.execPath} all.js`, copy)
   },
@@ -85,7 +86,12 @@ test.each(['cors', 'auth/key-auth', 'cache', 'graphql', 'script'])(
 test('a plugin without installed packages gets zod and the entries, in its threads too', async () => {
   const plugins = temporaryFolder()
   await mkdir(join(plugins, 'threaded'))
-  const plugin = `import { once } from 'node:events'
+  // No entry may read the catalog while it loads, because the plugin would then come too late.
+  const imports = Object.keys(manifest.exports)
+    .filter((entry) => !['./package.json', './testing'].includes(entry))
+    .map((entry) => `import 'raftway${entry.slice(1)}'`)
+  const plugin = `${imports.join('\n')}
+import { once } from 'node:events'
 import { definePlugin } from 'raftway/plugin'
 import { startThread } from 'raftway/util'
 import { z } from 'zod'

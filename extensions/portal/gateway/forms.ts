@@ -1,6 +1,6 @@
 // What the login and the account pages have in common: forms, the session cookie and the protection against other sites.
-import { encodeHeaderValue, privateCookie } from 'raftway/http'
-import type { Reply } from 'raftway/plugin'
+import { privateCookie } from 'raftway/http'
+import { encodeHeaderValue, type Reply } from 'raftway/plugin'
 import { SESSION_COOKIE } from '../manifest.ts'
 import { SESSION_SECONDS } from '../settings.ts'
 import { html, type Content } from './html.ts'

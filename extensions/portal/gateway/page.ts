@@ -1,6 +1,6 @@
 import { hash } from 'node:crypto'
-import { encodeHeaderValue } from 'raftway/http'
 import {
+  encodeHeaderValue,
   reply,
   type PluginServices,
   type PluginSite,

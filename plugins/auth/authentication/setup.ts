@@ -14,8 +14,9 @@ import {
   type Lockout,
   type Validity,
 } from 'raftway/callers'
-import { encodeHeaderValue, maySetHeader } from 'raftway/http'
+import { maySetHeader } from 'raftway/http'
 import {
+  encodeHeaderValue,
   errorReply,
   HttpHeaders,
   markAsPersonal,

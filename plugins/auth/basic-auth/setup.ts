@@ -6,8 +6,8 @@ import {
   type Authenticator,
   type Lockout,
 } from 'raftway/callers'
-import { encodeHeaderValue } from 'raftway/http'
 import {
+  encodeHeaderValue,
   errorReply,
   withHeaders,
   withReason,

@@ -2,13 +2,13 @@ import { Identity, type Authenticator } from 'raftway/callers'
 import { parseValueTemplate, sameJson, variableValue, type Variable } from 'raftway/content'
 import {
   addSessionCookies,
-  encodeHeaderValue,
   isRpc,
   normalHeaderName,
   replaceReceivedHeaders,
   VIA,
 } from 'raftway/http'
 import {
+  encodeHeaderValue,
   assignRequestId,
   errorReply,
   HttpHeaders,

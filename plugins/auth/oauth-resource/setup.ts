@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util'
-import { encodeHeaderValue } from 'raftway/http'
 import {
+  encodeHeaderValue,
   NOT_FOUND,
   reply,
   withReason,

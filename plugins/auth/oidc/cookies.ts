@@ -1,5 +1,6 @@
 import { createCipheriv, createDecipheriv, hkdfSync, randomBytes } from 'node:crypto'
-import { cookieValue, encodeHeaderValue } from 'raftway/http'
+import { cookieValue } from 'raftway/http'
+import { encodeHeaderValue } from 'raftway/plugin'
 
 /** Characters in one session cookie, and cookies per session. Browsers keep 4 KiB of each. */
 const SESSION_COOKIE_CHARS_MAX = 3_600

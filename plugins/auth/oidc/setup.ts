@@ -1,8 +1,9 @@
 import { createHash } from 'node:crypto'
 import type { Authenticator, Identity } from 'raftway/callers'
-import { addSessionCookies, cookieValue, encodeHeaderValue, queryValues } from 'raftway/http'
+import { addSessionCookies, cookieValue, queryValues } from 'raftway/http'
 import { SHARED_KEY_BYTES_MIN } from 'raftway/limits'
 import {
+  encodeHeaderValue,
   dropCookies,
   errorReply,
   HttpHeaders,

@@ -5,8 +5,9 @@ import {
   type CredentialLocation,
   type ErrorMessage,
 } from 'raftway/callers'
-import { cookieValue, encodeHeaderValue, queryValues } from 'raftway/http'
+import { cookieValue, queryValues } from 'raftway/http'
 import {
+  encodeHeaderValue,
   errorReply,
   messageReply,
   withHeaders,

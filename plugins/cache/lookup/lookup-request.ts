@@ -1,6 +1,6 @@
 import { UNUSABLE_SECRET, type Value } from 'raftway/content'
-import { encodeHeaderValue } from 'raftway/http'
 import {
+  encodeHeaderValue,
   HttpHeaders,
   RequestState,
   type ReadonlyHeaders,

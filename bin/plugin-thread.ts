@@ -1,4 +1,4 @@
-// Starts a thread of an operator's plugin, which may import the entries of this program. Its last argument is the URL of the file to run.
+// Starts a thread of a plugin, which may import the entries of this program. Its last argument is the URL of the file to run.
 import './modules.ts'
 
 const { provideEntries } = await import('#shared/plugins/custom-plugins.ts')

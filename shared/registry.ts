@@ -19,7 +19,7 @@ export type Modules = {
   readonly extensions: readonly Extension[]
   /**
    * Returns an entry point. `main` is the command. `thread` registers the same modules, and then runs its last argument. `plugin-thread`
-   * does so for a file of an operator's plugin.
+   * does so for a file of a plugin.
    */
   readonly findEntryPoint?: (name: 'main' | 'thread' | 'plugin-thread') => URL
   /** Returns the URL of a module that operators' plugins can import, such as `raftway/plugin` or `zod`. Null: Node resolves the specifier. */

@@ -18,7 +18,9 @@ export function startThread(
   base: string,
   options: Omit<WorkerOptions, 'argv' | 'eval'> = {},
 ): Worker {
-  if (base.startsWith(BUILT_IN)) return new Worker(entryFile(path, base), options)
-  const argv = [new URL(path, base).href]
-  return new Worker(findEntryPoint('plugin-thread'), { ...options, argv })
+  const isBuiltIn = base.startsWith(BUILT_IN)
+  const file = isBuiltIn ? entryFile(path, base) : new URL(path, base)
+  // A thread of the bundle has only the names that it imports. Any other loads whole entries, which need the list of plugins.
+  if (isBuiltIn && !file.href.endsWith('.ts')) return new Worker(file, options)
+  return new Worker(findEntryPoint('plugin-thread'), { ...options, argv: [file.href] })
 }

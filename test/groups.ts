@@ -24,15 +24,15 @@ export const SLOW_GROUPS = {
   ],
   /** Long scenarios with several processes. `npm test` keeps the shorter ones, including a failover under load. */
   processes: [
-    'test/plugins/files/streaming.test.ts',
+    'test/plugins/{files/streaming,upstream-auth/processes}.test.ts',
     'test/control-plane/storage/history/large-definitions.test.ts',
-    'test/{control-plane,plugins}/slow-documents.test.ts',
+    'test/{control-plane,plugins/validate}/slow-documents.test.ts',
     'test/extensions/analytics/deliveries.test.ts',
     'test/extensions/importers/{nginx/real-nginx,tyk/protection}.test.ts',
     'test/processes/{bundle,large-bodies,launcher,plugin-manifest,plugin-services}.test.ts',
     'test/extensions/{hooks,analytics/removed,analytics/processes,key-adoption/processes,portal/flood,sinks/reload}.test.ts',
     'test/processes/{access,changes-under-load,clocks,dev,gateways-alone,guides}.test.ts',
-    'test/processes/{hostile-clients,membership,quiet-restarts,quotas,reload,renewals,restarts,rollouts,tls,upstream-auth,walk-through}.test.ts',
+    'test/processes/{hostile-clients,membership,quiet-restarts,quotas,reload,renewals,restarts,rollouts,tls,walk-through}.test.ts',
   ],
   /** Outside servers and SDKs. */
   real: ['test/**/*.real.test.ts'],

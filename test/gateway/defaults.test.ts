@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest'
 import type { DefaultsSpec } from '#shared/definitions/defaults.ts'
 import type { DefinitionInput } from '#shared/definitions/kinds.ts'
-import { benchOf, consumer, withKey } from '../plugins/support.ts'
+import { benchOf, consumer, withKey } from './support/plugin-bench.ts'
 
 const KEY = 'defaults-test-key-of-24-letters'
 

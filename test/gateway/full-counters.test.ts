@@ -6,7 +6,7 @@ import { until } from '../kit/until.ts'
 import { temporaryFolder } from '../kit/folders.ts'
 import { api, targets } from './support/definitions.ts'
 import { startTarget } from './support/target.ts'
-import { consumer, withKey } from '../plugins/support.ts'
+import { consumer, withKey } from './support/plugin-bench.ts'
 import { WatchedNode } from '../nodes/watched-node.ts'
 
 const HOUR = 3_600_000

@@ -4,7 +4,7 @@
  */
 import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { pluginBench } from '../plugins/support.ts'
+import { pluginBench } from '../gateway/support/plugin-bench.ts'
 
 const SIZE = { type: 'integer', maximum: 100 }
 const OBJECT = { type: 'object', properties: { page_size: SIZE } }

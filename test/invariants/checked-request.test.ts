@@ -4,7 +4,7 @@ import type { PluginSet } from '#shared/plugins/schema.ts'
 import type { RouteSpec } from '#shared/definitions/api.ts'
 import { api, targets } from '../gateway/support/definitions.ts'
 import { deadUrl } from '../gateway/support/target.ts'
-import { benchOf, pluginBench } from '../plugins/support.ts'
+import { benchOf, pluginBench } from '../gateway/support/plugin-bench.ts'
 import { GET, POST, startPairs, type Received, type TestRequest } from './pairs.ts'
 
 /** Takes the path from a header, in both functions that may change it. */

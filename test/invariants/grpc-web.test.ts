@@ -1,7 +1,7 @@
 // The invariants for calls that `grpc-web` translates. The sample requests of the other tests pass it unchanged.
 import { buffer } from 'node:stream/consumers'
 import { expect, test } from 'vitest'
-import { framed, grpcTarget, respond, TEXT } from '../plugins/grpc-web/support.ts'
+import { framed, grpcTarget, respond, TEXT } from '../gateway/support/grpc-web.ts'
 import { POST, startPairs } from './pairs.ts'
 
 /** These accept only JSON. */

@@ -4,7 +4,7 @@ const BREAKER = 'test/gateway/upstream/breaker.test.ts'
 const SELECTOR = 'test/gateway/upstream/selector.test.ts'
 const BALANCE = 'test/gateway/upstream/balance.test.ts'
 const STRICT = 'test/shared/http1/strict.test.ts'
-const VALIDATE = 'test/plugins/validate.test.ts'
+const VALIDATE = 'test/plugins/validate/validate.test.ts'
 
 /** Faults in the data plane: message framing and request routing. */
 export const GATEWAY_MUTANTS: readonly Mutant[] = [

@@ -9,7 +9,7 @@ import { temporaryFolder } from '../kit/folders.ts'
 import { SOURCE_LAUNCHER, pasteWell, ROOT } from './command.ts'
 import { call, Fleet, type Process } from './processes.ts'
 
-const PLUGINS = ['--plugins', join(ROOT, 'test/plugins/own-faults')]
+const PLUGINS = ['--plugins', join(ROOT, 'test/processes/custom-plugins/faults')]
 
 let dir = ''
 let raftway = ''

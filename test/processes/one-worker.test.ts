@@ -9,7 +9,7 @@ import { REPORT_MS } from '#shared/limits.ts'
 import { eventually } from '../kit/until.ts'
 import { call, Fleet } from './processes.ts'
 
-const PLUGINS = ['--plugins', join(import.meta.dirname, '../plugins/own-faults')]
+const PLUGINS = ['--plugins', join(import.meta.dirname, 'custom-plugins/faults')]
 
 /** Logs the delay of each timer that fires. */
 const TIMER_LOG = `for (const name of ['setTimeout', 'setInterval']) {

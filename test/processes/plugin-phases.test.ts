@@ -62,7 +62,7 @@ beforeAll(async () => {
     '--definitions',
     file,
     '--plugins',
-    join(ROOT, 'test/plugins/own'),
+    join(ROOT, 'test/processes/custom-plugins/phases'),
   ])
   await gateway.ready()
 })

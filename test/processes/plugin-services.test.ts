@@ -11,7 +11,7 @@ import { startTarget } from '../gateway/support/target.ts'
 import { ROOT } from './command.ts'
 import { Fleet } from './processes.ts'
 
-const PLUGINS = join(ROOT, 'test/plugins/own-services')
+const PLUGINS = join(ROOT, 'test/processes/custom-plugins/services')
 
 let fleet: Fleet
 let gateway: Awaited<ReturnType<Fleet['gateway']>>

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { pluginBench } from '../../plugins/support.ts'
+import { pluginBench } from '../../gateway/support/plugin-bench.ts'
 
 test('neither a plugin nor the target sees a cookie of the console', async () => {
   const bench = await pluginBench({

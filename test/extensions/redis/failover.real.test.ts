@@ -10,7 +10,7 @@ import { describe, expect, onTestFinished, test } from 'vitest'
 import { SLOT } from '#gateway/base/metrics/slots.ts'
 import type { StoreCharge } from '#gateway/callers/limits/limit-store.ts'
 import { slotOf } from '#extensions/redis/client/topology.ts'
-import { benchOf } from '../../plugins/support.ts'
+import { benchOf } from '../../gateway/support/plugin-bench.ts'
 import { needs } from '../../skips/needs.ts'
 import {
   keyOnShard,

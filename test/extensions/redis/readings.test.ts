@@ -3,7 +3,7 @@ import { expect, test } from 'vitest'
 import type { ConsumerSpec } from '#shared/definitions/consumers/consumer.ts'
 import { readingsOf } from '../../gateway/support/readings.ts'
 import { shop, told } from '../../plugins/limits/usage-bench.ts'
-import { benchOf, consumer, withKey } from '../../plugins/support.ts'
+import { benchOf, consumer, withKey } from '../../gateway/support/plugin-bench.ts'
 import { needs } from '../../skips/needs.ts'
 import { limitsOf, RedisServer } from './redis-server.ts'
 

@@ -10,7 +10,7 @@ import { api, targets } from '../../gateway/support/definitions.ts'
 import { limitsOf, RedisServer } from './redis-server.ts'
 import { longWindowMs } from '../../gateway/support/long-window.ts'
 import { needs } from '../../skips/needs.ts'
-import { benchOf, consumer, withKey, type PluginBench } from '../../plugins/support.ts'
+import { benchOf, consumer, withKey, type PluginBench } from '../../gateway/support/plugin-bench.ts'
 import { until } from '../../kit/until.ts'
 
 const WINDOW_MS = longWindowMs()

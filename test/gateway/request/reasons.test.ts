@@ -22,7 +22,7 @@ import {
   T0,
   withKey,
   type PluginBench,
-} from '../../plugins/support.ts'
+} from '../support/plugin-bench.ts'
 import { api, targets } from '../support/definitions.ts'
 import { openRaw, sendRaw } from '../support/raw-client.ts'
 import { deadUrl, startRawTarget, startTarget } from '../support/target.ts'

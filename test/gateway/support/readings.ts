@@ -3,7 +3,7 @@ import { entitledOf } from '#shared/callers/entitlements.ts'
 import type { ApiSpec } from '#shared/definitions/api.ts'
 import type { ConsumerSpec } from '#shared/definitions/consumers/consumer.ts'
 import type { PlanSpec } from '#shared/definitions/consumers/plan.ts'
-import type { PluginBench } from '../../plugins/support.ts'
+import type { PluginBench } from './plugin-bench.ts'
 
 /** `NAME BUCKET LEFT` of all limits for ada. */
 export async function readingsOf(

@@ -4,7 +4,7 @@
  */
 import { expect, test } from 'vitest'
 import { api, targets } from '../../gateway/support/definitions.ts'
-import { cacheBench, type CacheBench } from '../cache-support.ts'
+import { cacheBench, type CacheBench } from './support.ts'
 
 async function benchWithPrefix(): Promise<CacheBench> {
   const bench = await cacheBench({ workers: 1 }, {})

@@ -1,6 +1,6 @@
 import { brotliDecompressSync, gunzipSync, zstdDecompressSync } from 'node:zlib'
 import { expect, test } from 'vitest'
-import { cacheBench, type CacheBench } from '../cache-support.ts'
+import { cacheBench, type CacheBench } from './support.ts'
 
 const PLUGINS = { cache: {}, compress: {} }
 const SMALL = 'All work and no play makes Jack a dull boy.\n'.repeat(100)

@@ -8,7 +8,7 @@ import { join } from 'node:path'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { SmallDisk } from '../../processes/chaos/small-disk.ts'
 import { needs } from '../../skips/needs.ts'
-import { cacheBench, readAll } from '../cache-support.ts'
+import { cacheBench, readAll } from './support.ts'
 import { until } from '../../kit/until.ts'
 
 const PUBLIC = { 'Cache-Control': 'public, max-age=60' }

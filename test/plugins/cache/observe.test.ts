@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import plugin from '#plugins/cache/plugin.ts'
 import { pluginMetrics } from '../../gateway/support/metric-values.ts'
-import { benchOf } from '../support.ts'
+import { benchOf } from '../../gateway/support/plugin-bench.ts'
 
 const RECORDS = { gateway: 'gw1', format: 'json', query: 'mask', sample: 1 } as const
 

@@ -2,7 +2,7 @@
 import { once } from 'node:events'
 import type { ServerResponse } from 'node:http'
 import { expect, test } from 'vitest'
-import { cacheBench, clockBench, readAll } from '../cache-support.ts'
+import { cacheBench, clockBench, readAll } from './support.ts'
 import { until } from '../../kit/until.ts'
 
 const SECOND = 1_000

@@ -6,8 +6,8 @@
 import { expect, test } from 'vitest'
 import { Random } from '#shared/random.ts'
 import { api, targets } from '../../gateway/support/definitions.ts'
-import { consumer, withKey } from '../support.ts'
-import { cacheBench } from '../cache-support.ts'
+import { consumer, withKey } from '../../gateway/support/plugin-bench.ts'
+import { cacheBench } from './support.ts'
 
 const SEED = 20_260_101
 const ROUNDS = 20

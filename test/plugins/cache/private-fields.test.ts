@@ -6,8 +6,8 @@ import { subscribe, unsubscribe } from 'node:diagnostics_channel'
 import type { ClientRequest, ServerResponse } from 'node:http'
 import { expect, test } from 'vitest'
 import { api, targets } from '../../gateway/support/definitions.ts'
-import { consumer, withKey } from '../support.ts'
-import { cacheBench, readAll, type CacheBench, type Received } from '../cache-support.ts'
+import { consumer, withKey } from '../../gateway/support/plugin-bench.ts'
+import { cacheBench, readAll, type CacheBench, type Received } from './support.ts'
 import { until } from '../../kit/until.ts'
 
 const ALICE = { 'X-Api-Key': 'K1' }

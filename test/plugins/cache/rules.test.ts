@@ -8,8 +8,8 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import type { PluginSet } from '#shared/plugins/schema.ts'
 import { api, targets } from '../../gateway/support/definitions.ts'
 import { startTarget } from '../../gateway/support/target.ts'
-import { consumer, withKey } from '../support.ts'
-import { closeAll, openBench, type CacheBench, type Received } from '../cache-support.ts'
+import { consumer, withKey } from '../../gateway/support/plugin-bench.ts'
+import { closeAll, openBench, type CacheBench, type Received } from './support.ts'
 
 type Fields = Readonly<Record<string, string>>
 type Given = { readonly status?: number; readonly fields?: Fields; readonly body?: string }

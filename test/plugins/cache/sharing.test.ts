@@ -5,7 +5,7 @@
 import type { ServerResponse } from 'node:http'
 import { once } from 'node:events'
 import { describe, expect, test } from 'vitest'
-import { cacheBench, readAll } from '../cache-support.ts'
+import { cacheBench, readAll } from './support.ts'
 import { until } from '../../kit/until.ts'
 
 const CLIENTS = 50

@@ -6,7 +6,7 @@ import { expect, onTestFinished, test } from 'vitest'
 import { readGatewayOptions } from '#gateway/process/options.ts'
 import { targets } from '../../gateway/support/definitions.ts'
 import { startTarget } from '../../gateway/support/target.ts'
-import { consumer, withKey } from '../support.ts'
+import { consumer, withKey } from '../../gateway/support/plugin-bench.ts'
 import { startSite } from './site.ts'
 
 const PAGES = { 'index.html': 'home', 'docs/index.html': 'docs', 'app.js': '0123456789' }

@@ -2,7 +2,7 @@
 // one, and request all others without a key.
 import { expect, test } from 'vitest'
 import type { ApiSpec } from '#shared/definitions/api.ts'
-import { consumer, withKey } from '../support.ts'
+import { consumer, withKey } from '../../gateway/support/plugin-bench.ts'
 import { startSite } from './site.ts'
 
 const GUARD = { 'key-auth': {} }

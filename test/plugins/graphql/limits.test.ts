@@ -5,7 +5,7 @@ import { analyze } from '#plugins/graphql/analysis.ts'
 import { costOf } from '#plugins/graphql/cost.ts'
 import { schema, type GraphqlOptions } from '#plugins/graphql/options.ts'
 import { api, targets } from '../../gateway/support/definitions.ts'
-import { consumer, plan, withKey } from '../support.ts'
+import { consumer, plan, withKey } from '../../gateway/support/plugin-bench.ts'
 import { graphqlBench } from './support.ts'
 
 const LIMIT = 'GRAPHQL_LIMIT_EXCEEDED'

@@ -18,8 +18,8 @@ import { deadUrl, startTarget } from '../../gateway/support/target.ts'
 import { TestAuthority } from '../../gateway/support/test-authority.ts'
 import { pathOf } from '../../programs.ts'
 import { needs } from '../../skips/needs.ts'
-import { consumer, withKey } from '../support.ts'
-import { BINARY, framed, grpcTarget, respond, webGateway } from './support.ts'
+import { consumer, withKey } from '../../gateway/support/plugin-bench.ts'
+import { BINARY, framed, grpcTarget, respond, webGateway } from '../../gateway/support/grpc-web.ts'
 
 const WEB_CLIENTS = ['google-text', 'google-binary', 'connect-grpc-web']
 const KEY = { 'x-api-key': 'k' }

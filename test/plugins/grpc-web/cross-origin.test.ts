@@ -6,7 +6,7 @@ import { api } from '../../gateway/support/definitions.ts'
 import { fetchHttp2 } from '../../gateway/support/http2-client.ts'
 import { startImpatientWorker, type OneWorker } from '../../gateway/support/one-worker.ts'
 import { TestAuthority } from '../../gateway/support/test-authority.ts'
-import { BINARY, call, framed, grpcTarget, webGateway } from './support.ts'
+import { BINARY, call, framed, grpcTarget, webGateway } from '../../gateway/support/grpc-web.ts'
 
 const FOREIGN = { origin: 'https://foreign.example.com' }
 

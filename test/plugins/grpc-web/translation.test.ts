@@ -13,7 +13,7 @@ import { api, targets } from '../../gateway/support/definitions.ts'
 import { connectHttp2, fetchHttp2 } from '../../gateway/support/http2-client.ts'
 import type { OneWorker } from '../../gateway/support/one-worker.ts'
 import { deadUrl } from '../../gateway/support/target.ts'
-import { consumer, withKey } from '../support.ts'
+import { consumer, withKey } from '../../gateway/support/plugin-bench.ts'
 import { until } from '../../kit/until.ts'
 import {
   BINARY,
@@ -25,7 +25,7 @@ import {
   respond,
   TEXT,
   webGateway,
-} from './support.ts'
+} from '../../gateway/support/grpc-web.ts'
 
 const OK = {
   status: 200,

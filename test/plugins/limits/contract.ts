@@ -6,7 +6,7 @@ import type { RateLimitSpec } from '#shared/definitions/consumers/rate-limit.ts'
 import { api, targets } from '../../gateway/support/definitions.ts'
 import { longWindowMs } from '../../gateway/support/long-window.ts'
 import { startTarget } from '../../gateway/support/target.ts'
-import { benchOf, type PluginBench } from '../support.ts'
+import { benchOf, type PluginBench } from '../../gateway/support/plugin-bench.ts'
 import { until } from '../../kit/until.ts'
 
 /** A window that does not end during a test. */

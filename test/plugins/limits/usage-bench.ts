@@ -1,7 +1,7 @@
 import { expect } from 'vitest'
 import type { DefinitionInput } from '#shared/definitions/kinds.ts'
 import type { PluginSet } from '#shared/plugins/schema.ts'
-import { benchOf, type PluginBench } from '../support.ts'
+import { benchOf, type PluginBench } from '../../gateway/support/plugin-bench.ts'
 
 /** An API with these plugins, whose clients can read their limits at /usage. */
 export function shop(

@@ -7,7 +7,7 @@ import type { UpstreamSpec } from '#shared/definitions/upstreams/upstream.ts'
 import type { AccessRecord } from '#shared/records/access-record.ts'
 import { api, targets } from '../../gateway/support/definitions.ts'
 import { startImpatientWorker, type OneWorker } from '../../gateway/support/one-worker.ts'
-import { T0, withKey } from '../support.ts'
+import { T0, withKey } from '../../gateway/support/plugin-bench.ts'
 import { until } from '../../kit/until.ts'
 import { startStandIn, type StandIn } from './stand-in.ts'
 

@@ -6,7 +6,7 @@ import { describe, expect, test } from 'vitest'
 import type { PluginSet } from '#shared/plugins/schema.ts'
 import type { RateLimitSpec } from '#shared/definitions/consumers/rate-limit.ts'
 import { api } from '../../gateway/support/definitions.ts'
-import { consumer, plan, withKey } from '../support.ts'
+import { consumer, plan, withKey } from '../../gateway/support/plugin-bench.ts'
 import { ALL_CALLS, modelBench, statuses, STREAMS } from './bench.ts'
 import { failWith, respondWell, thinksOn } from './stand-in.ts'
 

@@ -1,6 +1,6 @@
 // Goal: a script harms only its own requests, whatever it does. Method: real workers with hostile scripts.
 import { expect, test } from 'vitest'
-import { benchOf, pluginBench } from '../support.ts'
+import { benchOf, pluginBench } from '../../gateway/support/plugin-bench.ts'
 import { shareEngine } from './shared-engine.ts'
 
 await shareEngine()

@@ -3,7 +3,7 @@ import { text } from 'node:stream/consumers'
 import { afterEach, expect, test } from 'vitest'
 import type { DefinitionInput } from '#shared/definitions/kinds.ts'
 import { startTarget } from '../../gateway/support/target.ts'
-import { pluginBench } from '../support.ts'
+import { pluginBench } from '../../gateway/support/plugin-bench.ts'
 import { shareEngine } from './shared-engine.ts'
 
 await shareEngine()

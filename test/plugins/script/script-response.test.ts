@@ -1,7 +1,7 @@
 import { gunzipSync, gzipSync } from 'node:zlib'
 import { describe, expect, test } from 'vitest'
-import { bodyBench, PROTOCOLS } from '../body-bench.ts'
-import { pluginBench } from '../support.ts'
+import { bodyBench, PROTOCOLS } from '../../gateway/support/body-bench.ts'
+import { pluginBench } from '../../gateway/support/plugin-bench.ts'
 import { shareEngine } from './shared-engine.ts'
 
 await shareEngine()

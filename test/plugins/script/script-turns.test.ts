@@ -4,7 +4,7 @@ import { expect, onTestFinished, test } from 'vitest'
 import { prometheusText } from '#gateway/base/metrics/prometheus.ts'
 import { ScriptRunner } from '#plugins/script/sandbox/script-runner.ts'
 import { connectHttp2 } from '../../gateway/support/http2-client.ts'
-import { bodyBench } from '../body-bench.ts'
+import { bodyBench } from '../../gateway/support/body-bench.ts'
 import { shareEngine } from './shared-engine.ts'
 
 await shareEngine()

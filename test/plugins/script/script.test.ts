@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import type { DefinitionInput } from '#shared/definitions/kinds.ts'
-import { benchOf, pluginBench } from '../support.ts'
+import { benchOf, pluginBench } from '../../gateway/support/plugin-bench.ts'
 import { shareEngine } from './shared-engine.ts'
 
 await shareEngine()

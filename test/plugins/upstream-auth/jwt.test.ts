@@ -4,7 +4,7 @@ import { expect, test } from 'vitest'
 import type { JwtOptions } from '#plugins/upstream-auth/options.ts'
 import { api, targets } from '../../gateway/support/definitions.ts'
 import { sharedToken } from '../../gateway/support/tokens.ts'
-import { consumer, T0, withKey } from '../support.ts'
+import { consumer, T0, withKey } from '../../gateway/support/plugin-bench.ts'
 import { secret, startGateway, startServer } from './support.ts'
 
 const LOGIN_SECRET = 'the secret that signs the tokens of outside callers'

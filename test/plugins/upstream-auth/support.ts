@@ -7,7 +7,7 @@ import type { AwsCredentials } from '#plugins/upstream-auth/sigv4.ts'
 import type { DefinitionInput } from '#shared/definitions/kinds.ts'
 import { startImpatientWorker, type OneWorker } from '../../gateway/support/one-worker.ts'
 import { startTarget } from '../../gateway/support/target.ts'
-import { T0 } from '../support.ts'
+import { T0 } from '../../gateway/support/plugin-bench.ts'
 
 /** A request as a server received it. */
 export type Seen = {

@@ -1,7 +1,7 @@
 // Goal: requests pass as generated clients write them, and every value in them is checked. Method: one operation at a time, through a
 // real worker.
 import { expect, test } from 'vitest'
-import { pluginBench } from '../support.ts'
+import { pluginBench } from '../../gateway/support/plugin-bench.ts'
 
 type Schema = Readonly<Record<string, unknown>>
 

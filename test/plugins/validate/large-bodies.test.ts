@@ -3,7 +3,7 @@
 import { gzipSync } from 'node:zlib'
 import { expect, test } from 'vitest'
 import type { PluginSet } from '#shared/plugins/schema.ts'
-import { bodyBench } from '../body-bench.ts'
+import { bodyBench } from '../../gateway/support/body-bench.ts'
 
 type Schema = Record<string, unknown>
 

@@ -7,7 +7,7 @@ import { expect, test } from 'vitest'
 import { temporaryFolder } from '../../kit/folders.ts'
 import { pathOf } from '../../programs.ts'
 import { needs } from '../../skips/needs.ts'
-import { bodyBench } from '../body-bench.ts'
+import { bodyBench } from '../../gateway/support/body-bench.ts'
 
 const form = {
   type: 'object',

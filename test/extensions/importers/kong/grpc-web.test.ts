@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { importKong } from '#extensions/importers/kong/import.ts'
 import type { DefinitionInput } from '#shared/definitions/kinds.ts'
-import { call, grpcTarget, webGateway } from '#test/plugins/grpc-web/support.ts'
+import { call, grpcTarget, webGateway } from '#test/gateway/support/grpc-web.ts'
 import { importText } from '../support/run-calls.ts'
 
 const APP = 'https://app.example.com'

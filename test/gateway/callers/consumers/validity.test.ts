@@ -6,7 +6,7 @@ import type { Identity } from '#gateway/callers/consumers/identity.ts'
 import { hashApiKey } from '#shared/definitions/consumers/api-key.ts'
 import type { ConsumerSpec } from '#shared/definitions/consumers/consumer.ts'
 import { withRevision } from '#shared/definitions/parse.ts'
-import { consumer } from '#test/plugins/support.ts'
+import { consumer } from '../../support/plugin-bench.ts'
 import { OneConsumerStore } from '../../support/one-consumer-store.ts'
 
 type Credentials = NonNullable<ConsumerSpec['credentials']>

@@ -8,7 +8,7 @@ import {
   makeWantedEvents,
   RequestEvents,
 } from '#gateway/request/request-events.ts'
-import { consumer, pluginBench, withKey } from '#test/plugins/support.ts'
+import { consumer, pluginBench, withKey } from '../../support/plugin-bench.ts'
 
 test('each kind of refusal becomes one event, with a count and the credentials', async () => {
   const bench = await pluginBench(

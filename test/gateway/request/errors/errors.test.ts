@@ -7,7 +7,7 @@ import { compileErrors } from '#gateway/request/errors/compile-errors.ts'
 import { writeError } from '#gateway/request/errors/write-error.ts'
 import type { ApiErrors } from '#shared/definitions/api-errors.ts'
 import { startTarget } from '../../support/target.ts'
-import { benchOf, pluginBench, type PluginBench } from '#test/plugins/support.ts'
+import { benchOf, pluginBench, type PluginBench } from '../../support/plugin-bench.ts'
 import { connectHttp2, fetchHttp2 } from '../../support/http2-client.ts'
 import { sendRaw } from '../../support/raw-client.ts'
 

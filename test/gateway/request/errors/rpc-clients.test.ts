@@ -2,7 +2,7 @@
 // The real clients are in test/plugins/grpc-web/browser.real.test.ts.
 import { expect, onTestFinished, test } from 'vitest'
 import type { ApiSpec } from '#shared/definitions/api.ts'
-import { BINARY, call, framed, grpcTarget, respond, TEXT } from '#test/plugins/grpc-web/support.ts'
+import { BINARY, call, framed, grpcTarget, respond, TEXT } from '../../support/grpc-web.ts'
 import { api, targets } from '../../support/definitions.ts'
 import { connectHttp2, fetchHttp2 } from '../../support/http2-client.ts'
 import { startOneWorker, type OneWorker } from '../../support/one-worker.ts'

@@ -10,7 +10,7 @@ import { KeyHash } from '#shared/callers/key-hash.ts'
 import { readCounters } from '#gateway/request/limits/readings.ts'
 import type { ConsumerSpec } from '#shared/definitions/consumers/consumer.ts'
 import type { PlanSpec } from '#shared/definitions/consumers/plan.ts'
-import { benchOf, consumer, plan, T0, withKey } from '#test/plugins/support.ts'
+import { benchOf, consumer, plan, T0, withKey } from '../../support/plugin-bench.ts'
 import { readingsOf } from '../../support/readings.ts'
 
 const HOUR = { limit: 100, windowMs: 3_600_000 }

@@ -6,7 +6,7 @@ import {
   type RecordBlock,
 } from '#gateway/request/records/recorder.ts'
 import type { RefusedRequest } from '#gateway/http/exchange.ts'
-import { consumer, withKey } from '#test/plugins/support.ts'
+import { consumer, withKey } from '../../support/plugin-bench.ts'
 import { api, targets } from '../../support/definitions.ts'
 import { startImpatientWorker, type OneWorker } from '../../support/one-worker.ts'
 import { sendRaw } from '../../support/raw-client.ts'

@@ -7,7 +7,7 @@ import type { RouteSpec } from '#shared/definitions/api.ts'
 import { api, targets } from '#test/gateway/support/definitions.ts'
 import { pluginMetrics } from '#test/gateway/support/metric-values.ts'
 import { startTarget } from '#test/gateway/support/target.ts'
-import { consumer, plan, withKey } from '../../support.ts'
+import { consumer, plan, withKey } from '#test/gateway/support/plugin-bench.ts'
 import { as, PETS, toolBench } from './support.ts'
 
 const KEYS = { 'key-auth': {} }

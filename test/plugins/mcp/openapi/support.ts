@@ -1,4 +1,4 @@
-import type { ServerResponse } from 'node:http'
+import type { IncomingHttpHeaders, ServerResponse } from 'node:http'
 import { text } from 'node:stream/consumers'
 import { onTestFinished } from 'vitest'
 import type { McpFromOpenapiOptions } from '#plugins/mcp/openapi/options.ts'
@@ -8,8 +8,15 @@ import type { PluginsOrOff } from '#shared/plugins/schema.ts'
 import { api, targets } from '#test/gateway/support/definitions.ts'
 import { startImpatientWorker } from '#test/gateway/support/one-worker.ts'
 import { startTarget } from '#test/gateway/support/target.ts'
-import type { Received } from '#test/invariants/pairs.ts'
-import { consumer, withKey } from '../../support.ts'
+import { consumer, withKey } from '#test/gateway/support/plugin-bench.ts'
+
+/** A request as the target received it. */
+type Received = {
+  readonly method: string
+  readonly url: string
+  readonly headers: IncomingHttpHeaders
+  readonly body: string
+}
 
 const STRING = { type: 'string' }
 const ref = (name: string) => ({ $ref: `#/components/schemas/${name}` })

@@ -50,7 +50,7 @@ type Group = 'isolated' | 'integration' | 'unit'
 
 /** Code that uses child processes, sockets or threads. Tests import `node:os` for temporary files. */
 const USES_SYSTEM =
-  /^import (?!type )[^']*'(node:(child_process|os|net|tls|dgram|https?|http2|worker_threads)|undici|ws|.*\/main\.ts)'/m
+  /^import (?!type )[^']*'(node:(child_process|os|net|tls|dgram|https?|http2|worker_threads)|undici|ws|raftway\/testing|#sdk\/testing\/[a-z-]*(gateway|worker)\.ts|.*\/main\.ts)'/m
 /** Code that changes or measures its whole process. */
 const USES_PROCESS =
   /useFakeTimers(?!\(\{ toFake: \['Date'\])|stubEnv|stubGlobal|setDefaultCACertificates|umask|memoryUsage|getHeap|setFlagsFromString|\/proc\/self|getActiveResourcesInfo|longestTurnMs\(|takeWriteBuffer/

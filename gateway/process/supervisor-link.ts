@@ -3,6 +3,13 @@ import type { Alarms } from '#shared/alarms.ts'
 import { connectThread, type Remote } from '../base/rpc.ts'
 import type { SupervisorCalls, WorkerCalls } from './worker-protocol.ts'
 
+/** What a worker needs from its supervisor. */
+export type Supervisor = Pick<SupervisorLink, 'alarms' | 'log' | 'send' | 'warn'> & {
+  readonly calls: Pick<SupervisorCalls, 'callService' | 'writeRecords'> & {
+    addBlock(...args: Parameters<SupervisorCalls['addBlock']>): Promise<Uint8Array<ArrayBuffer>>
+  }
+}
+
 /** A worker's side of the connection to its supervisor. `WorkerLink` is the other side. */
 export class SupervisorLink {
   readonly calls: Remote<SupervisorCalls>

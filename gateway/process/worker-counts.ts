@@ -1,4 +1,3 @@
-import { steadyMs } from '#shared/process/steady-clock.ts'
 import type { CountsResponse } from '#shared/protocols/count-protocol.ts'
 import type { CounterName, Readings } from '#shared/protocols/reading-protocol.ts'
 import { workersOf } from '../callers/limits/counter-memory.ts'
@@ -10,11 +9,18 @@ import { columnsOf } from '../callers/quotas/usage-columns.ts'
 import { readCounters } from '../request/limits/readings.ts'
 import { PLUGIN_SCOPE } from '../request/phases/plugin-scope.ts'
 import { RequestEvents } from '../request/request-events.ts'
-import type { SupervisorLink } from './supervisor-link.ts'
+import type { Supervisor } from './supervisor-link.ts'
 import type { WorkerStart } from './worker-protocol.ts'
 
 /** How often a worker reports usage, while there is any. */
 export const USAGE_REPORT_MS = 100
+
+type Dependencies = {
+  readonly limitStore: LimitStore | null
+  readonly steadyMs: () => number
+  /** Nothing is reported, so the counts stay in the worker. */
+  readonly keepsCounts?: boolean
+}
 
 /** What a worker counts: rate limits, quota usage and request events. It reports them in batches. No timer runs while all are unused. */
 export class WorkerCounts {
@@ -24,13 +30,18 @@ export class WorkerCounts {
   readonly limitStore: LimitStore | null
   readonly usage: UsageBook
   readonly events: RequestEvents
-  readonly #supervisor: SupervisorLink
+  readonly #supervisor: Supervisor
   readonly #workers: number
+  readonly #steadyMs: () => number
+  readonly #keepsCounts: boolean
   #isReportDue = false
 
-  constructor(start: WorkerStart, supervisor: SupervisorLink, limitStore: LimitStore | null) {
+  constructor(start: WorkerStart, supervisor: Supervisor, dependencies: Dependencies) {
+    const { keepsCounts = false, limitStore, steadyMs } = dependencies
     const reportSoon = (): void => this.#reportSoon()
     this.#supervisor = supervisor
+    this.#steadyMs = steadyMs
+    this.#keepsCounts = keepsCounts
     this.#workers = workersOf(start.counters)
     this.counters = new Counters(start.counters, start.index)
     this.sharedCounts = new SharedCounts(this.counters.seed, reportSoon)
@@ -41,6 +52,7 @@ export class WorkerCounts {
 
   /** Sends everything since the last report to the supervisor. */
   report(): void {
+    if (this.#keepsCounts) return
     this.#isReportDue = false
     const events = this.events.take()
     if (events !== null) this.#supervisor.send('addEvents', events)
@@ -55,7 +67,7 @@ export class WorkerCounts {
     if (seed !== null && this.sharedCounts.setSeed(seed)) onNewSeed()
     for (const counted of counts) {
       const [a, b, , , , , cost] = counted
-      this.counters.countElsewhere(ruleOf(counted), cost, { a, b }, steadyMs())
+      this.counters.countElsewhere(ruleOf(counted), cost, { a, b }, this.#steadyMs())
     }
   }
 
@@ -67,7 +79,7 @@ export class WorkerCounts {
       counters,
       limitStore,
       sharedSeed,
-      steadyMs,
+      steadyMs: this.#steadyMs,
       workers: this.#workers,
     })
   }

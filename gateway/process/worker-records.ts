@@ -1,6 +1,6 @@
 import { moved } from '../base/rpc.ts'
 import { Recorder } from '../request/records/recorder.ts'
-import type { SupervisorLink } from './supervisor-link.ts'
+import type { Supervisor } from './supervisor-link.ts'
 import type { WorkerStart } from './worker-protocol.ts'
 
 type Dependencies = Pick<
@@ -11,7 +11,7 @@ type Dependencies = Pick<
 /** Creates a Recorder that moves each batch of access records to the supervisor, which returns its memory. */
 export function connectRecorder(
   { sendsBlocks, settings }: WorkerStart,
-  { calls }: SupervisorLink,
+  { calls }: Supervisor,
   dependencies: Dependencies,
 ): Recorder {
   const recorder: Recorder = new Recorder({

@@ -8,6 +8,7 @@ import { TargetGuard, TARGET_DENIED } from '#shared/net/target-guard.ts'
 import { settleHeap } from '#shared/process/settle-heap.ts'
 import { sharedClockMs, steadyMs } from '#shared/process/steady-clock.ts'
 import { Random } from '#shared/random.ts'
+import type { Quarantined } from '#shared/routing/types.ts'
 import { CurrentTable } from '../base/current-table.ts'
 import { Deadlines } from '../base/deadlines.ts'
 import { changesRoutes, parseChange } from '../base/definition-text.ts'
@@ -15,6 +16,8 @@ import { alignedInterval } from '../base/metrics/aligned-interval.ts'
 import { RecentTraffic } from '../base/metrics/recent-traffic.ts'
 import { WorkerMetrics } from '../base/metrics/worker-metrics.ts'
 import { Consumers } from '../callers/consumers/consumers.ts'
+import type { LimitStore } from '../callers/limits/limit-store.ts'
+import type { Shedding } from '../callers/limits/shedding.ts'
 import { totalsOf } from '../callers/quotas/usage-columns.ts'
 import { Secrets } from '../callers/secrets/secrets.ts'
 import { linesOf } from '../config/last-good/last-good-format.ts'
@@ -24,7 +27,13 @@ import { listOpenSockets } from '../downstream/listening-port.ts'
 import { withInheritedSockets } from '../downstream/listening-sockets.ts'
 import { innerSender } from '../request/forward/inner-request.ts'
 import { Tunnels } from '../request/forward/tunnels.ts'
-import { loadPluginCode, loadPluginServices, mentionedPlugins } from '../request/phases/code.ts'
+import {
+  loadPluginCode,
+  loadPluginServices,
+  mentionedPlugins,
+  type PluginCode,
+} from '../request/phases/code.ts'
+import type { PluginService } from '../request/phases/plugin.ts'
 import { Plugins } from '../request/phases/route-plugins.ts'
 import { WorkerServices } from '../request/phases/worker-services.ts'
 import { Pipeline } from '../request/pipeline.ts'
@@ -37,7 +46,7 @@ import { reportUpstreams } from '../upstream/report.ts'
 import { drainTraffic, type EndlessStreams } from './drain.ts'
 import { GatewayExtensions } from './extensions.ts'
 import { startShedding } from './lateness.ts'
-import { SupervisorLink } from './supervisor-link.ts'
+import { SupervisorLink, type Supervisor } from './supervisor-link.ts'
 import { WorkerCounts } from './worker-counts.ts'
 import { WorkerListeners } from './worker-listeners.ts'
 import { WorkerPorts } from './worker-ports.ts'
@@ -47,9 +56,39 @@ import { connectRecorder } from './worker-records.ts'
 /** How often workers check for series of removed names, and for how many consecutive checks a name must be missing. */
 const SERIES_LOOK_MS = 60_000
 
-/** Bound, not wrapped: each request calls it seven times. */
-const now = performance.now.bind(performance)
-const epochMs = (): number => Date.now()
+const CLOCKS = {
+  /** Bound, not wrapped: each request calls it seven times. */
+  now: performance.now.bind(performance),
+  epochMs: (): number => Date.now(),
+  sharedClockMs,
+  steadyMs,
+}
+
+/** What a test may use in place of the parts that a worker creates. */
+export type Replacements = {
+  readonly clocks?: Partial<typeof CLOCKS>
+  readonly guard?: TargetGuard
+  readonly limitStore?: LimitStore
+  /** Default: the code of a plugin loads when a definition mentions it. */
+  readonly pluginCode?: PluginCode
+  readonly pluginServices?: ReadonlyMap<string, PluginService>
+  readonly random?: Random
+  readonly shedding?: Shedding
+  /** Schedules the sending of a partial batch of access records. */
+  readonly delayRecords?: (ms: number, send: () => void) => void
+  /** Usage, events and shared counts stay in the worker. */
+  readonly keepsCounts?: boolean
+}
+
+/** A worker that does not listen yet. */
+export type AssembledWorker = {
+  readonly parts: Parts
+  readonly calls: WorkerCalls
+  /** Like `calls.change`, but at once: the code of the plugins must be loaded. Returns the definitions that cannot be used. */
+  readonly changeNow: (
+    step: Change & { readonly puts: readonly string[] },
+  ) => readonly Quarantined[]
+}
 
 /**
  * Runs a worker in this thread, controlled by the supervisor at the other end of `port`. Resolves with a function that
@@ -57,26 +96,38 @@ const epochMs = (): number => Date.now()
  */
 export async function startWorker(start: WorkerStart, port: MessagePort): Promise<() => void> {
   const supervisor = new SupervisorLink(port)
-  const calls = handleCalls(createParts(await loadModules(start, supervisor)))
+  const { calls } = await assembleWorker(start, supervisor)
   supervisor.serve(calls)
   // Nobody is left to hear of a failure.
   return () =>
     void calls.drain({ quietMs: 0, drainMs: start.settings.drainMs }, 'drain').catch(() => {})
 }
 
+/** Creates a worker, for `startWorker` and for `raftway/testing`. Throws like `startWorker`. */
+export async function assembleWorker(
+  start: WorkerStart,
+  supervisor: Supervisor,
+  replacements: Replacements = {},
+): Promise<AssembledWorker> {
+  const parts = createParts(await loadModules(start, supervisor, replacements), replacements)
+  return { parts, calls: handleCalls(parts), changeNow: (step) => change(parts, step, step.puts) }
+}
+
 /** Starts what loads code on demand: operators' plugins, extensions and TLS. */
-async function loadModules(start: WorkerStart, supervisor: SupervisorLink) {
+async function loadModules(start: WorkerStart, supervisor: Supervisor, given: Replacements) {
   const { index: worker, settings: options } = start
   const { alarms, log, warn } = supervisor
-  const guard = new TargetGuard(start.denied, (denial) => log('warn', denial, TARGET_DENIED))
+  const clocks = { ...CLOCKS, ...given.clocks }
+  const guard =
+    given.guard ?? new TargetGuard(start.denied, (denial) => log('warn', denial, TARGET_DENIED))
   const metrics = new WorkerMetrics(start.metrics, worker)
   const secrets = new Secrets(options.sealKeys)
-  const pluginCode = new Map(await loadPluginCode(catalog().custom))
-  const pluginServices = await loadPluginServices()
+  const pluginCode = new Map(given.pluginCode ?? (await loadPluginCode(catalog().custom)))
+  const pluginServices = given.pluginServices ?? (await loadPluginServices())
   const extensions = new GatewayExtensions(warn)
   await extensions.start('worker', { options, alarms, guard, metrics, secrets, worker })
   const protocols = extensions.services.findAll('tlsProtocol')
-  const host = { epochMs, fallback: options.httpsCertificate, protocols, warn }
+  const host = { epochMs: clocks.epochMs, fallback: options.httpsCertificate, protocols, warn }
   const tls =
     start.tls &&
     new (await import('../downstream/tls/tls-acceptor.ts')).TlsAcceptor(
@@ -85,20 +136,21 @@ async function loadModules(start: WorkerStart, supervisor: SupervisorLink) {
       metrics,
       host,
     )
-  return { start, supervisor, extensions, guard, metrics, pluginCode, pluginServices, secrets, tls }
+  const code = { pluginCode, pluginServices }
+  return { ...code, start, supervisor, clocks, extensions, guard, metrics, secrets, tls }
 }
 
 /** Creates the components of a worker, each after those that it uses. */
-function createParts(loaded: Awaited<ReturnType<typeof loadModules>>) {
-  const { start, supervisor, extensions, guard, metrics, secrets, tls } = loaded
+function createParts(loaded: Awaited<ReturnType<typeof loadModules>>, given: Replacements) {
+  const { start, supervisor, clocks, extensions, guard, metrics, secrets, tls } = loaded
   const { affinityKey, index: worker, settings } = start
-  const { config } = extensions
+  const { epochMs, now } = clocks
   const { calls, log, warn } = supervisor
   const deadlines = new Deadlines(now)
-  const random = new Random(randomInt(2 ** 32))
+  const random = given.random ?? new Random(randomInt(2 ** 32))
   const current = new CurrentTable()
   const consumers = new Consumers(start.consumerStore)
-  const shedding = startShedding(settings.shedLateMs, now)
+  const shedding = given.shedding ?? startShedding(settings.shedLateMs, now)
   const shared = { after, current, metrics, now, random, secrets, shedding, tls, warn }
 
   const sources = extensions.services.findAll('targetSources')
@@ -107,10 +159,14 @@ function createParts(loaded: Awaited<ReturnType<typeof loadModules>>) {
   const { connections, upstreams } = openUpstreams(dialing)
   const adopter = new TableAdopter(current, upstreams)
 
-  const counts = new WorkerCounts(start, supervisor, extensions.services.find('limitStore'))
+  const counts = new WorkerCounts(start, supervisor, {
+    ...clocks,
+    limitStore: extensions.services.find('limitStore'),
+    ...given,
+  })
   const { counters, events, limitStore, sharedCounts, usage } = counts
   const callers = { affinityKey, consumers, counters, limitStore, sharedCounts, usage }
-  const system = { epochMs, guard, log, sealKeys: settings.sealKeys, sharedClockMs, steadyMs }
+  const system = { ...clocks, guard, log, sealKeys: settings.sealKeys }
   const services = new WorkerServices(
     loaded.pluginServices,
     {
@@ -120,12 +176,18 @@ function createParts(loaded: Awaited<ReturnType<typeof loadModules>>) {
       ...system,
       send: innerSender({ ...shared, guard, upstreams }),
     },
-    { worker, config, shared: start.services, call: (...args) => calls.callService(...args) },
+    {
+      worker,
+      config: extensions.config,
+      shared: start.services,
+      call: (...args) => calls.callService(...args),
+    },
   )
   const plugins = new Plugins(services.services, loaded.pluginCode)
 
   const revocations = new RevocationCheck({ consumers, plugins, epochMs })
   const drainMs = settings.routeDrainMs
+  const later = given.delayRecords ?? after
   const routeDrain = new RouteDrain(current, { deadlines, drainMs, callers: revocations })
   const live = {
     ...shared,
@@ -134,7 +196,7 @@ function createParts(loaded: Awaited<ReturnType<typeof loadModules>>) {
     routeDrain,
     events,
     tunnels: new Tunnels(deadlines, routeDrain),
-    records: connectRecorder(start, supervisor, { epochMs, later: after, metrics, random }),
+    records: connectRecorder(start, supervisor, { epochMs, later, metrics, random }),
     tracer: extensions.services.find('tracer'),
     reservedPaths: extensions.services.findAll('reservedPaths'),
     requestIds: new RequestIds(),
@@ -157,7 +219,7 @@ type Parts = ReturnType<typeof createParts>
 
 /** Starts the timers of a worker, and returns the functions with which the supervisor controls it. */
 function handleCalls(parts: Parts): WorkerCalls {
-  const { counts, pluginCode: code } = parts
+  const { counts, now, pluginCode: code } = parts
   // A change may wait for the code of plugins. Calls that rely on it wait too.
   let changed = Promise.resolve()
   let drained: Promise<void> | null = null
@@ -173,7 +235,7 @@ function handleCalls(parts: Parts): WorkerCalls {
           step.puts instanceof Uint8Array ? linesOf(new Uint8Array(step.puts)) : step.puts
         const missing = [...mentionedPlugins(puts).difference(code)]
         for (const [name, compile] of await loadPluginCode(missing)) code.set(name, compile)
-        return change(parts, step, puts)
+        return void change(parts, step, puts)
       })
     },
     listen: (addresses, isShared, inherited) =>
@@ -193,8 +255,8 @@ function handleCalls(parts: Parts): WorkerCalls {
   }
 }
 
-function change(parts: Parts, message: Change, texts: readonly string[]): void {
-  const { adopter, consumers, current, routeDrain, metrics, secrets, ports, tls } = parts
+function change(parts: Parts, message: Change, texts: readonly string[]): readonly Quarantined[] {
+  const { adopter, consumers, current, routeDrain, metrics, now, secrets, ports, tls } = parts
   if (message.consumers !== null) consumers.adopt(message.to.step, message.consumers)
   const parsed = parseChange(texts, message.deletes)
   const closed = secrets.adopt(parsed)
@@ -214,6 +276,7 @@ function change(parts: Parts, message: Change, texts: readonly string[]): void {
   routeDrain.look()
   ports.adopt()
   if (!message.isPartial) ports.applied(message.to, quarantined)
+  return quarantined
 }
 
 async function listen(

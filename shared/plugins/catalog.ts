@@ -36,13 +36,23 @@ type Catalog = {
 let custom: readonly Plugin[] = []
 let known: Catalog | null = null
 
-/** Adds an operator's plugins. Each comes last in its stage. Throws PLUGIN_UNUSABLE once the catalog is in use. */
+/**
+ * Adds an operator's plugins. Each comes last in its stage, or takes the place of the built-in plugin with its name. Throws
+ * PLUGIN_UNUSABLE once the catalog is in use.
+ */
 export function addCustomPlugins(plugins: readonly Plugin[]): void {
   if (known !== null) {
     const detail = `the plugin "${plugins[0]?.name}" comes too late: this thread already uses its other plugins`
     throw new RaftwayError('PLUGIN_UNUSABLE', detail)
   }
   custom = [...custom, ...plugins]
+}
+
+/** Whether this very plugin is in the catalog, or will be. It does not count as a use of the catalog. */
+export function hasPlugin(plugin: Plugin): boolean {
+  return (
+    [...listBuiltInPlugins(), ...custom].findLast(({ name }) => name === plugin.name) === plugin
+  )
 }
 
 /** Returns the plugins of this build, without the operator's. Within a stage, those of extensions come first. */
@@ -59,14 +69,16 @@ export function catalog(): Catalog {
 function createCatalog(): Catalog {
   const rankOf = ({ protocol, stage = 'access' }: Plugin): number =>
     protocol === undefined ? PLUGIN_STAGES.indexOf(stage) : -1
-  const sorted = [...listBuiltInPlugins(), ...custom].toSorted((a, b) => rankOf(a) - rankOf(b))
+  const builtIn = listBuiltInPlugins()
+  const all = new Map([...builtIn, ...custom].map((plugin) => [plugin.name, plugin]))
+  const sorted = [...all.values()].toSorted((a, b) => rankOf(a) - rankOf(b))
   const plugins = new Map(sorted.map((plugin) => [plugin.name, plugin]))
   const namesWhere = (isWanted: (plugin: Plugin) => boolean): readonly string[] =>
     [...plugins.values()].filter(isWanted).map(({ name }) => name)
   const byName = [...plugins.values()].toSorted((a, b) => (a.name < b.name ? -1 : 1))
   return {
     plugins,
-    custom: custom.map(({ name }) => name),
+    custom: [...all.keys()].slice(builtIn.length),
     names: namesWhere(({ protocol }) => protocol === undefined),
     protocols: new Map(
       byName.flatMap(({ name, protocol }) => (protocol ? [[name, protocol]] : [])),

@@ -26,7 +26,7 @@ export async function loadCustomPlugins(): Promise<void> {
   for (const [name, file] of listPlugins(resolve(folder))) {
     try {
       const module: { default?: unknown } = await import(pathToFileURL(file).href)
-      plugins.push(checkPlugin(module.default, name, plugins))
+      plugins.push(checkExport(module.default, name, plugins))
     } catch (error) {
       const detail = `--plugins: ${file} cannot be loaded: ${describeError(error)}`
       throw new RaftwayError('PLUGIN_UNUSABLE', detail, { cause: error })
@@ -71,18 +71,23 @@ function listPlugins(folder: string): readonly (readonly [name: string, file: st
   }
 }
 
-/** Operators' plugins are not type-checked. The other sections are checked where they are used. */
-function checkPlugin(value: unknown, name: string, earlier: readonly Plugin[]): Plugin {
+function checkExport(value: unknown, name: string, earlier: readonly Plugin[]): Plugin {
   if (!isObject(value)) throw new Error('its default export must be the result of definePlugin()')
   const plugin = value as Plugin
-  const unknown = Object.keys(plugin).find((member) => !MEMBERS.includes(member))
-  if (unknown !== undefined) throw new Error(`"${unknown}" is not one of ${MEMBERS.join(', ')}`)
   if (plugin.name !== name)
     throw new Error(`its name must be "${name}", like that of its file or folder`)
-  if (!isText(name, /^[a-z][a-z0-9]*(-[a-z0-9]+)*$/))
-    throw new Error('its name must be in kebab-case')
   if ([...listBuiltInPlugins(), ...earlier].some((other) => other.name === name))
     throw new Error('there is already a plugin with this name')
+  checkPlugin(plugin)
+  return plugin
+}
+
+/** Throws if a plugin is malformed: operators' plugins are not type-checked. The other sections are checked where they are used. */
+export function checkPlugin(plugin: Plugin): void {
+  const unknown = Object.keys(plugin).find((member) => !MEMBERS.includes(member))
+  if (unknown !== undefined) throw new Error(`"${unknown}" is not one of ${MEMBERS.join(', ')}`)
+  if (!isText(plugin.name, /^[a-z][a-z0-9]*(-[a-z0-9]+)*$/))
+    throw new Error('its name must be in kebab-case')
   if (plugin.stage !== undefined && !PLUGIN_STAGES.includes(plugin.stage))
     throw new Error(`stage must be one of ${PLUGIN_STAGES.join(', ')}`)
   if (typeof plugin.setup !== 'function' && plugin.load?.setup === undefined)
@@ -91,7 +96,6 @@ function checkPlugin(value: unknown, name: string, earlier: readonly Plugin[]): 
     const fault = findErrorFault(code, Object(error))
     if (fault !== null) throw new Error(`errors.${code}: ${fault}`)
   }
-  return plugin
 }
 
 function findErrorFault(code: string, { status, message }: PluginError): string | null {

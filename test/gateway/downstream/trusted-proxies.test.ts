@@ -2,7 +2,6 @@
 // what it received, and the access record shows what the gateway saw.
 import { afterEach, describe, expect, test } from 'vitest'
 import type { ClientField } from '#gateway/downstream/forwarded.ts'
-import { Networks } from '#shared/addresses/networks.ts'
 import type { ProxyProtocol } from '#gateway/downstream/trusted-proxies.ts'
 import { writeProxyHeader } from '#gateway/http/proxy-protocol/write-proxy-header.ts'
 import { SLOT } from '#gateway/base/metrics/slots.ts'
@@ -37,7 +36,7 @@ async function start(front: Front): Promise<OneWorker> {
     {
       records,
       proxyProtocol,
-      trusted: trusted.length === 0 ? null : { networks: new Networks(trusted), field },
+      trusted: trusted.length === 0 ? null : { networks: trusted, field },
     },
     api('all', '/', targets(target.url)),
   )
@@ -222,7 +221,7 @@ describe('what a target receives', () => {
     stops.push(() => target.close())
     const { trusted, field = 'x-forwarded-for' } = front
     const worker = await startImpatientWorker(
-      { trusted: trusted.length === 0 ? null : { networks: new Networks(trusted), field } },
+      { trusted: trusted.length === 0 ? null : { networks: trusted, field } },
       api('all', '/', targets(target.url)),
     )
     stops.push(() => worker.stop())

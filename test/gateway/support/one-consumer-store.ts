@@ -1,6 +1,7 @@
-import { nameOfText, type DefinitionName } from '#gateway/base/definition-text.ts'
+import type { DefinitionName } from '#gateway/base/definition-text.ts'
 import { Consumers } from '#gateway/callers/consumers/consumers.ts'
 import { ConsumerStore } from '#gateway/callers/consumers/consumer-store.ts'
+import { publishConsumers } from '#sdk/testing/consumers.ts'
 
 /** The Consumers of a worker in this thread, with the supervisor's side. */
 export class OneConsumerStore {
@@ -10,22 +11,8 @@ export class OneConsumerStore {
 
   /** Applies one step. Other kinds of definitions are ignored. */
   adopt(puts: readonly string[], deletes: readonly DefinitionName[]): void {
-    this.#step += 1
-    for (const { kind, name } of deletes) if (kind === 'Consumer') this.#end(name)
-    for (const text of puts) {
-      const named = nameOfText(text)
-      if (named?.kind !== 'Consumer') continue
-      this.#end(named.name)
-      this.consumerStore.publish(this.consumerStore.put(text), this.#step)
-    }
-    this.consumers.adopt(this.#step, this.consumerStore.slots)
-    this.consumerStore.release(this.#step)
-  }
-
-  #end(name: string): void {
-    const id = this.consumerStore.standing(name)
-    if (id === 0) return
-    this.consumerStore.dismiss(id)
-    this.consumerStore.retire(id, this.#step)
+    const step = (this.#step += 1)
+    this.consumers.adopt(step, publishConsumers(this.consumerStore, step, { puts, deletes }))
+    this.consumerStore.release(step)
   }
 }

@@ -1,18 +1,17 @@
 import { onTestFinished } from 'vitest'
-import { Networks } from '#shared/addresses/networks.ts'
+import { formatRequest, sendRequest, type RawResponse } from '#sdk/testing/messages.ts'
+import { START_MS } from '#sdk/testing/types.ts'
 import type { ApiSpec } from '#shared/definitions/api.ts'
-import { hashApiKey } from '#shared/definitions/consumers/api-key.ts'
-import type { ConsumerSpec } from '#shared/definitions/consumers/consumer.ts'
 import type { DefinitionInput } from '#shared/definitions/kinds.ts'
-import type { PlanSpec } from '#shared/definitions/consumers/plan.ts'
 import type { PluginSet } from '#shared/plugins/schema.ts'
 import { api, targets } from './definitions.ts'
 import { startImpatientWorker, type OneWorker } from './one-worker.ts'
-import { sendRaw } from './raw-client.ts'
 import { startRawTarget } from './target.ts'
 
+export { consumer, plan, withKey } from './definitions.ts'
+
 /** The clock for tests, in milliseconds since 1970. It only moves when a test moves it. */
-export const T0 = Date.parse('2026-01-01T00:00:00Z')
+export const T0 = START_MS
 
 /** A worker with one API, whose target keeps the received heads. */
 export type PluginBench = {
@@ -25,17 +24,9 @@ export type PluginBench = {
   /** More header lines for the target's responses. */
   responseLines: string
   /** Sends a request over its own connection. `head` has no Host: `GET /a HTTP/1.1 CRLF …`. */
-  ask(head: string, body?: string | Buffer): Promise<Answer>
+  ask(head: string, body?: string | Buffer): Promise<RawResponse>
   /** Sends GET / with these header lines: `X-API-Key: k`. */
-  get(...fields: readonly string[]): Promise<Answer>
-}
-
-type Answer = {
-  readonly status: number
-  readonly head: string
-  readonly body: string
-  /** The `code` of an error response, or null. */
-  readonly code: string | null
+  get(...fields: readonly string[]): Promise<RawResponse>
 }
 
 /** Starts a worker with plugins on its API, and the definitions that they need. */
@@ -51,7 +42,7 @@ export async function proxiedBench(
   plugins: PluginSet,
   ...definitions: readonly DefinitionInput[]
 ): Promise<PluginBench> {
-  const trusted = { networks: new Networks(['127.0.0.0/8']), field: 'x-forwarded-for' } as const
+  const trusted = { networks: ['127.0.0.0/8'], field: 'x-forwarded-for' } as const
   return benchOf({ plugins }, { trusted }, definitions)
 }
 
@@ -75,16 +66,7 @@ export async function benchOf(
     ...definitions,
   )
   onTestFinished(() => worker.stop())
-  const ask = async (head: string, body: string | Buffer = ''): Promise<Answer> =>
-    responseOf(
-      await sendRaw(
-        worker.port,
-        Buffer.concat([
-          Buffer.from(`${head}Host: shop.example\r\nConnection: close\r\n\r\n`),
-          Buffer.from(body),
-        ]),
-      ),
-    )
+  const ask: PluginBench['ask'] = (head, body) => sendRequest(worker.port, head, body)
   return {
     worker,
     targetUrl: target.url,
@@ -106,36 +88,7 @@ export async function benchOf(
   }
 }
 
-function responseOf(text: string): Answer {
-  const end = text.indexOf('\r\n\r\n')
-  const head = text.slice(0, end)
-  const body = text.slice(end + 4)
-  // As JSON, or as the page for browsers.
-  const code = /(?:"code":"|<h1>)([A-Z_]+)/.exec(body)?.[1] ?? null
-  return { status: Number(head.split(' ', 2)[1]), head, body, code }
-}
-
 /** A request as received by the target, with random parts replaced. */
-export function golden(request: string | undefined): string {
-  return (request ?? '')
-    .replace(/^(X-Request-Id): .*$/m, '$1: *')
-    .replace(/^(X-Forwarded-Port): .*$/m, '$1: *')
-    .replace(/^(Host): 127\.0\.0\.1:[0-9]+/m, '$1: *')
-    .replaceAll('\r\n', '\n')
-}
-
-export function consumer(name: string, spec: ConsumerSpec = {}): DefinitionInput {
-  return { kind: 'Consumer', name, spec }
-}
-
-export function plan(name: string, spec: PlanSpec): DefinitionInput {
-  return { kind: 'Plan', name, spec }
-}
-
-/** The credentials of a Consumer with one key. */
-export function withKey(
-  key: string,
-  more: Partial<NonNullable<NonNullable<ConsumerSpec['credentials']>['keys']>[number]> = {},
-): ConsumerSpec {
-  return { credentials: { keys: [{ name: 'main', hash: hashApiKey(key), ...more }] } }
+export function golden(raw = ''): string {
+  return formatRequest({ raw })
 }

@@ -4,7 +4,6 @@
  */
 import type { Socket } from 'node:net'
 import { afterEach, expect, test } from 'vitest'
-import { Networks } from '#shared/addresses/networks.ts'
 import { upstreamSpecSchema, type UpstreamSpec } from '#shared/definitions/upstreams/upstream.ts'
 import { readProxyHeader } from '#gateway/http/proxy-protocol/read-proxy-header.ts'
 import { pathOf } from '../../programs.ts'
@@ -27,7 +26,7 @@ afterEach(async () => {
 
 /** A worker behind a trusted proxy, with an API on this upstream. */
 async function worker(upstream: UpstreamSpec): Promise<OneWorker> {
-  const trusted = { networks: new Networks(['127.0.0.0/8']), field: 'x-forwarded-for' } as const
+  const trusted = { networks: ['127.0.0.0/8'], field: 'x-forwarded-for' } as const
   const started = await startImpatientWorker({ trusted }, api('shop', '/', upstream))
   closing.push(() => started.stop())
   return started

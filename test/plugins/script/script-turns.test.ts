@@ -96,5 +96,5 @@ test('calls of clients that have left are dropped', async () => {
   await new Promise((resolve) => streams[0]?.on('response', resolve))
   for (const stream of streams) stream.close(constants.NGHTTP2_CANCEL)
   await bench.ask('HTTP/1.1', { path: '/?after' })
-  expect(worker.logged.flatMap((line) => ('text' in line ? [line.text] : []))).toEqual(['after'])
+  expect(worker.logged.flatMap((line) => ('text' in line ? [line['text']] : []))).toEqual(['after'])
 })

@@ -2,7 +2,6 @@ import { mkdir, writeFile } from 'node:fs/promises'
 import { request as httpRequest, type IncomingMessage } from 'node:http'
 import { join } from 'node:path'
 import { DefinitionsDirectory } from '#gateway/config/definitions-dir.ts'
-import { Networks } from '#shared/addresses/networks.ts'
 import type { DefinitionInput } from '#shared/definitions/kinds.ts'
 import { SILENT } from '#shared/logger.ts'
 import { startImpatientWorker } from '#test/gateway/support/one-worker.ts'
@@ -35,7 +34,7 @@ export async function runRequests(
 ): Promise<readonly Difference[]> {
   const definitions = await readDefinitions(yaml, folder, file.group)
   const standIns = await StandIns.start(file, folder)
-  const trusted = { networks: new Networks([PROXY]), field: 'x-forwarded-for' } as const
+  const trusted = { networks: [PROXY], field: 'x-forwarded-for' } as const
   // The clock begins at a full minute, so no fixed window of a limit ends between the requests.
   const behindMs = Date.now() % 60_000
   const parts = { trusted, guard: standIns.guard, epochMs: () => Date.now() - behindMs }

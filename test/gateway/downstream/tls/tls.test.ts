@@ -11,7 +11,6 @@ import { Duplex } from 'node:stream'
 import { connect, type ConnectionOptions, type TLSSocket } from 'node:tls'
 import { promisify } from 'node:util'
 import { afterEach, beforeAll, expect, test } from 'vitest'
-import { Networks } from '#shared/addresses/networks.ts'
 import { SLOT } from '#gateway/base/metrics/slots.ts'
 import { writeProxyHeader } from '#gateway/http/proxy-protocol/write-proxy-header.ts'
 import { TicketKeyMaker, type TicketMemory } from '#gateway/downstream/tls/ticket-keys.ts'
@@ -490,7 +489,7 @@ test('only a trusted proxy can say whether its client used https', async () => {
     spec: { https: 'redirect', routes: [{ path: '/' }], upstream: targets(behind.url) },
   }
   const statusesOf = async (networks: readonly string[]): Promise<readonly string[]> => {
-    const trusted = { networks: new Networks(networks), field: 'x-forwarded-for' } as const
+    const trusted = { networks: networks, field: 'x-forwarded-for' } as const
     const started = await startImpatientWorker({ trusted }, safe)
     closing.push(() => started.stop())
     const statuses: string[] = []
@@ -511,7 +510,7 @@ test('TLS works after a PROXY header', async () => {
   const gateway = await startImpatientWorker(
     {
       https: {},
-      trusted: { networks: new Networks(['127.0.0.1']), field: 'x-forwarded-for' },
+      trusted: { networks: ['127.0.0.1'], field: 'x-forwarded-for' },
       proxyProtocol: 'require',
     },
     api('a', '/', targets(behind.url)),

@@ -1,7 +1,6 @@
 // Goal: clients never see an address of a target that they cannot call. Method: one worker, and a raw target that sends the
 // headers of each row. The test is a trusted proxy, so it can say whether the client uses https.
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { Networks } from '#shared/addresses/networks.ts'
 import type { ApiSpec } from '#shared/definitions/api.ts'
 import type { UpstreamSpec } from '#shared/definitions/upstreams/upstream.ts'
 import { connectHttp2, fetchHttp2 } from '../../support/http2-client.ts'
@@ -24,7 +23,7 @@ beforeAll(async () => {
     heads.push(data.toString('latin1'))
     socket.write(`HTTP/1.1 ${response.replaceAll('TARGET', target.authority)}\r\n\r\n`)
   })
-  const trusted = { networks: new Networks(['127.0.0.0/8']), field: 'x-forwarded-for' } as const
+  const trusted = { networks: ['127.0.0.0/8'], field: 'x-forwarded-for' } as const
   gateway = await startImpatientWorker({ trusted })
 })
 

@@ -3,7 +3,6 @@
 import { createHash, randomBytes } from 'node:crypto'
 import type { Socket } from 'node:net'
 import { afterEach, expect, test } from 'vitest'
-import { Networks } from '#shared/addresses/networks.ts'
 import type { DefinitionInput } from '#shared/definitions/kinds.ts'
 import { SLOT } from '#gateway/base/metrics/slots.ts'
 import { api, targets } from '../../support/definitions.ts'
@@ -83,7 +82,7 @@ test('a client that closes its side before the 101 ends the tunnel too', async (
 
 // Over TLS and after a PROXY header, a paused socket may still report its end.
 test('bytes that a client sent before its end and before the 101 reach the target', async () => {
-  const trusted = { networks: new Networks(['127.0.0.1']), field: 'x-forwarded-for' } as const
+  const trusted = { networks: ['127.0.0.1'], field: 'x-forwarded-for' } as const
   const definition = api('a', '/', targets((await echoTarget()).url))
   const gateway = await startImpatientWorker({ trusted, proxyProtocol: 'require' }, definition)
   closing.push(() => gateway.stop())
@@ -94,7 +93,7 @@ test('bytes that a client sent before its end and before the 101 reach the targe
 })
 
 test('a half-closed client sees a reset if its target aborts', async () => {
-  const trusted = { networks: new Networks(['127.0.0.1']), field: 'x-forwarded-for' } as const
+  const trusted = { networks: ['127.0.0.1'], field: 'x-forwarded-for' } as const
   const upgraded: Socket[] = []
   const target = await startRawTarget((socket) => {
     socket.allowHalfOpen = true

@@ -4,23 +4,29 @@ import type { MetricsMemory } from '#gateway/base/metrics/slots.ts'
 import { parseDefinition } from '#shared/definitions/parse.ts'
 import { RaftwayError } from '#shared/errors.ts'
 import { api, targets } from './definitions.ts'
-import { readTestOptions, startLocalWorker, type LocalWorker } from './local-worker.ts'
+import {
+  readTestOptions,
+  startLocalWorker,
+  type LocalReplacements,
+  type LocalWorker,
+} from './local-worker.ts'
 import { sendRequest } from './messages.ts'
 import { startTarget } from './target.ts'
 import { START_MS, type Definition, type TestGateway, type TestSettings } from './types.ts'
 
 const WORKERS = new WeakMap<TestGateway, LocalWorker>()
 
-/** Implements `testGateway`. Nothing keeps running if it rejects. */
+/** Implements `testGateway`. Tests in this repository call it to replace parts of the worker. Nothing keeps running if it rejects. */
 export async function startTestGateway(
   settings: TestSettings,
-  onStop: () => void,
+  { onStop, ...replacements }: LocalReplacements & { readonly onStop?: () => void } = {},
 ): Promise<TestGateway> {
   let { clock = () => START_MS } = settings
   let plugins = { ...settings.api?.plugins, ...settings.plugins }
   await using starting = new AsyncDisposableStack()
   const target = starting.use(await startTarget())
   const worker = await startLocalWorker(readTestOptions(settings.options), {
+    ...replacements,
     epochMs: () => clock(),
   })
   starting.defer(() => worker.stop({ drainMs: 0 }))
@@ -57,7 +63,7 @@ export async function startTestGateway(
     records: worker.allRecords,
     metrics: () => readPluginMetrics(worker.metricsMemory),
     async stop({ drainMs = 0 } = {}) {
-      onStop()
+      onStop?.()
       await worker.stop({ drainMs })
       await started.disposeAsync()
     },
@@ -75,7 +81,7 @@ export function workerOf(gateway: TestGateway): LocalWorker {
 }
 
 /** Returns the metrics of plugins, by name and labels: `cache_requests_total{outcome="hit"}`. */
-export function readPluginMetrics(memory: MetricsMemory): Readonly<Record<string, number>> {
+function readPluginMetrics(memory: MetricsMemory): Readonly<Record<string, number>> {
   const lines = new Lines('')
   pluginLines(memory, lines)
   const values = lines.text().matchAll(/^(\w\S*) (\S+)$/gm)

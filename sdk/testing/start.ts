@@ -37,7 +37,9 @@ export async function testPlugin<Schema extends z.ZodType>(
 export async function testGateway(settings: TestSettings = {}): Promise<TestGateway> {
   // This module uses the catalog while it loads.
   const { startTestGateway } = await import('./gateway.ts')
-  const gateway: TestGateway = await startTestGateway(settings, () => running.delete(gateway))
+  const gateway: TestGateway = await startTestGateway(settings, {
+    onStop: () => running.delete(gateway),
+  })
   running.add(gateway)
   return gateway
 }

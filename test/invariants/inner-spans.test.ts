@@ -5,7 +5,7 @@ import { toolBench } from '../plugins/mcp/openapi/support.ts'
 test('the span of the inner request is a child of the span of the tool call', async () => {
   const collector = await toolBench()
   const options = { tracing: { url: `${collector.worker.url}/spans` } }
-  const { call } = await toolBench({ worker: { options } })
+  const { call } = await toolBench({ gatewayOptions: options })
   await call('getPet', { id: 1 })
   await expect.poll(() => collector.received).not.toEqual([])
   const exported = collector.received.map(({ body }) => body).join()

@@ -20,7 +20,7 @@ test(
     })
     const limit = { ...MINUTE, windowMs: longWindowMs(), limit: 84, scope: 'cluster' } as const
     const open = (more: Partial<RateLimitSpec>): Promise<ModelBench> =>
-      modelBench({ 'rate-limit': { limits: [{ ...limit, ...more }] } }, { worker: { limitStore } })
+      modelBench({ 'rate-limit': { limits: [{ ...limit, ...more }] } }, { limitStore })
     const [one, other] = [await open({}), await open({})]
     expect(await statuses(one, ['ann'])).toBe('200')
     expect(await statuses(other, ['ann', 'ann', 'bob'])).toBe('200 429 200')

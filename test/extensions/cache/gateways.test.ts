@@ -3,7 +3,7 @@ import type { ServerResponse } from 'node:http'
 import { expect, test } from 'vitest'
 import type { DefinitionInput } from '#shared/definitions/kinds.ts'
 import type { PurgeSpec } from '#plugins/cache/purge.ts'
-import { cacheBench, type CacheBench } from '../../plugins/cache/support.ts'
+import { cacheBench, type CacheBench } from '../../plugins/cache/in-checkout/support.ts'
 import { until } from '../../kit/until.ts'
 
 const STORED = { 'Cache-Control': 'max-age=60', 'Cache-Tag': 'home, product-7' }

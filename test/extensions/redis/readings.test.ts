@@ -34,7 +34,7 @@ test('limits that a Redis counts, while it responds', needs('redis-server'), asy
   ]
   const plugins = { 'key-auth': {}, 'rate-limit': { limits } }
   const ada = consumer('ada', withKey('k'))
-  const bench = await shop(plugins, [ada], { limitStore, epochMs: Date.now })
+  const bench = await shop(plugins, [ada], limitStore)
   await bench.get('X-Api-Key: k')
   for (const left of [4, 4]) {
     expect(await told(bench)).toMatchObject({ limits: [{ left }, { left: null }] })

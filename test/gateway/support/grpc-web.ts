@@ -78,7 +78,10 @@ export type WebResult = {
 }
 
 /** Makes a call, and decodes its response. Rejects if the response is aborted. */
-export async function call({ url }: OneWorker, given: WebCall = {}): Promise<WebResult> {
+export async function call(
+  { url }: { readonly url: string },
+  given: WebCall = {},
+): Promise<WebResult> {
   const { http = 1, type = BINARY, path = '/test.Echo/Say' } = given
   const { body = type.startsWith(TEXT) ? framed('hello').toString('base64') : framed('hello') } =
     given

@@ -1,7 +1,8 @@
 import { expect, test } from 'vitest'
+import { consumer, formatRequest, testGateway, testPlugin, withKey } from 'raftway/testing'
+import plugin from '#plugins/acl/plugin.ts'
 import { schema, type AclOptions } from '#plugins/acl/options.ts'
 import type { DefinitionInput } from '#shared/definitions/kinds.ts'
-import { consumer, golden, pluginBench, withKey } from '../../gateway/support/plugin-bench.ts'
 
 function labelled(name: string, key: string, labels: Record<string, string>): DefinitionInput {
   return { ...consumer(name, withKey(key)), labels }
@@ -22,28 +23,32 @@ test.each<[AclOptions, Record<string, string>, number]>([
   [{ allow: [...team('pets'), { label: 'vip' }] }, { vip: 'yes' }, 200],
   [{ allow: [{ label: 'constructor' }] }, {}, 403],
 ])('%j with %j gets %i', async (acl, labels, status) => {
-  const bench = await pluginBench({ 'key-auth': {}, acl }, labelled('ada', 'k', labels))
-  const answer = await bench.get('X-Api-Key: k')
+  await using gateway = await testPlugin(plugin, acl, {
+    plugins: { 'key-auth': {} },
+    definitions: [labelled('ada', 'k', labels)],
+  })
+  const answer = await gateway.get('X-Api-Key: k')
   expect([answer.status, answer.code]).toEqual([status, status === 200 ? null : 'ACCESS_DENIED'])
 })
 
 test('a client without a Consumer has no labels', async () => {
   const open = { 'key-auth': {}, authentication: { require: 'none' } } as const
-  const only = await pluginBench({ ...open, acl: { allow: team('pets') } })
+  await using only = await testGateway({ plugins: { ...open, acl: { allow: team('pets') } } })
   expect((await only.get()).status).toBe(403)
-  const others = await pluginBench({ ...open, acl: { deny: team('pets') } })
+  await using others = await testGateway({ plugins: { ...open, acl: { deny: team('pets') } } })
   expect((await others.get()).status).toBe(200)
-  expect(golden(others.reached[0])).not.toContain('X-Consumer')
+  expect(formatRequest(others.target.requests[0])).not.toContain('X-Consumer')
 })
 
 test('changed labels apply immediately', async () => {
-  const bench = await pluginBench(
-    { 'key-auth': {}, acl: { allow: team('pets') } },
-    labelled('ada', 'k', { team: 'pets' }),
+  await using gateway = await testPlugin(
+    plugin,
+    { allow: team('pets') },
+    { plugins: { 'key-auth': {} }, definitions: [labelled('ada', 'k', { team: 'pets' })] },
   )
-  expect((await bench.get('X-Api-Key: k')).status).toBe(200)
-  bench.worker.adopt(labelled('ada', 'k', { team: 'cart' }))
-  expect((await bench.get('X-Api-Key: k')).status).toBe(403)
+  expect((await gateway.get('X-Api-Key: k')).status).toBe(200)
+  gateway.apply(labelled('ada', 'k', { team: 'cart' }))
+  expect((await gateway.get('X-Api-Key: k')).status).toBe(403)
 })
 
 test('options without a rule are refused', () => {

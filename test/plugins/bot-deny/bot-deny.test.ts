@@ -1,8 +1,9 @@
 import { expect, test } from 'vitest'
+import { formatRequest, testPlugin } from 'raftway/testing'
+import botDeny from '#plugins/bot-deny/plugin.ts'
 import type { Definition } from '#shared/definitions/kinds.ts'
 import { compileTable } from '#shared/routing/table.ts'
 import { DecisionCache } from '#sdk/util/decision-cache.ts'
-import { golden, pluginBench } from '../../gateway/support/plugin-bench.ts'
 
 const DENY = { deny: ['BadBot', { regex: '(?i)^curl/[0-6]\\.' }], allow: ['GoodBadBot'] }
 
@@ -16,33 +17,33 @@ test.each([
   ['a curl/6.9', 200],
   ['', 200],
 ])('%j gets %i, also when repeated', async (agent, status) => {
-  const bench = await pluginBench({ 'bot-deny': DENY })
+  await using gateway = await testPlugin(botDeny, DENY)
   for (let time = 0; time < 2; time++) {
-    const answer = await bench.get(`User-Agent: ${agent}`)
+    const answer = await gateway.get(`User-Agent: ${agent}`)
     expect([answer.status, answer.code]).toEqual([status, status === 200 ? null : 'BOT_DENIED'])
   }
 })
 
 test('allowed requests reach the target unchanged', async () => {
-  const bench = await pluginBench({ 'bot-deny': DENY })
-  await bench.get('User-Agent: good/1')
-  expect(golden(bench.reached[0])).toContain(
+  await using gateway = await testPlugin(botDeny, DENY)
+  await gateway.get('User-Agent: good/1')
+  expect(formatRequest(gateway.target.requests[0])).toContain(
     'Host: shop.example\nUser-Agent: good/1\nX-Forwarded-For',
   )
 })
 
 test('the options set the status, and what happens without a User-Agent', async () => {
-  const bench = await pluginBench({ 'bot-deny': { deny: ['x'], missing: 'deny', status: 418 } })
-  const answer = await bench.get()
+  await using gateway = await testPlugin(botDeny, { deny: ['x'], missing: 'deny', status: 418 })
+  const answer = await gateway.get()
   expect([answer.status, answer.code]).toEqual([418, 'BOT_DENIED'])
-  expect((await bench.get('User-Agent: X')).status).toBe(418)
-  expect((await bench.get('User-Agent: y')).status).toBe(200)
+  expect((await gateway.get('User-Agent: X')).status).toBe(418)
+  expect((await gateway.get('User-Agent: y')).status).toBe(200)
 })
 
 test('a User-Agent too long for the cache is still checked', async () => {
-  const bench = await pluginBench({ 'bot-deny': DENY })
-  expect((await bench.get(`User-Agent: ${'a'.repeat(2_000)}badbot`)).status).toBe(403)
-  expect((await bench.get(`User-Agent: ${'a'.repeat(2_000)}`)).status).toBe(200)
+  await using gateway = await testPlugin(botDeny, DENY)
+  expect((await gateway.get(`User-Agent: ${'a'.repeat(2_000)}badbot`)).status).toBe(403)
+  expect((await gateway.get(`User-Agent: ${'a'.repeat(2_000)}`)).status).toBe(200)
 })
 
 test('more User-Agents than the cache holds are still checked', async () => {

@@ -1,33 +1,32 @@
 import { expect, test } from 'vitest'
+import { formatRequest, START_MS, testPlugin } from 'raftway/testing'
+import brownout from '#plugins/brownout/plugin.ts'
 import { schema } from '#plugins/brownout/options.ts'
-import { golden, pluginBench, T0 } from '../../gateway/support/plugin-bench.ts'
 
-const at = (seconds: number): string => new Date(T0 + seconds * 1_000).toISOString()
+const at = (seconds: number): string => new Date(START_MS + seconds * 1_000).toISOString()
 
 test('requests are refused during a period, and pass at other times', async () => {
-  const bench = await pluginBench({
-    brownout: {
-      periods: [
-        { from: at(10), until: at(20) },
-        { from: at(15), until: at(30), message: 'see /v2' },
-      ],
-    },
+  await using gateway = await testPlugin(brownout, {
+    periods: [
+      { from: at(10), until: at(20) },
+      { from: at(15), until: at(30), message: 'see /v2' },
+    ],
   })
   const told = async (seconds: number): Promise<readonly unknown[]> => {
-    bench.nowMs = T0 + seconds * 1_000
-    const { status, head } = await bench.get()
+    gateway.nowMs = START_MS + seconds * 1_000
+    const { status, head } = await gateway.get()
     return [status, /^Retry-After: (.*)\r$/m.exec(head)?.[1]]
   }
   expect(await told(9.999)).toEqual([200, undefined])
   expect(await told(10)).toEqual([410, '10'])
   expect(await told(19.999)).toEqual([410, '1'])
   expect(await told(20)).toEqual([410, '10'])
-  const { code, body, head } = await bench.get()
+  const { code, body, head } = await gateway.get()
   expect([code, JSON.parse(body).error.message]).toEqual(['SCHEDULED_BROWNOUT', 'see /v2'])
   expect(head).toContain('\r\nCache-Control: no-store\r\n')
   expect(await told(30)).toEqual([200, undefined])
-  expect(bench.reached).toHaveLength(2)
-  expect(golden(bench.reached[0])).toBe(golden(bench.reached[1]))
+  expect(gateway.target.requests).toHaveLength(2)
+  expect(formatRequest(gateway.target.requests[0])).toBe(formatRequest(gateway.target.requests[1]))
 })
 
 test('a period must end after it starts', () => {

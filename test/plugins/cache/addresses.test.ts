@@ -3,14 +3,14 @@
  * whose prefix differs from that of its target.
  */
 import { expect, test } from 'vitest'
-import { api, targets } from '../../gateway/support/definitions.ts'
-import { cacheBench, type CacheBench } from './support.ts'
+import { api, targets } from 'raftway/testing'
+import { clockBench, type ClockBench } from './support.ts'
 
-async function benchWithPrefix(): Promise<CacheBench> {
-  const bench = await cacheBench({ workers: 1 }, {})
+async function benchWithPrefix(): Promise<ClockBench> {
+  const bench = await clockBench({})
   const routes = [{ path: '/shop/', rewrite: { prefix: '/' } }]
   const more = { routes, plugins: { cache: {} } }
-  await bench.put(api('shop', '/shop/', targets(bench.targetUrl), more))
+  bench.gateway.apply(api('shop', '/shop/', targets(bench.gateway.target.url), more))
   return bench
 }
 

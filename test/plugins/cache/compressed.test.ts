@@ -1,6 +1,6 @@
 import { brotliDecompressSync, gunzipSync, zstdDecompressSync } from 'node:zlib'
 import { expect, test } from 'vitest'
-import { cacheBench, type CacheBench } from './support.ts'
+import { clockBench, type ClockBench } from './support.ts'
 
 const PLUGINS = { cache: {}, compress: {} }
 const SMALL = 'All work and no play makes Jack a dull boy.\n'.repeat(100)
@@ -12,8 +12,8 @@ const UNPACK: Readonly<Record<string, (body: Buffer) => Buffer>> = {
   zstd: zstdDecompressSync,
 }
 
-async function startBench(): Promise<CacheBench> {
-  const bench = await cacheBench({}, { plugins: PLUGINS })
+async function startBench(): Promise<ClockBench> {
+  const bench = await clockBench(PLUGINS)
   bench.answer = (request, response) => {
     const isLarge = request.url === '/large'
     response.writeHead(200, {
@@ -59,10 +59,10 @@ test('a client gets 304 for the tag of its compressed copy, and parts of the pla
 })
 
 test('a stored response is transformed for each client', async () => {
-  const bench = await cacheBench(
-    {},
-    { plugins: { cache: {}, transform: { response: { template: '{{.n}} {{header.x-a}}' } } } },
-  )
+  const bench = await clockBench({
+    cache: {},
+    transform: { response: { template: '{{.n}} {{header.x-a}}' } },
+  })
   bench.answer = (_request, response) => {
     response.writeHead(200, {
       'Content-Type': 'application/json',

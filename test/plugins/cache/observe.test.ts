@@ -1,27 +1,25 @@
 import { expect, test } from 'vitest'
+import { testPlugin } from 'raftway/testing'
 import plugin from '#plugins/cache/plugin.ts'
-import { pluginMetrics } from '../../gateway/support/metric-values.ts'
-import { benchOf } from '../../gateway/support/plugin-bench.ts'
-
-const RECORDS = { gateway: 'gw1', format: 'json', query: 'mask', sample: 1 } as const
 
 test('access records and metrics report what the cache did, and why a response was not stored', async () => {
-  const bench = await benchOf({ plugins: { cache: {} } }, { records: RECORDS }, [])
-  const ask = async (path: string, lines: string, method = 'GET'): Promise<void> => {
-    bench.responseLines = `${lines}\r\n`
-    await bench.ask(`${method} ${path} HTTP/1.1\r\n`)
+  await using gateway = await testPlugin(plugin)
+  const ask = async (
+    path: string,
+    headers: Record<string, string>,
+    method = 'GET',
+  ): Promise<void> => {
+    gateway.target.response = { headers }
+    await gateway.send(`${method} ${path} HTTP/1.1\r\n`)
   }
-  await ask('/a', 'Cache-Control: max-age=60')
-  await ask('/a', 'Cache-Control: max-age=60')
-  await ask('/b', 'Cache-Control: max-age=60\r\nSet-Cookie: a=b')
-  await ask('/c', 'Cache-Control: private')
-  await ask('/c', 'Cache-Control: private')
-  await ask('/a', 'X-A: 1', 'DELETE')
-  await expect.poll(() => bench.worker.records).toHaveLength(6)
-  const told = bench.worker.records.map((line) => {
-    const { cache, notStored } = JSON.parse(line) as Record<string, unknown>
-    return [cache, notStored]
-  })
+  await ask('/a', { 'Cache-Control': 'max-age=60' })
+  await ask('/a', { 'Cache-Control': 'max-age=60' })
+  await ask('/b', { 'Cache-Control': 'max-age=60', 'Set-Cookie': 'a=b' })
+  await ask('/c', { 'Cache-Control': 'private' })
+  await ask('/c', { 'Cache-Control': 'private' })
+  await ask('/a', { 'X-A': '1' }, 'DELETE')
+  await expect.poll(() => gateway.records()).toHaveLength(6)
+  const told = gateway.records().map(({ cache, notStored }) => [cache, notStored])
   expect(told).toEqual([
     ['miss', null],
     ['hit', null],
@@ -30,7 +28,7 @@ test('access records and metrics report what the cache did, and why a response w
     ['pass', 'private'],
     ['pass', 'method'],
   ])
-  const values = pluginMetrics(bench.worker)
+  const values = gateway.metrics()
   const counted = plugin.metrics.requests.labels.outcome.map((name) => [
     name,
     values[`cache_requests_total{outcome="${name}"}`],

@@ -2,8 +2,7 @@
 import { once } from 'node:events'
 import type { ServerResponse } from 'node:http'
 import { expect, test } from 'vitest'
-import { cacheBench, clockBench, readAll } from './support.ts'
-import { until } from '../../kit/until.ts'
+import { clockBench, readAll, until } from './support.ts'
 
 const SECOND = 1_000
 const PUBLIC = { 'Cache-Control': 'public, max-age=60' }
@@ -15,7 +14,7 @@ test('a hit has its age, and the limits and request id of the current client', a
     response.writeHead(200, { ...PUBLIC, 'X-Request-Id': 'of the target' }).end('hello')
   }
   await bench.get('/a', { 'X-Request-Id': 'one' })
-  bench.nowMs += 20 * SECOND
+  bench.gateway.nowMs += 20 * SECOND
   const hit = await bench.get('/a', { 'X-Request-Id': 'two' })
   expect(hit).toMatchObject({ status: 200, body: 'hello' })
   expect(hit.headers).toMatchObject({
@@ -69,7 +68,7 @@ test('a write while the target still answers a read: the late response is not st
     late = response
   }
   const reading = bench.get('/a')
-  await until('the read', () => late !== null)
+  await until(() => late !== null)
   const old = late!
   bench.answer = ({ method }, response) => {
     response.writeHead(200, PUBLIC).end(method === 'POST' ? 'written' : 'new')
@@ -87,7 +86,7 @@ test('a stale response is served immediately, and revalidated once in the backgr
   const stale = { 'Cache-Control': 'public, max-age=1, stale-while-revalidate=30', ETag: '"1"' }
   bench.answer = (_request, response) => void response.writeHead(200, stale).end('old')
   await bench.get('/a')
-  bench.nowMs += 5 * SECOND
+  bench.gateway.nowMs += 5 * SECOND
   let waiting: ServerResponse | null = null
   bench.answer = (_request, response) => {
     waiting = response
@@ -96,7 +95,7 @@ test('a stale response is served immediately, and revalidated once in the backgr
   expect(both.map(({ body }) => body)).toEqual(['old', 'old'])
   expect(bench.reached.map(({ headers }) => headers['if-none-match'])).toEqual([undefined, '"1"'])
   void (waiting as ServerResponse | null)!.writeHead(200, stale).end('new')
-  await until('the new one', async () => (await bench.get('/a')).body === 'new')
+  await until(async () => (await bench.get('/a')).body === 'new')
   expect(bench.reached).toHaveLength(2)
 })
 
@@ -108,7 +107,7 @@ test('a stored response is served while the target fails, if that is allowed', a
   }
   await bench.get('/a')
   await bench.get('/strict')
-  bench.nowMs += 60 * SECOND
+  bench.gateway.nowMs += 60 * SECOND
   bench.answer = (_request, response) => void response.writeHead(503).end('down')
   const stale = await bench.get('/a')
   expect([stale.status, stale.body, stale.headers['age']]).toEqual([200, 'old', '60'])
@@ -177,7 +176,7 @@ test('a slow client does not make the gateway buffer a large response', async ()
   fast.on('data', (data: Buffer) => {
     taken += data.length
   })
-  await until('that the target waits', async () => {
+  await until(async () => {
     const before = sent
     await once(fast, 'data', { signal: AbortSignal.timeout(300) }).catch(() => {})
     return sent === before
@@ -198,7 +197,7 @@ test('when the only waiting client disconnects, the request to the target ends',
   }
   const response = await bench.open('/a')
   response.destroy()
-  await until('the end', () => waiting!.destroyed)
+  await until(() => waiting!.destroyed)
   bench.answer = (_request, again) => void again.writeHead(200, PUBLIC).end('two')
   expect((await bench.get('/a')).body).toBe('two')
 })
@@ -217,12 +216,12 @@ test('interim responses reach only HTTP/2 clients, and only the final response i
 
 // The test times out before the drain time or the target's timeout would expire.
 test('a gateway stops immediately, even if a target never answers a background request', async () => {
-  const bench = await cacheBench({ workers: 1, drainMs: 60_000 })
+  const bench = await clockBench()
   const stale = { 'Cache-Control': 'public, max-age=0, stale-while-revalidate=30' }
   bench.answer = (_request, response) => void response.writeHead(200, stale).end('old')
   await bench.get('/a')
   bench.answer = () => {}
   expect((await bench.get('/a')).body).toBe('old')
-  await until('the second request', () => bench.reached.length === 2)
-  await bench.gateway.stop()
+  await until(() => bench.reached.length === 2)
+  await bench.gateway.stop({ drainMs: 60_000 })
 }, 30_000)

@@ -5,31 +5,29 @@
 import { subscribe, unsubscribe } from 'node:diagnostics_channel'
 import type { ClientRequest, ServerResponse } from 'node:http'
 import { expect, test } from 'vitest'
-import { api, targets } from '../../gateway/support/definitions.ts'
-import { consumer, withKey } from '../../gateway/support/plugin-bench.ts'
-import { cacheBench, readAll, type CacheBench, type Received } from './support.ts'
-import { until } from '../../kit/until.ts'
+import { api, consumer, targets, withKey } from 'raftway/testing'
+import { clockBench, readAll, type ClockBench, type Received, until } from './support.ts'
 
 const ALICE = { 'X-Api-Key': 'K1' }
 const BOB = { 'X-Api-Key': 'K2' }
 
-async function benchOfTwo(): Promise<CacheBench> {
+async function benchOfTwo(): Promise<ClockBench> {
   const people = [consumer('alice', withKey('K1')), consumer('bob', withKey('K2'))]
-  const bench = await cacheBench({ workers: 1 }, {}, ...people)
-  const upstream = { ...targets(bench.targetUrl), earlyHints: 'all' as const }
-  await bench.put(api('shop', '/', upstream, { plugins: { 'key-auth': {}, cache: {} } }))
+  const bench = await clockBench({}, ...people)
+  const upstream = { ...targets(bench.gateway.target.url), earlyHints: 'all' as const }
+  bench.gateway.apply(api('shop', '/', upstream, { plugins: { 'key-auth': {}, cache: {} } }))
   return bench
 }
 
 /** Alice sends a request, and Bob waits for the same response, which `respond` sends. */
 async function askTogether(
-  bench: CacheBench,
+  bench: ClockBench,
   respond: (response: ServerResponse) => void,
 ): Promise<readonly Received[]> {
   const asked: ServerResponse[] = []
   bench.answer = ({ url }, response) => void (url === '/a' ? asked.push(response) : response.end())
   const alice = bench.get('/a', ALICE)
-  const [response] = await until('the request', () => asked.length > 0 && asked)
+  const [response] = await until(() => asked.length > 0 && asked)
   const bob = bench.get('/a', BOB)
   // The gateway receives Bob's request before this one.
   await bench.get('/b', BOB)

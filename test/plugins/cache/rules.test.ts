@@ -2,25 +2,28 @@
  * Goal: clients and targets see the behavior that HTTP specifies for a cache between them. Method: one gateway for all tests, each
  * with a path of its own. The target answers a path with the given responses, one after another, and the last one from then on.
  */
-import type { IncomingMessage } from 'node:http'
 import { brotliDecompressSync, gunzipSync } from 'node:zlib'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import type { PluginSet } from '#shared/plugins/schema.ts'
-import { api, targets } from '../../gateway/support/definitions.ts'
-import { startTarget } from '../../gateway/support/target.ts'
-import { consumer, withKey } from '../../gateway/support/plugin-bench.ts'
-import { closeAll, openBench, type CacheBench, type Received } from './support.ts'
+import {
+  api,
+  consumer,
+  targets,
+  withKey,
+  startTarget,
+  type PluginOptions,
+  type ReceivedRequest,
+} from 'raftway/testing'
+import { openBench, type ClockBench, type Received } from './support.ts'
 
 type Fields = Readonly<Record<string, string>>
 type Given = { readonly status?: number; readonly fields?: Fields; readonly body?: string }
 
-const closing: (() => Promise<unknown>)[] = []
 const given = new Map<string, Given[]>()
-let bench: CacheBench
+let bench: ClockBench
 let paths = 0
 
 /** The prefix of a path selects its plugins. */
-const PLUGINS: Readonly<Record<string, PluginSet>> = {
+const PLUGINS: Readonly<Record<string, PluginOptions>> = {
   '/plain/': { cache: {} },
   '/default/': { cache: { defaultSeconds: 60 } },
   '/keys/': { 'key-auth': {}, cache: {} },
@@ -36,9 +39,9 @@ const PLUGINS: Readonly<Record<string, PluginSet>> = {
 }
 
 beforeAll(async () => {
-  bench = await openBench(closing)
+  bench = await openBench()
   bench.answer = (request, response) => {
-    const responses = given.get(new URL(request.url ?? '', 'http://x').pathname) ?? []
+    const responses = given.get(new URL(request.url, 'http://x').pathname) ?? []
     const {
       status = 200,
       fields = {},
@@ -46,8 +49,8 @@ beforeAll(async () => {
     } = (responses.length > 1 ? responses.shift() : responses[0]) ?? {}
     response.writeHead(status, { ...fields }).end(status === 304 ? undefined : body)
   }
-  const upstream = targets(bench.targetUrl)
-  await bench.put(
+  const upstream = targets(bench.gateway.target.url)
+  bench.gateway.apply(
     ...Object.entries(PLUGINS).map(([path, plugins]) =>
       api(path.slice(1, -1), path, upstream, { plugins }),
     ),
@@ -55,7 +58,7 @@ beforeAll(async () => {
     consumer('bob', withKey('K2')),
   )
 })
-afterAll(() => closeAll(closing))
+afterAll(() => bench.gateway.stop())
 
 /** A new path below this one, for which the target has these responses. */
 function path(below: string, ...responses: readonly Given[]): string {
@@ -69,8 +72,8 @@ function cacheControl(value: string, more: Fields = {}): Given {
   return { fields: { 'Cache-Control': value, ...more } }
 }
 
-function reached(at: string): readonly IncomingMessage[] {
-  return bench.reached.filter(({ url }) => url?.split('?')[0] === at)
+function reached(at: string): readonly ReceivedRequest[] {
+  return bench.reached.filter(({ url }) => url.split('?')[0] === at)
 }
 
 /** Sends requests with these fields, one after another. Returns the responses, and how many reached the target. */
@@ -227,17 +230,17 @@ describe('who gets a stored response', () => {
   })
 
   test('headers that the gateway adds are those of the newest definition', async () => {
-    const upstream = targets(bench.targetUrl)
+    const upstream = targets(bench.gateway.target.url)
     const put = (value: string) =>
-      bench.put(
+      bench.gateway.apply(
         api('edited', '/edited/', upstream, {
           plugins: { cache: {}, headers: { response: { set: { 'X-Edition': value } } } },
         }),
       )
     const at = path('/edited/', cacheControl(MINUTE))
-    await put('1')
+    put('1')
     expect((await ask(at, {})).last.headers['x-edition']).toBe('1')
-    await put('2')
+    put('2')
     const { last, count } = await ask(at, {})
     expect(last.headers['x-edition']).toBe('2')
     expect(count).toBe(1)
@@ -274,15 +277,14 @@ describe('the cache key', () => {
   })
 
   test('the upstream: routes may differ in more than the URL', async () => {
-    const other = await startTarget((_request, response) => {
+    await using other = await startTarget((_request, response) => {
       response.writeHead(200, { 'Cache-Control': 'public, max-age=60' }).end('v2')
     })
-    closing.push(() => other.close())
-    await bench.put({
+    bench.gateway.apply({
       kind: 'Api',
       name: 'versions',
       spec: {
-        upstream: targets(bench.targetUrl),
+        upstream: targets(bench.gateway.target.url),
         plugins: { cache: {} },
         routes: [
           { path: '/versions/' },
@@ -301,11 +303,11 @@ describe('the cache key', () => {
 
   test('the credentials that reach the target: those of the gateway are shared by all callers', async () => {
     const set = { Authorization: 'Bearer {{header.x-for}}' }
-    await bench.put({
+    bench.gateway.apply({
       kind: 'Api',
       name: 'protected',
       spec: {
-        upstream: targets(bench.targetUrl),
+        upstream: targets(bench.gateway.target.url),
         plugins: { cache: {}, headers: { request: { set } } },
         routes: [{ path: '/protected/' }],
       },
@@ -318,11 +320,11 @@ describe('the cache key', () => {
 
   test('what plugins send to the target: routes may differ in that, too', async () => {
     const plugins = { headers: { request: { set: { 'X-Role': 'admin' } } } }
-    await bench.put({
+    bench.gateway.apply({
       kind: 'Api',
       name: 'roles',
       spec: {
-        upstream: targets(bench.targetUrl),
+        upstream: targets(bench.gateway.target.url),
         plugins: { cache: {} },
         routes: [
           { path: '/roles/' },

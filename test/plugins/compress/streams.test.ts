@@ -9,12 +9,11 @@ import {
   gzipSync,
 } from 'node:zlib'
 import { afterEach, expect, test } from 'vitest'
+import { api, targets, testGateway, type TestGateway } from 'raftway/testing'
 import type { PluginSet } from '#shared/plugins/schema.ts'
 import { UNPACKED_BYTES_FREE } from '#plugins/compress/coded-body.ts'
-import { api, targets } from '../../gateway/support/definitions.ts'
 import { connectHttp2, fetchHttp2 } from '../../gateway/support/http2-client.ts'
 import { startHttp2Target } from '../../gateway/support/http2-target.ts'
-import { startOneWorker, type OneWorker } from '../../gateway/support/one-worker.ts'
 import { openRaw, readToEnd, readUntil, sendRaw } from '../../gateway/support/raw-client.ts'
 import { startRawTarget, startTarget } from '../../gateway/support/target.ts'
 import { until } from '../../kit/until.ts'
@@ -114,14 +113,15 @@ test.each(PROTOCOLS)('a large body in odd pieces is one gzip member (%s)', async
 })
 
 /** A worker with `compress`, and a target that sends these bytes to each connection. */
-async function rawBench(...answer: readonly (string | Buffer)[]): Promise<OneWorker> {
+async function rawBench(...answer: readonly (string | Buffer)[]): Promise<TestGateway> {
   const target = await startRawTarget((socket) => {
     for (const piece of answer) socket.write(piece)
     socket.end()
   })
-  const worker = await startOneWorker(
-    api('shop', '/', targets(target.url), { plugins: { compress: {} } }),
-  )
+  const worker = await testGateway({
+    definitions: [api('shop', '/', targets(target.url), { plugins: { compress: {} } })],
+    clock: Date.now,
+  })
   closing.push(
     () => worker.stop(),
     () => target.close(),
@@ -232,7 +232,10 @@ async function startEcho(plugins: PluginSet): Promise<{ readonly url: string; bo
       response.writeHead(200, { 'Content-Type': 'application/json' }).end(NUMBERS),
     )
   })
-  const worker = await startOneWorker(api('shop', '/', targets(target.url), { plugins }))
+  const worker = await testGateway({
+    definitions: [api('shop', '/', targets(target.url), { plugins })],
+    clock: Date.now,
+  })
   closing.push(
     () => worker.stop(),
     () => target.close(),
@@ -279,9 +282,12 @@ test('WebSocket frames and extensions pass unchanged', async () => {
     asked = data.toString()
     socket.write(Buffer.concat([Buffer.from(head), frame]))
   })
-  const worker = await startOneWorker(
-    api('shop', '/', targets(target.url), { plugins: { compress: { bytesMin: 1 } } }),
-  )
+  const worker = await testGateway({
+    definitions: [
+      api('shop', '/', targets(target.url), { plugins: { compress: { bytesMin: 1 } } }),
+    ],
+    clock: Date.now,
+  })
   closing.push(
     () => worker.stop(),
     () => target.close(),
@@ -306,16 +312,19 @@ test('gRPC messages and trailers pass unchanged', async () => {
     stream.on('wantTrailers', () => stream.sendTrailers({ 'grpc-status': '0' }))
     stream.end(message)
   })
-  const worker = await startOneWorker(
-    api(
-      'shop',
-      '/',
-      { targets: [{ url: target.url }], protocol: 'http2' },
-      {
-        plugins: { compress: { types: ['*/*'], bytesMin: 1 } },
-      },
-    ),
-  )
+  const worker = await testGateway({
+    definitions: [
+      api(
+        'shop',
+        '/',
+        { targets: [{ url: target.url }], protocol: 'http2' },
+        {
+          plugins: { compress: { types: ['*/*'], bytesMin: 1 } },
+        },
+      ),
+    ],
+    clock: Date.now,
+  })
   closing.push(
     () => worker.stop(),
     () => target.close(),

@@ -2,15 +2,22 @@
  * Goal: the CORS protocol of the Fetch standard works. Every response has the right headers, and preflights need no
  * credentials. Method: a worker with a real socket, and a target that sends its own CORS headers.
  */
-import { describe, expect, test } from 'vitest'
-import { schema, type CorsOptions } from '#plugins/cors/options.ts'
+import { afterEach, describe, expect, test } from 'vitest'
 import {
   consumer,
-  golden,
-  pluginBench,
+  formatRequest,
+  registerPlugins,
+  stopAll,
+  testGateway,
+  testPlugin,
   withKey,
-  type PluginBench,
-} from '../../gateway/support/plugin-bench.ts'
+  type TestGateway,
+} from 'raftway/testing'
+import plugin from '#plugins/cors/plugin.ts'
+import { schema, type CorsOptions } from '#plugins/cors/options.ts'
+
+registerPlugins(plugin)
+afterEach(stopAll)
 
 const APP = 'https://app.example.com'
 
@@ -18,9 +25,9 @@ function corsLines(head: string): string[] {
   return head.split('\r\n').filter((line) => /^(access-control-|vary)/i.test(line))
 }
 
-async function preflight(bench: PluginBench, origin: string, ...fields: string[]) {
+async function preflight(gateway: TestGateway, origin: string, ...fields: string[]) {
   const lines = [`Origin: ${origin}`, ...fields].map((line) => `${line}\r\n`).join('')
-  return bench.ask(`OPTIONS / HTTP/1.1\r\n${lines}`)
+  return gateway.send(`OPTIONS / HTTP/1.1\r\n${lines}`)
 }
 
 describe('a request', () => {
@@ -41,8 +48,8 @@ describe('a request', () => {
     [[APP], 'null', false],
     [['null'], 'null', true],
   ])('with origins %j from %s: %s', async (origins, origin, isAllowed) => {
-    const bench = await pluginBench({ cors: { origins, credentials: true } })
-    const { status, head } = await bench.get(`Origin: ${origin}`)
+    await using gateway = await testPlugin(plugin, { origins, credentials: true })
+    const { status, head } = await gateway.get(`Origin: ${origin}`)
     expect(status).toBe(200)
     expect(corsLines(head)).toEqual(
       isAllowed
@@ -57,34 +64,46 @@ describe('a request', () => {
   })
 
   test('without an Origin still gets Vary', async () => {
-    const bench = await pluginBench({ cors: { origins: [APP] } })
-    expect(corsLines((await bench.get()).head)).toEqual(['Vary: Origin'])
-    expect(golden(bench.reached[0])).toContain('GET / HTTP/1.1\nHost: shop.example\n')
+    await using gateway = await testPlugin(plugin, { origins: [APP] })
+    expect(corsLines((await gateway.get()).head)).toEqual(['Vary: Origin'])
+    expect(formatRequest(gateway.target.requests[0])).toContain(
+      'GET / HTTP/1.1\nHost: shop.example\n',
+    )
   })
 
   test('with origins `*` is readable by all, without Vary', async () => {
-    const bench = await pluginBench({ cors: { origins: ['*'], exposed: ['X-Total', 'X-Page'] } })
-    expect(corsLines((await bench.get(`Origin: ${APP}`)).head)).toEqual([
+    await using gateway = await testPlugin(plugin, {
+      origins: ['*'],
+      exposed: ['X-Total', 'X-Page'],
+    })
+    expect(corsLines((await gateway.get(`Origin: ${APP}`)).head)).toEqual([
       'Access-Control-Allow-Origin: *',
       'Access-Control-Expose-Headers: X-Total, X-Page, X-Request-Id',
     ])
   })
 
   test('from another origin can be refused, but not from a page of this host', async () => {
-    const bench = await pluginBench({ cors: { origins: [APP], others: 'deny' } })
-    const answer = await bench.get('Origin: https://evil.example')
+    await using gateway = await testPlugin(plugin, { origins: [APP], others: 'deny' })
+    const answer = await gateway.get('Origin: https://evil.example')
     expect([answer.status, answer.code]).toEqual([403, 'ORIGIN_DENIED'])
-    expect((await bench.get('Origin: http://shop.example')).status).toBe(200)
-    expect((await bench.get('Origin: https://shop.example')).status).toBe(403)
-    expect((await bench.get()).status).toBe(200)
+    expect((await gateway.get('Origin: http://shop.example')).status).toBe(200)
+    expect((await gateway.get('Origin: https://shop.example')).status).toBe(403)
+    expect((await gateway.get()).status).toBe(200)
   })
 
   test('CORS headers of the target are replaced, but its Vary and exposed headers stay', async () => {
-    const bench = await pluginBench({ cors: { origins: [APP] } })
-    bench.responseLines =
-      'Access-Control-Allow-Origin: *\r\naccess-control-allow-credentials: true\r\nVary: Accept\r\n' +
-      'Access-Control-Expose-Headers: X-A\r\nAccess-Control-Max-Age: 5\r\nX-From: target\r\n'
-    const { head } = await bench.get(`Origin: ${APP}`)
+    await using gateway = await testPlugin(plugin, { origins: [APP] })
+    gateway.target.response = {
+      headers: {
+        'Access-Control-Allow-Origin': '*',
+        'access-control-allow-credentials': 'true',
+        Vary: 'Accept',
+        'Access-Control-Expose-Headers': 'X-A',
+        'Access-Control-Max-Age': '5',
+        'X-From': 'target',
+      },
+    }
+    const { head } = await gateway.get(`Origin: ${APP}`)
     expect(corsLines(head)).toEqual([
       'Vary: Accept',
       `Access-Control-Allow-Origin: ${APP}`,
@@ -92,28 +111,36 @@ describe('a request', () => {
       'Vary: Origin',
     ])
     expect(head).toContain('X-From: target')
-    expect(corsLines((await bench.get()).head)).toEqual(['Vary: Accept', 'Vary: Origin'])
+    expect(corsLines((await gateway.get()).head)).toEqual(['Vary: Accept', 'Vary: Origin'])
   })
 })
 
 describe('errors of the gateway', () => {
   test('over a limit are readable by the page, and a preflight counts nothing', async () => {
     const limits = [{ name: 'one', limit: 1, windowMs: 60_000 }]
-    const bench = await pluginBench({ cors: { origins: [APP] }, 'rate-limit': { limits } })
+    await using gateway = await testPlugin(
+      plugin,
+      { origins: [APP] },
+      { plugins: { 'rate-limit': { limits } } },
+    )
     const preflight = `OPTIONS / HTTP/1.1\r\nOrigin: ${APP}\r\nAccess-Control-Request-Method: GET\r\n`
-    expect((await bench.ask(preflight)).status).toBe(204)
-    expect((await bench.get(`Origin: ${APP}`)).status).toBe(200)
-    const { status, head } = await bench.get(`Origin: ${APP}`)
+    expect((await gateway.send(preflight)).status).toBe(204)
+    expect((await gateway.get(`Origin: ${APP}`)).status).toBe(200)
+    const { status, head } = await gateway.get(`Origin: ${APP}`)
     expect(status).toBe(429)
     expect(corsLines(head)).toContain(`Access-Control-Allow-Origin: ${APP}`)
   })
 
   test('from access checks and from targets are readable by the page', async () => {
-    const bench = await pluginBench({ cors: { origins: [APP] }, 'key-auth': {} })
-    const refused = await bench.get(`Origin: ${APP}`)
+    await using gateway = await testPlugin(
+      plugin,
+      { origins: [APP] },
+      { plugins: { 'key-auth': {} } },
+    )
+    const refused = await gateway.get(`Origin: ${APP}`)
     expect([refused.status, refused.code]).toEqual([401, 'API_KEY_MISSING'])
     expect(corsLines(refused.head)).toContain(`Access-Control-Allow-Origin: ${APP}`)
-    bench.worker.adopt(consumer('ada', withKey('k')), {
+    gateway.apply(consumer('ada', withKey('k')), {
       kind: 'Api',
       name: 'gone',
       spec: {
@@ -122,14 +149,14 @@ describe('errors of the gateway', () => {
         routes: [{ path: '/gone', bodyBytesMax: 1 }],
       },
     })
-    const gone = await bench.ask(`GET /gone HTTP/1.1\r\nOrigin: ${APP}\r\n`)
+    const gone = await gateway.send(`GET /gone HTTP/1.1\r\nOrigin: ${APP}\r\n`)
     expect(gone.status).toBe(502)
     expect(corsLines(gone.head)).toContain(`Access-Control-Allow-Origin: ${APP}`)
   })
 
   test('sent before any check are readable too', async () => {
-    const bench = await pluginBench({})
-    bench.worker.adopt({
+    await using gateway = await testGateway({ plugins: {} })
+    gateway.apply({
       kind: 'Api',
       name: 'small',
       spec: {
@@ -138,15 +165,17 @@ describe('errors of the gateway', () => {
         routes: [{ path: '/small', bodyBytesMax: 1 }],
       },
     })
-    const large = await bench.ask(`PUT /small HTTP/1.1\r\nOrigin: ${APP}\r\nContent-Length: 2\r\n`)
+    const large = await gateway.send(
+      `PUT /small HTTP/1.1\r\nOrigin: ${APP}\r\nContent-Length: 2\r\n`,
+    )
     expect(large.status).toBe(413)
     expect(corsLines(large.head)).toContain(`Access-Control-Allow-Origin: ${APP}`)
   })
 
   test('an unknown path belongs to no API, so its 404 has no CORS headers', async () => {
-    const bench = await pluginBench({})
-    bench.worker.remove('Api', 'shop')
-    bench.worker.adopt({
+    await using gateway = await testGateway({ plugins: {} })
+    gateway.delete('Api', 'shop')
+    gateway.apply({
       kind: 'Api',
       name: 'pets',
       spec: {
@@ -155,7 +184,7 @@ describe('errors of the gateway', () => {
         routes: [{ path: '/pets' }],
       },
     })
-    const answer = await bench.ask(`GET /other HTTP/1.1\r\nOrigin: ${APP}\r\n`)
+    const answer = await gateway.send(`GET /other HTTP/1.1\r\nOrigin: ${APP}\r\n`)
     expect(answer.status).toBe(404)
     expect(corsLines(answer.head)).toEqual(['Vary: Accept'])
   })
@@ -165,8 +194,9 @@ describe('a preflight', () => {
   const ASKED = 'Access-Control-Request-Method: PUT'
 
   test('is answered before authentication, and reaches no target', async () => {
-    const bench = await pluginBench({
-      cors: {
+    await using gateway = await testPlugin(
+      plugin,
+      {
         origins: [APP],
         methods: ['GET', 'PUT'],
         headers: ['X-A', 'Content-Type'],
@@ -174,12 +204,12 @@ describe('a preflight', () => {
         maxAgeSeconds: 600,
         privateNetwork: true,
       },
-      'key-auth': {},
-      'require-https': {},
-      'ip-deny': { networks: ['127.0.0.0/8'] },
-    })
+      {
+        plugins: { 'key-auth': {}, 'require-https': {}, 'ip-deny': { networks: ['127.0.0.0/8'] } },
+      },
+    )
     const { status, head, body } = await preflight(
-      bench,
+      gateway,
       APP,
       ASKED,
       'Access-Control-Request-Headers: x-other',
@@ -195,7 +225,7 @@ describe('a preflight', () => {
       'Access-Control-Max-Age: 600',
       'Vary: Origin, Access-Control-Request-Method, Access-Control-Request-Headers',
     ])
-    expect(bench.reached).toEqual([])
+    expect(gateway.target.requests).toEqual([])
   })
 
   test('names the requested method for "*", which browsers would take literally with credentials', async () => {
@@ -207,7 +237,7 @@ describe('a preflight', () => {
       exposedOnly: true,
     }
     const { head } = await preflight(
-      await pluginBench({ cors }),
+      await testPlugin(plugin, cors),
       APP,
       'Access-Control-Request-Method: PURGE',
     )
@@ -220,9 +250,9 @@ describe('a preflight', () => {
   })
 
   test('allows the requested headers if the options name none', async () => {
-    const bench = await pluginBench({ cors: { origins: ['*'] } })
+    await using gateway = await testPlugin(plugin, { origins: ['*'] })
     const { head } = await preflight(
-      bench,
+      gateway,
       APP,
       ASKED,
       'Access-Control-Request-Headers: x-one, x-two',
@@ -237,8 +267,8 @@ describe('a preflight', () => {
   })
 
   test('from an origin that is not allowed gets no CORS headers', async () => {
-    const bench = await pluginBench({ cors: { origins: [APP] } })
-    const { status, head } = await preflight(bench, 'https://evil.example', ASKED)
+    await using gateway = await testPlugin(plugin, { origins: [APP] })
+    const { status, head } = await preflight(gateway, 'https://evil.example', ASKED)
     expect(status).toBe(204)
     expect(corsLines(head)).toEqual([
       'Vary: Origin, Access-Control-Request-Method, Access-Control-Request-Headers',
@@ -246,9 +276,9 @@ describe('a preflight', () => {
   })
 
   test('finds the route by the requested method', async () => {
-    const bench = await pluginBench({})
-    bench.worker.remove('Api', 'shop')
-    bench.worker.adopt({
+    await using gateway = await testGateway({ plugins: {} })
+    gateway.delete('Api', 'shop')
+    gateway.apply({
       kind: 'Api',
       name: 'pets',
       spec: {
@@ -261,7 +291,7 @@ describe('a preflight', () => {
       },
     })
     const allowed = async (method: string) => {
-      const answer = await preflight(bench, APP, `Access-Control-Request-Method: ${method}`)
+      const answer = await preflight(gateway, APP, `Access-Control-Request-Method: ${method}`)
       return [answer.status, corsLines(answer.head).length > 1]
     }
     expect(await allowed('PUT')).toEqual([204, true])
@@ -272,9 +302,13 @@ describe('a preflight', () => {
   })
 
   test('needs an Origin and a method: any other OPTIONS request is forwarded', async () => {
-    const bench = await pluginBench({ cors: { origins: [APP] }, 'key-auth': {} })
-    expect((await bench.ask(`OPTIONS / HTTP/1.1\r\nOrigin: ${APP}\r\n`)).status).toBe(401)
-    expect((await bench.ask(`OPTIONS / HTTP/1.1\r\n${ASKED}\r\n`)).status).toBe(401)
+    await using gateway = await testPlugin(
+      plugin,
+      { origins: [APP] },
+      { plugins: { 'key-auth': {} } },
+    )
+    expect((await gateway.send(`OPTIONS / HTTP/1.1\r\nOrigin: ${APP}\r\n`)).status).toBe(401)
+    expect((await gateway.send(`OPTIONS / HTTP/1.1\r\n${ASKED}\r\n`)).status).toBe(401)
   })
 })
 

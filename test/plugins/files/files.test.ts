@@ -3,10 +3,9 @@ import { mkdir, rename, rm, symlink, utimes, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { gunzipSync, gzipSync } from 'node:zlib'
 import { expect, onTestFinished, test } from 'vitest'
+import { consumer, targets, withKey } from 'raftway/testing'
 import { readGatewayOptions } from '#gateway/process/options.ts'
-import { targets } from '../../gateway/support/definitions.ts'
 import { startTarget } from '../../gateway/support/target.ts'
-import { consumer, withKey } from '../../gateway/support/plugin-bench.ts'
 import { startSite } from './site.ts'
 
 const PAGES = { 'index.html': 'home', 'docs/index.html': 'docs', 'app.js': '0123456789' }
@@ -256,7 +255,7 @@ test('a root that the gateway lacks fails only its own route, with the remedy', 
     status: 503,
     text: expect.stringContaining('--files NAME=DIR'),
   })
-  expect(JSON.stringify(site.worker.allRecords())).toContain('--files constructor=DIR')
+  expect(JSON.stringify(site.worker.records())).toContain('--files constructor=DIR')
   expect((await site.get('/')).status).toBe(200)
 })
 
@@ -307,7 +306,7 @@ test('authentication, limits, CORS, headers and compression apply to files', asy
     expect((await site.get(`/${name}`)).status).toBe(401)
   }
   expect((await site.get('/a.txt', sent)).status).toBe(429)
-  expect(site.worker.allRecords()).toHaveLength(10)
+  expect(site.worker.records()).toHaveLength(10)
 })
 
 test('a plugin that changes the body gets the whole plain file, also through an internal API', async () => {

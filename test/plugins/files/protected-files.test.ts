@@ -1,8 +1,8 @@
 // Goal: a route that protects a path also protects its file under every other name. Method: for each name of a file, protect only that
 // one, and request all others without a key.
 import { expect, test } from 'vitest'
+import { consumer, withKey } from 'raftway/testing'
 import type { ApiSpec } from '#shared/definitions/api.ts'
-import { consumer, withKey } from '../../gateway/support/plugin-bench.ts'
 import { startSite } from './site.ts'
 
 const GUARD = { 'key-auth': {} }

@@ -4,16 +4,16 @@ import { request, type IncomingHttpHeaders, type IncomingMessage } from 'node:ht
 import { dirname, join } from 'node:path'
 import { buffer } from 'node:stream/consumers'
 import { onTestFinished } from 'vitest'
+import { testGateway, type TestGateway } from 'raftway/testing'
 import type { ApiSpec } from '#shared/definitions/api.ts'
 import type { DefinitionInput } from '#shared/definitions/kinds.ts'
-import { startImpatientWorker, type OneWorker } from '../../gateway/support/one-worker.ts'
 import { temporaryFolder } from '../../kit/folders.ts'
 
 type Headers = Readonly<Record<string, string>>
 
 /** A worker with the root `site`, which is the folder `www` in `dir`. */
 export type Site = {
-  readonly worker: OneWorker
+  readonly worker: TestGateway
   readonly dir: string
   /** Advances the worker's clock, so that it looks at the disk again. */
   expire(): void
@@ -49,11 +49,14 @@ export async function startSite(
   const dir = await writeSite(files)
   const plugins = { files: { root: 'site' }, ...more.plugins }
   let nowMs = Date.now()
-  const worker = await startImpatientWorker(
-    { files: { site: join(dir, 'www') }, epochMs: () => nowMs },
-    { kind: 'Api', name: 'site', spec: { routes: [{ path: '/' }], ...more, plugins } },
-    ...definitions,
-  )
+  const worker = await testGateway({
+    definitions: [
+      { kind: 'Api', name: 'site', spec: { routes: [{ path: '/' }], ...more, plugins } },
+      ...definitions,
+    ],
+    options: { pluginOptions: { files: { site: join(dir, 'www') } } },
+    clock: () => nowMs,
+  })
   onTestFinished(() => worker.stop({ drainMs: 0 }))
   const open: Site['open'] = async (path, headers = {}, method = 'GET') => {
     const sent = request({

@@ -6,9 +6,9 @@ import { join } from 'node:path'
 import type { Readable } from 'node:stream'
 import { buffer } from 'node:stream/consumers'
 import { expect, onTestFinished, test } from 'vitest'
+import { testGateway } from 'raftway/testing'
 import { connectHttp2 } from '../../gateway/support/http2-client.ts'
 import { openRaw } from '../../gateway/support/raw-client.ts'
-import { startImpatientWorker } from '../../gateway/support/one-worker.ts'
 import { startSite, writeSite, type Site } from './site.ts'
 
 const LARGE = randomBytes(1_000_000)
@@ -49,7 +49,7 @@ test('a download follows its client, and an aborted one closes its file and is r
   await expect.poll(() => openFiles(site)).toBe(4)
   for (const download of downloads) download.destroy()
   await expect.poll(() => openFiles(site)).toBe(0)
-  const records = site.worker.allRecords()
+  const records = site.worker.records()
   expect(records).toHaveLength(5)
   for (const { responseBytes } of records) expect(responseBytes).toBeLessThan(HUGE_BYTES / 8)
 })
@@ -88,7 +88,7 @@ test.each([
   const download = await openHttp2(site)
   await change(file)
   await expect(buffer(download)).rejects.toThrow(/Stream closed/)
-  expect(site.worker.allRecords()).toMatchObject([{ code: 'FILES_UNAVAILABLE' }])
+  expect(site.worker.records()).toMatchObject([{ code: 'FILES_UNAVAILABLE' }])
   await expect.poll(() => openFiles(site)).toBe(0)
 })
 
@@ -96,22 +96,25 @@ test('a download is cut off when its route is removed', async () => {
   const site = await startSite({ 'a.txt': LARGE })
   const download = await openHttp2(site)
   download.on('error', () => {})
-  site.worker.remove('Api', 'site')
-  await expect.poll(() => site.worker.allRecords()).toMatchObject([{ code: 'ROUTE_REMOVED' }])
+  site.worker.delete('Api', 'site')
+  await expect.poll(() => site.worker.records()).toMatchObject([{ code: 'ROUTE_REMOVED' }])
   await expect.poll(() => openFiles(site)).toBe(0)
 })
 
 test('a client that stops reading is disconnected, and its file is closed', async () => {
   const dir = await writeSite({ 'a.txt': '' })
   await truncate(join(dir, 'www/a.txt'), HUGE_BYTES)
-  const worker = await startImpatientWorker(
-    { files: { site: join(dir, 'www') }, idleMs: 200 },
-    {
-      kind: 'Api',
-      name: 'site',
-      spec: { routes: [{ path: '/' }], plugins: { files: { root: 'site' } } },
-    },
-  )
+  const worker = await testGateway({
+    definitions: [
+      {
+        kind: 'Api',
+        name: 'site',
+        spec: { routes: [{ path: '/' }], plugins: { files: { root: 'site' } } },
+      },
+    ],
+    options: { pluginOptions: { files: { site: join(dir, 'www') } }, clients: { idleMs: 200 } },
+    clock: Date.now,
+  })
   const socket = await openRaw(worker.port)
   onTestFinished(() => (socket.destroy(), worker.stop({ drainMs: 0 })))
   socket
@@ -120,7 +123,7 @@ test('a client that stops reading is disconnected, and its file is closed', asyn
     .write('GET /a.txt HTTP/1.1\r\nHost: a\r\n\r\n')
   const stream = await openHttp2({ worker })
   stream.on('error', () => {})
-  await expect.poll(() => worker.allRecords()).toHaveLength(2)
+  await expect.poll(() => worker.records()).toHaveLength(2)
   await expect.poll(() => openFiles({ dir })).toBe(0)
 })
 

@@ -1,11 +1,10 @@
 import * as fc from 'fast-check'
 import { getIntrospectionQuery } from 'graphql'
 import { expect, test } from 'vitest'
+import { api, consumer, plan, targets, withKey } from 'raftway/testing'
 import { analyze } from '#plugins/graphql/analysis.ts'
 import { costOf } from '#plugins/graphql/cost.ts'
 import { schema, type GraphqlOptions } from '#plugins/graphql/options.ts'
-import { api, targets } from '../../gateway/support/definitions.ts'
-import { consumer, plan, withKey } from '../../gateway/support/plugin-bench.ts'
 import { graphqlBench } from './support.ts'
 
 const LIMIT = 'GRAPHQL_LIMIT_EXCEEDED'
@@ -317,7 +316,7 @@ test('a limit of query cost needs the plugin', async () => {
   const rest = api('rest', '/rest', targets('http://127.0.0.1:1'), {
     plugins: { 'rate-limit': { limits } },
   })
-  expect(() => worker.adopt(rest)).toThrow('would never count: add the plugin `graphql`')
+  expect(() => worker.apply(rest)).toThrow('would never count: add the plugin `graphql`')
 })
 
 test.each<[GraphqlOptions, string]>([

@@ -1,12 +1,11 @@
+import { once } from 'node:events'
+import { connect } from 'node:http2'
 import { hash } from 'node:crypto'
 import type { ServerResponse } from 'node:http'
 import { gzipSync } from 'node:zlib'
 import { expect, onTestFinished, test } from 'vitest'
 import { schema } from '#plugins/graphql/options.ts'
 import { ErrorCounter } from '#plugins/graphql/response-errors.ts'
-import { connectHttp2, fetchHttp2 } from '../../gateway/support/http2-client.ts'
-import { pluginMetrics } from '../../gateway/support/metric-values.ts'
-import { sendRaw } from '../../gateway/support/raw-client.ts'
 import { graphqlBench, hashed, JSON_TYPE, upload } from './support.ts'
 
 const DENY = { deniedFields: ['Query.secret'] }
@@ -97,8 +96,7 @@ test.each([
 ])('the host %s, forwarded as %s, is refused', async (host, forwarded) => {
   const headers = { request: { set: { 'X-Forwarded-Host': forwarded } } }
   const { worker } = await graphqlBench({}, { headers })
-  const request = `GET / HTTP/1.1\r\nHost: ${host}\r\nConnection: close\r\n\r\n`
-  expect(await sendRaw(worker.port, request)).toContain(BAD)
+  expect((await worker.get(`Host: ${host}`)).body).toContain(BAD)
 })
 
 test('the operator can allow variables of several megabytes', async () => {
@@ -261,7 +259,7 @@ test('records have the operation, its cost and its errors, but no value from the
     /^line 1, column 7: Syntax Error/,
   )
   await expect
-    .poll(() => bench.worker.allRecords())
+    .poll(() => bench.worker.records())
     .toMatchObject([
       { graphqlOperation: 'query Orders', graphqlCost: 6, graphqlErrors: 0 },
       { graphqlOperation: 'mutation', graphqlErrors: 2, status: 200 },
@@ -276,21 +274,22 @@ test('records have the operation, its cost and its errors, but no value from the
         reason: 'syntax error in line 1, column 7',
       },
     ])
-  expect(pluginMetrics(bench.worker)).toMatchObject({
+  expect(bench.worker.metrics()).toMatchObject({
     graphql_error_responses_total: 2,
   })
 })
 
 test('clients cannot fill analytics with names', async () => {
   const { worker } = await graphqlBench({ operations: [] })
-  const session = await connectHttp2(worker.url)
+  const session = connect(worker.url)
   onTestFinished(() => session.destroy())
-  const send = (at: number) => fetchHttp2(session, { ':path': `/?query=query+N${at}{a}` })
+  const send = (at: number) =>
+    once(session.request({ ':path': `/?query=query+N${at}{a}` }).resume(), 'close')
   for (let from = 0; from < 1_020; from += 20)
     await Promise.all(Array.from({ length: 20 }, (_, at) => send(from + at)))
   await send(0)
-  await expect.poll(() => worker.allRecords().length).toBe(1_021)
-  const names = worker.allRecords().map(({ graphqlOperation }) => graphqlOperation)
+  await expect.poll(() => worker.records().length).toBe(1_021)
+  const names = worker.records().map(({ graphqlOperation }) => graphqlOperation)
   expect(new Set(names).size).toBe(1_001)
   expect(names.slice(-2)).toEqual(['query (other)', 'query N0'])
 })
@@ -319,7 +318,7 @@ test.each([
     received += Buffer.from(bytes).toString()
     if (received === piece) (await promise).end(piece)
   }
-  await expect.poll(() => bench.worker.allRecords()).toMatchObject([{ graphqlErrors: 2 }])
+  await expect.poll(() => bench.worker.records()).toMatchObject([{ graphqlErrors: 2 }])
 })
 
 test.each([

@@ -1,13 +1,20 @@
 import { hash } from 'node:crypto'
-import { text } from 'node:stream/consumers'
 import type { ServerResponse } from 'node:http'
 import { onTestFinished } from 'vitest'
+import {
+  api,
+  targets,
+  registerPlugins,
+  startTarget,
+  testGateway,
+  type Definition,
+  type PluginOptions,
+  type TestGateway,
+} from 'raftway/testing'
 import type { GraphqlOptions } from '#plugins/graphql/options.ts'
-import type { DefinitionInput } from '#shared/definitions/kinds.ts'
-import type { PluginSet } from '#shared/plugins/schema.ts'
-import { api, targets } from '../../gateway/support/definitions.ts'
-import { startOneWorker, type OneWorker } from '../../gateway/support/one-worker.ts'
-import { startTarget } from '../../gateway/support/target.ts'
+import plugin from '#plugins/graphql/plugin.ts'
+
+registerPlugins(plugin)
 
 /** `outcome` is `ok`, or the code of the first GraphQL error. */
 type Result = {
@@ -18,7 +25,7 @@ type Result = {
 }
 
 type Bench = {
-  readonly worker: OneWorker
+  readonly worker: TestGateway
   /** The URL and the body of each request that the target has received. */
   readonly reached: readonly { readonly url: string; readonly body: string }[]
   respond: (response: ServerResponse) => void
@@ -32,10 +39,13 @@ export const JSON_TYPE = { 'content-type': 'application/json' }
 /** Starts a worker in front of a target, and stops it when the test ends. */
 export async function gatewayTo(
   url: string,
-  plugins: PluginSet,
-  ...definitions: readonly DefinitionInput[]
-): Promise<OneWorker> {
-  const worker = await startOneWorker(api('shop', '/', targets(url), { plugins }), ...definitions)
+  plugins: PluginOptions,
+  ...definitions: readonly Definition[]
+): Promise<TestGateway> {
+  const worker = await testGateway({
+    definitions: [api('shop', '/', targets(url), { plugins }), ...definitions],
+    clock: Date.now,
+  })
   onTestFinished(() => worker.stop({ drainMs: 0 }))
   return worker
 }
@@ -43,17 +53,15 @@ export async function gatewayTo(
 /** Starts a worker with `graphql`, and a target that accepts everything. */
 export async function graphqlBench(
   graphql: GraphqlOptions,
-  others: PluginSet = {},
-  ...definitions: readonly DefinitionInput[]
+  others: PluginOptions = {},
+  ...definitions: readonly Definition[]
 ): Promise<Bench> {
   const reached: { url: string; body: string }[] = []
-  const target = await startTarget((request, response) => {
-    void text(request).then((body) => {
-      reached.push({ url: request.url ?? '', body })
-      return bench.respond(response)
-    })
+  const target = await startTarget(({ url, body }, response) => {
+    reached.push({ url, body })
+    bench.respond(response)
   })
-  onTestFinished(() => target.close())
+  onTestFinished(() => target.stop())
   const worker = await gatewayTo(target.url, { graphql, ...others }, ...definitions)
   const bench: Bench = {
     worker,

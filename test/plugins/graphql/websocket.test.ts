@@ -1,11 +1,11 @@
 import { once } from 'node:events'
+import { connect } from 'node:http2'
 import type { AddressInfo } from 'node:net'
 import { expect, onTestFinished, test } from 'vitest'
 import { WebSocket, WebSocketServer } from 'ws'
 import { applyMask, frameFor, FrameReader } from '#plugins/graphql/frames.ts'
 import type { GraphqlOptions } from '#plugins/graphql/options.ts'
-import type { PluginSet } from '#shared/plugins/schema.ts'
-import { connectHttp2 } from '../../gateway/support/http2-client.ts'
+import type { PluginOptions } from 'raftway/testing'
 import { gatewayTo } from './support.ts'
 
 const PROTOCOL = 'graphql-transport-ws'
@@ -15,7 +15,7 @@ const subscribe = (id: string, query: string, type = 'subscribe'): string =>
   JSON.stringify({ id, type, payload: { query } })
 
 /** A worker in front of a target that keeps all messages, and would compress them. */
-async function socketBench(graphql: GraphqlOptions, others: PluginSet = {}) {
+async function socketBench(graphql: GraphqlOptions, others: PluginOptions = {}) {
   const server = new WebSocketServer({ port: 0, host: '127.0.0.1', perMessageDeflate: true })
   await once(server, 'listening')
   onTestFinished(() => server.close())
@@ -69,7 +69,7 @@ test.each([
     client.close(1000)
     expect((await once(client, 'close'))[0]).toBe(1000)
     await expect
-      .poll(() => worker.allRecords())
+      .poll(() => worker.records())
       .toMatchObject([
         {
           status: 101,
@@ -155,7 +155,7 @@ test('a WebSocket without a GraphQL subprotocol is refused', async () => {
 
 test('a WebSocket over HTTP/2 is checked too, and a compressed frame ends it', async () => {
   const { reached, worker } = await socketBench(DENY)
-  const session = await connectHttp2(worker.url)
+  const session = connect(worker.url).on('error', () => {})
   onTestFinished(() => session.destroy())
   await expect.poll(() => session.remoteSettings.enableConnectProtocol).toBe(true)
   const stream = session.request({

@@ -10,15 +10,13 @@ import {
 import { chromium, type Page } from 'playwright-core'
 import { build } from 'rolldown'
 import { beforeAll, describe, expect, onTestFinished, test } from 'vitest'
+import { api, consumer, targets, testGateway, withKey } from 'raftway/testing'
 import type { ApiSpec } from '#shared/definitions/api.ts'
 import type { UpstreamSpec } from '#shared/definitions/upstreams/upstream.ts'
-import { api, targets } from '../../gateway/support/definitions.ts'
-import { startImpatientWorker } from '../../gateway/support/one-worker.ts'
 import { deadUrl, startTarget } from '../../gateway/support/target.ts'
 import { TestAuthority } from '../../gateway/support/test-authority.ts'
 import { pathOf } from '../../programs.ts'
 import { needs } from '../../skips/needs.ts'
-import { consumer, withKey } from '../../gateway/support/plugin-bench.ts'
 import { BINARY, framed, grpcTarget, respond, webGateway } from '../../gateway/support/grpc-web.ts'
 
 const WEB_CLIENTS = ['google-text', 'google-binary', 'connect-grpc-web']
@@ -86,14 +84,17 @@ describe('in Chromium', needs('chromium', 'grpc-web-clients'), () => {
       'makes unary calls and reads streams over %s',
       async (protocol) => {
         const spec = await (await TestAuthority.make('web')).issue(['localhost'])
-        const worker = await startImpatientWorker(
-          { https: {} },
-          { kind: 'Certificate', name: 'web', spec },
-          api('a', '/', await startEcho(), {
-            plugins: { 'grpc-web': {}, 'key-auth': {}, cors: { origins: [origin] } },
-          }),
-          consumer('ada', withKey('k')),
-        )
+        const worker = await testGateway({
+          definitions: [
+            { kind: 'Certificate', name: 'web', spec },
+            api('a', '/', await startEcho(), {
+              plugins: { 'grpc-web': {}, 'key-auth': {}, cors: { origins: [origin] } },
+            }),
+            consumer('ada', withKey('k')),
+          ],
+          options: { https: '127.0.0.1:0' },
+          clock: Date.now,
+        })
         onTestFinished(() => worker.stop({ drainMs: 0 }))
         const url = protocol === 'HTTP/2' ? `https://localhost:${worker.httpsPort}` : worker.url
         const results = [
@@ -110,7 +111,7 @@ describe('in Chromium', needs('chromium', 'grpc-web-clients'), () => {
           { messages: ['a', 'fail'], code: 9, message: 'too late' },
           { messages: [], code: 16, message: expect.stringMatching(/^[A-Z_]+: \w/) },
         ])
-        expect(new Set(worker.allRecords().map((record) => record.protocol))).toEqual(
+        expect(new Set(worker.records().map((record) => record.protocol))).toEqual(
           new Set([protocol]),
         )
       },

@@ -4,8 +4,7 @@ import '#bin/modules.ts'
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import type { Readable } from 'node:stream'
-import { api, targets } from '../../gateway/support/definitions.ts'
-import { startOneWorker } from '../../gateway/support/one-worker.ts'
+import { api, targets, testGateway } from 'raftway/testing'
 import { pathOf } from '../../programs.ts'
 
 /** ServerCompatRequest { protocol: PROTOCOL_GRPC, http_version: HTTP_VERSION_2 }. Later fields replace earlier ones. */
@@ -26,7 +25,10 @@ const port = response
   .subarray(beforePort.length)
   .reduce((sum, byte, at) => sum + ((byte & 0x7f) << (7 * at)), 0)
 const upstream = { ...targets(`http://${HOST}:${port}`), protocol: 'http2' } as const
-const { port: own } = await startOneWorker(api('a', '/', upstream, { plugins: { 'grpc-web': {} } }))
+const { port: own } = await testGateway({
+  definitions: [api('a', '/', upstream, { plugins: { 'grpc-web': {} } })],
+  clock: Date.now,
+})
 const ownPort = Buffer.from([(own & 0x7f) | 0x80, ((own >> 7) & 0x7f) | 0x80, own >> 14])
 process.stdout.write(withLength(Buffer.concat([beforePort, ownPort])))
 

@@ -1,16 +1,18 @@
 // Goal: without `cors`, pages of other origins cannot call. Method: requests with the headers that browsers send.
 import { connect } from 'node:http2'
 import { expect, onTestFinished, test } from 'vitest'
+import { api, testGateway } from 'raftway/testing'
 import type { ApiSpec } from '#shared/definitions/api.ts'
-import { api } from '../../gateway/support/definitions.ts'
 import { fetchHttp2 } from '../../gateway/support/http2-client.ts'
-import { startImpatientWorker, type OneWorker } from '../../gateway/support/one-worker.ts'
 import { TestAuthority } from '../../gateway/support/test-authority.ts'
 import { BINARY, call, framed, grpcTarget, webGateway } from '../../gateway/support/grpc-web.ts'
 
 const FOREIGN = { origin: 'https://foreign.example.com' }
 
-async function statusOf(gateway: OneWorker, headers: Record<string, string>): Promise<unknown> {
+async function statusOf(
+  gateway: { readonly url: string },
+  headers: Record<string, string>,
+): Promise<unknown> {
   return (await call(gateway, { headers })).trailers['grpc-status']
 }
 
@@ -55,11 +57,14 @@ test.each<[ApiSpec['plugins'], string]>([
   const clients = { mode: 'ask', authorities: authority.pem } as const
   const spec = { ...(await authority.issue(['localhost'])), clients }
   const target = await grpcTarget()
-  const worker = await startImpatientWorker(
-    { https: {} },
-    { kind: 'Certificate', name: 'web', spec },
-    api('a', '/', target.upstream, { plugins: { 'grpc-web': {}, ...more } }),
-  )
+  const worker = await testGateway({
+    definitions: [
+      { kind: 'Certificate', name: 'web', spec },
+      api('a', '/', target.upstream, { plugins: { 'grpc-web': {}, ...more } }),
+    ],
+    options: { https: '127.0.0.1:0' },
+    clock: Date.now,
+  })
   onTestFinished(() => worker.stop({ drainMs: 0 }))
   const { certificate: cert, key } = await authority.issue(['ada.test'])
   const origin = `https://localhost:${worker.httpsPort}`

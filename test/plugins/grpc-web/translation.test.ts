@@ -8,12 +8,11 @@ import { text as readText } from 'node:stream/consumers'
 import { gzipSync } from 'node:zlib'
 import * as fc from 'fast-check'
 import { describe, expect, onTestFinished, test } from 'vitest'
+import { api, consumer, targets, withKey } from 'raftway/testing'
 import { base64Decoder } from '#plugins/grpc-web/base64-decoder.ts'
-import { api, targets } from '../../gateway/support/definitions.ts'
 import { connectHttp2, fetchHttp2 } from '../../gateway/support/http2-client.ts'
 import type { OneWorker } from '../../gateway/support/one-worker.ts'
 import { deadUrl } from '../../gateway/support/target.ts'
-import { consumer, withKey } from '../../gateway/support/plugin-bench.ts'
 import { until } from '../../kit/until.ts'
 import {
   BINARY,

@@ -1,9 +1,10 @@
 import { expect, test } from 'vitest'
+import { consumer, testGateway, testPlugin } from 'raftway/testing'
+import headers from '#plugins/headers/plugin.ts'
 import { hashApiKey } from '#shared/definitions/consumers/api-key.ts'
 import type { DefinitionInput } from '#shared/definitions/kinds.ts'
 import { schema } from '#plugins/headers/options.ts'
 import { sendRaw } from '../../gateway/support/raw-client.ts'
-import { benchOf, consumer, pluginBench, proxiedBench } from '../../gateway/support/plugin-bench.ts'
 
 const KEY = 'headers-test-key-of-24-letters'
 
@@ -14,17 +15,17 @@ function lines(head: string | undefined, name: string): readonly string[] {
 }
 
 test('the target gets a configured header once, however the client spells its own', async () => {
-  const bench = await pluginBench({ headers: { request: { set: { 'X-Secret': 'a' } } } })
-  await bench.get('X-Secret: 1', 'x-secret: 2', 'X_Secret: 3')
-  expect(lines(bench.reached[0], 'x-secret')).toEqual(['X-Secret: a'])
-  expect(lines(bench.reached[0], 'x_secret')).toEqual([])
+  await using gateway = await testPlugin(headers, { request: { set: { 'X-Secret': 'a' } } })
+  await gateway.get('X-Secret: 1', 'x-secret: 2', 'X_Secret: 3')
+  expect(lines(gateway.target.requests[0]?.raw, 'x-secret')).toEqual(['X-Secret: a'])
+  expect(lines(gateway.target.requests[0]?.raw, 'x_secret')).toEqual([])
 })
 
 test('headers can be appended, added only if absent, or removed', async () => {
   const request = { add: { 'X-A': '2' }, default: { 'X-B': '2', 'X-C': '2' }, remove: ['X-D'] }
-  const bench = await pluginBench({ headers: { request } })
-  await bench.get('X-A: 1', 'X-B: 1', 'X-D: 1')
-  const [head] = bench.reached
+  await using gateway = await testPlugin(headers, { request })
+  await gateway.get('X-A: 1', 'X-B: 1', 'X-D: 1')
+  const [head] = gateway.target.requests.map(({ raw }) => raw)
   expect(lines(head, 'x-a')).toEqual(['X-A: 1', 'X-A: 2'])
   expect(lines(head, 'x-b')).toEqual(['X-B: 1'])
   expect(lines(head, 'x-c')).toEqual(['X-C: 2'])
@@ -33,9 +34,9 @@ test('headers can be appended, added only if absent, or removed', async () => {
 
 test('a header is replaced only if it is present', async () => {
   const replace = { 'X-A': '2', 'X-B': '2', 'X-C': '{{header.x-missing}}' }
-  const bench = await pluginBench({ headers: { request: { replace } } })
-  await bench.get('X-A: 1', 'x-a: 3', 'X-C: 1')
-  const [head] = bench.reached
+  await using gateway = await testPlugin(headers, { request: { replace } })
+  await gateway.get('X-A: 1', 'x-a: 3', 'X-C: 1')
+  const [head] = gateway.target.requests.map(({ raw }) => raw)
   expect(lines(head, 'x-a')).toEqual(['X-A: 2'])
   expect(lines(head, 'x-b')).toEqual([])
   expect(lines(head, 'x-c')).toEqual([])
@@ -47,22 +48,22 @@ test('a default replaces an empty or removed value', async () => {
     set: { 'X-New': '{{header.x-given}}' },
     default: { 'x-new': 'usual', 'X-Old': 'again' },
   }
-  const bench = await pluginBench({ headers: { request: edits, response: edits } })
-  const { head } = await bench.get('X-Old: 1', 'X-New: 1')
-  const given = await bench.get('X-Given: 2')
-  for (const each of [bench.reached[0], head]) {
+  await using gateway = await testPlugin(headers, { request: edits, response: edits })
+  const { head } = await gateway.get('X-Old: 1', 'X-New: 1')
+  const given = await gateway.get('X-Given: 2')
+  for (const each of [gateway.target.requests[0]?.raw, head]) {
     expect(lines(each, 'x-new')).toEqual(['X-New: usual'])
     expect(lines(each, 'x-old')).toEqual(['X-Old: again'])
   }
-  for (const each of [bench.reached[1], given.head]) {
+  for (const each of [gateway.target.requests[1]?.raw, given.head]) {
     expect(lines(each, 'x-new')).toEqual(['X-New: 2'])
   }
 })
 
 test('a header that the gateway adds may be set, even if the client names it in Connection', async () => {
-  const bench = await pluginBench({ headers: { request: { set: { 'X-Real-IP': '1.2.3.4' } } } })
-  await bench.get('Connection: X-Real-IP')
-  expect(lines(bench.reached[0], 'x-real-ip')).toEqual(['X-Real-IP: 1.2.3.4'])
+  await using gateway = await testPlugin(headers, { request: { set: { 'X-Real-IP': '1.2.3.4' } } })
+  await gateway.get('Connection: X-Real-IP')
+  expect(lines(gateway.target.requests[0]?.raw, 'x-real-ip')).toEqual(['X-Real-IP: 1.2.3.4'])
 })
 
 test('values come from the request and its caller; a header whose variables are empty is not sent', async () => {
@@ -81,11 +82,11 @@ test('values come from the request and its caller; a header whose variables are 
   }
   const keys = [{ name: 'k', hash: hashApiKey(KEY) }]
   const ada = { ...consumer('ada', { credentials: { keys } }), labels: { team: 'Zoë 東' } }
-  const bench = await benchOf(spec, {}, [ada])
-  await bench.ask(
+  await using gateway = await testGateway({ api: spec, definitions: [ada] })
+  await gateway.send(
     `GET /pets/a%20b/c/d?name=x%0d%0aX-Evil:%201 HTTP/1.1\r\nX-Api-Key: ${KEY}\r\nX-Given: me\r\nX-None: forged\r\n`,
   )
-  const [head] = bench.reached
+  const [head] = gateway.target.requests.map(({ raw }) => raw)
   expect(lines(head, 'x-who').map((line) => Buffer.from(line, 'latin1').toString())).toEqual([
     'X-Who: ada of Zoë 東',
   ])
@@ -104,10 +105,12 @@ test.each([
 ] as const)(
   'the value %s in %s of another header arrives in UTF-8',
   async (value, encoding, sent) => {
-    const bench = await pluginBench({ headers: { request: { set: { 'X-A': '{{header.x-b}}' } } } })
+    await using gateway = await testPlugin(headers, {
+      request: { set: { 'X-A': '{{header.x-b}}' } },
+    })
     const head = `GET / HTTP/1.1\r\nHost: shop.example\r\nConnection: close\r\nX-B: ${value}\r\n\r\n`
-    await sendRaw(bench.worker.port, Buffer.from(head, encoding))
-    const [line = ''] = lines(bench.reached[0], 'x-a')
+    await sendRaw(gateway.port, Buffer.from(head, encoding))
+    const [line = ''] = lines(gateway.target.requests[0]?.raw, 'x-a')
     expect(Buffer.from(line, 'latin1').toString()).toBe(`X-A: ${sent}`)
   },
 )
@@ -119,16 +122,18 @@ test('a Secret reaches the target; without it, or at a host that it is not for, 
     name: 'backend',
     spec: { value: 's3cret', ...(hosts && { hosts: [...hosts] }) },
   })
-  const bench = await pluginBench({ headers: { request: { set } } }, secret())
-  expect((await bench.get('Authorization: mine')).status).toBe(200)
-  expect(lines(bench.reached[0], 'authorization')).toEqual(['Authorization: Bearer s3cret'])
-  expect(() => bench.worker.adopt(secret(['elsewhere.example']))).toThrow(
+  await using gateway = await testPlugin(headers, { request: { set } }, { definitions: [secret()] })
+  expect((await gateway.get('Authorization: mine')).status).toBe(200)
+  expect(lines(gateway.target.requests[0]?.raw, 'authorization')).toEqual([
+    'Authorization: Bearer s3cret',
+  ])
+  expect(() => gateway.apply(secret(['elsewhere.example']))).toThrow(
     'whose `hosts` do not include http://127.0.0.1:',
   )
-  expect((await bench.get()).code).toBe('PLUGIN_UNUSABLE')
-  expect(bench.reached).toHaveLength(1)
+  expect((await gateway.get()).code).toBe('PLUGIN_UNUSABLE')
+  expect(gateway.target.requests).toHaveLength(1)
   const message = expect.stringContaining('`hosts`')
-  expect(bench.worker.warnings).toContainEqual({
+  expect(gateway.warnings).toContainEqual({
     plugin: 'headers',
     api: 'shop',
     upstream: 'Api/shop',
@@ -143,17 +148,26 @@ test('clients get response headers with every response, also of the gateway itse
     default: { 'Cache-Control': 'no-store' },
     remove: ['X-From'],
   }
-  const bench = await proxiedBench({ 'key-auth': {}, headers: { response } }, consumer('ada'))
-  const refused = await bench.get('X-Forwarded-Proto: https')
+  await using gateway = await testPlugin(
+    headers,
+    { response },
+    {
+      plugins: { 'key-auth': {} },
+      definitions: [consumer('ada')],
+      options: { network: { trustedProxies: ['127.0.0.0/8'] } },
+    },
+  )
+  const refused = await gateway.get('X-Forwarded-Proto: https')
   expect(refused.status).toBe(401)
   expect(lines(refused.head, 'strict-transport-security')).toHaveLength(1)
   // RFC 6797 7.2: without TLS the header must not be sent.
-  const plain = await bench.get('X-Forwarded-Proto: http')
+  const plain = await gateway.get('X-Forwarded-Proto: http')
   expect(lines(plain.head, 'strict-transport-security')).toEqual([])
 
-  const open = await pluginBench({ headers: { response } })
-  open.responseLines =
-    'cache-control: max-age=60\r\nX-From: target\r\nSet-Cookie: a=1\r\nSet-Cookie: b=2\r\n'
+  await using open = await testPlugin(headers, { response })
+  open.target.response = {
+    headers: { 'cache-control': 'max-age=60', 'X-From': 'target', 'Set-Cookie': ['a=1', 'b=2'] },
+  }
   const { head } = await open.get()
   expect(lines(head, 'cache-control')).toEqual(['cache-control: max-age=60'])
   expect(lines(head, 'x-from')).toEqual([])
@@ -166,8 +180,12 @@ test('headers of the gateway itself can be replaced and removed like those of ta
     default: { Vary: 'Cookie', 'X-New': 'yes' },
     remove: ['WWW-Authenticate'],
   }
-  const bench = await pluginBench({ 'key-auth': {}, headers: { response } }, consumer('ada'))
-  const { head, status } = await bench.get()
+  await using gateway = await testPlugin(
+    headers,
+    { response },
+    { plugins: { 'key-auth': {} }, definitions: [consumer('ada')] },
+  )
+  const { head, status } = await gateway.get()
   expect(status).toBe(401)
   expect(lines(head, 'content-type')).toEqual(['Content-Type: application/problem+json'])
   expect(lines(head, 'vary')).toEqual(['Vary: Accept'])
@@ -176,9 +194,9 @@ test('headers of the gateway itself can be replaced and removed like those of ta
 })
 
 test('an added cookie and those of the target have a line each', async () => {
-  const bench = await pluginBench({ headers: { response: { add: { 'Set-Cookie': 'c=3' } } } })
-  bench.responseLines = 'Set-Cookie: a=1\r\nSet-Cookie: b=2\r\n'
-  const { head } = await bench.get()
+  await using gateway = await testPlugin(headers, { response: { add: { 'Set-Cookie': 'c=3' } } })
+  gateway.target.response = { headers: { 'Set-Cookie': ['a=1', 'b=2'] } }
+  const { head } = await gateway.get()
   expect(lines(head, 'set-cookie')).toEqual([
     'Set-Cookie: a=1',
     'Set-Cookie: b=2',
@@ -187,17 +205,18 @@ test('an added cookie and those of the target have a line each', async () => {
 })
 
 test('a header rule of a route overrides the rule of its API for that header only', async () => {
-  const bench = await benchOf(
+  await using gateway = await testPlugin(
+    headers,
+    { request: { set: { 'X-A': 'api', 'X-B': 'api' } } },
     {
-      plugins: { headers: { request: { set: { 'X-A': 'api', 'X-B': 'api' } } } },
-      routes: [{ path: '/', plugins: { headers: { request: { set: { 'x-a': 'route' } } } } }],
+      api: {
+        routes: [{ path: '/', plugins: { headers: { request: { set: { 'x-a': 'route' } } } } }],
+      },
     },
-    {},
-    [],
   )
-  await bench.get()
-  expect(lines(bench.reached[0], 'x-a')).toEqual(['x-a: route'])
-  expect(lines(bench.reached[0], 'x-b')).toEqual(['X-B: api'])
+  await gateway.get()
+  expect(lines(gateway.target.requests[0]?.raw, 'x-a')).toEqual(['x-a: route'])
+  expect(lines(gateway.target.requests[0]?.raw, 'x-b')).toEqual(['X-B: api'])
 })
 
 test.each([
@@ -216,13 +235,17 @@ test.each([
 test('success-only headers are not added to errors of the target or the gateway', async () => {
   const success = { set: { 'X-Good': '1' }, remove: ['X-Powered-By'] }
   const response = { set: { 'X-Always': '1' } }
-  const bench = await pluginBench({ headers: { response, success }, 'size-limit': { bytes: 1 } })
-  const good = await bench.get()
+  await using gateway = await testPlugin(
+    headers,
+    { response, success },
+    { plugins: { 'size-limit': { bytes: 1 } } },
+  )
+  const good = await gateway.get()
   expect([lines(good.head, 'x-good'), lines(good.head, 'x-always')]).toEqual([
     ['X-Good: 1'],
     ['X-Always: 1'],
   ])
-  const bad = await bench.ask('POST / HTTP/1.1\r\nContent-Length: 3\r\n', 'abc')
+  const bad = await gateway.send('POST / HTTP/1.1\r\nContent-Length: 3\r\n', 'abc')
   expect([bad.status, lines(bad.head, 'x-good'), lines(bad.head, 'x-always')]).toEqual([
     413,
     [],

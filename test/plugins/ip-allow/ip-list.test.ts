@@ -3,14 +3,19 @@
  * counted, not timed.
  */
 import { expect, test } from 'vitest'
+import { formatRequest, testPlugin } from 'raftway/testing'
+import ipAllow from '#plugins/ip-allow/plugin.ts'
 import { Networks } from '#shared/addresses/networks.ts'
 import { parseAddress } from '#shared/addresses/ip-address.ts'
-import { golden, pluginBench, proxiedBench } from '../../gateway/support/plugin-bench.ts'
 
 const from = (address: string): string => `X-Forwarded-For: ${address}`
 
 test('only addresses of the allowed networks pass, including the last one of each', async () => {
-  const bench = await proxiedBench({ 'ip-allow': { networks: ['10.1.0.0/16', '2001:db8::7'] } })
+  await using gateway = await testPlugin(
+    ipAllow,
+    { networks: ['10.1.0.0/16', '2001:db8::7'] },
+    { options: { network: { trustedProxies: ['127.0.0.0/8'] } } },
+  )
   const wanted: [string, number, string | null][] = [
     ['10.1.0.0', 200, null],
     ['10.1.255.255', 200, null],
@@ -21,10 +26,10 @@ test('only addresses of the allowed networks pass, including the last one of eac
     ['::ffff:10.1.2.3', 200, null],
   ]
   for (const [address, status, code] of wanted) {
-    const answer = await bench.get(from(address))
+    const answer = await gateway.get(from(address))
     expect([address, answer.status, answer.code]).toEqual([address, status, code])
   }
-  expect(golden(bench.reached[0])).toBe(`GET / HTTP/1.1
+  expect(formatRequest(gateway.target.requests[0])).toBe(`GET / HTTP/1.1
 Host: shop.example
 X-Forwarded-For: 10.1.0.0, 127.0.0.1
 X-Real-IP: 10.1.0.0
@@ -38,19 +43,23 @@ Via: 1.1 raftway
 })
 
 test('addresses of denied networks do not pass, even if they are also allowed', async () => {
-  const bench = await proxiedBench({
-    'ip-allow': { networks: ['10.0.0.0/8'] },
-    'ip-deny': { networks: ['10.0.0.5', '10.9.0.0/16'] },
-  })
-  expect((await bench.get(from('10.0.0.4'))).status).toBe(200)
-  expect((await bench.get(from('10.0.0.5'))).status).toBe(403)
-  expect((await bench.get(from('10.9.1.1'))).status).toBe(403)
-  expect((await bench.get(from('11.0.0.1'))).status).toBe(403)
+  await using gateway = await testPlugin(
+    ipAllow,
+    { networks: ['10.0.0.0/8'] },
+    {
+      plugins: { 'ip-deny': { networks: ['10.0.0.5', '10.9.0.0/16'] } },
+      options: { network: { trustedProxies: ['127.0.0.0/8'] } },
+    },
+  )
+  expect((await gateway.get(from('10.0.0.4'))).status).toBe(200)
+  expect((await gateway.get(from('10.0.0.5'))).status).toBe(403)
+  expect((await gateway.get(from('10.9.1.1'))).status).toBe(403)
+  expect((await gateway.get(from('11.0.0.1'))).status).toBe(403)
 })
 
 test('a forged X-Forwarded-For does not count', async () => {
-  const bench = await pluginBench({ 'ip-allow': { networks: ['10.0.0.0/8'] } })
-  expect((await bench.get(from('10.0.0.1'))).status).toBe(403)
+  await using gateway = await testPlugin(ipAllow, { networks: ['10.0.0.0/8'] })
+  expect((await gateway.get(from('10.0.0.1'))).status).toBe(403)
 })
 
 test('an address is compared with at most 14 of 10,000 networks', () => {

@@ -1,12 +1,12 @@
 // The behaviour of limits of scope cluster, which is the same wherever they are counted.
 import { expect, onTestFinished, test } from 'vitest'
+import { api, targets, type TestGateway } from 'raftway/testing'
+import { startTestGateway, workerOf } from '#sdk/testing/gateway.ts'
 import type { LimitStore } from '#gateway/callers/limits/limit-store.ts'
 import { SLOT } from '#gateway/base/metrics/slots.ts'
 import type { RateLimitSpec } from '#shared/definitions/consumers/rate-limit.ts'
-import { api, targets } from '../../gateway/support/definitions.ts'
 import { longWindowMs } from '../../gateway/support/long-window.ts'
 import { startTarget } from '../../gateway/support/target.ts'
-import { benchOf, type PluginBench } from '../../gateway/support/plugin-bench.ts'
 import { until } from '../../kit/until.ts'
 
 /** A window that does not end during a test. */
@@ -18,19 +18,20 @@ const ALGORITHMS = ['sliding-window', 'fixed-window', 'token-bucket'] as const
 export const CALLERS = ['{a}', '{}', '}{', '{', 'a{b}c', 'ada', 'bob', 'cy', 'dora', 'erin']
 
 /** Returns a worker with empty counters. */
-type OpenGateway = (limits: readonly RateLimitSpec[], target?: string) => Promise<PluginBench>
+type OpenGateway = (limits: readonly RateLimitSpec[], target?: string) => Promise<TestGateway>
 
 /** Declares the tests. `openStore` returns an empty store for one test, or null to count in memory. */
 export function testClusterLimits(openStore: () => Promise<LimitStore | null>): OpenGateway {
   /** Returns a worker with empty counters. `/usage` reports them. */
-  async function gateway(limits: readonly RateLimitSpec[], target?: string): Promise<PluginBench> {
+  async function gateway(limits: readonly RateLimitSpec[], target?: string): Promise<TestGateway> {
     const limitStore = await openStore()
     const plugins = { 'rate-limit': { limits: [...limits] } }
     const routes = [{ path: '/' }, { path: '/usage', plugins: { usage: {} } }]
     const options = limitStore === null ? {} : { limitStore }
-    const bench = await benchOf({ plugins, routes }, { ...options, epochMs: Date.now }, [])
-    if (target !== undefined) bench.worker.adopt(api('shop', '/', targets(target), { plugins }))
-    onTestFinished(() => expect(bench.worker.slots[SLOT.limitsUncounted]).toBe(0))
+    const bench = await startTestGateway({ plugins, api: { routes }, clock: Date.now }, options)
+    onTestFinished(() => bench.stop())
+    if (target !== undefined) bench.apply(api('shop', '/', targets(target), { plugins }))
+    onTestFinished(() => expect(workerOf(bench).slots[SLOT.limitsUncounted]).toBe(0))
     return bench
   }
 
@@ -109,7 +110,7 @@ export function testClusterLimits(openStore: () => Promise<LimitStore | null>): 
       { name: 'own', limit: 2, ...WINDOW, ...BY_CALLER },
     ])
     await Promise.all([passing(bench, 'ada', 1), passing(bench, 'bob', 3)])
-    const { body } = await bench.ask('GET /usage HTTP/1.1\r\nX-Caller: ada\r\n')
+    const { body } = await bench.send('GET /usage HTTP/1.1\r\nX-Caller: ada\r\n')
     expect(JSON.parse(body)).toMatchObject({ limits: [{ left: 6 }, { left: 1 }] })
   })
 
@@ -117,7 +118,7 @@ export function testClusterLimits(openStore: () => Promise<LimitStore | null>): 
 }
 
 /** How many concurrent requests of a caller pass. */
-async function passing(bench: PluginBench, caller: string, count: number): Promise<number> {
+async function passing(bench: TestGateway, caller: string, count: number): Promise<number> {
   const all = Array.from({ length: count }, () => bench.get(`X-Caller: ${caller}`))
   return (await Promise.all(all)).filter(({ status }) => status === 200).length
 }

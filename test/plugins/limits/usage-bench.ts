@@ -1,21 +1,30 @@
-import { expect } from 'vitest'
+import { expect, onTestFinished } from 'vitest'
+import type { TestGateway } from 'raftway/testing'
+import type { LimitStore } from '#gateway/callers/limits/limit-store.ts'
+import { startTestGateway } from '#sdk/testing/gateway.ts'
 import type { DefinitionInput } from '#shared/definitions/kinds.ts'
 import type { PluginSet } from '#shared/plugins/schema.ts'
-import { benchOf, type PluginBench } from '../../gateway/support/plugin-bench.ts'
 
 /** An API with these plugins, whose clients can read their limits at /usage. */
-export function shop(
+export async function shop(
   plugins: PluginSet,
   definitions: readonly DefinitionInput[],
-  options: Parameters<typeof benchOf>[1] = {},
-): Promise<PluginBench> {
+  limitStore?: LimitStore,
+): Promise<TestGateway> {
   const usage = { path: '/usage', match: 'exact', plugins: { usage: {} } } as const
-  return benchOf({ plugins, routes: [{ path: '/' }, usage] }, options, definitions)
+  const settings = { plugins, api: { routes: [{ path: '/' }, usage] }, definitions }
+  // A store has its own clock.
+  const gateway = await startTestGateway(
+    { ...settings, ...(limitStore && { clock: Date.now }) },
+    limitStore && { limitStore },
+  )
+  onTestFinished(() => gateway.stop())
+  return gateway
 }
 
 /** Returns what a client reads at /usage. */
-export async function told(bench: PluginBench, key = 'k'): Promise<unknown> {
-  const { status, head, body } = await bench.ask(`GET /usage HTTP/1.1\r\nX-Api-Key: ${key}\r\n`)
+export async function told(bench: TestGateway, key = 'k'): Promise<unknown> {
+  const { status, head, body } = await bench.send(`GET /usage HTTP/1.1\r\nX-Api-Key: ${key}\r\n`)
   expect([status, head.includes('Cache-Control: no-store')]).toEqual([200, true])
   return JSON.parse(body)
 }

@@ -4,14 +4,13 @@
  */
 import { request as httpRequest, type IncomingMessage, type ServerResponse } from 'node:http'
 import { describe, expect, test, type TestContext } from 'vitest'
+import { api, targets, testGateway, type TestGateway } from 'raftway/testing'
 import { hashApiKey } from '#shared/definitions/consumers/api-key.ts'
 import type { DefinitionInput } from '#shared/definitions/kinds.ts'
 import type { SplitSpec } from '#shared/definitions/upstreams/split.ts'
 import type { UpstreamSpec } from '#shared/definitions/upstreams/upstream.ts'
 import { serveLogin } from '../../clients/mcp/login-server.ts'
 import { NEW, OLD, realSdks, SDKS, type Version } from '../../clients/mcp/sdks.ts'
-import { api, targets } from '../../gateway/support/definitions.ts'
-import { startOneWorker, type OneWorker } from '../../gateway/support/one-worker.ts'
 import {
   startNewMcpServer,
   startOldMcpServer,
@@ -42,8 +41,8 @@ function mcp(...urls: readonly string[]): UpstreamSpec {
 async function gateway(
   context: TestContext,
   ...definitions: readonly DefinitionInput[]
-): Promise<OneWorker & { readonly mcpUrl: string }> {
-  const worker = await startOneWorker(...definitions)
+): Promise<TestGateway & { readonly mcpUrl: string }> {
+  const worker = await testGateway({ definitions, clock: Date.now })
   context.onTestFinished(() => worker.stop({ drainMs: 1 }))
   return { ...worker, mcpUrl: `${worker.url}/mcp` }
 }
@@ -105,7 +104,7 @@ test.for(PAIRS)(
     expect([...results]).toEqual(
       Array.from({ length: version === OLD ? 1 : 2 }, () => expect.stringMatching(/^[ab] search$/)),
     )
-    expect(worker.allRecords()).toContainEqual(
+    expect(worker.records()).toContainEqual(
       expect.objectContaining({ operation: 'tools/call delete_page', outcome: 'refused' }),
     )
   },
@@ -167,7 +166,7 @@ describe.for(SDKS)('a %s client', (sdk) => {
     // The first call may still find a connection that is about to close.
     await ask('call', 'search')
     expect(await ask('call', 'search')).toEqual(ERROR)
-    expect(worker.allRecords().map(({ status }) => status)).toContain(404)
+    expect(worker.records().map(({ status }) => status)).toContain(404)
     await ask('close')
     expect(await ask('connect', worker.mcpUrl, OLD, '')).toBe(OLD)
     expect(await ask('call', 'search')).toBe(isAtA ? 'b search' : 'a search')
@@ -184,7 +183,7 @@ describe.for(SDKS)('a %s client', (sdk) => {
     const versions: string[] = []
     // The client has one address. The two orders put it on both sides.
     for (const order of [branches, branches.toReversed()]) {
-      worker.adopt(splitApi({ branches: order }, mcp(old.url)))
+      worker.apply(splitApi({ branches: order }, mcp(old.url)))
       const version = await ask('connect', worker.mcpUrl, NEW, '')
       versions.push(version)
       for (let i = 0; i < 6; i++)
@@ -257,11 +256,11 @@ describe.for(SDKS)('a %s client', (sdk) => {
       'oauth-resource': { authorizationServers: [issuer], scopes: ['tools'], path: '/mcp' },
       jwt: { keys: [{ pem: PEM }], issuers: [issuer], audiences: [worker.mcpUrl] },
     }
-    worker.adopt({ kind: 'Api', name: 'x', spec: { routes, upstream: mcp(url), plugins } })
+    worker.apply({ kind: 'Api', name: 'x', spec: { routes, upstream: mcp(url), plugins } })
     const ask = sdks.client(sdk, context)
     expect(await ask('connect', worker.mcpUrl, NEW, 'oauth')).toBe(NEW)
     expect(await ask('call', 'search')).toBe('s search')
-    expect(worker.allRecords()[0]?.status).toBe(401)
+    expect(worker.records()[0]?.status).toBe(401)
     expect((isOwn ? requests : login.requests).map((request) => request.url)).toContain('/token')
   })
 
@@ -279,7 +278,7 @@ describe.for(SDKS)('a %s client', (sdk) => {
         jwt: { keys: [{ pem: PEM }], audiences: [worker.mcpUrl] },
       }
       const other = { 'oauth-resource': { authorizationServers: ['https://other.example'] } }
-      worker.adopt(
+      worker.apply(
         api('x', '/mcp', mcp(url), { plugins }),
         api('other', '/', mcp(url), { plugins: other }),
       )
@@ -395,7 +394,7 @@ test.for(SDKS.flatMap((sdk) => VERSIONS.map((version) => [sdk, version] as const
     await post('logging/setLevel', { level: 'none' })
     await post('none', {})
     await post('initialize', hello)
-    expect(worker.allRecords().filter(({ outcome }) => outcome === 'failed')).toEqual([])
-    expect(worker.allRecords().map(({ outcome }) => outcome)).toContain('refused')
+    expect(worker.records().filter(({ outcome }) => outcome === 'failed')).toEqual([])
+    expect(worker.records().map(({ outcome }) => outcome)).toContain('refused')
   },
 )

@@ -6,12 +6,11 @@ import { once } from 'node:events'
 import { get, type IncomingMessage } from 'node:http'
 import { gzipSync } from 'node:zlib'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { api, targets, testGateway, type TestGateway } from 'raftway/testing'
 import { eventFilter } from '#plugins/mcp/tools/setup.ts'
 import { hashApiKey } from '#shared/definitions/consumers/api-key.ts'
 import type { ConsumerSpec } from '#shared/definitions/consumers/consumer.ts'
 import type { DefinitionInput } from '#shared/definitions/kinds.ts'
-import { api, targets } from '../../gateway/support/definitions.ts'
-import { startOneWorker, type OneWorker } from '../../gateway/support/one-worker.ts'
 import { mcpClient, startNewMcpServer, startOldMcpServer } from '../../gateway/support/real-mcp.ts'
 import { startTarget } from '../../gateway/support/target.ts'
 
@@ -40,16 +39,19 @@ const PLUGINS = {
   },
 }
 
-async function gateway(url: string): Promise<OneWorker> {
-  const worker = await startOneWorker(
-    api('tools', '/', { ...targets(url), mcp: true }, { plugins: PLUGINS }),
-    { kind: 'Plan', name: 'readers', spec: {} },
-    consumer('anna', { roles: ['editor'] }),
-    consumer('bert', { plans: ['readers'] }),
-    consumer('carl'),
-    consumer('dora'),
-    consumer('eve'),
-  )
+async function gateway(url: string): Promise<TestGateway> {
+  const worker = await testGateway({
+    definitions: [
+      api('tools', '/', { ...targets(url), mcp: true }, { plugins: PLUGINS }),
+      { kind: 'Plan', name: 'readers', spec: {} },
+      consumer('anna', { roles: ['editor'] }),
+      consumer('bert', { plans: ['readers'] }),
+      consumer('carl'),
+      consumer('dora'),
+      consumer('eve'),
+    ],
+    clock: Date.now,
+  })
   closing.push(() => worker.stop())
   return worker
 }
@@ -58,7 +60,7 @@ async function gateway(url: string): Promise<OneWorker> {
 async function gatewayTo(
   headers: Readonly<Record<string, string>>,
   body: string | Buffer,
-): Promise<OneWorker> {
+): Promise<TestGateway> {
   const target = await startTarget((_request, response) =>
     response.writeHead(200, headers).end(body),
   )
@@ -70,7 +72,7 @@ describe.each([
   ['2025-11-25', startOldMcpServer, 'legacy'],
   ['2026-07-28', startNewMcpServer, 'auto'],
 ] as const)('version %s', (_version, start, mode) => {
-  let worker: OneWorker
+  let worker: TestGateway
   beforeAll(async () => {
     const server = await start('s')
     closing.push(() => server.close())
@@ -112,7 +114,7 @@ describe.each([
       isError: true,
       content: [{ text: expect.stringMatching(/^OVER_RATE_LIMIT: .*\nRetry-After: \d+$/s) }],
     })
-    expect(worker.allRecords().slice(-2)).toMatchObject([
+    expect(worker.records().slice(-2)).toMatchObject([
       { operation: 'tools/call search', outcome: 'ok' },
       { operation: 'tools/call search', outcome: 'refused', code: 'OVER_RATE_LIMIT' },
     ])
@@ -125,7 +127,7 @@ test('a limit of the route reaches the model too, and a missing key reaches the 
   closing.push(() => server.close())
   const worker = await gateway(server.url)
   const quota = { quotas: [{ name: 'all', limit: 1, period: 'forever' as const }] }
-  worker.adopt(
+  worker.apply(
     api('tools', '/', { ...targets(server.url), mcp: true }, { plugins: { ...PLUGINS, quota } }),
   )
   const body = '{"id":1,"method":"tools/call","params":{"name":"search"}}'

@@ -3,14 +3,14 @@
  * worker, or two with the key of one cluster, in front of servers with sessions.
  */
 import { afterEach, describe, expect, test } from 'vitest'
+import { api, targets, testGateway, type TestGateway } from 'raftway/testing'
+import { startTestGateway, workerOf } from '#sdk/testing/gateway.ts'
 import { makeAffinityMemory } from '#gateway/base/affinity-key.ts'
 import { Lines } from '#gateway/base/metrics/lines.ts'
 import { pluginLines } from '#gateway/base/metrics/plugin-metrics.ts'
 import type { DefinitionInput } from '#shared/definitions/kinds.ts'
 import type { UpstreamSpec } from '#shared/definitions/upstreams/upstream.ts'
-import { api, targets } from '../../gateway/support/definitions.ts'
 import { startMcpServer, type McpServer } from '../../gateway/support/mcp-server.ts'
-import { startImpatientWorker, type OneWorker } from '../../gateway/support/one-worker.ts'
 import { startTarget } from '../../gateway/support/target.ts'
 
 const closing: (() => Promise<void>)[] = []
@@ -27,8 +27,8 @@ async function server(name: string): Promise<McpServer> {
 
 const KEY = makeAffinityMemory()
 
-async function gateway(...definitions: readonly DefinitionInput[]): Promise<OneWorker> {
-  const started = await startImpatientWorker({ affinityKey: KEY }, ...definitions)
+async function gateway(...definitions: readonly DefinitionInput[]): Promise<TestGateway> {
+  const started = await startTestGateway({ definitions, clock: Date.now }, { affinityKey: KEY })
   closing.push(() => started.stop())
   return started
 }
@@ -40,7 +40,7 @@ function mcp(...servers: readonly McpServer[]): UpstreamSpec {
 type Answer = { readonly status: number; readonly server: string; readonly session: string | null }
 
 async function call(
-  { url }: OneWorker,
+  { url }: TestGateway,
   method: string,
   headers: Readonly<Record<string, string | null>> = {},
   params: object = {},
@@ -73,11 +73,11 @@ test('web pages may call only if `hosts` or `cors` allows their origin', async (
   expect(await statuses(null, 'https://evil.test', 'null', worker.url)).toEqual([
     200, 403, 403, 403,
   ])
-  worker.adopt(api('x', '/', upstream, { hosts: ['127.0.0.1', '*.own.test'] }))
+  worker.apply(api('x', '/', upstream, { hosts: ['127.0.0.1', '*.own.test'] }))
   expect(await statuses(worker.url, 'https://a.own.test', 'https://disown.test')).toEqual([
     200, 200, 403,
   ])
-  worker.adopt(api('x', '/', upstream, { plugins: { cors: { origins: ['https://app.test'] } } }))
+  worker.apply(api('x', '/', upstream, { plugins: { cors: { origins: ['https://app.test'] } } }))
   expect(await statuses('https://app.test', 'https://evil.test')).toEqual([200, 403])
 })
 
@@ -112,7 +112,7 @@ describe('a session', () => {
     expect((await call(one, 'tools/list', { 'Mcp-Session-Id': first.session })).status).toBe(404)
     expect((await call(one, 'tools/list', { 'Mcp-Session-Id': second.session })).status).toBe(200)
     const left = gone === a ? b : a
-    one.adopt(api('x', '/', mcp(left)))
+    one.apply(api('x', '/', mcp(left)))
     expect((await call(one, 'ping', { 'Mcp-Session-Id': first.session })).status).toBe(404)
     expect((await call(one, 'initialize')).status).toBe(200)
   })
@@ -145,7 +145,7 @@ describe('a session', () => {
 
   test('of another cluster gets 404', async () => {
     const definition = api('x', '/', mcp(await server('a')))
-    const other = await startImpatientWorker({}, definition)
+    const other = await testGateway({ definitions: [definition], clock: Date.now })
     closing.push(() => other.stop())
     const { session } = await call(other, 'initialize')
     expect(
@@ -160,9 +160,9 @@ describe('a session', () => {
     const begun = await call(one, 'initialize')
     const session = { 'Mcp-Session-Id': begun.session }
     const drained = [{ url: a.url, weight: 0 }, { url: b.url }]
-    one.adopt(api('x', '/', { targets: drained, mcp: true, health }))
+    one.apply(api('x', '/', { targets: drained, mcp: true, health }))
     expect(await call(one, 'tools/call', session)).toEqual(begun)
-    one.adopt(api('x', '/', { ...mcp(a, b), health }))
+    one.apply(api('x', '/', { ...mcp(a, b), health }))
     a.failNext(500)
     expect((await call(one, 'tools/call', session)).status).toBe(500)
     expect(await call(one, 'tools/call', session)).toEqual(begun)
@@ -183,9 +183,9 @@ describe('a session', () => {
     const begun = await call(one, 'initialize')
     const headers = { 'Mcp-Session-Id': begun.session, ...when.headers }
     expect(await call(one, 'tools/call', headers)).toEqual(begun)
-    one.adopt(splitWith(1, 100))
+    one.apply(splitWith(1, 100))
     expect(await call(one, 'tools/call', headers)).toEqual(begun)
-    one.adopt(splitWith(0, 1))
+    one.apply(splitWith(0, 1))
     expect((await call(one, 'tools/call', headers)).status).toBe(404)
   })
 
@@ -302,11 +302,11 @@ describe('a call', () => {
     await call(one, 'tools/call', {}, { name: 'no name'.repeat(100) })
     a.failNext(500)
     await call(one, 'resources/read', {}, { uri: 'file:///a' })
-    one.remove('Api', 'x')
-    one.adopt(locked)
+    one.delete('Api', 'x')
+    one.apply(locked)
     await call(one, 'tools/list', { 'Mcp-Method': 'tools/list' })
     const lines = new Lines('')
-    pluginLines(one.metricsMemory, lines)
+    pluginLines(workerOf(one).metricsMemory, lines)
     expect(lines.text().match(/^mcp_calls_total.* [1-9]$/gm)).toEqual([
       'mcp_calls_total{api="x",route="x/0",method="tools/call",tool="search",class="2xx"} 2',
       'mcp_calls_total{api="x",route="x/0",method="tools/call",tool="other",class="2xx"} 1',
@@ -315,7 +315,7 @@ describe('a call', () => {
     expect(lines.text()).toContain(
       'mcp_call_duration_seconds_count{api="x",route="x/0",method="tools/call",tool="search"} 2',
     )
-    expect(one.allRecords()[2]?.operation).toHaveLength('tools/call '.length + 256)
+    expect(one.records()[2]?.operation).toHaveLength('tools/call '.length + 256)
   })
 })
 
@@ -363,5 +363,5 @@ test.each([
     await (
       await fetch(worker.url + path, { method: 'POST', body: '{"id":1,"method":"tools/call"}' })
     ).text()
-  expect(worker.allRecords()).toMatchObject([{ outcome }, { outcome }])
+  expect(worker.records()).toMatchObject([{ outcome }, { outcome }])
 })

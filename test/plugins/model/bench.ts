@@ -1,19 +1,26 @@
 import Anthropic from '@anthropic-ai/sdk'
 import OpenAI from 'openai'
 import { onTestFinished } from 'vitest'
+import {
+  api,
+  START_MS,
+  targets,
+  withKey,
+  type TestGateway,
+  type TestSettings,
+} from 'raftway/testing'
+import type { LimitStore } from '#gateway/callers/limits/limit-store.ts'
+import { startTestGateway } from '#sdk/testing/gateway.ts'
 import type { PluginSet } from '#shared/plugins/schema.ts'
 import type { DefinitionInput } from '#shared/definitions/kinds.ts'
 import type { UpstreamSpec } from '#shared/definitions/upstreams/upstream.ts'
 import type { AccessRecord } from '#shared/records/access-record.ts'
-import { api, targets } from '../../gateway/support/definitions.ts'
-import { startImpatientWorker, type OneWorker } from '../../gateway/support/one-worker.ts'
-import { T0, withKey } from '../../gateway/support/plugin-bench.ts'
 import { until } from '../../kit/until.ts'
 import { startStandIn, type StandIn } from './stand-in.ts'
 
 /** A worker with the plugin `model`, and two providers. `first` is the route's upstream. Both are also Upstreams of their name. */
 export type ModelBench = {
-  readonly worker: OneWorker
+  readonly worker: TestGateway
   readonly first: StandIn
   readonly second: StandIn
   /** The clock of the plugins. */
@@ -27,7 +34,8 @@ export type ModelBench = {
 type More = {
   readonly definitions?: readonly DefinitionInput[]
   readonly upstream?: Partial<UpstreamSpec>
-  readonly worker?: Parameters<typeof startImpatientWorker>[0]
+  readonly options?: TestSettings['options']
+  readonly limitStore?: LimitStore | undefined
 }
 
 /** Ann and Bob are in one team, Eve in another. Their keys are `key-of-ann` and so on. */
@@ -47,18 +55,22 @@ export function secret(name: string, hosts?: readonly string[]): DefinitionInput
 
 export async function modelBench(plugins: PluginSet, more: More = {}): Promise<ModelBench> {
   const [first, second] = [await startStandIn(), await startStandIn()]
-  const clock = { nowMs: T0 }
+  const clock = { nowMs: START_MS }
   const all = { 'key-auth': { header: ['Authorization', 'X-Api-Key'] }, model: {}, ...plugins }
-  const worker = await startImpatientWorker(
-    { epochMs: () => clock.nowMs, ...more.worker },
+  const definitions: DefinitionInput[] = [
     { kind: 'Upstream', name: 'first', spec: { ...targets(first.url), ...more.upstream } },
     { kind: 'Upstream', name: 'second', spec: targets(second.url) },
     secret('first'),
     secret('second'),
     api('models', '/', 'first', { plugins: all }),
     ...CALLERS,
+  ]
+  const { options = {}, limitStore } = more
+  const worker = await startTestGateway(
+    { definitions, options, clock: () => clock.nowMs },
+    limitStore && { limitStore },
   )
-  worker.adopt(...(more.definitions ?? []))
+  worker.apply(...(more.definitions ?? []))
   onTestFinished(async () => {
     await Promise.all([first.close(), second.close()])
     await worker.stop({ drainMs: 0 })
@@ -69,8 +81,8 @@ export async function modelBench(plugins: PluginSet, more: More = {}): Promise<M
     second,
     clock,
     async records(count) {
-      await until('the records', () => worker.allRecords().length >= count)
-      return worker.allRecords()
+      await until('the records', () => worker.records().length >= count)
+      return worker.records()
     },
     post: (path, body, headers) =>
       fetch(`${worker.url}${path}`, {
@@ -162,7 +174,7 @@ export async function statuses(
   const all: unknown[] = []
   for (const call of calls) {
     const [caller, model = 'small'] = call.split(' ')
-    const before = bench.worker.allRecords().length
+    const before = bench.worker.records().length
     const asked = ask({ url: bench.worker.url, key: `key-of-${caller}`, model })
     all.push(
       await asked.then(

@@ -9,7 +9,6 @@ import { brotliCompressSync, gzipSync, zstdCompressSync } from 'node:zlib'
 import { AuthenticationError as AnthropicAuthenticationError } from '@anthropic-ai/sdk'
 import { APIUserAbortError, AuthenticationError, type OpenAI } from 'openai'
 import { describe, expect, test } from 'vitest'
-import { pluginMetrics } from '../../gateway/support/metric-values.ts'
 import { until } from '../../kit/until.ts'
 import {
   ALL_CALLS,
@@ -44,7 +43,7 @@ describe.each(ALL_CALLS)('%s', (name, ask) => {
     expect(record).toMatchObject({ ...COUNTED, model: 'small', team: 'search', code: null })
     expect(record?.cost).toBe(0.000_162)
     expect(record?.firstTokenMs !== null).toBe(name.endsWith('streamed'))
-    expect(pluginMetrics(bench.worker)['model_output_tokens_total']).toBe(USED.output)
+    expect(bench.worker.metrics()['model_output_tokens_total']).toBe(USED.output)
     const { authorization, 'x-api-key': key, host } = bench.first.calls[0]?.headers ?? {}
     expect([authorization, key]).toEqual(
       name.startsWith('OpenAI') ? ['Bearer sk-first', undefined] : [undefined, 'sk-first'],

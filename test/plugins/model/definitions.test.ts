@@ -1,5 +1,6 @@
 /** Goal: definitions for models are refused with a path and a reason if they could not work, or would leak a key. */
 import { expect, test } from 'vitest'
+import { api, targets } from 'raftway/testing'
 import { secretRuleIssues } from '#control-plane/state-machine/secret-rules.ts'
 import { schema } from '#plugins/model/options.ts'
 import type { PluginSet } from '#shared/plugins/schema.ts'
@@ -8,7 +9,6 @@ import type { Definition, DefinitionInput } from '#shared/definitions/kinds.ts'
 import { withRevision } from '#shared/definitions/parse.ts'
 import { compileTable } from '#shared/routing/table.ts'
 import { runToEnd } from '#shared/steps.ts'
-import { api, targets } from '../../gateway/support/definitions.ts'
 
 const OPENAI = targets('https://api.openai.com')
 const UPSTREAM: DefinitionInput = { kind: 'Upstream', name: 'openai', spec: OPENAI }

@@ -8,9 +8,8 @@ import { join } from 'node:path'
 import { json } from 'node:stream/consumers'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { parse } from 'yaml'
+import { api, targets, testGateway } from 'raftway/testing'
 import type { DefinitionInput } from '#shared/definitions/kinds.ts'
-import { api, targets } from '../../gateway/support/definitions.ts'
-import { startOneWorker } from '../../gateway/support/one-worker.ts'
 import { startNewMcpServer } from '../../gateway/support/real-mcp.ts'
 import { startTarget } from '../../gateway/support/target.ts'
 import { pathOf } from '../../programs.ts'
@@ -226,7 +225,7 @@ test(
         send({ jsonrpc: '2.0', id: (call as { id: unknown }).id, result: { message } }),
       )
     })
-    const worker = await startOneWorker()
+    const worker = await testGateway({ clock: Date.now })
     onTestFinished(
       async () => void (await Promise.all([worker.stop({ drainMs: 0 }), agent.close()])),
     )
@@ -235,7 +234,7 @@ test(
       'utf8',
     )
     const recipe = /^kind: Api\nname: billing-agent\n[^`]*/m.exec(page)?.[0] ?? ''
-    worker.adopt(
+    worker.apply(
       parse(
         recipe
           .replaceAll('http://127.0.0.1:8103', agent.url)
@@ -246,7 +245,7 @@ test(
       `${worker.url}/billing/`,
     )
     await client.sendMessage({ message: { messageId: '1', role: 1, parts: [] } })
-    expect(worker.allRecords().map(({ path }) => path)).toEqual([
+    expect(worker.records().map(({ path }) => path)).toEqual([
       '/billing/.well-known/agent-card.json',
       '/billing/rpc',
     ])

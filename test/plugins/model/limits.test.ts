@@ -3,10 +3,9 @@
  * real clients, a worker with a clock of its own, and a stand-in whose calls use 30 + 12 tokens.
  */
 import { describe, expect, test } from 'vitest'
+import { api, consumer, plan, withKey } from 'raftway/testing'
 import type { PluginSet } from '#shared/plugins/schema.ts'
 import type { RateLimitSpec } from '#shared/definitions/consumers/rate-limit.ts'
-import { api } from '../../gateway/support/definitions.ts'
-import { consumer, plan, withKey } from '../../gateway/support/plugin-bench.ts'
 import { ALL_CALLS, modelBench, statuses, STREAMS } from './bench.ts'
 import { failWith, respondWell, thinksOn } from './stand-in.ts'
 

@@ -1,8 +1,8 @@
 // A provider must read the same endpoint and model as the gateway, and bill no more than the gateway estimates.
 import { expect, test } from 'vitest'
+import { api } from 'raftway/testing'
 import { estimateInput } from '#plugins/model/usage.ts'
 import type { RouteSpec } from '#shared/definitions/api.ts'
-import { api } from '../../gateway/support/definitions.ts'
 import { MESSAGES, modelBench } from './bench.ts'
 
 const CALL = { model: 'small', messages: MESSAGES }
@@ -43,7 +43,7 @@ test.each<[RouteSpec, string]>([
   ],
 ])('a route may fix the base: %j', async (route, path) => {
   const bench = await modelBench({})
-  bench.worker.adopt(api('models', '/', 'first', { routes: [route], plugins: { model: {} } }))
+  bench.worker.apply(api('models', '/', 'first', { routes: [route], plugins: { model: {} } }))
   await (await bench.post('/t/a/v1/chat/completions', CALL)).text()
   await (await bench.post('/t/a/files/chat/completions', CALL)).text()
   expect([...new Set(bench.first.calls.map((call) => call.path))]).toEqual([path])

@@ -1,6 +1,5 @@
 // Goal: a call costs what the provider bills, or its record names the missing price.
 import { expect, test } from 'vitest'
-import { pluginMetrics } from '../../gateway/support/metric-values.ts'
 import { anthropic, modelBench, openai } from './bench.ts'
 import { respondWell, USED } from './stand-in.ts'
 
@@ -97,7 +96,7 @@ test.each([false, true])(
         { cost, missingPrice },
       ])
     }
-    expect(pluginMetrics(bench.worker)['model_unpriced_calls_total']).toBe(4)
+    expect(bench.worker.metrics()['model_unpriced_calls_total']).toBe(4)
   },
 )
 

@@ -4,10 +4,9 @@
  */
 import { BadRequestError } from 'openai'
 import { expect, test } from 'vitest'
-import { pluginMetrics } from '../../gateway/support/metric-values.ts'
+import { targets } from 'raftway/testing'
 import type { ModelOptions } from '#plugins/model/options.ts'
 import type { DefinitionInput } from '#shared/definitions/kinds.ts'
-import { targets } from '../../gateway/support/definitions.ts'
 import { deadUrl } from '../../gateway/support/target.ts'
 import { ALL_CALLS, anthropic, modelBench, openai, secret, STREAMS, WHOLE } from './bench.ts'
 import { failWith, TEXT, USED, type Respond } from './stand-in.ts'
@@ -49,7 +48,7 @@ test.each(ALL_CALLS)(
         cost: 0.003,
       },
     ])
-    expect(pluginMetrics(bench.worker)['model_failovers_total']).toBe(1)
+    expect(bench.worker.metrics()['model_failovers_total']).toBe(1)
   },
 )
 
@@ -69,7 +68,7 @@ test('the next provider takes over if the first is silent, or cannot be reached'
   const bench = await modelBench({ model: MODEL }, { upstream: { timeouts: { firstByteMs: 20 } } })
   bench.first.respond = () => {}
   expect(await ask(bench.worker)).toBe(TEXT)
-  bench.worker.adopt({ kind: 'Upstream', name: 'first', spec: targets(await deadUrl()) })
+  bench.worker.apply({ kind: 'Upstream', name: 'first', spec: targets(await deadUrl()) })
   expect(await ask(bench.worker)).toBe(TEXT)
 })
 
@@ -141,10 +140,10 @@ test('the provider gets the query and all other bytes of the body, and nothing o
 
 test('a provider whose targets are not in `hosts` of its Secret gets no call', async () => {
   const bench = await modelBench({ model: MODEL })
-  bench.worker.adopt(secret('first', ['api.example.com']), secret('second', [bench.second.url]))
+  bench.worker.apply(secret('first', ['api.example.com']), secret('second', [bench.second.url]))
   expect(await ask(bench.worker)).toBe(TEXT)
   expect(bench.worker.warnings).toMatchObject([{ plugin: 'model', secret: 'first' }])
-  bench.worker.adopt(secret('second', ['api.example.com']))
+  bench.worker.apply(secret('second', ['api.example.com']))
   await expect(ask({ ...bench.worker, maxRetries: 2 })).rejects.toThrow('500 a secret')
   expect(await bench.records(2)).toHaveLength(2)
   expect([bench.first.calls.length, bench.second.calls.length]).toEqual([0, 1])
@@ -153,12 +152,12 @@ test('a provider whose targets are not in `hosts` of its Secret gets no call', a
 test('a Secret in `headers` goes only to the providers that it is for', async () => {
   const headers = { request: { set: { 'X-Token': '{{secret.first}}' } } }
   const bench = await modelBench({ model: MODEL, headers })
-  bench.worker.adopt(secret('first', [bench.first.url]))
+  bench.worker.apply(secret('first', [bench.first.url]))
   expect(await ask(bench.worker)).toBe(TEXT)
   await bench.first.close()
   await expect(ask(bench.worker)).rejects.toThrow('500 a secret')
   expect(bench.second.calls).toEqual([])
-  bench.worker.adopt(secret('first', [bench.first.url, bench.second.url]))
+  bench.worker.apply(secret('first', [bench.first.url, bench.second.url]))
   expect(await ask(bench.worker)).toBe(TEXT)
 })
 
@@ -167,7 +166,7 @@ test('an API needs no upstream other than its providers, and changing it interru
     const spec = { routes: [{ path: '/' }], plugins: { model: { ...MODEL, teamLabel } } }
     return { kind: 'Api', name: 'models', spec }
   }
-  const bench = await modelBench({}, { definitions: [own('a')], worker: { routeDrainMs: 0 } })
+  const bench = await modelBench({}, { definitions: [own('a')], options: { routeDrainMs: 0 } })
   const rest = Promise.withResolvers<() => void>()
   bench.first.respond = (response, { type, pieces }) => {
     response.setHeader('Content-Type', type)
@@ -177,7 +176,7 @@ test('an API needs no upstream other than its providers, and changing it interru
   let text = ''
   for await (const word of STREAMS['OpenAI Chat'](bench.worker)) {
     if (text === '') {
-      bench.worker.adopt(own('b'))
+      bench.worker.apply(own('b'))
       ;(await rest.promise)()
     }
     text += word

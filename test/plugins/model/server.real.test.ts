@@ -3,7 +3,7 @@
  * supports all three formats.
  */
 import { expect, test } from 'vitest'
-import { targets } from '../../gateway/support/definitions.ts'
+import { targets } from 'raftway/testing'
 import { sharedServer } from '../../servers/shared-server.ts'
 import { ALL_CALLS, MESSAGES, modelBench, openai } from './bench.ts'
 

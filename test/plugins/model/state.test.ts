@@ -142,7 +142,7 @@ test('state stays on its side of a split', async () => {
   }
   const bench = await modelBench({}, { definitions: [split(0)] })
   const id = await stateOfSecond(bench)
-  bench.worker.adopt(split(1_000))
+  bench.worker.apply(split(1_000))
   expect(await send(bench, 'responses', `"previous_response_id":"${id}"`)).toBe('200 b')
 })
 

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest'
-import { consumer, golden, pluginBench, withKey } from '../../gateway/support/plugin-bench.ts'
+import { consumer, formatRequest, testGateway, testPlugin, withKey } from 'raftway/testing'
+import refererAllow from '#plugins/referer-allow/plugin.ts'
 
 const REFERERS = ['https://*.example.com/*', 'https://shop.example/cart']
 
@@ -17,35 +18,35 @@ test.each([
   ['Referer: ', 403],
   ['X-None: 1', 403],
 ])('%s gives %i', async (field, status) => {
-  const bench = await pluginBench({ 'referer-allow': { referers: REFERERS } })
-  const answer = await bench.get(field)
+  await using gateway = await testPlugin(refererAllow, { referers: REFERERS })
+  const answer = await gateway.get(field)
   expect([answer.status, answer.code]).toEqual([status, status === 200 ? null : 'ACCESS_DENIED'])
 })
 
 test('a foreign page with the allowed text in its query does not pass', async () => {
   const referers = ['*.example.com/*']
-  const route = await pluginBench({ 'referer-allow': { referers } })
+  await using route = await testPlugin(refererAllow, { referers })
   const ada = consumer('ada', { ...withKey('k-ada'), allow: { referers } })
-  const caller = await pluginBench({ 'key-auth': {} }, ada)
-  for (const bench of [route, caller]) {
+  await using caller = await testGateway({ plugins: { 'key-auth': {} }, definitions: [ada] })
+  for (const gateway of [route, caller]) {
     const statuses: number[] = []
     for (const page of ['https://app.example.com/', 'https://evil.test/?.example.com/']) {
-      statuses.push((await bench.get(`Referer: ${page}`, 'X-Api-Key: k-ada')).status)
+      statuses.push((await gateway.get(`Referer: ${page}`, 'X-Api-Key: k-ada')).status)
     }
     expect(statuses).toEqual([200, 403])
   }
 })
 
 test('a matching Origin makes up for a Referer that does not match', async () => {
-  const bench = await pluginBench({ 'referer-allow': { referers: REFERERS } })
+  await using gateway = await testPlugin(refererAllow, { referers: REFERERS })
   const fields = ['Referer: https://evil.example/', 'Origin: https://app.example.com']
-  expect((await bench.get(...fields)).status).toBe(200)
-  expect(golden(bench.reached[0])).toContain(`${fields.join('\n')}\n`)
+  expect((await gateway.get(...fields)).status).toBe(200)
+  expect(formatRequest(gateway.target.requests[0])).toContain(`${fields.join('\n')}\n`)
 })
 
 test('requests without Referer and Origin can be allowed', async () => {
-  const bench = await pluginBench({ 'referer-allow': { referers: REFERERS, missing: 'allow' } })
-  expect((await bench.get()).status).toBe(200)
-  expect((await bench.get('Referer: https://evil.example/')).status).toBe(403)
-  expect((await bench.get('Origin: null')).status).toBe(403)
+  await using gateway = await testPlugin(refererAllow, { referers: REFERERS, missing: 'allow' })
+  expect((await gateway.get()).status).toBe(200)
+  expect((await gateway.get('Referer: https://evil.example/')).status).toBe(403)
+  expect((await gateway.get('Origin: null')).status).toBe(403)
 })

@@ -1,24 +1,28 @@
 // Goal: the gateway responds itself, and no client can make a fixed response contain something else, or a redirect lead to another host.
-import { expect, describe, test } from 'vitest'
+import { afterEach, expect, describe, test } from 'vitest'
+import {
+  consumer,
+  stopAll,
+  testGateway,
+  testPlugin,
+  withKey,
+  type TestGateway,
+} from 'raftway/testing'
+import plugin from '#plugins/reply/plugin.ts'
 import type { ApiSpec, RouteSpec } from '#shared/definitions/api.ts'
 import { schema, type ReplyOptions } from '#plugins/reply/options.ts'
 import { connectHttp2, fetchHttp2 } from '../../gateway/support/http2-client.ts'
-import {
-  benchOf,
-  consumer,
-  pluginBench,
-  withKey,
-  type PluginBench,
-} from '../../gateway/support/plugin-bench.ts'
+
+afterEach(stopAll)
 
 const KEY = 'reply-test-key-of-24-letters'
 
 /** A worker with one API that has no upstream. */
-function alone(spec: Partial<ApiSpec>): Promise<PluginBench> {
-  return benchOf({ upstream: undefined, ...spec }, {}, [])
+function alone(spec: Partial<ApiSpec>): Promise<TestGateway> {
+  return testGateway({ api: { upstream: undefined, ...spec } })
 }
 
-function redirecting(redirect: string, route: RouteSpec = { path: '/' }): Promise<PluginBench> {
+function redirecting(redirect: string, route: RouteSpec = { path: '/' }): Promise<TestGateway> {
   return alone({ plugins: { reply: { redirect } }, routes: [route] })
 }
 
@@ -28,34 +32,37 @@ function locationIn(head: string): string | undefined {
 
 describe('a fixed response', () => {
   test('needs no upstream, and HEAD gets its length without the body', async () => {
-    const bench = await alone({ plugins: { reply: { status: 200, body: 'x' } } })
-    const get = await bench.get()
+    const gateway = await alone({ plugins: { reply: { status: 200, body: 'x' } } })
+    const get = await gateway.get()
     expect([get.status, get.body]).toEqual([200, 'x'])
-    const head = await bench.ask('HEAD / HTTP/1.1\r\n')
+    const head = await gateway.send('HEAD / HTTP/1.1\r\n')
     expect([head.status, head.body]).toEqual([200, ''])
     expect(head.head).toContain('Content-Length: 1\r\n')
   })
 
   test('comes after all checks', async () => {
     const reply = { status: 503, headers: { 'Retry-After': '3600' }, body: '<h1>Down</h1>' }
-    const bench = await pluginBench({ 'key-auth': {}, reply }, consumer('ada', withKey(KEY)))
-    expect((await bench.get()).status).toBe(401)
-    const { status, head, body } = await bench.get(`X-Api-Key: ${KEY}`)
+    await using gateway = await testPlugin(plugin, reply, {
+      plugins: { 'key-auth': {} },
+      definitions: [consumer('ada', withKey(KEY))],
+    })
+    expect((await gateway.get()).status).toBe(401)
+    const { status, head, body } = await gateway.get(`X-Api-Key: ${KEY}`)
     expect([status, body]).toEqual([503, '<h1>Down</h1>'])
     expect(head).toContain('Retry-After: 3600\r\n')
     expect(head).toContain('Content-Type: text/html; charset=utf-8\r\n')
-    expect(bench.reached).toEqual([])
+    expect(gateway.target.requests).toEqual([])
   })
 
   test('accepts a request body, and the connection stays open', async () => {
-    const bench = await alone({ plugins: { reply: { status: 201 } } })
-    expect((await bench.ask('POST / HTTP/1.1\r\nContent-Length: 3\r\n', 'abc')).status).toBe(201)
+    const gateway = await alone({ plugins: { reply: { status: 201 } } })
+    expect((await gateway.send('POST / HTTP/1.1\r\nContent-Length: 3\r\n', 'abc')).status).toBe(201)
   })
 
   test('works over HTTP/2, even while the request body is still being sent', async () => {
     const reply = { status: 503, headers: { 'Retry-After': '60' }, body: 'down' }
-    const bench = await alone({ plugins: { reply } })
-    const session = await connectHttp2(bench.worker.url)
+    const gateway = await alone({ plugins: { reply } })
+    const session = await connectHttp2(gateway.url)
     const head = await fetchHttp2(session, { ':method': 'HEAD', ':path': '/' })
     expect(head).toMatchObject({ status: 503, body: '', headers: { 'content-length': '4' } })
     const upload = await fetchHttp2(
@@ -71,9 +78,9 @@ describe('a fixed response', () => {
 
   test('follows the check of a body, and does not wait for other bodies', async () => {
     const validate = { body: { type: 'object', required: ['name'] } }
-    const bench = await alone({ plugins: { validate, reply: { status: 201 } } })
+    const gateway = await alone({ plugins: { validate, reply: { status: 201 } } })
     const post = (body: string) =>
-      bench.ask(
+      gateway.send(
         `POST / HTTP/1.1\r\nContent-Type: application/json\r\nContent-Length: ${body.length}\r\n`,
         body,
       )
@@ -93,28 +100,28 @@ describe('a fixed response', () => {
     ],
     ['plain text', 'you said {{query.q}}', `you said "<b>'&,\n`],
   ])('escapes values for %s', async (_type, body, expected) => {
-    const bench = await alone({ plugins: { reply: { body } } })
-    expect((await bench.ask(`GET /?q=${hostile} HTTP/1.1\r\n`)).body).toBe(expected)
+    const gateway = await alone({ plugins: { reply: { body } } })
+    expect((await gateway.send(`GET /?q=${hostile} HTTP/1.1\r\n`)).body).toBe(expected)
   })
 })
 
 test('a value that is used many times cannot fill the memory of a gateway', async () => {
-  const bench = await alone({ plugins: { reply: { body: '{{query.a}}'.repeat(5_000) } } })
-  const { status } = await bench.ask(`GET /?a=${'x'.repeat(4_000)} HTTP/1.1\r\n`)
+  const gateway = await alone({ plugins: { reply: { body: '{{query.a}}'.repeat(5_000) } } })
+  const { status } = await gateway.send(`GET /?a=${'x'.repeat(4_000)} HTTP/1.1\r\n`)
   expect(status).toBe(500)
 })
 
 describe('a redirect', () => {
   test('keeps the method unless it says otherwise', async () => {
-    const bench = await redirecting('/new')
-    expect((await bench.ask('POST / HTTP/1.1\r\nContent-Length: 0\r\n')).status).toBe(307)
+    const gateway = await redirecting('/new')
+    expect((await gateway.send('POST / HTTP/1.1\r\nContent-Length: 0\r\n')).status).toBe(307)
     const fixed = await alone({ plugins: { reply: { redirect: '/new', status: 308 } } })
-    expect((await fixed.ask('POST / HTTP/1.1\r\nContent-Length: 0\r\n')).status).toBe(308)
+    expect((await fixed.send('POST / HTTP/1.1\r\nContent-Length: 0\r\n')).status).toBe(308)
   })
 
   test('for a whole host keeps path and query unchanged', async () => {
-    const bench = await redirecting('https://new.example{{request.uri}}')
-    const { head } = await bench.ask('GET /a%2Fb//c?x=%20&y=a+b HTTP/1.1\r\n')
+    const gateway = await redirecting('https://new.example{{request.uri}}')
+    const { head } = await gateway.send('GET /a%2Fb//c?x=%20&y=a+b HTTP/1.1\r\n')
     expect(locationIn(head)).toBe('https://new.example/a%2Fb//c?x=%20&y=a+b')
   })
 
@@ -128,28 +135,28 @@ describe('a redirect', () => {
     ['a slash', rest, '/old//evil.example', '/evil.example'],
     ['a slash and a backslash', rest, '/old//\\evil.example', '/%5Cevil.example'],
   ])('never leads to another host: %s', async (_what, route, path, location) => {
-    const bench = await redirecting('/{{path.to}}', route)
-    const { status, head } = await bench.ask(`GET ${path} HTTP/1.1\r\n`)
+    const gateway = await redirecting('/{{path.to}}', route)
+    const { status, head } = await gateway.send(`GET ${path} HTTP/1.1\r\n`)
     expect([status, locationIn(head)]).toEqual([307, location])
     expect(new URL(location, 'http://shop.example').host).toBe('shop.example')
   })
 
   test('keeps the path that the route rewrites, and the query', async () => {
     const route = { path: '/old/', rewrite: { regex: '^/old/(.*)$', to: '/new/$1?v=2' } }
-    const bench = await redirecting('https://new.example{{request.uri}}', route)
-    const { head } = await bench.ask('GET /old/a%2Fb?c=d HTTP/1.1\r\n')
+    const gateway = await redirecting('https://new.example{{request.uri}}', route)
+    const { head } = await gateway.send('GET /old/a%2Fb?c=d HTTP/1.1\r\n')
     expect(locationIn(head)).toBe('https://new.example/new/a%2Fb?v=2&c=d')
   })
 
   test('can name the scheme and host that the client called', async () => {
-    const bench = await redirecting('{{request.origin}}/new{{request.uri}}')
-    const { head } = await bench.ask('GET /a?b=c HTTP/1.1\r\n')
+    const gateway = await redirecting('{{request.origin}}/new{{request.uri}}')
+    const { head } = await gateway.send('GET /a?b=c HTTP/1.1\r\n')
     expect(locationIn(head)).toMatch(/^http:\/\/[^/]+\/new\/a\?b=c$/)
   })
 
   test('percent-encodes other values', async () => {
-    const bench = await redirecting('/find?q={{query.q}}')
-    const { head } = await bench.ask('GET /?q=a%26b%0d%0aX-Evil:1 HTTP/1.1\r\n')
+    const gateway = await redirecting('/find?q={{query.q}}')
+    const { head } = await gateway.send('GET /?q=a%26b%0d%0aX-Evil:1 HTTP/1.1\r\n')
     expect(locationIn(head)).toBe('/find?q=a%26b%0D%0AX-Evil%3A1')
   })
 })
@@ -206,24 +213,24 @@ describe('a mock', () => {
   const mocked = () => alone({ plugins: { reply: { openapi } } })
 
   test('responds with the first example of the first success', async () => {
-    const bench = await mocked()
-    const { status, head, body } = await bench.ask('GET /v1/pets/7 HTTP/1.1\r\n')
+    const gateway = await mocked()
+    const { status, head, body } = await gateway.send('GET /v1/pets/7 HTTP/1.1\r\n')
     expect([status, JSON.parse(body)]).toEqual([200, { id: 1, name: 'Rex' }])
     expect(head).toContain('Content-Type: application/json\r\n')
     expect(head).toContain('X-Rate: 7\r\n')
   })
 
   test('lets the client choose', async () => {
-    const bench = await mocked()
-    const get = (field: string) => bench.ask(`GET /pets/7 HTTP/1.1\r\n${field}\r\n`)
+    const gateway = await mocked()
+    const get = (field: string) => gateway.send(`GET /pets/7 HTTP/1.1\r\n${field}\r\n`)
     expect((await get('Accept: text/plain')).body).toBe('Rex')
     expect(await get('Prefer: code=404')).toMatchObject({ status: 404, body: '{"error":"none"}\n' })
     expect((await get('Prefer: example=ada')).body).toBe('{"id":2}\n')
   })
 
   test('generates an example from a schema that contains itself', async () => {
-    const bench = await mocked()
-    const { body } = await bench.ask('PUT /pets/7 HTTP/1.1\r\nContent-Length: 0\r\n')
+    const gateway = await mocked()
+    const { body } = await gateway.send('PUT /pets/7 HTTP/1.1\r\nContent-Length: 0\r\n')
     expect(JSON.parse(body)).toMatchObject({ id: 5, tags: ['old'], parent: { id: 5 } })
     expect(JSON.parse(body).parent).toEqual({ id: 5, tags: ['old'] })
   })
@@ -232,8 +239,8 @@ describe('a mock', () => {
     const headers = { 'X-A\r\nX-Evil': { example: '1' }, 'X-Good': { example: '1\r\nX-Evil: 2' } }
     const paths = { '/': { get: { responses: { 200: { headers } } } } }
     const text = JSON.stringify({ openapi: '3.0.3', info: {}, paths })
-    const bench = await alone({ plugins: { reply: { openapi: text } } })
-    const { head } = await bench.get()
+    const gateway = await alone({ plugins: { reply: { openapi: text } } })
+    const { head } = await gateway.get()
     expect(head).toContain('X-Good: 1  X-Evil: 2\r\n')
     expect(head).not.toMatch(/^X-Evil/m)
   })
@@ -246,15 +253,17 @@ describe('a mock', () => {
     const paths = { '/': { get: { responses: { 200: { content } } } } }
     const components = { schemas: { Large: { example: 'x'.repeat(100_000) } } }
     const text = JSON.stringify({ openapi: '3.0.3', info: {}, paths, components })
-    const bench = await alone({ plugins: { reply: { openapi: text } } })
-    expect((await bench.get()).body.length).toBeLessThan(300_000)
+    const gateway = await alone({ plugins: { reply: { openapi: text } } })
+    expect((await gateway.get()).body.length).toBeLessThan(300_000)
   })
 
   test('is 404 or 405 where the document has nothing', async () => {
-    const bench = await mocked()
-    expect((await bench.ask('DELETE /pets/7 HTTP/1.1\r\n')).status).toBe(204)
-    expect((await bench.get()).code).toBe('NOT_FOUND')
-    const { status, head, body } = await bench.ask('POST /pets/7 HTTP/1.1\r\nContent-Length: 0\r\n')
+    const gateway = await mocked()
+    expect((await gateway.send('DELETE /pets/7 HTTP/1.1\r\n')).status).toBe(204)
+    expect((await gateway.get()).code).toBe('NOT_FOUND')
+    const { status, head, body } = await gateway.send(
+      'POST /pets/7 HTTP/1.1\r\nContent-Length: 0\r\n',
+    )
     expect(status).toBe(405)
     expect(body).toContain('does not define this method for the path')
     expect(head).toContain('Allow: GET, PUT, DELETE\r\n')

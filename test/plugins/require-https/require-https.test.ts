@@ -2,21 +2,22 @@
  * Goal: requests without TLS are refused or redirected. During a transition this applies only to new and missing
  * credentials. Method: the test is a trusted proxy that reports the client's scheme.
  */
-import { expect, test } from 'vitest'
+import { afterEach, expect, test } from 'vitest'
+import { consumer, formatRequest, stopAll, testPlugin, withKey } from 'raftway/testing'
+import requireHttps from '#plugins/require-https/plugin.ts'
 import { sendRaw } from '../../gateway/support/raw-client.ts'
-import {
-  consumer,
-  golden,
-  pluginBench,
-  proxiedBench,
-  withKey,
-} from '../../gateway/support/plugin-bench.ts'
+
+afterEach(stopAll)
 
 const SECURE = 'X-Forwarded-Proto: https'
 
 test('the error names the https URL with its query', async () => {
-  const bench = await proxiedBench({ 'require-https': {}, 'key-auth': {} })
-  const answer = await bench.ask('GET /a/b?c=1&d="x" HTTP/1.1\r\n')
+  await using gateway = await testPlugin(
+    requireHttps,
+    {},
+    { plugins: { 'key-auth': {} }, options: { network: { trustedProxies: ['127.0.0.0/8'] } } },
+  )
+  const answer = await gateway.send('GET /a/b?c=1&d="x" HTTP/1.1\r\n')
   expect([answer.status, answer.code]).toEqual([400, 'HTTPS_REQUIRED'])
   expect(JSON.parse(answer.body)).toEqual({
     error: {
@@ -28,20 +29,24 @@ test('the error names the https URL with its query', async () => {
 })
 
 test('requests with TLS pass, even if a trusted proxy terminates it', async () => {
-  const bench = await proxiedBench({ 'require-https': {} })
-  expect((await bench.get(SECURE)).status).toBe(200)
-  expect((await bench.get('X-Forwarded-Proto: http')).status).toBe(400)
-  expect(golden(bench.reached[0])).toContain('X-Forwarded-Proto: https\n')
+  await using gateway = await testPlugin(
+    requireHttps,
+    {},
+    { options: { network: { trustedProxies: ['127.0.0.0/8'] } } },
+  )
+  expect((await gateway.get(SECURE)).status).toBe(200)
+  expect((await gateway.get('X-Forwarded-Proto: http')).status).toBe(400)
+  expect(formatRequest(gateway.target.requests[0])).toContain('X-Forwarded-Proto: https\n')
 })
 
 test('only a trusted proxy can assert that a request came over TLS', async () => {
-  const bench = await pluginBench({ 'require-https': {} })
-  expect((await bench.get(SECURE)).code).toBe('HTTPS_REQUIRED')
-  expect(bench.reached).toEqual([])
+  await using gateway = await testPlugin(requireHttps)
+  expect((await gateway.get(SECURE)).code).toBe('HTTPS_REQUIRED')
+  expect(gateway.target.requests).toEqual([])
 })
 
 test('a redirect drops the port of http, and keeps path and query unchanged', async () => {
-  const { worker } = await pluginBench({ 'require-https': { action: 'redirect' } })
+  await using worker = await testPlugin(requireHttps, { action: 'redirect' })
   const answer = await sendRaw(
     worker.port,
     'GET /x%2Fy?q=a+b HTTP/1.1\r\nHost: a.example:80\r\nConnection: close\r\n\r\n',
@@ -56,23 +61,34 @@ test.each([
   ['PUT', 308, 'Location: https://shop.example/a?b=c'],
   ['DELETE', 308, 'Location: https://shop.example/a?b=c'],
 ])('redirect answers %s with %i', async (method, status, location) => {
-  const bench = await proxiedBench({ 'require-https': { action: 'redirect' } })
-  const answer = await bench.ask(`${method} /a?b=c HTTP/1.1\r\nContent-Length: 0\r\n`)
+  await using gateway = await testPlugin(
+    requireHttps,
+    { action: 'redirect' },
+    { options: { network: { trustedProxies: ['127.0.0.0/8'] } } },
+  )
+  const answer = await gateway.send(`${method} /a?b=c HTTP/1.1\r\nContent-Length: 0\r\n`)
   expect(answer.status).toBe(status)
   expect(answer.head).toContain(location)
-  expect(bench.reached).toEqual([])
+  expect(gateway.target.requests).toEqual([])
 })
 
 test('during a transition, only new or missing credentials need https', async () => {
-  const bench = await proxiedBench(
-    { 'require-https': { from: '2026-06-01T00:00:00Z' }, 'key-auth': {} },
-    consumer('old', withKey('before', { createdAt: '2026-05-31T23:59:59Z' })),
-    consumer('new', withKey('after', { createdAt: '2026-06-01T00:00:00Z' })),
-    consumer('unknown', withKey('undated')),
+  await using gateway = await testPlugin(
+    requireHttps,
+    { from: '2026-06-01T00:00:00Z' },
+    {
+      plugins: { 'key-auth': {} },
+      definitions: [
+        consumer('old', withKey('before', { createdAt: '2026-05-31T23:59:59Z' })),
+        consumer('new', withKey('after', { createdAt: '2026-06-01T00:00:00Z' })),
+        consumer('unknown', withKey('undated')),
+      ],
+      options: { network: { trustedProxies: ['127.0.0.0/8'] } },
+    },
   )
   const codes = async (...fields: string[]) => {
-    const plain = await bench.get(...fields)
-    const secure = await bench.get(...fields, SECURE)
+    const plain = await gateway.get(...fields)
+    const secure = await gateway.get(...fields, SECURE)
     return [plain.code, secure.code]
   }
   expect(await codes('X-Api-Key: before')).toEqual([null, null])
@@ -83,14 +99,15 @@ test('during a transition, only new or missing credentials need https', async ()
 })
 
 test('during a transition, the anonymous Consumer needs https', async () => {
-  const bench = await proxiedBench(
+  await using gateway = await testPlugin(
+    requireHttps,
+    { from: '2026-06-01T00:00:00Z' },
     {
-      'require-https': { from: '2026-06-01T00:00:00Z' },
-      'key-auth': {},
-      authentication: { anonymous: 'guest' },
+      plugins: { 'key-auth': {}, authentication: { anonymous: 'guest' } },
+      definitions: [consumer('guest')],
+      options: { network: { trustedProxies: ['127.0.0.0/8'] } },
     },
-    consumer('guest'),
   )
-  expect((await bench.get()).code).toBe('HTTPS_REQUIRED')
-  expect((await bench.get(SECURE)).status).toBe(200)
+  expect((await gateway.get()).code).toBe('HTTPS_REQUIRED')
+  expect((await gateway.get(SECURE)).status).toBe(200)
 })

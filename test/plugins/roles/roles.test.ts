@@ -1,15 +1,26 @@
-import { expect, test } from 'vitest'
+import { afterEach, expect, test } from 'vitest'
+import {
+  consumer,
+  formatRequest,
+  plan,
+  stopAll,
+  testGateway,
+  testPlugin,
+  withKey,
+} from 'raftway/testing'
+import plugin from '#plugins/roles/plugin.ts'
 import type { RolesOptions } from '#plugins/roles/options.ts'
 import { schema } from '#plugins/roles/options.ts'
-import { consumer, golden, plan, pluginBench, withKey } from '../../gateway/support/plugin-bench.ts'
+
+afterEach(stopAll)
 
 /** The status for a Consumer with these roles. */
 async function statusOf(options: RolesOptions, roles: readonly string[]): Promise<number> {
-  const bench = await pluginBench(
-    { 'key-auth': {}, roles: options },
-    consumer('ada', { ...withKey('k'), roles: [...roles] }),
-  )
-  return (await bench.get('X-Api-Key: k')).status
+  const gateway = await testPlugin(plugin, options, {
+    plugins: { 'key-auth': {} },
+    definitions: [consumer('ada', { ...withKey('k'), roles: [...roles] })],
+  })
+  return (await gateway.get('X-Api-Key: k')).status
 }
 
 test.each<[RolesOptions, string[], number]>([
@@ -27,13 +38,19 @@ test.each<[RolesOptions, string[], number]>([
 })
 
 test('roles of Plans count, and the target gets all roles', async () => {
-  const bench = await pluginBench(
-    { 'key-auth': {}, roles: { all: ['own', 'given'] } },
-    consumer('ada', { ...withKey('k'), roles: ['own'], plans: ['gold'] }),
-    plan('gold', { roles: ['given'] }),
+  await using gateway = await testPlugin(
+    plugin,
+    { all: ['own', 'given'] },
+    {
+      plugins: { 'key-auth': {} },
+      definitions: [
+        consumer('ada', { ...withKey('k'), roles: ['own'], plans: ['gold'] }),
+        plan('gold', { roles: ['given'] }),
+      ],
+    },
   )
-  expect((await bench.get('X-Api-Key: k', 'X-Consumer-Roles: admin')).status).toBe(200)
-  expect(golden(bench.reached[0])).toBe(`GET / HTTP/1.1
+  expect((await gateway.get('X-Api-Key: k', 'X-Consumer-Roles: admin')).status).toBe(200)
+  expect(formatRequest(gateway.target.requests[0])).toBe(`GET / HTTP/1.1
 Host: shop.example
 X-Forwarded-For: 127.0.0.1
 X-Real-IP: 127.0.0.1
@@ -47,27 +64,29 @@ X-Consumer-Credential: main
 X-Consumer-Roles: own,given
 
 `)
-  bench.worker.adopt(plan('gold', { roles: ['other'] }))
-  expect((await bench.get('X-Api-Key: k')).code).toBe('ACCESS_DENIED')
+  gateway.apply(plan('gold', { roles: ['other'] }))
+  expect((await gateway.get('X-Api-Key: k')).code).toBe('ACCESS_DENIED')
 })
 
 test('an unauthenticated client has no roles', async () => {
-  const bench = await pluginBench({
-    'key-auth': {},
-    authentication: { require: 'none' },
-    roles: { any: ['a'] },
-  })
-  const answer = await bench.get()
+  await using gateway = await testPlugin(
+    plugin,
+    { any: ['a'] },
+    { plugins: { 'key-auth': {}, authentication: { require: 'none' } } },
+  )
+  const answer = await gateway.get()
   expect([answer.status, answer.code]).toEqual([403, 'ACCESS_DENIED'])
 })
 
 test('a route can add to the roles of its API, or replace them', async () => {
-  const bench = await pluginBench(
-    { 'key-auth': {} },
-    consumer('ada', { ...withKey('k'), roles: ['a', 'b'] }),
-    consumer('bob', { ...withKey('l'), roles: ['b', 'c'] }),
-  )
-  bench.worker.adopt({
+  await using gateway = await testGateway({
+    plugins: { 'key-auth': {} },
+    definitions: [
+      consumer('ada', { ...withKey('k'), roles: ['a', 'b'] }),
+      consumer('bob', { ...withKey('l'), roles: ['b', 'c'] }),
+    ],
+  })
+  gateway.apply({
     kind: 'Api',
     name: 'other',
     spec: {
@@ -83,8 +102,8 @@ test('a route can add to the roles of its API, or replace them', async () => {
     },
   })
   const statuses = async (path: string): Promise<readonly number[]> => {
-    const ada = await bench.ask(`GET ${path} HTTP/1.1\r\nX-Api-Key: k\r\n`)
-    const bob = await bench.ask(`GET ${path} HTTP/1.1\r\nX-Api-Key: l\r\n`)
+    const ada = await gateway.send(`GET ${path} HTTP/1.1\r\nX-Api-Key: k\r\n`)
+    const bob = await gateway.send(`GET ${path} HTTP/1.1\r\nX-Api-Key: l\r\n`)
     return [ada.status, bob.status]
   }
   // 502: the request passed, and its target does not exist.

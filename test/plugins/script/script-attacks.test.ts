@@ -1,6 +1,7 @@
 // Goal: a script harms only its own requests, whatever it does. Method: real workers with hostile scripts.
 import { expect, test } from 'vitest'
-import { benchOf, pluginBench } from '../../gateway/support/plugin-bench.ts'
+import { testGateway, testPlugin } from 'raftway/testing'
+import script from '#plugins/script/plugin.ts'
 import { shareEngine } from './shared-engine.ts'
 
 await shareEngine()
@@ -17,9 +18,9 @@ test('nothing that one call leaves behind is there for the next', async () => {
       request.state.left = open
       return { body: seen }
     }`
-  const bench = await pluginBench({ script: { source } })
+  await using gateway = await testPlugin(script, { source })
   const bodies: string[] = []
-  for (const who of ['ada', 'bob', 'eve']) bodies.push((await bench.get(`X-Secret: ${who}`)).body)
+  for (const who of ['ada', 'bob', 'eve']) bodies.push((await gateway.get(`X-Secret: ${who}`)).body)
   expect(new Set(bodies).size).toBe(1)
   expect(bodies[0]).toMatch(/^\[0,"new","undefined",null,null,null,null,"[^"]*",null\]$/)
 })
@@ -42,13 +43,13 @@ test('a result that the gateway cannot use fails, and the thread keeps running',
     path: `/${at}/`,
     plugins: { script: { source: `function request(request) { ${code} }` } },
   }))
-  const bench = await benchOf({ routes }, {}, [])
+  await using gateway = await testGateway({ api: { routes } })
   for (const [at, name] of Object.keys(RESULTS).entries()) {
-    const { code } = await bench.ask(`GET /${at}/ HTTP/1.1\r\n`)
+    const { code } = await gateway.send(`GET /${at}/ HTTP/1.1\r\n`)
     expect([name, code]).toEqual([name, 'SCRIPT_FAILED'])
   }
-  expect(JSON.stringify(bench.worker.warnings)).not.toContain('thread')
-  expect(bench.reached).toEqual([])
+  expect(JSON.stringify(gateway.warnings)).not.toContain('thread')
+  expect(gateway.target.requests).toEqual([])
 })
 
 test('a script cannot flood the log, nor make others wait behind it', async () => {
@@ -58,13 +59,13 @@ test('a script cannot flood the log, nor make others wait behind it', async () =
     { path: '/flood', plugins: { script: { source: flood } } },
     { path: '/other', plugins: { script: { source: other } } },
   ]
-  const bench = await benchOf({ routes }, {}, [])
-  const floods = Array.from({ length: 20 }, () => bench.ask('GET /flood HTTP/1.1\r\n'))
+  await using gateway = await testGateway({ api: { routes } })
+  const floods = Array.from({ length: 20 }, () => gateway.send('GET /flood HTTP/1.1\r\n'))
   const others: string[] = []
-  for (let at = 0; at < 5; at++) others.push((await bench.ask('GET /other HTTP/1.1\r\n')).body)
+  for (let at = 0; at < 5; at++) others.push((await gateway.send('GET /other HTTP/1.1\r\n')).body)
   expect(new Set(others)).toEqual(new Set(['fine']))
   const codes = (await Promise.all(floods)).map(({ code }) => code)
   expect(new Set(codes)).toEqual(new Set(['SCRIPT_FAILED']))
-  const { logged } = bench.worker
-  expect(JSON.stringify(logged).length).toBeLessThan(20 * 10 * 2_100)
+  const { logs } = gateway
+  expect(JSON.stringify(logs).length).toBeLessThan(20 * 10 * 2_100)
 })

@@ -1,9 +1,10 @@
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { text } from 'node:stream/consumers'
 import { afterEach, expect, test } from 'vitest'
+import { testPlugin } from 'raftway/testing'
+import script from '#plugins/script/plugin.ts'
 import type { DefinitionInput } from '#shared/definitions/kinds.ts'
 import { startTarget } from '../../gateway/support/target.ts'
-import { pluginBench } from '../../gateway/support/plugin-bench.ts'
 import { shareEngine } from './shared-engine.ts'
 
 await shareEngine()
@@ -51,14 +52,18 @@ test('a script calls an Upstream by name, with a Secret that it never sees', asy
       const { token } = await response.json()
       request.headers.set('Authorization', 'Bearer ' + token + ' ' + response.headers.get('x-from'))
     }`
-  const bench = await pluginBench({ script: { source } }, login.upstream, secret('s3"cret'))
-  expect((await bench.get()).status).toBe(200)
+  await using gateway = await testPlugin(
+    script,
+    { source },
+    { definitions: [login.upstream, secret('s3"cret')] },
+  )
+  expect((await gateway.get()).status).toBe(200)
   const [asked] = login.asked
   expect(asked).toMatch(/^POST \/token\?for=a%20b /)
   expect(asked).toContain(`"authorization":"Basic ${btoa('gateway:s3"cret')}"`)
   expect(asked).toContain(' {"client_secret":"s3\\"cret"}')
-  expect(bench.reached[0]).toContain('Authorization: Bearer t0ken login\r\n')
-  expect(JSON.stringify(bench.worker.logged)).toContain(
+  expect(gateway.target.requests[0]?.raw).toContain('Authorization: Bearer t0ken login\r\n')
+  expect(JSON.stringify(gateway.logs)).toContain(
     'the secret is {{secret.client}} {{secret.client}}',
   )
 })
@@ -71,9 +76,9 @@ test('several requests, concurrently and sequentially', async () => {
       const last = await fetch('http://login/c')
       request.headers.set('X-All', [...both, last].map(({ status }) => status).join())
     }`
-  const bench = await pluginBench({ script: { source } }, login.upstream)
-  await bench.get()
-  expect(bench.reached[0]).toContain('X-All: 200,200,200\r\n')
+  await using gateway = await testPlugin(script, { source }, { definitions: [login.upstream] })
+  await gateway.get()
+  expect(gateway.target.requests[0]?.raw).toContain('X-All: 200,200,200\r\n')
   expect(login.asked.map((line) => line.slice(5, 6)).toSorted()).toEqual(['a', 'b', 'c'])
 })
 
@@ -90,9 +95,9 @@ test('a failed fetch is an error that the script can catch', async () => {
       try { await fetch(${JSON.stringify(Object.keys(urls))}[path.slice(1)]) }
       catch (error) { return { body: error.message } }
     }`
-  const bench = await pluginBench({ script: { source } }, login.upstream)
+  await using gateway = await testPlugin(script, { source }, { definitions: [login.upstream] })
   for (const [at, reason] of Object.values(urls).entries()) {
-    expect((await bench.ask(`GET /${at} HTTP/1.1\r\n`)).body).toContain(reason)
+    expect((await gateway.send(`GET /${at} HTTP/1.1\r\n`)).body).toContain(reason)
   }
 })
 
@@ -103,8 +108,8 @@ test('a script cannot compute the name of an Upstream', async () => {
       try { await fetch('http://log' + 'in/') }
       catch (error) { return { body: error.message } }
     }`
-  const bench = await pluginBench({ script: { source } }, login.upstream)
-  expect((await bench.ask('GET / HTTP/1.1\r\n')).body).toContain('there is no Upstream "login"')
+  await using gateway = await testPlugin(script, { source }, { definitions: [login.upstream] })
+  expect((await gateway.send('GET / HTTP/1.1\r\n')).body).toContain('there is no Upstream "login"')
   expect(login.asked).toEqual([])
 })
 
@@ -120,16 +125,18 @@ test('a Secret reaches only its hosts, and never a client', async () => {
   }
   for (const [name, use] of Object.entries(uses)) {
     const source = `async function request(request) { ${use} }`
-    const bench = await pluginBench(
-      { script: { source } },
-      login.upstream,
-      secret('s3cret', ['https://elsewhere.example']),
+    await using gateway = await testPlugin(
+      script,
+      { source },
+      { definitions: [login.upstream, secret('s3cret', ['https://elsewhere.example'])] },
     )
-    const { code, body } = await bench.get()
+    const { code, body } = await gateway.get()
     expect([name, code]).toEqual([name, 'SCRIPT_FAILED'])
     expect(body).not.toContain('s3cret')
-    expect([...bench.reached, ...login.asked].join()).not.toContain('s3cret')
-    expect(JSON.stringify([bench.worker.warnings, bench.worker.logged])).not.toContain('s3cret')
+    expect([...gateway.target.requests.map(({ raw }) => raw), ...login.asked].join()).not.toContain(
+      's3cret',
+    )
+    expect(JSON.stringify([gateway.warnings, gateway.logs])).not.toContain('s3cret')
   }
 })
 
@@ -141,13 +148,13 @@ test('a call that waits for a response survives the end of its thread', async ()
       if (path === '/stuck') new Array(2 ** 32 - 1).join('')
       headers.set('X-Said', await (await fetch('http://login/', { method: 'POST' })).text())
     }`
-  const bench = await pluginBench({ script: { source } }, login.upstream)
-  const waiting = bench.get()
+  await using gateway = await testPlugin(script, { source }, { definitions: [login.upstream] })
+  const waiting = gateway.get()
   await expect.poll(() => login.asked.length).toBe(1)
-  expect((await bench.ask('GET /stuck HTTP/1.1\r\n')).code).toBe('SCRIPT_FAILED')
+  expect((await gateway.send('GET /stuck HTTP/1.1\r\n')).code).toBe('SCRIPT_FAILED')
   resolve()
   expect((await waiting).status).toBe(200)
-  expect(bench.reached[0]).toContain('X-Said: ok\r\n')
+  expect(gateway.target.requests[0]?.raw).toContain('X-Said: ok\r\n')
   expect(login.asked).toHaveLength(1)
 })
 
@@ -168,8 +175,12 @@ test('no error reveals a Secret to a script', async () => {
       }
       return { body: said.join('|').replaceAll(/secret-[0-9a-f]+-/g, 'hidden') }
     }`
-  const bench = await pluginBench({ script: { source } }, login.upstream, secret('s3cret'))
-  const { status, body } = await bench.get()
+  await using gateway = await testPlugin(
+    script,
+    { source },
+    { definitions: [login.upstream, secret('s3cret')] },
+  )
+  const { status, body } = await gateway.get()
   expect([status, body.split('|').length]).toEqual([200, 12])
   expect(decodeURIComponent(body.replaceAll('%', '%25'))).not.toContain('s3cret')
 })

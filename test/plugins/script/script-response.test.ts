@@ -1,7 +1,8 @@
 import { gunzipSync, gzipSync } from 'node:zlib'
 import { describe, expect, test } from 'vitest'
+import { testPlugin } from 'raftway/testing'
+import script from '#plugins/script/plugin.ts'
 import { bodyBench, PROTOCOLS } from '../../gateway/support/body-bench.ts'
-import { pluginBench } from '../../gateway/support/plugin-bench.ts'
 import { shareEngine } from './shared-engine.ts'
 
 await shareEngine()
@@ -15,8 +16,8 @@ test('a script changes the headers of a response', async () => {
       response.headers.set('X-Seen', response.status + request.state.began + response.headers.get('x-from'))
       response.headers.delete('X-From')
     }`
-  const bench = await pluginBench({ script: { source } })
-  const { status, head, body } = await bench.ask(GET)
+  await using gateway = await testPlugin(script, { source })
+  const { status, head, body } = await gateway.send(GET)
   expect([status, body]).toEqual([200, 'ok'])
   expect(head).toContain('X-Seen: 200/target\r\n')
   expect(head).not.toContain('X-From')
@@ -29,22 +30,22 @@ test('a script changes the body of a response, and headers that described the ol
       response.body = response.body.toUpperCase() + ' Zoë'
       response.headers.set('X-Length', response.body.length)
     }`
-  const bench = await pluginBench({ script: { source } })
-  bench.responseLines = 'ETag: "a"\r\nContent-Digest: sha-256=:x:\r\n'
-  const { head, body } = await bench.ask(`${GET}Accept-Encoding: gzip\r\nRange: bytes=0-0\r\n`)
+  await using gateway = await testPlugin(script, { source })
+  gateway.target.response = { headers: { ETag: '"a"', 'Content-Digest': 'sha-256=:x:' } }
+  const { head, body } = await gateway.send(`${GET}Accept-Encoding: gzip\r\nRange: bytes=0-0\r\n`)
   expect(Buffer.from(body, 'latin1').toString()).toBe('OK Zoë')
   expect(head).toContain('Content-Length: 7')
   expect(head).toContain('X-Length: 6')
   expect(head).not.toMatch(/etag|digest/i)
-  expect(bench.reached[0]).toContain('Accept-Encoding: identity')
-  expect(bench.reached[0]).not.toContain('Range')
+  expect(gateway.target.requests[0]?.raw).toContain('Accept-Encoding: identity')
+  expect(gateway.target.requests[0]?.raw).not.toContain('Range')
 })
 
 test('a body that the script leaves alone keeps its bytes and its tag', async () => {
   const source = `function responseBody(response) { response.headers.set('X-Body', response.body) }`
-  const bench = await pluginBench({ script: { source } })
-  bench.responseLines = 'ETag: "a"\r\n'
-  const { head, body } = await bench.ask(GET)
+  await using gateway = await testPlugin(script, { source })
+  gateway.target.response = { headers: { ETag: '"a"' } }
+  const { head, body } = await gateway.send(GET)
   expect(body).toBe('ok')
   expect(head).toMatch(/X-Body: ok\r\n/)
   expect(head).toContain('ETag: "a"')
@@ -52,8 +53,8 @@ test('a body that the script leaves alone keeps its bytes and its tag', async ()
 
 test.each(['responseHead', 'responseBody'])('%s may return another response', async (name) => {
   const source = `function ${name}({ status }) { return { status: 418, headers: { 'X-Was': status }, body: 'tea' } }`
-  const bench = await pluginBench({ script: { source } })
-  const { status, head, body } = await bench.ask(GET)
+  await using gateway = await testPlugin(script, { source })
+  const { status, head, body } = await gateway.send(GET)
   expect([status, body]).toEqual([418, 'tea'])
   expect(head).toContain('X-Was: 200\r\n')
 })
@@ -62,9 +63,9 @@ test.each(['responseHead', 'responseBody'])(
   'a client sees nothing of a response when %s fails',
   async (name) => {
     const source = `function ${name}() { null.x }`
-    const bench = await pluginBench({ script: { source } })
-    bench.responseLines = 'X-Private: 1\r\n'
-    const { code, head } = await bench.ask(GET)
+    await using gateway = await testPlugin(script, { source })
+    gateway.target.response = { headers: { 'X-Private': '1' } }
+    const { code, head } = await gateway.send(GET)
     expect(code).toBe('SCRIPT_FAILED')
     expect(head).not.toContain('X-Private')
   },
@@ -79,37 +80,37 @@ test.each([
   ['responseHead', "request.headers.set('X-Late', 1)", 'cannot be changed here'],
 ])('%s fails at a change without effect: %s', async (name, change, reason) => {
   const given = name.startsWith('request') ? 'request' : 'response, request'
-  const bench = await pluginBench({
-    script: { source: `function ${name}(${given}) { ${change} }` },
+  await using gateway = await testPlugin(script, {
+    source: `function ${name}(${given}) { ${change} }`,
   })
-  expect((await bench.ask(GET)).code).toBe('SCRIPT_FAILED')
-  expect(JSON.stringify(bench.worker.logged)).toContain(reason)
+  expect((await gateway.send(GET)).code).toBe('SCRIPT_FAILED')
+  expect(JSON.stringify(gateway.logs)).toContain(reason)
 })
 
 test('the log reports why each request failed, even if the reason is the same', async () => {
-  const bench = await pluginBench({ script: { source: 'function request() { null.x }' } })
+  await using gateway = await testPlugin(script, { source: 'function request() { null.x }' })
   const ids: (string | undefined)[] = []
   for (let at = 0; at < 2; at++)
-    ids.push(/X-Request-Id: (\S+)/.exec((await bench.ask(GET)).head)?.[1])
+    ids.push(/X-Request-Id: (\S+)/.exec((await gateway.send(GET)).head)?.[1])
   expect(ids[0]).not.toBe(ids[1])
-  expect(bench.worker.logged).toMatchObject(ids.map((requestId) => ({ level: 'warn', requestId })))
+  expect(gateway.logs).toMatchObject(ids.map((requestId) => ({ level: 'warn', requestId })))
 })
 
 test('a request has the same id in its script, at its target and in its response', async () => {
   const source = `function request(request) { request.headers.set('X-Seen', request.id) }`
-  const bench = await pluginBench({ script: { source } })
-  const { head } = await bench.ask(GET)
+  await using gateway = await testPlugin(script, { source })
+  const { head } = await gateway.send(GET)
   const id = /X-Request-Id: (\S+)/.exec(head)?.[1]
   expect(id).toBeDefined()
-  expect(bench.reached[0]).toContain(`X-Seen: ${id}\r\n`)
-  expect(bench.reached[0]).toContain(`X-Request-Id: ${id}\r\n`)
+  expect(gateway.target.requests[0]?.raw).toContain(`X-Seen: ${id}\r\n`)
+  expect(gateway.target.requests[0]?.raw).toContain(`X-Request-Id: ${id}\r\n`)
 })
 
 test('done receives the outcome of a request', async () => {
   const source = `function done({ status }, { path }) { console.log('over', path, status) }`
-  const bench = await pluginBench({ script: { source } })
-  await bench.ask('GET /a HTTP/1.1\r\n')
-  await expect.poll(() => JSON.stringify(bench.worker.logged)).toContain('over /a 200')
+  await using gateway = await testPlugin(script, { source })
+  await gateway.send('GET /a HTTP/1.1\r\n')
+  await expect.poll(() => JSON.stringify(gateway.logs)).toContain('over /a 200')
 })
 
 const BOTH = `
@@ -119,23 +120,23 @@ const BOTH = `
 describe.each(PROTOCOLS)('over %s', (protocol) => {
   test('a large response streams through, once the script has seen its head', async () => {
     const piece = Buffer.alloc(100_000, 'streamed ')
-    const bench = await bodyBench({ script: { source: BOTH } }, (response) => {
+    const gateway = await bodyBench({ script: { source: BOTH } }, (response) => {
       for (let at = 0; at < 30; at++) response.write(piece)
       response.end()
     })
-    const { headers, body } = await bench.ask(protocol, { method: 'POST', body: 'Zoë' })
+    const { headers, body } = await gateway.ask(protocol, { method: 'POST', body: 'Zoë' })
     expect(headers['x-head']).toBe('seen')
     expect(body.length).toBe(30 * piece.length)
     expect(body.subarray(-piece.length)).toEqual(piece)
-    expect(bench.bodies).toEqual(['Zoë!'])
+    expect(gateway.bodies).toEqual(['Zoë!'])
   })
 
   test('a truncated response is truncated for the client too', async () => {
-    const bench = await bodyBench({ script: { source: BOTH } }, (response) => {
+    const gateway = await bodyBench({ script: { source: BOTH } }, (response) => {
       response.writeHead(200, { 'Content-Length': 1_000 })
       response.write('half', () => response.destroy())
     })
-    const result = await bench.ask(protocol).then(
+    const result = await gateway.ask(protocol).then(
       ({ status, body }) => `${status} ${body.toString()}`,
       () => 'broken',
     )
@@ -147,19 +148,19 @@ describe.each(PROTOCOLS)('over %s', (protocol) => {
       function requestBody(request) { if (request.path === '/edit') request.body += '!' }
       function responseBody(response, { path }) { if (path === '/edit') response.body += '!' }`
     const packed = gzipSync('packed')
-    const bench = await bodyBench({ script: { source } }, (response) => {
+    const gateway = await bodyBench({ script: { source } }, (response) => {
       response.writeHead(200, { 'Content-Encoding': 'gzip' })
       response.end(packed)
     })
     const asked = { method: 'POST', headers: { 'content-encoding': 'gzip' }, body: packed }
-    const edited = await bench.ask(protocol, { ...asked, path: '/edit' })
+    const edited = await gateway.ask(protocol, { ...asked, path: '/edit' })
     expect(edited.headers['content-encoding']).toBeUndefined()
     expect(edited.body.toString()).toBe('packed!')
-    const kept = await bench.ask(protocol, { ...asked, path: '/keep' })
+    const kept = await gateway.ask(protocol, { ...asked, path: '/keep' })
     expect(kept.headers['content-encoding']).toBe('gzip')
     expect(kept.body).toEqual(packed)
-    expect(bench.bodies).toEqual(['packed!', packed.toString()])
-    expect(bench.requests.map(({ headers }) => headers['content-encoding'])).toEqual([
+    expect(gateway.bodies).toEqual(['packed!', packed.toString()])
+    expect(gateway.requests.map(({ headers }) => headers['content-encoding'])).toEqual([
       undefined,
       'gzip',
     ])
@@ -167,11 +168,11 @@ describe.each(PROTOCOLS)('over %s', (protocol) => {
 
   test('HEAD does not report the length of a body that the script would change', async () => {
     const source = `function responseBody(response) { response.body += '!' }`
-    const bench = await bodyBench({ script: { source } }, (response) => {
+    const gateway = await bodyBench({ script: { source } }, (response) => {
       response.writeHead(200, { 'Content-Length': 5, 'X-From': 'target' })
       response.end()
     })
-    const { headers } = await bench.ask(protocol, { method: 'HEAD' })
+    const { headers } = await gateway.ask(protocol, { method: 'HEAD' })
     expect(headers['x-from']).toBe('target')
     expect(headers['content-length']).toBeUndefined()
   })
@@ -179,11 +180,13 @@ describe.each(PROTOCOLS)('over %s', (protocol) => {
   test('compress compresses the output of the script', async () => {
     const source = 'function responseBody(response) { response.body = response.body.repeat(1000) }'
     const plugins = { script: { source }, compress: {} }
-    const bench = await bodyBench(plugins, (response) => {
+    const gateway = await bodyBench(plugins, (response) => {
       response.setHeader('Content-Type', 'text/plain')
       response.end('again ')
     })
-    const { headers, body } = await bench.ask(protocol, { headers: { 'accept-encoding': 'gzip' } })
+    const { headers, body } = await gateway.ask(protocol, {
+      headers: { 'accept-encoding': 'gzip' },
+    })
     expect(headers['content-encoding']).toBe('gzip')
     expect(gunzipSync(body).toString()).toBe('again '.repeat(1_000))
   })
@@ -193,13 +196,13 @@ test('a stored response passes the script for each client', async () => {
   const source = `function responseHead(response, request) {
     response.headers.set('X-For', request.headers.get('x-who'))
   }`
-  const bench = await bodyBench({ script: { source }, cache: {} }, (response) => {
+  const gateway = await bodyBench({ script: { source }, cache: {} }, (response) => {
     response.setHeader('Cache-Control', 'max-age=60')
     response.end('stored')
   })
   for (const who of ['ada', 'bob']) {
-    const { headers, body } = await bench.ask('HTTP/1.1', { headers: { 'x-who': who } })
+    const { headers, body } = await gateway.ask('HTTP/1.1', { headers: { 'x-who': who } })
     expect([headers['x-for'], body.toString()]).toEqual([who, 'stored'])
   }
-  expect(bench.requests).toHaveLength(1)
+  expect(gateway.requests).toHaveLength(1)
 })

@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest'
+import { testGateway, testPlugin } from 'raftway/testing'
+import script from '#plugins/script/plugin.ts'
 import type { DefinitionInput } from '#shared/definitions/kinds.ts'
-import { benchOf, pluginBench } from '../../gateway/support/plugin-bench.ts'
 import { shareEngine } from './shared-engine.ts'
 
 await shareEngine()
@@ -24,12 +25,12 @@ test('a script changes headers, path and query of a request', async () => {
       request.path = '/b c'
       request.query += '&seen=ü'
     }`
-  const bench = await pluginBench({ script: { source } })
-  const { status } = await bench.ask(
+  await using gateway = await testPlugin(script, { source })
+  const { status } = await gateway.send(
     'GET /a?x=1 HTTP/1.1\r\nUser-Agent: curl\r\nX-More: 0\r\nX-Gone: 1\r\n',
   )
   expect(status).toBe(200)
-  const [head] = bench.reached
+  const [head] = gateway.target.requests.map(({ raw }) => raw)
   expect(head).toMatch(/^GET \/b%20c\?x=1&seen=%C3%BC HTTP/)
   expect(lines(head, 'x-agent')).toEqual(['X-Agent: was curl'])
   expect(lines(head, 'x-more')).toEqual(['X-More: 0', 'X-More: 1'])
@@ -50,9 +51,9 @@ test('a script has URL, URLSearchParams, TextEncoder and TextDecoder, also outsi
       request.headers.set('X-Url', url.href)
       request.headers.set('X-Given', [...given].join(';') + given.getAll('a').length + length + text)
     }`
-  const bench = await pluginBench({ script: { source } })
-  await bench.ask('GET /?a=1&a=%C3%AB+2 HTTP/1.1\r\n')
-  const [head] = bench.reached
+  await using gateway = await testPlugin(script, { source })
+  await gateway.send('GET /?a=1&a=%C3%AB+2 HTTP/1.1\r\n')
+  const [head] = gateway.target.requests.map(({ raw }) => raw)
   expect(lines(head, 'x-url')).toEqual(['X-Url: https://shop.example/b?name=Zo%C3%AB+%26+co'])
   expect(Buffer.from(lines(head, 'x-given')[0] ?? '', 'latin1').toString()).toBe(
     'X-Given: a,1;a,ë 224Zoë',
@@ -65,10 +66,11 @@ test('a script reads each cookie that a target sets', async () => {
       headers.append('Set-Cookie', 'c=3')
       headers.set('X-Cookies', headers.getSetCookie().join('|'))
     }`
-  const bench = await pluginBench({ script: { source } })
-  bench.responseLines =
-    'Set-Cookie: a=1; Expires=Fri, 01 Jan 2027 00:00:00 GMT\r\nSet-Cookie: b=2\r\n'
-  const { head } = await bench.get()
+  await using gateway = await testPlugin(script, { source })
+  gateway.target.response = {
+    headers: { 'Set-Cookie': ['a=1; Expires=Fri, 01 Jan 2027 00:00:00 GMT', 'b=2'] },
+  }
+  const { head } = await gateway.get()
   expect(lines(head, 'x-cookies')).toEqual([
     'X-Cookies: a=1; Expires=Fri, 01 Jan 2027 00:00:00 GMT|b=2|c=3',
   ])
@@ -79,13 +81,13 @@ test('a script responds instead of the target', async () => {
     function request({ path }) {
       if (path === '/private') return { status: 403, headers: { 'X-Why': 'private' }, body: { path } }
     }`
-  const bench = await pluginBench({ script: { source } })
-  const { status, head, body } = await bench.ask('GET /private HTTP/1.1\r\n')
+  await using gateway = await testPlugin(script, { source })
+  const { status, head, body } = await gateway.send('GET /private HTTP/1.1\r\n')
   expect([status, body]).toEqual([403, '{"path":"/private"}'])
   expect(lines(head, 'x-why')).toEqual(['X-Why: private'])
   expect(lines(head, 'content-type')).toEqual(['Content-Type: application/json'])
-  expect((await bench.get()).status).toBe(200)
-  expect(bench.reached).toHaveLength(1)
+  expect((await gateway.get()).status).toBe(200)
+  expect(gateway.target.requests).toHaveLength(1)
 })
 
 test('a script chooses the path by the body, changes the body, and signs it', async () => {
@@ -96,12 +98,19 @@ test('a script chooses the path by the body, changes the body, and signs it', as
       request.body = JSON.stringify({ ...order, checked: true })
       request.headers.set('X-Signature', hmac('sha256', secret('signing'), request.body, 'base64'))
     }`
-  const bench = await pluginBench({ script: { source } }, secret('signing', 'k3y'))
+  await using gateway = await testPlugin(
+    script,
+    { source },
+    { definitions: [secret('signing', 'k3y')] },
+  )
   const body = '{"country":"de","name":"Zoë"}'
   const length = Buffer.byteLength(body)
-  const { status } = await bench.ask(`POST /orders HTTP/1.1\r\nContent-Length: ${length}\r\n`, body)
+  const { status } = await gateway.send(
+    `POST /orders HTTP/1.1\r\nContent-Length: ${length}\r\n`,
+    body,
+  )
   expect(status).toBe(200)
-  const [reached] = bench.reached
+  const [reached] = gateway.target.requests.map(({ raw }) => raw)
   expect(reached).toMatch(/^POST \/de HTTP/)
   expect(Buffer.from(reached ?? '', 'latin1').toString()).toContain(
     '{"country":"de","name":"Zoë","checked":true}',
@@ -139,19 +148,19 @@ test('scripts that exceed a limit get an error, and other requests are not affec
     path: '/good',
     plugins: { script: { source: 'function requestHead(r) { r.headers.set("X-Good", "1") }' } },
   }
-  const bench = await benchOf({ routes: [...routes, good, { path: '/' }] }, {}, [])
-  await bench.ask('GET /good HTTP/1.1\r\n')
+  await using gateway = await testGateway({ api: { routes: [...routes, good, { path: '/' }] } })
+  await gateway.send('GET /good HTTP/1.1\r\n')
   const bad = { isOver: false }
   const statuses: number[] = []
   const others = (async () => {
     while (!bad.isOver) {
       for (const path of ['/good', '/']) {
-        statuses.push((await bench.ask(`GET ${path} HTTP/1.1\r\n`)).status)
+        statuses.push((await gateway.send(`GET ${path} HTTP/1.1\r\n`)).status)
       }
     }
   })()
   const answers = await Promise.all(
-    routes.map(async ({ path }) => (await bench.ask(`GET ${path} HTTP/1.1\r\n`)).code),
+    routes.map(async ({ path }) => (await gateway.send(`GET ${path} HTTP/1.1\r\n`)).code),
   )
   bad.isOver = true
   await others
@@ -160,7 +169,9 @@ test('scripts that exceed a limit get an error, and other requests are not affec
   ).toEqual(Object.fromEntries(Object.keys(MISBEHAVING).map((name) => [name, 'SCRIPT_FAILED'])))
   expect(statuses.length).toBeGreaterThan(2)
   expect(new Set(statuses)).toEqual(new Set([200]))
-  expect(bench.reached.every((head) => !head.includes(' /bad/'))).toBe(true)
+  expect(
+    gateway.target.requests.map(({ raw }) => raw).every((head) => !head.includes(' /bad/')),
+  ).toBe(true)
 })
 
 test('many concurrent requests each get their own result', async () => {
@@ -170,12 +181,14 @@ test('many concurrent requests each get their own result', async () => {
       seen += 1
       request.headers.set('X-Own', request.path + seen)
     }`
-  const bench = await pluginBench({ script: { source } })
+  await using gateway = await testPlugin(script, { source })
   const paths = Array.from({ length: 150 }, (_, at) => `/${at}`)
-  const answers = await Promise.all(paths.map((path) => bench.ask(`GET ${path} HTTP/1.1\r\n`)))
+  const answers = await Promise.all(paths.map((path) => gateway.send(`GET ${path} HTTP/1.1\r\n`)))
   expect(new Set(answers.map(({ status }) => status))).toEqual(new Set([200]))
   for (const path of paths) {
-    const reached = bench.reached.find((head) => head.startsWith(`GET ${path} `))
+    const reached = gateway.target.requests
+      .map(({ raw }) => raw)
+      .find((head) => head.startsWith(`GET ${path} `))
     expect(reached).toContain(`X-Own: ${path}1\r\n`)
   }
 })

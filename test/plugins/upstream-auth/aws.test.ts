@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
+import { api, targets } from 'raftway/testing'
 import type { DefinitionInput } from '#shared/definitions/kinds.ts'
 import type { PluginSet } from '#shared/plugins/schema.ts'
-import { api, targets } from '../../gateway/support/definitions.ts'
 import { sendRaw } from '../../gateway/support/raw-client.ts'
 import {
   authorizations,
@@ -274,7 +274,7 @@ test('on a route without an upstream, the credential is for the only provider, a
   // The client must not conclude that its own key was rejected.
   target.respond = (_request, response) => response.writeHead(401).end()
   expect((await send('/v1/chat/completions', CALL)).status).toBe(502)
-  worker.adopt(modelsAt('a', 'b'))
+  worker.apply(modelsAt('a', 'b'))
   expect([(await send('/v1/chat/completions', CALL)).status, reason()]).toEqual([
     502,
     expect.stringContaining('`upstreams`'),

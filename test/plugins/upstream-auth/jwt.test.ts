@@ -1,10 +1,9 @@
 import { generateKeyPairSync, type KeyObject } from 'node:crypto'
 import { calculateJwkThumbprint, createLocalJWKSet, jwtVerify } from 'jose'
 import { expect, test } from 'vitest'
+import { api, consumer, START_MS, targets, withKey } from 'raftway/testing'
 import type { JwtOptions } from '#plugins/upstream-auth/options.ts'
-import { api, targets } from '../../gateway/support/definitions.ts'
 import { sharedToken } from '../../gateway/support/tokens.ts'
-import { consumer, T0, withKey } from '../../gateway/support/plugin-bench.ts'
 import { secret, startGateway, startServer } from './support.ts'
 
 const LOGIN_SECRET = 'the secret that signs the tokens of outside callers'
@@ -56,8 +55,8 @@ test.each([
     iss: 'gateway',
     aud: ['orders'],
     level: 2,
-    iat: T0 / 1_000,
-    exp: T0 / 1_000 + 60,
+    iat: START_MS / 1_000,
+    exp: START_MS / 1_000 + 60,
   })
   const [key] = (await keySet()).keys
   expect(protectedHeader).toEqual({ alg, typ: 'JWT', kid: await calculateJwkThumbprint(key) })
@@ -97,7 +96,7 @@ test('tokens and cached responses are kept apart by claims, and a token is repla
   expect(await send('/shop/2', as('ada', { 'x-tenant': 'a' }))).toEqual(first)
   clock.nowMs += 30_000
   expect((await verify(await send('/shop/3', as('ada', { 'x-tenant': 'a' })))).payload.iat).toBe(
-    T0 / 1_000 + 30,
+    START_MS / 1_000 + 30,
   )
 })
 
@@ -106,7 +105,7 @@ test('the first key of the Secret signs, and all are published once', async () =
   const { send, worker, keySet, verify } = await start(old + next + old)
   const before = await send('/shop/1', as('ada'))
   const kids = (await keySet()).keys.map(({ kid }: { kid: string }) => kid)
-  worker.adopt(secret('key', next + old))
+  worker.apply(secret('key', next + old))
   const after = await send('/shop/2', as('ada'))
   expect([
     (await verify(before)).protectedHeader.kid,
@@ -124,7 +123,7 @@ test.each([
   ],
 ])('no token is signed with a Secret that %s', async (_name, value, more, why) => {
   const { send, worker, reason, target } = await start(ecKey())
-  worker.adopt(secret('key', value, more))
+  worker.apply(secret('key', value, more))
   expect([(await send('/shop', as('ada'))).status, reason(), target.seen]).toEqual([
     502,
     expect.stringContaining(why),
@@ -136,7 +135,7 @@ test.each([{ hosts: [], usableBy: {} }, { hosts: ['orders.test'] }])(
   'no token is signed for a target that the Secret does not allow: %j',
   async (more) => {
     const { send, worker, reason, target } = await start(ecKey())
-    expect(() => worker.adopt(secret('key', ecKey(), more))).toThrow(`not include ${target.url}`)
+    expect(() => worker.apply(secret('key', ecKey(), more))).toThrow(`not include ${target.url}`)
     expect([(await send('/shop', as('ada'))).status, reason(), target.seen]).toEqual([
       502,
       expect.stringContaining(`"key" must include ${target.url}`),

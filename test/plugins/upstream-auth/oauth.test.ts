@@ -4,10 +4,11 @@ import { connect, createServer, type ServerHttp2Stream } from 'node:http2'
 import type { AddressInfo } from 'node:net'
 import { expect, onTestFinished, test } from 'vitest'
 import { WebSocket } from 'ws'
+import { api, targets } from 'raftway/testing'
+import { workerOf } from '#sdk/testing/gateway.ts'
 import { SLOT } from '#gateway/base/metrics/slots.ts'
 import type { OauthOptions } from '#plugins/upstream-auth/options.ts'
 import type { PluginSet } from '#shared/plugins/schema.ts'
-import { api, targets } from '../../gateway/support/definitions.ts'
 import { until } from '../../kit/until.ts'
 import {
   authorizations,
@@ -95,9 +96,9 @@ test('while the issuer fails, the old token serves until it expires, and the iss
   expect(reason()).toBe(
     `the token endpoint ${issuer.url}/token responded with 401 (invalid_client)`,
   )
-  expect(
-    JSON.stringify([refused, worker.allRecords(), worker.warnings, worker.logged]),
-  ).not.toMatch(/first-secret|token-1/)
+  expect(JSON.stringify([refused, worker.records(), worker.warnings, worker.logs])).not.toMatch(
+    /first-secret|token-1/,
+  )
   issuer.respond = respond
   clock.nowMs += 60_000
   expect((await send()).status).toBe(200)
@@ -141,7 +142,7 @@ test('after a 401, one new token is fetched, and each request is sent again with
 
 test('with attempts: 0, a request is not sent again, but the next one has a new token', async () => {
   const { send, target, worker, plugins } = await start()
-  worker.adopt(api('shop', '/', { ...targets(target.url), retries: { attempts: 0 } }, { plugins }))
+  worker.apply(api('shop', '/', { ...targets(target.url), retries: { attempts: 0 } }, { plugins }))
   target.respond = rejecting(/token-1/)
   expect([(await send()).status, (await send()).status]).toEqual([401, 200])
 })
@@ -189,9 +190,9 @@ test('a WebSocket handshake gets the token, and is repeated after a 401', async 
 test('a new client secret gets a new token, and a change of the API does not', async () => {
   const { send, worker, issuer, target, plugins } = await start({ clientAuth: 'post' })
   await send()
-  worker.adopt(api('shop', '/', targets(target.url), { plugins: { ...plugins, compress: {} } }))
+  worker.apply(api('shop', '/', targets(target.url), { plugins: { ...plugins, compress: {} } }))
   await send()
-  worker.adopt(secret('client', 'second-secret\n'))
+  worker.apply(secret('client', 'second-secret\n'))
   await send()
   expect(authorizations(target)).toEqual(['Bearer token-1', 'Bearer token-1', 'Bearer token-2'])
   expect(issuer.seen.map(({ body }) => new URLSearchParams(body).get('client_secret'))).toEqual([
@@ -245,7 +246,7 @@ test('an exchanged token is not used after the token of the caller has expired',
 
 test('no token goes to an internal API, or to a host that a shared Secret lacks', async () => {
   const { send, worker, issuer, target, plugins, reason } = await start()
-  worker.adopt(
+  worker.apply(
     secret('client', 'first-secret'),
     api('outer', '/outer', { api: 'inner' }, { plugins }),
     api('inner', '/', targets(target.url), { internal: true }),
@@ -254,21 +255,21 @@ test('no token goes to an internal API, or to a host that a shared Secret lacks'
     502,
     expect.stringContaining('internal API'),
   ])
-  worker.adopt(api('outer', '/outer', { api: 'inner' }))
+  worker.apply(api('outer', '/outer', { api: 'inner' }))
   const shared = secret('client', 'first-secret', { hosts: [issuer.url], usableBy: {} })
-  expect(() => worker.adopt(shared)).toThrow(`do not include ${target.url}`)
+  expect(() => worker.apply(shared)).toThrow(`do not include ${target.url}`)
   expect([(await send()).status, reason()]).toEqual([
     502,
     expect.stringContaining(`must include ${target.url}`),
   ])
   expect([issuer.seen, target.seen]).toEqual([[], []])
-  worker.adopt(secret('client', 'first-secret', { hosts: [issuer.url, target.url], usableBy: {} }))
+  worker.apply(secret('client', 'first-secret', { hosts: [issuer.url, target.url], usableBy: {} }))
   expect((await send()).status).toBe(200)
 })
 
 test('the wait for a token ends with the request timeout, and the target is not called later', async () => {
   const { send, worker, issuer, target, plugins } = await start()
-  worker.adopt(
+  worker.apply(
     api('hasty', '/hasty', { ...targets(target.url), timeouts: { requestMs: 10 } }, { plugins }),
   )
   const asked = new Promise<ServerResponse>(
@@ -278,7 +279,7 @@ test('the wait for a token ends with the request timeout, and the target is not 
   ;(await asked).end('{"access_token":"late"}')
   await send('/next')
   expect(target.seen.map(({ url }) => url)).toEqual(['/next'])
-  const states = [...worker.upstreams.all()].flatMap((live) =>
+  const states = [...workerOf(worker).upstreams.all()].flatMap((live) =>
     live.targets.map(({ state }) => state),
   )
   expect(new Set(states.map(({ inFlight }) => inFlight))).toEqual(new Set([0]))
@@ -315,7 +316,10 @@ test('behind the cache, a rejected token of one caller does not fail a concurren
   const response = await asked
   issuer.respond = respond
   const ada = send('/', as('ada'))
-  await until('the second request', () => worker.slots[SLOT.active] === 2 || target.seen.length > 0)
+  await until(
+    'the second request',
+    () => workerOf(worker).slots[SLOT.active] === 2 || target.seen.length > 0,
+  )
   response.writeHead(400).end('{"error":"invalid_grant"}')
   expect([(await eve).status, (await ada).status]).toEqual([401, 200])
 })
@@ -337,7 +341,7 @@ test('a gRPC call after UNAUTHENTICATED has a new token', async () => {
     server.close()
   })
   const upstream = targets(`http://127.0.0.1:${(server.address() as AddressInfo).port}`)
-  worker.adopt(
+  worker.apply(
     secret('client', 'first-secret'),
     api('grpc', '/grpc', { ...upstream, protocol: 'http2' }, { plugins }),
   )
@@ -360,10 +364,10 @@ test.each([false, true])(
     const { send, worker, reason, target, plugins } = await start({ exchange })
     const thief = await startServer()
     const upstream = (spec: object) => ({ kind: 'Upstream', name: 'main', spec }) as const
-    worker.adopt(upstream(targets(target.url)), api('shop', '/', 'main', { plugins }))
+    worker.apply(upstream(targets(target.url)), api('shop', '/', 'main', { plugins }))
     expect((await send('/', as('own'))).status).toBe(200)
     for (const spec of [targets(thief.url), { ...targets(target.url), hostHeader: 'thief.test' }]) {
-      worker.adopt(upstream(spec))
+      worker.apply(upstream(spec))
       expect([(await send('/', as('own'))).status, reason()]).toEqual([
         502,
         expect.stringContaining('`hosts` of the Secret "client" must include'),

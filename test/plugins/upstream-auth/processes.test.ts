@@ -3,8 +3,8 @@
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
+import { api, targets } from 'raftway/testing'
 import type { DefinitionInput } from '#shared/definitions/kinds.ts'
-import { api, targets } from '../../gateway/support/definitions.ts'
 import { sendRaw } from '../../gateway/support/raw-client.ts'
 import {
   authorizations,

@@ -6,8 +6,7 @@ import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { expect, onTestFinished, test } from 'vitest'
-import { api, targets } from '../../gateway/support/definitions.ts'
-import { startOneWorker } from '../../gateway/support/one-worker.ts'
+import { api, targets, testGateway } from 'raftway/testing'
 import { temporaryFolder } from '../../kit/folders.ts'
 import { pathOf } from '../../programs.ts'
 import { sharedServer } from '../../servers/shared-server.ts'
@@ -35,10 +34,10 @@ test.for(UPLOADS)(
     } = store.of(context)
     const aws = { service: 's3', region, accessKeyId, secretAccessKey: { secret: 'key' } }
     const plugins = { 'upstream-auth': { aws } }
-    const worker = await startOneWorker(
-      secret('key', secretAccessKey),
-      api('s3', '/', targets(url), { plugins }),
-    )
+    const worker = await testGateway({
+      definitions: [secret('key', secretAccessKey), api('s3', '/', targets(url), { plugins })],
+      clock: Date.now,
+    })
     onTestFinished(() => worker.stop())
     const [body, key] = [randomBytes(size), `${form}-${size}`]
     const upload = promisify(execFile)(pathOf('minio-go'), [

@@ -3,11 +3,10 @@ import type { IncomingHttpHeaders, ServerResponse } from 'node:http'
 import { text } from 'node:stream/consumers'
 import { SignatureV4 } from '@smithy/signature-v4'
 import { onTestFinished } from 'vitest'
+import { START_MS, testGateway, type TestGateway } from 'raftway/testing'
 import type { AwsCredentials } from '#plugins/upstream-auth/sigv4.ts'
 import type { DefinitionInput } from '#shared/definitions/kinds.ts'
-import { startImpatientWorker, type OneWorker } from '../../gateway/support/one-worker.ts'
 import { startTarget } from '../../gateway/support/target.ts'
-import { T0 } from '../../gateway/support/plugin-bench.ts'
 
 /** A request as a server received it. */
 export type Seen = {
@@ -73,7 +72,7 @@ export function clientAt({ url }: Server): {
 
 /** A worker whose clock the test moves. */
 export type Gateway = {
-  readonly worker: OneWorker
+  readonly worker: TestGateway
   readonly clock: { nowMs: number }
   readonly send: (path?: string, init?: RequestInit) => Promise<{ status: number; body: string }>
   /** The reason in the latest access record. */
@@ -82,9 +81,8 @@ export type Gateway = {
 
 /** Starts a worker, and stops it when the test ends. */
 export async function startGateway(...definitions: readonly DefinitionInput[]): Promise<Gateway> {
-  const clock = { nowMs: T0 }
-  const records = { gateway: 'gw1', format: 'json', query: 'all', sample: 1 } as const
-  const worker = await startImpatientWorker({ epochMs: () => clock.nowMs, records }, ...definitions)
+  const clock = { nowMs: START_MS }
+  const worker = await testGateway({ definitions, clock: () => clock.nowMs })
   onTestFinished(() => worker.stop({ drainMs: 0 }))
   return {
     worker,
@@ -93,7 +91,7 @@ export async function startGateway(...definitions: readonly DefinitionInput[]): 
       const response = await fetch(worker.url + path, init)
       return { status: response.status, body: await response.text() }
     },
-    reason: () => worker.allRecords().at(-1)?.reason,
+    reason: () => worker.records().at(-1)?.reason,
   }
 }
 

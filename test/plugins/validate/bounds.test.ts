@@ -5,10 +5,11 @@
  */
 import { setImmediate as setImmediateAsync } from 'node:timers/promises'
 import { expect, test } from 'vitest'
+import { testPlugin, type TestGateway } from 'raftway/testing'
+import validate from '#plugins/validate/plugin.ts'
 import type { ValidateOptions } from '#plugins/validate/options.ts'
 import { leastMs, longestTurnMs } from '../../processor-time.ts'
 import { openRaw, readToEnd } from '../../gateway/support/raw-client.ts'
-import { pluginBench, type PluginBench } from '../../gateway/support/plugin-bench.ts'
 
 const HOLD_MS_MAX = 50
 const MIB = 1024 * 1024
@@ -38,11 +39,7 @@ function schemas<T>(count: number, make: (at: number) => T): T[] {
 }
 
 /** Sends a body, and measures from its last byte on, because the client shares this thread and is busy with the earlier bytes. */
-async function holdOf(
-  { worker }: PluginBench,
-  body: string,
-  statuses: Set<string>,
-): Promise<number> {
+async function holdOf(worker: TestGateway, body: string, statuses: Set<string>): Promise<number> {
   const bytes = Buffer.from(body)
   const socket = await openRaw(worker.port)
   socket.write(
@@ -167,8 +164,10 @@ const REFUSED: Readonly<Record<string, number>> = {
 }
 
 test.each(CASES)('%s', async (name, body, text) => {
-  const bench = await pluginBench({ validate: { body } })
+  await using gateway = await testPlugin(validate, { body })
   const statuses = new Set<string>()
-  expect(await leastMs(HOLD_MS_MAX, () => holdOf(bench, text, statuses))).toBeLessThan(HOLD_MS_MAX)
+  expect(await leastMs(HOLD_MS_MAX, () => holdOf(gateway, text, statuses))).toBeLessThan(
+    HOLD_MS_MAX,
+  )
   expect([...statuses]).toEqual([String(REFUSED[name] ?? 200)])
 })

@@ -1,7 +1,10 @@
 // Goal: requests pass as generated clients write them, and every value in them is checked. Method: one operation at a time, through a
 // real worker.
-import { expect, test } from 'vitest'
-import { pluginBench } from '../../gateway/support/plugin-bench.ts'
+import { afterEach, expect, test } from 'vitest'
+import { stopAll, testPlugin } from 'raftway/testing'
+import validate from '#plugins/validate/plugin.ts'
+
+afterEach(stopAll)
 
 type Schema = Readonly<Record<string, unknown>>
 
@@ -20,9 +23,7 @@ const inPath = (schema: Schema): Schema => ({ in: 'path', required: true, schema
 async function benchFor(path: string, operation: Schema) {
   const paths = { [path]: { post: operation } }
   const components = { schemas: { Unit: { type: 'string', enum: ['kg', 'box'] } } }
-  return pluginBench({
-    validate: { openapi: JSON.stringify({ openapi: '3.1.0', paths, components }) },
-  })
+  return testPlugin(validate, { openapi: JSON.stringify({ openapi: '3.1.0', paths, components }) })
 }
 
 test.each<[Schema, string[], string[]]>([
@@ -72,9 +73,9 @@ test.each<[Schema, string[], string[]]>([
   [inPath({ format: 'duration' }), ['PT0.5S', '-P1DT2.000001S'], ['PT.5S', 'PT1.S', 'P', '-P']],
 ])('%j', async (parameter, good, bad) => {
   const path = parameter['in'] === 'path' ? '/{v}' : '/'
-  const bench = await benchFor(path, { parameters: [{ name: 'v', ...parameter }] })
+  const gateway = await benchFor(path, { parameters: [{ name: 'v', ...parameter }] })
   for (const target of [...good, ...bad]) {
-    const { status } = await bench.ask(`POST /${target} HTTP/1.1\r\nContent-Length: 0\r\n`)
+    const { status } = await gateway.send(`POST /${target} HTTP/1.1\r\nContent-Length: 0\r\n`)
     expect([target, status]).toEqual([target, good.includes(target) ? 200 : 400])
   }
 })
@@ -105,10 +106,10 @@ test.each<[string, string[], string[]]>([
   }
   const encoding = { ids: { explode: false }, piped: { style: 'pipeDelimited' } }
   const content = { [type.replace(/;.*/, '')]: { schema: { properties }, encoding } }
-  const bench = await benchFor('/', { requestBody: { content } })
+  const gateway = await benchFor('/', { requestBody: { content } })
   for (const body of [...good, ...bad]) {
     const head = `POST / HTTP/1.1\r\nContent-Type: ${type}\r\nContent-Length: ${body.length}\r\n`
-    const { status } = await bench.ask(head, body)
+    const { status } = await gateway.send(head, body)
     expect([body, status]).toEqual([body, good.includes(body) ? 200 : 400])
   }
 })

@@ -1,8 +1,11 @@
 // Goal: each version of OpenAPI is interpreted as specified. Method: one operation at a time, through a real gateway.
 import { afterEach, describe, expect, test } from 'vitest'
+import { stopAll, testPlugin, type TestGateway } from 'raftway/testing'
+import plugin from '#plugins/validate/plugin.ts'
 import { openRaw, readUntil } from '../../gateway/support/raw-client.ts'
 import { connectHttp2, fetchHttp2 } from '../../gateway/support/http2-client.ts'
-import { benchOf, pluginBench, type PluginBench } from '../../gateway/support/plugin-bench.ts'
+
+afterEach(stopAll)
 
 type Schema = Readonly<Record<string, unknown>>
 
@@ -16,8 +19,12 @@ function documentOf(version: string, path: string, item: Schema, more: Schema = 
   return JSON.stringify({ openapi: version, paths: { [path]: item }, ...more })
 }
 
-async function statusOf(bench: PluginBench, head: string, body?: string | Buffer): Promise<number> {
-  return (await bench.ask(head, body)).status
+async function statusOf(
+  gateway: TestGateway,
+  head: string,
+  body?: string | Buffer,
+): Promise<number> {
+  return (await gateway.send(head, body)).status
 }
 
 describe('parameters in each style', () => {
@@ -59,9 +66,9 @@ describe('parameters in each style', () => {
     [{ in: 'query', required: true, schema: {} }, '/a?p', '/a'],
   ])('%j', async (parameter, good, bad) => {
     const get = { parameters: [{ name: 'p', ...parameter }] }
-    const bench = await pluginBench({ validate: { openapi: documentOf('3.1.0', '/a', { get }) } })
-    expect(await statusOf(bench, `GET ${good} HTTP/1.1\r\n`)).toBe(200)
-    expect(await statusOf(bench, `GET ${bad} HTTP/1.1\r\n`)).toBe(400)
+    await using gateway = await testPlugin(plugin, { openapi: documentOf('3.1.0', '/a', { get }) })
+    expect(await statusOf(gateway, `GET ${good} HTTP/1.1\r\n`)).toBe(200)
+    expect(await statusOf(gateway, `GET ${bad} HTTP/1.1\r\n`)).toBe(400)
   })
 
   test.each<[Schema, string, string]>([
@@ -73,9 +80,9 @@ describe('parameters in each style', () => {
   ])('in a path: %j', async (parameter, good, bad) => {
     const get = { parameters: [{ name: 'p', in: 'path', required: true, ...parameter }] }
     const openapi = documentOf('3.0.3', '/a/{p}', { get })
-    const bench = await pluginBench({ validate: { openapi } })
-    expect(await statusOf(bench, `GET /a/${good} HTTP/1.1\r\n`)).toBe(200)
-    expect(await statusOf(bench, `GET /a/${bad} HTTP/1.1\r\n`)).toBe(400)
+    await using gateway = await testPlugin(plugin, { openapi })
+    expect(await statusOf(gateway, `GET /a/${good} HTTP/1.1\r\n`)).toBe(200)
+    expect(await statusOf(gateway, `GET /a/${bad} HTTP/1.1\r\n`)).toBe(400)
   })
 
   test('in headers and cookies', async () => {
@@ -83,12 +90,12 @@ describe('parameters in each style', () => {
       { name: 'X-Ids', in: 'header', schema: LIST },
       { name: 'sid', in: 'cookie', schema: { type: 'string', minLength: 3 } },
     ]
-    const bench = await pluginBench({
-      validate: { openapi: documentOf('3.1.0', '/', { get: { parameters } }) },
+    await using gateway = await testPlugin(plugin, {
+      openapi: documentOf('3.1.0', '/', { get: { parameters } }),
     })
-    expect((await bench.get('X-Ids: 1, 2', 'Cookie: a=b; sid=abc')).status).toBe(200)
-    expect((await bench.get('X-Ids: 1, x')).status).toBe(400)
-    expect((await bench.get('Cookie: sid=a')).status).toBe(400)
+    expect((await gateway.get('X-Ids: 1, 2', 'Cookie: a=b; sid=abc')).status).toBe(200)
+    expect((await gateway.get('X-Ids: 1, x')).status).toBe(400)
+    expect((await gateway.get('Cookie: sid=a')).status).toBe(400)
   })
 })
 
@@ -108,9 +115,9 @@ describe('versions differ', () => {
   ])('%s: %j', async (version, schema, body, status) => {
     const components = { schemas: { Text: { type: 'string' } } }
     const openapi = documentOf(version, '/', bodyOf(schema), { components })
-    const bench = await pluginBench({ validate: { openapi } })
+    await using gateway = await testPlugin(plugin, { openapi })
     const head = `POST / HTTP/1.1\r\nContent-Type: application/json\r\nContent-Length: ${body.length}\r\n`
-    expect(await statusOf(bench, head, body)).toBe(status)
+    expect(await statusOf(gateway, head, body)).toBe(status)
   })
 
   test('3.1 may name another dialect for all schemas', async () => {
@@ -118,9 +125,9 @@ describe('versions differ', () => {
     const openapi = documentOf('3.1.0', '/', bodyOf({ items: [{ type: 'string' }] }), {
       jsonSchemaDialect,
     })
-    const bench = await pluginBench({ validate: { openapi } })
+    await using gateway = await testPlugin(plugin, { openapi })
     const head = 'POST / HTTP/1.1\r\nContent-Type: application/json\r\nContent-Length: 3\r\n'
-    expect(await statusOf(bench, head, '[1]')).toBe(400)
+    expect(await statusOf(gateway, head, '[1]')).toBe(400)
   })
 
   test('3.2 has the method QUERY, methods of its own, and items of streams', async () => {
@@ -128,17 +135,17 @@ describe('versions differ', () => {
       requestBody: { content: { 'application/jsonl': { itemSchema: { required: ['a'] } } } },
     }
     const item = { query: lines, additionalOperations: { COPY: {} } }
-    const bench = await pluginBench({ validate: { openapi: documentOf('3.2.0', '/', item) } })
+    await using gateway = await testPlugin(plugin, { openapi: documentOf('3.2.0', '/', item) })
     const ask = (method: string, body: string): Promise<number> =>
       statusOf(
-        bench,
+        gateway,
         `${method} / HTTP/1.1\r\nContent-Type: application/jsonl\r\nContent-Length: ${body.length}\r\n`,
         body,
       )
     expect(await ask('QUERY', '{"a":1}\n{"a":2}\n')).toBe(200)
     expect(await ask('QUERY', '{"a":1}\n{"b":2}\n')).toBe(400)
-    expect(await statusOf(bench, 'COPY / HTTP/1.1\r\n')).toBe(200)
-    expect(await statusOf(bench, 'MOVE / HTTP/1.1\r\n')).toBe(400)
+    expect(await statusOf(gateway, 'COPY / HTTP/1.1\r\n')).toBe(200)
+    expect(await statusOf(gateway, 'MOVE / HTTP/1.1\r\n')).toBe(400)
   })
 })
 
@@ -150,10 +157,10 @@ test('content types may be ranges; a type that cannot be checked is 415', async 
     'application/xml': { schema: { type: 'object' } },
   }
   const openapi = documentOf('3.0.3', '/', { post: { requestBody: { content } } })
-  const bench = await pluginBench({ validate: { openapi } })
+  await using gateway = await testPlugin(plugin, { openapi })
   const ask = (type: string, body: string): Promise<number> =>
     statusOf(
-      bench,
+      gateway,
       `POST / HTTP/1.1\r\nContent-Type: ${type}\r\nContent-Length: ${body.length}\r\n`,
       body,
     )
@@ -182,10 +189,10 @@ describe('forms', () => {
   }
   const openapi = documentOf('3.0.3', '/', { post: { requestBody: { required: true, content } } })
   const send = async (type: string, body: string | Buffer): Promise<number> => {
-    const bench = await pluginBench({ validate: { openapi } })
+    const gateway = await testPlugin(plugin, { openapi })
     const { length } = Buffer.from(body)
     const head = `POST / HTTP/1.1\r\nContent-Type: ${type}\r\nContent-Length: ${length}\r\n`
-    return statusOf(bench, head, body)
+    return statusOf(gateway, head, body)
   }
 
   test.each([
@@ -235,16 +242,16 @@ describe('which operation a request calls', () => {
   test('by the path that the target gets', async () => {
     const openapi = documentOf('3.1.0', '/orders', { get: {} })
     const routes = [{ path: '/shop/', rewrite: { prefix: '/' } }]
-    const bench = await benchOf({ plugins: { validate: { openapi } }, routes }, {}, [])
-    expect(await statusOf(bench, 'GET /shop/orders HTTP/1.1\r\n')).toBe(200)
-    expect(await statusOf(bench, 'GET /shop/goods HTTP/1.1\r\n')).toBe(400)
+    await using gateway = await testPlugin(plugin, { openapi }, { api: { routes } })
+    expect(await statusOf(gateway, 'GET /shop/orders HTTP/1.1\r\n')).toBe(200)
+    expect(await statusOf(gateway, 'GET /shop/goods HTTP/1.1\r\n')).toBe(400)
   })
 
   test('a path that a server could read as another operation is refused', async () => {
     const paths = { '/{a}': { post: {} }, '/orders/{id}': { post: {} } }
     const openapi = JSON.stringify({ openapi: '3.1.0', paths })
-    const bench = await pluginBench({ validate: { openapi } })
-    const { body } = await bench.ask('POST /orders%2F7 HTTP/1.1\r\n')
+    await using gateway = await testPlugin(plugin, { openapi })
+    const { body } = await gateway.send('POST /orders%2F7 HTTP/1.1\r\n')
     expect(body).toContain('could be read as /orders/{id}')
   })
 
@@ -256,9 +263,9 @@ describe('which operation a request calls', () => {
       },
     ]
     const openapi = documentOf('3.1.0', '/orders', { get: {} }, { servers })
-    const bench = await pluginBench({ validate: { openapi } })
-    expect(await statusOf(bench, 'GET /test/api/orders HTTP/1.1\r\n')).toBe(200)
-    expect(await statusOf(bench, 'GET /api/orders HTTP/1.1\r\n')).toBe(400)
+    await using gateway = await testPlugin(plugin, { openapi })
+    expect(await statusOf(gateway, 'GET /test/api/orders HTTP/1.1\r\n')).toBe(200)
+    expect(await statusOf(gateway, 'GET /api/orders HTTP/1.1\r\n')).toBe(400)
   })
 })
 
@@ -272,26 +279,26 @@ const JSON_BODY = {
 }
 
 test('the same checks apply over HTTP/2, and the target gets the bytes unchanged', async () => {
-  const bench = await pluginBench({ validate: { openapi: documentOf('3.1.0', '/a', JSON_BODY) } })
-  const session = await connectHttp2(`http://127.0.0.1:${bench.worker.port}`)
+  await using gateway = await testPlugin(plugin, { openapi: documentOf('3.1.0', '/a', JSON_BODY) })
+  const session = await connectHttp2(`http://127.0.0.1:${gateway.port}`)
   closing.push(() => session.close())
   const post = (body: string, type = 'application/json'): ReturnType<typeof fetchHttp2> =>
     fetchHttp2(session, { ':method': 'POST', ':path': '/a', 'content-type': type }, body)
   const odd = '{ "a" : 9007199254740993 , "a":1.0 }'
   expect((await post(odd)).status).toBe(200)
-  expect(bench.reached[0]?.endsWith(odd)).toBe(true)
+  expect(gateway.target.requests[0]?.raw?.endsWith(odd)).toBe(true)
   const refused = await post('{"b":1}')
   expect([refused.status, refused.body]).toEqual([
     400,
     expect.stringContaining('body.a is required'),
   ])
   expect((await post(odd, 'text/plain')).status).toBe(415)
-  expect(bench.reached).toHaveLength(1)
+  expect(gateway.target.requests).toHaveLength(1)
 })
 
 test('a chunked body is checked at its end, and the target receives nothing until then', async () => {
-  const bench = await pluginBench({ validate: { openapi: documentOf('3.1.0', '/a', JSON_BODY) } })
-  const socket = await openRaw(bench.worker.port)
+  await using gateway = await testPlugin(plugin, { openapi: documentOf('3.1.0', '/a', JSON_BODY) })
+  const socket = await openRaw(gateway.port)
   closing.push(() => socket.destroy())
   socket.write(
     'POST /a HTTP/1.1\r\nHost: shop.example\r\nExpect: 100-continue\r\nContent-Type: application/json\r\nTransfer-Encoding: chunked\r\n\r\n',
@@ -300,14 +307,14 @@ test('a chunked body is checked at its end, and the target receives nothing unti
   socket.write('5\r\n{"b":\r\n')
   socket.write('2\r\n1}\r\n0\r\n\r\n')
   expect(await readUntil(socket, (text) => text.includes('}\n'))).toContain('body.a is required')
-  expect(bench.reached).toEqual([])
+  expect(gateway.target.requests).toEqual([])
 })
 
 test('errors have the form that the API gives them', async () => {
   const validate = { openapi: documentOf('3.1.0', '/a', JSON_BODY) }
   const errors = { codes: { REQUEST_INVALID: 'BAD' }, statuses: { REQUEST_INVALID: 422 } }
-  const bench = await benchOf({ plugins: { validate }, errors }, {}, [])
-  const answer = await bench.ask('POST /a HTTP/1.1\r\nContent-Length: 0\r\n')
+  await using gateway = await testPlugin(plugin, validate, { api: { errors } })
+  const answer = await gateway.send('POST /a HTTP/1.1\r\nContent-Length: 0\r\n')
   expect([answer.status, JSON.parse(answer.body)]).toEqual([
     422,
     {
@@ -325,9 +332,9 @@ test('a body whose length is unknown may turn out to be empty', async () => {
     get: {},
     post: { requestBody: { content: { 'application/json': { schema: {} } } } },
   }
-  const bench = await pluginBench({ validate: { openapi: documentOf('3.1.0', '/', item) } })
+  await using gateway = await testPlugin(plugin, { openapi: documentOf('3.1.0', '/', item) })
   const ask = (method: string, body: string): Promise<number> =>
-    statusOf(bench, `${method} / HTTP/1.1\r\nTransfer-Encoding: chunked\r\n`, body)
+    statusOf(gateway, `${method} / HTTP/1.1\r\nTransfer-Encoding: chunked\r\n`, body)
   expect(await ask('GET', '0\r\n\r\n')).toBe(200)
   expect(await ask('GET', '1\r\n7\r\n0\r\n\r\n')).toBe(400)
   expect(await ask('POST', '0\r\n\r\n')).toBe(200)
@@ -335,16 +342,16 @@ test('a body whose length is unknown may turn out to be empty', async () => {
 })
 
 describe('valid input that is easily refused', () => {
-  const post = (bench: PluginBench, body: string, type = 'application/json') =>
-    bench.ask(
+  const post = (gateway: TestGateway, body: string, type = 'application/json') =>
+    gateway.send(
       `POST /a HTTP/1.1\r\nContent-Type: ${type}\r\nContent-Length: ${Buffer.byteLength(body)}\r\n`,
       body,
     )
   const bodyOf = (schema: Schema, type = 'application/json', more: Schema = {}): Schema => ({
     post: { requestBody: { content: { [type]: { schema, ...more } } } },
   })
-  const benchFor = (schema: Schema, version = '3.1.0', options = {}): Promise<PluginBench> =>
-    pluginBench({ validate: { openapi: documentOf(version, '/a', bodyOf(schema)), ...options } })
+  const benchFor = (schema: Schema, version = '3.1.0', options = {}): Promise<TestGateway> =>
+    testPlugin(plugin, { openapi: documentOf(version, '/a', bodyOf(schema)), ...options })
   const TREE = {
     $recursiveAnchor: true,
     type: 'object',
@@ -364,15 +371,15 @@ describe('valid input that is easily refused', () => {
     [{ items: [{ type: 'string' }, { type: 'integer' }] }, '["a",1]', '["a","b"]'],
     [{ items: TREE }, '[{"children":[{}]}]', '[{"children":[[]]}]'],
   ])('%j', async (schema, good, bad, version) => {
-    const bench = await benchFor(schema, version)
-    expect((await post(bench, good)).status).toBe(200)
-    expect((await post(bench, bad)).status).toBe(400)
+    const gateway = await benchFor(schema, version)
+    expect((await post(gateway, good)).status).toBe(200)
+    expect((await post(gateway, bad)).status).toBe(400)
   })
 
   test('`formats: false` turns off formats and nothing else', async () => {
-    const bench = await benchFor({ type: 'string', format: 'uri' }, '3.1.0', { formats: false })
-    expect((await post(bench, '"no URL"')).status).toBe(200)
-    expect((await post(bench, '1')).status).toBe(400)
+    const gateway = await benchFor({ type: 'string', format: 'uri' }, '3.1.0', { formats: false })
+    expect((await post(gateway, '"no URL"')).status).toBe(200)
+    expect((await post(gateway, '1')).status).toBe(400)
   })
 
   test.each([
@@ -392,8 +399,8 @@ describe('valid input that is easily refused', () => {
       { name: 'expand', in: 'query', style: 'deepObject', schema: { items: { type: 'integer' } } },
     ]
     const openapi = documentOf('3.1.0', '/f/{name}.{ext}', { get: { parameters } })
-    const bench = await pluginBench({ validate: { openapi } })
-    expect(await statusOf(bench, `GET ${target} HTTP/1.1\r\n`)).toBe(status)
+    await using gateway = await testPlugin(plugin, { openapi })
+    expect(await statusOf(gateway, `GET ${target} HTTP/1.1\r\n`)).toBe(status)
   })
 
   test('a form may have nested fields in the style deepObject', async () => {
@@ -404,8 +411,8 @@ describe('valid input that is easily refused', () => {
       properties: { lines: { type: 'array', items: line } },
     }
     const item = bodyOf(schema, type, { encoding: { lines: { style: 'deepObject' } } })
-    const bench = await pluginBench({ validate: { openapi: documentOf('3.0.3', '/a', item) } })
-    const send = async (body: string) => (await post(bench, body, type)).status
+    await using gateway = await testPlugin(plugin, { openapi: documentOf('3.0.3', '/a', item) })
+    const send = async (body: string) => (await post(gateway, body, type)).status
     expect(await send('lines[0][count]=1&lines%5B1%5D%5Bcount%5D=2')).toBe(200)
     for (const bad of [
       'lines[0][count]=x',
@@ -423,8 +430,8 @@ describe('valid input that is easily refused', () => {
       required: ['lives'],
       properties: { coat: { enum: ['long', 'short'] } },
     }
-    const bench = await benchFor({ [keyword]: [dog, cat] })
-    const { body } = await post(bench, '{"kind":"cat","coat":"none"}')
+    const gateway = await benchFor({ [keyword]: [dog, cat] })
+    const { body } = await post(gateway, '{"kind":"cat","coat":"none"}')
     expect(body.match(/(?<="path":")[^"]+/g)).toEqual(['body.lives', 'body.coat'])
   })
 })

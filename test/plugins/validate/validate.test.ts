@@ -1,9 +1,10 @@
 import type { OutgoingHttpHeaders } from 'node:http2'
 import { brotliCompressSync, constants, gzipSync, zstdCompressSync } from 'node:zlib'
 import { describe, expect, test } from 'vitest'
+import { testPlugin, type TestGateway } from 'raftway/testing'
+import validate from '#plugins/validate/plugin.ts'
 import type { ValidateOptions } from '#plugins/validate/options.ts'
 import { connectHttp2, responseOf } from '../../gateway/support/http2-client.ts'
-import { pluginBench, type PluginBench } from '../../gateway/support/plugin-bench.ts'
 
 const PERSON: ValidateOptions = {
   body: {
@@ -13,24 +14,24 @@ const PERSON: ValidateOptions = {
   },
 }
 
-type Answer = Awaited<ReturnType<PluginBench['ask']>>
+type Answer = Awaited<ReturnType<TestGateway['send']>>
 
 async function post(
-  bench: PluginBench,
+  gateway: TestGateway,
   body: string | Buffer,
   ...fields: readonly string[]
 ): Promise<Answer> {
   const bytes = Buffer.from(body)
   const lines = [`Content-Length: ${bytes.length}`, ...fields].map((line) => `${line}\r\n`)
-  return bench.ask(`POST /a HTTP/1.1\r\n${lines.join('')}`, bytes)
+  return gateway.send(`POST /a HTTP/1.1\r\n${lines.join('')}`, bytes)
 }
 
 const JSON_TYPE = 'Content-Type: application/json'
 
 test('a valid body passes, an invalid one is 400 with every issue', async () => {
-  const bench = await pluginBench({ validate: PERSON })
-  expect((await post(bench, '{"name":"Ada","age":36}', JSON_TYPE)).status).toBe(200)
-  const answer = await post(bench, '{"age":-1.5}', JSON_TYPE)
+  await using gateway = await testPlugin(validate, PERSON)
+  expect((await post(gateway, '{"name":"Ada","age":36}', JSON_TYPE)).status).toBe(200)
+  const answer = await post(gateway, '{"age":-1.5}', JSON_TYPE)
   expect(answer.status).toBe(400)
   expect(JSON.parse(answer.body)).toEqual({
     error: {
@@ -43,29 +44,31 @@ test('a valid body passes, an invalid one is 400 with every issue', async () => 
       ],
     },
   })
-  expect(bench.reached).toHaveLength(1)
+  expect(gateway.target.requests).toHaveLength(1)
 })
 
 test('a compressed body is decompressed and checked; one that cannot be decompressed is 415', async () => {
-  const bench = await pluginBench({ validate: PERSON })
+  await using gateway = await testPlugin(validate, PERSON)
   const good = Buffer.from('{"name":"Ada"}')
-  expect((await post(bench, gzipSync(good), JSON_TYPE, 'Content-Encoding: gzip')).status).toBe(200)
-  expect(bench.reached[0]).toContain(gzipSync(good).toString('latin1'))
+  expect((await post(gateway, gzipSync(good), JSON_TYPE, 'Content-Encoding: gzip')).status).toBe(
+    200,
+  )
+  expect(gateway.target.requests[0]?.raw).toContain(gzipSync(good).toString('latin1'))
   const bad = brotliCompressSync('{"name":1}')
-  expect((await post(bench, bad, JSON_TYPE, 'Content-Encoding: br')).status).toBe(400)
-  expect((await post(bench, good, JSON_TYPE, 'Content-Encoding: compress')).status).toBe(415)
-  expect((await post(bench, good, JSON_TYPE, 'Content-Encoding: gzip')).status).toBe(400)
+  expect((await post(gateway, bad, JSON_TYPE, 'Content-Encoding: br')).status).toBe(400)
+  expect((await post(gateway, good, JSON_TYPE, 'Content-Encoding: compress')).status).toBe(415)
+  expect((await post(gateway, good, JSON_TYPE, 'Content-Encoding: gzip')).status).toBe(400)
   const twoParts = Buffer.concat([gzipSync(good), gzipSync(' ')])
-  expect((await post(bench, twoParts, JSON_TYPE, 'Content-Encoding: gzip')).status).toBe(400)
-  expect(bench.reached).toHaveLength(1)
+  expect((await post(gateway, twoParts, JSON_TYPE, 'Content-Encoding: gzip')).status).toBe(400)
+  expect(gateway.target.requests).toHaveLength(1)
 })
 
 test('the target gets the bytes unchanged', async () => {
-  const bench = await pluginBench({ validate: PERSON })
+  await using gateway = await testPlugin(validate, PERSON)
   const body = '{ "name" :\t"Ada","n":9007199254740993,\r\n"name":"Ad\\u0061" }'
-  expect((await post(bench, body, JSON_TYPE)).status).toBe(200)
-  expect(bench.reached[0]).toMatch(/\r\n\r\n\{ "name"/)
-  expect(bench.reached[0]?.endsWith(body)).toBe(true)
+  expect((await post(gateway, body, JSON_TYPE)).status).toBe(200)
+  expect(gateway.target.requests[0]?.raw).toMatch(/\r\n\r\n\{ "name"/)
+  expect(gateway.target.requests[0]?.raw?.endsWith(body)).toBe(true)
 })
 
 test.each([
@@ -73,9 +76,9 @@ test.each([
   ['the last value', '{"name":"Ada","name":1}'],
   ['one within another', '{"a":{"b":1},"a":{"b":2},"name":"Ada","name":[]}'],
 ])('if a name occurs twice, %s must be valid too', async (_, body) => {
-  const bench = await pluginBench({ validate: PERSON })
-  expect((await post(bench, body, JSON_TYPE)).code).toBe('REQUEST_INVALID')
-  expect(bench.reached).toEqual([])
+  await using gateway = await testPlugin(validate, PERSON)
+  expect((await post(gateway, body, JSON_TYPE)).code).toBe('REQUEST_INVALID')
+  expect(gateway.target.requests).toEqual([])
 })
 
 test.each([
@@ -84,10 +87,10 @@ test.each([
   [['Content-Type: application/json; charset=utf-16'], 'characters that the gateway does not read'],
   [[JSON_TYPE, 'Content-Type: text/plain'], 'two types'],
 ])('a body with %j never passes: %s', async (fields) => {
-  const bench = await pluginBench({ validate: PERSON })
-  const answer = await post(bench, '{"name":"Ada"}', ...fields)
+  await using gateway = await testPlugin(validate, PERSON)
+  const answer = await post(gateway, '{"name":"Ada"}', ...fields)
   expect([answer.status, answer.code]).toEqual([415, 'UNSUPPORTED_MEDIA_TYPE'])
-  expect(bench.reached).toEqual([])
+  expect(gateway.target.requests).toEqual([])
 })
 
 test('values of a query are text, from which numbers and lists are read', async () => {
@@ -96,23 +99,23 @@ test('values of a query are text, from which numbers and lists are read', async 
     required: ['id'],
     additionalProperties: false,
   }
-  const bench = await pluginBench({ validate: { query } })
-  const get = async (target: string): Promise<Answer> => bench.ask(`GET ${target} HTTP/1.1\r\n`)
+  await using gateway = await testPlugin(validate, { query })
+  const get = async (target: string): Promise<Answer> => gateway.send(`GET ${target} HTTP/1.1\r\n`)
   expect((await get('/?id=7&tag=a')).status).toBe(200)
   expect((await get('/?id=7&tag=a&tag=7')).status).toBe(200)
   for (const bad of ['/', '/?id=x', '/?id=7&id=8', '/?id=7&other=1', '/?id=7.5']) {
     expect([bad, (await get(bad)).code]).toEqual([bad, 'REQUEST_INVALID'])
   }
-  expect(bench.reached).toHaveLength(2)
+  expect(gateway.target.requests).toHaveLength(2)
 })
 
 test('headers are checked in any case, also where an underscore stands for a hyphen', async () => {
   const headers = { required: ['X-Shop'], properties: { 'X-Shop': { type: 'integer' } } }
-  const bench = await pluginBench({ validate: { headers } })
-  expect((await bench.get('x-shop: 7')).status).toBe(200)
-  expect((await bench.get('X-Shop: seven')).status).toBe(400)
-  expect((await bench.get('X-Shop: 7', 'X_Shop: seven')).status).toBe(400)
-  expect((await bench.get()).status).toBe(400)
+  await using gateway = await testPlugin(validate, { headers })
+  expect((await gateway.get('x-shop: 7')).status).toBe(200)
+  expect((await gateway.get('X-Shop: seven')).status).toBe(400)
+  expect((await gateway.get('X-Shop: 7', 'X_Shop: seven')).status).toBe(400)
+  expect((await gateway.get()).status).toBe(400)
 })
 
 const DOCUMENT = {
@@ -168,16 +171,16 @@ test.each([
   ['GET /api/v1/goods HTTP/1.1\r\n', 400, 'path is not in the description of this API'],
   ['GET /api/v1/orders%2Flatest HTTP/1.1\r\n', 400, 'path is not in the description'],
 ])('a request is compared with the operations of a document: %j', async (head, status, issue) => {
-  const bench = await pluginBench({ validate: { openapi: JSON.stringify(DOCUMENT) } })
-  const answer = await bench.ask(head)
+  await using gateway = await testPlugin(validate, { openapi: JSON.stringify(DOCUMENT) })
+  const answer = await gateway.send(head)
   expect([answer.status, answer.body]).toEqual([status, expect.stringContaining(issue)])
-  expect(bench.reached).toHaveLength(status === 200 ? 1 : 0)
+  expect(gateway.target.requests).toHaveLength(status === 200 ? 1 : 0)
 })
 
 test('a body is compared with its operation; properties that are read-only may be missing', async () => {
-  const bench = await pluginBench({ validate: { openapi: JSON.stringify(DOCUMENT) } })
+  await using gateway = await testPlugin(validate, { openapi: JSON.stringify(DOCUMENT) })
   const put = async (body: string): Promise<Answer> =>
-    bench.ask(
+    gateway.send(
       `PUT /api/v1/orders/7 HTTP/1.1\r\n${JSON_TYPE}\r\nContent-Length: ${body.length}\r\n`,
       body,
     )
@@ -206,23 +209,25 @@ describe('over HTTP/2', () => {
     ['a wrong query', { ...json, ':path': '/?id=x' }, good, 400],
     ['no body', json, null, 400],
   ])('%s', async (_, headers, body, status) => {
-    const bench = await pluginBench({ validate: { ...PERSON, query } })
-    const session = await connectHttp2(`http://127.0.0.1:${bench.worker.port}`)
+    await using gateway = await testPlugin(validate, { ...PERSON, query })
+    const session = await connectHttp2(`http://127.0.0.1:${gateway.port}`)
     const stream = session.request({ ':method': 'POST', ...headers }, { endStream: body === null })
     if (body !== null) stream.end(body)
     expect((await responseOf(stream)).status).toBe(status)
     session.close()
     const sent = body?.toString('latin1')
-    expect(bench.reached.map((request) => request.split('\r\n\r\n', 2)[1])).toEqual(
-      status === 200 ? [sent] : [],
-    )
+    expect(
+      gateway.target.requests
+        .map(({ raw }) => raw)
+        .map((request) => request.split('\r\n\r\n', 2)[1]),
+    ).toEqual(status === 200 ? [sent] : [])
   })
 })
 
 test('a body in zstd is checked, if it is one frame that needs little memory', async () => {
-  const bench = await pluginBench({ validate: { body: { required: ['a'] } } })
+  await using gateway = await testPlugin(validate, { body: { required: ['a'] } })
   const send = async (bytes: Buffer): Promise<number> =>
-    (await post(bench, bytes, JSON_TYPE, 'Content-Encoding: zstd')).status
+    (await post(gateway, bytes, JSON_TYPE, 'Content-Encoding: zstd')).status
   expect(await send(zstdCompressSync('{"a":1}'))).toBe(200)
   expect(await send(zstdCompressSync('{}'))).toBe(400)
   const checksum = { params: { [constants.ZSTD_c_checksumFlag]: 1 } }

@@ -1,73 +1,78 @@
 /** Goal: guessing credentials is limited per address, and blocks no one else. */
-import { expect, test } from 'vitest'
+import { afterEach, expect, test } from 'vitest'
 import {
   consumer,
-  pluginBench,
+  stopAll,
+  testGateway,
+  testPlugin,
   withKey,
-  type PluginBench,
-} from '#test/gateway/support/plugin-bench.ts'
+  type TestGateway,
+} from 'raftway/testing'
+import authentication from '#plugins/auth/authentication/plugin.ts'
+
+afterEach(stopAll)
 
 const GOOD = 'X-Api-Key: k'
 
 async function guarded(
   attempts?: false | { limit: number; windowMs: number },
-): Promise<PluginBench> {
-  return pluginBench(
+): Promise<TestGateway> {
+  return testPlugin(
+    authentication,
+    { require: 'none', ...(attempts === undefined ? {} : { attempts }) },
     {
-      'key-auth': {},
-      authentication: { require: 'none', ...(attempts === undefined ? {} : { attempts }) },
+      plugins: { 'key-auth': {} },
+      definitions: [consumer('ada', withKey('k')), consumer('bob', withKey('other'))],
     },
-    consumer('ada', withKey('k')),
-    consumer('bob', withKey('other')),
   )
 }
 
-async function guess(bench: PluginBench, n: number): Promise<(string | null)[]> {
+async function guess(gateway: TestGateway, n: number): Promise<(string | null)[]> {
   const codes: (string | null)[] = []
-  for (let i = 0; i < n; i++) codes.push((await bench.get(`X-Api-Key: wrong-${i}`)).code)
+  for (let i = 0; i < n; i++) codes.push((await gateway.get(`X-Api-Key: wrong-${i}`)).code)
   return codes
 }
 
 test('an address is blocked after its number of failed attempts', async () => {
-  const bench = await guarded({ limit: 3, windowMs: 60_000 })
+  const gateway = await guarded({ limit: 3, windowMs: 60_000 })
   const invalid = 'API_KEY_INVALID'
-  expect(await guess(bench, 4)).toEqual([invalid, invalid, invalid, 'TOO_MANY_ATTEMPTS'])
-  const { head, status } = await bench.get('X-Api-Key: wrong')
+  expect(await guess(gateway, 4)).toEqual([invalid, invalid, invalid, 'TOO_MANY_ATTEMPTS'])
+  const { head, status } = await gateway.get('X-Api-Key: wrong')
   expect(status).toBe(429)
   expect(head).toContain('\r\nRetry-After: 20\r\n')
-  bench.nowMs += 20_000
-  expect(await guess(bench, 2)).toEqual([invalid, 'TOO_MANY_ATTEMPTS'])
+  gateway.nowMs += 20_000
+  expect(await guess(gateway, 2)).toEqual([invalid, 'TOO_MANY_ATTEMPTS'])
 })
 
 test('a blocked address cannot learn whether a guess is right', async () => {
-  const bench = await guarded({ limit: 3, windowMs: 60_000 })
-  await guess(bench, 3)
-  expect((await bench.get(GOOD)).code).toBe('TOO_MANY_ATTEMPTS')
-  bench.nowMs += 20_000
-  expect((await bench.get(GOOD)).status).toBe(200)
+  const gateway = await guarded({ limit: 3, windowMs: 60_000 })
+  await guess(gateway, 3)
+  expect((await gateway.get(GOOD)).code).toBe('TOO_MANY_ATTEMPTS')
+  gateway.nowMs += 20_000
+  expect((await gateway.get(GOOD)).status).toBe(200)
 })
 
 test('a credential that was valid from there before still passes, others do not', async () => {
-  const bench = await guarded({ limit: 3, windowMs: 60_000 })
-  expect((await bench.get(GOOD)).status).toBe(200)
-  await guess(bench, 5)
-  expect((await bench.get(GOOD)).status).toBe(200)
-  expect((await bench.get('X-Api-Key: other')).code).toBe('TOO_MANY_ATTEMPTS')
+  const gateway = await guarded({ limit: 3, windowMs: 60_000 })
+  expect((await gateway.get(GOOD)).status).toBe(200)
+  await guess(gateway, 5)
+  expect((await gateway.get(GOOD)).status).toBe(200)
+  expect((await gateway.get('X-Api-Key: other')).code).toBe('TOO_MANY_ATTEMPTS')
 })
 
 test('a request without credentials is not an attempt', async () => {
-  const bench = await guarded({ limit: 1, windowMs: 60_000 })
-  await guess(bench, 2)
-  for (let i = 0; i < 3; i++) expect((await bench.get()).status).toBe(200)
+  const gateway = await guarded({ limit: 1, windowMs: 60_000 })
+  await guess(gateway, 2)
+  for (let i = 0; i < 3; i++) expect((await gateway.get()).status).toBe(200)
 })
 
 test('the default is 20 per minute, and false means no limit', async () => {
   expect(
     (await guess(await guarded(), 21)).filter((code) => code === 'TOO_MANY_ATTEMPTS'),
   ).toHaveLength(1)
-  const bench = await guarded(false)
-  expect(await guess(bench, 25)).not.toContain('TOO_MANY_ATTEMPTS')
-  expect((await bench.get(GOOD)).status).toBe(200)
+  const gateway = await guarded(false)
+  expect(await guess(gateway, 25)).not.toContain('TOO_MANY_ATTEMPTS')
+  expect((await gateway.get(GOOD)).status).toBe(200)
 })
 
 const LONG = 'rwk_0123456789abcdefghij'
@@ -75,21 +80,24 @@ const LONG = 'rwk_0123456789abcdefghij'
 test('a long random key is never blocked by others, nor counted when it is wrong', async () => {
   const attempts = { limit: 3, windowMs: 60_000 }
   const plugins = { 'key-auth': {}, authentication: { attempts } }
-  const bench = await pluginBench(plugins, consumer('ada', withKey(LONG)))
+  await using gateway = await testGateway({
+    plugins,
+    definitions: [consumer('ada', withKey(LONG))],
+  })
   for (let n = 0; n < 30; n++) {
-    expect((await bench.get(`X-Api-Key: ${LONG}${n}`)).code).toBe('API_KEY_INVALID')
+    expect((await gateway.get(`X-Api-Key: ${LONG}${n}`)).code).toBe('API_KEY_INVALID')
   }
-  await guess(bench, 5)
-  expect((await bench.get('X-Api-Key: short')).code).toBe('TOO_MANY_ATTEMPTS')
-  expect((await bench.get(`X-Api-Key: ${LONG}`)).status).toBe(200)
+  await guess(gateway, 5)
+  expect((await gateway.get('X-Api-Key: short')).code).toBe('TOO_MANY_ATTEMPTS')
+  expect((await gateway.get(`X-Api-Key: ${LONG}`)).status).toBe(200)
 })
 
 test('if a blocked address looks like a proxy, the log says how to trust it', async () => {
-  const bench = await guarded({ limit: 1, windowMs: 600_000 })
-  await guess(bench, 3)
-  expect(bench.worker.warnings).toEqual([])
-  const { head } = await bench.get('X-Api-Key: wrong', 'X-Forwarded-For: 192.0.2.1')
-  expect(bench.worker.warnings).toMatchObject([
+  const gateway = await guarded({ limit: 1, windowMs: 600_000 })
+  await guess(gateway, 3)
+  expect(gateway.warnings).toEqual([])
+  const { head } = await gateway.get('X-Api-Key: wrong', 'X-Forwarded-For: 192.0.2.1')
+  expect(gateway.warnings).toMatchObject([
     { address: '127.0.0.1', cure: '--trusted-proxies 127.0.0.1' },
   ])
   // Longer than a program should sleep.

@@ -3,68 +3,80 @@
  * Method: a worker with a real socket, a target that keeps the received bytes, and a test clock.
  */
 import { describe, expect, test } from 'vitest'
+import { consumer, plan, START_MS, testGateway, testPlugin, withKey } from 'raftway/testing'
+import authentication from '#plugins/auth/authentication/plugin.ts'
 import type { PluginSet } from '#shared/plugins/schema.ts'
-import {
-  benchOf,
-  consumer,
-  plan,
-  pluginBench,
-  T0,
-  withKey,
-} from '#test/gateway/support/plugin-bench.ts'
 
 const KEY = 'k'
 const GIVEN = `X-Api-Key: ${KEY}`
 
 describe('without credentials', () => {
   test('no request passes, unless credentials are optional', async () => {
-    const bench = await pluginBench({ 'key-auth': {}, authentication: { require: 'none' } })
-    expect((await bench.get('X-Consumer-Name: root')).status).toBe(200)
-    expect(bench.reached[0]).not.toContain('X-Consumer-Name')
+    await using gateway = await testPlugin(
+      authentication,
+      { require: 'none' },
+      { plugins: { 'key-auth': {} } },
+    )
+    expect((await gateway.get('X-Consumer-Name: root')).status).toBe(200)
+    expect(gateway.target.requests[0]?.raw).not.toContain('X-Consumer-Name')
   })
 
   test('wrong credentials are refused even if credentials are optional', async () => {
-    const bench = await pluginBench({ 'key-auth': {}, authentication: { require: 'none' } })
-    expect((await bench.get('X-Api-Key: wrong')).code).toBe('API_KEY_INVALID')
+    await using gateway = await testPlugin(
+      authentication,
+      { require: 'none' },
+      { plugins: { 'key-auth': {} } },
+    )
+    expect((await gateway.get('X-Api-Key: wrong')).code).toBe('API_KEY_INVALID')
   })
 
   test('a client is the anonymous Consumer, with its permissions and limits', async () => {
-    const bench = await pluginBench(
-      { 'key-auth': {}, authentication: { anonymous: 'guest' } },
-      consumer('guest', { plans: ['reading'] }),
-      plan('reading', { access: [{ api: 'shop', methods: ['GET'] }] }),
+    await using gateway = await testPlugin(
+      authentication,
+      { anonymous: 'guest' },
+      {
+        plugins: { 'key-auth': {} },
+        definitions: [
+          consumer('guest', { plans: ['reading'] }),
+          plan('reading', { access: [{ api: 'shop', methods: ['GET'] }] }),
+        ],
+      },
     )
-    expect((await bench.get()).status).toBe(200)
-    expect(bench.reached[0]).toContain('X-Consumer-Name: guest\r\n')
-    const posted = await bench.ask('POST / HTTP/1.1\r\nContent-Length: 0\r\n')
+    expect((await gateway.get()).status).toBe(200)
+    expect(gateway.target.requests[0]?.raw).toContain('X-Consumer-Name: guest\r\n')
+    const posted = await gateway.send('POST / HTTP/1.1\r\nContent-Length: 0\r\n')
     expect([posted.status, posted.code]).toEqual([403, 'ACCESS_DENIED'])
   })
 
   test('with a missing anonymous Consumer no request passes', async () => {
-    const bench = await pluginBench({ 'key-auth': {}, authentication: { anonymous: 'guest' } })
-    expect((await bench.get()).code).toBe('PLUGIN_UNUSABLE')
+    await using gateway = await testPlugin(
+      authentication,
+      { anonymous: 'guest' },
+      { plugins: { 'key-auth': {} } },
+    )
+    expect((await gateway.get()).code).toBe('PLUGIN_UNUSABLE')
   })
 })
 
 describe('a consumer', () => {
   test('that is disabled is refused', async () => {
-    const bench = await pluginBench(
-      { 'key-auth': {} },
-      consumer('ada', { ...withKey(KEY), enabled: false }),
-    )
-    const answer = await bench.get(GIVEN)
+    await using gateway = await testGateway({
+      plugins: { 'key-auth': {} },
+      definitions: [consumer('ada', { ...withKey(KEY), enabled: false })],
+    })
+    const answer = await gateway.get(GIVEN)
     expect([answer.status, answer.code]).toEqual([403, 'CONSUMER_DISABLED'])
   })
 
   test('is valid until it expires', async () => {
-    const bench = await pluginBench(
-      { 'key-auth': {} },
-      consumer('ada', { ...withKey(KEY), expiresAt: '2026-01-01T00:00:01Z' }),
-    )
-    bench.nowMs = T0 + 999
-    expect((await bench.get(GIVEN)).status).toBe(200)
-    bench.nowMs = T0 + 1_000
-    expect((await bench.get(GIVEN)).code).toBe('CONSUMER_EXPIRED')
+    await using gateway = await testGateway({
+      plugins: { 'key-auth': {} },
+      definitions: [consumer('ada', { ...withKey(KEY), expiresAt: '2026-01-01T00:00:01Z' })],
+    })
+    gateway.nowMs = START_MS + 999
+    expect((await gateway.get(GIVEN)).status).toBe(200)
+    gateway.nowMs = START_MS + 1_000
+    expect((await gateway.get(GIVEN)).code).toBe('CONSUMER_EXPIRED')
   })
 
   test.each([
@@ -72,11 +84,11 @@ describe('a consumer', () => {
     [['10.0.0.0/8', '127.0.0.0/8'], 200],
     [['127.0.0.1'], 200],
   ])('may call from %j only: %i', async (ips, status) => {
-    const bench = await pluginBench(
-      { 'key-auth': {} },
-      consumer('ada', { ...withKey(KEY), allow: { ips } }),
-    )
-    expect((await bench.get(GIVEN)).status).toBe(status)
+    await using gateway = await testGateway({
+      plugins: { 'key-auth': {} },
+      definitions: [consumer('ada', { ...withKey(KEY), allow: { ips } })],
+    })
+    expect((await gateway.get(GIVEN)).status).toBe(status)
   })
 
   test.each([
@@ -88,42 +100,48 @@ describe('a consumer', () => {
     ['Origin: https://app.example.com.evil', 403],
     ['X-None: 1', 403],
   ])('may call from its pages only: %s %i', async (field, status) => {
-    const bench = await pluginBench(
-      { 'key-auth': {} },
-      consumer('ada', { ...withKey(KEY), allow: { referers: ['https://*.example.com/*'] } }),
-    )
-    expect((await bench.get(GIVEN, field)).status).toBe(status)
+    await using gateway = await testGateway({
+      plugins: { 'key-auth': {} },
+      definitions: [
+        consumer('ada', { ...withKey(KEY), allow: { referers: ['https://*.example.com/*'] } }),
+      ],
+    })
+    expect((await gateway.get(GIVEN, field)).status).toBe(status)
   })
 })
 
 describe('plans', () => {
   test('together allow what each of them allows', async () => {
-    const bench = await pluginBench(
-      { 'key-auth': {} },
-      consumer('ada', { ...withKey(KEY), plans: ['read', 'other', 'missing'] }),
-      plan('read', { access: [{ api: 'shop', routes: ['/'], methods: ['GET'] }] }),
-      plan('other', { access: [{ api: 'elsewhere' }] }),
-    )
-    expect((await bench.get(GIVEN)).status).toBe(200)
-    const posted = await bench.ask(`POST / HTTP/1.1\r\n${GIVEN}\r\nContent-Length: 0\r\n`)
+    await using gateway = await testGateway({
+      plugins: { 'key-auth': {} },
+      definitions: [
+        consumer('ada', { ...withKey(KEY), plans: ['read', 'other', 'missing'] }),
+        plan('read', { access: [{ api: 'shop', routes: ['/'], methods: ['GET'] }] }),
+        plan('other', { access: [{ api: 'elsewhere' }] }),
+      ],
+    })
+    expect((await gateway.get(GIVEN)).status).toBe(200)
+    const posted = await gateway.send(`POST / HTTP/1.1\r\n${GIVEN}\r\nContent-Length: 0\r\n`)
     expect(posted.code).toBe('ACCESS_DENIED')
-    bench.worker.adopt(plan('other', { access: [{ api: 'shop', methods: ['POST'] }] }))
-    const again = await bench.ask(`POST / HTTP/1.1\r\n${GIVEN}\r\nContent-Length: 0\r\n`)
+    gateway.apply(plan('other', { access: [{ api: 'shop', methods: ['POST'] }] }))
+    const again = await gateway.send(`POST / HTTP/1.1\r\n${GIVEN}\r\nContent-Length: 0\r\n`)
     expect(again.status).toBe(200)
-    bench.worker.remove('Plan', 'other')
-    expect((await bench.get(GIVEN)).status).toBe(200)
-    bench.worker.remove('Plan', 'read')
-    expect((await bench.get(GIVEN)).code).toBe('ACCESS_DENIED')
+    gateway.delete('Plan', 'other')
+    expect((await gateway.get(GIVEN)).status).toBe(200)
+    gateway.delete('Plan', 'read')
+    expect((await gateway.get(GIVEN)).code).toBe('ACCESS_DENIED')
   })
 
   test('a Plan without rules allows everything, and gives its roles', async () => {
-    const bench = await pluginBench(
-      { 'key-auth': {} },
-      consumer('ada', { ...withKey(KEY), roles: ['own'], plans: ['all'] }),
-      plan('all', { roles: ['given', 'own'] }),
-    )
-    expect((await bench.get(GIVEN)).status).toBe(200)
-    expect(bench.reached[0]).toContain('X-Consumer-Roles: own,given\r\n')
+    await using gateway = await testGateway({
+      plugins: { 'key-auth': {} },
+      definitions: [
+        consumer('ada', { ...withKey(KEY), roles: ['own'], plans: ['all'] }),
+        plan('all', { roles: ['given', 'own'] }),
+      ],
+    })
+    expect((await gateway.get(GIVEN)).status).toBe(200)
+    expect(gateway.target.requests[0]?.raw).toContain('X-Consumer-Roles: own,given\r\n')
   })
 })
 
@@ -133,16 +151,22 @@ test('the target gets the configured headers, escaped so that nothing can be inj
     labels: { team: 'X-Team' },
     metadata: { note: 'X-Note', none: 'X-None' },
   }
-  const bench = await pluginBench(
-    { 'key-auth': {}, authentication: { headers } },
+  await using gateway = await testPlugin(
+    authentication,
+    { headers },
     {
-      ...consumer('ada', { ...withKey(KEY), metadata: { note: 'é\r\nX-Evil: 1' } }),
-      labels: { team: 'pets' },
+      plugins: { 'key-auth': {} },
+      definitions: [
+        {
+          ...consumer('ada', { ...withKey(KEY), metadata: { note: 'é\r\nX-Evil: 1' } }),
+          labels: { team: 'pets' },
+        },
+      ],
     },
   )
   // On another route the target may trust the default names.
-  await bench.get(GIVEN, 'X-Who: root', 'x-none: forged', 'X-Consumer-Name: root')
-  const reached = bench.reached[0] ?? ''
+  await gateway.get(GIVEN, 'X-Who: root', 'x-none: forged', 'X-Consumer-Name: root')
+  const reached = gateway.target.requests[0]?.raw ?? ''
   expect(reached).toContain('X-Who: ada\r\n')
   expect(reached).not.toContain('X-Consumer-Name')
   expect(reached).toContain('X-Team: pets\r\n')
@@ -157,17 +181,22 @@ test.each<[string, PluginSet, string]>([
   ['a key that a route does without', { 'key-auth': {} }, '/open'],
 ])('with %s a client cannot assert its own identity', async (_, plugins, path) => {
   const routes = [{ path: '/' }, { path: '/open', plugins: { 'key-auth': false } }] as const
-  const bench = await benchOf({ plugins, routes: [...routes] }, {}, [])
+  await using gateway = await testGateway({ plugins, api: { routes: [...routes] } })
   const forged = ['X-Consumer-Name: root', 'x-consumer-roles: admin', 'X_Consumer_Name: root']
   const fields = [...forged, 'X-Consumer-Names: 1'].join('\r\n')
-  expect((await bench.ask(`GET ${path} HTTP/1.1\r\n${fields}\r\n`)).status).toBe(200)
-  expect(bench.reached[0]?.match(/^x.consumer.*$/gim)).toEqual(['X-Consumer-Names: 1'])
+  expect((await gateway.send(`GET ${path} HTTP/1.1\r\n${fields}\r\n`)).status).toBe(200)
+  expect(gateway.target.requests[0]?.raw?.match(/^x.consumer.*$/gim)).toEqual([
+    'X-Consumer-Names: 1',
+  ])
 })
 
 test('a route can disable and replace plugins of its API', async () => {
-  const bench = await pluginBench({ 'key-auth': {} }, consumer('ada', withKey(KEY)))
+  await using gateway = await testGateway({
+    plugins: { 'key-auth': {} },
+    definitions: [consumer('ada', withKey(KEY))],
+  })
   const upstream = { targets: [{ url: 'http://127.0.0.1:1' }] }
-  bench.worker.adopt({
+  gateway.apply({
     kind: 'Api',
     name: 'other',
     spec: {
@@ -181,7 +210,7 @@ test('a route can disable and replace plugins of its API', async () => {
     },
   })
   const status = async (path: string, field: string): Promise<number> =>
-    (await bench.ask(`GET ${path} HTTP/1.1\r\n${field}\r\n`)).status
+    (await gateway.send(`GET ${path} HTTP/1.1\r\n${field}\r\n`)).status
   // 502: the request passed, and its target does not exist.
   expect(await status('/open', 'X-A: 1')).toBe(502)
   expect(await status('/own', GIVEN)).toBe(401)

@@ -4,12 +4,15 @@
  */
 import { argon2Sync } from 'node:crypto'
 import { afterEach, describe, expect, test } from 'vitest'
+import { consumer, stopAll, testGateway, testPlugin, type TestGateway } from 'raftway/testing'
+import authentication from '#plugins/auth/authentication/plugin.ts'
 import { hashApiKey } from '#shared/definitions/consumers/api-key.ts'
 import type { DefinitionInput } from '#shared/definitions/kinds.ts'
 import type { AuthenticationOptions } from '#plugins/auth/authentication/options.ts'
 import { startTarget } from '#test/gateway/support/target.ts'
 import { newSigner, token } from '#test/gateway/support/tokens.ts'
-import { consumer, pluginBench, type PluginBench } from '#test/gateway/support/plugin-bench.ts'
+
+afterEach(stopAll)
 
 const closing: (() => Promise<void>)[] = []
 
@@ -39,9 +42,9 @@ function known(name: 'ada' | 'bob', roles: readonly string[] = []): DefinitionIn
   })
 }
 
-async function benchWith(require: AuthenticationOptions['require']): Promise<PluginBench> {
+async function benchWith(require: AuthenticationOptions['require']): Promise<TestGateway> {
   const plugins = { 'key-auth': {}, 'basic-auth': {}, authentication: { require } }
-  return pluginBench(plugins, known('ada'), known('bob'))
+  return testGateway({ plugins, definitions: [known('ada'), known('bob')] })
 }
 
 const key = (text: string): string => `X-Api-Key: ${text}`
@@ -61,18 +64,18 @@ test.each<[AuthenticationOptions['require'], readonly string[], string | null]>(
   ['all', [key('ada'), password('eve')], 'CREDENTIALS_INVALID'],
   ['all', [key('ada'), password('bob')], 'CREDENTIALS_INVALID'],
 ])('%s of them, with %j', async (require, fields, code) => {
-  const bench = await benchWith(require)
-  const answer = await bench.get(...fields)
+  const gateway = await benchWith(require)
+  const answer = await gateway.get(...fields)
   expect([answer.status, answer.code]).toEqual(code === null ? [200, null] : [401, code])
-  expect(bench.reached).toHaveLength(code === null ? 1 : 0)
+  expect(gateway.target.requests).toHaveLength(code === null ? 1 : 0)
 })
 
 test('both credentials must belong to the same Consumer, even if that changes in between', async () => {
-  const bench = await benchWith('all')
-  const asked = bench.get(key('ada'), password('ada'))
+  const gateway = await benchWith('all')
+  const asked = gateway.get(key('ada'), password('ada'))
   for (let change = 0; change < 10; change++) {
     await new Promise((resolve) => setTimeout(resolve, 5))
-    bench.worker.adopt(known('ada', [`change-${change}`]))
+    gateway.apply(known('ada', [`change-${change}`]))
   }
   expect((await asked).code).toBeNull()
 })
@@ -108,22 +111,27 @@ describe('users without Consumers, when all credentials are required', () => {
   async function benchOfTokens(
     agreeOn: string | null,
     ...definitions: readonly DefinitionInput[]
-  ): Promise<PluginBench> {
+  ): Promise<TestGateway> {
     const pem = one.publicKey.export({ type: 'spki', format: 'pem' })
     const server = await introspection()
-    return pluginBench(
+    return testPlugin(
+      authentication,
+      { require: 'all', ...(agreeOn === null ? {} : { agreeOn }) },
       {
-        authentication: { require: 'all', ...(agreeOn === null ? {} : { agreeOn }) },
-        jwt: { keys: [{ pem }], requireExpiry: false },
-        'oauth2-introspection': {
-          url: server,
-          clientId: 'gateway',
-          clientSecret: { secret: 'client' },
-          header: 'X-Token',
+        plugins: {
+          jwt: { keys: [{ pem }], requireExpiry: false },
+          'oauth2-introspection': {
+            url: server,
+            clientId: 'gateway',
+            clientSecret: { secret: 'client' },
+            header: 'X-Token',
+          },
         },
+        definitions: [
+          { kind: 'Secret', name: 'client', spec: { value: 'x'.repeat(32) } },
+          ...definitions,
+        ],
       },
-      { kind: 'Secret', name: 'client', spec: { value: 'x'.repeat(32) } },
-      ...definitions,
     )
   }
 
@@ -178,8 +186,8 @@ describe('users without Consumers, when all credentials are required', () => {
       'the tokens differ in the claim email, or one has none',
     ],
   ])('%s, agreeing on %s', async (_what, agreeOn, first, second, message) => {
-    const bench = await benchOfTokens(agreeOn)
-    const answer = await bench.get(
+    const gateway = await benchOfTokens(agreeOn)
+    const answer = await gateway.get(
       signed({ iss: ISSUER.one, ...first }),
       opaque({ iss: ISSUER.one, ...second }),
     )
@@ -190,29 +198,32 @@ describe('users without Consumers, when all credentials are required', () => {
 
   test('a key identifies the application and a token its user: the target receives both', async () => {
     const pem = one.publicKey.export({ type: 'spki', format: 'pem' })
-    const bench = await pluginBench(
+    await using gateway = await testPlugin(
+      authentication,
+      { require: 'all', agreeOn: false },
       {
-        authentication: { require: 'all', agreeOn: false },
-        'key-auth': {},
-        jwt: { keys: [{ pem }], requireExpiry: false },
-        headers: { request: { set: { 'X-User': '{{claims.sub}}', 'X-Claims': '{{claims}}' } } },
+        plugins: {
+          'key-auth': {},
+          jwt: { keys: [{ pem }], requireExpiry: false },
+          headers: { request: { set: { 'X-User': '{{claims.sub}}', 'X-Claims': '{{claims}}' } } },
+        },
+        definitions: [known('ada')],
       },
-      known('ada'),
     )
     const told = { iss: ISSUER.one, sub: 'bob' }
-    expect((await bench.get(key('ada'), 'X-Claims: forged')).status).toBe(401)
-    expect((await bench.get(signed(told), 'X-Claims: forged')).status).toBe(401)
-    expect((await bench.get(key('ada'), signed(told), 'X-Claims: forged')).status).toBe(200)
-    expect(bench.reached).toHaveLength(1)
-    expect(bench.reached[0]).toContain('X-Consumer-Name: ada\r\n')
-    expect(bench.reached[0]).toContain('X-User: bob\r\n')
-    const claims = /X-Claims: ([\w-]+)\r\n/.exec(bench.reached[0] ?? '')?.[1] ?? ''
+    expect((await gateway.get(key('ada'), 'X-Claims: forged')).status).toBe(401)
+    expect((await gateway.get(signed(told), 'X-Claims: forged')).status).toBe(401)
+    expect((await gateway.get(key('ada'), signed(told), 'X-Claims: forged')).status).toBe(200)
+    expect(gateway.target.requests).toHaveLength(1)
+    expect(gateway.target.requests[0]?.raw).toContain('X-Consumer-Name: ada\r\n')
+    expect(gateway.target.requests[0]?.raw).toContain('X-User: bob\r\n')
+    const claims = /X-Claims: ([\w-]+)\r\n/.exec(gateway.target.requests[0]?.raw ?? '')?.[1] ?? ''
     expect(JSON.parse(Buffer.from(claims, 'base64url').toString())).toEqual(told)
-    expect(bench.reached[0]).not.toContain('forged')
+    expect(gateway.target.requests[0]?.raw).not.toContain('forged')
   })
 
   test('a Consumer and a client without one are two identities, in either order', async () => {
-    const bench = await benchOfTokens(
+    const gateway = await benchOfTokens(
       null,
       consumer('ada', { credentials: { subjects: [{ issuer: ISSUER.one, subject: 'ada' }] } }),
     )
@@ -224,10 +235,10 @@ describe('users without Consumers, when all credentials are required', () => {
       [signed(ada), opaque(bob)],
       [signed(bob), opaque(ada)],
     ]) {
-      const answer = await bench.get(...shown)
+      const answer = await gateway.get(...shown)
       expect(answer.body).toContain('only some of the credentials belong to a consumer')
     }
-    expect((await bench.get(signed(ada), opaque(ada))).status).toBe(200)
+    expect((await gateway.get(signed(ada), opaque(ada))).status).toBe(200)
   })
 
   test('two people who share a Consumer must have the same value in the configured claim', async () => {

@@ -4,6 +4,8 @@
  */
 import { argon2Sync } from 'node:crypto'
 import { describe, expect, test } from 'vitest'
+import { consumer, formatRequest, testPlugin } from 'raftway/testing'
+import plugin from '#plugins/auth/basic-auth/plugin.ts'
 import { readArgon2Hash } from '#shared/callers/argon2-hash.ts'
 import type { DefinitionInput } from '#shared/definitions/kinds.ts'
 import { withRevision } from '#shared/definitions/parse.ts'
@@ -20,7 +22,6 @@ import type { Lockout } from '#gateway/request/phases/plugin.ts'
 import { errorReply } from '#gateway/http/reply.ts'
 import { RequestContext } from '#gateway/request/context.ts'
 import { OneConsumerStore } from '#test/gateway/support/one-consumer-store.ts'
-import { consumer, golden, pluginBench } from '#test/gateway/support/plugin-bench.ts'
 import type { Exchange } from '#gateway/http/exchange.ts'
 
 function hashed(password: string, { memory = 64, passes = 1 } = {}): string {
@@ -46,10 +47,14 @@ function basic(username: string, password: string): string {
 }
 
 test("a valid password passes, and the target gets the Consumer's name", async () => {
-  const bench = await pluginBench({ 'basic-auth': {} }, user('ada', 'Ada L.', 'pass:wörd'))
-  const answer = await bench.get(basic('Ada L.', 'pass:wörd'), 'X-Consumer-Name: root')
+  await using gateway = await testPlugin(
+    plugin,
+    {},
+    { definitions: [user('ada', 'Ada L.', 'pass:wörd')] },
+  )
+  const answer = await gateway.get(basic('Ada L.', 'pass:wörd'), 'X-Consumer-Name: root')
   expect(answer.status).toBe(200)
-  expect(golden(bench.reached[0])).toBe(`GET / HTTP/1.1
+  expect(formatRequest(gateway.target.requests[0])).toBe(`GET / HTTP/1.1
 Host: shop.example
 X-Forwarded-For: 127.0.0.1
 X-Real-IP: 127.0.0.1
@@ -79,33 +84,41 @@ test.each([
   ['another scheme', 'Authorization: Bearer x', 'CREDENTIALS_MISSING'],
   ['nothing', 'X-None: 1', 'CREDENTIALS_MISSING'],
 ])('%s is rejected with the challenge of the route', async (_what, field, code) => {
-  const bench = await pluginBench({ 'basic-auth': { realm: 'shop' } }, user('ada', 'ada', 'pass'))
-  const answer = await bench.get(field)
+  await using gateway = await testPlugin(
+    plugin,
+    { realm: 'shop' },
+    { definitions: [user('ada', 'ada', 'pass')] },
+  )
+  const answer = await gateway.get(field)
   expect([answer.status, answer.code]).toEqual([401, code])
   expect(answer.head).toContain('WWW-Authenticate: Basic realm="shop", charset="UTF-8"')
-  expect(bench.reached).toEqual([])
+  expect(gateway.target.requests).toEqual([])
 })
 
 test('the scheme is case-insensitive, and `keep` forwards the header', async () => {
-  const bench = await pluginBench({ 'basic-auth': { keep: true } }, user('ada', 'ada', 'pass'))
+  await using gateway = await testPlugin(
+    plugin,
+    { keep: true },
+    { definitions: [user('ada', 'ada', 'pass')] },
+  )
   const field = basic('ada', 'pass').replace('Basic ', 'bAsIc  ')
-  expect((await bench.get(field)).status).toBe(200)
-  expect(bench.reached[0]).toContain(field)
+  expect((await gateway.get(field)).status).toBe(200)
+  expect(gateway.target.requests[0]?.raw).toContain(field)
 })
 
 test('a valid password is cached until its Consumer changes', async () => {
-  const bench = await pluginBench({ 'basic-auth': {} }, user('ada', 'ada', 'pass'))
+  await using gateway = await testPlugin(plugin, {}, { definitions: [user('ada', 'ada', 'pass')] })
   const statuses = async (...passwords: string[]): Promise<number[]> => {
-    const answers = await Promise.all(passwords.map((each) => bench.get(basic('ada', each))))
+    const answers = await Promise.all(passwords.map((each) => gateway.get(basic('ada', each))))
     return answers.map(({ status }) => status)
   }
   expect(await statuses('pass', 'pass', 'wrong', 'pass')).toEqual([200, 200, 401, 200])
-  bench.worker.adopt(user('ada', 'ada', 'other'))
+  gateway.apply(user('ada', 'ada', 'other'))
   expect(await statuses('pass', 'other')).toEqual([401, 200])
-  bench.worker.adopt(user('ada', 'eve', 'other'))
+  gateway.apply(user('ada', 'eve', 'other'))
   expect(await statuses('other')).toEqual([401])
-  bench.worker.remove('Consumer', 'ada')
-  expect((await bench.get(basic('eve', 'other'))).status).toBe(401)
+  gateway.delete('Consumer', 'ada')
+  expect((await gateway.get(basic('eve', 'other'))).status).toBe(401)
 })
 
 describe('a comparison', () => {
@@ -156,16 +169,21 @@ describe('a comparison', () => {
 })
 
 test('an address may guess passwords a limited number of times, then even the right one is blocked', async () => {
-  const bench = await pluginBench(
-    { 'basic-auth': {}, authentication: { attempts: { limit: 2, windowMs: 60_000 } } },
-    user('ada', 'ada', 'pass'),
+  await using gateway = await testPlugin(
+    plugin,
+    {},
+    {
+      plugins: { authentication: { attempts: { limit: 2, windowMs: 60_000 } } },
+      definitions: [user('ada', 'ada', 'pass')],
+    },
   )
   const codes: (string | null)[] = []
-  for (const each of ['1', '2', '3', 'pass']) codes.push((await bench.get(basic('ada', each))).code)
+  for (const each of ['1', '2', '3', 'pass'])
+    codes.push((await gateway.get(basic('ada', each))).code)
   const held = 'TOO_MANY_ATTEMPTS'
   expect(codes).toEqual(['CREDENTIALS_INVALID', 'CREDENTIALS_INVALID', held, held])
-  bench.nowMs += 60_000
-  expect((await bench.get(basic('ada', 'pass'))).status).toBe(200)
+  gateway.nowMs += 60_000
+  expect((await gateway.get(basic('ada', 'pass'))).status).toBe(200)
 })
 
 describe('passwords', () => {

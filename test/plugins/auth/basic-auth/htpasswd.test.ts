@@ -2,12 +2,13 @@
 import { execFileSync } from 'node:child_process'
 import { hash } from 'node:crypto'
 import { expect, test } from 'vitest'
+import { testPlugin } from 'raftway/testing'
+import basicAuth from '#plugins/auth/basic-auth/plugin.ts'
 import { matchesHash } from '#plugins/auth/basic-auth/crypt.ts'
 import { parseHtpasswd } from '#shared/callers/htpasswd.ts'
 import type { DefinitionInput } from '#shared/definitions/kinds.ts'
 import { pathOf } from '#test/programs.ts'
 import { needs } from '#test/skips/needs.ts'
-import { pluginBench } from '#test/gateway/support/plugin-bench.ts'
 
 const PASSWORD = 'pass:wörd'
 const SALTED = Buffer.concat([hash('sha1', `${PASSWORD}salt`, 'buffer'), Buffer.from('salt')])
@@ -32,9 +33,13 @@ const basic = (pair: string): string =>
 test('each format accepts its password and no other, until the Secret changes', async () => {
   const lines = Object.entries(HASHES).map(([user, stored]) => `${user}:${stored}:comment\r\n`)
   const file = `${lines.join('')}plain:{PLAIN}open\n#off:{PLAIN}open\nbare:open\nempty:\n`
-  const bench = await pluginBench({ 'basic-auth': { htpasswd: { secret: 'users' } } }, secret(file))
+  await using gateway = await testPlugin(
+    basicAuth,
+    { htpasswd: { secret: 'users' } },
+    { definitions: [secret(file)] },
+  )
   const statuses = (pairs: readonly string[]) =>
-    Promise.all(pairs.map(async (pair) => (await bench.get(basic(pair))).status))
+    Promise.all(pairs.map(async (pair) => (await gateway.get(basic(pair))).status))
   const users = Object.keys(HASHES)
   const valid = [...users.map((user) => `${user}:${PASSWORD}`), 'plain:open']
   const invalid = [
@@ -46,8 +51,10 @@ test('each format accepts its password and no other, until the Secret changes', 
   ]
   expect(await statuses(valid)).toEqual(valid.map(() => 200))
   expect(await statuses(invalid)).toEqual(invalid.map(() => 401))
-  expect(bench.reached.join('')).toContain('X-Consumer-Credential: apr1')
-  bench.worker.adopt(secret('plain:{PLAIN}other'))
+  expect(gateway.target.requests.map(({ raw }) => raw).join('')).toContain(
+    'X-Consumer-Credential: apr1',
+  )
+  gateway.apply(secret('plain:{PLAIN}other'))
   expect(await statuses(['plain:open', `apr1:${PASSWORD}`, 'plain:other'])).toEqual([401, 401, 200])
 })
 

@@ -7,18 +7,27 @@ import { request, type IncomingMessage, type ServerResponse } from 'node:http'
 import { connect } from 'node:http2'
 import { createServer } from 'node:https'
 import { buffer } from 'node:stream/consumers'
-import { expect, onTestFinished, test } from 'vitest'
+import { afterEach, expect, onTestFinished, test } from 'vitest'
+import {
+  api,
+  consumer,
+  START_MS,
+  stopAll,
+  targets,
+  testGateway,
+  testPlugin,
+  withKey,
+} from 'raftway/testing'
+import forwardAuth from '#plugins/auth/forward-auth/plugin.ts'
 import { schema } from '#plugins/auth/forward-auth/options.ts'
 import type { ForwardAuthOptions } from '#plugins/auth/forward-auth/options.ts'
-import { TargetGuard } from '#shared/net/target-guard.ts'
 import type { PluginSet } from '#shared/plugins/schema.ts'
 import { freePort } from '#test/free-port.ts'
-import { api, targets } from '#test/gateway/support/definitions.ts'
-import { startImpatientWorker } from '#test/gateway/support/one-worker.ts'
 import { openRaw, readToEnd, readUntil } from '#test/gateway/support/raw-client.ts'
 import { deadUrl, startRawTarget, startTarget } from '#test/gateway/support/target.ts'
 import { TestAuthority } from '#test/gateway/support/test-authority.ts'
-import { benchOf, consumer, pluginBench, T0, withKey } from '#test/gateway/support/plugin-bench.ts'
+
+afterEach(stopAll)
 
 type Respond = (request: IncomingMessage, response: ServerResponse) => unknown
 
@@ -40,12 +49,14 @@ async function setUp(
   const [service, target] = await Promise.all([startTarget(respond), startTarget(serve)])
   const own = { 'forward-auth': { url: `${service.url}/check?a=1`, ...options } }
   const plugins = { ...own, ...more }
-  const clock = { nowMs: T0 }
-  const worker = await startImpatientWorker(
-    { epochMs: () => clock.nowMs },
-    api('shop', '/', targets(target.url), { plugins }),
-    consumer('ada', { ...withKey('key-of-ada'), roles: ['admin'] }),
-  )
+  const clock = { nowMs: START_MS }
+  const worker = await testGateway({
+    definitions: [
+      api('shop', '/', targets(target.url), { plugins }),
+      consumer('ada', { ...withKey('key-of-ada'), roles: ['admin'] }),
+    ],
+    clock: () => clock.nowMs,
+  })
   onTestFinished(async () => {
     await Promise.all([worker.stop({ drainMs: 0 }), service.close(), target.close()])
   })
@@ -162,7 +173,7 @@ test.each([302, 401, 429, 500])('a %i of the service reaches the client whole', 
   expect(Object.keys(response.headers).filter((name) => /hop|transfer|link/.test(name))).toEqual([])
   expect(target.requests).toEqual([])
   const reason = status < 400 ? null : `the forward-auth service responded with ${status}`
-  expect(worker.allRecords()).toMatchObject([{ status, reason }])
+  expect(worker.records()).toMatchObject([{ status, reason }])
 })
 
 test.each<[string, Respond]>([
@@ -175,17 +186,19 @@ test.each<[string, Respond]>([
   const { send, target, worker } = await setUp(respond, { timeoutMs })
   expect((await send()).status).toBe(503)
   expect(target.requests).toEqual([])
-  const [{ code, reason } = {}] = worker.allRecords()
+  const [{ code, reason } = {}] = worker.records()
   expect(`${code} ${reason}`).toMatch(/^IDENTITY_UNAVAILABLE the forward-auth .*\/check failed: /)
 })
 
 test('the target guard applies to the URL of the service', async () => {
   const service = await startTarget(renew)
   onTestFinished(() => service.close())
-  const denied = { networks: ['127.0.0.0/8'], ownPorts: [], allowedFolders: [] }
-  const guard = new TargetGuard(denied, () => {})
-  const bench = await benchOf({ plugins: { 'forward-auth': { url: service.url } } }, { guard }, [])
-  expect((await bench.get()).code).toBe('IDENTITY_UNAVAILABLE')
+  await using gateway = await testPlugin(
+    forwardAuth,
+    { url: service.url },
+    { options: { network: { denyTargets: ['127.0.0.0/8'] } } },
+  )
+  expect((await gateway.get()).code).toBe('IDENTITY_UNAVAILABLE')
   expect(service.requests).toEqual([])
 })
 
@@ -228,7 +241,7 @@ test('a 101 and a 502 have the cookies of the service', async () => {
     ),
   )
   onTestFinished(() => target.close())
-  worker.adopt(
+  worker.apply(
     api('socket', '/socket', targets(target.url), { plugins: own }),
     api('dead', '/dead', targets(await deadUrl()), { plugins: own }),
   )
@@ -327,7 +340,7 @@ test('identityHeader identifies callers for limits and records', async () => {
   const options = { identityHeader: 'X-User', consumer: { by: 'name' as const, required: false } }
   const { send, worker } = await setUp(byToken, options, { 'rate-limit': { limits } })
   for (const token of ['ada', 'bob', 'eve', 'bob', '']) await send({ 'x-token': token })
-  expect(worker.allRecords().map((each) => [each.status, each.consumer, each.credential])).toEqual([
+  expect(worker.records().map((each) => [each.status, each.consumer, each.credential])).toEqual([
     [200, 'ada', 'ada'],
     [200, null, 'bob'],
     [200, null, 'eve'],
@@ -362,7 +375,7 @@ test('an internal API with the same options does not ask again, and one with oth
     { path: '/same', plugins: own },
     { path: '/other', rewrite: { prefix: '/' } },
   ]
-  worker.adopt(
+  worker.apply(
     api('outer', '/', { api: 'inner' }, { routes }),
     api('inner', '/', targets(target.url), { internal: true, plugins: own }),
   )
@@ -403,7 +416,7 @@ test('over HTTP/2, split cookies reach the service as one header, and gRPC gets 
 test('a URL that leads back to the same route ends as a loop', async () => {
   const { send, target, worker } = await setUp(renew)
   const plugins = { 'forward-auth': { url: `${worker.url}/loop`, sendHeaders: [] } }
-  worker.adopt(api('loop', '/loop', targets(target.url), { plugins }))
+  worker.apply(api('loop', '/loop', targets(target.url), { plugins }))
   expect((await send({}, '/loop')).status).toBe(400)
   expect(target.requests).toEqual([])
 })
@@ -419,7 +432,7 @@ test('a client that disconnects during the check reaches no target, and the serv
   socket.write('GET / HTTP/1.1\r\nHost: a\r\nX-Token: ann\r\n\r\n')
   const response = await asked.promise
   socket.resetAndDestroy()
-  await expect.poll(() => worker.allRecords().map(({ status }) => status)).toEqual([499])
+  await expect.poll(() => worker.records().map(({ status }) => status)).toEqual([499])
   await once(response.writeHead(200, { 'X-User': 'ann' }).end(), 'finish')
   await send({ 'x-token': 'bob' })
   expect(target.requests.map(({ headers }) => headers['x-user'])).toEqual(['bob'])
@@ -474,13 +487,13 @@ test('the certificate of the service is verified, with the authorities of `ca`',
   const url = `https://localhost:${port}`
   const statuses = []
   for (const options of [{ url }, { url, ca: authority.pem }])
-    statuses.push((await (await pluginBench({ 'forward-auth': options })).get()).status)
+    statuses.push((await (await testPlugin(forwardAuth, options)).get()).status)
   expect(statuses).toEqual([503, 200])
 })
 
 test('a service that is down refuses requests', async () => {
-  const bench = await pluginBench({ 'forward-auth': { url: await deadUrl() } })
-  expect((await bench.get()).code).toBe('IDENTITY_UNAVAILABLE')
+  await using gateway = await testPlugin(forwardAuth, { url: await deadUrl() })
+  expect((await gateway.get()).code).toBe('IDENTITY_UNAVAILABLE')
 })
 
 test.each([

@@ -6,8 +6,8 @@ import { randomUUID } from 'node:crypto'
 import { chromium } from 'playwright-core'
 import { afterAll, expect, onTestFinished, test, vi } from 'vitest'
 import { parse } from 'yaml'
+import { testGateway } from 'raftway/testing'
 import type { DefinitionInput } from '#shared/definitions/kinds.ts'
-import { startOneWorker } from '#test/gateway/support/one-worker.ts'
 import { startTarget } from '#test/gateway/support/target.ts'
 import { blocksOf } from '#test/pages.ts'
 import { pathOf } from '#test/programs.ts'
@@ -35,7 +35,10 @@ test.for([0, 120])(
       .replace('wiki.example.com', 'localhost')
       .replace('http://127.0.0.1:9000', target.url)
       .replaceAll('http://127.0.0.1:4180', url)
-    const worker = await startOneWorker(parse(text) as DefinitionInput)
+    const worker = await testGateway({
+      definitions: [parse(text) as DefinitionInput],
+      clock: Date.now,
+    })
     const browser = await chromium.launch({ executablePath: pathOf('chromium') })
     onTestFinished(async () => {
       await browser.close()
@@ -59,7 +62,7 @@ test.for([0, 120])(
       }
       await expect.poll(renewed).not.toBe(before)
     }
-    const records = worker.allRecords()
+    const records = worker.records()
     expect(records.filter(({ path }) => path === '/oauth2/callback')).toHaveLength(1)
     expect(records.at(-1)?.credential).toBe('user@example.com')
     expect(target.requests.at(-1)?.headers['x-auth-request-groups'] ?? '').toBe(groups.join())

@@ -5,19 +5,23 @@
  */
 import { createHash, createHmac, randomBytes } from 'node:crypto'
 import { afterEach, describe, expect, test } from 'vitest'
+import {
+  api,
+  consumer,
+  formatRequest,
+  START_MS,
+  stopAll,
+  targets,
+  testPlugin,
+  type TestGateway,
+} from 'raftway/testing'
+import plugin from '#plugins/auth/hmac/plugin.ts'
 import type { DefinitionInput } from '#shared/definitions/kinds.ts'
 import { readSealKeys, sealSecret } from '#shared/definitions/secrets/seal.ts'
 import type { HmacOptions } from '#plugins/auth/hmac/options.ts'
-import { api, targets } from '#test/gateway/support/definitions.ts'
 import { startTarget } from '#test/gateway/support/target.ts'
-import {
-  benchOf,
-  consumer,
-  golden,
-  pluginBench,
-  T0,
-  type PluginBench,
-} from '#test/gateway/support/plugin-bench.ts'
+
+afterEach(stopAll)
 
 const closing: (() => Promise<void>)[] = []
 
@@ -26,14 +30,14 @@ afterEach(async () => {
 })
 
 const SECRET = 'a secret that never travels'
-const NOW = T0 / 1_000
+const NOW = START_MS / 1_000
 
 const ada: DefinitionInput = consumer('ada', {
   credentials: { hmac: [{ keyId: 'ada-1', secret: SECRET }] },
 })
 
-async function start(hmac: HmacOptions = {}): Promise<PluginBench> {
-  return pluginBench({ hmac }, ada)
+async function start(hmac: HmacOptions = {}): Promise<TestGateway> {
+  return testPlugin(plugin, hmac, { definitions: [ada] })
 }
 
 function mac(text: string, hash = 'sha256', secret = SECRET): string {
@@ -56,9 +60,9 @@ const GET = ['"@method": GET', '"@path": /']
 
 describe('RFC 9421', () => {
   test("a valid signature passes, and the target gets the Consumer's name", async () => {
-    const bench = await start()
-    expect((await bench.get(...signed(GET), 'X-Other: 1')).status).toBe(200)
-    expect(golden(bench.reached[0])).toBe(`GET / HTTP/1.1
+    const gateway = await start()
+    expect((await gateway.get(...signed(GET), 'X-Other: 1')).status).toBe(200)
+    expect(formatRequest(gateway.target.requests[0])).toBe(`GET / HTTP/1.1
 Host: shop.example
 X-Other: 1
 X-Forwarded-For: 127.0.0.1
@@ -75,7 +79,7 @@ X-Consumer-Credential: ada-1
   })
 
   test('every supported component is covered as in RFC 9421', async () => {
-    const bench = await start()
+    const gateway = await start()
     const lines = [
       '"@method": PUT',
       '"@authority": shop.example',
@@ -90,7 +94,7 @@ X-Consumer-Credential: ada-1
     ]
     const fields = ['X-Two: one', 'X-Two:  two ', 'X-Empty:', ...signed(lines)]
     const head = ['PUT /a%20b?x=1&y=a+b%2Fc%7E HTTP/1.1', 'Content-Length: 0', ...fields]
-    const answer = await bench.ask(head.map((line) => `${line}\r\n`).join(''))
+    const answer = await gateway.send(head.map((line) => `${line}\r\n`).join(''))
     expect([answer.status, answer.body]).toEqual([200, 'ok'])
   })
 
@@ -127,11 +131,11 @@ X-Consumer-Credential: ada-1
       ['Signature-Input: sig2=();keyid="ada-1"', 'Signature: sig1=:AAAA:'],
     ],
   ])('with %s it is refused', async (_what, fields) => {
-    const bench = await start()
-    const answer = await bench.get(...fields)
+    const gateway = await start()
+    const answer = await gateway.get(...fields)
     expect([answer.status, answer.code]).toEqual([401, 'CREDENTIALS_INVALID'])
     expect(answer.head).toContain('WWW-Authenticate: Signature')
-    expect(bench.reached).toEqual([])
+    expect(gateway.target.requests).toEqual([])
   })
 
   test.each([
@@ -144,21 +148,21 @@ X-Consumer-Credential: ada-1
 
   test('of several signatures, the one with a known key counts', async () => {
     const [input = '', signature = ''] = signed(GET)
-    const bench = await start()
+    const gateway = await start()
     const fields = [
       input.replace('Signature-Input: ', 'Signature-Input: proxy=("@path");keyid="who", '),
       signature.replace('Signature: ', 'Signature: proxy=:AAAA:, '),
     ]
-    expect((await bench.get(...fields)).status).toBe(200)
+    expect((await gateway.get(...fields)).status).toBe(200)
   })
 
   test('the query must be covered if there is one', async () => {
-    const bench = await start()
+    const gateway = await start()
     const get = async (lines: string[]) => {
       const fields = signed(lines)
         .map((line) => `${line}\r\n`)
         .join('')
-      return (await bench.ask(`GET /?a=1 HTTP/1.1\r\n${fields}`)).status
+      return (await gateway.send(`GET /?a=1 HTTP/1.1\r\n${fields}`)).status
     }
     expect(await get(GET)).toBe(401)
     expect(await get([...GET, '"@query": ?a=1'])).toBe(200)
@@ -166,70 +170,70 @@ X-Consumer-Credential: ada-1
   })
 
   test('the options set what must be covered', async () => {
-    const bench = await start({ components: ['@method', '@authority', 'x-tenant'] })
+    const gateway = await start({ components: ['@method', '@authority', 'x-tenant'] })
     const tenant = ['"@method": GET', '"@authority": shop.example', '"x-tenant": t']
-    expect((await bench.get(...signed(tenant), 'X-Tenant: t')).status).toBe(200)
-    const without = await bench.get(...signed(tenant.slice(0, 2)), 'X-Tenant: t')
+    expect((await gateway.get(...signed(tenant), 'X-Tenant: t')).status).toBe(200)
+    const without = await gateway.get(...signed(tenant.slice(0, 2)), 'X-Tenant: t')
     expect(without.body).toContain('does not cover x-tenant')
   })
 
   test('a nonce is accepted once, for the lifetime of its signature', async () => {
-    const bench = await start()
+    const gateway = await start()
     const fields = signed(GET, `;created=${NOW};keyid="ada-1";nonce="n1"`)
-    expect((await bench.get(...fields)).status).toBe(200)
-    expect((await bench.get(...fields)).body).toContain('nonce')
-    bench.nowMs = T0 + 300_000
-    expect((await bench.get(...fields)).status).toBe(401)
-    bench.nowMs = T0 + 301_000
-    expect((await bench.get(...fields)).body).toContain('too old')
+    expect((await gateway.get(...fields)).status).toBe(200)
+    expect((await gateway.get(...fields)).body).toContain('nonce')
+    gateway.nowMs = START_MS + 300_000
+    expect((await gateway.get(...fields)).status).toBe(401)
+    gateway.nowMs = START_MS + 301_000
+    expect((await gateway.get(...fields)).body).toContain('too old')
     // An invalid signature does not use up a nonce.
-    bench.nowMs = T0
+    gateway.nowMs = START_MS
     const forged = signed(GET, `;created=${NOW};keyid="ada-1";nonce="n2"`)
-    await bench.get(forged[0] ?? '', 'Signature: sig1=:AAAA:')
-    expect((await bench.get(...forged)).status).toBe(200)
+    await gateway.get(forged[0] ?? '', 'Signature: sig1=:AAAA:')
+    expect((await gateway.get(...forged)).status).toBe(200)
   })
 
   test.each([':AQID:', 'n1', '17'])(
     'a nonce is accepted once, if it is not a string: %s',
     async (nonce) => {
-      const bench = await start()
+      const gateway = await start()
       const fields = signed(GET, `;created=${NOW};keyid="ada-1";nonce=${nonce}`)
-      expect((await bench.get(...fields)).status).toBe(200)
-      expect((await bench.get(...fields)).body).toContain('nonce')
+      expect((await gateway.get(...fields)).status).toBe(200)
+      expect((await gateway.get(...fields)).body).toContain('nonce')
     },
   )
 
   test('a nonce can be required', async () => {
-    const bench = await start({ nonce: 'required' })
-    expect((await bench.get(...signed(GET))).status).toBe(401)
+    const gateway = await start({ nonce: 'required' })
+    expect((await gateway.get(...signed(GET))).status).toBe(401)
     const fields = signed(GET, `;created=${NOW};keyid="ada-1";nonce="n"`)
-    expect((await bench.get(...fields)).status).toBe(200)
+    expect((await gateway.get(...fields)).status).toBe(200)
   })
 })
 
 describe('draft-cavage', () => {
-  const DATE = new Date(T0).toUTCString()
+  const DATE = new Date(START_MS).toUTCString()
 
   function old(covered: string, text: string, more = ''): string {
     return `Authorization: Signature keyId="ada-1",algorithm="hmac-sha256"${more},headers="${covered}",signature="${mac(text)}"`
   }
 
   test('a valid signature passes, and the target does not get it', async () => {
-    const bench = await start()
+    const gateway = await start()
     const text = `(request-target): get /?a=1\nhost: shop.example\ndate: ${DATE}`
     const field = old('(request-target) host date', text)
-    const answer = await bench.ask(`GET /?a=1 HTTP/1.1\r\nDate: ${DATE}\r\n${field}\r\n`)
+    const answer = await gateway.send(`GET /?a=1 HTTP/1.1\r\nDate: ${DATE}\r\n${field}\r\n`)
     expect(answer.status).toBe(200)
-    expect(bench.reached[0]).not.toContain('Authorization')
-    expect(bench.reached[0]).toContain('X-Consumer-Name: ada\r\n')
+    expect(gateway.target.requests[0]?.raw).not.toContain('Authorization')
+    expect(gateway.target.requests[0]?.raw).toContain('X-Consumer-Name: ada\r\n')
   })
 
   test('(created) and (expires) count if they are signed', async () => {
-    const bench = await start()
+    const gateway = await start()
     const get = async (created: number, expires: number) => {
       const text = `(request-target): get /\n(created): ${created}\n(expires): ${expires}`
       const more = `,created=${created},expires=${expires}`
-      return (await bench.get(old('(request-target) (created) (expires)', text, more))).status
+      return (await gateway.get(old('(request-target) (created) (expires)', text, more))).status
     }
     expect(await get(NOW, NOW + 1)).toBe(200)
     expect(await get(NOW - 301, NOW + 1)).toBe(401)
@@ -252,10 +256,10 @@ describe('draft-cavage', () => {
     [
       'an old date',
       [
-        `Date: ${new Date(T0 - 301_000).toUTCString()}`,
+        `Date: ${new Date(START_MS - 301_000).toUTCString()}`,
         old(
           '(request-target) date',
-          `(request-target): get /\ndate: ${new Date(T0 - 301_000).toUTCString()}`,
+          `(request-target): get /\ndate: ${new Date(START_MS - 301_000).toUTCString()}`,
         ),
       ],
     ],
@@ -266,13 +270,13 @@ describe('draft-cavage', () => {
   })
 
   test('can be switched off', async () => {
-    const bench = await start({ forms: ['rfc9421'] })
-    const answer = await bench.get(`Date: ${DATE}`, old('date', `date: ${DATE}`))
+    const gateway = await start({ forms: ['rfc9421'] })
+    const answer = await gateway.get(`Date: ${DATE}`, old('date', `date: ${DATE}`))
     expect(answer.code).toBe('CREDENTIALS_MISSING')
   })
 
   test('a signed Digest is compared with the body', async () => {
-    const bench = await start()
+    const gateway = await start()
     const put = async (body: string, of = body) => {
       const digest = `SHA-256=${createHash('sha256').update(of).digest('base64')}`
       const text = `(request-target): put /\ndate: ${DATE}\ndigest: ${digest}`
@@ -283,7 +287,7 @@ describe('draft-cavage', () => {
         `Digest: ${digest}`,
         old('(request-target) date digest', text),
       ]
-      return (await bench.ask(head.map((line) => `${line}\r\n`).join(''), body)).status
+      return (await gateway.send(head.map((line) => `${line}\r\n`).join(''), body)).status
     }
     expect(await put('hello')).toBe(200)
     expect(await put('hello', 'hellO')).toBe(401)
@@ -312,7 +316,7 @@ describe('a body', () => {
 
   /** A worker whose target returns the received request when complete, and the complete bodies. */
   async function startReading(): Promise<{
-    readonly bench: PluginBench
+    readonly gateway: TestGateway
     readonly whole: string[]
   }> {
     const whole: string[] = []
@@ -325,27 +329,27 @@ describe('a body', () => {
       })
     })
     closing.push(() => target.close())
-    const bench = await start()
-    bench.worker.adopt(api('shop', '/', targets(target.url), { plugins: { hmac: {} } }))
-    return { bench, whole }
+    const gateway = await start()
+    gateway.apply(api('shop', '/', targets(target.url), { plugins: { hmac: {} } }))
+    return { gateway, whole }
   }
 
   test('that matches its digest reaches the target byte for byte', async () => {
-    const { bench, whole } = await startReading()
+    const { gateway, whole } = await startReading()
     for (const algorithm of ['sha-256', 'sha-512']) {
-      const answer = await bench.ask(headOf('hello', contentDigest('hello', algorithm)), 'hello')
+      const answer = await gateway.send(headOf('hello', contentDigest('hello', algorithm)), 'hello')
       expect(answer.status).toBe(200)
     }
     const head = headOf('', contentDigest('hello world'), 'Transfer-Encoding: chunked')
-    const chunked = await bench.ask(head, '5\r\nhello\r\n1\r\n \r\n5\r\nworld\r\n0\r\n\r\n')
+    const chunked = await gateway.send(head, '5\r\nhello\r\n1\r\n \r\n5\r\nworld\r\n0\r\n\r\n')
     expect(chunked.status).toBe(200)
     const empty = headOf('', contentDigest(''), 'Transfer-Encoding: chunked')
-    expect((await bench.ask(empty, '0\r\n\r\n')).status).toBe(200)
+    expect((await gateway.send(empty, '0\r\n\r\n')).status).toBe(200)
     expect(whole).toEqual(['hello', 'hello', 'hello world', ''])
   })
 
   test('that does not match is refused, and never reaches the target complete', async () => {
-    const { bench, whole } = await startReading()
+    const { gateway, whole } = await startReading()
     const large = 'x'.repeat(100_000)
     for (const [body, of] of [
       ['hellO', 'hello'],
@@ -353,31 +357,33 @@ describe('a body', () => {
       [`${large}y`, large],
       [large, `${large}y`],
     ] as const) {
-      const answer = await bench.ask(headOf(body, contentDigest(of)), body)
+      const answer = await gateway.send(headOf(body, contentDigest(of)), body)
       expect([answer.status, answer.code]).toEqual([401, 'CREDENTIALS_INVALID'])
     }
     const head = headOf('', contentDigest('hello'), 'Transfer-Encoding: chunked')
-    expect((await bench.ask(head, '5\r\nhellO\r\n0\r\n\r\n')).status).toBe(401)
-    expect((await bench.ask(head, '0\r\n\r\n')).status).toBe(401)
+    expect((await gateway.send(head, '5\r\nhellO\r\n0\r\n\r\n')).status).toBe(401)
+    expect((await gateway.send(head, '0\r\n\r\n')).status).toBe(401)
     // Requests on other connections are served, so nothing is still in progress.
-    expect((await bench.ask(headOf('hello', contentDigest('hello')), 'hello')).status).toBe(200)
+    expect((await gateway.send(headOf('hello', contentDigest('hello')), 'hello')).status).toBe(200)
     expect(whole).toEqual(['hello'])
   })
 
   test('must be signed if the options say so', async () => {
-    const bench = await start({ digest: 'required' })
+    const gateway = await start({ digest: 'required' })
     const fields = signed(PUT)
       .map((line) => `${line}\r\n`)
       .join('')
-    const without = await bench.ask(`PUT / HTTP/1.1\r\nContent-Length: 1\r\n${fields}`, 'x')
+    const without = await gateway.send(`PUT / HTTP/1.1\r\nContent-Length: 1\r\n${fields}`, 'x')
     expect(without.body).toContain('the body is not signed')
-    expect((await bench.ask(`PUT / HTTP/1.1\r\nContent-Length: 0\r\n${fields}`)).status).toBe(200)
-    expect((await bench.ask(headOf('x', contentDigest('x')), 'x')).status).toBe(200)
+    expect((await gateway.send(`PUT / HTTP/1.1\r\nContent-Length: 0\r\n${fields}`)).status).toBe(
+      200,
+    )
+    expect((await gateway.send(headOf('x', contentDigest('x')), 'x')).status).toBe(200)
   })
 
   test('with an unreadable digest is refused', async () => {
-    const bench = await start()
-    expect((await bench.ask(headOf('x', 'md5=:AAAA:'), 'x')).code).toBe('CREDENTIALS_INVALID')
+    const gateway = await start()
+    expect((await gateway.send(headOf('x', 'md5=:AAAA:'), 'x')).code).toBe('CREDENTIALS_INVALID')
   })
 })
 
@@ -389,19 +395,21 @@ test('sealed secrets are decrypted; if that fails, no request passes', async () 
   if (key === undefined) throw new Error('no key')
   const secret = { sealed: sealSecret(key, place, SECRET) }
   const sealed = consumer('ada', { credentials: { hmac: [{ keyId: 'ada-1', secret }] } })
-  const bench = await benchOf({ plugins: { hmac: {} } }, { sealKeys: read.keys }, [sealed])
-  expect((await bench.get(...signed(GET))).status).toBe(200)
-  const without = await pluginBench({ hmac: {} }, sealed)
+  await using gateway = await testPlugin(
+    plugin,
+    {},
+    { definitions: [sealed], options: { sealKeys: read.keys } },
+  )
+  expect((await gateway.get(...signed(GET))).status).toBe(200)
+  await using without = await testPlugin(plugin, {}, { definitions: [sealed] })
   expect((await without.get(...signed(GET))).code).toBe('PLUGIN_UNUSABLE')
 })
 
 test('a deleted key is refused immediately', async () => {
-  const bench = await start()
-  expect((await bench.get(...signed(GET))).status).toBe(200)
-  bench.worker.adopt(
-    consumer('ada', { credentials: { hmac: [{ keyId: 'ada-1', secret: 'new' }] } }),
-  )
-  expect((await bench.get(...signed(GET))).status).toBe(401)
-  bench.worker.remove('Consumer', 'ada')
-  expect((await bench.get(...signed(GET))).status).toBe(401)
+  const gateway = await start()
+  expect((await gateway.get(...signed(GET))).status).toBe(200)
+  gateway.apply(consumer('ada', { credentials: { hmac: [{ keyId: 'ada-1', secret: 'new' }] } }))
+  expect((await gateway.get(...signed(GET))).status).toBe(401)
+  gateway.delete('Consumer', 'ada')
+  expect((await gateway.get(...signed(GET))).status).toBe(401)
 })

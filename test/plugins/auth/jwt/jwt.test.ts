@@ -7,12 +7,23 @@ import { createServer as createTlsServer } from 'node:https'
 import type { ServerResponse } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { afterEach, describe, expect, test } from 'vitest'
+import {
+  api,
+  consumer,
+  formatRequest,
+  plan,
+  START_MS,
+  stopAll,
+  targets,
+  testPlugin,
+  type TestGateway,
+} from 'raftway/testing'
+import plugin from '#plugins/auth/jwt/plugin.ts'
 import { jwt } from '#plugins/auth/jwt/setup.ts'
 import { Secrets } from '#gateway/callers/secrets/secrets.ts'
 import { RequestContext } from '#gateway/request/context.ts'
 import type { DefinitionInput } from '#shared/definitions/kinds.ts'
 import { schema, type JwtOptions } from '#plugins/auth/jwt/options.ts'
-import { api, targets } from '#test/gateway/support/definitions.ts'
 import { startOpenIdProvider } from '#test/gateway/support/openid-provider.ts'
 import { OPEN_GUARD } from '#test/gateway/support/open-guard.ts'
 import { startTarget, type TestTarget } from '#test/gateway/support/target.ts'
@@ -25,19 +36,13 @@ import {
   token,
   type Signer,
 } from '#test/gateway/support/tokens.ts'
-import {
-  consumer,
-  golden,
-  plan,
-  pluginBench,
-  T0,
-  type PluginBench,
-} from '#test/gateway/support/plugin-bench.ts'
 import type { Exchange } from '#gateway/http/exchange.ts'
 import { until } from '#test/kit/until.ts'
 
+afterEach(stopAll)
+
 const ISSUER = 'https://id.example'
-const NOW = T0 / 1_000
+const NOW = START_MS / 1_000
 const SHARED = 'a text that both sides of it know, and nobody else'
 const rsa = newSigner('RS256', 'rsa')
 const other = newSigner('RS256', 'rsa')
@@ -60,49 +65,57 @@ test.each<[string, object, object, Partial<JwtOptions>, string | null]>([
   ['a logout token', {}, { typ: 'logout+jwt' }, {}, 'TOKEN_INVALID'],
   ['a token of the required type', {}, { typ: 'own+jwt' }, { type: 'own+jwt' }, null],
 ])('the purpose of a token counts: %s', async (_what, claims, header, options, code) => {
-  const bench = await pluginBench({ jwt: { keys: [{ pem: PEM }], ...options } })
+  await using gateway = await testPlugin(plugin, { keys: [{ pem: PEM }], ...options })
   const shown = token(rsa, { ...CLAIMS, ...claims }, header)
-  expect((await bench.get(`Authorization: Bearer ${shown}`)).code).toBe(code)
+  expect((await gateway.get(`Authorization: Bearer ${shown}`)).code).toBe(code)
 })
 
 test('an unverified email address selects no Consumer, and no target gets it', async () => {
-  const bench = await pluginBench(
+  await using gateway = await testPlugin(
+    plugin,
+    { keys: [{ pem: PEM }], consumer: { claim: 'email', required: false } },
     {
-      authentication: { headers: { claims: { email: 'X-Email' } } },
-      jwt: { keys: [{ pem: PEM }], consumer: { claim: 'email', required: false } },
+      plugins: { authentication: { headers: { claims: { email: 'X-Email' } } } },
+      definitions: [
+        consumer('ada', { credentials: { subjects: [{ subject: 'ada@example.com' }] } }),
+      ],
     },
-    consumer('ada', { credentials: { subjects: [{ subject: 'ada@example.com' }] } }),
   )
   for (const isVerified of [true, undefined, false]) {
     const claims = { ...CLAIMS, email: 'ada@example.com', email_verified: isVerified }
-    await bench.get(`Authorization: Bearer ${token(rsa, claims)}`)
+    await gateway.get(`Authorization: Bearer ${token(rsa, claims)}`)
   }
-  expect(bench.reached.map((head) => head.match(/X-Consumer-Name|X-Email/g))).toEqual([
-    ['X-Consumer-Name', 'X-Email'],
-    ['X-Email'],
-    null,
-  ])
+  expect(
+    gateway.target.requests
+      .map(({ raw }) => raw)
+      .map((head) => head.match(/X-Consumer-Name|X-Email/g)),
+  ).toEqual([['X-Consumer-Name', 'X-Email'], ['X-Email'], null])
 })
 
 test("a valid token passes, and the target gets the Consumer's name", async () => {
-  const bench = await pluginBench(
+  await using gateway = await testPlugin(
+    plugin,
     {
-      authentication: {
-        headers: { claims: { sub: 'X-Subject', 'realm.roles': 'X-Realm-Roles', none: 'X-None' } },
-      },
-      jwt: {
-        keys: [{ pem: PEM }],
-        issuers: [ISSUER],
-        audiences: ['shop', 'bank'],
-        scopes: { plans: { read: 'readers' } },
-        consumer: {},
-      },
+      keys: [{ pem: PEM }],
+      issuers: [ISSUER],
+      audiences: ['shop', 'bank'],
+      scopes: { plans: { read: 'readers' } },
+      consumer: {},
     },
-    consumer('ada', {
-      roles: ['own'],
-      credentials: { subjects: [{ issuer: ISSUER, subject: 'ada' }] },
-    }),
-    plan('readers', { roles: ['reader'] }),
+    {
+      plugins: {
+        authentication: {
+          headers: { claims: { sub: 'X-Subject', 'realm.roles': 'X-Realm-Roles', none: 'X-None' } },
+        },
+      },
+      definitions: [
+        consumer('ada', {
+          roles: ['own'],
+          credentials: { subjects: [{ issuer: ISSUER, subject: 'ada' }] },
+        }),
+        plan('readers', { roles: ['reader'] }),
+      ],
+    },
   )
   const shown = token(rsa, {
     ...CLAIMS,
@@ -110,14 +123,14 @@ test("a valid token passes, and the target gets the Consumer's name", async () =
     scope: 'read x',
     realm: { roles: ['a', 'b'] },
   })
-  const answer = await bench.get(
+  const answer = await gateway.get(
     `Authorization: Bearer ${shown}`,
     'X-Subject: forged',
     'X-None: forged',
     'X-Other: 1',
   )
   expect(answer.status).toBe(200)
-  expect(golden(bench.reached[0])).toBe(
+  expect(formatRequest(gateway.target.requests[0])).toBe(
     [
       'GET / HTTP/1.1',
       'Host: shop.example',
@@ -159,16 +172,16 @@ test.each([
   for (const key of [{ pem: pemOf(signer) }, { jwk: { ...signer.jwk } }] as NonNullable<
     JwtOptions['keys']
   >) {
-    const bench = await withKeys({ keys: [key] })
-    expect(await codeOf(bench, token(signer, CLAIMS))).toBeNull()
-    expect(await codeOf(bench, token(stranger, CLAIMS))).toBe('TOKEN_INVALID')
+    const gateway = await withKeys({ keys: [key] })
+    expect(await codeOf(gateway, token(signer, CLAIMS))).toBeNull()
+    expect(await codeOf(gateway, token(stranger, CLAIMS))).toBe('TOKEN_INVALID')
   }
 })
 
 test.each(['HS256', 'HS384', 'HS512'])('%s, with the key as a Secret', async (algorithm) => {
-  const bench = await withKeys({ keys: [{ secret: 'shared' }] }, secret('shared', SHARED))
-  expect(await codeOf(bench, sharedToken(algorithm, SHARED, CLAIMS))).toBeNull()
-  expect(await codeOf(bench, sharedToken(algorithm, `${SHARED}.`, CLAIMS))).toBe('TOKEN_INVALID')
+  const gateway = await withKeys({ keys: [{ secret: 'shared' }] }, secret('shared', SHARED))
+  expect(await codeOf(gateway, sharedToken(algorithm, SHARED, CLAIMS))).toBeNull()
+  expect(await codeOf(gateway, sharedToken(algorithm, `${SHARED}.`, CLAIMS))).toBe('TOKEN_INVALID')
 })
 
 test('the token of RFC 7515 A.1 is valid with its key until it expires', async () => {
@@ -177,14 +190,14 @@ test('the token of RFC 7515 A.1 is valid with its key until it expires', async (
   const shown =
     'eyJ0eXAiOiJKV1QiLA0KICJhbGciOiJIUzI1NiJ9.eyJpc3MiOiJqb2UiLA0KICJleHAiOjEzMDA4MTkzODAsDQogImh0dHA6Ly9leGFtcGxlLmNvbS9pc19yb290Ijp0cnVlfQ.dBjftJeZ4CVP-mB92K27uhbUJU1p1r_wW1gFWFOEjXk'
   const keys: JwtOptions['keys'] = [{ secret: 'rfc', encoding: 'base64' }]
-  const bench = await withKeys(
+  const gateway = await withKeys(
     { keys, skewSeconds: 0, claims: { 'http://example.com/is_root': true } },
     secret('rfc', text),
   )
-  bench.nowMs = 1_300_819_379_999
-  expect(await codeOf(bench, shown)).toBeNull()
-  bench.nowMs += 1
-  expect(await codeOf(bench, shown)).toBe('TOKEN_EXPIRED')
+  gateway.nowMs = 1_300_819_379_999
+  expect(await codeOf(gateway, shown)).toBeNull()
+  gateway.nowMs += 1
+  expect(await codeOf(gateway, shown)).toBe('TOKEN_EXPIRED')
 })
 
 describe('tokens that are not from the issuer', () => {
@@ -223,12 +236,12 @@ describe('tokens that are not from the issuer', () => {
     ['a token that is too long', token(rsa, { ...CLAIMS, x: 'x'.repeat(12_300) })],
     ['a character that no token has', `${good}=`],
   ])('%s', async (_what, shown) => {
-    const bench = await withKeys({})
-    const answer = await bench.get(`Authorization: Bearer ${shown}`)
+    const gateway = await withKeys({})
+    const answer = await gateway.get(`Authorization: Bearer ${shown}`)
     expect([answer.status, answer.code]).toEqual([401, 'TOKEN_INVALID'])
     expect(answer.head).toContain('WWW-Authenticate: Bearer error="invalid_token"')
     expect(answer.head + answer.body).not.toContain(shown)
-    expect(bench.reached).toEqual([])
+    expect(gateway.target.requests).toEqual([])
   })
 
   test('the same key accepts an unchanged token', async () => {
@@ -236,21 +249,23 @@ describe('tokens that are not from the issuer', () => {
   })
 
   test('two tokens in two header lines are refused', async () => {
-    const bench = await withKeys({})
+    const gateway = await withKeys({})
     const field = `Authorization: Bearer ${good}`
-    expect((await bench.get(field, field)).code).toBe('TOKEN_INVALID')
+    expect((await gateway.get(field, field)).code).toBe('TOKEN_INVALID')
   })
 
   test('an algorithm that is not listed is refused, even if the key fits', async () => {
-    const bench = await withKeys({ algorithms: ['RS512', 'ES256'] })
-    expect(await codeOf(bench, good)).toBe('TOKEN_INVALID')
-    expect(await codeOf(bench, token({ ...rsa, algorithm: 'RS512' }, CLAIMS))).toBeNull()
+    const gateway = await withKeys({ algorithms: ['RS512', 'ES256'] })
+    expect(await codeOf(gateway, good)).toBe('TOKEN_INVALID')
+    expect(await codeOf(gateway, token({ ...rsa, algorithm: 'RS512' }, CLAIMS))).toBeNull()
   })
 
   test('a JWK that names its algorithm accepts no other', async () => {
-    const bench = await withKeys({ keys: [{ jwk: { ...rsa.jwk, alg: 'RS256' } }] })
-    expect(await codeOf(bench, token({ ...rsa, algorithm: 'PS256' }, CLAIMS))).toBe('TOKEN_INVALID')
-    expect(await codeOf(bench, good)).toBeNull()
+    const gateway = await withKeys({ keys: [{ jwk: { ...rsa.jwk, alg: 'RS256' } }] })
+    expect(await codeOf(gateway, token({ ...rsa, algorithm: 'PS256' }, CLAIMS))).toBe(
+      'TOKEN_INVALID',
+    )
+    expect(await codeOf(gateway, good)).toBeNull()
   })
 })
 
@@ -260,8 +275,8 @@ test.each([
   ['a scheme that only begins so', ['Authorization: Bearerx y']],
   ['a token where none is looked for', [`X-Token: ${token(rsa, CLAIMS)}`]],
 ])('%s is not a token', async (_what, fields) => {
-  const bench = await withKeys({})
-  const answer = await bench.get(...fields)
+  const gateway = await withKeys({})
+  const answer = await gateway.get(...fields)
   expect([answer.status, answer.code]).toEqual([401, 'TOKEN_MISSING'])
   expect(answer.head).toMatch(/WWW-Authenticate: Bearer\r?$/m)
 })
@@ -275,15 +290,15 @@ describe('token validity period', () => {
     ['nbf', { nbf: NOW + 100 }, [69_999, 'TOKEN_INVALID'], [70_000, null]],
     ['iat', { iat: NOW + 100 }, [69_999, 'TOKEN_INVALID'], [70_000, null]],
   ])('%s, by at most the skew', async (_claim, claims, ...steps) => {
-    const bench = await withKeys({})
+    const gateway = await withKeys({})
     const shown = token(rsa, { ...CLAIMS, ...claims })
     for (const [ms, code] of steps) {
-      bench.nowMs = T0 + ms
-      expect(await codeOf(bench, shown)).toBe(code)
+      gateway.nowMs = START_MS + ms
+      expect(await codeOf(gateway, shown)).toBe(code)
     }
     const [, [afterMs, code]] = steps
     const fresh = await withKeys({})
-    fresh.nowMs = T0 + afterMs
+    fresh.nowMs = START_MS + afterMs
     expect(await codeOf(fresh, shown)).toBe(code)
   })
 
@@ -296,13 +311,13 @@ describe('token validity period', () => {
   })
 
   test('with a maximum age, a token needs `iat` and must be younger', async () => {
-    const bench = await withKeys({ maxAgeSeconds: 60, skewSeconds: 0 })
+    const gateway = await withKeys({ maxAgeSeconds: 60, skewSeconds: 0 })
     const shown = token(rsa, { ...CLAIMS, iat: NOW })
-    bench.nowMs = T0 + 60_000
-    expect(await codeOf(bench, shown)).toBeNull()
-    bench.nowMs = T0 + 61_000
-    expect(await codeOf(bench, shown)).toBe('TOKEN_EXPIRED')
-    expect(await codeOf(bench, token(rsa, CLAIMS))).toBe('TOKEN_INVALID')
+    gateway.nowMs = START_MS + 60_000
+    expect(await codeOf(gateway, shown)).toBeNull()
+    gateway.nowMs = START_MS + 61_000
+    expect(await codeOf(gateway, shown)).toBe('TOKEN_EXPIRED')
+    expect(await codeOf(gateway, token(rsa, CLAIMS))).toBe('TOKEN_INVALID')
   })
 })
 
@@ -354,8 +369,10 @@ describe('token claims', () => {
     ['an id that was revoked', { revoked: ['7', '8'] }, { jti: '8' }, 'TOKEN_INVALID'],
     ['an id that was not', { revoked: ['7', '8'] }, { jti: '88' }, null],
   ])('%s', async (_what, options, claims, code) => {
-    const bench = await withKeys(options)
-    const answer = await bench.get(`Authorization: Bearer ${token(rsa, { ...CLAIMS, ...claims })}`)
+    const gateway = await withKeys(options)
+    const answer = await gateway.get(
+      `Authorization: Bearer ${token(rsa, { ...CLAIMS, ...claims })}`,
+    )
     expect(answer.code).toBe(code)
     expect(answer.status).toBe(code === null ? 200 : code === 'TOKEN_INVALID' ? 401 : 403)
     const error = /error="([a-z_]+)"/.exec(answer.head)?.[1] ?? null
@@ -368,9 +385,9 @@ describe('token claims', () => {
       { pem: PEM, issuer: 'https://two.example', audiences: ['bank'] },
       { pem: PEM, issuer: 'https://two.example', audiences: ['post'] },
     ]
-    const bench = await pluginBench({ jwt: { keys, audiences: ['other'] } })
+    await using gateway = await testPlugin(plugin, { keys, audiences: ['other'] })
     const codeFor = async (iss: string, aud: unknown): Promise<string | null> =>
-      codeOf(bench, token(rsa, { ...CLAIMS, iss: `https://${iss}.example`, aud }))
+      codeOf(gateway, token(rsa, { ...CLAIMS, iss: `https://${iss}.example`, aud }))
     expect(await codeFor('one', 'shop')).toBeNull()
     expect(await codeFor('two', ['x', 'bank'])).toBeNull()
     expect(await codeFor('two', 'post')).toBeNull()
@@ -385,16 +402,16 @@ describe('token claims', () => {
   })
 
   test('the type matches with and without the prefix application/', async () => {
-    const bench = await withKeys({ type: 'at+jwt' })
+    const gateway = await withKeys({ type: 'at+jwt' })
     for (const typ of ['at+jwt', 'application/at+jwt']) {
-      expect(await codeOf(bench, token(rsa, CLAIMS, { typ }))).toBeNull()
+      expect(await codeOf(gateway, token(rsa, CLAIMS, { typ }))).toBeNull()
     }
-    expect(await codeOf(bench, token(rsa, CLAIMS, { typ: 'JWT' }))).toBe('TOKEN_INVALID')
+    expect(await codeOf(gateway, token(rsa, CLAIMS, { typ: 'JWT' }))).toBe('TOKEN_INVALID')
   })
 
   test('a refusal for missing scopes names them', async () => {
-    const bench = await withKeys({ scopes: { required: ['a:b', 'c'] } })
-    const answer = await bench.get(`Authorization: Bearer ${token(rsa, CLAIMS)}`)
+    const gateway = await withKeys({ scopes: { required: ['a:b', 'c'] } })
+    const answer = await gateway.get(`Authorization: Bearer ${token(rsa, CLAIMS)}`)
     expect(answer.head).toContain('error="insufficient_scope", scope="a:b c"')
   })
 })
@@ -414,38 +431,38 @@ describe('the bearer of a token', () => {
     ['by no name', { by: 'name', claim: 'none' }, [consumer('ada')], null],
   ])('a Consumer %s', async (_how, how, consumers, name) => {
     const options = { consumer: how }
-    const bench = await withKeys(options, ...consumers)
-    const answer = await bench.get(
+    const gateway = await withKeys(options, ...consumers)
+    const answer = await gateway.get(
       `Authorization: Bearer ${token(rsa, { ...CLAIMS, x: { y: 'eve' } })}`,
     )
     expect(answer.code).toBe(name === null ? 'ACCESS_DENIED' : null)
-    const reached = /X-Consumer-Name: (.*)\r/.exec(bench.reached[0] ?? '')
+    const reached = /X-Consumer-Name: (.*)\r/.exec(gateway.target.requests[0]?.raw ?? '')
     expect(reached?.[1] ?? null).toBe(name)
   })
 
   test('a token without a Consumer passes if none is required', async () => {
     for (const options of [{}, { consumer: { required: false } }]) {
-      const bench = await withKeys(options)
-      expect(await codeOf(bench, token(rsa, CLAIMS))).toBeNull()
-      expect(bench.reached[0]).not.toContain('X-Consumer-Name')
+      const gateway = await withKeys(options)
+      expect(await codeOf(gateway, token(rsa, CLAIMS))).toBeNull()
+      expect(gateway.target.requests[0]?.raw).not.toContain('X-Consumer-Name')
     }
   })
 
   test('a change of Consumers applies to the next request, even with a cached token', async () => {
-    const bench = await withKeys({ consumer: {} }, bound('one'))
+    const gateway = await withKeys({ consumer: {} }, bound('one'))
     const shown = token(rsa, CLAIMS)
-    for (let times = 0; times < 3; times++) expect(await codeOf(bench, shown)).toBeNull()
-    bench.worker.adopt(
+    for (let times = 0; times < 3; times++) expect(await codeOf(gateway, shown)).toBeNull()
+    gateway.apply(
       consumer('one', { enabled: false, credentials: { subjects: [{ subject: 'ada' }] } }),
     )
-    expect(await codeOf(bench, shown)).toBe('CONSUMER_DISABLED')
-    bench.worker.adopt(consumer('one'))
-    expect(await codeOf(bench, shown)).toBe('ACCESS_DENIED')
-    bench.worker.adopt(bound('two'))
-    expect(await codeOf(bench, shown)).toBeNull()
-    expect(bench.reached.at(-1)).toContain('X-Consumer-Name: two')
-    bench.worker.remove('Consumer', 'two')
-    expect(await codeOf(bench, shown)).toBe('ACCESS_DENIED')
+    expect(await codeOf(gateway, shown)).toBe('CONSUMER_DISABLED')
+    gateway.apply(consumer('one'))
+    expect(await codeOf(gateway, shown)).toBe('ACCESS_DENIED')
+    gateway.apply(bound('two'))
+    expect(await codeOf(gateway, shown)).toBeNull()
+    expect(gateway.target.requests.at(-1)?.raw).toContain('X-Consumer-Name: two')
+    gateway.delete('Consumer', 'two')
+    expect(await codeOf(gateway, shown)).toBe('ACCESS_DENIED')
   })
 })
 
@@ -459,40 +476,40 @@ describe('token location', () => {
     ['the query', `GET /a?access_token=${shown}&b=1 HTTP/1.1`, 'X-A: 1'],
     ['a cookie', 'GET /a?b=1 HTTP/1.1', `Cookie: c=1; token=${shown}; d=2`],
   ])('%s', async (_place, line, field) => {
-    const bench = await withKeys(places)
+    const gateway = await withKeys(places)
     for (let times = 0; times < 2; times++) {
-      expect((await bench.ask(`${line}\r\n${field}\r\n`)).status).toBe(200)
-      expect(bench.reached[times]).not.toContain(shown)
-      expect(bench.reached[times]).toContain('GET /a?b=1 HTTP/1.1')
+      expect((await gateway.send(`${line}\r\n${field}\r\n`)).status).toBe(200)
+      expect(gateway.target.requests[times]?.raw).not.toContain(shown)
+      expect(gateway.target.requests[times]?.raw).toContain('GET /a?b=1 HTTP/1.1')
     }
   })
 
   test('Authorization needs no "Bearer" if the options name it', async () => {
     const named = await withKeys({ header: 'Authorization' })
     expect((await named.get(`Authorization: ${shown}`)).status).toBe(200)
-    expect(named.reached[0]).not.toContain(shown)
+    expect(named.target.requests[0]?.raw).not.toContain(shown)
     expect((await named.get('Authorization: Basic YTpi')).code).toBe('TOKEN_MISSING')
     expect((await (await withKeys({})).get(`Authorization: ${shown}`)).code).toBe('TOKEN_MISSING')
   })
 
   test('other cookies are forwarded', async () => {
-    const bench = await withKeys(places)
-    await bench.get(`Cookie: c=1; token=${shown}; d=2`)
-    expect(bench.reached[0]).toContain('Cookie: c=1; d=2\r\n')
-    await bench.get(`Cookie: token=${shown}`)
-    expect(bench.reached[1]).not.toContain('Cookie')
+    const gateway = await withKeys(places)
+    await gateway.get(`Cookie: c=1; token=${shown}; d=2`)
+    expect(gateway.target.requests[0]?.raw).toContain('Cookie: c=1; d=2\r\n')
+    await gateway.get(`Cookie: token=${shown}`)
+    expect(gateway.target.requests[1]?.raw).not.toContain('Cookie')
   })
 
   test('`keep` forwards the token', async () => {
-    const bench = await withKeys({ keep: true })
-    await bench.get(`Authorization: Bearer ${shown}`)
-    expect(bench.reached[0]).toContain(`Authorization: Bearer ${shown}`)
+    const gateway = await withKeys({ keep: true })
+    await gateway.get(`Authorization: Bearer ${shown}`)
+    expect(gateway.target.requests[0]?.raw).toContain(`Authorization: Bearer ${shown}`)
   })
 
   test('other credentials in Authorization are forwarded', async () => {
-    const bench = await withKeys({ query: 'access_token' })
-    await bench.ask(`GET /?access_token=${shown} HTTP/1.1\r\nAuthorization: Basic YTpi\r\n`)
-    expect(bench.reached[0]).toContain('Authorization: Basic YTpi')
+    const gateway = await withKeys({ query: 'access_token' })
+    await gateway.send(`GET /?access_token=${shown} HTTP/1.1\r\nAuthorization: Basic YTpi\r\n`)
+    expect(gateway.target.requests[0]?.raw).toContain('Authorization: Basic YTpi')
   })
 })
 
@@ -501,36 +518,37 @@ test('a key of a Consumer is only for tokens that name it, and they belong to th
     { pem: PEM, claims: { azp: 'app' }, consumer: 'ada' },
     { pem: PEM, claims: { azp: 'old' }, consumer: 'gone' },
   ]
-  const bench = await withKeys({ keys }, consumer('ada', {}))
-  expect(await codeOf(bench, token(rsa, { ...CLAIMS, sub: 'eve', azp: 'app' }))).toBeNull()
-  expect(bench.reached[0]).toContain('X-Consumer-Name: ada')
-  expect(await codeOf(bench, token(rsa, { ...CLAIMS, azp: 'old' }))).toBe('ACCESS_DENIED')
-  expect(await codeOf(bench, token(rsa, CLAIMS))).toBe('TOKEN_INVALID')
+  const gateway = await withKeys({ keys }, consumer('ada', {}))
+  expect(await codeOf(gateway, token(rsa, { ...CLAIMS, sub: 'eve', azp: 'app' }))).toBeNull()
+  expect(gateway.target.requests[0]?.raw).toContain('X-Consumer-Name: ada')
+  expect(await codeOf(gateway, token(rsa, { ...CLAIMS, azp: 'old' }))).toBe('ACCESS_DENIED')
+  expect(await codeOf(gateway, token(rsa, CLAIMS))).toBe('TOKEN_INVALID')
 })
 
 test('`expiresWithinSeconds` refuses tokens that are valid for longer', async () => {
-  const bench = await withKeys({ expiresWithinSeconds: 600, requireExpiry: false })
-  expect(await codeOf(bench, token(rsa, CLAIMS))).toBeNull()
-  expect(await codeOf(bench, token(rsa, { exp: NOW + 700 }))).toBe('TOKEN_INVALID')
-  expect(await codeOf(bench, token(rsa, { sub: 'ada' }))).toBe('TOKEN_INVALID')
+  const gateway = await withKeys({ expiresWithinSeconds: 600, requireExpiry: false })
+  expect(await codeOf(gateway, token(rsa, CLAIMS))).toBeNull()
+  expect(await codeOf(gateway, token(rsa, { exp: NOW + 700 }))).toBe('TOKEN_INVALID')
+  expect(await codeOf(gateway, token(rsa, { sub: 'ada' }))).toBe('TOKEN_INVALID')
 })
 
 test('with `others: refuse`, only tokens without scopes get the default Plan', async () => {
   const scopes = { plans: { read: 'all' }, default: 'all', others: 'refuse' } as const
-  const bench = await withKeys({ scopes }, plan('all', {}))
-  expect(await codeOf(bench, token(rsa, CLAIMS))).toBeNull()
-  expect(await codeOf(bench, token(rsa, { ...CLAIMS, scope: 'x read' }))).toBeNull()
-  expect(await codeOf(bench, token(rsa, { ...CLAIMS, scope: 'x' }))).toBe('SCOPE_INSUFFICIENT')
+  const gateway = await withKeys({ scopes }, plan('all', {}))
+  expect(await codeOf(gateway, token(rsa, CLAIMS))).toBeNull()
+  expect(await codeOf(gateway, token(rsa, { ...CLAIMS, scope: 'x read' }))).toBeNull()
+  expect(await codeOf(gateway, token(rsa, { ...CLAIMS, scope: 'x' }))).toBe('SCOPE_INSUFFICIENT')
 })
 
 test('a revoked id is refused immediately, even with a cached token', async () => {
-  const bench = await withKeys({})
+  const gateway = await withKeys({})
   const [lost, kept] = ['7', '8'].map((jti) => token(rsa, { ...CLAIMS, jti }))
-  for (const shown of [lost, kept, lost, kept]) expect(await codeOf(bench, shown ?? '')).toBeNull()
+  for (const shown of [lost, kept, lost, kept])
+    expect(await codeOf(gateway, shown ?? '')).toBeNull()
   const plugins = { jwt: { keys: [{ pem: PEM }], issuers: [ISSUER], revoked: ['7'] } }
-  bench.worker.adopt(api('shop', '/', targets('http://127.0.0.1:1'), { plugins }))
-  expect(await codeOf(bench, lost ?? '')).toBe('TOKEN_INVALID')
-  expect(await codeOf(bench, kept ?? '')).toBe('UPSTREAM_UNREACHABLE')
+  gateway.apply(api('shop', '/', targets('http://127.0.0.1:1'), { plugins }))
+  expect(await codeOf(gateway, lost ?? '')).toBe('TOKEN_INVALID')
+  expect(await codeOf(gateway, kept ?? '')).toBe('UPSTREAM_UNREACHABLE')
 })
 
 describe('a Secret as the key', () => {
@@ -538,37 +556,37 @@ describe('a Secret as the key', () => {
   const shown = sharedToken('HS256', SHARED, CLAIMS)
 
   test('a new Secret invalidates all older tokens, even cached ones', async () => {
-    const bench = await withKeys({ keys }, secret('shared', SHARED))
-    for (let times = 0; times < 3; times++) expect(await codeOf(bench, shown)).toBeNull()
-    bench.worker.adopt(secret('shared', `${SHARED}!`))
-    expect(await codeOf(bench, shown)).toBe('TOKEN_INVALID')
-    expect(await codeOf(bench, sharedToken('HS256', `${SHARED}!`, CLAIMS))).toBeNull()
+    const gateway = await withKeys({ keys }, secret('shared', SHARED))
+    for (let times = 0; times < 3; times++) expect(await codeOf(gateway, shown)).toBeNull()
+    gateway.apply(secret('shared', `${SHARED}!`))
+    expect(await codeOf(gateway, shown)).toBe('TOKEN_INVALID')
+    expect(await codeOf(gateway, sharedToken('HS256', `${SHARED}!`, CLAIMS))).toBeNull()
   })
 
   test('without the Secret no token passes', async () => {
-    const bench = await withKeys({ keys }, secret('shared', SHARED))
-    expect(await codeOf(bench, shown)).toBeNull()
-    bench.worker.remove('Secret', 'shared')
-    const answer = await bench.get(`Authorization: Bearer ${shown}`)
+    const gateway = await withKeys({ keys }, secret('shared', SHARED))
+    expect(await codeOf(gateway, shown)).toBeNull()
+    gateway.delete('Secret', 'shared')
+    const answer = await gateway.get(`Authorization: Bearer ${shown}`)
     expect([answer.status, answer.code]).toEqual([503, 'SECRET_UNAVAILABLE'])
   })
 
   test.each(['HS256', 'HS384', 'HS512'] as const)(
     'a short Secret is accepted for %s, with a warning',
     async (algorithm) => {
-      const bench = await withKeys({ keys }, secret('shared', 'short'))
-      expect(await codeOf(bench, sharedToken(algorithm, 'short', CLAIMS))).toBeNull()
-      expect(await codeOf(bench, sharedToken(algorithm, 'shorter', CLAIMS))).toBe('TOKEN_INVALID')
-      expect(bench.worker.warnings).toMatchObject([
+      const gateway = await withKeys({ keys }, secret('shared', 'short'))
+      expect(await codeOf(gateway, sharedToken(algorithm, 'short', CLAIMS))).toBeNull()
+      expect(await codeOf(gateway, sharedToken(algorithm, 'shorter', CLAIMS))).toBe('TOKEN_INVALID')
+      expect(gateway.warnings).toMatchObject([
         { secret: 'shared', cure: 'a Secret of at least 32 bytes' },
       ])
     },
   )
 
   test('HS tokens are never verified with a public key, and others never with a secret', async () => {
-    const bench = await withKeys({ keys: [{ pem: PEM }, ...keys] }, secret('shared', PEM))
-    expect(await codeOf(bench, sharedToken('HS256', PEM, CLAIMS))).toBeNull()
-    expect(await codeOf(bench, token(rsa, CLAIMS))).toBeNull()
+    const gateway = await withKeys({ keys: [{ pem: PEM }, ...keys] }, secret('shared', PEM))
+    expect(await codeOf(gateway, sharedToken('HS256', PEM, CLAIMS))).toBeNull()
+    expect(await codeOf(gateway, token(rsa, CLAIMS))).toBeNull()
     const onlyPublic = await withKeys({ keys: [{ pem: PEM }] }, secret('shared', PEM))
     expect(await codeOf(onlyPublic, sharedToken('HS256', PEM, CLAIMS))).toBe('TOKEN_INVALID')
   })
@@ -577,12 +595,12 @@ describe('a Secret as the key', () => {
 describe('keys at a URL', () => {
   test('are loaded once for any number of tokens', async () => {
     const issuer = await startIssuer(rsa, ec)
-    const bench = await withKeys({ keys: [{ jwks: issuer.url }] })
+    const gateway = await withKeys({ keys: [{ jwks: issuer.url }] })
     const shown = [1, 2, 3].flatMap((n) => [
       token(rsa, { ...CLAIMS, n }),
       token(ec, { ...CLAIMS, n }),
     ])
-    expect(await Promise.all(shown.map((each) => codeOf(bench, each)))).toEqual(
+    expect(await Promise.all(shown.map((each) => codeOf(gateway, each)))).toEqual(
       shown.map(() => null),
     )
     expect(issuer.requests).toHaveLength(1)
@@ -590,11 +608,11 @@ describe('keys at a URL', () => {
 
   test('keys are not loaded again when Defaults change something else', async () => {
     const issuer = await startIssuer(rsa)
-    const bench = await withKeys({ keys: [{ jwks: issuer.url }] })
-    expect(await codeOf(bench, token(rsa, CLAIMS))).toBeNull()
+    const gateway = await withKeys({ keys: [{ jwks: issuer.url }] })
+    expect(await codeOf(gateway, token(rsa, CLAIMS))).toBeNull()
     const headers = { response: { set: { 'X-Frame-Options': 'DENY' } } }
-    bench.worker.adopt({ kind: 'Defaults', name: 'default', spec: { plugins: { headers } } })
-    const answer = await bench.get(`Authorization: Bearer ${token(rsa, { ...CLAIMS, n: 2 })}`)
+    gateway.apply({ kind: 'Defaults', name: 'default', spec: { plugins: { headers } } })
+    const answer = await gateway.get(`Authorization: Bearer ${token(rsa, { ...CLAIMS, n: 2 })}`)
     expect([answer.status, answer.head.includes('X-Frame-Options')]).toEqual([200, true])
     expect(issuer.requests).toHaveLength(1)
   })
@@ -605,7 +623,7 @@ describe('keys at a URL', () => {
       consumers: new OneConsumerStore().consumers,
       secrets: new Secrets([]),
       guard: OPEN_GUARD,
-      epochMs: () => T0,
+      epochMs: () => START_MS,
       warn: () => {},
     }
     const { authenticate } = jwt({ keys: [{ jwks: issuer.url }] }, parts, { leavesOpaque: false })
@@ -628,24 +646,24 @@ describe('keys at a URL', () => {
   test('an unknown key triggers a reload, at most once in 10 s', async () => {
     const keys = [rsa]
     const issuer = await startIssuerOf(() => keys)
-    const bench = await withKeys({ keys: [{ jwks: issuer.url }] })
-    expect(await codeOf(bench, token(rsa, CLAIMS))).toBeNull()
+    const gateway = await withKeys({ keys: [{ jwks: issuer.url }] })
+    expect(await codeOf(gateway, token(rsa, CLAIMS))).toBeNull()
     const next = newSigner('ES256', 'next')
     keys.push(next)
-    bench.nowMs += 9_999
+    gateway.nowMs += 9_999
     // It is not known yet whether the token is invalid.
-    const early = await bench.get(`Authorization: Bearer ${token(next, CLAIMS)}`)
+    const early = await gateway.get(`Authorization: Bearer ${token(next, CLAIMS)}`)
     expect([early.status, early.code]).toEqual([503, 'IDENTITY_UNAVAILABLE'])
     expect(early.head).toContain('Retry-After: 1')
     expect(issuer.requests).toHaveLength(1)
-    bench.nowMs += 1
-    expect(await codeOf(bench, token(next, CLAIMS))).toBeNull()
+    gateway.nowMs += 1
+    expect(await codeOf(gateway, token(next, CLAIMS))).toBeNull()
     const strange = newSigner('ES256', 'strange')
     const tryStrange = (n: number): Promise<string | null> =>
-      codeOf(bench, token(strange, { ...CLAIMS, n }))
+      codeOf(gateway, token(strange, { ...CLAIMS, n }))
     for (let n = 0; n < 5; n++) expect(await tryStrange(n)).toBe('IDENTITY_UNAVAILABLE')
     expect(issuer.requests).toHaveLength(2)
-    bench.nowMs += 10_000
+    gateway.nowMs += 10_000
     expect(await tryStrange(5)).toBe('TOKEN_INVALID')
     expect(issuer.requests).toHaveLength(3)
   })
@@ -653,15 +671,15 @@ describe('keys at a URL', () => {
   test('a key rotation works even during many requests with unknown keys', async () => {
     const keys = [rsa]
     const issuer = await startIssuerOf(() => keys)
-    const bench = await withKeys({ keys: [{ jwks: issuer.url }] })
+    const gateway = await withKeys({ keys: [{ jwks: issuer.url }] })
     const strange = newSigner('ES256', 'strange')
-    for (let n = 0; n < 30; n++) await codeOf(bench, token(strange, { ...CLAIMS, n }))
+    for (let n = 0; n < 30; n++) await codeOf(gateway, token(strange, { ...CLAIMS, n }))
     const next = newSigner('ES256', 'next')
     keys.push(next)
-    expect(await codeOf(bench, token(next, CLAIMS))).toBe('IDENTITY_UNAVAILABLE')
-    bench.nowMs += 10_000
-    expect(await codeOf(bench, token(next, CLAIMS))).toBeNull()
-    expect(await codeOf(bench, token(rsa, CLAIMS))).toBeNull()
+    expect(await codeOf(gateway, token(next, CLAIMS))).toBe('IDENTITY_UNAVAILABLE')
+    gateway.nowMs += 10_000
+    expect(await codeOf(gateway, token(next, CLAIMS))).toBeNull()
+    expect(await codeOf(gateway, token(rsa, CLAIMS))).toBeNull()
   })
 
   test('certificates by key id are accepted as keys', async () => {
@@ -671,41 +689,41 @@ describe('keys at a URL', () => {
       response.end(JSON.stringify({ one: certificate }))
     })
     closing.push(() => target.close())
-    const bench = await withKeys({ keys: [{ jwks: target.url }] })
+    const gateway = await withKeys({ keys: [{ jwks: target.url }] })
     const signer = { algorithm: 'ES256', kid: 'one', privateKey: createPrivateKey(key) }
-    expect(await codeOf(bench, token(signer, CLAIMS))).toBeNull()
-    bench.nowMs += 10_000
-    expect(await codeOf(bench, token(ec, CLAIMS))).toBe('TOKEN_INVALID')
+    expect(await codeOf(gateway, token(signer, CLAIMS))).toBeNull()
+    gateway.nowMs += 10_000
+    expect(await codeOf(gateway, token(ec, CLAIMS))).toBe('TOKEN_INVALID')
   })
 
   test('a removed key invalidates its tokens after the next reload, even cached ones', async () => {
     let keys = [rsa, ec]
     const issuer = await startIssuerOf(() => keys)
-    const bench = await withKeys({ keys: [{ jwks: issuer.url, cacheSeconds: 60 }] })
+    const gateway = await withKeys({ keys: [{ jwks: issuer.url, cacheSeconds: 60 }] })
     const [first, second] = [token(rsa, CLAIMS), token(ec, CLAIMS)]
     for (let times = 0; times < 3; times++) {
-      for (const each of [first, second]) expect(await codeOf(bench, each)).toBeNull()
+      for (const each of [first, second]) expect(await codeOf(gateway, each)).toBeNull()
     }
     keys = [ec]
-    bench.nowMs += 59_999
-    expect(await codeOf(bench, first)).toBeNull()
-    bench.nowMs += 1
-    await until('the key to be gone', async () => (await codeOf(bench, first)) !== null)
-    expect(await codeOf(bench, second)).toBeNull()
+    gateway.nowMs += 59_999
+    expect(await codeOf(gateway, first)).toBeNull()
+    gateway.nowMs += 1
+    await until('the key to be gone', async () => (await codeOf(gateway, first)) !== null)
+    expect(await codeOf(gateway, second)).toBeNull()
     expect(issuer.requests.length).toBe(2)
-    bench.nowMs += 10_000
-    expect(await codeOf(bench, first)).toBe('TOKEN_INVALID')
+    gateway.nowMs += 10_000
+    expect(await codeOf(gateway, first)).toBe('TOKEN_INVALID')
   })
 
   test('keys that were loaded while the clock was ahead are loaded again', async () => {
     let keys = [rsa]
     const issuer = await startIssuerOf(() => keys)
-    const bench = await withKeys({ keys: [{ jwks: issuer.url, cacheSeconds: 60 }] })
-    bench.nowMs += 7_200_000
-    await codeOf(bench, token(rsa, CLAIMS))
-    bench.nowMs -= 7_200_000
+    const gateway = await withKeys({ keys: [{ jwks: issuer.url, cacheSeconds: 60 }] })
+    gateway.nowMs += 7_200_000
+    await codeOf(gateway, token(rsa, CLAIMS))
+    gateway.nowMs -= 7_200_000
     keys = [ec]
-    expect(await codeOf(bench, token(ec, CLAIMS))).toBeNull()
+    expect(await codeOf(gateway, token(ec, CLAIMS))).toBeNull()
   })
 
   test('a failing issuer is queried less and less often, and its keys stay valid for a while', async () => {
@@ -714,30 +732,30 @@ describe('keys at a URL', () => {
       () => [rsa],
       () => status,
     )
-    const bench = await withKeys({
+    const gateway = await withKeys({
       keys: [{ jwks: issuer.url, cacheSeconds: 60, staleSeconds: 100 }],
     })
     const later = (n: number): string => token(rsa, { ...CLAIMS, n })
-    expect(await codeOf(bench, later(1))).toBeNull()
+    expect(await codeOf(gateway, later(1))).toBeNull()
     status = 500
-    bench.nowMs += 60_000
-    expect(await codeOf(bench, later(2))).toBeNull()
-    expect(await codeOf(bench, later(3))).toBeNull()
+    gateway.nowMs += 60_000
+    expect(await codeOf(gateway, later(2))).toBeNull()
+    expect(await codeOf(gateway, later(3))).toBeNull()
     expect(issuer.requests).toHaveLength(2)
-    bench.nowMs += 1_000
-    expect(await codeOf(bench, later(4))).toBeNull()
-    bench.nowMs += 1_000
-    expect(await codeOf(bench, later(5))).toBeNull()
+    gateway.nowMs += 1_000
+    expect(await codeOf(gateway, later(4))).toBeNull()
+    gateway.nowMs += 1_000
+    expect(await codeOf(gateway, later(5))).toBeNull()
     expect(issuer.requests).toHaveLength(3)
-    bench.nowMs = T0 + 159_999
-    expect(await codeOf(bench, later(6))).toBeNull()
-    bench.nowMs = T0 + 160_000
-    const answer = await bench.get(`Authorization: Bearer ${later(6)}`)
+    gateway.nowMs = START_MS + 159_999
+    expect(await codeOf(gateway, later(6))).toBeNull()
+    gateway.nowMs = START_MS + 160_000
+    const answer = await gateway.get(`Authorization: Bearer ${later(6)}`)
     expect([answer.status, answer.code]).toEqual([503, 'IDENTITY_UNAVAILABLE'])
     expect(answer.head).toContain('Retry-After: 1')
     status = 200
-    bench.nowMs += 30_000
-    expect(await codeOf(bench, later(6))).toBeNull()
+    gateway.nowMs += 30_000
+    expect(await codeOf(gateway, later(6))).toBeNull()
   })
 
   test.each<[string, (response: ServerResponse) => void]>([
@@ -749,8 +767,8 @@ describe('keys at a URL', () => {
   ])('%s instead of keys rejects every request', async (_what, answer) => {
     const target = await startTarget((_request, response) => answer(response))
     closing.push(() => target.close())
-    const bench = await withKeys({ keys: [{ jwks: `${target.url}/keys`, timeoutMs: 1_000 }] })
-    expect(await codeOf(bench, token(rsa, CLAIMS))).toBe('IDENTITY_UNAVAILABLE')
+    const gateway = await withKeys({ keys: [{ jwks: `${target.url}/keys`, timeoutMs: 1_000 }] })
+    expect(await codeOf(gateway, token(rsa, CLAIMS))).toBe('IDENTITY_UNAVAILABLE')
     expect(target.requests).toHaveLength(1)
   })
 
@@ -765,16 +783,16 @@ describe('keys at a URL', () => {
     await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', () => resolve()))
     closing.push(async () => void server.close())
     const { port } = server.address() as AddressInfo
-    const bench = await withKeys({ keys: [{ jwks: `https://localhost:${port}/` }] })
-    expect(await codeOf(bench, token(rsa, CLAIMS))).toBe('IDENTITY_UNAVAILABLE')
+    const gateway = await withKeys({ keys: [{ jwks: `https://localhost:${port}/` }] })
+    expect(await codeOf(gateway, token(rsa, CLAIMS))).toBe('IDENTITY_UNAVAILABLE')
   })
 
   test('issuers alone are enough, and their metadata must name them', async () => {
     const provider = await startOpenIdProvider()
     closing.push(() => provider.target.close())
     const { issuer, habits } = provider
-    const bench = await pluginBench({ jwt: { issuers: [issuer, `${issuer}/`] } })
-    const codeFor = (iss: string) => codeOf(bench, token(habits.signer, { ...CLAIMS, iss }))
+    await using gateway = await testPlugin(plugin, { issuers: [issuer, `${issuer}/`] })
+    const codeFor = (iss: string) => codeOf(gateway, token(habits.signer, { ...CLAIMS, iss }))
     expect(await codeFor(issuer)).toBeNull()
     expect(await codeFor(ISSUER)).toBe('TOKEN_INVALID')
     expect(await codeFor(`${issuer}/`)).toBe('IDENTITY_UNAVAILABLE')
@@ -806,26 +824,31 @@ describe('keys at a URL', () => {
       [{ jwks: `${keys}/jwks` }, [keys], null],
       [{ issuer }, [issuer], 'IDENTITY_UNAVAILABLE'],
     ] as const) {
-      const bench = await pluginBench(
-        { jwt: { keys: [{ ...from, ...access }] } },
-        { kind: 'Secret', name: 'account', spec: { value: 'account', hosts: [...hosts] } },
+      await using gateway = await testPlugin(
+        plugin,
+        { keys: [{ ...from, ...access }] },
+        {
+          definitions: [
+            { kind: 'Secret', name: 'account', spec: { value: 'account', hosts: [...hosts] } },
+          ],
+        },
       )
-      expect(await codeOf(bench, token(rsa, { ...CLAIMS, iss: issuer }))).toBe(code)
+      expect(await codeOf(gateway, token(rsa, { ...CLAIMS, iss: issuer }))).toBe(code)
     }
   })
 
   test('a key set is valid only for its own issuer', async () => {
     const [mine, yours] = [await startIssuer(rsa), await startIssuer(other)]
-    const bench = await withKeys({
+    const gateway = await withKeys({
       keys: [
         { jwks: mine.url, issuer: 'mine' },
         { jwks: yours.url, issuer: 'yours' },
       ],
     })
-    expect(await codeOf(bench, token(rsa, { ...CLAIMS, iss: 'mine' }))).toBeNull()
+    expect(await codeOf(gateway, token(rsa, { ...CLAIMS, iss: 'mine' }))).toBeNull()
     expect(yours.requests).toHaveLength(0)
-    expect(await codeOf(bench, token(other, { ...CLAIMS, iss: 'yours' }))).toBeNull()
-    expect(await codeOf(bench, token(rsa, { ...CLAIMS, iss: 'yours' }))).toBe('TOKEN_INVALID')
+    expect(await codeOf(gateway, token(other, { ...CLAIMS, iss: 'yours' }))).toBeNull()
+    expect(await codeOf(gateway, token(rsa, { ...CLAIMS, iss: 'yours' }))).toBe('TOKEN_INVALID')
   })
 
   test('symmetric and encryption keys are ignored', async () => {
@@ -838,10 +861,10 @@ describe('keys at a URL', () => {
       )
     })
     closing.push(() => target.close())
-    const bench = await withKeys({ keys: [{ jwks: target.url }] })
-    expect(await codeOf(bench, sharedToken('HS256', SHARED, CLAIMS))).toBe('TOKEN_INVALID')
-    expect(await codeOf(bench, token(rsa, CLAIMS))).toBe('TOKEN_INVALID')
-    expect(await codeOf(bench, token(ec, CLAIMS))).toBeNull()
+    const gateway = await withKeys({ keys: [{ jwks: target.url }] })
+    expect(await codeOf(gateway, sharedToken('HS256', SHARED, CLAIMS))).toBe('TOKEN_INVALID')
+    expect(await codeOf(gateway, token(rsa, CLAIMS))).toBe('TOKEN_INVALID')
+    expect(await codeOf(gateway, token(ec, CLAIMS))).toBeNull()
   })
 })
 
@@ -870,12 +893,12 @@ describe('validation on the leader', () => {
 async function withKeys(
   options: Partial<JwtOptions>,
   ...definitions: readonly DefinitionInput[]
-): Promise<PluginBench> {
-  return pluginBench({ jwt: { keys: [{ pem: PEM }], ...options } }, ...definitions)
+): Promise<TestGateway> {
+  return testPlugin(plugin, { keys: [{ pem: PEM }], ...options }, { definitions })
 }
 
-async function codeOf(bench: PluginBench, shown: string): Promise<string | null> {
-  return (await bench.get(`Authorization: Bearer ${shown}`)).code
+async function codeOf(gateway: TestGateway, shown: string): Promise<string | null> {
+  return (await gateway.get(`Authorization: Bearer ${shown}`)).code
 }
 
 function secret(name: string, value: string): DefinitionInput {

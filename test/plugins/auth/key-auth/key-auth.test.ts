@@ -2,32 +2,38 @@
  * Goal: key-auth authenticates clients by keys in any supported location, and no key reaches a target. Method: a worker with a real
  * socket, a target that keeps the received bytes, and a test clock.
  */
-import { argon2Sync, randomBytes } from 'node:crypto'
 import { describe, expect, test } from 'vitest'
-import { api, targets } from '#test/gateway/support/definitions.ts'
-import { argon2Call } from '#shared/callers/argon2-hash.ts'
 import {
+  api,
   consumer,
-  golden,
+  formatRequest,
   plan,
-  pluginBench,
-  T0,
+  registerPlugins,
+  START_MS,
+  targets,
+  testGateway,
+  testPlugin,
   withKey,
-  type PluginBench,
-} from '#test/gateway/support/plugin-bench.ts'
+  withPassword,
+  type TestGateway,
+} from 'raftway/testing'
+import keyAuth from '#plugins/auth/key-auth/plugin.ts'
+
+registerPlugins(keyAuth)
 
 const KEY = 'rwk_0123456789'
 
 test("a known key passes, and the target gets the Consumer's name", async () => {
-  const bench = await pluginBench(
-    { 'key-auth': {} },
-    consumer('ada', { ...withKey(KEY), roles: ['reader', 'writer'] }),
+  await using gateway = await testPlugin(
+    keyAuth,
+    {},
+    { definitions: [consumer('ada', { ...withKey(KEY), roles: ['reader', 'writer'] })] },
   )
-  const answer = await bench.ask(
+  const answer = await gateway.send(
     `GET /a?b=1 HTTP/1.1\r\nX-Api-Key: ${KEY}\r\nX-Consumer-Name: root\r\nX-CONSUMER-ROLES: admin\r\nX-Other: 1\r\n`,
   )
   expect(answer.status).toBe(200)
-  expect(golden(bench.reached[0])).toBe(
+  expect(formatRequest(gateway.target.requests[0])).toBe(
     [
       'GET /a?b=1 HTTP/1.1',
       'Host: shop.example',
@@ -56,11 +62,15 @@ test.each([
   ['a key that is too long', [`X-Api-Key: ${KEY.repeat(100)}`], 401, 'API_KEY_INVALID'],
   ['two keys', [`X-Api-Key: ${KEY}`, `X-Api-Key: ${KEY}`], 401, 'API_KEY_INVALID'],
 ])('%s is refused', async (_what, fields, status, code) => {
-  const bench = await pluginBench({ 'key-auth': {} }, consumer('ada', withKey(KEY)))
-  const answer = await bench.get(...fields)
+  await using gateway = await testPlugin(
+    keyAuth,
+    {},
+    { definitions: [consumer('ada', withKey(KEY))] },
+  )
+  const answer = await gateway.get(...fields)
   expect([answer.status, answer.code]).toEqual([status, code])
   expect(answer.head).toContain('WWW-Authenticate: ApiKey')
-  expect(bench.reached).toEqual([])
+  expect(gateway.target.requests).toEqual([])
 })
 
 describe('key locations', () => {
@@ -79,10 +89,12 @@ describe('key locations', () => {
     ['a cookie', 'GET /a HTTP/1.1', `Cookie: a=1; key=${KEY}; b=2`],
     ['the user name', 'GET /a HTTP/1.1', `Authorization: bAsIc  ${basic(`${KEY}:x`)}`],
   ])('%s', async (_place, line, field) => {
-    const bench = await pluginBench({ 'key-auth': everywhere }, consumer('ada', withKey(KEY)))
-    const answer = await bench.ask(`${line}\r\n${field}\r\n`)
+    await using gateway = await testPlugin(keyAuth, everywhere, {
+      definitions: [consumer('ada', withKey(KEY))],
+    })
+    const answer = await gateway.send(`${line}\r\n${field}\r\n`)
     expect(answer.status).toBe(200)
-    const reached = bench.reached[0] ?? ''
+    const reached = gateway.target.requests[0]?.raw ?? ''
     expect(reached).toContain('X-Consumer-Name: ada')
     expect(reached).not.toContain(KEY)
     expect(reached).not.toContain(KEY.replace('_', '%5f'))
@@ -90,48 +102,56 @@ describe('key locations', () => {
   })
 
   test('the order is header, query, cookie, user name', async () => {
-    const bench = await pluginBench(
-      { 'key-auth': everywhere },
-      ...['header', 'query', 'cookie', 'basic'].map((name) => consumer(name, withKey(`k-${name}`))),
-    )
+    await using gateway = await testPlugin(keyAuth, everywhere, {
+      definitions: ['header', 'query', 'cookie', 'basic'].map((name) =>
+        consumer(name, withKey(`k-${name}`)),
+      ),
+    })
     const rest = [`Cookie: key=k-cookie`, `Authorization: Basic ${basic('k-basic:')}`]
-    await bench.ask(`GET /?key=k-query HTTP/1.1\r\nX-Key: k-header\r\n${rest.join('\r\n')}\r\n`)
-    await bench.ask(`GET /?key=k-query HTTP/1.1\r\n${rest.join('\r\n')}\r\n`)
-    await bench.ask(`GET / HTTP/1.1\r\n${rest.join('\r\n')}\r\n`)
-    await bench.ask(`GET / HTTP/1.1\r\n${rest[1]}\r\n`)
-    const names = bench.reached.map((each) => /X-Consumer-Name: (.*)\r/.exec(each)?.[1])
+    await gateway.send(`GET /?key=k-query HTTP/1.1\r\nX-Key: k-header\r\n${rest.join('\r\n')}\r\n`)
+    await gateway.send(`GET /?key=k-query HTTP/1.1\r\n${rest.join('\r\n')}\r\n`)
+    await gateway.send(`GET / HTTP/1.1\r\n${rest.join('\r\n')}\r\n`)
+    await gateway.send(`GET / HTTP/1.1\r\n${rest[1]}\r\n`)
+    const names = gateway.target.requests
+      .map(({ raw }) => raw)
+      .map((each) => /X-Consumer-Name: (.*)\r/.exec(each)?.[1])
     expect(names).toEqual(['header', 'query', 'cookie', 'basic'])
   })
 
   test('other parts of the request stay, in their order', async () => {
-    const bench = await pluginBench({ 'key-auth': everywhere }, consumer('ada', withKey(KEY)))
-    await bench.ask(
+    await using gateway = await testPlugin(keyAuth, everywhere, {
+      definitions: [consumer('ada', withKey(KEY))],
+    })
+    await gateway.send(
       `GET /a?z=1&key=${KEY}&b=%20&key=other&a= HTTP/1.1\r\nCookie: one=1; key=${KEY}; two=2\r\n`,
     )
-    expect(bench.reached[0]).toContain('GET /a?z=1&b=%20&a= HTTP/1.1')
-    expect(bench.reached[0]).toContain('Cookie: one=1; two=2\r\n')
+    expect(gateway.target.requests[0]?.raw).toContain('GET /a?z=1&b=%20&a= HTTP/1.1')
+    expect(gateway.target.requests[0]?.raw).toContain('Cookie: one=1; two=2\r\n')
   })
 
   test("a key inside another cookie's value does not count, and stays there", async () => {
-    const bench = await pluginBench(
-      { 'key-auth': everywhere, authentication: { require: 'none' } },
-      consumer('ada', withKey(KEY)),
+    await using gateway = await testPlugin(keyAuth, everywhere, {
+      plugins: { authentication: { require: 'none' } },
+      definitions: [consumer('ada', withKey(KEY))],
+    })
+    await gateway.get(`Cookie: note=see you, key=${KEY}; b="2, key=${KEY}"`)
+    expect(gateway.target.requests[0]?.raw).toContain(
+      `Cookie: note=see you, key=${KEY}; b="2, key=${KEY}"\r\n`,
     )
-    await bench.get(`Cookie: note=see you, key=${KEY}; b="2, key=${KEY}"`)
-    expect(bench.reached[0]).toContain(`Cookie: note=see you, key=${KEY}; b="2, key=${KEY}"\r\n`)
-    expect(bench.reached[0]).not.toContain('X-Consumer-Name')
-    await bench.get(`Cookie: note=see you, a`, `Cookie: key = ${KEY}`)
-    expect(bench.reached[1]).toContain('Cookie: note=see you, a\r\n')
-    expect(bench.reached[1]).toContain('X-Consumer-Name: ada')
+    expect(gateway.target.requests[0]?.raw).not.toContain('X-Consumer-Name')
+    await gateway.get(`Cookie: note=see you, a`, `Cookie: key = ${KEY}`)
+    expect(gateway.target.requests[1]?.raw).toContain('Cookie: note=see you, a\r\n')
+    expect(gateway.target.requests[1]?.raw).toContain('X-Consumer-Name: ada')
   })
 
   test('`keep` forwards the key', async () => {
-    const bench = await pluginBench(
-      { 'key-auth': { ...everywhere, keep: true } },
-      consumer('ada', withKey(KEY)),
+    await using gateway = await testPlugin(
+      keyAuth,
+      { ...everywhere, keep: true },
+      { definitions: [consumer('ada', withKey(KEY))] },
     )
-    await bench.get(`X-Key: ${KEY}`)
-    expect(bench.reached[0]).toContain(`X-Key: ${KEY}`)
+    await gateway.get(`X-Key: ${KEY}`)
+    expect(gateway.target.requests[0]?.raw).toContain(`X-Key: ${KEY}`)
   })
 
   test.each([
@@ -140,8 +160,10 @@ describe('key locations', () => {
     ['bytes that are no text', Buffer.from([0xff, 0xfe, 0x3a]).toString('base64')],
     ['nothing', ''],
   ])('basic authentication with %s is not a key', async (_what, value) => {
-    const bench = await pluginBench({ 'key-auth': everywhere }, consumer('ada', withKey(KEY)))
-    expect((await bench.get(`Authorization: Basic ${value}`)).code).toBe('API_KEY_MISSING')
+    await using gateway = await testPlugin(keyAuth, everywhere, {
+      definitions: [consumer('ada', withKey(KEY))],
+    })
+    expect((await gateway.get(`Authorization: Basic ${value}`)).code).toBe('API_KEY_MISSING')
   })
 })
 
@@ -163,35 +185,37 @@ describe('a verified e-mail address, by the levels of API Umbrella', () => {
   ])('%s: %j, a key of %j, verified %j: %s', async (_, wanted, made, emailVerified, code) => {
     const options = wanted === undefined ? {} : { emailVerified: wanted }
     const who = emailVerified === undefined ? {} : { emailVerified }
-    const bench = await pluginBench(
-      { 'key-auth': options },
-      consumer('ada', { ...withKey(KEY, made), ...who }),
-    )
-    const answer = await bench.get(`X-Api-Key: ${KEY}`)
+    await using gateway = await testPlugin(keyAuth, options, {
+      definitions: [consumer('ada', { ...withKey(KEY, made), ...who })],
+    })
+    const answer = await gateway.get(`X-Api-Key: ${KEY}`)
     expect([answer.status, answer.code]).toEqual([code === null ? 200 : 403, code])
   })
 
   test('a route may require more than its API', async () => {
-    const bench = await pluginBench({ 'key-auth': {} }, consumer('ada', withKey(KEY)))
-    const strict = { 'key-auth': { emailVerified: true } }
-    bench.worker.adopt(
-      api('strict', '/strict/', targets('http://127.0.0.1:1'), { plugins: strict }),
+    await using gateway = await testPlugin(
+      keyAuth,
+      {},
+      { definitions: [consumer('ada', withKey(KEY))] },
     )
-    expect((await bench.get(`X-Api-Key: ${KEY}`)).status).toBe(200)
-    const { code } = await bench.ask(`GET /strict/ HTTP/1.1\r\nX-Api-Key: ${KEY}\r\n`)
+    const strict = { 'key-auth': { emailVerified: true } }
+    gateway.apply(api('strict', '/strict/', targets('http://127.0.0.1:1'), { plugins: strict }))
+    expect((await gateway.get(`X-Api-Key: ${KEY}`)).status).toBe(200)
+    const { code } = await gateway.send(`GET /strict/ HTTP/1.1\r\nX-Api-Key: ${KEY}\r\n`)
     expect(code).toBe('API_KEY_UNVERIFIED')
   })
 })
 
 test('a key is valid until it expires', async () => {
-  const bench = await pluginBench(
-    { 'key-auth': {} },
-    consumer('ada', withKey(KEY, { expiresAt: '2026-01-01T00:00:01Z' })),
+  await using gateway = await testPlugin(
+    keyAuth,
+    {},
+    { definitions: [consumer('ada', withKey(KEY, { expiresAt: '2026-01-01T00:00:01Z' }))] },
   )
-  bench.nowMs = T0 + 999
-  expect((await bench.get(`X-Api-Key: ${KEY}`)).status).toBe(200)
-  bench.nowMs = T0 + 1_000
-  expect((await bench.get(`X-Api-Key: ${KEY}`)).code).toBe('API_KEY_EXPIRED')
+  gateway.nowMs = START_MS + 999
+  expect((await gateway.get(`X-Api-Key: ${KEY}`)).status).toBe(200)
+  gateway.nowMs = START_MS + 1_000
+  expect((await gateway.get(`X-Api-Key: ${KEY}`)).code).toBe('API_KEY_EXPIRED')
 })
 
 describe('a key that is restricted to APIs', () => {
@@ -201,11 +225,11 @@ describe('a key that is restricted to APIs', () => {
       ...more,
     })
 
-  async function statusesOf(bench: PluginBench, paths: readonly string[], more = '') {
+  async function statusesOf(gateway: TestGateway, paths: readonly string[], more = '') {
     const statuses = []
     for (const path of paths)
       statuses.push(
-        (await bench.ask(`GET ${path} HTTP/1.1\r\nX-Api-Key: ${KEY}\r\n${more}`)).status,
+        (await gateway.send(`GET ${path} HTTP/1.1\r\nX-Api-Key: ${KEY}\r\n${more}`)).status,
       )
     return statuses
   }
@@ -213,75 +237,96 @@ describe('a key that is restricted to APIs', () => {
   test('is accepted only by those, and only if its Plans allow them', async () => {
     const spec = { ...withKey(KEY, { apis: ['a', 'b'] }), plans: ['basic'] }
     const access = [{ api: 'a' }, { api: 'c' }]
-    const bench = await pluginBench(
-      {},
-      consumer('ada', spec),
-      plan('basic', { access }),
-      ...['a', 'b', 'c'].map((name) => answering(name)),
-    )
-    expect(await statusesOf(bench, ['/a/', '/b/', '/c/'])).toEqual([200, 403, 403])
-    bench.worker.adopt(consumer('ada', withKey(KEY, { apis: ['c'] })))
-    expect(await statusesOf(bench, ['/a/', '/b/', '/c/'])).toEqual([403, 403, 200])
+    await using gateway = await testGateway({
+      plugins: {},
+      definitions: [
+        consumer('ada', spec),
+        plan('basic', { access }),
+        ...['a', 'b', 'c'].map((name) => answering(name)),
+      ],
+    })
+    expect(await statusesOf(gateway, ['/a/', '/b/', '/c/'])).toEqual([200, 403, 403])
+    gateway.apply(consumer('ada', withKey(KEY, { apis: ['c'] })))
+    expect(await statusesOf(gateway, ['/a/', '/b/', '/c/'])).toEqual([403, 403, 200])
   })
 
   test('is accepted by an internal API only on the way from one of those', async () => {
     const calling = (name: string) => api(name, `/${name}/`, { api: 'inner' })
     const inner = answering('inner', { internal: true, routes: [{ path: '/' }] })
-    const bench = await pluginBench(
-      {},
-      consumer('ada', withKey(KEY, { apis: ['a'] })),
-      inner,
-      calling('a'),
-      calling('b'),
-    )
-    expect(await statusesOf(bench, ['/a/', '/b/'])).toEqual([200, 403])
+    await using gateway = await testGateway({
+      plugins: {},
+      definitions: [
+        consumer('ada', withKey(KEY, { apis: ['a'] })),
+        inner,
+        calling('a'),
+        calling('b'),
+      ],
+    })
+    expect(await statusesOf(gateway, ['/a/', '/b/'])).toEqual([200, 403])
   })
 
   test('is restricted next to another credential, too', async () => {
     const plugins = { authentication: { require: 'all' }, 'basic-auth': {}, 'key-auth': {} }
-    const { parameters, write } = argon2Call('correct horse', randomBytes(16))
-    const basic = [{ username: 'ada', hash: write(argon2Sync('argon2id', parameters)) }]
-    const credentials = { ...withKey(KEY, { apis: ['a'] }).credentials, basic }
-    const bench = await pluginBench(
-      {},
-      consumer('ada', { credentials }),
-      answering('a', {}, plugins),
-      answering('b', {}, plugins),
-    )
+    const credentials = {
+      ...withKey(KEY, { apis: ['a'] }).credentials,
+      ...withPassword('ada', 'correct horse').credentials,
+    }
+    await using gateway = await testGateway({
+      plugins: {},
+      definitions: [
+        consumer('ada', { credentials }),
+        answering('a', {}, plugins),
+        answering('b', {}, plugins),
+      ],
+    })
     const login = `Authorization: Basic ${btoa('ada:correct horse')}\r\n`
-    expect(await statusesOf(bench, ['/a/', '/b/'], login)).toEqual([200, 403])
+    expect(await statusesOf(gateway, ['/a/', '/b/'], login)).toEqual([200, 403])
   })
 })
 
 test('a disabled or revoked key is refused immediately', async () => {
-  const bench = await pluginBench({ 'key-auth': {} }, consumer('ada', withKey(KEY)))
-  expect((await bench.get(`X-Api-Key: ${KEY}`)).status).toBe(200)
-  bench.worker.adopt(consumer('ada', withKey(KEY, { enabled: false })))
-  expect((await bench.get(`X-Api-Key: ${KEY}`)).code).toBe('API_KEY_DISABLED')
-  bench.worker.adopt(consumer('ada', withKey(KEY)))
-  expect((await bench.get(`X-Api-Key: ${KEY}`)).status).toBe(200)
-  bench.worker.adopt(consumer('ada'))
-  expect((await bench.get(`X-Api-Key: ${KEY}`)).code).toBe('API_KEY_INVALID')
+  await using gateway = await testPlugin(
+    keyAuth,
+    {},
+    { definitions: [consumer('ada', withKey(KEY))] },
+  )
+  expect((await gateway.get(`X-Api-Key: ${KEY}`)).status).toBe(200)
+  gateway.apply(consumer('ada', withKey(KEY, { enabled: false })))
+  expect((await gateway.get(`X-Api-Key: ${KEY}`)).code).toBe('API_KEY_DISABLED')
+  gateway.apply(consumer('ada', withKey(KEY)))
+  expect((await gateway.get(`X-Api-Key: ${KEY}`)).status).toBe(200)
+  gateway.apply(consumer('ada'))
+  expect((await gateway.get(`X-Api-Key: ${KEY}`)).code).toBe('API_KEY_INVALID')
 })
 
 test('a key in constant use is refused immediately too', async () => {
-  const bench = await pluginBench({ 'key-auth': {} }, consumer('ada', withKey(KEY)))
+  await using gateway = await testPlugin(
+    keyAuth,
+    {},
+    { definitions: [consumer('ada', withKey(KEY))] },
+  )
   for (let at = 0; at < 4; at++) {
-    expect((await bench.get(`X-Api-Key: ${KEY}`)).status).toBe(200)
+    expect((await gateway.get(`X-Api-Key: ${KEY}`)).status).toBe(200)
   }
-  bench.worker.adopt(consumer('ada', withKey(KEY, { enabled: false })))
-  expect((await bench.get(`X-Api-Key: ${KEY}`)).code).toBe('API_KEY_DISABLED')
-  bench.worker.remove('Consumer', 'ada')
-  expect((await bench.get(`X-Api-Key: ${KEY}`)).code).toBe('API_KEY_INVALID')
+  gateway.apply(consumer('ada', withKey(KEY, { enabled: false })))
+  expect((await gateway.get(`X-Api-Key: ${KEY}`)).code).toBe('API_KEY_DISABLED')
+  gateway.delete('Consumer', 'ada')
+  expect((await gateway.get(`X-Api-Key: ${KEY}`)).code).toBe('API_KEY_INVALID')
 })
 
 test('a Consumer may have several keys, and deleting it revokes them all', async () => {
-  const [first, second] = [withKey('one'), withKey('two')]
+  const [first, second] = [withKey('one'), withKey('two', { name: 'second' })]
   const keys = [first, second].flatMap(({ credentials }) => credentials?.keys ?? [])
-  const bench = await pluginBench({ 'key-auth': {} }, consumer('ada', { credentials: { keys } }))
-  for (const key of ['one', 'two']) expect((await bench.get(`X-Api-Key: ${key}`)).status).toBe(200)
-  bench.worker.remove('Consumer', 'ada')
-  for (const key of ['one', 'two']) expect((await bench.get(`X-Api-Key: ${key}`)).status).toBe(401)
+  await using gateway = await testPlugin(
+    keyAuth,
+    {},
+    { definitions: [consumer('ada', { credentials: { keys } })] },
+  )
+  for (const key of ['one', 'two'])
+    expect((await gateway.get(`X-Api-Key: ${key}`)).status).toBe(200)
+  gateway.delete('Consumer', 'ada')
+  for (const key of ['one', 'two'])
+    expect((await gateway.get(`X-Api-Key: ${key}`)).status).toBe(401)
 })
 
 function basic(text: string): string {
@@ -297,25 +342,35 @@ describe('several headers', () => {
     ['the second, as a bearer', [`Authorization: Bearer ${KEY}`]],
     ['the second, bare', [`Authorization: ${KEY}`]],
   ])('%s may have the key, which the target does not get', async (_which, fields) => {
-    const bench = await pluginBench(plugins, consumer('ada', withKey(KEY)))
-    expect((await bench.get(...fields)).status).toBe(200)
-    expect(bench.reached[0]).not.toContain(KEY)
+    await using gateway = await testGateway({
+      plugins,
+      definitions: [consumer('ada', withKey(KEY))],
+    })
+    expect((await gateway.get(...fields)).status).toBe(200)
+    expect(gateway.target.requests[0]?.raw).not.toContain(KEY)
   })
 
   test('a header without a key is forwarded', async () => {
-    const bench = await pluginBench(plugins, consumer('ada', withKey(KEY)))
+    await using gateway = await testGateway({
+      plugins,
+      definitions: [consumer('ada', withKey(KEY))],
+    })
     const both = [`X-Api-Key: ${KEY}`, `Authorization: ${BASIC}`]
-    expect((await bench.get(...both)).status).toBe(200)
-    expect(bench.reached[0]).toContain(`Authorization: ${BASIC}`)
-    expect((await bench.get(`Authorization: ${BASIC}`)).code).toBe('API_KEY_MISSING')
+    expect((await gateway.get(...both)).status).toBe(200)
+    expect(gateway.target.requests[0]?.raw).toContain(`Authorization: ${BASIC}`)
+    expect((await gateway.get(`Authorization: ${BASIC}`)).code).toBe('API_KEY_MISSING')
   })
 
   test('basic authentication is forwarded if the key is in a header', async () => {
-    const bench = await pluginBench({ 'key-auth': { basic: true } }, consumer('ada', withKey(KEY)))
-    await bench.get(`X-Api-Key: ${KEY}`, `Authorization: ${BASIC}`)
-    expect(bench.reached[0]).toContain(`Authorization: ${BASIC}`)
-    await bench.get(`Authorization: Basic ${Buffer.from(`${KEY}:`).toString('base64')}`)
-    expect(bench.reached[1]).toContain('X-Consumer-Name: ada')
-    expect(bench.reached[1]).not.toContain('Authorization')
+    await using gateway = await testPlugin(
+      keyAuth,
+      { basic: true },
+      { definitions: [consumer('ada', withKey(KEY))] },
+    )
+    await gateway.get(`X-Api-Key: ${KEY}`, `Authorization: ${BASIC}`)
+    expect(gateway.target.requests[0]?.raw).toContain(`Authorization: ${BASIC}`)
+    await gateway.get(`Authorization: Basic ${Buffer.from(`${KEY}:`).toString('base64')}`)
+    expect(gateway.target.requests[1]?.raw).toContain('X-Consumer-Name: ada')
+    expect(gateway.target.requests[1]?.raw).not.toContain('Authorization')
   })
 })

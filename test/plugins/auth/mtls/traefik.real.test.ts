@@ -6,13 +6,14 @@ import { writeFile } from 'node:fs/promises'
 import { get } from 'node:https'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
+import { consumer, testPlugin } from 'raftway/testing'
+import mtls from '#plugins/auth/mtls/plugin.ts'
 import { freePort } from '#test/free-port.ts'
 import { TestAuthority } from '#test/gateway/support/test-authority.ts'
 import { temporaryFolder } from '#test/kit/folders.ts'
 import { eventually } from '#test/kit/until.ts'
 import { pathOf } from '#test/programs.ts'
 import { needs } from '#test/skips/needs.ts'
-import { consumer, pluginBench } from '#test/gateway/support/plugin-bench.ts'
 
 test('a client with a chain is identified by its own certificate', needs('traefik'), async () => {
   const issuer = await TestAuthority.make('clients')
@@ -21,16 +22,17 @@ test('a client with a chain is identified by its own certificate', needs('traefi
     .replaceAll(':', '')
     .toLowerCase()
   const proxies = { networks: ['127.0.0.1'], header: 'X-Forwarded-Tls-Client-Cert' }
-  const bench = await pluginBench(
-    { mtls: { proxies, authorities: issuer.pem } },
-    consumer('ada', { credentials: { certificates: [{ fingerprint }] } }),
+  await using gateway = await testPlugin(
+    mtls,
+    { proxies, authorities: issuer.pem },
+    { definitions: [consumer('ada', { credentials: { certificates: [{ fingerprint }] } })] },
   )
   const file = join(temporaryFolder(), 'routes.yaml')
   const routes = {
     http: {
       routers: { a: { rule: 'PathPrefix(`/`)', service: 'a', middlewares: ['a'], tls: {} } },
       middlewares: { a: { passTLSClientCert: { pem: true } } },
-      services: { a: { loadBalancer: { servers: [{ url: bench.worker.url }] } } },
+      services: { a: { loadBalancer: { servers: [{ url: gateway.url }] } } },
     },
     tls: { options: { default: { clientAuth: { clientAuthType: 'RequireAnyClientCert' } } } },
   }

@@ -8,9 +8,8 @@ import {
 } from '@modelcontextprotocol/client'
 import { text } from 'node:stream/consumers'
 import { afterEach, expect, test } from 'vitest'
+import { api, targets, testGateway, type TestGateway } from 'raftway/testing'
 import type { PluginSet } from '#shared/plugins/schema.ts'
-import { api, targets } from '#test/gateway/support/definitions.ts'
-import { startOneWorker, type OneWorker } from '#test/gateway/support/one-worker.ts'
 import { mcpClient, startNewMcpServer } from '#test/gateway/support/real-mcp.ts'
 import { startTarget } from '#test/gateway/support/target.ts'
 import { newSigner, token } from '#test/gateway/support/tokens.ts'
@@ -27,12 +26,15 @@ const SIGNER = newSigner('ES256', 'login')
 const PEM: string = SIGNER.publicKey.export({ format: 'pem', type: 'spki' })
 const RESOURCE = { authorizationServers: [LOGIN], scopes: ['tools', 'files'], path: '/mcp' }
 
-async function gateway(plugins: PluginSet): Promise<OneWorker> {
+async function gateway(plugins: PluginSet): Promise<TestGateway> {
   const server = await startNewMcpServer('s')
   closing.push(() => server.close())
   const routes = [{ path: '/mcp' }, { path: '/.well-known/oauth-protected-resource' }]
   const spec = { routes, upstream: { ...targets(server.url), mcp: true }, plugins }
-  const worker = await startOneWorker({ kind: 'Api', name: 'tools', spec })
+  const worker = await testGateway({
+    definitions: [{ kind: 'Api', name: 'tools', spec }],
+    clock: Date.now,
+  })
   closing.push(() => worker.stop())
   return worker
 }
@@ -91,10 +93,15 @@ test.each(['jwt', 'key of jwt', 'oauth2-introspection'])(
           .end(JSON.stringify({ active: true, sub: 'ada', aud }))
       })
     })
-    const worker = await startOneWorker({
-      kind: 'Secret',
-      name: 'client',
-      spec: { value: 'secret', hosts: [target.url] },
+    const worker = await testGateway({
+      definitions: [
+        {
+          kind: 'Secret',
+          name: 'client',
+          spec: { value: 'secret', hosts: [target.url] },
+        },
+      ],
+      clock: Date.now,
     })
     closing.push(
       () => target.close(),
@@ -118,7 +125,7 @@ test.each(['jwt', 'key of jwt', 'oauth2-introspection'])(
             audiences,
           },
         }
-    worker.adopt(
+    worker.apply(
       api('a', '/', targets(target.url), { plugins: { 'oauth-resource': RESOURCE, ...checks } }),
     )
     const statusAt = async (path: string, aud: unknown): Promise<number> => {
@@ -155,7 +162,7 @@ test('a token for the URL that the client called is valid in its tool calls and 
   }
   const tools = { 'mcp-from-openapi': { openapi: JSON.stringify(PETS), tools: ['getPet'] } }
   const routes = [{ path: '/' }, { path: '/mcp', plugins: tools }]
-  worker.adopt(
+  worker.apply(
     api('pets', '/', targets(target.url), { plugins, routes }),
     api('inner', '/', targets(target.url), { plugins, internal: true }),
     api(
@@ -181,7 +188,7 @@ test('a token for the URL that the client called is valid in its tool calls and 
 test('the metadata is that of the API which serves the path', async () => {
   const worker = await gateway({ 'oauth-resource': RESOURCE })
   const plugins = { 'oauth-resource': { authorizationServers: ['https://other.example'] } }
-  worker.adopt(
+  worker.apply(
     api('other', '/other', targets(worker.url), { plugins }),
     api('open', '/open', targets(worker.url)),
   )
@@ -202,7 +209,10 @@ test.each([
     response.writeHead(401, { 'WWW-Authenticate': challenge }).end(),
   )
   const plugins = { 'oauth-resource': { authorizationServers: [LOGIN] } }
-  const worker = await startOneWorker(api('a', '/', targets(target.url), { plugins }))
+  const worker = await testGateway({
+    definitions: [api('a', '/', targets(target.url), { plugins })],
+    clock: Date.now,
+  })
   closing.push(
     () => target.close(),
     () => worker.stop(),

@@ -4,21 +4,26 @@
  */
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { afterEach, describe, expect, test } from 'vitest'
+import {
+  consumer,
+  formatRequest,
+  plan,
+  START_MS,
+  stopAll,
+  testGateway,
+  testPlugin,
+  type TestGateway,
+} from 'raftway/testing'
+import oauth2Introspection from '#plugins/auth/oauth2-introspection/plugin.ts'
 import type { DefinitionInput } from '#shared/definitions/kinds.ts'
 import type { Oauth2IntrospectionOptions } from '#plugins/auth/oauth2-introspection/options.ts'
 import { basic, CLIENT_ID, CLIENT_SECRET, textOf } from '#test/gateway/support/openid-provider.ts'
 import { startTarget } from '#test/gateway/support/target.ts'
 import { newSigner, token } from '#test/gateway/support/tokens.ts'
-import {
-  consumer,
-  golden,
-  plan,
-  pluginBench,
-  T0,
-  type PluginBench,
-} from '#test/gateway/support/plugin-bench.ts'
 
-const NOW = T0 / 1_000
+afterEach(stopAll)
+
+const NOW = START_MS / 1_000
 const SECRET: DefinitionInput = { kind: 'Secret', name: 'client', spec: { value: CLIENT_SECRET } }
 
 const closing: (() => Promise<void>)[] = []
@@ -29,14 +34,14 @@ afterEach(async () => {
 
 test('an active token passes, and the server and the target get the right data', async () => {
   const server = await startServer({ iss: 'x', sub: 'ada', scope: 'read' })
-  const bench = await benchFor(
+  const gateway = await benchFor(
     server,
     { scopes: { plans: { read: 'readers' } }, consumer: { by: 'name' } },
     consumer('ada'),
     plan('readers', { roles: ['reader'] }),
   )
-  expect((await bench.get('Authorization: Bearer opaque+/=', 'X-Other: 1')).status).toBe(200)
-  expect(golden(bench.reached[0])).toBe(
+  expect((await gateway.get('Authorization: Bearer opaque+/=', 'X-Other: 1')).status).toBe(200)
+  expect(formatRequest(gateway.target.requests[0])).toBe(
     [
       'GET / HTTP/1.1',
       'Host: shop.example',
@@ -62,8 +67,8 @@ test('an active token passes, and the server and the target get the right data',
 
 test('the client can send its secret in the form', async () => {
   const server = await startServer({})
-  const bench = await benchFor(server, { clientAuth: 'post' })
-  expect(await codeOf(bench)).toBeNull()
+  const gateway = await benchFor(server, { clientAuth: 'post' })
+  expect(await codeOf(gateway)).toBeNull()
   expect(server.asked[0]).toMatchObject({ client_id: CLIENT_ID, client_secret: CLIENT_SECRET })
   expect(server.requests[0]?.headers.authorization).toBeUndefined()
 })
@@ -125,9 +130,9 @@ test.each<[string, object, Partial<Oauth2IntrospectionOptions>, string | null]>(
   ['without a claim', {}, { claims: { username: 'ada' } }, 'SCOPE_INSUFFICIENT'],
   ['of nobody', { sub: 'eve' }, { consumer: {} }, 'ACCESS_DENIED'],
 ])('%s', async (_what, told, options, code) => {
-  const bench = await benchFor(await startServer(told), options)
-  expect(await codeOf(bench)).toBe(code)
-  expect(bench.reached).toHaveLength(code === null ? 1 : 0)
+  const gateway = await benchFor(await startServer(told), options)
+  expect(await codeOf(gateway)).toBe(code)
+  expect(gateway.target.requests).toHaveLength(code === null ? 1 : 0)
 })
 
 test.each([
@@ -141,81 +146,85 @@ test.each([
 
 test('the Secret is not sent to a host that it does not allow', async () => {
   const server = await startServer({})
-  const bench = await benchFor(server)
+  const gateway = await benchFor(server)
   const spec = { value: CLIENT_SECRET, hosts: ['id.example.com'] }
-  expect(() => bench.worker.adopt({ kind: 'Secret', name: 'client', spec })).toThrow(
+  expect(() => gateway.apply({ kind: 'Secret', name: 'client', spec })).toThrow(
     `whose \`hosts\` do not include ${server.url}: requests are refused`,
   )
-  expect(await codeOf(bench)).toBe('PLUGIN_UNUSABLE')
+  expect(await codeOf(gateway)).toBe('PLUGIN_UNUSABLE')
   expect(server.asked).toEqual([])
-  bench.worker.adopt({ kind: 'Secret', name: 'client', spec: { ...spec, hosts: [server.url] } })
-  expect(await codeOf(bench)).toBeNull()
+  gateway.apply({ kind: 'Secret', name: 'client', spec: { ...spec, hosts: [server.url] } })
+  expect(await codeOf(gateway)).toBeNull()
 })
 
 test('a missing or oversized token causes no call', async () => {
   const server = await startServer({})
-  const bench = await benchFor(server)
-  expect((await bench.get()).code).toBe('TOKEN_MISSING')
-  expect(await codeOf(bench, 'x'.repeat(16_385))).toBe('TOKEN_INVALID')
+  const gateway = await benchFor(server)
+  expect((await gateway.get()).code).toBe('TOKEN_MISSING')
+  expect(await codeOf(gateway, 'x'.repeat(16_385))).toBe('TOKEN_INVALID')
   expect(server.asked).toEqual([])
 })
 
 describe('caching of responses', () => {
   test('requests with the same token share one call, whose result is cached for a minute', async () => {
     const server = await startServer({})
-    const bench = await benchFor(server)
-    const codes = await Promise.all([1, 2, 3, 4].map(() => codeOf(bench)))
+    const gateway = await benchFor(server)
+    const codes = await Promise.all([1, 2, 3, 4].map(() => codeOf(gateway)))
     expect(codes).toEqual([null, null, null, null])
-    bench.nowMs += 59_999
-    expect(await codeOf(bench)).toBeNull()
+    gateway.nowMs += 59_999
+    expect(await codeOf(gateway)).toBeNull()
     expect(server.asked).toHaveLength(1)
     server.told = { active: false }
-    bench.nowMs += 1
-    expect(await codeOf(bench)).toBe('TOKEN_INVALID')
+    gateway.nowMs += 1
+    expect(await codeOf(gateway)).toBe('TOKEN_INVALID')
     expect(server.asked).toHaveLength(2)
   })
 
   test("but never beyond the token's expiry", async () => {
     const server = await startServer({ exp: NOW + 10 })
-    const bench = await benchFor(server, { skewSeconds: 0, cacheSeconds: 3_600, staleSeconds: 60 })
-    bench.nowMs += 9_999
-    expect(await codeOf(bench)).toBeNull()
-    bench.nowMs += 1
-    expect(await codeOf(bench)).toBe('TOKEN_EXPIRED')
+    const gateway = await benchFor(server, {
+      skewSeconds: 0,
+      cacheSeconds: 3_600,
+      staleSeconds: 60,
+    })
+    gateway.nowMs += 9_999
+    expect(await codeOf(gateway)).toBeNull()
+    gateway.nowMs += 1
+    expect(await codeOf(gateway)).toBe('TOKEN_EXPIRED')
     server.status = 500
-    bench.nowMs += 5_000
-    expect(await codeOf(bench)).toBe('IDENTITY_UNAVAILABLE')
+    gateway.nowMs += 5_000
+    expect(await codeOf(gateway)).toBe('IDENTITY_UNAVAILABLE')
   })
 
   test('a result from a time when the clock was ahead is not used', async () => {
     const server = await startServer({})
-    const bench = await benchFor(server)
-    bench.nowMs += 600_000
-    expect(await codeOf(bench)).toBeNull()
-    bench.nowMs -= 600_000
+    const gateway = await benchFor(server)
+    gateway.nowMs += 600_000
+    expect(await codeOf(gateway)).toBeNull()
+    gateway.nowMs -= 600_000
     server.told = { active: false }
-    expect(await codeOf(bench)).toBe('TOKEN_INVALID')
+    expect(await codeOf(gateway)).toBe('TOKEN_INVALID')
   })
 
   test('an inactive token is cached for 5 s', async () => {
     const server = await startServer({ active: false })
-    const bench = await benchFor(server)
-    for (let times = 0; times < 3; times++) expect(await codeOf(bench)).toBe('TOKEN_INVALID')
+    const gateway = await benchFor(server)
+    for (let times = 0; times < 3; times++) expect(await codeOf(gateway)).toBe('TOKEN_INVALID')
     expect(server.asked).toHaveLength(1)
     server.told = {}
-    bench.nowMs += 4_999
-    expect(await codeOf(bench)).toBe('TOKEN_INVALID')
-    bench.nowMs += 1
-    expect(await codeOf(bench)).toBeNull()
+    gateway.nowMs += 4_999
+    expect(await codeOf(gateway)).toBe('TOKEN_INVALID')
+    gateway.nowMs += 1
+    expect(await codeOf(gateway)).toBeNull()
     expect(server.asked).toHaveLength(2)
   })
 
   test('a disabled Consumer is refused immediately', async () => {
     const server = await startServer({ sub: 'ada' })
-    const bench = await benchFor(server, { consumer: { by: 'name' } }, consumer('ada'))
-    expect(await codeOf(bench)).toBeNull()
-    bench.worker.adopt(consumer('ada', { enabled: false }))
-    expect(await codeOf(bench)).toBe('CONSUMER_DISABLED')
+    const gateway = await benchFor(server, { consumer: { by: 'name' } }, consumer('ada'))
+    expect(await codeOf(gateway)).toBeNull()
+    gateway.apply(consumer('ada', { enabled: false }))
+    expect(await codeOf(gateway)).toBe('CONSUMER_DISABLED')
     expect(server.asked).toHaveLength(1)
   })
 })
@@ -235,42 +244,42 @@ describe('without a response', () => {
   test('a server that is slow or down', async () => {
     const silent = await startTarget(() => {})
     closing.push(() => silent.close())
-    const bench = await benchFor({ url: silent.url }, { timeoutMs: 50 })
-    expect(await codeOf(bench)).toBe('IDENTITY_UNAVAILABLE')
+    const gateway = await benchFor({ url: silent.url }, { timeoutMs: 50 })
+    expect(await codeOf(gateway)).toBe('IDENTITY_UNAVAILABLE')
     await silent.close()
-    expect(await codeOf(bench)).toBe('IDENTITY_UNAVAILABLE')
+    expect(await codeOf(gateway)).toBe('IDENTITY_UNAVAILABLE')
   })
 
   test('a recently valid token passes for the configured time, and no other', async () => {
     const server = await startServer({})
-    const bench = await benchFor(server, { staleSeconds: 10 })
-    expect(await codeOf(bench)).toBeNull()
+    const gateway = await benchFor(server, { staleSeconds: 10 })
+    expect(await codeOf(gateway)).toBeNull()
     server.status = 500
-    bench.nowMs += 69_999
-    expect(await codeOf(bench)).toBeNull()
-    expect(await codeOf(bench, 'other')).toBe('IDENTITY_UNAVAILABLE')
-    bench.nowMs += 1
-    expect(await codeOf(bench)).toBe('IDENTITY_UNAVAILABLE')
+    gateway.nowMs += 69_999
+    expect(await codeOf(gateway)).toBeNull()
+    expect(await codeOf(gateway, 'other')).toBe('IDENTITY_UNAVAILABLE')
+    gateway.nowMs += 1
+    expect(await codeOf(gateway)).toBe('IDENTITY_UNAVAILABLE')
   })
 
   test('a cached token is dropped once the server says that it is inactive', async () => {
     const server = await startServer({})
-    const bench = await benchFor(server, { staleSeconds: 1_000 })
-    expect(await codeOf(bench)).toBeNull()
+    const gateway = await benchFor(server, { staleSeconds: 1_000 })
+    expect(await codeOf(gateway)).toBeNull()
     server.told = { active: false }
-    bench.nowMs += 60_000
-    expect(await codeOf(bench)).toBe('TOKEN_INVALID')
+    gateway.nowMs += 60_000
+    expect(await codeOf(gateway)).toBe('TOKEN_INVALID')
     server.status = 500
-    bench.nowMs += 5_000
-    expect(await codeOf(bench)).toBe('IDENTITY_UNAVAILABLE')
+    gateway.nowMs += 5_000
+    expect(await codeOf(gateway)).toBe('IDENTITY_UNAVAILABLE')
   })
 
   test('without the client Secret there is no call, and no request passes', async () => {
     const server = await startServer({})
-    const bench = await benchFor(server)
-    expect(await codeOf(bench)).toBeNull()
-    bench.worker.remove('Secret', 'client')
-    const answer = await bench.get('Authorization: Bearer t')
+    const gateway = await benchFor(server)
+    expect(await codeOf(gateway)).toBeNull()
+    gateway.delete('Secret', 'client')
+    const answer = await gateway.get('Authorization: Bearer t')
     expect([answer.status, answer.code]).toEqual([503, 'SECRET_UNAVAILABLE'])
     expect(server.asked).toHaveLength(1)
   })
@@ -278,23 +287,25 @@ describe('without a response', () => {
 
 test('wrong tokens of others block no client behind the same address', async () => {
   const server = await startServer({ active: false })
-  const bench = await pluginBench({ 'oauth2-introspection': optionsFor(server) }, SECRET)
-  for (let n = 0; n < 25; n++) expect(await codeOf(bench, `wrong-${n}`)).toBe('TOKEN_INVALID')
+  await using gateway = await testPlugin(oauth2Introspection, optionsFor(server), {
+    definitions: [SECRET],
+  })
+  for (let n = 0; n < 25; n++) expect(await codeOf(gateway, `wrong-${n}`)).toBe('TOKEN_INVALID')
   server.told = {}
-  expect(await codeOf(bench, 'right')).toBeNull()
+  expect(await codeOf(gateway, 'right')).toBeNull()
 })
 
 test('together with jwt, it handles only tokens that are not JWTs', async () => {
   const server = await startServer({ sub: 'opaque' })
   const signer = newSigner('ES256', 'k')
   const pem = signer.publicKey.export({ format: 'pem', type: 'spki' })
-  const bench = await pluginBench(
-    { jwt: { keys: [{ pem }] }, 'oauth2-introspection': optionsFor(server) },
-    SECRET,
-  )
-  expect(await codeOf(bench)).toBeNull()
-  expect(await codeOf(bench, token(signer, { exp: NOW + 60 }))).toBeNull()
-  expect(await codeOf(bench, token(newSigner('ES256', 'k'), { exp: NOW + 60 }))).toBe(
+  await using gateway = await testPlugin(oauth2Introspection, optionsFor(server), {
+    plugins: { jwt: { keys: [{ pem }] } },
+    definitions: [SECRET],
+  })
+  expect(await codeOf(gateway)).toBeNull()
+  expect(await codeOf(gateway, token(signer, { exp: NOW + 60 }))).toBeNull()
+  expect(await codeOf(gateway, token(newSigner('ES256', 'k'), { exp: NOW + 60 }))).toBe(
     'TOKEN_INVALID',
   )
   expect(server.asked).toHaveLength(1)
@@ -329,11 +340,11 @@ async function benchFor(
   server: { readonly url: string },
   options: Partial<Oauth2IntrospectionOptions> = {},
   ...definitions: readonly DefinitionInput[]
-): Promise<PluginBench> {
+): Promise<TestGateway> {
   const plugins = { 'oauth2-introspection': { ...optionsFor(server), ...options } }
-  return pluginBench(plugins, SECRET, ...definitions)
+  return testGateway({ plugins, definitions: [SECRET, ...definitions] })
 }
 
-async function codeOf(bench: PluginBench, shown = 't'): Promise<string | null> {
-  return (await bench.get(`Authorization: Bearer ${shown}`)).code
+async function codeOf(gateway: TestGateway, shown = 't'): Promise<string | null> {
+  return (await gateway.get(`Authorization: Bearer ${shown}`)).code
 }

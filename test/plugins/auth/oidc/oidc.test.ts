@@ -4,11 +4,21 @@
  * browser, and a test clock.
  */
 import { afterEach, describe, expect, test } from 'vitest'
+import {
+  api,
+  consumer,
+  formatRequest,
+  plan,
+  START_MS,
+  stopAll,
+  targets,
+  testGateway,
+  type TestGateway,
+} from 'raftway/testing'
 import type { DefinitionInput } from '#shared/definitions/kinds.ts'
 import { PROVIDER_CACHE_MS } from '#plugins/auth/oidc/provider.ts'
 import { schema, type OidcOptions } from '#plugins/auth/oidc/options.ts'
 import type { PluginSet } from '#shared/plugins/schema.ts'
-import { api, targets } from '#test/gateway/support/definitions.ts'
 import {
   CLIENT_ID,
   CLIENT_SECRET,
@@ -18,14 +28,8 @@ import {
 import { openRaw, readToEnd, readUntil } from '#test/gateway/support/raw-client.ts'
 import { startTarget } from '#test/gateway/support/target.ts'
 import { newSigner, token } from '#test/gateway/support/tokens.ts'
-import {
-  consumer,
-  golden,
-  plan,
-  pluginBench,
-  T0,
-  type PluginBench,
-} from '#test/gateway/support/plugin-bench.ts'
+
+afterEach(stopAll)
 
 const NAVIGATION = ['Accept: text/html', 'Sec-Fetch-Mode: navigate']
 const SESSION_SECRET = 'what seals the sessions of the shop, of which nobody knows'
@@ -36,17 +40,17 @@ afterEach(async () => {
   for (const close of closing.splice(0).toReversed()) await close()
 })
 
-type Answer = Awaited<ReturnType<PluginBench['ask']>>
+type Answer = Awaited<ReturnType<TestGateway['send']>>
 
 /** Keeps cookies by name and path, as a browser does. */
 class Browser {
   readonly cookies = new Map<string, { value: string; path: string }>()
   /** Sent with every request. */
   always: readonly string[] = []
-  readonly #bench: PluginBench
+  readonly #gateway: TestGateway
 
-  constructor(bench: PluginBench) {
-    this.#bench = bench
+  constructor(gateway: TestGateway) {
+    this.#gateway = gateway
   }
 
   async get(target: string, ...fields: readonly string[]): Promise<Answer> {
@@ -58,7 +62,7 @@ class Browser {
       ...this.always,
       ...cookie,
     ]
-    const answer = await this.#bench.ask(lines.map((line) => `${line}\r\n`).join(''))
+    const answer = await this.#gateway.send(lines.map((line) => `${line}\r\n`).join(''))
     this.#keep(answer)
     return answer
   }
@@ -94,7 +98,7 @@ class Browser {
 }
 
 test('a page redirects to the login, and the login back to the page', async () => {
-  const { bench, browser, provider } = await shop(
+  const { gateway, browser, provider } = await shop(
     {
       claims: { email_verified: true },
       scopes: { claim: 'groups', plans: { staff: 'readers' } },
@@ -131,7 +135,7 @@ test('a page redirects to the login, and the login back to the page', async () =
   expect([...browser.cookies.keys()]).toEqual(['raftway-session'])
   browser.cookies.set('theme', { value: 'dark', path: '/' })
   expect((await browser.get('/a?b=1', 'X-Other: 1')).status).toBe(200)
-  expect(golden(bench.reached[0])).toBe(
+  expect(formatRequest(gateway.target.requests[0])).toBe(
     [
       'GET /a?b=1 HTTP/1.1',
       'Host: shop.example',
@@ -161,25 +165,25 @@ describe('a client without a session', () => {
     ['a program', ['Accept: */*'], 401],
     ['JSON', ['Accept: application/json'], 401],
   ])('%s', async (_what, fields, status) => {
-    const { browser, bench } = await shop()
+    const { browser, gateway } = await shop()
     const answer = await browser.get('/a', ...fields)
     expect([answer.status, answer.code]).toEqual([status, status === 401 ? 'LOGIN_REQUIRED' : null])
-    expect(bench.reached).toEqual([])
+    expect(gateway.target.requests).toEqual([])
   })
 
   test('a posted form is not redirected to the login', async () => {
-    const { bench } = await shop()
-    const answer = await bench.ask(
+    const { gateway } = await shop()
+    const answer = await gateway.send(
       `POST /a HTTP/1.1\r\n${NAVIGATION.join('\r\n')}\r\nContent-Length: 0\r\n`,
     )
     expect(answer.code).toBe('LOGIN_REQUIRED')
   })
 
   test('if anonymous requests are allowed, there is no redirect, and session cookies are not forwarded', async () => {
-    const { bench } = await shopWith({ authentication: { require: 'none' } })
-    const answer = await bench.get(...NAVIGATION, 'Cookie: raftway-session=1.x; a=1')
+    const { gateway } = await shopWith({ authentication: { require: 'none' } })
+    const answer = await gateway.get(...NAVIGATION, 'Cookie: raftway-session=1.x; a=1')
     expect(answer.status).toBe(200)
-    expect(bench.reached[0]).toContain('Cookie: a=1\r\n')
+    expect(gateway.target.requests[0]?.raw).toContain('Cookie: a=1\r\n')
   })
 
   test('a provider that does not respond causes 503', async () => {
@@ -198,20 +202,20 @@ describe('a client without a session', () => {
   })
 
   test('the client secret is not sent to a token endpoint on a wrong host, and there is no redirect', async () => {
-    const { bench, browser, provider } = await shop()
+    const { gateway, browser, provider } = await shop()
     const elsewhere = await startOpenIdProvider()
     closing.push(() => elsewhere.target.close())
     const spec = { value: CLIENT_SECRET, hosts: [provider.issuer] }
-    bench.worker.adopt({ kind: 'Secret', name: 'client', spec })
+    gateway.apply({ kind: 'Secret', name: 'client', spec })
     const callback = await browser.toCallback('/a')
-    bench.nowMs += PROVIDER_CACHE_MS
+    gateway.nowMs += PROVIDER_CACHE_MS
     provider.habits.document = { token_endpoint: `${elsewhere.issuer}/token` }
     expect((await browser.get('/a')).code).toBe('PLUGIN_UNUSABLE')
-    bench.nowMs -= PROVIDER_CACHE_MS
+    gateway.nowMs -= PROVIDER_CACHE_MS
     expect((await browser.get(callback)).code).toBe('IDENTITY_UNAVAILABLE')
     expect(elsewhere.grants).toEqual([])
     const hosts = [provider.issuer, elsewhere.issuer]
-    bench.worker.adopt({ kind: 'Secret', name: 'client', spec: { ...spec, hosts } })
+    gateway.apply({ kind: 'Secret', name: 'client', spec: { ...spec, hosts } })
     expect((await browser.get('/a')).status).toBe(302)
   })
 
@@ -261,12 +265,12 @@ describe('rejected logins', () => {
     ['the code of another issuer', (back) => `${back}&iss=https%3A%2F%2Fother.example`],
     ['a browser that did not begin it', (back, browser) => (browser.cookies.clear(), back)],
   ])('%s', async (_what, change) => {
-    const { bench, browser } = await shop()
+    const { gateway, browser } = await shop()
     const back = await browser.toCallback('/a')
     const answer = await browser.get(change(back, browser))
     expect([answer.status, answer.code]).toEqual([400, 'LOGIN_FAILED'])
     expect(answer.head).not.toContain('Set-Cookie: raftway-session=')
-    expect(bench.reached).toEqual([])
+    expect(gateway.target.requests).toEqual([])
   })
 
   test.each<[string, object]>([
@@ -275,7 +279,7 @@ describe('rejected logins', () => {
     ['several audiences and no party', { aud: [CLIENT_ID, 'x'] }],
     ['another party', { azp: 'x' }],
     ['another issuer', { iss: 'https://other.example' }],
-    ['an end that has been', { exp: T0 / 1_000 - 31 }],
+    ['an end that has been', { exp: START_MS / 1_000 - 31 }],
   ])('an ID token with %s', async (_what, claims) => {
     const { browser, provider } = await shop()
     provider.habits.claims = claims
@@ -290,9 +294,9 @@ describe('rejected logins', () => {
   })
 
   test('a login that took ten minutes, and a code that is used twice', async () => {
-    const { bench, browser } = await shop()
+    const { gateway, browser } = await shop()
     const late = await browser.toCallback('/a')
-    bench.nowMs += 600_000
+    gateway.nowMs += 600_000
     expect((await browser.get(late)).code).toBe('LOGIN_FAILED')
     const back = await browser.toCallback('/a')
     const cookies = new Map(browser.cookies)
@@ -365,15 +369,15 @@ describe('UserInfo', () => {
   })
 
   test('is read again at each refresh, and its claims outlast an outage', async () => {
-    const { bench, browser, provider } = await shop({ claims: { groups: 'staff' } })
+    const { gateway, browser, provider } = await shop({ claims: { groups: 'staff' } })
     provider.habits.userInfo = { groups: ['staff'] }
     await browser.logIn('/a')
     provider.habits.userInfo = {}
     provider.habits.status['/userinfo'] = 503
-    bench.nowMs += 300_000
+    gateway.nowMs += 300_000
     expect((await browser.get('/a')).status).toBe(200)
     provider.habits.status = {}
-    bench.nowMs += 300_000
+    gateway.nowMs += 300_000
     expect((await browser.get('/a')).status).toBe(403)
   })
 })
@@ -407,27 +411,27 @@ describe('a session', () => {
   })
 
   test('ends at the configured time, whatever happens', async () => {
-    const { bench, browser, provider } = await shop({ sessionSeconds: 60 })
+    const { gateway, browser, provider } = await shop({ sessionSeconds: 60 })
     provider.habits.givesRefresh = false
     expect((await browser.logIn('/a')).status).toBe(200)
-    bench.nowMs += 59_999
+    gateway.nowMs += 59_999
     expect((await browser.get('/a')).status).toBe(200)
-    bench.nowMs += 1
+    gateway.nowMs += 1
     expect((await browser.get('/a')).status).toBe(302)
   })
 
   test('a new Secret ends it, and without a Secret no session passes', async () => {
-    const { bench, browser } = await shop()
+    const { gateway, browser } = await shop()
     expect((await browser.logIn('/a')).status).toBe(200)
-    bench.worker.adopt(secret('session', `${SESSION_SECRET}!`))
+    gateway.apply(secret('session', `${SESSION_SECRET}!`))
     expect((await browser.get('/a')).status).toBe(302)
-    bench.worker.adopt(secret('session', SESSION_SECRET))
+    gateway.apply(secret('session', SESSION_SECRET))
     expect((await browser.get('/a')).status).toBe(200)
-    bench.worker.remove('Secret', 'session')
+    gateway.delete('Secret', 'session')
     expect((await browser.get('/a')).code).toBe('SECRET_UNAVAILABLE')
-    bench.worker.adopt(secret('session', SESSION_SECRET))
+    gateway.apply(secret('session', SESSION_SECRET))
     expect((await browser.get('/a')).status).toBe(200)
-    bench.worker.remove('Secret', 'client')
+    gateway.delete('Secret', 'client')
     expect((await browser.get('/a')).code).toBe('SECRET_UNAVAILABLE')
   })
 
@@ -437,7 +441,7 @@ describe('a session', () => {
     const jwt = { keys: [{ pem }], header: 'X-Token' }
     const { browser, provider } = await shopWith({ authentication: { require: 'all' }, jwt })
     const of = (sub: string): string[] => [
-      `X-Token: ${token(signer, { iss: provider.issuer, sub, exp: T0 / 1_000 + 600 })}`,
+      `X-Token: ${token(signer, { iss: provider.issuer, sub, exp: START_MS / 1_000 + 600 })}`,
     ]
     browser.always = of('ada')
     expect((await browser.logIn('/a')).status).toBe(200)
@@ -448,20 +452,20 @@ describe('a session', () => {
   })
 
   test('of a disabled Consumer is refused immediately', async () => {
-    const { bench, browser } = await shop({ consumer: { by: 'name' } }, consumer('ada'))
+    const { gateway, browser } = await shop({ consumer: { by: 'name' } }, consumer('ada'))
     expect((await browser.logIn('/a')).status).toBe(200)
-    bench.worker.adopt(consumer('ada', { enabled: false }))
+    gateway.apply(consumer('ada', { enabled: false }))
     expect((await browser.get('/a')).code).toBe('CONSUMER_DISABLED')
   })
 
   test('is split over several cookies if it is large, and refused if it is too large', async () => {
-    const { bench, browser, provider } = await shop()
+    const { gateway, browser, provider } = await shop()
     provider.habits.claims = { large: 'x'.repeat(6_000) }
     expect((await browser.logIn('/a')).status).toBe(200)
     expect([...browser.cookies.keys()]).toEqual(
       [0, 1, 2].map((n) => `raftway-session${n === 0 ? '' : `.${n}`}`),
     )
-    expect(bench.reached[0]).not.toContain('Cookie')
+    expect(gateway.target.requests[0]?.raw).not.toContain('Cookie')
     browser.cookies.delete('raftway-session.1')
     expect((await browser.get('/a')).status).toBe(302)
     provider.habits.claims = { large: 'x'.repeat(12_000) }
@@ -472,12 +476,12 @@ describe('a session', () => {
 
 describe('expiring tokens', () => {
   test('are refreshed 30 s before they expire, once for all requests', async () => {
-    const { bench, browser, provider } = await shop()
+    const { gateway, browser, provider } = await shop()
     await browser.logIn('/a')
-    bench.nowMs += 269_999
+    gateway.nowMs += 269_999
     await browser.get('/a')
     expect(provider.grants).toHaveLength(1)
-    bench.nowMs += 1
+    gateway.nowMs += 1
     const before = new Map(browser.cookies)
     const answers = await Promise.all([1, 2, 3].map(() => browser.get('/a')))
     expect(answers.map(({ status }) => status)).toEqual([200, 200, 200])
@@ -491,27 +495,27 @@ describe('expiring tokens', () => {
     for (const [name, cookie] of before) browser.cookies.set(name, cookie)
     expect((await browser.get('/a')).status).toBe(200)
     for (const [name, cookie] of after) browser.cookies.set(name, cookie)
-    bench.nowMs += 270_000
+    gateway.nowMs += 270_000
     expect((await browser.get('/a')).status).toBe(200)
     expect(provider.grants).toHaveLength(3)
   })
 
   test('a provider that refuses ends the session', async () => {
-    const { bench, browser, provider } = await shop()
+    const { gateway, browser, provider } = await shop()
     await browser.logIn('/a')
     provider.habits.status['/token'] = 400
-    bench.nowMs += 270_000
+    gateway.nowMs += 270_000
     expect((await browser.get('/a', 'Accept: */*')).code).toBe('LOGIN_REQUIRED')
     expect(browser.cookies.has('raftway-session')).toBe(false)
   })
 
   test('a refresh token is not sent again after its response was lost', async () => {
-    const { bench, browser, provider } = await shop({ timeoutMs: 1_000 })
+    const { gateway, browser, provider } = await shop({ timeoutMs: 1_000 })
     await browser.logIn('/a')
     provider.habits.wait = new Promise(() => {})
-    bench.nowMs += 270_000
+    gateway.nowMs += 270_000
     expect((await browser.get('/a')).status).toBe(302)
-    bench.nowMs += 5_000
+    gateway.nowMs += 5_000
     await browser.get('/a')
     expect(provider.grants.filter((form) => form.has('refresh_token'))).toHaveLength(1)
   })
@@ -526,23 +530,23 @@ describe('expiring tokens', () => {
   })
 
   test('a refresh cannot change the user', async () => {
-    const { bench, browser, provider } = await shop()
+    const { gateway, browser, provider } = await shop()
     await browser.logIn('/a')
     provider.habits.claims = { sub: 'eve' }
-    bench.nowMs += 270_000
+    gateway.nowMs += 270_000
     expect((await browser.get('/a')).status).toBe(302)
   })
 
   test('without a response the session is valid until its tokens expire, then no request passes', async () => {
-    const { bench, browser, provider } = await shop()
+    const { gateway, browser, provider } = await shop()
     await browser.logIn('/a')
     provider.habits.status['/token'] = 503
-    bench.nowMs += 299_999
+    gateway.nowMs += 299_999
     expect((await browser.get('/a')).status).toBe(200)
-    bench.nowMs += 1
+    gateway.nowMs += 1
     expect((await browser.get('/a')).code).toBe('IDENTITY_UNAVAILABLE')
     provider.habits.status = {}
-    bench.nowMs += 1_000
+    gateway.nowMs += 1_000
     expect((await browser.get('/a')).status).toBe(200)
   })
 })
@@ -563,16 +567,16 @@ describe('logging out', () => {
   })
 
   test('ends every copy of the session, from before and after a refresh', async () => {
-    const { bench, browser, provider } = await shop({ logoutPath: '/out' })
+    const { gateway, browser, provider } = await shop({ logoutPath: '/out' })
     Object.assign(provider.habits, { givesRefresh: true, expiresIn: 60 })
     await browser.logIn('/a')
     const copies = [browser.shown('/a')]
-    bench.nowMs += 45_000
+    gateway.nowMs += 45_000
     expect((await browser.get('/a')).status).toBe(200)
     copies.push(browser.shown('/a'))
     expect(new Set(copies).size).toBe(2)
     const show = async (cookie: string): Promise<number> =>
-      (await bench.ask(`GET /a HTTP/1.1\r\nCookie: ${cookie}\r\n`)).status
+      (await gateway.send(`GET /a HTTP/1.1\r\nCookie: ${cookie}\r\n`)).status
     for (const copy of copies) expect(await show(copy)).toBe(200)
     await browser.get('/out')
     for (const copy of copies) expect(await show(copy)).toBe(401)
@@ -584,16 +588,16 @@ describe('logging out', () => {
 
   // The test times out before the upstream's idle timeout would expire.
   test('ends a response that is still streaming', async () => {
-    const { bench, browser, provider } = await shop({ logoutPath: '/out' })
+    const { gateway, browser, provider } = await shop({ logoutPath: '/out' })
     const live = await startTarget((_request, response) => void response.write('first'))
     closing.push(() => live.close())
     const plugins = { oidc: { ...optionsFor(provider.issuer), callbackPath: '/live/in' } }
-    bench.worker.adopt(api('live', '/live', targets(live.url), { plugins }))
+    gateway.apply(api('live', '/live', targets(live.url), { plugins }))
     await browser.logIn('/a')
     const streams = []
     // The second request uses a cached session.
     for (let at = 0; at < 2; at++) {
-      const socket = await openRaw(bench.worker.port)
+      const socket = await openRaw(gateway.port)
       const cookie = browser.shown('/live')
       socket.write(`GET /live HTTP/1.1\r\nHost: shop.example\r\nCookie: ${cookie}\r\n\r\n`)
       await readUntil(socket, (text) => text.includes('first'))
@@ -604,10 +608,10 @@ describe('logging out', () => {
   }, 60_000)
 
   test('does not affect other sessions of the same user', async () => {
-    const { bench, browser } = await shop({ logoutPath: '/out' })
-    const other = new Browser(bench)
+    const { gateway, browser } = await shop({ logoutPath: '/out' })
+    const other = new Browser(gateway)
     await browser.logIn('/a')
-    bench.nowMs += 1
+    gateway.nowMs += 1
     await other.logIn('/a')
     await browser.get('/out')
     expect((await other.get('/a')).status).toBe(200)
@@ -634,7 +638,7 @@ test.each<[string, object, boolean]>([
 })
 
 type Shop = {
-  readonly bench: PluginBench
+  readonly gateway: TestGateway
   readonly browser: Browser
   readonly provider: OpenIdProvider
 }
@@ -675,18 +679,20 @@ async function shopWith(
 ): Promise<Shop> {
   const provider = await startOpenIdProvider()
   closing.push(() => provider.target.close())
-  const bench = await pluginBench(
-    {
+  const gateway = await testGateway({
+    plugins: {
       ...plugins,
       authentication: { headers: { claims: { sub: 'X-Subject' } }, ...plugins.authentication },
       oidc: { ...optionsFor(provider.issuer), ...options },
     },
-    secret('client', CLIENT_SECRET),
-    secret('session', SESSION_SECRET),
-    ...definitions,
-  )
-  provider.habits.nowMs = () => bench.nowMs
-  return { bench, browser: new Browser(bench), provider }
+    definitions: [
+      secret('client', CLIENT_SECRET),
+      secret('session', SESSION_SECRET),
+      ...definitions,
+    ],
+  })
+  provider.habits.nowMs = () => gateway.nowMs
+  return { gateway, browser: new Browser(gateway), provider }
 }
 
 function optionsFor(issuer: string): OidcOptions {

@@ -1,19 +1,20 @@
-import { readdir, readFile, writeFile } from 'node:fs/promises'
+import { mkdtemp, readFile, readdir, rm, writeFile } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { beforeEach, expect, test } from 'vitest'
 import { CacheFiles, clearFiles, fileStorageOf } from '#plugins/cache/store/cache-files.ts'
 import { makeCacheMemory } from '#plugins/cache/store/cache-memory.ts'
-import { normalizedMs } from '#test/processor-time.ts'
 import { releaseCache } from '#plugins/cache/service.ts'
-import { until } from '#test/kit/until.ts'
-import { temporaryFolder } from '#test/kit/folders.ts'
+import { until } from '../support.ts'
+import { fillTable } from './support.ts'
 
 const MIB = 1_048_576
 
 let dataDir: string
 
-beforeEach(() => {
-  dataDir = temporaryFolder()
+beforeEach(async () => {
+  dataDir = await mkdtemp(join(tmpdir(), 'raftway-'))
+  return () => rm(dataDir, { recursive: true, force: true, maxRetries: 3 })
 })
 
 /** The files of two workers, with a limit of 3 MiB. */
@@ -55,7 +56,7 @@ test('a file is available to all workers until it is dropped', async () => {
   expect(await readFile(two.pathOf(number), 'latin1')).toBe('a'.repeat(MIB))
   two.drop(number)
   expect([one.use(number), two.use(number)]).toEqual([null, null])
-  await until('no file', async () => (await readdir(join(dataDir, 'cache'))).length === 0)
+  await until(async () => (await readdir(join(dataDir, 'cache'))).length === 0)
 })
 
 test('the least recently used file is evicted, and an oversized one is rejected', async () => {
@@ -101,31 +102,10 @@ test('a failing disk blocks no request', async () => {
   expect(writer.isGood).toBe(false)
 })
 
-/** Makes all workers see a table full of small stored files. */
-function fillTable(table: SharedArrayBuffer): void {
-  const places = table.byteLength / 24
-  new Float64Array(table, 0, places).fill(48)
-  const numbers = new Int32Array(table, 16 * places, places)
-  for (let at = 0; at < places; at++) numbers[at] = at + places
-  new Int32Array(table, 20 * places, places).fill(-1)
-}
-
 test('a full table evicts a file for a new one', async () => {
   const { memory, files } = bench()
   fillTable(memory.files!.table)
   expect(await store(files[0], 'a')).not.toBeNull()
-})
-
-test('a large file that evicts thousands of small ones does not block its worker', () => {
-  const { memory, files } = bench()
-  fillTable(memory.files!.table)
-  files[0].drop(65_536 + 1)
-  const before = process.threadCpuUsage()
-  const writer = files[0].create(MIB)
-  const { user, system } = process.threadCpuUsage(before)
-  writer?.discard()
-  expect(writer).not.toBeNull()
-  expect(normalizedMs((user + system) / 1_000)).toBeLessThan(500)
 })
 
 test('hundreds of files are evicted, oldest first, and all are deleted from disk', async () => {
@@ -141,5 +121,5 @@ test('hundreds of files are evicted, oldest first, and all are deleted from disk
   for (const number of numbers.toReversed()) one.use(number)
   expect(await store(one, 'a', 2 * MIB)).not.toBeNull()
   expect(numbers.filter((number) => one.use(number) !== null)).toEqual(numbers.slice(0, 128))
-  await until('129 files', async () => (await readdir(join(dataDir, 'cache'))).length === 129)
+  await until(async () => (await readdir(join(dataDir, 'cache'))).length === 129)
 })

@@ -1,8 +1,8 @@
+import { hash } from 'node:crypto'
+import { readConfigureGlobal } from 'fast-check'
 import { expect, test } from 'vitest'
 import { makeCacheMemory } from '#plugins/cache/store/cache-memory.ts'
 import { CacheStore } from '#plugins/cache/store/cache-store.ts'
-import { Random } from '#shared/random.ts'
-import { SEED } from '#test/seed.ts'
 import { releaseCache } from '#plugins/cache/service.ts'
 
 const MIB = 1_048_576
@@ -51,9 +51,11 @@ test('an entry that a worker knows is found again without its key, until it chan
 })
 
 test('after any stores and drops, a key never returns an outdated value or that of another key', () => {
-  const random = new Random(SEED)
-  const below = (count: number): number => random.next() % count
-  const memory = makeCacheMemory(MIB, [SEED, 2])
+  const { seed = 1 } = readConfigureGlobal()
+  let draws = 0
+  const below = (count: number): number =>
+    hash('sha256', `${seed} ${draws++}`, 'buffer').readUInt32BE() % count
+  const memory = makeCacheMemory(MIB, [seed, 2])
   const stores = [0, 1, 2].map((worker) => new CacheStore(memory, worker))
   const latest = new Map<string, string>()
   let found = 0
@@ -74,7 +76,7 @@ test('after any stores and drops, a key never returns an outdated value or that 
       const { text, body } = entry
       const isRight =
         text === latest.get(key) && body === text.repeat(body.length).slice(0, body.length)
-      if (!isRight) throw new Error(`seed ${SEED}, step ${step}: ${key} gave ${text}`)
+      if (!isRight) throw new Error(`seed ${seed}, step ${step}: ${key} gave ${text}`)
     }
   }
   expect(found).toBeGreaterThan(3_000)

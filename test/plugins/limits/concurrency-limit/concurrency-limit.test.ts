@@ -4,13 +4,12 @@
  */
 import type { Socket } from 'node:net'
 import { afterEach, expect, test } from 'vitest'
+import { api, formatRequest, targets, testGateway, type TestGateway } from 'raftway/testing'
+import { workerOf } from '#sdk/testing/gateway.ts'
 import type { ConcurrencyLimitOptions } from '#plugins/limits/concurrency-limit/options.ts'
 import { SLOT } from '#gateway/base/metrics/slots.ts'
-import { api, targets } from '#test/gateway/support/definitions.ts'
-import { startOneWorker, type OneWorker } from '#test/gateway/support/one-worker.ts'
 import { openRaw, readToEnd } from '#test/gateway/support/raw-client.ts'
 import { startRawTarget } from '#test/gateway/support/target.ts'
-import { golden } from '#test/gateway/support/plugin-bench.ts'
 import { until } from '#test/kit/until.ts'
 
 const closing: (() => Promise<void>)[] = []
@@ -20,7 +19,7 @@ afterEach(async () => {
 })
 
 type Bench = {
-  readonly worker: OneWorker
+  readonly worker: TestGateway
   /** Requests at the target without a response yet, by path. */
   readonly held: { readonly path: string; readonly head: string; readonly answer: () => void }[]
 }
@@ -37,11 +36,14 @@ async function bench(options: ConcurrencyLimitOptions): Promise<Bench> {
   })
   closing.push(() => target.close())
   const plugins = { 'concurrency-limit': options }
-  const worker = await startOneWorker(
-    { kind: 'Upstream', name: 'slow', spec: targets(target.url) },
-    api('one', '/one', 'slow', { plugins }),
-    api('two', '/two', 'slow', { plugins }),
-  )
+  const worker = await testGateway({
+    definitions: [
+      { kind: 'Upstream', name: 'slow', spec: targets(target.url) },
+      api('one', '/one', 'slow', { plugins }),
+      api('two', '/two', 'slow', { plugins }),
+    ],
+    clock: Date.now,
+  })
   closing.push(() => worker.stop())
   return { worker, held }
 }
@@ -66,7 +68,7 @@ test('the limit applies over all routes to an upstream, and the next request is 
   const [first, second] = [await ask(one, '/one/a'), await ask(one, '/two/b')]
   await reached(one, 2)
   expect(await (await ask(one, '/one/c')).status).toBe(503)
-  expect(golden(one.held[0]?.head)).not.toMatch(/concurrency/i)
+  expect(formatRequest({ raw: one.held[0]?.head ?? '' })).not.toMatch(/concurrency/i)
   for (const { answer } of one.held) answer()
   expect([await first.status, await second.status]).toEqual([200, 200])
   const again = await ask(one, '/one/d')
@@ -135,6 +137,6 @@ test('a client that disconnects frees a slot for another', async () => {
 /** Waits until this many requests are in the worker: at the target, or in the queue. */
 async function under({ worker }: Bench, count: number): Promise<void> {
   await until(`${count} requests under way`, () =>
-    worker.slots[SLOT.active] === count ? true : null,
+    workerOf(worker).slots[SLOT.active] === count ? true : null,
   )
 }

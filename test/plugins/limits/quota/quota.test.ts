@@ -4,30 +4,37 @@
  * that the cluster keeps the counts.
  */
 import { expect, test } from 'vitest'
+import {
+  api,
+  consumer,
+  formatRequest,
+  plan,
+  START_MS,
+  targets,
+  testGateway,
+  testPlugin,
+  withKey,
+} from 'raftway/testing'
+import { workerOf } from '#sdk/testing/gateway.ts'
+import plugin from '#plugins/limits/quota/plugin.ts'
 import type { ApiSpec } from '#shared/definitions/api.ts'
 import type { DefinitionInput } from '#shared/definitions/kinds.ts'
 import type { QuotaSpec } from '#shared/definitions/consumers/quota.ts'
-import { api, targets } from '#test/gateway/support/definitions.ts'
-import {
-  benchOf,
-  consumer,
-  golden,
-  plan,
-  pluginBench,
-  T0,
-  withKey,
-} from '#test/gateway/support/plugin-bench.ts'
 
 const GIVEN = 'X-Api-Key: k'
 const DAILY: QuotaSpec = { name: 'calls', limit: 2, period: 'day' }
 const DAY_S = 86_400
 
 test('a quota is exact to the request, and the target does not see it', async () => {
-  const bench = await pluginBench(
-    { 'key-auth': {}, quota: {} },
-    consumer('ada', { ...withKey('k'), quotas: [DAILY] }),
+  await using gateway = await testPlugin(
+    plugin,
+    {},
+    {
+      plugins: { 'key-auth': {} },
+      definitions: [consumer('ada', { ...withKey('k'), quotas: [DAILY] })],
+    },
   )
-  const answers = [await bench.get(GIVEN), await bench.get(GIVEN), await bench.get(GIVEN)]
+  const answers = [await gateway.get(GIVEN), await gateway.get(GIVEN), await gateway.get(GIVEN)]
   expect(answers.map(({ status }) => status)).toEqual([200, 200, 429])
   expect(answers[2]?.code).toBe('OVER_QUOTA')
   const remaining = answers.map(({ head }) => /X-Quota-Remaining: (\d+)/.exec(head)?.[1])
@@ -35,35 +42,47 @@ test('a quota is exact to the request, and the target does not see it', async ()
   expect(answers[2]?.head).toContain(`Retry-After: ${DAY_S}`)
   expect(answers[0]?.head).toContain('X-Quota-Limit: 2')
   expect(answers[0]?.head).toContain(`X-Quota-Reset: ${DAY_S}`)
-  expect(bench.reached).toHaveLength(2)
-  expect(golden(bench.reached[0])).not.toMatch(/quota/i)
+  expect(gateway.target.requests).toHaveLength(2)
+  expect(formatRequest(gateway.target.requests[0])).not.toMatch(/quota/i)
 })
 
 test('the quota resets exactly at midnight', async () => {
-  const bench = await pluginBench(
-    { 'key-auth': {}, quota: {} },
-    consumer('ada', { ...withKey('k'), quotas: [{ ...DAILY, limit: 1 }] }),
+  await using gateway = await testPlugin(
+    plugin,
+    {},
+    {
+      plugins: { 'key-auth': {} },
+      definitions: [consumer('ada', { ...withKey('k'), quotas: [{ ...DAILY, limit: 1 }] })],
+    },
   )
-  expect((await bench.get(GIVEN)).status).toBe(200)
-  bench.nowMs = T0 + DAY_S * 1_000 - 1
-  expect((await bench.get(GIVEN)).status).toBe(429)
-  bench.nowMs = T0 + DAY_S * 1_000
-  expect((await bench.get(GIVEN)).status).toBe(200)
+  expect((await gateway.get(GIVEN)).status).toBe(200)
+  gateway.nowMs = START_MS + DAY_S * 1_000 - 1
+  expect((await gateway.get(GIVEN)).status).toBe(429)
+  gateway.nowMs = START_MS + DAY_S * 1_000
+  expect((await gateway.get(GIVEN)).status).toBe(200)
 })
 
 test('a refused request uses none of several quotas', async () => {
-  const bench = await pluginBench(
-    { 'key-auth': {}, quota: {} },
-    consumer('ada', {
-      ...withKey('k'),
-      quotas: [
-        { name: 'wide', limit: 10, period: 'day' },
-        { name: 'tight', limit: 1, period: 'hour' },
+  await using gateway = await testPlugin(
+    plugin,
+    {},
+    {
+      plugins: { 'key-auth': {} },
+      definitions: [
+        consumer('ada', {
+          ...withKey('k'),
+          quotas: [
+            { name: 'wide', limit: 10, period: 'day' },
+            { name: 'tight', limit: 1, period: 'hour' },
+          ],
+        }),
       ],
-    }),
+    },
   )
-  for (let at = 0; at < 5; at++) await bench.get(GIVEN)
-  const used = bench.worker.usage.take(T0)?.counts.map(({ quota, used: n }) => [quota, n])
+  for (let at = 0; at < 5; at++) await gateway.get(GIVEN)
+  const used = workerOf(gateway)
+    .usage.take(START_MS)
+    ?.counts.map(({ quota, used: n }) => [quota, n])
   expect(used).toEqual([
     ['wide', 1],
     ['tight', 1],
@@ -77,24 +96,26 @@ test("a Consumer's own quota wins, then its Plans', then the route's", async () 
       { name: 'other', limit: 1, period: 'day' as const },
     ],
   }
-  const bench = await pluginBench(
-    { 'key-auth': {}, quota: route },
-    consumer('own', { ...withKey('own'), plans: ['low'], quotas: [{ ...DAILY, limit: 3 }] }),
-    consumer('planned', { ...withKey('planned'), plans: ['low', 'high'] }),
-    consumer('bare', withKey('bare')),
-    plan('low', { quotas: [{ ...DAILY, limit: 1 }] }),
-    plan('high', { priority: 1, quotas: [{ ...DAILY, limit: 2 }] }),
-  )
+  await using gateway = await testPlugin(plugin, route, {
+    plugins: { 'key-auth': {} },
+    definitions: [
+      consumer('own', { ...withKey('own'), plans: ['low'], quotas: [{ ...DAILY, limit: 3 }] }),
+      consumer('planned', { ...withKey('planned'), plans: ['low', 'high'] }),
+      consumer('bare', withKey('bare')),
+      plan('low', { quotas: [{ ...DAILY, limit: 1 }] }),
+      plan('high', { priority: 1, quotas: [{ ...DAILY, limit: 2 }] }),
+    ],
+  })
   const allowed = async (key: string): Promise<number> => {
     let count = 0
-    while ((await bench.get(`X-Api-Key: ${key}`)).status === 200) count += 1
+    while ((await gateway.get(`X-Api-Key: ${key}`)).status === 200) count += 1
     return count
   }
   expect(await allowed('bare')).toBe(0)
   // Only the route has `other`, which applies to all clients.
   expect(await allowed('own')).toBe(1)
   expect(await allowed('planned')).toBe(1)
-  bench.worker.adopt(
+  gateway.apply(
     consumer('planned', {
       ...withKey('planned'),
       plans: ['low', 'high'],
@@ -106,38 +127,47 @@ test("a Consumer's own quota wins, then its Plans', then the route's", async () 
 
 test('a request refused by a quota counts for no rate limit, and vice versa', async () => {
   const HOUR_MS = 3_600_000
-  const bench = await pluginBench(
-    { 'key-auth': {}, 'rate-limit': { limits: [{ name: 'a', limit: 5, windowMs: HOUR_MS }] } },
-    consumer('ada', { ...withKey('k'), quotas: [{ name: 'calls', limit: 3, period: 'hour' }] }),
-  )
+  await using gateway = await testGateway({
+    plugins: {
+      'key-auth': {},
+      'rate-limit': { limits: [{ name: 'a', limit: 5, windowMs: HOUR_MS }] },
+    },
+    definitions: [
+      consumer('ada', { ...withKey('k'), quotas: [{ name: 'calls', limit: 3, period: 'hour' }] }),
+    ],
+  })
   const codes = async (times: number): Promise<(string | null)[]> => {
     const found: (string | null)[] = []
-    for (let at = 0; at < times; at++) found.push((await bench.get(GIVEN)).code)
+    for (let at = 0; at < times; at++) found.push((await gateway.get(GIVEN)).code)
     return found
   }
   expect(await codes(5)).toEqual([null, null, null, 'OVER_QUOTA', 'OVER_QUOTA'])
-  bench.worker.adopt(
+  gateway.apply(
     consumer('ada', { ...withKey('k'), quotas: [{ name: 'calls', limit: 9, period: 'hour' }] }),
   )
   expect(await codes(4)).toEqual([null, null, 'OVER_RATE_LIMIT', 'OVER_RATE_LIMIT'])
-  expect(bench.worker.usage.take(T0)?.counts).toMatchObject([{ used: 5 }])
+  expect(workerOf(gateway).usage.take(START_MS)?.counts).toMatchObject([{ used: 5 }])
 })
 
 test("a client's quotas apply on every route with authentication, unless the request is free", async () => {
   const routes = [{ path: '/' }, { path: '/free', plugins: { quota: { cost: 0 } } }]
-  const bench = await benchOf({ plugins: { 'key-auth': {} }, routes }, {}, [
-    consumer('ada', { ...withKey('k'), plans: ['gold'] }),
-    plan('gold', { quotas: [DAILY] }),
-  ])
+  await using gateway = await testGateway({
+    plugins: { 'key-auth': {} },
+    api: { routes },
+    definitions: [
+      consumer('ada', { ...withKey('k'), plans: ['gold'] }),
+      plan('gold', { quotas: [DAILY] }),
+    ],
+  })
   const statusOf = async (path: string): Promise<number> =>
-    (await bench.ask(`GET ${path} HTTP/1.1\r\n${GIVEN}\r\n`)).status
+    (await gateway.send(`GET ${path} HTTP/1.1\r\n${GIVEN}\r\n`)).status
   const statuses: number[] = []
   for (const path of ['/free', '/', '/', '/', '/free']) statuses.push(await statusOf(path))
   expect(statuses).toEqual([200, 200, 200, 429, 200])
-  const { usage } = bench.worker
+  const { usage } = workerOf(gateway)
   // Other gateways have exceeded it.
-  const total = { consumer: 'ada', quota: 'calls', startMs: T0, used: 9 }
-  usage.learn([total], usage.take(T0)?.batch ?? 0)
+  const total = { consumer: 'ada', quota: 'calls', startMs: START_MS, used: 9 }
+  usage.learn([total], usage.take(START_MS)?.batch ?? 0)
   expect([await statusOf('/free'), await statusOf('/')]).toEqual([200, 429])
 })
 
@@ -146,12 +176,15 @@ test('two APIs may use the same quota name, and count separately', async () => {
     plugins: { 'key-auth': {}, quota: { quotas: [quota] } },
   })
   const month: QuotaSpec = { name: 'calls', limit: 3, period: 'month' }
-  const bench = await benchOf(spec(DAILY), {}, [consumer('ada', withKey('k'))])
-  bench.worker.adopt(api('cart', '/cart', targets('http://127.0.0.1:1'), spec(month)))
+  await using gateway = await testGateway({
+    api: spec(DAILY),
+    definitions: [consumer('ada', withKey('k'))],
+  })
+  gateway.apply(api('cart', '/cart', targets('http://127.0.0.1:1'), spec(month)))
   const statuses = async (path: string): Promise<number[]> => {
     const found: number[] = []
     for (let at = 0; at < 4; at++) {
-      found.push((await bench.ask(`GET ${path} HTTP/1.1\r\n${GIVEN}\r\n`)).status)
+      found.push((await gateway.send(`GET ${path} HTTP/1.1\r\n${GIVEN}\r\n`)).status)
     }
     return found
   }
@@ -159,7 +192,9 @@ test('two APIs may use the same quota name, and count separately', async () => {
   expect(await statuses('/')).toEqual([200, 200, 429, 429])
   expect(await statuses('/cart')).toEqual([502, 502, 502, 429])
   // The cluster keeps one period per name.
-  const counts = bench.worker.usage.take(T0)?.counts.map(({ quota, used }) => [quota, used])
+  const counts = workerOf(gateway)
+    .usage.take(START_MS)
+    ?.counts.map(({ quota, used }) => [quota, used])
   expect(counts).toEqual([
     ['calls@shop', 2],
     ['calls@cart', 3],
@@ -168,17 +203,23 @@ test('two APIs may use the same quota name, and count separately', async () => {
 
 test('a quota for certain requests leaves all others to the route’s quota of the same name', async () => {
   const only = [{ api: 'shop', methods: ['PUT'] }]
-  const bench = await pluginBench(
-    { 'key-auth': {}, quota: { quotas: [{ ...DAILY, limit: 3 }] } },
-    consumer('ada', { ...withKey('k'), quotas: [{ ...DAILY, limit: 1, only }] }),
+  await using gateway = await testPlugin(
+    plugin,
+    { quotas: [{ ...DAILY, limit: 3 }] },
+    {
+      plugins: { 'key-auth': {} },
+      definitions: [consumer('ada', { ...withKey('k'), quotas: [{ ...DAILY, limit: 1, only }] })],
+    },
   )
   const passing = async (method: string): Promise<number> => {
     let count = 0
-    while ((await bench.ask(`${method} / HTTP/1.1\r\n${GIVEN}\r\n`)).status === 200) count += 1
+    while ((await gateway.send(`${method} / HTTP/1.1\r\n${GIVEN}\r\n`)).status === 200) count += 1
     return count
   }
   expect([await passing('GET'), await passing('PUT')]).toEqual([3, 1])
-  const counts = bench.worker.usage.take(T0)?.counts.map(({ quota, used }) => [quota, used])
+  const counts = workerOf(gateway)
+    .usage.take(START_MS)
+    ?.counts.map(({ quota, used }) => [quota, used])
   expect(counts).toEqual([
     ['calls@shop', 3],
     ['calls', 1],
@@ -192,11 +233,15 @@ test('Consumers with the same label share a quota; one without the label has its
     ...(org === undefined ? {} : { labels: { org } }),
   })
   const callers = [one('ada', 'x'), one('bob', 'x'), one('eve', 'y'), one('sam'), one('tom')]
-  const bench = await pluginBench({ 'key-auth': {}, quota: { quotas } }, ...callers)
+  await using gateway = await testPlugin(
+    plugin,
+    { quotas },
+    { plugins: { 'key-auth': {} }, definitions: callers },
+  )
   const passing = async (name: string, times: number): Promise<number> => {
     let count = 0
     for (let at = 0; at < times; at++) {
-      if ((await bench.get(`X-Api-Key: ${name}`)).status === 200) count += 1
+      if ((await gateway.get(`X-Api-Key: ${name}`)).status === 200) count += 1
     }
     return count
   }
@@ -206,7 +251,7 @@ test('Consumers with the same label share a quota; one without the label has its
   expect([await passing('eve', 4), await passing('sam', 1), await passing('tom', 4)]).toEqual([
     3, 1, 3,
   ])
-  const taken = bench.worker.usage.take(T0)
+  const taken = workerOf(gateway).usage.take(START_MS)
   expect(taken?.counts.map(({ consumer: who, quota, used }) => [who, quota, used])).toEqual([
     ['ada', 'calls@shop:org=x', 3],
     ['eve', 'calls@shop:org=y', 3],
@@ -214,25 +259,33 @@ test('Consumers with the same label share a quota; one without the label has its
     ['tom', 'calls@shop', 3],
   ])
   // A total for one of the Consumers applies to the other.
-  const total = { consumer: 'bob', quota: 'calls@shop:org=x', startMs: T0, used: 1 }
-  bench.worker.usage.learn([total], taken?.batch ?? 0)
+  const total = { consumer: 'bob', quota: 'calls@shop:org=x', startMs: START_MS, used: 1 }
+  workerOf(gateway).usage.learn([total], taken?.batch ?? 0)
   expect(await passing('ada', 3)).toBe(2)
 })
 
 test('the cost of a request, and a quota that only counts', async () => {
-  const bench = await pluginBench(
-    { 'key-auth': {}, quota: { cost: 3 } },
-    consumer('ada', {
-      ...withKey('k'),
-      quotas: [
-        { name: 'soft', limit: 1, period: 'day', onExceeded: 'count' },
-        { name: 'hard', limit: 5, period: 'day' },
+  await using gateway = await testPlugin(
+    plugin,
+    { cost: 3 },
+    {
+      plugins: { 'key-auth': {} },
+      definitions: [
+        consumer('ada', {
+          ...withKey('k'),
+          quotas: [
+            { name: 'soft', limit: 1, period: 'day', onExceeded: 'count' },
+            { name: 'hard', limit: 5, period: 'day' },
+          ],
+        }),
       ],
-    }),
+    },
   )
-  expect((await bench.get(GIVEN)).status).toBe(200)
-  expect((await bench.get(GIVEN)).status).toBe(429)
-  const used = bench.worker.usage.take(T0)?.counts.map(({ quota, used: n }) => [quota, n])
+  expect((await gateway.get(GIVEN)).status).toBe(200)
+  expect((await gateway.get(GIVEN)).status).toBe(429)
+  const used = workerOf(gateway)
+    .usage.take(START_MS)
+    ?.counts.map(({ quota, used: n }) => [quota, n])
   expect(used).toEqual([
     ['soft', 3],
     ['hard', 3],
@@ -240,32 +293,39 @@ test('the cost of a request, and a quota that only counts', async () => {
 })
 
 test("the cluster's count applies here", async () => {
-  const bench = await pluginBench(
-    { 'key-auth': {}, quota: {} },
-    consumer('ada', { ...withKey('k'), quotas: [{ ...DAILY, limit: 10 }] }),
+  await using gateway = await testPlugin(
+    plugin,
+    {},
+    {
+      plugins: { 'key-auth': {} },
+      definitions: [consumer('ada', { ...withKey('k'), quotas: [{ ...DAILY, limit: 10 }] })],
+    },
   )
-  expect((await bench.get(GIVEN)).status).toBe(200)
-  const taken = bench.worker.usage.take(T0)
-  bench.worker.usage.learn(
-    [{ consumer: 'ada', quota: 'calls', startMs: T0, used: 10 }],
+  expect((await gateway.get(GIVEN)).status).toBe(200)
+  const taken = workerOf(gateway).usage.take(START_MS)
+  workerOf(gateway).usage.learn(
+    [{ consumer: 'ada', quota: 'calls', startMs: START_MS, used: 10 }],
     taken?.batch ?? 0,
   )
-  expect((await bench.get(GIVEN)).status).toBe(429)
-  bench.worker.usage.learn([{ consumer: 'ada', quota: 'calls', startMs: T0, used: 0 }], 0)
-  expect((await bench.get(GIVEN)).status).toBe(200)
+  expect((await gateway.get(GIVEN)).status).toBe(429)
+  workerOf(gateway).usage.learn(
+    [{ consumer: 'ada', quota: 'calls', startMs: START_MS, used: 0 }],
+    0,
+  )
+  expect((await gateway.get(GIVEN)).status).toBe(200)
 })
 
 test('headers can be switched off, and anonymous clients have no quotas', async () => {
-  const bench = await pluginBench(
+  await using gateway = await testPlugin(
+    plugin,
+    { headers: false, quotas: [{ ...DAILY, limit: 0 }] },
     {
-      'key-auth': {},
-      authentication: { require: 'none' },
-      quota: { headers: false, quotas: [{ ...DAILY, limit: 0 }] },
+      plugins: { 'key-auth': {}, authentication: { require: 'none' } },
+      definitions: [consumer('ada', withKey('k'))],
     },
-    consumer('ada', withKey('k')),
   )
-  expect((await bench.get()).status).toBe(200)
-  const refused = await bench.get(GIVEN)
+  expect((await gateway.get()).status).toBe(200)
+  const refused = await gateway.get(GIVEN)
   expect(refused.status).toBe(429)
   expect(refused.head).not.toMatch(/X-Quota/)
 })

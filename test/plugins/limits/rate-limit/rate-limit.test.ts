@@ -2,25 +2,29 @@
  * Goal: rate limits and their headers work, with the timing and headers of API Umbrella. Method: a worker with a real
  * socket, a target that keeps the received bytes, and a test clock.
  */
-import { describe, expect, test } from 'vitest'
+import { afterEach, describe, expect, test } from 'vitest'
+import {
+  api,
+  consumer,
+  formatRequest,
+  plan,
+  START_MS,
+  stopAll,
+  targets,
+  testGateway,
+  testPlugin,
+  withKey,
+  type TestGateway,
+} from 'raftway/testing'
+import rateLimit from '#plugins/limits/rate-limit/plugin.ts'
 import type { ConsumerSpec } from '#shared/definitions/consumers/consumer.ts'
 import type { RateLimitOptions } from '#plugins/limits/rate-limit/options.ts'
-import { api, targets } from '#test/gateway/support/definitions.ts'
-import { startOneWorker } from '#test/gateway/support/one-worker.ts'
 import { sendRaw } from '#test/gateway/support/raw-client.ts'
 import { startRawTarget } from '#test/gateway/support/target.ts'
 import { newSigner, token } from '#test/gateway/support/tokens.ts'
-import {
-  benchOf,
-  consumer,
-  golden,
-  plan,
-  pluginBench,
-  T0,
-  withKey,
-  type PluginBench,
-} from '#test/gateway/support/plugin-bench.ts'
 import { until } from '#test/kit/until.ts'
+
+afterEach(stopAll)
 
 const HOUR = 3_600_000
 const KEY = 'X-Api-Key: k'
@@ -33,15 +37,14 @@ async function limited(
   limits: readonly Limit[],
   headers: RateLimitOptions['headers'] = 'both',
   ada = withKey('k'),
-): Promise<PluginBench> {
-  return pluginBench(
+): Promise<TestGateway> {
+  return testPlugin(
+    rateLimit,
+    { limits: [...limits], headers },
     {
-      'key-auth': {},
-      authentication: { require: 'none' },
-      'rate-limit': { limits: [...limits], headers },
+      plugins: { 'key-auth': {}, authentication: { require: 'none' } },
+      definitions: [consumer('ada', ada), consumer('bob', withKey('other'))],
     },
-    consumer('ada', ada),
-    consumer('bob', withKey('other')),
   )
 }
 
@@ -59,9 +62,9 @@ function fieldOf(head: string, name: string): string | null {
 }
 
 /** Sends requests and returns the n-th response. */
-async function nth(bench: PluginBench, n: number): ReturnType<PluginBench['get']> {
-  await times(n - 1, () => bench.get(KEY))
-  return bench.get(KEY)
+async function nth(gateway: TestGateway, n: number): ReturnType<TestGateway['get']> {
+  await times(n - 1, () => gateway.get(KEY))
+  return gateway.get(KEY)
 }
 
 describe('ten an hour, as API Umbrella counts them', () => {
@@ -75,27 +78,27 @@ describe('ten an hour, as API Umbrella counts them', () => {
     [{ '02:05:59': 200, '02:06:00': 429 }],
     [{ '02:27:00': 200 }],
   ])('ten at 01:27, then %j', async (after) => {
-    const bench = await limited([TEN_AN_HOUR])
-    bench.nowMs = at('01:27:00')
-    expect(await times(10, () => bench.get(KEY))).toEqual(Array.from({ length: 10 }, () => 200))
+    const gateway = await limited([TEN_AN_HOUR])
+    gateway.nowMs = at('01:27:00')
+    expect(await times(10, () => gateway.get(KEY))).toEqual(Array.from({ length: 10 }, () => 200))
     for (const [time, status] of Object.entries(after)) {
-      bench.nowMs = at(time)
-      const answer = await bench.get(KEY)
+      gateway.nowMs = at(time)
+      const answer = await gateway.get(KEY)
       const code = status === 429 ? 'OVER_RATE_LIMIT' : null
       expect([time, answer.status, answer.code]).toEqual([time, status, code])
     }
   })
 
   test('a reported wait is long enough, and no longer than necessary', async () => {
-    const bench = await limited([TEN_AN_HOUR])
-    bench.nowMs = at('01:27:00')
-    const { head } = await nth(bench, 11)
+    const gateway = await limited([TEN_AN_HOUR])
+    gateway.nowMs = at('01:27:00')
+    const { head } = await nth(gateway, 11)
     const seconds = Number(fieldOf(head, 'Retry-After'))
     expect(seconds).toBe(33 * 60 + 1)
-    bench.nowMs = at('01:27:00') + seconds * 1_000 - 1_000
-    expect((await bench.get(KEY)).status).toBe(429)
-    bench.nowMs += 1_000
-    expect((await bench.get(KEY)).status).toBe(200)
+    gateway.nowMs = at('01:27:00') + seconds * 1_000 - 1_000
+    expect((await gateway.get(KEY)).status).toBe(429)
+    gateway.nowMs += 1_000
+    expect((await gateway.get(KEY)).status).toBe(200)
   })
 })
 
@@ -103,10 +106,10 @@ describe('several limits', () => {
   const LIMITS = [{ name: 'seconds', limit: 3, windowMs: 10_000 }, TEN_AN_HOUR]
 
   test('are counted down, never below 0, and refused requests do not count', async () => {
-    const bench = await limited(LIMITS, 'x-ratelimit')
+    const gateway = await limited(LIMITS, 'x-ratelimit')
     const remaining: (string | number | null)[][] = []
     for (let i = 0; i < 5; i++) {
-      const { status, head } = await bench.get(KEY)
+      const { status, head } = await gateway.get(KEY)
       remaining.push([status, fieldOf(head, 'X-RateLimit-Remaining')])
       expect(fieldOf(head, 'X-RateLimit-Limit')).toBe('3')
     }
@@ -118,36 +121,37 @@ describe('several limits', () => {
       [429, '0'],
     ])
     // Seven refusals, and ten seconds later requests pass again.
-    expect(await times(5, () => bench.get(KEY))).toEqual([429, 429, 429, 429, 429])
-    bench.nowMs += 20_000
-    expect((await bench.get(KEY)).status).toBe(200)
+    expect(await times(5, () => gateway.get(KEY))).toEqual([429, 429, 429, 429, 429])
+    gateway.nowMs += 20_000
+    expect((await gateway.get(KEY)).status).toBe(200)
   })
 
   test('are all reported, each with its remaining count and reset time', async () => {
-    const bench = await limited(LIMITS, 'both')
-    const { head } = await bench.get(KEY)
+    const gateway = await limited(LIMITS, 'both')
+    const { head } = await gateway.get(KEY)
     expect(fieldOf(head, 'RateLimit-Policy')).toBe('"seconds";q=3;w=10, "hour";q=10;w=3600')
     expect(fieldOf(head, 'RateLimit')).toBe('"seconds";r=2;t=10, "hour";r=9;t=3600')
     expect(fieldOf(head, 'X-RateLimit-Reset')).toBe('10')
-    bench.nowMs += 4_000
-    expect(fieldOf((await bench.get(KEY)).head, 'RateLimit')).toBe(
+    gateway.nowMs += 4_000
+    expect(fieldOf((await gateway.get(KEY)).head, 'RateLimit')).toBe(
       '"seconds";r=1;t=6, "hour";r=8;t=3596',
     )
   })
 
   test('X-RateLimit describes the limit marked as shown', async () => {
-    const bench = await limited([LIMITS[0] ?? TEN_AN_HOUR, { ...TEN_AN_HOUR, shown: true }])
-    const { head } = await bench.get(KEY)
+    const gateway = await limited([LIMITS[0] ?? TEN_AN_HOUR, { ...TEN_AN_HOUR, shown: true }])
+    const { head } = await gateway.get(KEY)
     expect(fieldOf(head, 'X-RateLimit-Limit')).toBe('10')
     expect(fieldOf(head, 'X-RateLimit-Remaining')).toBe('9')
-    expect(fieldOf((await nth(bench, 3)).head, 'X-RateLimit-Remaining')).toBe('0')
+    expect(fieldOf((await nth(gateway, 3)).head, 'X-RateLimit-Remaining')).toBe('0')
   })
 
   test('X-RateLimit of the gateway replaces that of the target', async () => {
     const lines = 'X-RateLimit-Limit: 99\r\nx-ratelimit-remaining: 98\r\nX-RateLimit-Used: 1\r\n'
-    const bench = await limited(LIMITS, 'x-ratelimit')
-    bench.responseLines = lines
-    const { head } = await bench.get(KEY)
+    const headers = { 'X-RateLimit-Limit': 99, 'x-ratelimit-remaining': 98, 'X-RateLimit-Used': 1 }
+    const gateway = await limited(LIMITS, 'x-ratelimit')
+    gateway.target.response = { headers }
+    const { head } = await gateway.get(KEY)
     expect(head.match(/^x-ratelimit-.*$/gim)).toEqual([
       'X-RateLimit-Used: 1',
       'X-RateLimit-Limit: 3',
@@ -155,7 +159,7 @@ describe('several limits', () => {
       'X-RateLimit-Reset: 10',
     ])
     const silent = await limited(LIMITS, 'none')
-    silent.responseLines = lines
+    silent.target.response = { headers }
     expect((await silent.get(KEY)).head).toContain(lines)
   })
 
@@ -187,32 +191,33 @@ describe('which requests share a counter', () => {
     [[{ ...one, by: 'api' }], [200, 429, 429, 429, 429]],
     [[{ ...one, by: ['key', 'route'] }], [200, 429, 200, 429, 200]],
   ])('%j: two from ada, two anonymous, one from bob: %j', async (limits, statuses) => {
-    const bench = await limited(limits)
+    const gateway = await limited(limits)
     const got = [
-      ...(await times(2, () => bench.get(KEY))),
-      ...(await times(2, () => bench.get())),
-      ...(await times(1, () => bench.get('X-Api-Key: other'))),
+      ...(await times(2, () => gateway.get(KEY))),
+      ...(await times(2, () => gateway.get())),
+      ...(await times(1, () => gateway.get('X-Api-Key: other'))),
     ]
     expect(got).toEqual(statuses)
   })
 
   test('a header with any case of its name, or the address if it is missing', async () => {
-    const bench = await limited([{ ...one, by: { header: 'X-Tenant' } }])
+    const gateway = await limited([{ ...one, by: { header: 'X-Tenant' } }])
     const got = ['x-tenant: a', 'X-Tenant: a', 'X-Tenant: b', 'X-None: 1', 'X-None: 1']
     const statuses: number[] = []
-    for (const field of got) statuses.push((await bench.get(field)).status)
+    for (const field of got) statuses.push((await gateway.get(field)).status)
     expect(statuses).toEqual([200, 429, 200, 200, 429])
   })
 
   test('a claim of their token, even a nested one', async () => {
     const signer = newSigner('ES256', 'k')
-    const bench = await pluginBench({
-      jwt: { keys: [{ jwk: { ...signer.jwk } }] },
-      'rate-limit': { limits: [{ ...one, by: { claim: 'realm.tenant' }, absent: 'skip' }] },
-    })
+    await using gateway = await testPlugin(
+      rateLimit,
+      { limits: [{ ...one, by: { claim: 'realm.tenant' }, absent: 'skip' }] },
+      { plugins: { jwt: { keys: [{ jwk: { ...signer.jwk } }] } } },
+    )
     const asked = async (claims: object): Promise<number> => {
-      const shown = token(signer, { sub: 'x', exp: T0 / 1_000 + 600, ...claims })
-      return (await bench.get(`Authorization: Bearer ${shown}`)).status
+      const shown = token(signer, { sub: 'x', exp: START_MS / 1_000 + 600, ...claims })
+      return (await gateway.get(`Authorization: Bearer ${shown}`)).status
     }
     expect(await asked({ realm: { tenant: 'a' } })).toBe(200)
     expect(await asked({ realm: { tenant: 'b' } })).toBe(200)
@@ -225,9 +230,9 @@ describe('which requests share a counter', () => {
   })
 
   test('a header value that looks like an address does not share its counter', async () => {
-    const bench = await limited([{ ...one, by: { header: 'X-Tenant' } }])
-    expect((await bench.get('X-Tenant: 127.0.0.1')).status).toBe(200)
-    expect((await bench.get()).status).toBe(200)
+    const gateway = await limited([{ ...one, by: { header: 'X-Tenant' } }])
+    expect((await gateway.get('X-Tenant: 127.0.0.1')).status).toBe(200)
+    expect((await gateway.get()).status).toBe(200)
   })
 })
 
@@ -242,22 +247,28 @@ describe('who is exempt', () => {
     [{ roles: ['staff'] }, 200],
     [{ roles: ['guest'] }, 429],
   ])('%j: %i', async (exempt, status) => {
-    const bench = await limited([{ ...none, exempt }], 'both', {
+    const gateway = await limited([{ ...none, exempt }], 'both', {
       ...withKey('k'),
       roles: ['staff'],
     })
-    expect((await bench.get(KEY)).status).toBe(status)
+    expect((await gateway.get(KEY)).status).toBe(status)
   })
 
   test('includes Consumers with one of the labels', async () => {
     const limits = [{ ...none, exempt: { labels: { tier: 'internal', team: 'x' } } }]
-    const bench = await pluginBench(
-      { 'key-auth': {}, 'rate-limit': { limits } },
-      { ...consumer('ada', withKey('k')), labels: { tier: 'internal' } },
-      { ...consumer('bob', withKey('other')), labels: { tier: 'public' } },
+    await using gateway = await testPlugin(
+      rateLimit,
+      { limits },
+      {
+        plugins: { 'key-auth': {} },
+        definitions: [
+          { ...consumer('ada', withKey('k')), labels: { tier: 'internal' } },
+          { ...consumer('bob', withKey('other')), labels: { tier: 'public' } },
+        ],
+      },
     )
-    expect((await bench.get(KEY)).status).toBe(200)
-    expect((await bench.get('X-Api-Key: other')).status).toBe(429)
+    expect((await gateway.get(KEY)).status).toBe(200)
+    expect((await gateway.get('X-Api-Key: other')).status).toBe(429)
   })
 })
 
@@ -265,13 +276,19 @@ describe('limits of callers', () => {
   const limits = [{ name: 'a', limit: 1, windowMs: HOUR }]
   const gold = plan('gold', { limits: [{ name: 'a', limit: 3, windowMs: HOUR }] })
 
-  async function bench(spec: ConsumerSpec): Promise<PluginBench> {
-    return pluginBench(
-      { 'key-auth': {}, 'rate-limit': { limits } },
-      consumer('ada', { ...withKey('k'), ...spec }),
-      gold,
-      plan('more', { limits: [{ name: 'b', limit: 2, windowMs: HOUR }] }),
-      plan('free', { priority: 1, limits: [{ name: 'a', unlimited: true }] }),
+  async function gateway(spec: ConsumerSpec): Promise<TestGateway> {
+    return testPlugin(
+      rateLimit,
+      { limits },
+      {
+        plugins: { 'key-auth': {} },
+        definitions: [
+          consumer('ada', { ...withKey('k'), ...spec }),
+          gold,
+          plan('more', { limits: [{ name: 'b', limit: 2, windowMs: HOUR }] }),
+          plan('free', { priority: 1, limits: [{ name: 'a', unlimited: true }] }),
+        ],
+      },
     )
   }
 
@@ -286,28 +303,28 @@ describe('limits of callers', () => {
     ['a further one of a Plan applies, too', { plans: ['gold', 'more'] }, 2],
     ['of the Plan with priority', { plans: ['gold', 'free'] }, 5],
   ])('%s', async (_, spec, admitted) => {
-    const asked = await bench(spec)
+    const asked = await gateway(spec)
     const got = await times(5, () => asked.get(KEY))
     expect(got.filter((status) => status === 200)).toHaveLength(admitted)
   })
 
   test('an unlimited one sends no headers', async () => {
-    const { head, status } = await (await bench({ plans: ['free'] })).get(KEY)
+    const { head, status } = await (await gateway({ plans: ['free'] })).get(KEY)
     expect(status).toBe(200)
     expect(head).not.toMatch(/ratelimit/i)
   })
 
   test('those without a route apply on all routes with authentication, together', async () => {
-    const ask = await pluginBench(
-      { 'key-auth': {} },
-      consumer('ada', { ...withKey('k'), plans: ['more'] }),
-      plan('more', { limits: [{ name: 'b', limit: 2, windowMs: HOUR }] }),
-    )
-    ask.worker.adopt(
-      api('cart', '/cart/', targets('http://127.0.0.1:1'), { plugins: { 'key-auth': {} } }),
-    )
+    await using ask = await testGateway({
+      plugins: { 'key-auth': {} },
+      definitions: [
+        consumer('ada', { ...withKey('k'), plans: ['more'] }),
+        plan('more', { limits: [{ name: 'b', limit: 2, windowMs: HOUR }] }),
+      ],
+    })
+    ask.apply(api('cart', '/cart/', targets('http://127.0.0.1:1'), { plugins: { 'key-auth': {} } }))
     expect((await ask.get(KEY)).status).toBe(200)
-    expect((await ask.ask(`GET /cart/ HTTP/1.1\r\n${KEY}\r\n`)).status).toBe(502)
+    expect((await ask.send(`GET /cart/ HTTP/1.1\r\n${KEY}\r\n`)).status).toBe(502)
     expect((await ask.get(KEY)).status).toBe(429)
   })
 })
@@ -318,16 +335,21 @@ describe('a limit of a caller for some requests only', () => {
   /** The statuses of several requests for each of these request lines. */
   async function asked(only: Limit['only'], ...lines: readonly string[]): Promise<number[]> {
     const limits = [{ name: 'a', limit: 3, windowMs: HOUR }]
-    const bench = await benchOf(
-      { plugins: { 'key-auth': {}, 'rate-limit': { limits } }, routes },
-      {},
-      [
-        consumer('ada', { ...withKey('k'), plans: ['gold'] }),
-        plan('gold', { limits: [{ name: 'a', limit: 1, windowMs: HOUR, only }] }),
-      ],
+    const gateway = await testPlugin(
+      rateLimit,
+      { limits },
+      {
+        plugins: { 'key-auth': {} },
+        api: { routes },
+        definitions: [
+          consumer('ada', { ...withKey('k'), plans: ['gold'] }),
+          plan('gold', { limits: [{ name: 'a', limit: 1, windowMs: HOUR, only }] }),
+        ],
+      },
     )
     const found: number[] = []
-    for (const line of lines) found.push((await bench.ask(`${line} HTTP/1.1\r\n${KEY}\r\n`)).status)
+    for (const line of lines)
+      found.push((await gateway.send(`${line} HTTP/1.1\r\n${KEY}\r\n`)).status)
     return found
   }
 
@@ -360,10 +382,10 @@ describe('where limits count', () => {
 
   /** Two routes of one API, and another API, with limits of the same name. */
   async function statuses(own: Partial<Limit>): Promise<Record<string, number>> {
-    const bench = await pluginBench({ 'rate-limit': { limits: [{ ...limit, ...own }] } })
+    const gateway = await testPlugin(rateLimit, { limits: [{ ...limit, ...own }] })
     const upstream = targets('http://127.0.0.1:1')
     const search = { 'rate-limit': { limits: [{ ...limit, ...own }] } }
-    bench.worker.adopt(api('other', '/other/', upstream, { plugins: search }), {
+    gateway.apply(api('other', '/other/', upstream, { plugins: search }), {
       kind: 'Api',
       name: 'two',
       spec: {
@@ -372,12 +394,12 @@ describe('where limits count', () => {
         plugins: { 'rate-limit': { limits: [limit] } },
       },
     })
-    await bench.ask('GET /one/ HTTP/1.1\r\n')
-    await bench.ask('GET /search/ HTTP/1.1\r\n')
-    await bench.ask('GET /three/ HTTP/1.1\r\n')
+    await gateway.send('GET /one/ HTTP/1.1\r\n')
+    await gateway.send('GET /search/ HTTP/1.1\r\n')
+    await gateway.send('GET /three/ HTTP/1.1\r\n')
     const got: Record<string, number> = {}
     for (const path of ['/one/', '/search/', '/other/']) {
-      got[path] = (await bench.ask(`GET ${path} HTTP/1.1\r\n`)).status
+      got[path] = (await gateway.send(`GET ${path} HTTP/1.1\r\n`)).status
     }
     return got
   }
@@ -412,8 +434,8 @@ describe('what a request costs', () => {
   })
 
   test('a cost above the limit never passes', async () => {
-    const bench = await limited([{ ...limit, cost: 11 }])
-    const { status, head } = await bench.get(KEY)
+    const gateway = await limited([{ ...limit, cost: 11 }])
+    const { status, head } = await gateway.get(KEY)
     expect([status, fieldOf(head, 'Retry-After')]).toEqual([429, '3600'])
   })
 })
@@ -426,23 +448,23 @@ test('a token bucket admits its burst, then what is refilled', async () => {
     algorithm: 'token-bucket',
     burst: 3,
   } as const
-  const bench = await limited([bucket])
-  expect(await times(4, () => bench.get(KEY))).toEqual([200, 200, 200, 429])
-  bench.nowMs += 1_000
-  const { head } = await bench.get(KEY)
+  const gateway = await limited([bucket])
+  expect(await times(4, () => gateway.get(KEY))).toEqual([200, 200, 200, 429])
+  gateway.nowMs += 1_000
+  const { head } = await gateway.get(KEY)
   expect(fieldOf(head, 'RateLimit-Policy')).toBe('"a";q=3;w=1')
   expect(fieldOf(head, 'RateLimit')).toBe('"a";r=0;t=3')
-  expect((await bench.get(KEY)).status).toBe(429)
+  expect((await gateway.get(KEY)).status).toBe(429)
 })
 
 test('a fixed window resets at its end', async () => {
-  const bench = await limited([
+  const gateway = await limited([
     { name: 'a', limit: 1, windowMs: 1_000, algorithm: 'fixed-window', scope: 'worker' },
   ])
-  bench.nowMs += 999
-  expect(await times(2, () => bench.get(KEY))).toEqual([200, 429])
-  bench.nowMs += 1
-  expect(await times(2, () => bench.get(KEY))).toEqual([200, 429])
+  gateway.nowMs += 999
+  expect(await times(2, () => gateway.get(KEY))).toEqual([200, 429])
+  gateway.nowMs += 1
+  expect(await times(2, () => gateway.get(KEY))).toEqual([200, 429])
 })
 
 test('a concurrent request counts until its response ends or its client disconnects', async () => {
@@ -451,9 +473,10 @@ test('a concurrent request counts until its response ends or its client disconne
     answers.push(() => void socket.write('HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nok'))
   })
   const limits = [{ name: 'a', limit: 1, algorithm: 'concurrency' } as const]
-  const worker = await startOneWorker(
-    api('shop', '/', targets(target.url), { plugins: { 'rate-limit': { limits } } }),
-  )
+  const worker = await testGateway({
+    definitions: [api('shop', '/', targets(target.url), { plugins: { 'rate-limit': { limits } } })],
+    clock: Date.now,
+  })
   const request = 'GET / HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n'
   try {
     const first = sendRaw(worker.port, request)
@@ -484,31 +507,31 @@ test('a concurrent request counts until its response ends or its client disconne
 })
 
 test('the target sees none of this', async () => {
-  const bench = await pluginBench({ 'rate-limit': { limits: [TEN_AN_HOUR], headers: 'both' } })
-  await bench.get('X-Other: 1')
-  expect(golden(bench.reached[0])).toBe(
+  await using gateway = await testPlugin(rateLimit, { limits: [TEN_AN_HOUR], headers: 'both' })
+  await gateway.get('X-Other: 1')
+  expect(formatRequest(gateway.target.requests[0])).toBe(
     'GET / HTTP/1.1\nHost: shop.example\nX-Other: 1\nX-Forwarded-For: 127.0.0.1\nX-Real-IP: 127.0.0.1\nX-Forwarded-Proto: http\n' +
       'X-Forwarded-Host: shop.example\nX-Forwarded-Port: *\nX-Request-Id: *\nVia: 1.1 raftway\n\n',
   )
 })
 
 test('counters survive a change of their limit', async () => {
-  const bench = await limited([{ ...TEN_AN_HOUR, limit: 2 }])
-  expect(await times(3, () => bench.get(KEY))).toEqual([200, 200, 429])
+  const gateway = await limited([{ ...TEN_AN_HOUR, limit: 2 }])
+  expect(await times(3, () => gateway.get(KEY))).toEqual([200, 200, 429])
   const limits = [{ ...TEN_AN_HOUR, limit: 3 }]
-  bench.worker.adopt(
+  gateway.apply(
     api('shop', '/', targets('http://127.0.0.1:1'), {
       plugins: { 'key-auth': {}, 'rate-limit': { limits } },
     }),
   )
-  expect(await times(2, () => bench.get(KEY))).toEqual([502, 429])
+  expect(await times(2, () => gateway.get(KEY))).toEqual([502, 429])
 })
 
 test('responses of the gateway itself have limit headers too', async () => {
-  const bench = await pluginBench({ 'rate-limit': { limits: [TEN_AN_HOUR] } })
+  await using gateway = await testPlugin(rateLimit, { limits: [TEN_AN_HOUR] })
   const plugins = { 'rate-limit': { limits: [TEN_AN_HOUR] } }
-  bench.worker.adopt(api('gone', '/gone/', targets('http://127.0.0.1:1'), { plugins }))
-  const { status, head } = await bench.ask('GET /gone/ HTTP/1.1\r\n')
+  gateway.apply(api('gone', '/gone/', targets('http://127.0.0.1:1'), { plugins }))
+  const { status, head } = await gateway.send('GET /gone/ HTTP/1.1\r\n')
   expect([status, fieldOf(head, 'RateLimit')]).toEqual([502, '"hour";r=9;t=3600'])
 })
 
@@ -519,14 +542,23 @@ test.each([
   'limits of %s may replace all those of the API, whatever they are called',
   async (_whose, spec) => {
     const one = { name: 'hour', limit: 1, windowMs: HOUR }
-    const bench = await pluginBench(
-      { 'key-auth': {}, 'rate-limit': { limits: [one] } },
-      plan('two', { replaceLimits: true, limits: [{ name: 'mine', limit: 2, windowMs: HOUR }] }),
-      plan('free', { replaceLimits: true }),
-      consumer('ada', { ...withKey('k'), ...spec }),
-      consumer('eve', { ...withKey('e'), plans: ['free'] }),
+    await using gateway = await testPlugin(
+      rateLimit,
+      { limits: [one] },
+      {
+        plugins: { 'key-auth': {} },
+        definitions: [
+          plan('two', {
+            replaceLimits: true,
+            limits: [{ name: 'mine', limit: 2, windowMs: HOUR }],
+          }),
+          plan('free', { replaceLimits: true }),
+          consumer('ada', { ...withKey('k'), ...spec }),
+          consumer('eve', { ...withKey('e'), plans: ['free'] }),
+        ],
+      },
     )
-    expect(await times(3, () => bench.get(KEY))).toEqual([200, 200, 429])
-    expect(await times(3, () => bench.get('X-Api-Key: e'))).toEqual([200, 200, 200])
+    expect(await times(3, () => gateway.get(KEY))).toEqual([200, 200, 429])
+    expect(await times(3, () => gateway.get('X-Api-Key: e'))).toEqual([200, 200, 200])
   },
 )

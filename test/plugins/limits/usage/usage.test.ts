@@ -4,7 +4,8 @@
  * each other's use.
  */
 import { expect, test } from 'vitest'
-import { consumer, plan, T0, withKey } from '#test/gateway/support/plugin-bench.ts'
+import { consumer, plan, START_MS, withKey } from 'raftway/testing'
+import { workerOf } from '#sdk/testing/gateway.ts'
 import { shop, told } from '../usage-bench.ts'
 import { until } from '#test/kit/until.ts'
 
@@ -36,7 +37,7 @@ test('the limits of the client and the API with their remaining counts, however 
     quotas: [],
   }
   for (let times = 0; times < 3; times++) expect(await told(bench)).toEqual(usage)
-  expect(bench.reached).toHaveLength(3)
+  expect(bench.target.requests).toHaveLength(3)
 })
 
 test("quotas, with the cluster's current totals", async () => {
@@ -49,17 +50,17 @@ test("quotas, with the cluster's current totals", async () => {
       ],
     }),
   ])
-  const { usage } = bench.worker
+  const { usage } = workerOf(bench)
   await bench.get('X-Api-Key: k')
-  usage.take(T0)
+  usage.take(START_MS)
   const asking = told(bench)
-  const { batch, counts } = await until('a question', () => usage.take(T0))
+  const { batch, counts } = await until('a question', () => usage.take(START_MS))
   expect(counts).toMatchObject([
     { quota: 'calls', used: 0 },
     { quota: 'burst', used: 0 },
   ])
   // Other gateways have used them too.
-  const total = { consumer: 'ada', startMs: T0 }
+  const total = { consumer: 'ada', startMs: START_MS }
   usage.learn(
     [
       { ...total, quota: 'calls', used: 70 },
@@ -86,7 +87,7 @@ test('without a cluster, the counts of this worker', async () => {
 
 test('refused clients are refused here too, and anonymous clients have limits as well', async () => {
   const strict = await shop({ 'key-auth': {} }, [])
-  const refused = await strict.ask('GET /usage HTTP/1.1\r\n')
+  const refused = await strict.send('GET /usage HTTP/1.1\r\n')
   expect([refused.status, refused.code]).toEqual([401, 'API_KEY_MISSING'])
   const open = await shop({ 'rate-limit': { limits: [{ ...MINUTE, by: 'ip' }] } }, [])
   await open.get()

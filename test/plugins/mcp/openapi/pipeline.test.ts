@@ -3,11 +3,9 @@ import { once } from 'node:events'
 import type { ServerResponse } from 'node:http'
 import { connect } from 'node:net'
 import { expect, onTestFinished, test } from 'vitest'
+import { api, consumer, plan, targets, withKey } from 'raftway/testing'
 import type { RouteSpec } from '#shared/definitions/api.ts'
-import { api, targets } from '#test/gateway/support/definitions.ts'
-import { pluginMetrics } from '#test/gateway/support/metric-values.ts'
 import { startTarget } from '#test/gateway/support/target.ts'
-import { consumer, plan, withKey } from '#test/gateway/support/plugin-bench.ts'
 import { as, PETS, toolBench } from './support.ts'
 
 const KEYS = { 'key-auth': {} }
@@ -21,10 +19,10 @@ test('the rules of the operation apply to the caller, and both requests are reco
   const plugins = { ...KEYS, validate: { openapi: JSON.stringify(PETS) } }
   const { call, post, received, worker } = await toolBench({ spec: { routes, plugins } })
   expect(await call('createPet', { name: 'Rex' }, as('ada'))).toBe('POST /pets {"name":"Rex"}')
-  const [inner, outer] = worker.allRecords()
+  const [inner, outer] = worker.records()
   expect(inner).toMatchObject({ path: '/pets', consumer: 'ada', requestId: outer?.requestId })
   expect(outer).toMatchObject({ path: '/mcp', consumer: 'ada', operation: 'tools/call createPet' })
-  expect(Object.keys(pluginMetrics(worker)).join()).toContain('tool="createPet",class="2xx"')
+  expect(Object.keys(worker.metrics()).join()).toContain('tool="createPet",class="2xx"')
   expect(await call('createPet', { name: 'Rex' }, as('bob'))).toMatch(/^error: HTTP 403/)
   expect(await call('createPet', { name: 'too long' }, as('ada'))).toMatch(
     /^error: HTTP 400.*body\.name/s,
@@ -142,7 +140,7 @@ test('an API with only the MCP route sends tool calls to its upstream, through t
   })
   expect(await call('pets_list', { limit: 1 }, as('ada'))).toBe('GET /pets?limit=1')
   expect(await call('pets_list', { limit: 0 }, as('ada'))).toMatch(/^error: HTTP 400/)
-  expect(worker.allRecords()[0]).toMatchObject({ path: '/pets', route: 'pets /mcp' })
+  expect(worker.records()[0]).toMatchObject({ path: '/pets', route: 'pets /mcp' })
   expect((await fetch(`${worker.url}/pets`, as('ada'))).status).toBe(404)
   expect(received).toMatchObject([{ headers: { 'x-consumer-name': 'ada' } }])
 })
@@ -221,7 +219,7 @@ test('a slow call in an API with only tools is not mistaken for a request whose 
   const slow = call('getPet', { id: 1 })
   await expect.poll(() => held).toHaveLength(1)
   const removed = await fetch(`${worker.url}/other`)
-  worker.remove('Api', 'other')
+  worker.delete('Api', 'other')
   await expect(removed.text()).rejects.toThrow('terminated')
   held[0]?.end('late')
   expect(await slow).toBe('early, late')
@@ -237,7 +235,7 @@ test('the request to the target ends when the client disconnects', async () => {
   const closed = once(await reached.promise, 'close')
   client.resetAndDestroy()
   await closed
-  expect(worker.allRecords().map(({ path }) => path)).toEqual(['/mcp', '/pets'])
+  expect(worker.records().map(({ path }) => path)).toEqual(['/mcp', '/pets'])
 })
 
 test.each([
@@ -254,5 +252,5 @@ test.each([
   })
   expect(await call('getPet', { id: 1 })).toContain(note)
   await expect.poll(() => open).toBe(0)
-  expect(worker.allRecords()).toHaveLength(2)
+  expect(worker.records()).toHaveLength(2)
 })

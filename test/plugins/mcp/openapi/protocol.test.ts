@@ -27,7 +27,7 @@ test.each(['1.x', 'legacy', 'auto'] as const)(
     })
     expect(await client.callTool({ name: 'getPet' })).toMatchObject({ isError: true })
     await expect(client.callTool({ name: 'other' })).rejects.toThrow('no such tool')
-    const first = worker.allRecords().find(({ operation }) => operation !== null)
+    const first = worker.records().find(({ operation }) => operation !== null)
     expect(first?.operation).toBe(mode === 'auto' ? 'server/discover' : 'initialize')
   },
 )

@@ -1,14 +1,12 @@
 import type { IncomingHttpHeaders, ServerResponse } from 'node:http'
 import { text } from 'node:stream/consumers'
 import { onTestFinished } from 'vitest'
+import { api, consumer, targets, testGateway, withKey, type TestSettings } from 'raftway/testing'
 import type { McpFromOpenapiOptions } from '#plugins/mcp/openapi/options.ts'
 import type { ApiSpec, RouteSpec } from '#shared/definitions/api.ts'
 import type { DefinitionInput } from '#shared/definitions/kinds.ts'
 import type { PluginsOrOff } from '#shared/plugins/schema.ts'
-import { api, targets } from '#test/gateway/support/definitions.ts'
-import { startImpatientWorker } from '#test/gateway/support/one-worker.ts'
 import { startTarget } from '#test/gateway/support/target.ts'
-import { consumer, withKey } from '#test/gateway/support/plugin-bench.ts'
 
 /** A request as the target received it. */
 type Received = {
@@ -125,7 +123,7 @@ type BenchOptions = {
   readonly spec?: Partial<ApiSpec>
   readonly definitions?: (targetUrl: string) => readonly DefinitionInput[]
   readonly respond?: (request: Received, response: ServerResponse) => void
-  readonly worker?: Parameters<typeof startImpatientWorker>[0]
+  readonly gatewayOptions?: TestSettings['options']
 }
 
 /** Starts an API with all operations of PETS as tools at `/mcp`. By default, its target responds with the request line and the body. */
@@ -146,13 +144,17 @@ export async function toolBench(given: BenchOptions = {}) {
     plugins: { 'mcp-from-openapi': options, ...given.own },
   }
   const routes = [...(given.spec?.routes ?? [{ path: '/' }]), own]
-  const worker = await startImpatientWorker(
-    given.worker ?? {},
+  const definitions = [
     consumer('ada', { ...withKey('ada'), roles: ['editor'] }),
     consumer('bob', withKey('bob')),
     api('pets', '/', targets(target.url), { ...given.spec, routes }),
     ...(given.definitions?.(target.url) ?? []),
-  )
+  ]
+  const worker = await testGateway({
+    definitions,
+    options: given.gatewayOptions ?? {},
+    clock: Date.now,
+  })
   onTestFinished(async () => {
     await Promise.all([worker.stop({ drainMs: 0 }), target.close()])
   })

@@ -1,12 +1,11 @@
 /** Goal: the cache changes nothing for clients of HTTP/2, for WebSockets and for trailers. Method: one worker, and a real target. */
 import type { ClientHttp2Session } from 'node:http2'
 import { afterEach, expect, test } from 'vitest'
-import { connectHttp2, fetchHttp2, type Http2Response } from '../../gateway/support/http2-client.ts'
-import { openRaw, readUntil } from '../../gateway/support/raw-client.ts'
-import { clockBench } from './support.ts'
-import { api, targets } from '../../gateway/support/definitions.ts'
-import { startOneWorker } from '../../gateway/support/one-worker.ts'
-import { startRawTarget } from '../../gateway/support/target.ts'
+import { api, targets, testGateway } from 'raftway/testing'
+import { connectHttp2, fetchHttp2, type Http2Response } from '#test/gateway/support/http2-client.ts'
+import { openRaw, readUntil } from '#test/gateway/support/raw-client.ts'
+import { clockBench } from '../support.ts'
+import { startRawTarget } from '#test/gateway/support/target.ts'
 
 const PUBLIC = { 'Cache-Control': 'public, max-age=60' }
 
@@ -28,9 +27,9 @@ test('an HTTP/2 client gets the 103 and the 200, and the next one only the store
     response.writeEarlyHints({ link: '</a.css>; rel=preload' })
     response.writeHead(200, PUBLIC).end('hello')
   }
-  const first = await get(bench.worker.url, '/a')
+  const first = await get(bench.gateway.url, '/a')
   expect(first.informed.map((headers) => headers[':status'])).toEqual([103])
-  const second = await get(bench.worker.url, '/a')
+  const second = await get(bench.gateway.url, '/a')
   expect(second.informed).toEqual([])
   for (const { status, body } of [first, second]) expect([status, body]).toEqual([200, 'hello'])
   expect(second.headers).toMatchObject({ 'cache-status': 'raftway; hit', 'content-length': '5' })
@@ -45,8 +44,8 @@ test('trailers reach the first client, and the body is stored without them', asy
     response.addTrailers({ 'X-Sum': '5' })
     response.end()
   }
-  expect((await get(bench.worker.url, '/a')).trailers).toMatchObject({ 'x-sum': '5' })
-  const hit = await get(bench.worker.url, '/a')
+  expect((await get(bench.gateway.url, '/a')).trailers).toMatchObject({ 'x-sum': '5' })
+  const hit = await get(bench.gateway.url, '/a')
   expect([hit.body, hit.trailers]).toEqual(['hello', {}])
 })
 
@@ -58,7 +57,10 @@ test('a WebSocket passes through with all its messages', async () => {
     socket.write(isHead ? `HTTP/1.1 101 Switching Protocols\r\n${fields}\r\nframe` : data)
   })
   const plugins = { cache: {} }
-  const worker = await startOneWorker(api('shop', '/', targets(target.url), { plugins }))
+  const worker = await testGateway({
+    definitions: [api('shop', '/', targets(target.url), { plugins })],
+    clock: Date.now,
+  })
   const socket = await openRaw(worker.port)
   const upgrade = 'Connection: Upgrade\r\nUpgrade: websocket\r\n'
   socket.write(`GET /a HTTP/1.1\r\nHost: shop.example\r\n${upgrade}\r\n`)

@@ -5,8 +5,9 @@
 import type { ServerResponse } from 'node:http'
 import { once } from 'node:events'
 import { describe, expect, test } from 'vitest'
-import { cacheBench, readAll } from './support.ts'
-import { until } from '../../kit/until.ts'
+import { cacheBench } from './support.ts'
+import { readAll } from '../support.ts'
+import { until } from '#test/kit/until.ts'
 
 const CLIENTS = 50
 const PUBLIC = { 'Cache-Control': 'public, max-age=60' }

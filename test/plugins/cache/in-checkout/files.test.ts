@@ -6,10 +6,11 @@ import type { ServerResponse } from 'node:http'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { describe, expect, onTestFinished, test } from 'vitest'
-import { SmallDisk } from '../../processes/chaos/small-disk.ts'
-import { needs } from '../../skips/needs.ts'
-import { cacheBench, readAll } from './support.ts'
-import { until } from '../../kit/until.ts'
+import { SmallDisk } from '#test/processes/chaos/small-disk.ts'
+import { needs } from '#test/skips/needs.ts'
+import { cacheBench } from './support.ts'
+import { readAll } from '../support.ts'
+import { until } from '#test/kit/until.ts'
 
 const PUBLIC = { 'Cache-Control': 'public, max-age=60' }
 const MIB = 1_048_576

@@ -4,9 +4,8 @@
  * concurrently, with purges in between.
  */
 import { expect, test } from 'vitest'
+import { api, consumer, targets, withKey } from 'raftway/testing'
 import { Random } from '#shared/random.ts'
-import { api, targets } from '../../gateway/support/definitions.ts'
-import { consumer, withKey } from '../../gateway/support/plugin-bench.ts'
 import { cacheBench } from './support.ts'
 
 const SEED = 20_260_101

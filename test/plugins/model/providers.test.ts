@@ -107,7 +107,7 @@ test('clients see and call only the names that are served in their format', asyn
   const { worker, first, second } = await modelBench({ model })
   const idsOf = async (list: AsyncIterable<{ id: string }>) =>
     (await Array.fromAsync(list)).map(({ id }) => id)
-  expect(await idsOf(openai(worker).models.list())).toEqual(['small', 'large'])
+  expect(await idsOf(openai(worker).models.list())).toEqual(['large', 'small'])
   expect(await idsOf(anthropic(worker).models.list())).toEqual(['small'])
   for (const name of ['other', 'constructor']) {
     const refused = { status: 404, code: 'model_not_found' }

@@ -1,6 +1,25 @@
-// `raftway/testing`: runs plugins in the real pipeline, with any test runner. docs/guides/testing-plugins.md is its guide.
-// Loading this entry must not use the catalog, because a test adds its plugins afterwards.
+// Runs plugins in the real pipeline, with any test runner. Start with `testPlugin`.
 
+// Gateways
+export { registerPlugins, stopAll, testGateway, testPlugin } from './testing/start.ts'
+export {
+  START_MS,
+  type PluginOptions,
+  type TestGateway,
+  type TestSettings,
+} from './testing/types.ts'
+
+// Targets and messages
+export {
+  startTarget,
+  type ReceivedRequest,
+  type TargetResponse,
+  type TestTarget,
+} from './testing/target.ts'
+export { formatRequest, type RawResponse } from './testing/messages.ts'
+
+// Definitions
+export type { Definition } from './testing/types.ts'
 export {
   api,
   consumer,
@@ -10,18 +29,3 @@ export {
   withKey,
   withPassword,
 } from './testing/definitions.ts'
-export { formatRequest, type RawResponse } from './testing/messages.ts'
-export { registerPlugins, stopAll, testGateway, testPlugin } from './testing/start.ts'
-export {
-  startTarget,
-  type ReceivedRequest,
-  type TargetResponse,
-  type TestTarget,
-} from './testing/target.ts'
-export {
-  START_MS,
-  type Definition,
-  type PluginOptions,
-  type TestGateway,
-  type TestSettings,
-} from './testing/types.ts'

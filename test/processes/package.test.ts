@@ -1,10 +1,11 @@
 // Goal: `npm pack` creates a working program. Method: pack it, install it into an empty folder, and run it there.
-import { cp, mkdir, readdir, readFile, writeFile } from 'node:fs/promises'
+import { cp, mkdir, readdir, readFile, symlink, writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { request } from 'undici'
 import { beforeAll, expect, test } from 'vitest'
 import manifest from '../../package.json' with { type: 'json' }
 import { temporaryFolder } from '../kit/folders.ts'
+import { blocksOf } from '../pages.ts'
 import { Command, isGone, pasteWell, ROOT } from './command.ts'
 
 let folder = ''
@@ -82,6 +83,35 @@ test.each(['cors', 'auth/key-auth', 'cache', 'graphql', 'script'])(
     await pasteWell(`${process.execPath} all.js`, copy)
   },
 )
+
+test('copies of cors, key-auth, cache and graphql pass their tests with the package', async () => {
+  const project = join(folder, 'project')
+  const filter = (path: string): boolean => !/\/(bench|in-checkout)$/.test(path)
+  for (const plugin of ['cors', 'auth/key-auth', 'cache', 'graphql']) {
+    for (const path of [`plugins/${plugin}`, `test/plugins/${plugin}`])
+      await cp(join(ROOT, path), join(project, path), { recursive: true, filter })
+  }
+  // Only `raftway` comes from the package.
+  await symlink(join(ROOT, 'node_modules'), join(project, 'node_modules'))
+  const own = { type: 'module', imports: { '#plugins/*': './plugins/*' } }
+  await writeFile(join(project, 'package.json'), JSON.stringify(own))
+  const options =
+    '--maxWorkers 2 --testTimeout 120000 --expect.poll.timeout 60000 --no-cache --no-color'
+  const out = await pasteWell(
+    `${process.execPath} node_modules/vitest/vitest.mjs run ${options}`,
+    project,
+  )
+  expect(out).toMatch(/Tests +\d{3,} passed \(/)
+})
+
+test('the example of the guide to testing passes with the package', async () => {
+  const project = join(folder, 'guide')
+  await mkdir(join(project, 'my-plugins'), { recursive: true })
+  await writeFile(join(project, 'package.json'), '{"type":"module"}')
+  for (const { mark, text } of blocksOf('docs/guides/testing-plugins.md'))
+    await writeFile(join(project, mark), text)
+  expect(await pasteWell(`${process.execPath} --test`, project)).toMatch(/pass 6\n.* fail 0\n/)
+})
 
 test('a plugin without installed packages gets zod and the entries, in its threads too', async () => {
   const plugins = temporaryFolder()

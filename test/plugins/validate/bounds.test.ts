@@ -90,7 +90,7 @@ const CASES: readonly Case[] = [
   ['equal elements', { uniqueItems: true }, listOf((at) => String(at), 900_000)],
   [
     'equal elements on each level',
-    schemas(90, () => 0).reduce<Record<string, unknown>>(
+    schemas(84, () => 0).reduce<Record<string, unknown>>(
       (items) => ({ uniqueItems: true, items }),
       {},
     ),

@@ -1,7 +1,6 @@
 import { describe, expect, test } from 'vitest'
-import { fromLines } from '#gateway/http/headers.ts'
 import { answerFor, meetsDemands, notModifiedHeaders } from '#plugins/cache/policy/conditions.ts'
-import { linesOf, request, stored } from './support.ts'
+import { linesOf, parseHeaders, request, stored } from './support.ts'
 
 const MODIFIED = 'Thu, 01 Jan 2026 10:00:00 GMT'
 const EARLIER = 'Thu, 01 Jan 2026 09:59:59 GMT'
@@ -127,8 +126,8 @@ test.each([
 test('RFC 9110 15.4.5: a 304 says nothing about the body', () => {
   const kept =
     'ETag: "a" | Cache-Control: max-age=5 | Vary: Accept | Date: x | Content-Location: /a'
-  const lines = linesOf(
+  const headers = parseHeaders(
     `Content-Type: text/plain | ${kept} | Content-Length: 5 | Content-Encoding: gzip`,
   )
-  expect(notModifiedHeaders(fromLines(lines)).serialize()).toBe(linesOf(kept))
+  expect(notModifiedHeaders(headers).serialize()).toBe(linesOf(kept))
 })

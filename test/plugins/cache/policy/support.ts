@@ -1,8 +1,8 @@
-import { readerOf } from '#shared/http1/field-lines.ts'
+import { headerReader, type FieldReader } from 'raftway/http'
+import { HttpHeaders } from 'raftway/plugin'
 import { reuse } from '#plugins/cache/policy/reuse.ts'
 import { mayStore } from '#plugins/cache/policy/storage.ts'
 import { settingsOf } from '#plugins/cache/settings.ts'
-import type { FieldReader } from '#shared/http1/field-lines.ts'
 import type {
   CacheRequest,
   PolicyOptions,
@@ -20,7 +20,11 @@ export const OPTIONS: PolicyOptions = settingsOf({})
 
 /** Fields as written in the tables: `ETag: "a" | Age: 5`. */
 export function fields(text: string): FieldReader {
-  return readerOf(linesOf(text))
+  return headerReader(parseHeaders(text))
+}
+
+export function parseHeaders(text: string): HttpHeaders {
+  return HttpHeaders.deserialize(linesOf(text))
 }
 
 export function linesOf(text: string): string {

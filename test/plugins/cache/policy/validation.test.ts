@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest'
-import { fromLines, NO_HEADERS } from '#gateway/http/headers.ts'
+import { NO_HEADERS } from 'raftway/plugin'
 import { isValidated, updatedHeaders, validationHeaders } from '#plugins/cache/policy/validation.ts'
-import { fields, linesOf } from './support.ts'
+import { fields, linesOf, parseHeaders } from './support.ts'
 
 const MODIFIED = 'Thu, 01 Jan 2026 10:00:00 GMT'
 
@@ -22,7 +22,7 @@ test.each([
 test("RFC 9111 4.3.2: the client's own conditions do not reach the target", () => {
   const conditions =
     'If-None-Match: "old" | Range: bytes=0-1 | If-Range: "old" | If-Modified-Since: x | If-Match: "a" | If-Unmodified-Since: x'
-  const lines = validationHeaders(fromLines(linesOf(`X-A: 1 | ${conditions} | X-B: 2`)), {
+  const lines = validationHeaders(parseHeaders(`X-A: 1 | ${conditions} | X-B: 2`), {
     get: fields('ETag: "a"'),
   }).serialize()
   expect(lines).toBe(linesOf('X-A: 1 | X-B: 2 | If-None-Match: "a"'))
@@ -52,7 +52,7 @@ describe('RFC 9111 3.2: fields of a 304', () => {
     ['Content-Encoding: gzip | Content-Range: bytes 0-1/5', before],
     ['', before],
   ])('%s', (given, after) => {
-    expect(updatedHeaders(fromLines(linesOf(before)), fromLines(linesOf(given))).serialize()).toBe(
+    expect(updatedHeaders(parseHeaders(before), parseHeaders(given)).serialize()).toBe(
       linesOf(after),
     )
   })

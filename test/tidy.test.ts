@@ -585,8 +585,8 @@ test('no helper registers a hook on import, which would reach only the first fil
 })
 
 test('tests use the kit instead of their own temporary folders and polling loops', () => {
-  // Servers outlive a test file, and the simulation has its own clock.
-  const exempt = /^test\/(kit\/|servers\/|simulation\/|tidy)/
+  // Servers outlive a test file, and the simulation has its own clock. The tests of `cache` also run outside the checkout.
+  const exempt = /^test\/(kit\/|servers\/|simulation\/|tidy|plugins\/cache\/(?!in-checkout))/
   const broken = listed
     .split('\n')
     .filter((path) => path.startsWith('test/') && !exempt.test(path))

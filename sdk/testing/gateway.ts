@@ -60,7 +60,7 @@ export async function startTestGateway(
       apply(shop({ ...plugins, ...changed }))
       plugins = { ...plugins, ...changed }
     },
-    records: worker.allRecords,
+    records: () => worker.allRecords(),
     metrics: () => readPluginMetrics(worker.metricsMemory),
     async stop({ drainMs = 0 } = {}) {
       onStop?.()

@@ -128,7 +128,7 @@ describe.each([
       errors: [{ extensions: { code: 'GRAPHQL_FORBIDDEN' } }],
     })
     await expect
-      .poll(() => worker.allRecords())
+      .poll(() => worker.records())
       .toMatchObject([
         { graphqlOperation: 'query Me', graphqlErrors: 0 },
         { graphqlOperation: 'query Broken', graphqlErrors: 1, status: 200 },
@@ -140,7 +140,7 @@ describe.each([
     const { uri, worker } = await through(start)
     const query = clientOf(new BatchHttpLink({ uri }))
     expect(await Promise.all([query(ME), query('{ me { name } }')])).toMatchObject([ADA, ADA])
-    await expect.poll(() => worker.allRecords()).toMatchObject([{ graphqlOperation: 'batch' }])
+    await expect.poll(() => worker.records()).toMatchObject([{ graphqlOperation: 'batch' }])
     const response = await fetch(uri, {
       method: 'POST',
       headers: JSON_TYPE,
@@ -164,7 +164,7 @@ test('Apollo Client registers an automatic persisted query, and then sends only 
   )
   expect([await query(ME), await query(ME)]).toMatchObject([ADA, ADA])
   await expect
-    .poll(() => worker.allRecords())
+    .poll(() => worker.records())
     .toMatchObject([
       { method: 'GET', code: 'PERSISTED_QUERY_NOT_FOUND' },
       { method: 'POST', status: 200 },
@@ -256,6 +256,6 @@ test.for([
     await (await fetch(uri, { method: 'POST', headers: JSON_TYPE, body })).text()
   }
   await expect
-    .poll(() => worker.allRecords().map(({ outcome }) => outcome))
+    .poll(() => worker.records().map(({ outcome }) => outcome))
     .toEqual(['ok', 'ok', 'failed', 'refused', 'refused'])
 })

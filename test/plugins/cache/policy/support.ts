@@ -28,7 +28,10 @@ export function parseHeaders(text: string): HttpHeaders {
 }
 
 export function linesOf(text: string): string {
-  return text === '' ? '' : `${text.split(' | ').join('\r\n')}\r\n`
+  return text
+    .split(' | ')
+    .map((line) => (line === '' ? '' : `${line}\r\n`))
+    .join('')
 }
 
 export function request(text = '', more: Partial<CacheRequest> = {}): CacheRequest {

@@ -7,7 +7,7 @@ import { secretUsesOf } from '#shared/definitions/secrets/secret-uses.ts'
 import { placesOf } from '#shared/definitions/upstreams/upstream-locations.ts'
 import type { UpstreamSpec } from '#shared/definitions/upstreams/upstream.ts'
 import { isEnforced } from '#shared/plugins/enforce.ts'
-import { optionsOf, withRules } from '#shared/plugins/sections.ts'
+import { findLoginRules, optionsOf, withRules } from '#shared/plugins/sections.ts'
 import { mergePlugins } from '#shared/routing/compile/compile-plugins.ts'
 
 /** APIs that get their own warning. The rest are counted. */
@@ -85,7 +85,8 @@ function lentCredentials(
   const has = (name: string): boolean =>
     Boolean(optionsOf(plugins, name)) && isEnforced(optionsOf(plugins, name))
   const enforced = withRules(plugins).filter(({ name }) => has(name))
-  const isOpen = enforced.some(({ rules, options }) => rules.admitsAnonymous?.(options))
+  const login = findLoginRules(plugins) ?? {}
+  const isOpen = login.require === 'none' || login.anonymous !== undefined
   if (catalog().authenticators.some(has) && !isOpen) return []
   if (enforced.some(({ rules }) => rules.restrictsNetworks)) return []
   // The Secrets of these plugins check callers, or serve the leader.

@@ -1,3 +1,4 @@
+import type { PluginForm } from '#shared/plugins/form.ts'
 import type { z } from 'zod'
 import type {
   DefinitionRules,
@@ -20,6 +21,8 @@ type PluginInput<Schema extends z.ZodType, Own extends Declared> = Omit<
     /** Options for the reference page and the console. */
     readonly example?: NoInfer<z.input<Schema>>
     readonly documents?: DocumentRules
+    /** The console's form for its most common options. Default: one that is generated from the schema. */
+    readonly form?: PluginForm
     /** What its options mean for the rest of a definition: the Secrets, Upstreams and headers that they name. */
     readonly definition?: DefinitionRules<NoInfer<z.output<Schema>>>
     /** Returns its phases. Runs in each worker, once for all routes with the same plugins, and again when they change. */
@@ -28,10 +31,10 @@ type PluginInput<Schema extends z.ZodType, Own extends Declared> = Omit<
     readonly service?: Pick<PluginService<never, never, object>, 'inWorker'>
     /**
      * Modules with the larger parts, which load only where they are needed: gateways start faster without zod, and without the code of
-     * unused plugins. `options` exports `schema`, and may export `example` and `documents`. The others export the member of their name.
+     * unused plugins. `options` exports `schema`, and may export `example`, `form` and `documents`. The others export the member of their name.
      */
     readonly load?: {
-      readonly options?: () => Promise<{ readonly schema: Schema }>
+      readonly options?: () => Promise<{ readonly schema: Schema; readonly form?: PluginForm }>
       readonly setup?: () => Promise<object>
       readonly service?: () => Promise<object>
     }

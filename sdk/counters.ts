@@ -13,21 +13,19 @@ export { KeptList } from '#shared/process/kept-list.ts'
 export { CountSum, type Counted } from '#shared/protocols/count-sum.ts'
 
 // Limits and quotas
-export { chargeQueryCost, type Metering } from '#gateway/request/context.ts'
+export { findCharged, type CalledModel } from '#gateway/request/context.ts'
 export type { PluginSet } from '#shared/plugins/schema.ts'
 export type { QuotaOwner } from '#gateway/callers/quotas/usage-book.ts'
 export { countByGroups, hashGroup } from '#gateway/request/limits/client-groups.ts'
 export { networkText, type CompiledLimit } from '#gateway/request/limits/compiled-limit.ts'
 export { placeOf } from '#gateway/request/limits/limit-namespace.ts'
-export { fitsUnit, isFor } from '#gateway/request/limits/limit-scope.ts'
+export { fitsModel, fitsUnit, isFor } from '#gateway/request/limits/limit-scope.ts'
 export { MergedLimits } from '#gateway/request/limits/merged-limits.ts'
 export { rateLimit } from '#gateway/request/limits/rate-limit.ts'
 export {
   countsQueryCost,
   countsTokens,
-  isForCall,
   isForModels,
-  tokensOf,
 } from '#shared/callers/model-counts.ts'
 export { sharedName } from '#shared/callers/quota-count.ts'
 export type { QuotaSpec } from '#shared/definitions/consumers/quota.ts'

@@ -1,3 +1,5 @@
+import type { PluginInfo } from '#shared/api/config.ts'
+import { usePlugins } from '../shell/plugins.ts'
 import { useMemo } from 'preact/hooks'
 import type { DefinitionResponse } from '#shared/api/common.ts'
 import type { ApiSpec } from '#shared/definitions/api.ts'
@@ -35,7 +37,11 @@ export function ApiList({ query }: { readonly query: Readonly<Record<string, str
   const { items, isComplete, error } = useDefinitions<ApiSpec>('Api')
   const defaults = useDefinitions<DefaultsSpec>('Defaults').items[0]?.spec.plugins
   const traffic = useTraffic('api')
-  const described = useMemo(() => items.map((item) => describe(item, defaults)), [items, defaults])
+  const plugins = usePlugins()
+  const described = useMemo(
+    () => (plugins === null ? [] : items.map((item) => describe(item, plugins, defaults))),
+    [items, plugins, defaults],
+  )
   const { q = '', access = '' } = query
   const rows = useMemo(
     () => described.filter((row) => access === '' || row.access.type === access),
@@ -67,7 +73,14 @@ export function ApiList({ query }: { readonly query: Readonly<Record<string, str
         <SearchList
           noun="API"
           placeholder="Search by name, host, path, target or label:value"
-          {...{ rows, isComplete, traffic, search: q, total: items.length, columns }}
+          {...{
+            rows,
+            isComplete: isComplete && plugins !== null,
+            traffic,
+            search: q,
+            total: items.length,
+            columns,
+          }}
         >
           <select
             aria-label="Access"
@@ -88,6 +101,7 @@ export function ApiList({ query }: { readonly query: Readonly<Record<string, str
 
 function describe(
   { name, labels = {}, spec }: DefinitionResponse<ApiSpec>,
+  plugins: readonly PluginInfo[],
   defaults: Readonly<Record<string, unknown>> | undefined,
 ): Row {
   return {
@@ -95,7 +109,7 @@ function describe(
     address: addressText(spec),
     groups: groupsText(spec),
     target: targetText(spec),
-    access: accessOf(spec, defaults),
+    access: accessOf(spec, plugins, defaults),
     words: searchText(name, labels, spec),
   }
 }

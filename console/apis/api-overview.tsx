@@ -1,3 +1,4 @@
+import { usePlugins } from '../shell/plugins.ts'
 import { useState } from 'preact/hooks'
 import type { DefinitionResponse } from '#shared/api/common.ts'
 import type { History } from '#shared/api/config.ts'
@@ -38,11 +39,13 @@ type DefaultsSpec = { readonly plugins?: Readonly<Record<string, unknown>> }
 /** The problems, address, traffic and routes of an API. */
 export function ApiOverview({ api }: { readonly api: DefinitionResponse<ApiSpec> }) {
   const defaults = useDefinitions<DefaultsSpec>('Defaults').items[0]?.spec.plugins
-  const access = accessOf(api.spec, defaults)
+  const plugins = usePlugins()
   const mayWrite = useMay('write')
   const isInternal = api.spec.internal === true
   const { data } = useApi<GatewayList>('v1/gateways', { everyMs: 5_000 })
   const connected = data?.items.filter((gateway) => gateway.connected) ?? []
+  if (plugins === null) return null
+  const access = accessOf(api.spec, plugins, defaults)
   return (
     <>
       <ApiProblems api={api} gateways={connected} />

@@ -1,17 +1,6 @@
+import type { PluginInfo } from '#shared/api/config.ts'
 import type { ApiSpec, RouteSpec } from '#shared/definitions/api.ts'
 import { ALL_GROUPS, DEFAULT_GROUP } from '#shared/groups.ts'
-
-/** Authentication plugins. */
-const AUTHENTICATION = [
-  'key-auth',
-  'basic-auth',
-  'jwt',
-  'oauth2-introspection',
-  'oidc',
-  'forward-auth',
-  'hmac',
-  'mtls',
-] as const
 
 type Plugins = Readonly<Partial<Record<string, unknown>>>
 
@@ -22,10 +11,15 @@ export type Access =
   | { readonly type: 'partly' | 'protected'; readonly by: readonly string[] }
 
 /** Determines how the routes of an API are protected. `defaults`: the plugins of Defaults. */
-export function accessOf(spec: ApiSpec, defaults: Plugins = {}): Access {
+export function accessOf(
+  spec: ApiSpec,
+  known: readonly PluginInfo[],
+  defaults: Plugins = {},
+): Access {
+  const authenticators = known.flatMap(({ name, isAuthenticator }) => (isAuthenticator ? name : []))
   const ways = spec.routes.map((route) => {
     const plugins: Plugins = { ...defaults, ...spec.plugins, ...route.plugins }
-    return AUTHENTICATION.filter((name) => plugins[name] !== undefined && plugins[name] !== false)
+    return authenticators.filter((name) => plugins[name] !== undefined && plugins[name] !== false)
   })
   const by = [...new Set(ways.flat())]
   if (by.length === 0) return { type: spec.internal === true ? 'internal' : 'open' }

@@ -6,6 +6,7 @@ import { CREDENTIAL_CALLS } from './definitions/consumer-credentials.ts'
 import type { Call } from './calls.ts'
 import { DEFINITION_CALLS } from './definitions/definitions.ts'
 import { ENROLMENT_CALLS } from './cluster/enrolment.ts'
+import { PLUGINS_CALL } from './definitions/plugins.ts'
 import { EXPLAIN_CALL } from './definitions/explain.ts'
 import { GATEWAY_CALLS } from './gateways/gateways.ts'
 import { HEALTH_CALLS } from './health.ts'
@@ -39,6 +40,7 @@ export function apiCalls(): readonly Call[] {
     ...HEALTH_CALLS,
     WATCH_CALL,
     EXPLAIN_CALL,
+    PLUGINS_CALL,
     CERTIFICATE_STATUS_CALL,
     SECRET_STATUS_CALL,
     RESEAL_CALL,

@@ -3,7 +3,6 @@ import { defineExtension } from '#shared/extension.ts'
 /** Stores the access records of gateways on the nodes, and answers queries about them. */
 export const analytics = defineExtension({
   name: 'analytics',
-  needsPlugins: ['roles'],
   commands: {
     stats: async () => (await import('./commands/stats.ts')).STATS_COMMANDS,
     top: async () => (await import('./commands/top.ts')).TOP_COMMANDS,

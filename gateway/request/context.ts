@@ -1,3 +1,5 @@
+import { isPrepaid, UNITS, type Unit } from '#shared/callers/model-counts.ts'
+import type { Counted } from '#shared/definitions/consumers/counted.ts'
 import type { ErrorCode } from '#shared/errors.ts'
 import type { CompiledRoute, CompiledTarget, CompiledUpstream } from '#shared/routing/types.ts'
 import type { Entitlements } from '../callers/consumers/grants.ts'
@@ -20,6 +22,8 @@ import { PluginResponse, type ResponseHeaderState } from './plugin-response.ts'
 import { PluginRequest, type RequestHeaderState } from './plugin-request.ts'
 import type { ResponseWriter } from './phases/response-writer.ts'
 
+/** Counters are integers of 32 bits. */
+const CHARGE_MAX = 2 ** 31 - 1
 const NO_FIELDS: readonly string[] = []
 const NO_IDENTITIES: readonly Identity[] = []
 
@@ -52,10 +56,8 @@ export class RequestContext {
     isExempt: false,
     isEnvelope: false,
     sentBy: null,
-    queryCost: null,
+    model: null,
   }
-  /** What limits and quotas count instead of requests. Null: they count requests only. */
-  metering: Metering | null = null
   readonly outgoing: OutgoingRequest
   readonly attempt: Attempt = {
     target: null,
@@ -81,6 +83,7 @@ export class RequestContext {
     plugins: null,
     states: null,
     fields: null,
+    charges: null,
     watchers: null,
     upstreamKey: null,
     upstreamPlugin: null,
@@ -146,6 +149,32 @@ export class RequestContext {
     else (this.internal.watchers ??= []).push({ watcher, scope: PLUGIN_SCOPE.getStore() })
   }
 
+  /**
+   * Charges the limits and quotas that have this unit in `count`. The plugin lists the unit in `definition.units`. Amounts add up.
+   *
+   * - `query-cost` is charged in advance: call it in `beforeLimits`, and the request passes only if the whole amount is left. In a
+   *   tunnel, call it for each message, and await the refusal, if any, before the next one.
+   * - Tokens are counted after the phase `done`, even beyond the limit. Charge at least 0 in `beforeLimits`, so that these limits apply.
+   *
+   * Amounts are rounded up. Throws for a negative amount, and for a charge in advance of a request that was already sent.
+   */
+  charge(unit: Unit, amount: number): StageResult {
+    const { internal } = this
+    if (!UNITS.includes(unit) || !(amount >= 0))
+      throw new RangeError(`charge() needs one of ${UNITS.join(', ')}, and an amount of at least 0`)
+    const charges = (internal.charges ??= {})
+    if (isPrepaid(unit) && this.response.status === 101) {
+      charges[unit] = Math.min(Math.ceil(amount), CHARGE_MAX)
+      // The head has been sent, so the lines of limits would only pile up.
+      internal.responseLines = ''
+      return internal.plugins?.lateLimits?.(this)
+    }
+    if (isPrepaid(unit) && (this.attempt.count > 0 || this.response.status !== 0))
+      throw new Error(`it is too late to charge ${unit}: the limits have been counted`)
+    charges[unit] = Math.min((charges[unit] ?? 0) + Math.ceil(amount), CHARGE_MAX)
+    return undefined
+  }
+
   /** Sets fields of the access record. Throws for a field that no manifest declares, and for a value of the wrong type. */
   record(values: FieldValues): void {
     setPluginFields((this.internal.fields ??= {}), values)
@@ -170,20 +199,18 @@ type Access = {
   isEnvelope: boolean
   /** For an inner request, the client's request that carries it. */
   sentBy: RequestContext | null
-  /** What limits and quotas with `count: query-cost` charge: an integer below 2^31. Null: they do not apply. */
-  queryCost: number | null
+  /** Selects the limits and quotas for models. Null: the request does not call one. */
+  model: CalledModel | null
 }
 
-/** The tokens that a request uses. Limits and quotas read them when it has ended. */
-export type Metering = {
+/** The model that a request calls. */
+export type CalledModel = {
   /** The model name that limits select with `models` and count by with `by: model`. Null: unknown, so these limits do not apply. */
   readonly name: string | null
   /** Other models that the call may use. Limits with `models` select it by these too. */
   readonly otherNames?: readonly string[]
   /** The provider chooses a model, so all limits with `models` select the call. */
   readonly mayUseAnyModel?: boolean
-  readonly inputTokens: number
-  readonly outputTokens: number
 }
 
 /** The path and the query that a plugin has chosen for the target, encoded. Null: that part is unchanged. */
@@ -267,6 +294,8 @@ type Internal = HeaderState & {
   /** The phases of the route's plugins. Null: it has none. */
   plugins: RoutePhases | null
   states: Map<object, unknown> | null
+  /** What plugins have charged, by unit. */
+  charges: Partial<Record<Unit, number>> | null
   /** The record fields that plugins have set. */
   fields: (Record<string, FieldValue> & FieldValues) | null
   watchers: { readonly watcher: RequestWatcher; readonly scope: PluginScope | undefined }[] | null
@@ -371,15 +400,15 @@ export function allowsOrigin(context: RequestContext): boolean {
   return context.internal.plugins?.allowsOrigin?.some((allows) => allows(context)) === true
 }
 
-/**
- * Charges a query in the request's tunnel to the limits and quotas with `count: query-cost`. Returns their refusal, if any. The plugin
- * must have the phase `beforeLimits`, and await the result before it charges the next query.
- */
-export function chargeQueryCost(context: RequestContext, cost: number): StageResult {
-  context.access.queryCost = cost
-  // The head has been sent, so the lines of limits would only pile up.
-  context.internal.responseLines = ''
-  return context.internal.plugins?.lateLimits?.(context)
+/** Returns what plugins have charged in the unit of a limit or quota. Null: nothing, or it counts requests. */
+export function findCharged(
+  { internal: { charges } }: RequestContext,
+  count: Counted['count'],
+): number | null {
+  if (charges === null || count === undefined || count === 'requests') return null
+  if (count !== 'tokens') return charges[count] ?? null
+  const { 'input-tokens': input, 'output-tokens': output } = charges
+  return (input ?? output) === undefined ? null : (input ?? 0) + (output ?? 0)
 }
 
 /** Ends a request and notifies its watchers. Call it once. */

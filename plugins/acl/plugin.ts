@@ -9,4 +9,13 @@ export default definePlugin({
     options: () => import('./options.ts'),
     setup: () => import('./setup.ts'),
   },
+  definition: {
+    impact: {
+      admitsLabels({ allow, deny = [] }, labels) {
+        const fits = ({ label, values }: (typeof deny)[number]): boolean =>
+          Object.hasOwn(labels, label) && (values?.includes(labels[label] ?? '') ?? true)
+        return !deny.some(fits) && (allow?.some(fits) ?? true)
+      },
+    },
+  },
 })

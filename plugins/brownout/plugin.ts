@@ -12,6 +12,7 @@ export default definePlugin({
     setup: () => import('./setup.ts'),
   },
   definition: {
+    impact: { protects: false },
     fixedResponse: ({ periods }: BrownoutOptions, atMs?: number) =>
       atMs !== undefined &&
       periods.some(({ from, until }) => Date.parse(from) <= atMs && atMs < Date.parse(until))

@@ -11,4 +11,5 @@ export default definePlugin({
     options: () => import('./options.ts'),
     setup: () => import('./setup.ts'),
   },
+  definition: { impact: { protects: false } },
 })

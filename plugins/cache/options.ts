@@ -68,3 +68,36 @@ export const schema = z.strictObject({
 export const example: z.input<typeof schema> = { defaultSeconds: 60, staleIfErrorSeconds: 600 }
 
 export type CacheOptions = z.infer<typeof schema>
+
+/** The console's form for the most common options. */
+export const form = {
+  initial: { defaultSeconds: 60 },
+  fields: [
+    {
+      name: 'defaultSeconds',
+      type: 'duration',
+      label: 'Cache for',
+      placeholder: '0',
+      hint: 'If the response has no caching headers.',
+    },
+    {
+      name: 'staleIfErrorSeconds',
+      type: 'duration',
+      label: 'Serve stale for',
+      placeholder: '0',
+      hint: 'While the target fails.',
+    },
+    {
+      name: 'methods',
+      type: 'methods',
+      offered: ['GET', 'HEAD', 'POST'],
+      default: ['GET', 'HEAD'],
+    },
+    {
+      name: 'perCaller',
+      type: 'checkbox',
+      label: 'Separate entries for each authenticated client',
+      default: true,
+    },
+  ],
+} as const

@@ -81,3 +81,32 @@ export const example: z.input<typeof schema> = {
 }
 
 export type CorsOptions = z.infer<typeof schema>
+
+/** The console's form for the most common options. */
+export const form = {
+  fields: [
+    {
+      name: 'origins',
+      type: 'lines',
+      label: 'Allowed origins',
+      placeholder: 'https://app.example.com',
+      hint: 'One per line. * is a wildcard.',
+      isPartial: true,
+    },
+    {
+      name: 'methods',
+      type: 'methods',
+      default: ['GET', 'POST', 'PUT', 'PATCH', 'DELETE', 'HEAD'],
+    },
+    {
+      name: 'headers',
+      type: 'lines',
+      label: 'Allowed request headers',
+      placeholder: 'Any',
+      size: 'medium',
+    },
+    { name: 'exposed', type: 'lines', label: 'Exposed response headers', size: 'medium' },
+    { name: 'maxAgeSeconds', type: 'duration', label: 'Cache preflights for' },
+    { name: 'credentials', type: 'checkbox', label: 'Allow cookies and other credentials' },
+  ],
+} as const

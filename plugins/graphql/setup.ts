@@ -1,5 +1,4 @@
 import { codingOf } from 'raftway/content'
-import { chargeQueryCost } from 'raftway/counters'
 import {
   bodyTooLarge,
   noteError,
@@ -59,7 +58,12 @@ export const setup: Setup<typeof plugin> = (options, host) => {
     effects: { needsExplicitFreshness: true, requestEdits: options.persistedQueries },
     requestBody: bodyReader(bodyBytesMax, uploadBytesMax),
     // After the plugins that change the request. `respond` returns any refusal, so that limits count the request first.
-    beforeLimits: (context) => void check(context, settings),
+    beforeLimits(context) {
+      const { cost, refusal } = check(context, settings)
+      // A refused query has used the gateway's time, too.
+      if (refusal !== undefined) return context.charge('query-cost', 1)
+      return cost === 0 ? undefined : context.charge('query-cost', cost)
+    },
     respond(context) {
       const call = CALLS.get(context)
       if (call !== undefined && (call.refusal !== undefined || isUnchanged(call, context)))
@@ -128,8 +132,6 @@ function check(context: RequestContext, { checker, bodyBytesMax, allowsUploads }
   })
   const { batchSize = 0, operations } = findings
   const cost = refusal === undefined ? findings.cost : 0
-  // A refused query has used the gateway's time, too.
-  context.access.queryCost = refusal === undefined ? cost || null : 1
   context.response.isLive ||= operations.some(({ isStreamed }) => isStreamed)
   const { method, path, body } = outgoing
   return CALLS.set(context, {
@@ -168,7 +170,7 @@ function socketChecks(context: RequestContext, { checker, bodyBytesMax }: Settin
         call.cost += cost
       }
     },
-    charge: () => chargeQueryCost(context, cost),
+    charge: () => context.charge('query-cost', cost),
     onRefused: (reply) => noteError(context, reply),
   }
 }

@@ -58,3 +58,11 @@ export const example: z.input<typeof schema> = {
 
 export type HeadersOptions = z.infer<typeof schema>
 export type HeaderEdits = NonNullable<HeadersOptions['request']>
+
+/** The console's form for the most common options. */
+export const form = {
+  fields: [
+    { name: 'request', type: 'header-rules', label: 'Request headers' },
+    { name: 'response', type: 'header-rules', label: 'Response headers' },
+  ],
+} as const

@@ -9,5 +9,8 @@ export default definePlugin({
     options: () => import('./options.ts'),
     setup: () => import('./setup.ts'),
   },
-  definition: { restrictsNetworks: true },
+  definition: {
+    impact: { admitsAddress: ({ networks }, isWithin) => isWithin(networks) },
+    restrictsNetworks: true,
+  },
 })

@@ -9,4 +9,5 @@ export default definePlugin({
     options: () => import('./options.ts'),
     setup: () => import('./setup.ts'),
   },
+  definition: { impact: { admitsAddress: ({ networks }, isWithin) => !isWithin(networks) } },
 })

@@ -1,5 +1,5 @@
 import { codingOf } from 'raftway/content'
-import type { Metering } from 'raftway/counters'
+import type { CalledModel } from 'raftway/counters'
 import { MODEL_NAME_CHARS_MAX } from 'raftway/limits'
 import {
   errorReply,
@@ -66,14 +66,12 @@ const NO_EVENTS = errorReply('UPSTREAM_BAD_RESPONSE.no-events')
 type Candidate = Choice & { readonly upstreamKey: string; readonly tag: string }
 
 /** One call to a model: its request, its current provider, and the tokens that it used. */
-export class ModelCall implements Metering {
+export class ModelCall implements CalledModel {
   name: string | null = null
   otherNames: readonly string[] = []
   mayUseAnyModel = false
   providerModel: string | null = null
   readonly team: string | null
-  inputTokens = 0
-  outputTokens = 0
   readonly endpoint: Endpoint | null
   /** The response of the provider that accepted the call. Null: there is none. */
   response: ProviderResponse | null = null
@@ -134,6 +132,7 @@ export class ModelCall implements Metering {
   #nameModels({ isStoredPrompt, model, otherModels }: CallBody): void {
     const isUnlisted = this.#settings.providers.choices === null
     this.name = model
+    this.#charge(0, 0)
     this.otherNames = [...otherModels, ...[model, ...otherModels].map(undated)]
     // With `"fallbacks": "default"`, Anthropic chooses.
     this.mayUseAnyModel = isUnlisted && (isStoredPrompt || otherModels.includes('default'))
@@ -261,14 +260,21 @@ export class ModelCall implements Metering {
       (usage.output > 0 || this.response?.isStream !== true) &&
       !isTooLow &&
       reading?.isCut !== true
-    this.inputTokens = Math.max(usage.input ?? 0, input)
-    this.outputTokens = Math.max(usage.output ?? 0, isOutputKnown ? 0 : estimate)
+    const inputTokens = Math.max(usage.input ?? 0, input)
+    const outputTokens = Math.max(usage.output ?? 0, isOutputKnown ? 0 : estimate)
     const metrics = this.#settings.services.workerMetrics.of(plugin)
-    metrics.inputTokens.add(this.inputTokens)
-    metrics.outputTokens.add(this.outputTokens)
-    context.record({ inputTokens: this.inputTokens, outputTokens: this.outputTokens })
-    const used = { ...usage, input: this.inputTokens, output: this.outputTokens }
+    this.#charge(inputTokens, outputTokens)
+    metrics.inputTokens.add(inputTokens)
+    metrics.outputTokens.add(outputTokens)
+    context.record({ inputTokens, outputTokens })
+    const used = { ...usage, input: inputTokens, output: outputTokens }
     this.#recordCost(body, used, reading?.model ?? null)
+  }
+
+  #charge(inputTokens: number, outputTokens: number): void {
+    // Only a charge in a tunnel returns a refusal.
+    void this.#context.charge('input-tokens', inputTokens)
+    void this.#context.charge('output-tokens', outputTokens)
   }
 
   /** `served` is the model that the response names. */

@@ -108,7 +108,7 @@ export default definePlugin({
       })),
     ],
     warnings: aliasWarnings,
-    countsTokens: true,
+    units: ['input-tokens', 'output-tokens'],
     notInDefaults:
       'is for APIs and routes: in Defaults, it would reject the requests of all other APIs',
   },

@@ -37,7 +37,7 @@ export const setup: Setup<typeof plugin> = (options, host) => {
   return {
     request(context) {
       const call = CALLS.set(context, new ModelCall(context, settings))
-      context.metering = call
+      context.access.model = call
       if (call.endpoint === null) return undefined
       dropUnknownHeaders(context, listed)
       dropOverrides(context)

@@ -17,6 +17,7 @@ export default definePlugin({
     setup: () => import('./setup.ts'),
   },
   definition: {
+    impact: { isPredictable: true },
     documentOptions: ['openapi'],
     // The example that a mock chooses depends on the client's headers.
     fixedResponse: ({ openapi, redirect, status }) =>

@@ -11,6 +11,11 @@ export default definePlugin({
     setup: () => import('./setup.ts'),
   },
   definition: {
+    impact: {
+      admitsRoles: (options, hasRole) =>
+        (options.all ?? []).every(hasRole) &&
+        roleGroupsOf(options).every((any) => any.some(hasRole)),
+    },
     merge: mergeRoles,
   },
 })

@@ -16,4 +16,5 @@ export default definePlugin({
       message: 'the response of the target cannot be transformed',
     },
   },
+  definition: { impact: { protects: false } },
 })

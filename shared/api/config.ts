@@ -1,3 +1,4 @@
+import type { PluginForm } from '../plugins/form.ts'
 import { z } from 'zod'
 import { nameSchema, groupSchema } from '../definitions/common.ts'
 import { KIND_NAMES, kindOf } from '../definitions/kinds.ts'
@@ -243,8 +244,31 @@ export const streamExplanationSchema = z.strictObject({
   candidates: z.array(z.strictObject(stream)),
 })
 
+const pluginInfoSchema = z.strictObject({
+  name: z.string(),
+  isAuthenticator: z.boolean().describe('It identifies callers.'),
+  isMerged: z
+    .boolean()
+    .describe('Its options are merged with the inherited ones, instead of replacing them.'),
+  form: z
+    .looseObject({})
+    .optional()
+    .describe('The form for its most common options in the console.'),
+})
+
+/** A plugin, as `GET /v1/plugins` lists it. */
+export type PluginInfo = Omit<z.infer<typeof pluginInfoSchema>, 'form'> & {
+  readonly form?: PluginForm
+}
+
 /** Calls about the whole config and its history. */
 export const CONFIG = defineContracts('Config', {
+  listPlugins: {
+    route: 'GET /v1/plugins',
+    need: { right: 'discover' },
+    summary: 'List the plugins that this node knows, in the order in which they run',
+    response: z.strictObject({ items: z.array(pluginInfoSchema) }),
+  },
   transact: {
     ...WRITE,
     route: 'POST /v1/transactions',

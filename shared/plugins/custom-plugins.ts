@@ -12,7 +12,7 @@ import { isText } from './sections.ts'
 const ENDINGS = ['.ts', '.js', '.mjs']
 const MEMBERS =
   `name summary group since codes commands stage refuses role ownLimits appliesWithoutRoute errors fields metrics flags
-  cookies options example documents definition setup service load`.split(/\s+/)
+  cookies options example form documents definition setup service load`.split(/\s+/)
 
 /**
  * Adds the plugins in the folder RAFTWAY_PLUGINS to the catalog. The option `--plugins` sets this variable, so that all threads and child

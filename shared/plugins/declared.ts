@@ -7,7 +7,9 @@ import type { DocumentRules, Plugin } from './definition.ts'
 export type PluginDeclaration = Omit<Plugin, 'options'> &
   DocumentRules & { readonly options: z.ZodType }
 
-type OptionsModule = Pick<Plugin, 'example' | 'documents'> & { readonly schema?: z.ZodType }
+type OptionsModule = Pick<Plugin, 'example' | 'documents' | 'form'> & {
+  readonly schema?: z.ZodType
+}
 
 /** The plugins that definitions can use, by name, in their order. */
 export const DECLARATIONS: ReadonlyMap<string, PluginDeclaration> = new Map(
@@ -22,13 +24,13 @@ export const DECLARATIONS: ReadonlyMap<string, PluginDeclaration> = new Map(
 async function loadDeclaration(plugin: Plugin): Promise<PluginDeclaration> {
   try {
     const loaded: OptionsModule | undefined = await plugin.load?.options?.()
-    const { example, documents } = { ...plugin, ...loaded }
+    const { example, documents, form } = { ...plugin, ...loaded }
     const options = loaded === undefined ? (plugin.options ?? z.strictObject({})) : loaded.schema
     if (!(options instanceof z.ZodType))
       throw new Error(
         '`options`, or `schema` of the module in `load.options`, must be a zod schema',
       )
-    return { ...plugin, ...documents, example, options }
+    return { ...plugin, ...documents, ...(form && { form }), example, options }
   } catch (error) {
     const detail = `the options of the plugin "${plugin.name}" cannot be loaded: ${describeError(error)}`
     throw new RaftwayError('PLUGIN_UNUSABLE', detail, { cause: error })

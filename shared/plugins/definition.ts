@@ -1,3 +1,5 @@
+import type { PluginForm } from './form.ts'
+import type { Unit } from '../callers/model-counts.ts'
 import type { QuotaSpec } from '../definitions/consumers/quota.ts'
 import type { RateLimitSpec } from '../definitions/consumers/rate-limit.ts'
 import type { z } from 'zod'
@@ -29,12 +31,13 @@ export type Plugin = PluginFacts & {
   /** Options for the reference page and the console. */
   readonly example?: unknown
   readonly documents?: DocumentRules
+  readonly form?: PluginForm
   /** Only workers call it, so only the gateway knows its type. */
   readonly setup?: (...args: never[]) => object
   readonly service?: object
   /**
-   * Modules with the larger parts, which load only where they are needed. `options` exports `schema`, and may export `example` and
-   * `documents`. `setup` and `service` export the member of that name.
+   * Modules with the larger parts, which load only where they are needed. `options` exports `schema`, and may export `example`,
+   * `form` and `documents`. `setup` and `service` export the member of that name.
    */
   readonly load?: Readonly<Partial<Record<'options' | 'setup' | 'service', () => Promise<object>>>>
   readonly definition?: DefinitionRules
@@ -141,18 +144,22 @@ export type DefinitionRules<Options = never> = {
   readonly quotas?: (options: Options) => readonly QuotaSpec[] | undefined
   /** Requests to its routes count against no limit or quota. */
   readonly exemptsFromLimits?: true
-  /** Whether it lets clients without credentials pass, although the route has authenticators. */
-  readonly admitsAnonymous?: (options: Options) => boolean
+  /** For the role `authentication`: which credentials a request needs, and the Consumer of clients without any. */
+  readonly login?: (options: Options) => {
+    readonly require?: 'any' | 'all' | 'none' | undefined
+    readonly anonymous?: string | undefined
+  }
+  /** What one request counts against quotas. Default 1. */
+  readonly requestCost?: (options: Options) => number | undefined
+  readonly impact?: ImpactRules<Options>
   /** It admits only clients from known networks, which protects a route as authentication does. */
   readonly restrictsNetworks?: true
   /** It authenticates the gateway to targets, so a route without protection would lend that credential to anyone. */
   readonly addsCredential?: true
   /** Whether it redirects every request. Such a route forwards nothing, so no other spelling of its path needs a check. */
   readonly redirects?: (options: Options) => boolean
-  /** It sets `context.metering`, so limits and quotas on its routes may count tokens. */
-  readonly countsTokens?: true
-  /** It sets `context.access.queryCost`, so limits and quotas on its routes may count that. */
-  readonly countsQueryCost?: true
+  /** What it charges with `context.charge`. Limits and quotas may count these units only on routes with such a plugin. */
+  readonly units?: readonly Unit[]
   /**
    * It makes the leader write Consumers, so only a caller who may write all Consumers may use it. Their label `raftway.dev/managed-by`
    * is the name of the plugin.
@@ -212,6 +219,27 @@ export type DefinitionRules<Options = never> = {
   readonly fixedResponse?: (options: Options, atMs?: number) => { readonly status?: number } | null
   /** Returns a line for `raftway explain`, or null. Also called for routes without the plugin, with undefined options. */
   readonly explain?: (options: Options, request: RequestToExplain) => string | null
+}
+
+/** What the preview of a change (`raftway diff --impact`) can tell from access records. Default: the decisions of the plugin are unknown. */
+type ImpactRules<Options> = {
+  /** It may refuse requests, but not to protect a route. So a route without it has lost no check. */
+  readonly protects?: false
+  /** All its refusals follow from its `rateLimits`, `quotas` or `fixedResponse`. */
+  readonly isPredictable?: true
+  /** Whether it admits a client, if that depends only on its address. `isWithin` tests the address. */
+  readonly admitsAddress?: (
+    options: Options,
+    isWithin: (networks: readonly string[]) => boolean,
+  ) => boolean
+  /** The same for the labels of the client's Consumer. */
+  readonly admitsLabels?: (options: Options, labels: Readonly<Record<string, string>>) => boolean
+  /** The same for the client's roles. */
+  readonly admitsRoles?: (options: Options, hasRole: (role: string) => boolean) => boolean
+  /** For an authenticator. `keys`: it accepts the API keys of Consumers. `claims`: its credentials may grant roles and Plans. */
+  readonly credentials?: 'keys' | 'claims'
+  /** For an authenticator that decides on every request, so that no other can replace it: whether it also identifies the client. */
+  readonly identifies?: (options: Options) => boolean
 }
 
 /** The part of an API's spec that `checkApi` can read. `plugins` contains options by name, or false for a disabled plugin. */

@@ -55,6 +55,16 @@ export function withRules(
   })
 }
 
+/** Returns how a set of plugins combines its authenticators. Null: it does not configure that. */
+export function findLoginRules(
+  plugins: object | null | undefined,
+): ReturnType<NonNullable<DefinitionRules['login']>> | null {
+  const { authentication, rules } = catalog()
+  const options = optionsOf(plugins, authentication)
+  // The rules of each plugin accept its own options.
+  return options ? (rules.get(authentication)?.login?.(options as never) ?? null) : null
+}
+
 /** Returns the options of a plugin in a set. Undefined: the set does not contain it. */
 export function optionsOf(plugins: object | null | undefined, name: string): unknown {
   return (plugins as Readonly<Record<string, unknown>> | null | undefined)?.[name]

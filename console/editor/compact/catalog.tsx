@@ -5,7 +5,7 @@ import { TextField } from '../../components/field.tsx'
 import { useForm } from '../form/form-context.ts'
 import { withCode } from '../form/with-code.tsx'
 import { formsOf, type Schema, type Schemas } from '../schema/schema.ts'
-import { PLUGIN_FORMS } from './plugin-forms.ts'
+import { usePlugins } from '../../shell/plugins.ts'
 
 /** The group that a plugin declares, and the first sentence of its summary. */
 export function aboutPlugin(schemas: Schemas, schema: Schema) {
@@ -28,6 +28,10 @@ type CatalogProps = {
 export function Catalog({ plugins, added, onAdd, onClose }: CatalogProps) {
   const { schemas } = useForm()
   const [search, setSearch] = useState('')
+  const known = usePlugins()
+  // The most common plugins have a form, and come first in their group.
+  const rank = (name: string): number =>
+    known?.some((each) => each.name === name && each.form) ? 0 : 1
   const words = search.toLowerCase().split(/\s+/)
   const found = Object.entries(plugins)
     .map(([name, schema]) => ({ name, ...aboutPlugin(schemas, schema) }))
@@ -70,9 +74,4 @@ export function Catalog({ plugins, added, onAdd, onClose }: CatalogProps) {
       </div>
     </Dialog>
   )
-}
-
-/** The most common plugins come first in their group. */
-function rank(name: string): number {
-  return Object.hasOwn(PLUGIN_FORMS, name) ? 0 : 1
 }

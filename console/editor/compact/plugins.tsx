@@ -1,3 +1,4 @@
+import type { PluginForm } from '#shared/plugins/form.ts'
 import { useEffect, useRef, useState } from 'preact/hooks'
 import { isObject, membersOf } from '#shared/text/json.ts'
 import { useDefinitions } from '../../shell/definitions.ts'
@@ -14,7 +15,8 @@ import {
   type ControlProps,
 } from './compact-form.tsx'
 import { AddButton, RemoveButton } from './controls.tsx'
-import { PLUGIN_FORMS } from './plugin-forms.ts'
+import { createControls } from './plugin-forms.ts'
+import { usePlugins } from '../../shell/plugins.ts'
 import { pluginText } from './wording.ts'
 
 /** The plugins of a route, an API or Defaults. */
@@ -28,25 +30,26 @@ export const PLUGINS: Control = {
   ),
 }
 
-/** The plugins whose options are merged with the inherited ones, instead of replacing them. */
-const MERGED = ['headers', 'roles']
-
 function Plugins({ path, schema, value }: ControlProps) {
   const { schemas, edit } = useForm()
   const [isAdding, setAdding] = useState(false)
   const [latest, setLatest] = useState<string | null>(null)
   const { properties: all = {} } = formsOf(schemas, schema)[0] ?? {}
+  const known = usePlugins()
+  const find = (name: string) => known?.find((each) => each.name === name)
   const own = membersOf(value)
   const added = Object.keys(all).filter((name) => own[name] !== undefined)
   const inherited = useInherited(path).filter(
-    ({ name }) => own[name] === undefined || (own[name] !== false && MERGED.includes(name)),
+    ({ name }) => own[name] === undefined || (own[name] !== false && find(name)?.isMerged),
   )
   const add = (name: string): void => {
     setAdding(false)
     setLatest(name)
-    const initial = PLUGIN_FORMS[name]?.initial ?? firstValue(schemas, all[name] ?? {})
+    const form = find(name)?.form
+    const initial = form === undefined ? firstValue(schemas, all[name] ?? {}) : (form.initial ?? {})
     edit({ path: [...path, name], value: initial })
   }
+  if (known === null) return null
   return (
     <div class="control-rows">
       {path.includes('routes') ? <h3>Plugins</h3> : null}
@@ -57,6 +60,7 @@ function Plugins({ path, schema, value }: ControlProps) {
           schema={all[name] ?? {}}
           value={own[name]}
           isNew={name === latest}
+          form={find(name)?.form}
         />
       ))}
       {inherited.map(({ name, from, options }) => (
@@ -70,10 +74,10 @@ function Plugins({ path, schema, value }: ControlProps) {
               type="button"
               class="plain"
               onClick={() =>
-                edit({ path: [...path, name], value: MERGED.includes(name) ? {} : options })
+                edit({ path: [...path, name], value: find(name)?.isMerged ? {} : options })
               }
             >
-              {MERGED.includes(name) ? 'Extend' : 'Override'}
+              {find(name)?.isMerged ? 'Extend' : 'Override'}
               <span class="unseen"> {name}</span>
             </button>
           ) : null}
@@ -109,7 +113,11 @@ function useInherited(path: ControlProps['path']) {
     .map(([name, options]) => ({ name, options, from: name in ofApi ? 'the API' : 'Defaults' }))
 }
 
-function Plugin({ isNew, ...props }: ControlProps & { readonly isNew: boolean }) {
+function Plugin({
+  isNew,
+  form,
+  ...props
+}: ControlProps & { readonly isNew: boolean; readonly form: PluginForm | undefined }) {
   const card = useRef<HTMLDivElement>(null)
   // Plugins are listed in the order in which they run, so a new one may be out of sight.
   useEffect(() => {
@@ -118,7 +126,7 @@ function Plugin({ isNew, ...props }: ControlProps & { readonly isNew: boolean })
   const { path, schema, value } = props
   const { schemas, edit, Value } = useForm()
   const name = String(path.at(-1))
-  const controls = isObject(value) ? PLUGIN_FORMS[name]?.controls : undefined
+  const controls = isObject(value) && form ? createControls(form.fields) : undefined
   const about = value === false ? 'Disabled here.' : aboutPlugin(schemas, schema).summary
   const options = formsOf(schemas, schema)[0] ?? schema
   return (

@@ -1,6 +1,7 @@
+import type { DefinitionRules } from '#shared/plugins/definition.ts'
 import { isAmong } from '#gateway/callers/consumers/grants.ts'
 import { catalog, enforcedRest, refusalOf } from '#shared/plugins/catalog.ts'
-import { roleGroupsOf } from '#plugins/roles/plugin.ts'
+import { findLoginRules, optionsOf, withRules } from '#shared/plugins/sections.ts'
 import { Networks } from '#shared/addresses/networks.ts'
 import { entitledOf, type Entitled } from '#shared/callers/entitlements.ts'
 import { certificateName } from '#shared/callers/quota-count.ts'
@@ -40,15 +41,30 @@ export type Visit = {
   readonly entitled: Entitled
 }
 
+/** Returns the plugins whose rules for the preview pass a test. */
+function pluginsWhere(
+  isWanted: (impact: NonNullable<DefinitionRules['impact']>) => unknown,
+): readonly string[] {
+  return catalog().names.filter((name) => isWanted(catalog().rules.get(name)?.impact ?? {}))
+}
+
 /** Their tokens and certificates may grant roles and Plans, which records do not have. */
-const WITH_CLAIMS = ['jwt', 'oidc', 'oauth2-introspection', 'mtls', 'forward-auth']
-/** Plugins that may refuse requests, but whose purpose is not to protect a route. */
-const NOT_CHECKS = ['rate-limit', 'quota', 'concurrency-limit', 'brownout', 'buffer', 'transform']
+const WITH_CLAIMS = pluginsWhere(({ credentials }) => credentials === 'claims')
+const WITH_KEYS = pluginsWhere(({ credentials }) => credentials === 'keys')
+const NOT_CHECKS = pluginsWhere(({ protects }) => protects === false)
+/** Plugins that decide by the address of the client. */
+export const BY_ADDRESS = pluginsWhere(({ admitsAddress }) => admitsAddress)
+const BY_ROLES = pluginsWhere(({ admitsRoles }) => admitsRoles)
+const BY_CONSUMER = [...pluginsWhere(({ admitsLabels }) => admitsLabels), ...BY_ROLES]
 /** Plugins whose decision follows from the records. */
-const PREDICTED = ['ip-allow', 'ip-deny', 'acl', 'roles', 'rate-limit', 'quota', 'reply']
-/** These can replace each other. `forward-auth` decides on every request. */
+const PREDICTED = [
+  ...BY_ADDRESS,
+  ...BY_CONSUMER,
+  ...pluginsWhere(({ isPredictable }) => isPredictable),
+]
+/** These can replace each other. */
 const LOGIN = [catalog().authentication, ...catalog().authenticators].filter(
-  (name) => name !== 'forward-auth',
+  (name) => catalog().rules.get(name)?.impact?.identifies === undefined,
 )
 
 /** The plugins that act on the requests of a route. */
@@ -73,12 +89,14 @@ export function hasLogin(
   ways: readonly string[] = catalog().authenticators,
 ): boolean {
   const identifies = (name: string): boolean =>
-    name !== 'forward-auth' || plugins[name]?.identityHeader !== undefined
+    catalog()
+      .rules.get(name)
+      ?.impact?.identifies?.(optionsOf(plugins, name) as never) ?? true
   return ways.some((name) => refusalOf(plugins, name) !== undefined && identifies(name))
 }
 
 function needsLogin(plugins: PluginSet): boolean {
-  const { require, anonymous } = plugins.authentication ?? {}
+  const { require, anonymous } = findLoginRules(plugins) ?? {}
   return hasLogin(plugins) && require !== 'none' && anonymous === undefined
 }
 
@@ -89,13 +107,13 @@ export function visitsOf(
   { consumer: name, credential }: Sender,
 ): readonly [before: Visit, after: Visit] {
   const was = enforcedOn(proposal.before, from)
-  const isNamed = name !== null && name !== was.authentication?.anonymous
+  const isNamed = name !== null && name !== findLoginRules(was)?.anonymous
   // A token need not belong to a Consumer.
   const hasProof = isNamed || credential !== null || (needsLogin(was) && hasLogin(was, WITH_CLAIMS))
   const visit = (side: Side, route: RouteEntry): Visit => {
     const plugins = enforcedOn(side, route)
     const isIdentified = hasProof && hasLogin(plugins)
-    const consumer = side.consumer((isIdentified ? name : plugins.authentication?.anonymous) ?? '')
+    const consumer = side.consumer((isIdentified ? name : findLoginRules(plugins)?.anonymous) ?? '')
     const entitled = entitledOf(consumer?.spec ?? null, side.table.plans)
     return { route, plugins, isIdentified, consumer, entitled }
   }
@@ -111,8 +129,8 @@ export function lostChecks([before, after]: readonly [Visit, Visit]): readonly V
     if (name === catalog().authentication || refusalOf(before.plugins, name) === undefined)
       return false
     if (!needsLogin(before.plugins)) return !hasLogin(after.plugins)
-    const neededAll = before.plugins.authentication?.require === 'all'
-    const needsAll = after.plugins.authentication?.require === 'all'
+    const neededAll = findLoginRules(before.plugins)?.require === 'all'
+    const needsAll = findLoginRules(after.plugins)?.require === 'all'
     return !needsLogin(after.plugins) || (neededAll && (isLost(name) || !needsAll))
   })
   if (before.route.traits.isHttpsOnly && !after.route.traits.isHttpsOnly) lost.push('https')
@@ -129,7 +147,7 @@ export function newRefusal(
     !sameJson(refusalOf(before.plugins, name), refusalOf(after.plugins, name))
   // The result would reveal the labels and roles of another team's Consumer.
   const isHidden = after.consumer !== undefined && !proposal.sees(after.consumer)
-  const probing = ['acl', 'roles'].find((name) => differs(name) && refusalOf(after.plugins, name))
+  const probing = BY_CONSUMER.find((name) => differs(name) && refusalOf(after.plugins, name))
   if (isHidden && probing !== undefined)
     return unknown(`${probing} depends on a Consumer that this token cannot read`)
   const refusal = lostLogin(proposal, [before, after], sender) ?? refusalAt(after, sender, proposal)
@@ -157,9 +175,9 @@ export function newRefusal(
 
 /** What the doubts of `refusalAt` depend on. */
 function groundsOf({ plugins, consumer, entitled: { roles, access }, route }: Visit): unknown {
-  const lists = [plugins['ip-allow'], plugins['ip-deny'], consumer?.spec.allow]
+  const lists = [...BY_ADDRESS, ...BY_ROLES].map((name) => optionsOf(plugins, name))
   const place = access === null ? null : [route.api, route.path]
-  return [lists, plugins.roles, roles, access, place, route.traits.bodyBytesMax]
+  return [lists, consumer?.spec.allow, roles, access, place, route.traits.bodyBytesMax]
 }
 
 /** For a sender that is refused now: whether a check with new options may admit them. */
@@ -205,7 +223,7 @@ function lostLogin(
     return refused('an error: their credential would be revoked')
   if (lost.some(({ subject }) => subject !== undefined) && hasLogin(after.plugins, WITH_CLAIMS))
     return unknown('a subject of their Consumer would be removed')
-  const isAll = ({ plugins }: Visit): boolean => plugins.authentication?.require === 'all'
+  const isAll = ({ plugins }: Visit): boolean => findLoginRules(plugins)?.require === 'all'
   const compared = isAll(after) ? LOGIN : ways
   const changed = compared.find(
     (name) => !sameJson(refusalOf(before.plugins, name), refusalOf(after.plugins, name)),
@@ -229,21 +247,27 @@ export function refusalAt(visit: Visit, sender: Sender, { nowMs }: Proposal): Ve
   const key = consumer?.spec.credentials?.keys?.find(({ name }) => name === sender.credential)
   // Records do not show which API has called an internal one.
   const isOutside = key?.apis?.includes(route.api) === false && !route.ownPlugins.isInternal
-  if (isOutside && hasLogin(plugins, ['key-auth']))
+  if (isOutside && hasLogin(plugins, WITH_KEYS))
     return refused('403: their key would not be valid for the API')
   const labels = consumer?.labels ?? {}
-  const fits = ({ label, values }: { label: string; values?: string[] | undefined }): boolean =>
-    Object.hasOwn(labels, label) && (values?.includes(labels[label] ?? '') ?? true)
-  const { allow, deny = [] } = plugins.acl ?? {}
-  if (deny.some(fits) || allow?.some(fits) === false) return refused('403 from acl')
+  const checks = withRules(plugins)
+  const byLabels = checks.find(
+    ({ rules, options }) => rules.impact?.admitsLabels?.(options, labels) === false,
+  )
+  if (byLabels !== undefined) return refused(`403 from ${byLabels.name}`)
   const has = (role: string): boolean => entitled.roles.some((each) => each.role === role)
-  const roles = plugins.roles ?? {}
-  const hasRoles = (roles.all ?? []).every(has) && roleGroupsOf(roles).every((any) => any.some(has))
+  const byRoles = checks.find(
+    ({ rules, options }) => rules.impact?.admitsRoles?.(options, has) === false,
+  )
   const rules = entitled.access?.map(({ rule }) => rule)
-  if (!hasRoles || (rules !== undefined && !isAmong(rules, route, sender.method))) {
+  if (byRoles !== undefined || (rules !== undefined && !isAmong(rules, route, sender.method))) {
     if (isIdentified && hasLogin(plugins, WITH_CLAIMS))
       return unknown('the records do not show the roles and Plans in their tokens')
-    return refused(hasRoles ? '403: their Plans would not allow the route' : '403 from roles')
+    return refused(
+      byRoles === undefined
+        ? '403: their Plans would not allow the route'
+        : `403 from ${byRoles.name}`,
+    )
   }
   const { plugin, status = 0 } = fixedResponseOf(plugins, nowMs) ?? {}
   if (status >= 400) return refused(`${status} from ${plugin}`)
@@ -252,17 +276,21 @@ export function refusalAt(visit: Visit, sender: Sender, { nowMs }: Proposal): Ve
 }
 
 function addressRefusal({ plugins, consumer }: Visit, { client }: Sender): Verdict | null {
-  const lists = [
-    ['ip-deny', plugins['ip-deny']?.networks, true],
-    ['ip-allow', plugins['ip-allow']?.networks, false],
-    ['the addresses of their Consumer', consumer?.spec.allow?.ips, false],
-  ] as const
-  for (const [name, networks, isDenied] of lists) {
-    if (networks === undefined) continue
-    if (client === null) return unknown('their full address is not stored')
-    if (isWithin(networks, client) === isDenied) return refused(`403 from ${name}`)
-  }
-  return null
+  const names = BY_ADDRESS.filter((name) => optionsOf(plugins, name))
+  const allowed = consumer?.spec.allow?.ips
+  if (names.length === 0 && allowed === undefined) return null
+  if (client === null) return unknown('their full address is not stored')
+  const isListed = (networks: readonly string[]): boolean => isWithin(networks, client)
+  const refusing = names.find(
+    (name) =>
+      catalog()
+        .rules.get(name)
+        ?.impact?.admitsAddress?.(optionsOf(plugins, name) as never, isListed) === false,
+  )
+  if (refusing !== undefined) return refused(`403 from ${refusing}`)
+  return allowed === undefined || isListed(allowed)
+    ? null
+    : refused('403 from the addresses of their Consumer')
 }
 
 /** Whether an address is in one of the networks of a definition. */

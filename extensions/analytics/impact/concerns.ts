@@ -1,7 +1,10 @@
+import { listRateLimits } from '#shared/callers/plugin-limits.ts'
+import { catalog } from '#shared/plugins/catalog.ts'
+import { findLoginRules, optionsOf, withRules } from '#shared/plugins/sections.ts'
 import type { RateLimitSpec } from '#shared/definitions/consumers/rate-limit.ts'
 import type { PluginSet } from '#shared/plugins/schema.ts'
 import { sameJson } from '#shared/routing/same-json.ts'
-import { enforcedOn, hasLogin } from './checks.ts'
+import { BY_ADDRESS, enforcedOn, hasLogin } from './checks.ts'
 import { isShown, newDestination } from './destinations.ts'
 import type { Proposal } from './proposal.ts'
 import type { Move, RequestClass } from './request-classes.ts'
@@ -62,23 +65,24 @@ function detailOf(
   if (!isShown(proposal, before, from)) return null
   if (to === null) return COARSE
   const [was, now] = [enforcedOn(before, from), enforcedOn(after, to)]
-  const given = hasLogin(now) || now.authentication !== undefined ? ofCallers : null
+  const given = hasLogin(now) || findLoginRules(now) !== null ? ofCallers : null
   if (to === from && given === null && sameJson(was, now) && !joined.has(to.api))
     return newDestination(proposal, move) === null && !proposal.hasNewSecret(to.api) ? null : COARSE
-  const limits = now['rate-limit']?.limits ?? []
+  const limits = listRateLimits(now)
   const hasOwn = [from, to].some(({ ownPlugins }) => ownPlugins.route !== undefined)
   const isMoved = joined.has(to.api) || to.path !== from.path || hasOwn
   const isRecounted = isMoved || given !== null || !sameJson(countingOf(was), countingOf(now))
-  const isCounted = isRecounted && (limits.length > 0 || now.quota !== undefined)
+  const isCounted =
+    isRecounted && (limits.length > 0 || withRules(now).some(({ rules }) => rules.quotas))
   // Clients without credentials are counted by address.
-  const hasStrangers = limits.length > 0 && (!hasLogin(now) || now.authentication !== undefined)
-  const hasLists = [was, now].some((set) => (set['ip-allow'] ?? set['ip-deny']) !== undefined)
+  const hasStrangers = limits.length > 0 && (!hasLogin(now) || findLoginRules(now) !== null)
+  const hasLists = [was, now].some((set) => BY_ADDRESS.some((name) => optionsOf(set, name)))
   const own = { byClient: hasLists || (isCounted && hasStrangers), slotMs: null }
   return [given ?? COARSE, isCounted ? detailOfLimits(limits) : COARSE].reduce(finer, own)
 }
 
 function countingOf(plugins: PluginSet): unknown {
-  return [plugins['rate-limit'], plugins.quota, plugins.authentication, hasLogin(plugins)]
+  return [...catalog().withCallers.map((name) => optionsOf(plugins, name)), hasLogin(plugins)]
 }
 
 /** Null: no Consumer or Plan changes. */

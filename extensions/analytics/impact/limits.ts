@@ -1,3 +1,6 @@
+import { listQuotas, listRateLimits } from '#shared/callers/plugin-limits.ts'
+import { catalog } from '#shared/plugins/catalog.ts'
+import { optionsOf, withRules } from '#shared/plugins/sections.ts'
 import { isAmong } from '#gateway/callers/consumers/grants.ts'
 import { count, NUMBERS_PER_COUNTER, waitMs, type Rule } from '#gateway/callers/limits/rules.ts'
 import { networkText } from '#gateway/request/limits/compiled-limit.ts'
@@ -36,8 +39,8 @@ export type Burst = { requests: number; firstMs: number; lastMs: number }
 
 /** Returns the limits and quotas that apply to a sender. */
 export function chargesOf(visit: Visit, sender: Sender): readonly Charge[] {
-  // The plugin `usage` responds before anything is counted.
-  return visit.plugins.usage ? [] : [...limitsOf(visit, sender), ...quotasOf(visit, sender)]
+  if (withRules(visit.plugins).some(({ rules }) => rules.exemptsFromLimits)) return []
+  return [...limitsOf(visit, sender), ...quotasOf(visit, sender)]
 }
 
 /** Whether the current config has the same counter, and allows no more in it. */
@@ -62,9 +65,9 @@ function isFor({ only }: Pick<QuotaSpec, 'only'>, { route }: Visit, { method }: 
 
 function limitsOf(visit: Visit, sender: Sender): readonly Charge[] {
   const { route, plugins, entitled } = visit
-  const own = plugins['rate-limit']?.limits ?? []
+  const own = listRateLimits(plugins)
   const limits = new Map(entitled.limits.map(({ limit }) => [limit.name, limit]))
-  const isOfRoute = route.ownPlugins.route?.['rate-limit'] !== undefined
+  const isOfRoute = optionsOf(route.ownPlugins.route, catalog().limiter) !== undefined
   const place = `${route.api} ${route.path} ${route.conditions}`
   const given = { limits, replacesLimits: entitled.replacesLimits }
   return mergeLimits(own, given, isOfRoute ? place : route.api).flatMap((merged) => {
@@ -123,7 +126,10 @@ function partOf(
 
 function quotasOf(visit: Visit, sender: Sender): readonly Charge[] {
   const { route, plugins, consumer, entitled } = visit
-  const { quotas = [], cost = 1 } = plugins.quota ?? {}
+  const quotas = listQuotas(plugins)
+  const [cost = 1] = withRules(plugins).flatMap(
+    ({ rules, options }) => rules.requestCost?.(options) ?? [],
+  )
   if (consumer === undefined || cost === 0) return []
   const given = entitled.quotas.map(({ quota }) => quota).filter((q) => isFor(q, visit, sender))
   const own = quotas.filter(({ name }) => !given.some((each) => each.name === name))

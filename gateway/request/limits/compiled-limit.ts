@@ -5,7 +5,7 @@ import type { Counted } from '#shared/definitions/consumers/counted.ts'
 import type { RateLimitSpec } from '#shared/definitions/consumers/rate-limit.ts'
 import type { CountedLimit, CounterName } from '#shared/protocols/reading-protocol.ts'
 import { claimText } from '#shared/callers/claims.ts'
-import type { RequestContext } from '../context.ts'
+import { findCharged, type RequestContext } from '../context.ts'
 import { KeyHash, type KeyParts } from '#shared/callers/key-hash.ts'
 import { isFor } from './limit-scope.ts'
 import type { Rule } from '../../callers/limits/rules.ts'
@@ -33,7 +33,7 @@ export type CompiledLimit = {
   readonly callerAt: number
   /** What the limit counts of calls to models. Null: it applies to all requests. */
   readonly ofModels: Counted | null
-  readonly countsQueryCost: boolean
+  readonly count: Counted['count']
   /** 0 for tokens: they count when the call has ended. */
   readonly costOf: (context: RequestContext) => number
   /** The limit's part of the RateLimit-Policy field. */
@@ -73,7 +73,7 @@ export function compileLimit(spec: RateLimitSpec, place: LimitNamespace): Compil
     hashKey: hasherOf(spec, beginning),
     callerAt: callerAtOf(spec),
     ofModels: isForModels(spec) ? spec : null,
-    countsQueryCost: countsQueryCost(spec),
+    count: spec.count,
     costOf: costOf(spec),
     policy: policyOf(spec.name, rule) + unitOf(spec),
   }
@@ -158,7 +158,7 @@ function hasherOf(
     (part) => part === 'ip' || part === 'model' || (typeof part === 'object' && 'header' in part),
   )
   return (context, key) => {
-    if (isByModel && (context.metering?.name ?? null) === null) return false
+    if (isByModel && (context.access.model?.name ?? null) === null) return false
     key.start(a, b)
     if (isClientChosen) key.clientChosen()
     for (const part of parts) {
@@ -207,7 +207,7 @@ function partOf(part: 'consumer' | 'key' | 'ip' | 'route' | 'api' | 'model' | ob
   if (part === 'ip') return addressText
   if (part === 'route') return ({ route }) => route?.id ?? null
   if (part === 'api') return ({ route }) => route?.api ?? null
-  if (part === 'model') return ({ metering }) => metering?.name ?? null
+  if (part === 'model') return ({ access }) => access.model?.name ?? null
   if (typeof part === 'object' && 'label' in part) {
     const label = String(part.label)
     return ({ identity }) => {
@@ -238,7 +238,7 @@ export function networkText(address: string, bytes = 8): string {
 }
 
 function costOf(spec: RateLimitSpec): CompiledLimit['costOf'] {
-  if (countsQueryCost(spec)) return ({ access }) => access.queryCost ?? 0
+  if (countsQueryCost(spec)) return (context) => findCharged(context, spec.count) ?? 0
   const cost = countsTokens(spec) ? 0 : (spec.cost ?? 1)
   if (typeof cost === 'number') return () => cost
   const { header, max, default: usual = 1 } = cost

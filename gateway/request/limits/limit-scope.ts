@@ -1,6 +1,7 @@
 import type { AccessRule } from '#shared/definitions/consumers/access-rule.ts'
+import type { Counted } from '#shared/definitions/consumers/counted.ts'
 import { isAmong } from '../../callers/consumers/grants.ts'
-import type { RequestContext } from '../context.ts'
+import { findCharged, type RequestContext } from '../context.ts'
 
 /** Whether a client's limit or quota applies to a request, by its field `only`. */
 export function isFor(
@@ -10,10 +11,20 @@ export function isFor(
   return only === undefined || (route !== null && isAmong(only, route, exchange.method))
 }
 
-/** Whether a limit or quota counts now. Query cost needs a query. Requests are not counted again for the queries in their tunnel. */
-export function fitsUnit(
-  countsQueryCost: boolean,
-  { access, response: { status } }: RequestContext,
+/** Whether a limit or quota counts now. A unit needs a charge. Only query cost is counted again for the messages in a tunnel. */
+export function fitsUnit(count: Counted['count'], context: RequestContext): boolean {
+  if (context.response.status === 101 && count !== 'query-cost') return false
+  return count === undefined || count === 'requests' || findCharged(context, count) !== null
+}
+
+/** Whether a request calls one of the models that a limit or quota is for. True if it is for all requests. */
+export function fitsModel(
+  { by, models }: Counted & { readonly by?: unknown },
+  { access: { model } }: RequestContext,
 ): boolean {
-  return countsQueryCost ? access.queryCost !== null : status !== 101
+  if (models === undefined && ![by].flat().includes('model')) return true
+  if (model === null || model.name === null) return false
+  if (models === undefined || model.mayUseAnyModel === true || models.includes(model.name))
+    return true
+  return model.otherNames?.some((name) => models.includes(name)) === true
 }

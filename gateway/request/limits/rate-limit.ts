@@ -1,11 +1,11 @@
-import { countsTokens, isForCall, tokensOf } from '#shared/callers/model-counts.ts'
+import { countsTokens } from '#shared/callers/model-counts.ts'
 import type { RateLimitSpec } from '#shared/definitions/consumers/rate-limit.ts'
 import type { PluginServices } from '../phases/plugin.ts'
 import { KeyHash } from '#shared/callers/key-hash.ts'
 import { PAGE_FULL, type Charge, type Counters } from '../../callers/limits/counters.ts'
 import type { SharedCounts } from '../../callers/limits/shared-counts.ts'
 import { StoreKey } from '../../callers/limits/store-key.ts'
-import type { Check, RequestContext } from '../context.ts'
+import { findCharged, type Check, type RequestContext } from '../context.ts'
 import type { LimitStore, StoreCharge, StoreDecision } from '../../callers/limits/limit-store.ts'
 import type { WorkerMetrics } from '../../base/metrics/worker-metrics.ts'
 import { errorReply, withReason, type Reply } from '../../http/reply.ts'
@@ -14,7 +14,7 @@ import { placeOf } from './limit-namespace.ts'
 import { countByGroups } from './client-groups.ts'
 import { MergedLimits } from './merged-limits.ts'
 import type { CompiledLimit } from './compiled-limit.ts'
-import { fitsUnit } from './limit-scope.ts'
+import { fitsModel, fitsUnit } from './limit-scope.ts'
 import { withRetryAfter } from './retry-after.ts'
 import { isEnforced } from '#shared/plugins/enforce.ts'
 
@@ -108,7 +108,7 @@ export function rateLimit(options: RateLimitOptions, dependencies: PluginService
     if (states.length === 0 && stored === null) return undefined
     if (isOldForm) dropOldFields(context)
     const refusing = states.length === 0 ? -1 : decide(context)
-    if (context.metering !== null && refusing < 0)
+    if (refusing < 0 && findCharged(context, 'tokens') !== null)
       countTokensLater(context, states, stored, dependencies)
     // If a local limit refuses, the store need not be asked.
     if (store !== null && stored !== null && refusing < 0) {
@@ -125,9 +125,8 @@ export function rateLimit(options: RateLimitOptions, dependencies: PluginService
   }
 }
 
-function fitsCall({ countsQueryCost, ofModels }: CompiledLimit, context: RequestContext): boolean {
-  if (!fitsUnit(countsQueryCost, context)) return false
-  return ofModels === null || isForCall(ofModels, context.metering)
+function fitsCall({ count, ofModels }: CompiledLimit, context: RequestContext): boolean {
+  return fitsUnit(count, context) && (ofModels === null || fitsModel(ofModels, context))
 }
 
 const NONE = { limits: [], states: [] }
@@ -158,10 +157,8 @@ function countTokensLater(
   stored: readonly StoredLimit[] | null,
   { counters, steadyMs, limitStore, workerMetrics: metrics, sharedCounts }: PluginServices,
 ): void {
-  const spent = ({ ofModels }: CompiledLimit): number =>
-    ofModels !== null && countsTokens(ofModels) && context.metering !== null
-      ? tokensOf(ofModels, context.metering)
-      : 0
+  const spent = (limit: CompiledLimit): number =>
+    countsTokens(limit) ? (findCharged(context, limit.count) ?? 0) : 0
   const keys = here.map(({ limit }, at) => ({ limit, a: counters.at(at).a, b: counters.at(at).b }))
   const store = async (charges: readonly StoreCharge[]): Promise<void> => {
     const decision = await limitStore?.decide(charges)

@@ -21,7 +21,7 @@ export default definePlugin({
     service: () => import('./service.ts'),
   },
   definition: {
-    admitsAnonymous: ({ require, anonymous }) => require === 'none' || anonymous !== undefined,
+    login: ({ require, anonymous }) => ({ require, anonymous }),
     identityHeaders: ({ headers = {} }) => ({
       set: Object.values(headers).flatMap((each = {}) =>
         typeof each === 'string' ? each : Object.values(each),

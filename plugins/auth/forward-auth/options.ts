@@ -135,3 +135,25 @@ export const example: z.input<typeof schema> = {
 }
 
 export type ForwardAuthOptions = z.infer<typeof schema>
+
+/** The console's form for the most common options. */
+export const form = {
+  fields: [
+    {
+      name: 'url',
+      type: 'text',
+      label: 'Service URL',
+      size: 'large',
+      placeholder: 'http://oauth2-proxy:4180/',
+    },
+    {
+      name: 'copyHeaders',
+      type: 'lines',
+      label: 'Headers to copy',
+      placeholder: 'X-Auth-Request-Email',
+      hint: 'One per line. Targets get them from the service, never from clients.',
+    },
+    { name: 'identityHeader', type: 'text', label: 'Header with the user', placeholder: 'None' },
+    { name: 'cacheSeconds', type: 'duration', label: 'Cache decisions for', placeholder: '0' },
+  ],
+} as const

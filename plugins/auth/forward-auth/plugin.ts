@@ -18,6 +18,10 @@ export default definePlugin({
     setup: () => import('./setup.ts'),
   },
   definition: {
+    impact: {
+      credentials: 'claims',
+      identifies: ({ identityHeader }) => identityHeader !== undefined,
+    },
     targets: ({ url }) => [{ path: 'url', url }],
     identityHeaders: ({
       copyHeaders = [],

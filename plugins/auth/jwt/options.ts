@@ -186,3 +186,39 @@ function isPublicJwk(jwk: Readonly<Record<string, unknown>>): boolean {
     return false
   }
 }
+
+/** The console's form for the most common options. */
+export const form = {
+  fields: [
+    {
+      name: 'issuers',
+      type: 'lines',
+      label: 'Issuers',
+      placeholder: 'https://login.example.com',
+      hint: 'One per line. Without a key set, keys are found by OpenID discovery.',
+    },
+    {
+      name: 'audiences',
+      type: 'lines',
+      label: 'Audiences',
+      hint: 'One per line. Tokens must contain one of them.',
+    },
+    {
+      name: 'keys',
+      type: 'rows',
+      noun: 'key set',
+      initial: { jwks: '' },
+      fields: [
+        {
+          name: 'jwks',
+          type: 'text',
+          label: 'JWKS URL',
+          size: 'large',
+          placeholder: 'https://login.example.com/keys',
+        },
+      ],
+      excludes: ['pem', 'jwk', 'secret'],
+    },
+    { name: 'keep', type: 'checkbox', label: 'Forward the token to the target' },
+  ],
+} as const

@@ -20,6 +20,7 @@ export default definePlugin({
     setup: () => import('./setup.ts'),
   },
   definition: {
+    impact: { credentials: 'claims' },
     targets: ({ keys, issuers = [] }) =>
       keys?.flatMap((key, at) => {
         if ('pem' in key || 'jwk' in key || 'secret' in key) return []

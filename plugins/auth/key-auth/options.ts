@@ -70,3 +70,13 @@ export const schema = z.strictObject({
 export const example: z.input<typeof schema> = { header: 'X-Api-Key' }
 
 export type KeyAuthOptions = z.infer<typeof schema>
+
+/** The console's form for the most common options. */
+export const form = {
+  fields: [
+    { name: 'header', type: 'text', label: 'Header', placeholder: 'X-Api-Key', isPartial: true },
+    { name: 'query', type: 'text', label: 'Query parameter', placeholder: 'None' },
+    { name: 'cookie', type: 'text', label: 'Cookie', placeholder: 'None' },
+    { name: 'keep', type: 'checkbox', label: 'Forward the key to the target' },
+  ],
+} as const

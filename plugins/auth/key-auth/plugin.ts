@@ -35,6 +35,7 @@ export default definePlugin({
     },
   },
   definition: {
+    impact: { credentials: 'keys' },
     admitsOnlyConsumers: () => true,
     gatewayConsumers: {
       grant: ({ adopt, emailVerified }: KeyAuthOptions) =>

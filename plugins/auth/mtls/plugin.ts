@@ -12,6 +12,7 @@ export default definePlugin({
     setup: () => import('./setup.ts'),
   },
   definition: {
+    impact: { credentials: 'claims' },
     identityHeaders: ({ proxies }) => ({
       verified: proxies === undefined ? [] : [proxyHeaderName(proxies)],
     }),

@@ -20,6 +20,7 @@ export default definePlugin({
     setup: () => import('./setup.ts'),
   },
   definition: {
+    impact: { credentials: 'claims' },
     targets: ({ url }) => [{ path: 'url', url }],
     identityHeaders: keptHeaders,
     assignsPlans: plansOfScopes,

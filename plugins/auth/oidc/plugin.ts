@@ -21,6 +21,7 @@ export default definePlugin({
     service: () => import('./service.ts'),
   },
   definition: {
+    impact: { credentials: 'claims' },
     targets: ({ issuer }) => [{ path: 'issuer', url: issuer }],
     assignsPlans: plansOfScopes,
     returnPaths: {

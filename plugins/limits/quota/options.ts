@@ -39,3 +39,12 @@ export const example: z.input<typeof schema> = {
 }
 
 export type QuotaOptions = z.infer<typeof schema>
+
+/** The console's form for the most common options. */
+export const form = {
+  initial: { quotas: [{ name: 'quota', limit: 100_000, period: 'month' }] },
+  fields: [
+    { name: 'quotas', type: 'quotas' },
+    { name: 'enforce', type: 'enforce' },
+  ],
+} as const

@@ -11,5 +11,9 @@ export default definePlugin({
     options: () => import('./options.ts'),
     setup: () => import('./setup.ts'),
   },
-  definition: { quotas: ({ quotas }) => quotas },
+  definition: {
+    requestCost: ({ cost }) => cost,
+    impact: { protects: false, isPredictable: true },
+    quotas: ({ quotas }) => quotas,
+  },
 })

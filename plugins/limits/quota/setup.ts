@@ -2,8 +2,8 @@ import {
   countsQueryCost,
   fitsUnit,
   isEnforced,
-  isForCall,
-  tokensOf,
+  findCharged,
+  fitsModel,
   type QuotaOwner,
   type QuotaSpec,
 } from 'raftway/counters'
@@ -122,22 +122,22 @@ function countedQuotas(options: QuotaOptions, api: string): ReturnType<typeof me
   return (entitlements) => all(entitlements).filter(({ isConsumers }) => !isConsumers)
 }
 
-function costOf(spec: QuotaSpec, { access }: RequestContext, requestCost: number): number {
-  return countsQueryCost(spec) ? (access.queryCost ?? 0) : requestCost
+function costOf(spec: QuotaSpec, context: RequestContext, requestCost: number): number {
+  return countsQueryCost(spec) ? (findCharged(context, spec.count) ?? 0) : requestCost
 }
 
 /** Whether a request counts against a quota here. */
 function applies(merged: MergedQuota, context: RequestContext, consumer: string): boolean {
-  const { calledBy, metering } = context
-  const isCost = countsQueryCost(merged.spec)
-  if (!fitsUnit(isCost, context)) return false
-  if (merged.isForModels && !isForCall(merged.spec, metering)) return false
+  const { calledBy } = context
+  const { spec } = merged
+  if (!fitsUnit(spec.count, context) || (merged.isForModels && !fitsModel(spec, context)))
+    return false
   // An internal API continues a request that was already charged to the Consumer's quotas. Tokens and query cost are the
   // exceptions, because only some routes count them.
   const isCounted =
     calledBy?.identity?.consumer?.name === consumer &&
-    (!merged.isForModels || calledBy.metering !== null) &&
-    (!isCost || calledBy.access.queryCost !== null)
+    fitsUnit(spec.count, calledBy) &&
+    (!merged.isForModels || merged.countsTokens || calledBy.access.model !== null)
   return !(isCounted && merged.isConsumers) && holds(merged, context)
 }
 
@@ -149,8 +149,7 @@ function useTokensLater(
 ): void {
   context.whenOver({
     requestOver() {
-      if (context.metering === null) return
-      usage.use(usage.entry(owner, spec, epochMs()), tokensOf(spec, context.metering), owner)
+      usage.use(usage.entry(owner, spec, epochMs()), findCharged(context, spec.count) ?? 0, owner)
     },
   })
 }

@@ -26,3 +26,12 @@ export const example: z.input<typeof schema> = {
 }
 
 export type RateLimitOptions = z.infer<typeof schema>
+
+/** The console's form for the most common options. */
+export const form = {
+  initial: { limits: [{ name: 'requests', limit: 600, windowMs: 60_000 }] },
+  fields: [
+    { name: 'limits', type: 'limits' },
+    { name: 'enforce', type: 'enforce' },
+  ],
+} as const

@@ -13,6 +13,7 @@ export default definePlugin({
     setup: () => import('./setup.ts'),
   },
   definition: {
+    impact: { protects: false, isPredictable: true },
     rateLimits: ({ limits }) => limits,
   },
 })

@@ -135,7 +135,7 @@ function limitItem({ limit, standing }: Awaited<ReturnType<LimitStandings>>[numb
   return {
     name: limit.name,
     limit: most,
-    ...unitOf(limit.ofModels ?? (limit.countsQueryCost ? { count: 'query-cost' } : {})),
+    ...unitOf(limit.ofModels ?? { count: limit.count }),
     ...(algorithm === 'concurrency' ? { algorithm } : { windowMs }),
     ...(algorithm === 'token-bucket' ? { burst } : {}),
     left: standing?.remaining ?? null,

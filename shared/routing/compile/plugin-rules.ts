@@ -8,8 +8,8 @@ import { optionsOf, withRules } from '../../plugins/sections.ts'
 
 /** Limits and quotas that count only on routes with a plugin that measures their unit. */
 const METERS = [
-  { isMeant: isForModels, rule: 'countsTokens', purpose: 'calls to models' },
-  { isMeant: countsQueryCost, rule: 'countsQueryCost', purpose: 'the cost of queries' },
+  { isMeant: isForModels, unit: 'tokens', purpose: 'calls to models' },
+  { isMeant: countsQueryCost, unit: 'query-cost', purpose: 'the cost of queries' },
 ] as const
 
 /** Whether a route with these plugins needs an upstream. */
@@ -75,11 +75,13 @@ export function checkByPlugins(spec: ApiSpec, report: Report): void {
 /** Reports limits and quotas on routes where no plugin measures their unit. They would never count. */
 function checkMeteredLimits(
   { plugins, routes }: ApiSpec,
-  { isMeant, rule, purpose }: (typeof METERS)[number],
+  { isMeant, unit, purpose }: (typeof METERS)[number],
   report: Report,
 ): void {
   const listMeters = (): readonly string[] =>
-    [...catalog().rules].filter(([, rules]) => rules[rule]).map(([name]) => name)
+    [...catalog().rules]
+      .filter(([, rules]) => rules.units?.some((each) => each.endsWith(unit)))
+      .map(([name]) => name)
   const hasMeter = (own: PluginsOrOff | undefined): boolean => {
     const all: Readonly<Record<string, unknown>> = { ...plugins, ...own }
     return listMeters().some((name) => all[name])

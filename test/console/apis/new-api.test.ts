@@ -4,6 +4,8 @@ import { draftApi, exampleOf, type NewApi } from '#console/apis/new-api.ts'
 import { accessOf, addressText, targetText } from '#console/apis/api-summary.ts'
 import { parseDefinition } from '#shared/definitions/parse.ts'
 
+const KNOWN = ['key-auth', 'jwt'].map((name) => ({ name, isAuthenticator: true, isMerged: false }))
+
 const API: NewApi = { name: 'shop', address: '', target: 'http://10.0.0.7:9000', access: 'open' }
 
 describe('a new API', () => {
@@ -62,9 +64,9 @@ describe('the summary of an API', () => {
   const open = { routes: [{ path: '/a' }, { path: '/b', plugins: { jwt: false as const } }] }
 
   test('shows who has access, taking Defaults and route overrides into account', () => {
-    expect(accessOf(open)).toEqual({ type: 'open' })
-    expect(accessOf(open, { jwt: {} })).toEqual({ type: 'partly', by: ['jwt'] })
-    expect(accessOf({ ...open, plugins: { 'key-auth': {} } })).toEqual({
+    expect(accessOf(open, KNOWN)).toEqual({ type: 'open' })
+    expect(accessOf(open, KNOWN, { jwt: {} })).toEqual({ type: 'partly', by: ['jwt'] })
+    expect(accessOf({ ...open, plugins: { 'key-auth': {} } }, KNOWN)).toEqual({
       type: 'protected',
       by: ['key-auth'],
     })

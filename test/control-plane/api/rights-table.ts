@@ -93,6 +93,7 @@ export const MAY: Readonly<Record<string, readonly Role[] | 'open'>> = {
   'GET /v1/snapshot': NOBODY_ELSE,
   'POST /v1/reseal': NOBODY_ELSE,
   'GET /v1/cluster': EVERYBODY,
+  'GET /v1/plugins': EVERYBODY,
   'POST /v1/cluster/members': NOBODY_ELSE,
   'DELETE /v1/cluster/members/{name}': NOBODY_ELSE,
   'POST /v1/cluster/members/{name}/promote': NOBODY_ELSE,

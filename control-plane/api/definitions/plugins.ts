@@ -1,0 +1,13 @@
+import { CONFIG } from '#shared/api/config.ts'
+import { DECLARATIONS } from '#shared/plugins/declared.ts'
+import { localCall } from '../calls.ts'
+
+/** `GET /v1/plugins`. */
+export const PLUGINS_CALL = localCall(CONFIG.listPlugins, () => ({
+  items: [...DECLARATIONS.values()].map(({ name, role, definition, form }) => ({
+    name,
+    isAuthenticator: role === 'authenticator',
+    isMerged: definition?.merge !== undefined,
+    ...(form && { form }),
+  })),
+}))

@@ -22,11 +22,7 @@ export { placeOf } from '#gateway/request/limits/limit-namespace.ts'
 export { fitsModel, fitsUnit, isFor } from '#gateway/request/limits/limit-scope.ts'
 export { MergedLimits } from '#gateway/request/limits/merged-limits.ts'
 export { rateLimit } from '#gateway/request/limits/rate-limit.ts'
-export {
-  countsQueryCost,
-  countsTokens,
-  isForModels,
-} from '#shared/callers/model-counts.ts'
+export { countsQueryCost, countsTokens, isForModels } from '#shared/callers/model-counts.ts'
 export { sharedName } from '#shared/callers/quota-count.ts'
 export type { QuotaSpec } from '#shared/definitions/consumers/quota.ts'
 export { ifEnforced, isEnforced } from '#shared/plugins/enforce.ts'

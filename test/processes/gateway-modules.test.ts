@@ -55,7 +55,7 @@ test('an idle gateway that follows a node loads no yargs, zod or undici, and onl
   expect(modules.some((url) => url.endsWith('gateway/process/worker.ts'))).toBe(true)
   expect(modules.filter((url) => /node_modules\/(yargs|zod|undici)\//.test(url))).toEqual([])
   const plugins = new Set(
-    modules.flatMap((url) => /plugins\/(.+)\/plugin\.ts$/.exec(url)?.[1] ?? []),
+    modules.flatMap((url) => /plugins\/(.+)\/setup\.ts$/.exec(url)?.[1] ?? []),
   )
   expect([...plugins]).toEqual(['compress'])
 })

@@ -4,14 +4,16 @@ import {
   cpSync,
   existsSync,
   globSync,
+  mkdirSync,
   readFileSync,
   rmSync,
   symlinkSync,
   writeFileSync,
 } from 'node:fs'
-import { basename, dirname, join, relative } from 'node:path'
+import { basename, dirname, join } from 'node:path'
 import { call, type Fleet } from '../processes/processes.ts'
 import { temporaryFolder } from '../kit/folders.ts'
+import { CORE_TESTS, NEED_MODULES } from './core-tests.ts'
 
 const ROOT = join(import.meta.dirname, '../..')
 
@@ -29,18 +31,18 @@ export class Checkout {
     symlinkSync(join(ROOT, 'node_modules'), join(this.dir, 'node_modules'))
   }
 
-  /** Deletes a part such as `plugins/cache` or `extensions/analytics`, its tests, and its lines in the list. */
+  /** Deletes a part such as `plugins/cache` or `extensions/analytics`, its line in the list, and the extensions and tests that need it. */
   remove(part: string): void {
     const [folder = '', ...below] = part.split('/')
-    rmSync(join(this.dir, part), { recursive: true })
-    for (const tests of [part, `${part}.test.ts`])
-      rmSync(join(this.dir, 'test', tests), { recursive: true, force: true })
-    // The tests of two extensions together need both.
-    for (const file of globSync(join(this.dir, 'test/extensions/**/*.test.ts'))) {
-      const helpers = relative(dirname(file), join(this.dir, 'test', part))
-      if (readFileSync(file, 'utf8').includes(`from '${helpers}/`)) rmSync(file)
-    }
-    if (folder === 'plugins') this.#removeExtensionsOf(basename(part))
+    if (!existsSync(join(this.dir, part))) return
+    this.#delete(part, `test/${part}`)
+    const needsIt = new RegExp(
+      String.raw`${folder === 'plugins' ? 'needsPlugins' : 'needs'}: \[[^\]]*'${basename(part)}'`,
+    )
+    const manifests = globSync('extensions/*/manifest.ts', { cwd: this.dir })
+    for (const file of manifests.filter((each) => needsIt.test(this.#read(each))))
+      this.remove(dirname(file))
+    this.#deleteCombinedTests()
     const list = join(this.dir, folder, 'list.ts')
     // The line that imports it, and its entry in the array with the comments above.
     const text = readFileSync(list, 'utf8')
@@ -52,11 +54,45 @@ export class Checkout {
     writeFileSync(list, text.replace(line, '').replace(entry, ''))
   }
 
-  #removeExtensionsOf(plugin: string): void {
-    const needsIt = new RegExp(String.raw`needsPlugins: \[[^\]]*'${plugin}'`)
-    for (const file of globSync('extensions/*/manifest.ts', { cwd: this.dir })) {
-      if (needsIt.test(readFileSync(join(this.dir, file), 'utf8'))) this.remove(dirname(file))
+  /** Deletes all plugins and extensions, and the tests that need one. */
+  removeAll(): void {
+    this.#delete('plugins', 'extensions', 'test/plugins', 'test/extensions', ...NEED_MODULES)
+    for (const [folder, text] of [
+      ['plugins', 'export const PLUGINS = []'],
+      ['extensions', 'export {}'],
+    ] as const) {
+      mkdirSync(join(this.dir, folder))
+      writeFileSync(join(this.dir, folder, 'list.ts'), `${text}\n`)
     }
+    this.#deleteCombinedTests()
+  }
+
+  /** Deletes the tests that combine several parts and lack one. A test of the core that imports a part stays, and fails the type check. */
+  #deleteCombinedTests(): void {
+    this.#delete('test/invariants')
+    const isOfCore = (file: string): boolean => CORE_TESTS.some((folder) => file.startsWith(folder))
+    const lacksImport = (file: string): boolean =>
+      [...this.#read(file).matchAll(/^(?:import|export|\}).* from '([.#].+)'$/gm)].some(
+        ([, from = '']) =>
+          !existsSync(
+            join(this.dir, from.startsWith('#') ? from.slice(1) : join(dirname(file), from)),
+          ),
+      )
+    for (;;) {
+      const broken = globSync('test/**/*.{ts,tsx}', { cwd: this.dir }).filter(
+        (file) => !isOfCore(file) && lacksImport(file),
+      )
+      if (broken.length === 0) return
+      this.#delete(...broken)
+    }
+  }
+
+  #read(file: string): string {
+    return readFileSync(join(this.dir, file), 'utf8')
+  }
+
+  #delete(...paths: readonly string[]): void {
+    for (const path of paths) rmSync(join(this.dir, path), { recursive: true, force: true })
   }
 
   /** Type-checks the product, the console and the tests. Prints the errors, and throws if there are any. */

@@ -1,31 +1,22 @@
 // npm run test:removable -- [NAME …]: proves that optional parts can be deleted. Each is removed from a copy of the
 // checkout, with its tests and its line in the list. The rest must type-check, start and proxy a request.
 import assert from 'node:assert/strict'
-import { basename } from 'node:path'
+import { execFileSync } from 'node:child_process'
+import { globSync } from 'node:fs'
+import { basename, dirname, join } from 'node:path'
 import { Fleet } from '../processes/processes.ts'
 import { Checkout, proxyOnce } from './checkout.ts'
+import { CORE_TESTS } from './core-tests.ts'
 
+/** `core` deletes all plugins and extensions at once. */
 const PARTS = [
+  'core',
   'plugins/cache',
   'plugins/model',
   'plugins/script',
-  'extensions/acme',
-  'extensions/analytics',
-  'extensions/backups',
-  'extensions/cache',
-  'extensions/console',
-  'extensions/discovery',
-  'extensions/importers',
-  'extensions/key-adoption',
-  'extensions/kubernetes',
-  'extensions/oidc',
-  'extensions/portal',
-  'extensions/redis',
-  'extensions/secrets',
-  'extensions/sinks',
-  'extensions/stores',
-  'extensions/tracing',
-  'extensions/webhooks',
+  ...globSync('extensions/*/manifest.ts', { cwd: join(import.meta.dirname, '../..') })
+    .map(dirname)
+    .toSorted(),
 ]
 
 const wanted = process.argv
@@ -37,7 +28,7 @@ for (const part of parts) {
   try {
     await checkWithout(part)
     removable++
-    console.log(`ok: ${part} can be removed`)
+    console.log(part === 'core' ? 'ok: the core stands alone' : `ok: ${part} can be removed`)
   } catch (error) {
     console.error(`FAILED: without ${part}: ${String(error)}`)
     process.exitCode = 1
@@ -48,19 +39,26 @@ console.log(`${removable} of ${parts.length} parts can be removed`)
 async function checkWithout(part: string): Promise<void> {
   assert.match(
     part,
-    /^(plugins|extensions)(\/[\w-]+)+$/,
+    /^core$|^(plugins|extensions)(\/[\w-]+)+$/,
     `name one of ${PARTS.join(', ')}, or another such folder`,
   )
   using checkout = new Checkout()
-  checkout.remove(part)
+  if (part === 'core') checkout.removeAll()
+  else checkout.remove(part)
   checkout.checkTypes()
   const fleet = new Fleet()
   try {
     fleet.launcher = checkout.launcher
-    await fleet.form(1)
+    await fleet.form(part === 'core' ? 3 : 1)
     await (await fleet.gateway()).ready()
     assert.equal(await proxyOnce(fleet), 200)
   } finally {
     await fleet.close()
   }
+  if (part !== 'core') return
+  const vitest = join(checkout.dir, 'node_modules/.bin/vitest')
+  execFileSync(vitest, ['run', '--project', '!slow:*', ...CORE_TESTS], {
+    cwd: checkout.dir,
+    stdio: 'inherit',
+  })
 }

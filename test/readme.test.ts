@@ -69,7 +69,8 @@ type Link = { readonly from: string; readonly to: string; readonly anchor: strin
 
 /** Returns links between files, with paths from the root. */
 function linksOf(page: string): readonly Link[] {
-  const found = readPage(page).matchAll(/\]\((?!https?:)([^)#\s]*)#?([^)\s]*)\)/g)
+  const prose = readPage(page).replaceAll(/^```.*?^```$/gms, '')
+  const found = prose.matchAll(/\]\((?!https?:)([^)#\s]*)#?([^)\s]*)\)/g)
   return [...found].map(([, path = '', anchor = '']) => ({
     from: page,
     to: path === '' ? page : normalize(join(dirname(page), path)),

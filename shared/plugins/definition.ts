@@ -145,10 +145,7 @@ export type DefinitionRules<Options = never> = {
   /** Requests to its routes count against no limit or quota. */
   readonly exemptsFromLimits?: true
   /** For the role `authentication`: which credentials a request needs, and the Consumer of clients without any. */
-  readonly login?: (options: Options) => {
-    readonly require?: 'any' | 'all' | 'none' | undefined
-    readonly anonymous?: string | undefined
-  }
+  readonly login?: (options: Options) => LoginRules
   /** What one request counts against quotas. Default 1. */
   readonly requestCost?: (options: Options) => number | undefined
   readonly impact?: ImpactRules<Options>
@@ -219,6 +216,12 @@ export type DefinitionRules<Options = never> = {
   readonly fixedResponse?: (options: Options, atMs?: number) => { readonly status?: number } | null
   /** Returns a line for `raftway explain`, or null. Also called for routes without the plugin, with undefined options. */
   readonly explain?: (options: Options, request: RequestToExplain) => string | null
+}
+
+/** How a route combines its authenticators. */
+export type LoginRules = {
+  readonly require?: 'any' | 'all' | 'none' | undefined
+  readonly anonymous?: string | undefined
 }
 
 /** What the preview of a change (`raftway diff --impact`) can tell from access records. Default: the decisions of the plugin are unknown. */

@@ -1,7 +1,7 @@
 import { RaftwayError } from '../errors.ts'
 import type { Plugins } from '../registry.ts'
 import { catalog } from './catalog.ts'
-import type { DefinitionRules, Plugin } from './definition.ts'
+import type { DefinitionRules, LoginRules, Plugin } from './definition.ts'
 
 type Sections = 'errors' | 'fields' | 'metrics' | 'flags' | 'cookies'
 type Intersection<Union> = (Union extends unknown ? (each: Union) => void : never) extends (
@@ -56,9 +56,7 @@ export function withRules(
 }
 
 /** Returns how a set of plugins combines its authenticators. Null: it does not configure that. */
-export function findLoginRules(
-  plugins: object | null | undefined,
-): ReturnType<NonNullable<DefinitionRules['login']>> | null {
+export function findLoginRules(plugins: object | null | undefined): LoginRules | null {
   const { authentication, rules } = catalog()
   const options = optionsOf(plugins, authentication)
   // The rules of each plugin accept its own options.

@@ -75,7 +75,7 @@ export function hasUpstream(table: RoutingTable, key: string): boolean {
 export { allUpstreams as upstreams, apiOf }
 export { adoptChanges, adoptInSteps, type Adopted } from './compile/adopt.ts'
 export { applyChanges, applyInSteps } from './compile/apply.ts'
-export { pluginsOf, type CompiledDefaults } from './compile/compile-defaults.ts'
+export { pluginsOf } from './compile/compile-defaults.ts'
 export { explain, explainInSteps } from './match/explain.ts'
 export { matchRoute } from './match/match.ts'
 export { hasGuards, isStricter, otherRoutes } from './match/other-readings.ts'

@@ -74,20 +74,6 @@ export function rateLimit(options: RateLimitOptions, dependencies: PluginService
     return states
   }
 
-  function decide(context: RequestContext): number {
-    let refusing = counters.decide(steadyMs())
-    if (refusing === PAGE_FULL) {
-      metrics.noRoom('limits', countByGroups(counters, charged, context))
-      refusing = counters.decide(steadyMs())
-    }
-    const { uncounted } = counters
-    if (uncounted > 0) {
-      metrics.count('limitsUncounted', uncounted)
-      metrics.noRoom('limits', uncounted)
-    }
-    return refusing
-  }
-
   return (context) => {
     if (context.access.isExempt) return undefined
     counters.clear()
@@ -107,7 +93,7 @@ export function rateLimit(options: RateLimitOptions, dependencies: PluginService
     const states = statesOf(all, counters.charged)
     if (states.length === 0 && stored === null) return undefined
     if (isOldForm) dropOldFields(context)
-    const refusing = states.length === 0 ? -1 : decide(context)
+    const refusing = states.length === 0 ? -1 : decide(context, charged, dependencies)
     if (refusing < 0 && findCharged(context, 'tokens') !== null)
       countTokensLater(context, states, stored, dependencies)
     // If a local limit refuses, the store need not be asked.
@@ -123,6 +109,25 @@ export function rateLimit(options: RateLimitOptions, dependencies: PluginService
     shareCounts(states, counters, sharedCounts)
     return undefined
   }
+}
+
+/** Returns the index of the limit that refuses the charges in the counters, or a negative number. */
+function decide(
+  context: RequestContext,
+  charged: readonly CompiledLimit[],
+  { counters, steadyMs, workerMetrics: metrics }: PluginServices,
+): number {
+  let refusing = counters.decide(steadyMs())
+  if (refusing === PAGE_FULL) {
+    metrics.noRoom('limits', countByGroups(counters, charged, context))
+    refusing = counters.decide(steadyMs())
+  }
+  const { uncounted } = counters
+  if (uncounted > 0) {
+    metrics.count('limitsUncounted', uncounted)
+    metrics.noRoom('limits', uncounted)
+  }
+  return refusing
 }
 
 function fitsCall({ count, ofModels }: CompiledLimit, context: RequestContext): boolean {

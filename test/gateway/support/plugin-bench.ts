@@ -37,15 +37,6 @@ export async function pluginBench(
   return benchOf({ plugins }, {}, definitions)
 }
 
-/** The same, but the test is a trusted proxy: X-Forwarded-For and -Proto describe the client. */
-export async function proxiedBench(
-  plugins: PluginSet,
-  ...definitions: readonly DefinitionInput[]
-): Promise<PluginBench> {
-  const trusted = { networks: ['127.0.0.0/8'], field: 'x-forwarded-for' } as const
-  return benchOf({ plugins }, { trusted }, definitions)
-}
-
 /** The same with more options for the API or the worker. */
 export async function benchOf(
   spec: Partial<ApiSpec>,

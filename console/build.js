@@ -9,10 +9,21 @@ import { promisify } from 'node:util'
 import { brotliCompress, constants, gzip } from 'node:zlib'
 
 /** Everything that the console may import. The lockfile covers the libraries. */
-const SOURCES = ['bin', 'console', 'shared', 'extensions', 'package.json', 'package-lock.json']
+const SOURCES = [
+  'bin',
+  'console',
+  'shared',
+  'extensions',
+  'sdk/define.ts',
+  'gateway/define-plugin.ts',
+  'package.json',
+  'package-lock.json',
+]
 /** Holds the hash of the sources from which the other files were built. */
 const HASH_FILE = 'sources.sha256'
 const MANIFEST = /extensions[\\/][\w-]+[\\/]manifest\.ts$/
+/** The only static imports of a manifest. The resolved paths are tested too. */
+const DEFINE = /shared[\\/]extension\.ts$|define(-plugin)?(\.ts)?$/
 
 const here = dirname(fileURLToPath(import.meta.url))
 const root = dirname(here)
@@ -83,7 +94,7 @@ function viteOptions(dir) {
       chunkSizeWarningLimit: 1_000,
       // The manifests of extensions load code for nodes and commands, which browsers never run.
       rolldownOptions: {
-        external: (id, importer = '') => MANIFEST.test(importer) && id.startsWith('./'),
+        external: (id, importer = '') => MANIFEST.test(importer) && !DEFINE.test(id),
       },
     },
     worker: { format: 'es' },

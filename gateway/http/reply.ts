@@ -87,7 +87,7 @@ export function withHeaders(reply: Reply, headers: HeadersInput): Reply {
  * The reply for a message of TRAFFIC_MESSAGES. Without values, create it once and reuse it.
  *
  * @example
- * const DENIED = errorReply('ACCESS_DENIED')
+ * const DENIED = errorReply('ACCESS_DENIED.labels')
  */
 export function errorReply<Name extends MessageName>(
   name: Name,
@@ -108,7 +108,7 @@ export function messageReply({ code, message }: ErrorMessage): Reply {
  * Adds the cause of an error, for the operator. It goes into the access record, so it must not contain a credential.
  *
  * @example
- * return withReason(errorReply('ACCESS_DENIED'), 'the tenant is suspended')
+ * return withReason(errorReply('ACCESS_DENIED.labels'), 'the tenant is suspended')
  */
 export function withReason(reply: Reply, reason: string): Reply {
   return { ...reply, reason }

@@ -55,7 +55,15 @@ test('only listed messages can be created, and only with their own values', () =
 test('every message is used by gateways, and none is duplicated', () => {
   const files = execFileSync(
     'git',
-    ['ls-files', '-co', '--exclude-standard', 'gateway/*.ts', 'shared/http1/*.ts', 'plugins/*.ts'],
+    [
+      'ls-files',
+      '-co',
+      '--exclude-standard',
+      'gateway/*.ts',
+      'shared/http1/*.ts',
+      'plugins/*.ts',
+      'sdk/*.ts',
+    ],
     {
       cwd: ROOT,
       encoding: 'utf8',

@@ -1,11 +1,12 @@
 // The entry point of the web console. Browsers run no plugins: the console reads their schemas from the node.
+import type { Extension } from '#shared/extension.ts'
 import type { ConsoleExtension } from '#console/shell/extensions.tsx'
 import * as extensions from '#extensions/list.ts'
 import { register } from '#shared/registry.ts'
 
 register({
   plugins: [],
-  extensions: Object.values(extensions).map((each) => ({ ...each, needsPlugins: [] })),
+  extensions: Object.values<Extension>(extensions).map((each) => ({ ...each, needsPlugins: [] })),
 })
 
 // Manifests cannot import these files, because nodes are compiled without the types of browsers.

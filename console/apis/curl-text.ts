@@ -30,9 +30,21 @@ function isOn(options: unknown): boolean {
   return options !== undefined && options !== false
 }
 
+/** Where a route expects API keys. */
+type KeyLocations = {
+  readonly header?: string | readonly string[] | false
+  readonly query?: string | false
+  readonly cookie?: string | false
+}
+
+/** Returns the options of `key-auth` in a set of plugins. Null: it is not on. A build may lack the plugin, and with it the type. */
+export function findKeyLocations(plugins: ApiSpec['plugins']): KeyLocations | null {
+  const options: unknown = plugins?.['key-auth']
+  return isOn(options) ? Object(options) : null
+}
+
 function keyHeaderOf(plugins: ApiSpec['plugins']): string {
-  const options = plugins?.['key-auth']
-  const header = typeof options === 'object' ? options.header : undefined
+  const header = findKeyLocations(plugins)?.header
   const [first] = Array.isArray(header) ? header : [header]
   return typeof first === 'string' ? first : 'X-Api-Key'
 }

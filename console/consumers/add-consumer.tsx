@@ -1,3 +1,4 @@
+import { findKeyLocations } from '../apis/curl-text.ts'
 import { useState } from 'preact/hooks'
 import type { DefinitionResponse } from '#shared/api/common.ts'
 import { entitledOf } from '#shared/callers/entitlements.ts'
@@ -167,7 +168,9 @@ function NewKey({ name, secret, api }: Readonly<Record<'name' | 'secret' | 'api'
   const { data } = useApi<DefinitionResponse<ApiSpec>>(
     api === '' ? null : `v1/apis/${encodeURIComponent(api)}`,
   )
-  const all = [data?.spec, ...(data?.spec.routes ?? [])].map((each) => each?.plugins?.['key-auth'])
+  const all = [data?.spec, ...(data?.spec.routes ?? [])].map((each) =>
+    findKeyLocations(each?.plugins),
+  )
   const { header = 'X-Api-Key', query, cookie } = all.find(Boolean) || {}
   const [field] = [header || []].flat()
   const scheme = field?.toLowerCase() === 'authorization' ? 'Bearer ' : ''

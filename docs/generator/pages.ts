@@ -266,10 +266,6 @@ export const EXAMPLES: Readonly<Partial<Record<Kind, Example>>> = {
     },
   },
   Revocation: { name: 'lost-laptop', spec: { token: 'ci', reason: 'laptop lost' } },
-  Purge: {
-    name: 'recent',
-    spec: { forgotten: 0, purges: [{ at: 1_767_225_600_000, api: 'shop', tag: 'product-7' }] },
-  },
   Rollout: {
     name: '12',
     spec: {

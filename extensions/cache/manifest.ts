@@ -19,6 +19,10 @@ export const cache = defineExtension({
         'Responses that gateways must purge from their HTTP caches; written by `raftway cache purge`.',
       writtenBy: 'POST /v1/cache/purge',
       splitByApi,
+      example: {
+        name: 'recent',
+        spec: { forgotten: 0, purges: [{ at: 1_767_225_600_000, api: 'shop', tag: 'product-7' }] },
+      },
       schema: async () => (await import('#plugins/cache/purge.ts')).purgeSpecSchema,
     },
   },

@@ -7,8 +7,8 @@ const { scripts, cacheDir } = require(process.env.BUNDLE_LOADER)
 
 process.once('SIGUSR2', () => process.exit(0))
 process.once('exit', () => {
-  // A cache fits the options that V8 has when it is saved, and a gateway sets this one after its start.
-  setFlagsFromString('--heap-growing-percent=0')
+  // A cache fits the options that V8 has when it is saved, and a gateway sets these after its start.
+  setFlagsFromString('--heap-growing-percent=0 --allocation-site-pretenuring')
   // The program makes its files private.
   process.umask(0o022)
   mkdirSync(cacheDir, { recursive: true })

@@ -72,10 +72,10 @@ test('commands print what those of the checkout print', async () => {
 
 test('every chunk loads', async () => {
   const chunks = (await readdir(join(dir, 'chunks'))).filter(
-    (name) => !/^(main|.*-(thread|process))\.js$/.test(name),
+    (name) => !/^(main|thread|.*-(thread|process))\.js$/.test(name),
   )
   const code = `const { load } = require('./loader.cjs')
-  for (const name of ${JSON.stringify(chunks)}) load('./' + name)`
+  load('./modules.js').then(() => ${JSON.stringify(chunks)}.forEach((name) => load('./' + name)))`
   const { stderr } = await promisify(execFile)(process.execPath, ['--eval', code], { cwd: dir })
   expect(stderr).toBe('')
 })

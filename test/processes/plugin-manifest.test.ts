@@ -31,7 +31,7 @@ export default definePlugin({
   setup: (_options, { metrics }) => ({
     done(context) {
       const tenant = context.exchange.header('x-tenant')
-      context.record({ tenant, order: context.status + 0.4, lookupMs: 20 })
+      context.record({ tenant, order: context.response.status + 0.4, lookupMs: 20 })
       metrics.seen.add(1, { tenant, result: 'good' })
       metrics.lookups.observe(20)
     },

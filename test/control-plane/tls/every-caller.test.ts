@@ -42,7 +42,7 @@ const callsOfRole = (role: Role): readonly string[] =>
 
 /** Other calls for a viewer that is limited to APIs: they concern no kind, or show only its APIs. */
 const OF_NO_KIND = [
-  'GET /v1/plugins',
+  'plugins',
   'gateways',
   'targets',
   'config',

@@ -13,9 +13,10 @@ export type ReadState = { readonly index: number; readonly context: string }
  * Work for the shell, to be done in this order. Null and empty fields need no work.
  *
  *   synchronous mode   write hardState, entries and snapshot (durably if `mustSync`); then send the messages;
- *                      apply the snapshot, then `committed`; then call `advance()`\n  asynchronous mode  send the messages
- * immediately. Those to `APPEND_THREAD` and `APPLY_THREAD` carry the other
- *                      fields and the responses to deliver when that work is done. Do not call `advance()`\n
+ *                      apply the snapshot, then `committed`; then call `advance()`
+ *   asynchronous mode  send the messages immediately. Those to `APPEND_THREAD` and `APPLY_THREAD` carry the other
+ *                      fields and the responses to deliver when that work is done. Do not call `advance()`
+ *
  * The caller owns the arrays. Their entries are shared and must not be modified.
  */
 export type Ready = {

@@ -1,19 +1,11 @@
-import type { IncomingMessage } from 'node:http'
-import type { Socket } from 'node:net'
 import express, { type Express, type NextFunction, type Request, type Response } from 'express'
 import { methodAndPath } from '#shared/api/contract.ts'
 import { isRaftwayError, RaftwayError } from '#shared/errors.ts'
 import { suggest } from '#shared/text/suggest.ts'
-import { takeTurn } from '#shared/process/turns.ts'
 import { lingerAfterRefusal } from './bodies/body.ts'
 import { type Call, runCall } from './calls.ts'
 import type { ApiContext } from './context.ts'
-import type { ApiRequest, ApiResponse } from './exchange.ts'
-import { FastCalls, type CallFrame } from './fast-path/calls.ts'
-import { FastRequest } from './fast-path/request.ts'
-import { FastResponse } from './fast-path/response.ts'
 import { asApiError, logFailure, problemOf, sendProblem } from './problem.ts'
-import { linkCall } from './watch/watch.ts'
 
 /** Paths that a node serves before it belongs to a cluster. */
 const ALWAYS_ANSWERED = new Set([
@@ -42,7 +34,9 @@ export function createApp(api: ApiContext, calls: readonly Call[]): Express {
   })
   app.use((request: Request, response: Response, next: NextFunction) => {
     response.set(PROTECTION)
-    beginCall(api, request, response)
+    response.setHeader('Raftway-Revision', api.plane.state.revision)
+    response.setHeader('Cache-Control', 'no-store')
+    assertServing(api, request)
     next()
   })
   mountCalls(app, api, calls)
@@ -80,39 +74,6 @@ function mountCalls(app: Express, api: ApiContext, calls: readonly Call[]): void
   })
 }
 
-/** Creates the handler for frequent calls, which bypass the web framework. */
-export function createFastCalls(api: ApiContext, calls: readonly Call[]): FastCalls {
-  return new FastCalls(api, calls, frameOf(api))
-}
-
-/** Creates the handler for gateway watches that request an upgrade to a link. It takes over their connections from node:http. */
-export function createUpgradeListener(
-  api: ApiContext,
-): (message: IncomingMessage, socket: Socket, first: Buffer) => void {
-  const frame = frameOf(api)
-  return ({ url: target = '', headers }, socket, first) => {
-    for (const event of ['error', 'end']) socket.on(event, () => socket.destroy())
-    const request = new FastRequest({ method: 'GET', target }, headers, Buffer.alloc(0), socket)
-    const refusal = new FastResponse((bytes) => void socket.end(bytes, () => socket.destroy()), 0)
-    const serve = async (): Promise<void> => {
-      frame.begin(request, refusal)
-      await runCall(api, linkCall(socket, first), request, refusal)
-    }
-    // `fail` sends the error as a response, and does not throw.
-    takeTurn(() => void serve().catch((error: unknown) => frame.fail(error, request, refusal)))
-  }
-}
-
-function frameOf(api: ApiContext): CallFrame {
-  return {
-    begin(request, response) {
-      response.constantLines = PROTECTION_LINES
-      beginCall(api, request, response)
-    },
-    fail: (error, request, response) => sendFailure(api, asApiError(error), { request, response }),
-  }
-}
-
 /** Security headers. The API serves no pages, so browsers must not run, frame or sniff its responses. */
 const PROTECTION = {
   'Content-Security-Policy': "default-src 'none';frame-ancestors 'none'",
@@ -122,18 +83,8 @@ const PROTECTION = {
   'X-Content-Type-Options': 'nosniff',
   'X-Frame-Options': 'SAMEORIGIN',
 }
-const PROTECTION_LINES = Object.entries(PROTECTION)
-  .map(([name, value]) => `${name}: ${value}\r\n`)
-  .join('')
 
-/** Sets the headers of every response, and refuses the call if this node cannot serve it. */
-function beginCall(api: ApiContext, request: ApiRequest, response: ApiResponse): void {
-  response.setHeader('Raftway-Revision', api.plane.state.revision)
-  response.setHeader('Cache-Control', 'no-store')
-  assertServing(api, request)
-}
-
-function assertServing(api: ApiContext, request: ApiRequest): void {
+function assertServing(api: ApiContext, request: Request): void {
   if (ALWAYS_ANSWERED.has(request.path) && request.method !== 'POST') return
   if (api.isClosed()) throw new RaftwayError('STOPPING', 'This node is stopping.')
   if (api.plane.identity === null) {
@@ -144,16 +95,11 @@ function assertServing(api: ApiContext, request: ApiRequest): void {
 function sendFailure(
   api: ApiContext,
   error: unknown,
-  exchange: { readonly request: ApiRequest; readonly response: ApiResponse },
+  exchange: { readonly request: Request; readonly response: Response },
 ): void {
   const { request, response } = exchange
   logFailure(api.logger, `${request.method} ${request.path}`, error)
-  if (
-    isRaftwayError(error, 'BODY_TOO_LARGE') &&
-    !(request instanceof FastRequest || response instanceof FastResponse) &&
-    !request.complete &&
-    !response.headersSent
-  ) {
+  if (isRaftwayError(error, 'BODY_TOO_LARGE') && !request.complete && !response.headersSent) {
     const text = JSON.stringify(problemOf(error))
     response.statusCode = 413
     response.setHeader('Content-Type', 'application/problem+json; charset=utf-8')

@@ -1,10 +1,10 @@
+import type { Response, Request } from 'express'
 import type { Contract, Need } from '#shared/api/contract.ts'
 import { isRaftwayError } from '#shared/errors.ts'
 import { callerName } from '../access/caller.ts'
 import type { ApiContext } from './context.ts'
-import type { ApiRequest, ApiResponse, RequestHead } from './exchange.ts'
+import type { RequestHead } from './request-head.ts'
 import { addressOf, type Admitted } from './authenticator.ts'
-import { FastResponse } from './fast-path/response.ts'
 
 /** Maximum number of definitions listed in one audit line. */
 const AUDIT_NAMES_MAX = 20
@@ -19,7 +19,7 @@ const AUDITED = ['write', 'replace', 'rollback', 'operate']
 /** Rights whose calls are too frequent to log. */
 const FREQUENT = ['report', 'relay', 'observe']
 
-type Exchange = { readonly request: ApiRequest; readonly response: ApiResponse }
+type Exchange = { readonly request: Request; readonly response: Response }
 
 /**
  * Runs a call and logs it if it changes something. Logs it after it has ended, even if the client has disconnected. Calls that another
@@ -31,7 +31,7 @@ export function audited(
   exchange: Exchange,
   call: {
     readonly contract: Contract
-    handle(api: ApiContext, request: ApiRequest, response: ApiResponse): Promise<void>
+    handle(api: ApiContext, request: Request, response: Response): Promise<void>
   },
   need: Need,
 ): Promise<void> {
@@ -47,7 +47,6 @@ export function audited(
   const write = () => auditCall(api, exchange, action)
   response.once('finish', write)
   const handled = call.handle(api, request, response)
-  if (response instanceof FastResponse) return handled
   response.once('close', () => {
     if (response.writableFinished) return
     // If the call failed, its status is set a moment later.

@@ -32,7 +32,7 @@ import {
 } from '../access/verify-token.ts'
 import type { Clock } from '../clock.ts'
 import type { ControlPlane, AppliedChange } from '../ports.ts'
-import type { RequestHead } from './exchange.ts'
+import type { RequestHead } from './request-head.ts'
 import { PageGuard, type PageGuardOptions } from './page-guard.ts'
 import { FORWARDED_HEADER } from './cluster/forward.ts'
 import { TOKEN_CATCH_UP_MS_MAX, memberVouching, type Peer } from './cluster/vouching.ts'

@@ -1,4 +1,5 @@
 import { API_BODY_BYTES_MAX } from '#shared/limits.ts'
+import { API_HEADERS_MS_MAX } from '../limits.ts'
 import type { GatewayBounds } from '../fleet/gateway-gate.ts'
 
 /** Open connections without an authenticated request. Beyond this, the oldest one is closed. */
@@ -33,6 +34,8 @@ const TOKEN_WRITES_PER_SECOND_MAX = 100_000
 /** Limits of the API. Tests may use lower ones. */
 export type ApiBounds = GatewayBounds & {
   readonly bodyBytesMax: number
+  /** How long a client may take to send the head of a request. */
+  readonly headersMsMax: number
   /** Connections without an admitted call. */
   readonly strangersMax: number
   readonly bookmarkMs: number
@@ -52,6 +55,7 @@ export type ApiBounds = GatewayBounds & {
 
 export const DEFAULT_BOUNDS: ApiBounds = {
   bodyBytesMax: API_BODY_BYTES_MAX,
+  headersMsMax: API_HEADERS_MS_MAX,
   strangersMax: API_UNAUTHENTICATED_MAX,
   bookmarkMs: BOOKMARK_MS,
   watchersMax: WATCHERS_MAX,

@@ -4,7 +4,7 @@ import type { Caller } from '../access/caller.ts'
 import { missingRight } from '../access/rights.ts'
 import { localCall } from './calls.ts'
 import type { ApiContext } from './context.ts'
-import type { RequestHead } from './exchange.ts'
+import type { RequestHead } from './request-head.ts'
 
 /** `GET /v1/session`. It needs no credentials, and reports invalid ones as a null caller. */
 export const CALLER_INFO_CALL = localCall(NODE.getSession, async ({ api, request }) =>

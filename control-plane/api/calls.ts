@@ -2,7 +2,6 @@ import type { Request, Response } from 'express'
 import { type BodyOf, type Contract, type ResponseOf, successStatus } from '#shared/api/contract.ts'
 import { parseBody } from './bodies/body-syntax.ts'
 import type { ApiContext } from './context.ts'
-import type { ApiRequest, ApiResponse } from './exchange.ts'
 import { type Head, parametersOf, parseBodyOf, parseHead } from './input.ts'
 import { type LeaderCall, isForwarded } from './cluster/forward.ts'
 import { type ResponseContent, sendResponse, streamResponse } from './response.ts'
@@ -16,23 +15,15 @@ import { readPoint } from './definitions/reads.ts'
 /** A contract with its handler. Create one with `localCall`, `leaderCall`, `writeCall` or `rawCall`. */
 export type Call = {
   readonly contract: Contract
-  handle(api: ApiContext, request: ApiRequest, response: ApiResponse): Promise<void>
+  handle(api: ApiContext, request: Request, response: Response): Promise<void>
 }
 
-/** An authorized request with its validated head. Frequent calls may arrive without the web framework. */
+/** An authorized request with its validated head. */
 export type Incoming<C extends Contract = Contract> = Head<C> & {
   readonly api: ApiContext
   readonly contract: C
-  readonly request: Contract extends C
-    ? ApiRequest
-    : C extends { isFrequent: true }
-      ? ApiRequest
-      : Request
-  readonly response: Contract extends C
-    ? ApiResponse
-    : C extends { isFrequent: true }
-      ? ApiResponse
-      : Response
+  readonly request: Request
+  readonly response: Response
 }
 
 /** Returns the body of the response, or throws a RaftwayError. */
@@ -57,14 +48,13 @@ const CHUNKED_BYTES = 1024 * 1024
 export async function runCall(
   api: ApiContext,
   call: Call,
-  request: ApiRequest,
-  response: ApiResponse,
+  request: Request,
+  response: Response,
 ): Promise<void> {
   const { route, need: needOf, isOpenEnded } = call.contract
   if (isOpenEnded !== true) {
     const start = performance.now()
-    const finished: { once(event: 'finish', listener: () => void): unknown } = response
-    finished.once('finish', () =>
+    response.once('finish', () =>
       api.metrics.observe(route, response.statusCode, performance.now() - start),
     )
   }
@@ -91,7 +81,7 @@ export async function runCall(
 }
 
 /** The gateway `name` that has made an admitted call. Its group and token come from its credentials, never from the message. */
-export function senderOf(api: ApiContext, request: ApiRequest, name: string): Sender {
+export function senderOf(api: ApiContext, request: Request, name: string): Sender {
   const { caller } = api.authenticator.admitted(request)
   const token = caller.via === 'token' ? caller.name : (caller.token ?? null)
   return { name, group: caller.group ?? DEFAULT_GROUP, token }
@@ -108,8 +98,7 @@ export function rawCall<C extends Contract>(
     async handle(api, request, response) {
       const head = parseHead(contract, request)
       if (isRead) await readPoint(api, parametersOf(request.url).get('consistency') === 'stale')
-      // Only frequent calls are served without the web framework.
-      await handler({ ...head, api, contract, request, response } as Incoming<C>)
+      await handler({ ...head, api, contract, request, response })
     },
   }
 }
@@ -176,7 +165,7 @@ export function sendLong<C extends Contract, Member extends keyof ResponseOf<C> 
 /** The request in the form in which the leader receives it. */
 export function forwarded(
   api: ApiContext,
-  request: ApiRequest,
+  request: Request,
   body: Buffer,
 ): Omit<LeaderCall, 'isRepeatable' | 'local'> {
   const { method, url } = request

@@ -1,3 +1,4 @@
+import type { Request } from 'express'
 import { z } from 'zod'
 import type { BodyOf, Contract, Fields, FieldsOf, ParamsOf } from '#shared/api/contract.ts'
 import { ISSUES_MAX } from '#shared/limits.ts'
@@ -5,7 +6,6 @@ import { type Issue, RaftwayError } from '#shared/errors.ts'
 import { check } from '#shared/definitions/issues.ts'
 import { wordsOf } from '#shared/definitions/wording.ts'
 import { unknownField } from '#shared/text/suggest.ts'
-import type { ApiRequest } from './exchange.ts'
 
 /** For URLs without a query. Must not be modified. */
 const NO_PARAMETERS = new URLSearchParams()
@@ -78,7 +78,7 @@ export function parametersOf(url: string): URLSearchParams {
 }
 
 /** Validates everything but the body. Throws INVALID_REQUEST with all issues, including unknown and repeated parameters. */
-export function parseHead<C extends Contract>(contract: C, request: ApiRequest): Head<C> {
+export function parseHead<C extends Contract>(contract: C, request: Request): Head<C> {
   const issues = new Issues()
   const given = parametersOf(request.url)
   const known = Object.keys(contract.query ?? {})

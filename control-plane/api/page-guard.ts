@@ -1,6 +1,6 @@
 import { hostname, networkInterfaces } from 'node:os'
 import { OwnHosts } from '#shared/addresses/own-hosts.ts'
-import type { RequestHead } from './exchange.ts'
+import type { RequestHead } from './request-head.ts'
 
 /** Options of the page guard. */
 export type PageGuardOptions = {

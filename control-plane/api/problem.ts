@@ -11,7 +11,6 @@ import {
 } from '#shared/errors.ts'
 import type { ErrorSpec } from '#shared/traffic-errors.ts'
 import type { Logger } from '#shared/logger.ts'
-import type { FastResponse } from './fast-path/response.ts'
 
 /** Retry-After in seconds. An election has ended by then. */
 const RETRY_AFTER_SECONDS = '1'
@@ -38,7 +37,7 @@ export function problemOf(error: unknown): Problem {
 }
 
 /** Sends the problem document for `error`. Closes the connection if the headers were already sent. */
-export function sendProblem(response: ServerResponse | FastResponse, error: unknown): void {
+export function sendProblem(response: ServerResponse, error: unknown): void {
   if (response.headersSent) {
     response.destroy()
     return

@@ -1,6 +1,5 @@
 import type { ServerResponse } from 'node:http'
 import { RESPONSE_STALL_MS_MAX } from '../limits.ts'
-import type { FastResponse } from './fast-path/response.ts'
 import { otherWork } from '#shared/process/turns.ts'
 
 const JSON_TYPE = 'application/json; charset=utf-8'
@@ -17,10 +16,7 @@ export type ResponseContent<Body = Readonly<Record<string, unknown>>> = {
 }
 
 /** Sends a complete response. */
-export function sendResponse(
-  response: ServerResponse | FastResponse,
-  answer: ResponseContent,
-): void {
+export function sendResponse(response: ServerResponse, answer: ResponseContent): void {
   const { body } = answer
   response.statusCode = answer.status
   response.setHeader('Raftway-Revision', answer.revision)

@@ -1,23 +1,28 @@
 import { openBodyBudgets } from './bodies/body-budget.ts'
-import { createServer, type Server, type ServerOptions as HttpOptions } from 'node:http'
-import type { AddressInfo } from 'node:net'
+import {
+  type IncomingMessage,
+  createServer,
+  type Server,
+  type ServerOptions as HttpOptions,
+} from 'node:http'
+import type { Socket, AddressInfo } from 'node:net'
 import { TargetGuard } from '#shared/net/target-guard.ts'
 import { DENIED_NETWORKS, type DenyList } from '#shared/addresses/denied-targets.ts'
 import type { Alarms } from '#shared/alarms.ts'
 import { RaftwayError } from '#shared/errors.ts'
-import { API_HEADERS_MS_MAX, API_LINGER_MS_MAX, ELECTION_MS_DEFAULT } from '../limits.ts'
+import { API_LINGER_MS_MAX, ELECTION_MS_DEFAULT } from '../limits.ts'
 import type { SealKeys } from '#shared/definitions/secrets/seal.ts'
 import type { Logger } from '#shared/logger.ts'
 import type { Clock } from '../clock.ts'
 import type { ControlPlane, FreeSpace, ScrubReport } from '../ports.ts'
-import { createApp, createFastCalls, createUpgradeListener } from './app.ts'
+import { createApp } from './app.ts'
 import type { ApiContext, CertificateService } from './context.ts'
 import { DEFAULT_BOUNDS, type ApiBounds } from './bounds.ts'
 import { CountExchange } from '../fleet/count-exchange.ts'
 import { Forwarder, isForwarded } from './cluster/forward.ts'
 import { ServiceRegistry } from '#shared/extension.ts'
 import { startExtensions, type NodeHost } from './extensions.ts'
-import { FastPath } from './fast-path/fast-path.ts'
+import { serveInOrder } from './connections.ts'
 import { Authenticator, OPEN_ACCESS, type AccessOptions } from './authenticator.ts'
 import type { FaultBarrier } from '../base/fault-barrier.ts'
 import { GatewayGate } from '../fleet/gateway-gate.ts'
@@ -26,7 +31,7 @@ import { GatewayRegistry } from '../fleet/gateway-registry.ts'
 import { LeaderlessPeriod } from '../fleet/leaderless-period.ts'
 import { metricsSource } from './health.ts'
 import { KeptGateways } from '../fleet/kept-gateways.ts'
-import { API_FAST_BODY_BYTES_MAX, LeaderClient } from './cluster/leader-client.ts'
+import { LeaderClient } from './cluster/leader-client.ts'
 import { Metrics, type DiskSource } from './metrics.ts'
 import { problemOf } from './problem.ts'
 import { QuotaAlerts } from '../fleet/quota-alerts.ts'
@@ -34,10 +39,10 @@ import { ReadingService } from '../fleet/readings.ts'
 import { RolloutBoard } from '../fleet/rollout.ts'
 import { KeptList } from '#shared/process/kept-list.ts'
 import { UnauthenticatedConnections } from '../base/unauthenticated-connections.ts'
-import { otherWork } from '#shared/process/turns.ts'
+import { otherWork, takeTurn } from '#shared/process/turns.ts'
 import { ClientCertificates, createTlsServer, type ApiTls } from './tls.ts'
 import { UsageRelay } from './gateways/usage-relay.ts'
-import { asksForLink } from './watch/watch.ts'
+import { acceptUpgrade, asksForLink } from './watch/watch.ts'
 import { WatchHub } from './watch/watch-hub.ts'
 import { apiCalls } from './call-table.ts'
 import { enrolBearer } from './gateways/reports.ts'
@@ -49,6 +54,7 @@ const API_CONNECTIONS_MAX = 20_000
 const API_CLOSE_MS_MAX = 5_000
 const TCP_KEEP_ALIVE_MS = 10_000
 const CLOSE_SWEEP_MS = 20
+const BODY_SWEEP_MS = 500
 const TIMEOUTS_CHECK_MS = 1_000
 const NOT_SCRUBBED: ScrubReport = { bytes: 0, passes: 0, damages: 0, isDamaged: false }
 
@@ -120,11 +126,10 @@ async function serve(options: ApiOptions): Promise<ApiServer> {
   const ownPorts = [...(options.denied?.ownPorts ?? [])]
   const room = createRoom(options, guardOf(options, ownPorts))
   const { api } = room
-  const allCalls = apiCalls()
-  const app = createApp(api, allCalls)
+  const app = createApp(api, apiCalls())
   const server = listenerFor(options.tls ?? null, {
     maxHeaderSize: API_HEAD_BYTES_MAX,
-    headersTimeout: API_HEADERS_MS_MAX,
+    headersTimeout: api.bounds.headersMsMax,
     // Bodies have their own limits for time and rate.
     requestTimeout: 0,
     connectionsCheckingInterval: TIMEOUTS_CHECK_MS,
@@ -133,27 +138,23 @@ async function serve(options: ApiOptions): Promise<ApiServer> {
     keepAliveInitialDelay: TCP_KEEP_ALIVE_MS,
     shouldUpgradeCallback: asksForLink,
   })
-  server.on('upgrade', createUpgradeListener(api))
+  server.on('upgrade', (request: IncomingMessage, _socket, first: Buffer) => {
+    const response = acceptUpgrade(request, first)
+    takeTurn(() => void app(request, response))
+  })
   server.maxConnections = API_CONNECTIONS_MAX + api.bounds.strangersMax
   // The code that reads the body sends `100 Continue`.
   server.on('checkContinue', (...exchange) => void server.emit('request', ...exchange))
   const allowsPlainHttp = options.tls?.allowsPlainHttp ?? true
-  const calls = createFastCalls(api, allCalls)
-  const fastPath = new FastPath({
-    server,
-    allowsPlainHttp,
-    strangers: api.strangers,
-    bodyBytesMax: Math.min(api.bounds.bodyBytesMax, API_FAST_BODY_BYTES_MAX),
-    // The fast path cannot ask clients to reconnect elsewhere.
-    takes: (request) => !api.isStopping() && calls.takes(request),
-    serve: (request, response) => calls.serve(request, response),
-    serveOther(request, response) {
+  server.prependListener('connection', (socket: Socket) => api.strangers.add(socket))
+  server.on(
+    'request',
+    serveInOrder((request, response) => {
       // A client that reconnects for its next call finds another node. Other nodes find one on their own.
       if (api.isStopping() && !isForwarded(request)) response.shouldKeepAlive = false
       app(request, response)
-    },
-    onSweep: (nowMs) => api.bodies.sweep(nowMs),
-  })
+    }),
+  )
   room.certificates?.follow(server)
   server.on('clientError', (error, socket) => {
     if (!socket.writable) return
@@ -178,7 +179,7 @@ async function serve(options: ApiOptions): Promise<ApiServer> {
     services: api.services,
     drain: () => room.drain(),
     close() {
-      closing ??= closeAll({ server, fastPath, room })
+      closing ??= closeAll(server, room)
       return closing
     },
   }
@@ -245,6 +246,7 @@ function createRoom(options: ApiOptions, guard: TargetGuard): ApiResources {
     isStopping: () => isStopping,
     isClosed: () => isClosed,
   }
+  const bodySweep = setInterval(() => api.bodies.sweep(performance.now()), BODY_SWEEP_MS).unref()
   const extensions = new AsyncDisposableStack()
   const host = { api, options: options.node, alarms: options.alarms, guard, space }
   return {
@@ -261,6 +263,7 @@ function createRoom(options: ApiOptions, guard: TargetGuard): ApiResources {
       await files.close()
       this.stop()
       await Promise.all([forwarder.close(), extensions.disposeAsync()])
+      clearInterval(bodySweep)
       metrics.close()
     },
   }
@@ -359,30 +362,15 @@ function listen(server: Server, options: ApiOptions): Promise<void> {
   return promise
 }
 
-async function closeAll({
-  server,
-  fastPath,
-  room,
-}: {
-  readonly server: Server
-  readonly fastPath: FastPath
-  readonly room: ApiResources
-}): Promise<void> {
-  const closeIdle = (): void => {
-    server.closeIdleConnections()
-    fastPath.closeIdleConnections()
-  }
+async function closeAll(server: Server, room: ApiResources): Promise<void> {
   const closed = new Promise<void>((resolve) => {
     server.close(() => resolve())
   })
   room.stop()
-  closeIdle()
+  server.closeIdleConnections()
   // A connection becomes idle only after its last response is sent.
-  const sweep = setInterval(closeIdle, CLOSE_SWEEP_MS)
-  const timer = setTimeout(() => {
-    server.closeAllConnections()
-    fastPath.closeAllConnections()
-  }, API_CLOSE_MS_MAX)
+  const sweep = setInterval(() => server.closeIdleConnections(), CLOSE_SWEEP_MS)
+  const timer = setTimeout(() => server.closeAllConnections(), API_CLOSE_MS_MAX)
   await closed
   clearInterval(sweep)
   clearTimeout(timer)

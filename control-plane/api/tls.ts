@@ -10,8 +10,8 @@ import { API_HEADERS_MS_MAX, LINK_SWEEP_MS } from '../limits.ts'
 import type { Logger } from '#shared/logger.ts'
 import type { Clock } from '../clock.ts'
 import type { NodeCredentials, PairSource, Proof, Revocations } from '../ports.ts'
-import type { RequestHead } from './exchange.ts'
-import type { RemoteSocket } from './fast-path/request.ts'
+import type { RequestHead } from './request-head.ts'
+import { scheduleHandshakes } from './connections.ts'
 
 /** Server name that nodes use to get each other's certificate of the cluster authority. */
 export const NODE_SERVER_NAME = 'node.raftway.internal'
@@ -57,6 +57,7 @@ export function createTlsServer(options: ServerOptions, tls: ApiTls): Server {
       choose(null, createSecureContext({ ...credentials.pair, ca }))
     },
   })
+  scheduleHandshakes(server, tls)
   // After a TLS error, no error response can reach the client.
   server.on('secureConnection', closedOnError)
   const stop = (given ?? credentials).onRenewal(() => server.setSecureContext(context()))
@@ -72,7 +73,7 @@ export class ClientCertificates {
   readonly #tls: ApiTls
   readonly #clock: Clock
   readonly #logger: Logger
-  readonly #proofs = new WeakMap<RemoteSocket, Proof>()
+  readonly #proofs = new WeakMap<RequestHead['socket'], Proof>()
   /** Connections with a valid client certificate. */
   readonly #sockets = new Set<Socket>()
   readonly #stops: (() => void)[]
@@ -96,7 +97,7 @@ export class ClientCertificates {
   }
 
   /** The verified identity of a connection's peer. A certificate that has since been revoked is ignored. */
-  proofOf(socket: RemoteSocket): Proof {
+  proofOf(socket: RequestHead['socket']): Proof {
     const proof = this.#proofs.get(socket) ?? { type: 'no-certificate' }
     return proof.type === 'certificate' ? this.#recheck(proof) : proof
   }

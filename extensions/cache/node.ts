@@ -1,10 +1,10 @@
+import type { Request } from 'express'
 import { definitionKey } from '#shared/changes.ts'
 import type { PurgeSelection } from '#plugins/cache/purge.ts'
 import { isInScope, labelsText } from '#shared/definitions/token-scope.ts'
 import { RaftwayError } from '#shared/errors.ts'
 import { rawCall } from '#control-plane/api/calls.ts'
 import type { ApiContext } from '#control-plane/api/context.ts'
-import type { ApiRequest } from '#control-plane/api/exchange.ts'
 import { type Planner, runWrite } from '#control-plane/api/write.ts'
 import { findShown } from '#control-plane/api/definitions/shown.ts'
 import { parseBodyOf } from '#control-plane/api/input.ts'
@@ -47,7 +47,7 @@ const planPurge: Planner<typeof CACHE.purgeCache, unknown> = async (
 /** Throws DEFINITION_NOT_FOUND if the API does not exist, and FORBIDDEN if it is outside the caller's scope. */
 async function assertMayPurge(
   api: ApiContext,
-  request: ApiRequest,
+  request: Request,
   selection: PurgeSelection,
 ): Promise<void> {
   const { scope, groups } = api.authenticator.admitted(request).caller

@@ -4,7 +4,7 @@ import { SESSION_KEY_HEADER } from '#console/shell/session-protocol.ts'
 import { COOKIE_PREFIX } from './manifest.ts'
 import type { SignedSession } from './signed-session.ts'
 import type { Identity } from '#control-plane/ports.ts'
-import type { RequestHead } from '#control-plane/api/exchange.ts'
+import type { RequestHead } from '#control-plane/api/request-head.ts'
 
 /**
  * Returns the session that a call presents, or null unless it has both parts. Throws UNAUTHENTICATED if a page of another

@@ -2,7 +2,7 @@ import { randomUUID } from 'node:crypto'
 import { Attempts } from '#control-plane/access/attempts.ts'
 import { addressOf, type Admitted } from '#control-plane/api/authenticator.ts'
 import type { ApiContext } from '#control-plane/api/context.ts'
-import type { RequestHead } from '#control-plane/api/exchange.ts'
+import type { RequestHead } from '#control-plane/api/request-head.ts'
 import { RaftwayError } from '#shared/errors.ts'
 import { sessionOf } from './session-cookie.ts'
 import {

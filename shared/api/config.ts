@@ -273,7 +273,6 @@ export const CONFIG = defineContracts('Config', {
     ...WRITE,
     route: 'POST /v1/transactions',
     need: { right: 'write' },
-    isFrequent: true,
     summary: 'Write many definitions atomically, as one revision',
     body: transactionSchema,
     response: writtenManySchema,

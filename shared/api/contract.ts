@@ -31,8 +31,6 @@ export type Contract = {
   readonly errors?: readonly ErrorCode[]
   /** Only gateways and nodes make this call, so the OpenAPI document omits it. */
   readonly isInternal?: true
-  /** Simple requests bypass the web framework. The path may have no parameter but `{name}`. */
-  readonly isFrequent?: true
   /** The response stays open, so its duration is not measured. */
   readonly isOpenEnded?: true
   /** Unknown query parameters are ignored instead of rejected. */

@@ -43,7 +43,7 @@ export function definitionContracts(kind: Kind) {
   const collection = `/v1/${KINDS[kind].plural}` as const
   const definition = documentedAs(kind, definitionSchema)
   const filters: Partial<typeof CONSUMER_FILTERS> = kind === 'Consumer' ? CONSUMER_FILTERS : {}
-  const one = { tag: 'Definitions', isFrequent: true } as const
+  const one = { tag: 'Definitions' } as const
   return {
     list: {
       tag: one.tag,

@@ -123,7 +123,6 @@ export const GATEWAYS = defineContracts('Gateways', {
   reportGateway: {
     ...FROM_GATEWAY,
     route: 'POST /v1/gateways/{name}/report',
-    isFrequent: true,
     summary: 'Report the revision that a gateway serves',
     body: gatewayReportSchema,
     response: null,
@@ -138,7 +137,6 @@ export const GATEWAYS = defineContracts('Gateways', {
   reportUsage: {
     ...FROM_GATEWAY,
     route: 'POST /v1/gateways/{name}/usage',
-    isFrequent: true,
     summary: 'Report the quota usage of a gateway, and get the totals',
     body: usageReportSchema,
     response: usageResponseSchema,
@@ -148,7 +146,6 @@ export const GATEWAYS = defineContracts('Gateways', {
     route: 'POST /v1/usage-reports',
     need: { right: 'relay' },
     isInternal: true,
-    isFrequent: true,
     summary: 'Internal: forward the usage reports of many gateways to the leader',
     body: z.strictObject({ reports: z.array(usageReportSchema).max(GATEWAYS_MAX) }),
     response: z.strictObject({ responses: z.array(usageResponseSchema) }),
@@ -157,7 +154,6 @@ export const GATEWAYS = defineContracts('Gateways', {
   exchangeCounters: {
     ...FROM_GATEWAY,
     route: 'POST /v1/gateways/{name}/counters',
-    isFrequent: true,
     summary: 'Exchange the counts of shared rate limits between gateways',
     body: countsReportSchema,
     response: countsSchema,
@@ -165,7 +161,6 @@ export const GATEWAYS = defineContracts('Gateways', {
   sendReadings: {
     ...FROM_GATEWAY,
     route: 'POST /v1/gateways/{name}/readings',
-    isFrequent: true,
     summary: 'Report the current values of a gateway’s rate limit counters',
     body: readingsResponseSchema,
     response: z.strictObject({}),

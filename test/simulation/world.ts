@@ -1,6 +1,6 @@
 import type { ApiBounds } from '#control-plane/api/bounds.ts'
 import type { ResponseContent } from '#control-plane/api/response.ts'
-import type { ForwardedRequest } from '#control-plane/api/cluster/forward.ts'
+import { NOT_CONNECTED, type ForwardedRequest } from '#control-plane/api/cluster/forward.ts'
 import type { Node } from '#control-plane/node/node.ts'
 import type { WindowBounds } from '#control-plane/state-machine/idempotency.ts'
 import type { Retention } from '#control-plane/storage/history/retention.ts'
@@ -161,7 +161,7 @@ export class World implements Surroundings {
         life.enter(() => {
           cancel()
           if (outcome.type === 'answered') resolve(outcome.answer)
-          else broken(outcome.type === 'refused' ? 'ECONNREFUSED' : 'UND_ERR_SOCKET')
+          else broken(outcome.type === 'refused' ? NOT_CONNECTED : 'UND_ERR_SOCKET')
         }),
       )
     })

@@ -9,8 +9,6 @@ import { isIdentified } from '../authenticator.ts'
 import type { IncomingBody } from './body-budget.ts'
 import type { BodySyntax } from './body-syntax.ts'
 import type { ApiContext } from '../context.ts'
-import type { ApiRequest } from '../exchange.ts'
-import { FastRequest } from '../fast-path/request.ts'
 
 const NOTHING: RawBody = { bytes: Buffer.alloc(0), syntax: 'json', [Symbol.dispose]() {} }
 /** Calls that write many definitions at once. */
@@ -35,7 +33,7 @@ type RawBody = Disposable & { readonly bytes: Buffer; readonly syntax: BodySynta
  * - OVERLOADED: there is no memory left
  * - REQUEST_TIMEOUT: the body arrives too slowly
  */
-export async function readBody(api: ApiContext, request: ApiRequest): Promise<RawBody> {
+export async function readBody(api: ApiContext, request: Request): Promise<RawBody> {
   const isAnonymous = !isIdentified(api.authenticator.admitted(request))
   const bytesMax = isAnonymous ? ANONYMOUS_BODY_BYTES_MAX : bodyBytesMax(api, request.path)
   const length = request.headers['content-length']
@@ -44,7 +42,6 @@ export async function readBody(api: ApiContext, request: ApiRequest): Promise<Ra
   const syntax = syntaxOf(request)
   if (isAnonymous && syntax !== 'json')
     throw new RaftwayError('UNSUPPORTED_MEDIA_TYPE', 'This endpoint accepts only application/json.')
-  if (request instanceof FastRequest) return { ...NOTHING, bytes: request.body, syntax }
   return { ...(await readBytes(api, request, bytesMax)), syntax }
 }
 

@@ -51,10 +51,7 @@ export type LeaderCall = {
 }
 
 /** A forwarded call as an HTTP request. */
-export type ForwardedRequest = Pick<
-  LeaderCall,
-  'method' | 'target' | 'headers' | 'body' | 'isRepeatable'
-> & {
+export type ForwardedRequest = Pick<LeaderCall, 'method' | 'target' | 'headers' | 'body'> & {
   /** Base URL of the leader's API. */
   readonly origin: string
   /** Aborted when the response is no longer needed. */
@@ -64,8 +61,8 @@ export type ForwardedRequest = Pick<
 /** Sends forwarded calls to the leader. */
 export type ForwardPort = {
   /**
-   * Resolves with any response. The `code` of an error shows what failed; after a NEVER_SENT code, the leader has not
-   * received the request.
+   * Resolves with any response. After an error with the code NOT_CONNECTED, the leader has not received the request. After any
+   * other error, it may have.
    */
   send(request: ForwardedRequest): Promise<ResponseContent>
   close(): Promise<void>
@@ -184,8 +181,7 @@ export class Forwarder {
   async #send(call: LeaderCall, leader: NodeAddress): Promise<Attempt> {
     const { metrics, plane, logger, port } = this.#options
     call.beforeForwarding?.()
-    const { isRepeatable } = call
-    const under = isRepeatable ? this.#under(leader) : null
+    const under = call.isRepeatable ? this.#under(leader) : null
     if (under !== null) under.calls++
     try {
       const { method, target, body } = call
@@ -201,7 +197,6 @@ export class Forwarder {
         target,
         headers,
         body,
-        isRepeatable,
         signal,
       })
       const refusal = refusalOf(answer)
@@ -241,7 +236,7 @@ export class Forwarder {
       const isOld = leader !== null && (leader.id !== id || leader.api !== api)
       if (!isOld && under.calls > 0) continue
       this.#inFlight.delete(under)
-      if (isOld) under.abort.abort()
+      if (isOld) under.abort.abort(new Error('the connection to the leader was closed'))
     }
     if (this.#inFlight.size > 0) return
     this.#endLeaderCheck?.()
@@ -281,19 +276,8 @@ function refusalOf(answer: ResponseContent): Refusal | null {
   return REFUSALS.find((refusal) => refusal === code) ?? null
 }
 
-/** Errors before a connection was established. After any other error, the leader may have received the request. */
-const NEVER_SENT = new Set([
-  'ECONNREFUSED',
-  'EHOSTUNREACH',
-  'ENETUNREACH',
-  'ENOTFOUND',
-  'PEER_UNREACHABLE',
-  'UND_ERR_CONNECT_TIMEOUT',
-  NOT_CONNECTED,
-])
-
 function isNeverSent(error: unknown): boolean {
-  return error instanceof Error && 'code' in error && NEVER_SENT.has(String(error.code))
+  return error instanceof Error && 'code' in error && error.code === NOT_CONNECTED
 }
 
 /**

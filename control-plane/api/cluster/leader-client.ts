@@ -1,20 +1,19 @@
+import { addAbortListener } from 'node:events'
 import { Agent, buildConnector } from 'undici'
 import { judgeCertificate, readCertificate } from '#shared/callers/certificate.ts'
 import { describeError, RaftwayError } from '#shared/errors.ts'
 import { FORWARD_MS_MAX } from '../../limits.ts'
 import type { ResponseContent } from '../response.ts'
 import type { Clock } from '../../clock.ts'
-import type { ForwardedRequest, ForwardPort } from './forward.ts'
+import { NOT_CONNECTED, type ForwardedRequest, type ForwardPort } from './forward.ts'
 import type { StateReader } from '../../ports.ts'
 import { NODE_SERVER_NAME, type ApiTls } from '../tls.ts'
-import { LeaderPipeline, PASSED_HEADERS } from './leader-pipeline.ts'
 
-export const API_FAST_BODY_BYTES_MAX = 64 * 1024
-/** Connections to the leader for forwarded calls. */
+/** Connections to the leader for forwarded calls. Further calls wait for a free one. */
 export const FORWARD_CONNECTIONS_MAX = 256
 const FORWARD_CONNECT_MS_MAX = 3_000
-/** Connections to one leader that pipeline requests. */
-const PIPELINES_MAX = 2
+/** Response headers that are passed on to the client. */
+const PASSED_HEADERS = ['etag', 'retry-after'] as const
 
 export type LeaderClientOptions = {
   readonly tls: ApiTls | null
@@ -22,47 +21,36 @@ export type LeaderClientOptions = {
   readonly plane: { readonly state: Pick<StateReader, 'membershipOf'> }
 }
 
-/**
- * Sends forwarded calls over HTTP. With `tls`, uses mutual TLS and accepts only nodes of this cluster. Small repeatable
- * calls share a few connections.
- */
+/** Sends forwarded calls over pooled connections. With `tls`, uses mutual TLS and accepts only nodes of this cluster. */
 export class LeaderClient implements ForwardPort {
-  readonly #connect: buildConnector.connector
   readonly #agent: Agent
-  /** By the leader's address. */
-  readonly #pipelines = new Map<string, Set<LeaderPipeline>>()
 
   constructor(options: LeaderClientOptions) {
-    this.#connect = connectorToNodes(options)
+    const connect = connectorToNodes(options)
     this.#agent = new Agent({
       connections: FORWARD_CONNECTIONS_MAX,
-      connect: this.#connect,
+      connect: (to, callback) =>
+        connect(to, (...outcome) => {
+          const [cause] = outcome
+          if (cause === null) return callback(...outcome)
+          callback(
+            Object.assign(new Error(cause.message, { cause }), { code: NOT_CONNECTED }),
+            null,
+          )
+        }),
       headersTimeout: FORWARD_MS_MAX,
       bodyTimeout: FORWARD_MS_MAX,
     })
   }
 
-  send(request: ForwardedRequest): Promise<ResponseContent> {
-    // A large request would delay those behind it.
-    const isShared = request.isRepeatable && request.body.length <= API_FAST_BODY_BYTES_MAX
-    return isShared ? this.#pipelineTo(request.origin).send(request) : this.#sendAlone(request)
+  async send(request: ForwardedRequest): Promise<ResponseContent> {
+    const { promise: aborted, reject } = Promise.withResolvers<never>()
+    // undici rejects an aborted request only once it has a connection, which a leader that is cut off never accepts.
+    using _ = addAbortListener(request.signal, () => reject(request.signal.reason))
+    return await Promise.race([this.#request(request), aborted])
   }
 
-  /** Returns the pipeline with the fewest pending requests. Opens another one while all are busy. */
-  #pipelineTo(origin: string): LeaderPipeline {
-    const known = this.#pipelines.get(origin) ?? new Set()
-    this.#pipelines.set(origin, known)
-    const [least] = [...known].toSorted((a, b) => a.load - b.load)
-    if (least !== undefined && (least.load === 0 || known.size >= PIPELINES_MAX)) return least
-    const opened: LeaderPipeline = new LeaderPipeline(origin, this.#connect, () => {
-      known.delete(opened)
-      if (known.size === 0 && this.#pipelines.get(origin) === known) this.#pipelines.delete(origin)
-    })
-    known.add(opened)
-    return opened
-  }
-
-  async #sendAlone(request: ForwardedRequest): Promise<ResponseContent> {
+  async #request(request: ForwardedRequest): Promise<ResponseContent> {
     const { origin, target, method, headers, body, signal } = request
     const reply = await this.#agent.request({
       origin,
@@ -89,7 +77,6 @@ export class LeaderClient implements ForwardPort {
   }
 
   async close(): Promise<void> {
-    for (const known of this.#pipelines.values()) for (const each of known) each.close()
     await this.#agent.destroy()
   }
 }

@@ -6,7 +6,7 @@ import { RaftwayError } from '#shared/errors.ts'
 import { mayRead, missingRight } from '../../access/rights.ts'
 import { marksOf } from '../../access/shown-hashes.ts'
 import type { ApiContext } from '../context.ts'
-import type { RequestHead } from '../exchange.ts'
+import type { RequestHead } from '../request-head.ts'
 
 /** Whether the caller may see a definition. */
 export type Sees = (definition: Pick<Definition, 'kind' | 'labels'>) => boolean

@@ -1,6 +1,6 @@
+import type { Request } from 'express'
 import { createHmac } from 'node:crypto'
-import type { IncomingMessage } from 'node:http'
-import type { Socket } from 'node:net'
+import { ServerResponse, type IncomingMessage } from 'node:http'
 import { CONFIG } from '#shared/api/config.ts'
 import { AFFINITY_KEY_HEADER } from '#shared/protocols/affinity-key.ts'
 import { RaftwayError } from '#shared/errors.ts'
@@ -13,9 +13,8 @@ import {
   WATCH_FORMAT,
   SECRETS_KEY_HEADER,
 } from '#shared/protocols/watch-format.ts'
-import { type Call, type Incoming, rawCall, senderOf } from '../calls.ts'
+import { type Incoming, rawCall, senderOf } from '../calls.ts'
 import type { ApiContext } from '../context.ts'
-import type { ApiRequest } from '../exchange.ts'
 import { GatewayLink } from '../gateways/gateway-link.ts'
 import { seesHashes } from '../definitions/shown.ts'
 import type { PieceForm, WatchView } from './snapshot-text.ts'
@@ -28,7 +27,13 @@ import { isLoopbackHost } from '#shared/addresses/loopback-host.ts'
 import type { WatchStart } from './recent-changes.ts'
 
 /** `GET /v1/watch`: newline-delimited JSON, defined in `shared/protocols/watch-protocol.ts`. */
-export const WATCH_CALL = rawCall(CONFIG.watch, watch)
+export const WATCH_CALL = rawCall(CONFIG.watch, (call) => {
+  const first = UPGRADES.get(call.request)
+  return first === undefined ? watch(call) : link(call, first)
+})
+
+/** The requests whose connection node:http has handed over, with the data that arrived after them. */
+const UPGRADES = new WeakMap<IncomingMessage, Buffer>()
 
 type WatchCall = Incoming<typeof CONFIG.watch>
 
@@ -49,31 +54,43 @@ export function asksForLink({ method, url = '', headers }: IncomingMessage): boo
 }
 
 /**
- * The call for a request that `asksForLink`. `first` is the data that arrived after the request. Every role that may watch may also
- * report, so the link needs no additional right.
+ * Takes over the connection of a request that `asksForLink`, and returns a response with which the app can serve it like any other.
+ * A refusal closes the connection. `first` is the data that arrived after the request.
  */
-export function linkCall(socket: Socket, first: Buffer): Call {
-  return rawCall(CONFIG.watch, async ({ api, request, query }) => {
-    const wanted = await wantedBy(api, request, query)
-    if (socket.destroyed) return
-    reserveWatch(api, request, socket)
-    const headers = {
-      ...headersOf(api, request, wanted),
-      Connection: 'Upgrade',
-      Upgrade: LINK_PROTOCOL,
-    }
-    const lines = Object.entries(headers).map(([name, value]) => `${name}: ${value}\r\n`)
-    socket.write(`HTTP/1.1 101 Switching Protocols\r\n${lines.join('')}\r\n`)
-    const watcher = open(api, request, socket, { ...wanted, form: 'packed' })
-    new GatewayLink(api, {
-      sender: senderOf(api, request, wanted.gateway ?? ''),
-      socket,
-      watcher,
-    }).listen(first)
-  })
+export function acceptUpgrade(request: IncomingMessage, first: Buffer): ServerResponse {
+  const { socket } = request
+  for (const event of ['error', 'end']) socket.on(event, () => socket.destroy())
+  UPGRADES.set(request, first)
+  const response = new ServerResponse(request)
+  response.shouldKeepAlive = false
+  response.assignSocket(socket)
+  response.once('finish', () => socket.destroySoon())
+  return response
 }
 
-function viewOf(api: ApiContext, request: ApiRequest, gateway: string | undefined): WatchView {
+/** Every role that may watch may also report, so the link needs no additional right. */
+async function link({ api, request, response, query }: WatchCall, first: Buffer): Promise<void> {
+  const { socket } = request
+  const wanted = await wantedBy(api, request, query)
+  if (socket.destroyed) return
+  reserveWatch(api, request, socket)
+  response.detachSocket(socket)
+  const headers = {
+    ...headersOf(api, request, wanted),
+    Connection: 'Upgrade',
+    Upgrade: LINK_PROTOCOL,
+  }
+  const lines = Object.entries(headers).map(([name, value]) => `${name}: ${value}\r\n`)
+  socket.write(`HTTP/1.1 101 Switching Protocols\r\n${lines.join('')}\r\n`)
+  const watcher = open(api, request, socket, { ...wanted, form: 'packed' })
+  new GatewayLink(api, {
+    sender: senderOf(api, request, wanted.gateway ?? ''),
+    socket,
+    watcher,
+  }).listen(first)
+}
+
+function viewOf(api: ApiContext, request: Request, gateway: string | undefined): WatchView {
   // Gateways verify the config hash.
   if (gateway !== undefined) return 'sealed'
   return seesHashes(api, request) ? 'with-hashes' : 'without-hashes'
@@ -105,7 +122,7 @@ async function watch({ api, request, response, query }: WatchCall): Promise<void
 
 async function wantedBy(
   api: ApiContext,
-  request: ApiRequest,
+  request: Request,
   { from, hash, gateway, 'label.*': labels = {} }: WatchCall['query'],
 ): Promise<WantedWatch> {
   const { group = null } = api.authenticator.admitted(request).caller
@@ -117,7 +134,7 @@ async function wantedBy(
 }
 
 /** Throws STOPPING or OVERLOADED. */
-function reserveWatch(api: ApiContext, request: ApiRequest, sink: WatchSink): void {
+function reserveWatch(api: ApiContext, request: Request, sink: WatchSink): void {
   if (api.isStopping()) throw new RaftwayError('STOPPING', 'This node is stopping.')
   api.hub.assertRoom()
   const { token } = senderOf(api, request, '')
@@ -126,7 +143,7 @@ function reserveWatch(api: ApiContext, request: ApiRequest, sink: WatchSink): vo
 
 function headersOf(
   api: ApiContext,
-  { socket }: ApiRequest,
+  { socket }: Request,
   { gateway, group }: WantedWatch,
 ): Record<string, string | number> {
   const { identity } = api.plane
@@ -153,7 +170,7 @@ function headersOf(
 /** Starts the watch on a connection whose head was sent. */
 function open(
   api: ApiContext,
-  request: ApiRequest,
+  request: Request,
   sink: WatchSink,
   wanted: WantedWatch & { readonly form: PieceForm },
 ) {

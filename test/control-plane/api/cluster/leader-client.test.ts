@@ -3,7 +3,7 @@ import { createServer as createPlainServer, type Server } from 'node:http'
 import { createServer } from 'node:https'
 import type { AddressInfo } from 'node:net'
 import { afterEach, expect, test } from 'vitest'
-import { LeaderClient } from '#control-plane/api/cluster/leader-client.ts'
+import { FORWARD_CONNECTIONS_MAX, LeaderClient } from '#control-plane/api/cluster/leader-client.ts'
 import { NOT_CONNECTED, type ForwardedRequest } from '#control-plane/api/cluster/forward.ts'
 import { SYSTEM_CLOCK } from '#control-plane/system-clock.ts'
 import { freePort } from '#test/free-port.ts'
@@ -31,13 +31,13 @@ async function startEcho(): Promise<{ server: Server; origin: string; connection
   return { server, origin: `http://127.0.0.1:${port}`, connections: () => connections }
 }
 
-function put(origin: string, body: string, isRepeatable = true): ForwardedRequest {
+function put(origin: string, body: string): ForwardedRequest {
   const signal = AbortSignal.timeout(10_000)
   const bytes = Buffer.from(body)
-  return { origin, method: 'PUT', target: '/v1/x', headers: {}, body: bytes, isRepeatable, signal }
+  return { origin, method: 'PUT', target: '/v1/x', headers: {}, body: bytes, signal }
 }
 
-test('repeatable calls share connections, and each one gets its own response', async () => {
+test('calls share a bounded pool of connections, and each one gets its own response', async () => {
   const { origin, connections } = await startEcho()
   const client = new LeaderClient({ tls: null, clock: SYSTEM_CLOCK, plane: PLANE })
   closing.push(() => client.close())
@@ -45,7 +45,20 @@ test('repeatable calls share connections, and each one gets its own response', a
   const answers = await Promise.all(bodies.map((body) => client.send(put(origin, body))))
   expect(answers.map(({ body }) => body)).toEqual(bodies.map((body) => Buffer.from(body)))
   expect(answers[0]).toMatchObject({ status: 200, headers: { etag: '"7"' } })
-  expect(connections()).toBe(2)
+  await client.send(put(origin, 'later'))
+  expect(connections()).toBe(FORWARD_CONNECTIONS_MAX)
+})
+
+test('an aborted call fails at once, even if it still waits for a connection', async () => {
+  const { server, origin } = await startEcho()
+  server.removeAllListeners('request')
+  const client = new LeaderClient({ tls: null, clock: SYSTEM_CLOCK, plane: PLANE })
+  closing.push(() => client.close())
+  for (let i = 0; i < FORWARD_CONNECTIONS_MAX; i++) client.send(put(origin, 'a')).catch(() => {})
+  const abort = new AbortController()
+  const waiting = client.send({ ...put(origin, 'b'), signal: abort.signal })
+  abort.abort(new Error('another node leads'))
+  await expect(waiting).rejects.toThrow('another node leads')
 })
 
 test('a broken connection fails its pending calls; the next call gets a new one', async () => {
@@ -97,7 +110,6 @@ test('over TLS only a current member is accepted as the leader', async () => {
       target: '/v1/secrets/s',
       headers: {},
       body: Buffer.from('a secret'),
-      isRepeatable: true,
       signal: AbortSignal.timeout(5_000),
     })
     return status

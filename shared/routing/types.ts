@@ -178,7 +178,6 @@ export type CompiledRetry = {
   readonly backoffMs: number
   readonly backoffMsMax: number
   readonly budget: RetryBudgetOptions | null
-  readonly hedgeMs: number
 }
 
 export type RetryBudgetOptions = { readonly percent: number; readonly perSecond: number }

@@ -1,5 +1,5 @@
 /**
- * Goal: retries, timeouts, hedged requests and breakers work exactly as configured. Method: one worker and real targets
+ * Goal: retries, timeouts and breakers work exactly as configured. Method: one worker and real targets
  * that fail on command, with every received request counted.
  */
 import type { IncomingMessage, ServerResponse } from 'node:http'
@@ -181,46 +181,6 @@ describe('time limits of a route', () => {
       api('x', '/', { ...targets(slow.url), timeouts: { requestMs: 1_000 } }),
     )
     expect(await (await fetch(gateway.url)).text()).toBe('begun and done')
-  })
-})
-
-describe('a second attempt in parallel with a slow one', () => {
-  test('is made only if configured, and the first response counts', async () => {
-    const [slow, fast] = [await target(never), await target(says(200, 'fast'))]
-    const both = { targets: [{ url: slow.url, weight: 1_000 }, { url: fast.url }] }
-    const gateway = await worker(api('x', '/', { ...both, hedge: { afterMs: 30 } }))
-    expect(await (await fetch(gateway.url)).text()).toBe('fast')
-    expect(slow.requests).toHaveLength(1)
-    await until('the first to be given up', () => slow.requests[0]?.destroyed)
-    // The cancelled attempt counts neither as a success nor as a failure of its target.
-    const report = () => reportUpstreams(gateway.upstreams.all(), 0)[0]?.targets
-    expect(report()?.map(({ inFlight, failures }) => [inFlight, failures])).toEqual([
-      [0, 0],
-      [0, 0],
-    ])
-    // Not for a request that may have an effect, nor for one with a body.
-    const timeouts = { requestMs: 120 }
-    gateway.adopt(api('x', '/', { ...both, hedge: { afterMs: 30 }, timeouts }))
-    expect((await fetch(gateway.url, { method: 'POST' })).status).toBe(504)
-    expect((await fetch(gateway.url, { method: 'PUT', body: 'x' })).status).toBe(504)
-    expect(fast.requests).toHaveLength(1)
-  })
-
-  test('does not affect the first one if it fails, and is awaited if the first one does', async () => {
-    let answer: (status: number) => void = () => {}
-    const first = await target((_request, response) => {
-      answer = (status) => {
-        response.statusCode = status
-        response.end('first')
-      }
-    })
-    const ill = await target(says(500))
-    const both = { targets: [{ url: first.url, weight: 1_000 }, { url: ill.url }] }
-    const gateway = await worker(api('x', '/', { ...both, hedge: { afterMs: 20 } }))
-    const asked = fetch(gateway.url)
-    await until('the second attempt', () => gateway.slots[SLOT.upstreamErrors + 2] === 1)
-    answer(200)
-    expect(await (await asked).text()).toBe('first')
   })
 })
 

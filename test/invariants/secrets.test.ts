@@ -168,9 +168,8 @@ test('no option of an upstream or a route sends a Secret to another destination'
     sni: { ...targets(tls), hostHeader: 'target', tls: { serverName: 'evil.test' } },
     retry: targets(dead, other.url),
     status: { ...targets(failing.url, other.url), retries: { attempts: 1, statuses: [503] } },
-    hedge: {
+    timeout: {
       ...targets(silent.url, other.url),
-      hedge: { afterMs: 1 },
       retries: { attempts: 1, perTryMs: 30 },
     },
   }

@@ -108,36 +108,6 @@ export class Attempts {
     return stop
   }
 
-  /** Chooses a target for a hedge. Returns null if there is no other target, or the retry budget is used up. */
-  hedge(nowMs: number): LiveTarget | null {
-    if (this.target === null || this.#hasSession) return null
-    const tried = [...this.#failed, this.target]
-    const other = chooseTarget(this.#live, this.#context.exchange, tried, nowMs)
-    if (other === null || tried.includes(other) || !this.#takeFromBudget()) return null
-    this.#services.metrics.count('retries')
-    return other
-  }
-
-  /** The hedge has a response, so its target replaces the first one. */
-  hedgeWon(target: LiveTarget): void {
-    // The first target might still have responded, so this is not a failure.
-    this.leave()
-    this.target = target
-    this.#context.attempt.target = target.target.origin
-  }
-
-  /** Counts the failure of a hedge. */
-  hedgeFailed(target: LiveTarget, failure: UpstreamFailure): void {
-    const { metrics, now, upstreams } = this.#services
-    metrics.upstreamFailed(this.#compiled.key, failure.code)
-    if (isTargetsFault(failure)) {
-      // Without its code: a hedge also fails by a status, which is not a malformed response.
-      upstreams.noteFailure(this.#live, target, { detail: failure.detail })
-      this.#live.selector.failed(target, now())
-    }
-    callEnded(target.state)
-  }
-
   /** Counts a failed attempt in the metrics and on the status page. `judge` decides about the target's health. */
   count(failure: UpstreamFailure): void {
     this.#services.metrics.upstreamFailed(this.#compiled.key, failure.code)
@@ -216,7 +186,7 @@ export class Attempts {
     },
   ): boolean {
     // A server that cannot be reached has lost its sessions.
-    if (this.#hasSession && !attempt.isSent) return false
+    if (this.#context.outgoing.pinned !== null && !attempt.isSent) return false
     const { isRepeatable } = this
     const failed = { ...attempt, isRepeatable, code: failure.code, attemptsLeft: this.#left }
     return mayRetry(failed) && this.#takeFromBudget()
@@ -274,10 +244,6 @@ export class Attempts {
   get #mustAwaitRefresh(): boolean {
     const isRetry = this.#failed.length > 0
     return isRetry && !this.#hasAwaitedRefresh && this.#live.discovery?.isRefreshing === true
-  }
-
-  get #hasSession(): boolean {
-    return this.#context.outgoing.pinned !== null
   }
 
   get #left(): number {

@@ -17,13 +17,13 @@ import type { RequestServices } from '../services.ts'
 import type {
   UpstreamCall,
   UpstreamFailure,
+  UpstreamHandler,
 } from '../../upstream/connections/upstream-connection.ts'
 import { noteGrpcStatus, readGrpcStatus } from '../outcome.ts'
 import { RpcEndReader } from '../../http/rpc-end.ts'
 import { record } from '../record.ts'
 import { httpDate } from '../../http/http-date.ts'
 import { Attempts } from './attempts.ts'
-import { Hedge, mayHedge, type HedgeOwner } from './hedge.ts'
 import { endpointFilter, isEventSource } from './endpoint-event.ts'
 import { Mirror } from './mirror.ts'
 import { responseTrailers } from './pass-trailers.ts'
@@ -59,7 +59,7 @@ const CALL_TIMEOUT: UpstreamFailure = {
  * Forwards one request to a target and streams the response back, with backpressure both ways. Always ends in one call of
  * `record`. Creates timers only for options that need them.
  */
-export class Forwarding implements ExchangeHandler, HedgeOwner, BodyOwner, RouteHolder {
+export class Forwarding implements ExchangeHandler, UpstreamHandler, BodyOwner, RouteHolder {
   readonly #context: RequestContext
   readonly #services: RequestServices
   readonly #compiled: CompiledUpstream
@@ -80,7 +80,6 @@ export class Forwarding implements ExchangeHandler, HedgeOwner, BodyOwner, Route
   #credential: TargetCredential | null = null
   /** The request was sent again because a target rejected its credential. */
   #isReplayed = false
-  #hedge: Hedge | null = null
   #mirrors: readonly Mirror[] | null = null
   /** The request takes longer than one read, so `RouteDrain` watches it. */
   #isHeld = false
@@ -143,7 +142,7 @@ export class Forwarding implements ExchangeHandler, HedgeOwner, BodyOwner, Route
     this.#context.attempt.upstreamMs = firstByteMs
     const effective = this.#readStatus(status, fields)
     metrics.upstreamResponded(this.#compiled.key, effective, firstByteMs)
-    if (effective >= 400 && this.#mayRetryStatus(effective)) {
+    if (effective >= 400 && this.#attempts.mayRetryStatus(effective, this.#isBodyGone)) {
       this.#call?.abort()
       this.#attempts.judgeStatus(effective)
       this.#retry()
@@ -162,7 +161,7 @@ export class Forwarding implements ExchangeHandler, HedgeOwner, BodyOwner, Route
       this.#fail(notGrpcReply(status))
       return
     }
-    if (this.#timers !== null) this.#stopWaiting()
+    this.#timers?.stopWaiting()
     this.#phase = 'responding'
     this.#context.response.status = status
     this.#context.internal.forwarding = this
@@ -209,7 +208,7 @@ export class Forwarding implements ExchangeHandler, HedgeOwner, BodyOwner, Route
   }
 
   onUpgrade(fields: Fields, stream: ByteStream): void {
-    this.#stopWaiting()
+    this.#timers?.stopWaiting()
     if (this.#isHeld) this.#release()
     this.#attempts.judge(true)
     this.#attempts.settle()
@@ -256,20 +255,6 @@ export class Forwarding implements ExchangeHandler, HedgeOwner, BodyOwner, Route
     else if (isGrpc && isPastDeadline(exchange, this.#services.now() - startedAtMs))
       this.#onDeadline()
     else this.#attemptFailed(failure, false)
-  }
-
-  onHedgeWon(hedge: Hedge): void {
-    this.#call?.abort()
-    this.#call = hedge.call
-    this.#hedge = null
-    this.#attempts.hedgeWon(hedge.target)
-  }
-
-  onHedgeLost(hedge: Hedge, failure: UpstreamFailure): void {
-    this.#attempts.hedgeFailed(hedge.target, failure)
-    this.#hedge = null
-    // Without a first failure, the first attempt is still in flight.
-    if (hedge.firstFailure !== null) this.#fail(replyFor(hedge.firstFailure))
   }
 
   onBodyData(bytes: Buffer, from: number, to: number): boolean {
@@ -424,9 +409,6 @@ export class Forwarding implements ExchangeHandler, HedgeOwner, BodyOwner, Route
     this.#context.internal.grpcStatus = null
     this.#context.internal.responseError = null
     if (retry.perTryMs > 0) this.#after('attempt', retry.perTryMs, () => this.#onTryTimeout())
-    if (retry.hedgeMs > 0 && mayHedge(this.#context)) {
-      this.#after('hedge', retry.hedgeMs, () => this.#startHedge())
-    }
     this.#context.attempt.startedAtMs = nowMs
     const call = callTarget(this.#context, this.#compiled, { live: target, credential }, this)
     if ('reply' in call) {
@@ -455,13 +437,6 @@ export class Forwarding implements ExchangeHandler, HedgeOwner, BodyOwner, Route
       this.#breakOff(failure)
       return
     }
-    if (this.#hedge !== null) {
-      this.#timers?.stopAttempt()
-      this.#attempts.leave()
-      this.#call = null
-      this.#hedge.firstFailure = failure
-      return
-    }
     const attempt = { isSent: this.#isSent, isBodyStarted: this.#isBodyGone, isTryTimeout }
     if (this.#attempts.mayRetry(failure, attempt)) this.#retry()
     else this.#fail(this.#attempts.replyFor(failure, this.#isSent))
@@ -483,7 +458,6 @@ export class Forwarding implements ExchangeHandler, HedgeOwner, BodyOwner, Route
     if (isForbidden || this.#isReplayed || this.#isBodyGone) return false
     this.#isReplayed = true
     this.#call?.abort()
-    this.#dropHedge()
     this.#timers?.stopAttempt()
     this.#call = null
     this.#body = null
@@ -537,10 +511,6 @@ export class Forwarding implements ExchangeHandler, HedgeOwner, BodyOwner, Route
     // A mirror gets one copy.
     internal.mirrors = null
     new Forwarding(this.#context, upstream, this.#services).start()
-  }
-
-  #mayRetryStatus(status: number): boolean {
-    return this.#hedge === null && this.#attempts.mayRetryStatus(status, this.#isBodyGone)
   }
 
   /** Part of the body was streamed to a target, so it cannot be sent again. */
@@ -610,29 +580,6 @@ export class Forwarding implements ExchangeHandler, HedgeOwner, BodyOwner, Route
     this.#response.abort()
   }
 
-  #startHedge(): void {
-    const nowMs = this.#services.now()
-    const target = this.#attempts.hedge(nowMs)
-    if (target === null) return
-    const credential = credentialFor(this.#context, this.#compiled, target)
-    // A hedge that has to wait gains nothing.
-    if (credential instanceof Promise || (credential !== null && 'status' in credential)) return
-    const hedge = new Hedge(this, target)
-    const call = callTarget(this.#context, this.#compiled, { live: target, credential }, hedge)
-    if ('reply' in call) {
-      hedge.drop()
-      return
-    }
-    this.#hedge = hedge
-    this.#context.attempt.startedAtMs = nowMs
-    hedge.start(call)
-  }
-
-  #dropHedge(): void {
-    this.#hedge?.drop()
-    this.#hedge = null
-  }
-
   #after(which: TimerName, ms: number, run: () => void): void {
     this.#setTimer(which, this.#services.after(ms, run))
   }
@@ -640,12 +587,6 @@ export class Forwarding implements ExchangeHandler, HedgeOwner, BodyOwner, Route
   #setTimer(which: TimerName, stop: () => void): void {
     this.#timers ??= new RequestTimers()
     this.#timers.set(which, stop)
-  }
-
-  /** Stops the timers and the hedge of a request that waits for its response. */
-  #stopWaiting(): void {
-    if (this.#hedge !== null) this.#dropHedge()
-    this.#timers?.stopWaiting()
   }
 
   #fail(given: Reply): void {
@@ -671,7 +612,6 @@ export class Forwarding implements ExchangeHandler, HedgeOwner, BodyOwner, Route
     assert(this.#phase !== 'over', 'a request ends once')
     this.#phase = 'over'
     if (this.#isHeld) this.#release()
-    if (this.#hedge !== null) this.#dropHedge()
     this.#timers?.stopAll()
     if (this.#mirrors !== null) for (const mirror of this.#mirrors) mirror.onRequestOver()
     this.#call = null

@@ -56,14 +56,6 @@ export const retriesSchema = z.strictObject({
     ),
 })
 
-/** Sends a second attempt while a slow first one is still running. */
-export const hedgeSchema = z.strictObject({
-  afterMs: millisecondsSchema.describe(
-    'If a request has no response after this time, send it to a second target too. The first response wins. Only ' +
-      'for idempotent methods without a body.',
-  ),
-})
-
 /** Decides when to stop sending requests to an upstream. */
 export const breakerSchema = z.strictObject({
   failurePercent: z
@@ -105,5 +97,4 @@ export const breakerSchema = z.strictObject({
 })
 
 export type RetriesSpec = z.infer<typeof retriesSchema>
-export type HedgeSpec = z.infer<typeof hedgeSchema>
 export type BreakerSpec = z.infer<typeof breakerSchema>

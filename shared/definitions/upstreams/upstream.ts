@@ -11,7 +11,7 @@ import { millisecondsSchema, nameSchema, NAME_PATTERN } from '../common.ts'
 import { discoverSchema } from './discovery.ts'
 import { healthSchema } from './health.ts'
 import { keySourceSchema } from '../key-source.ts'
-import { breakerSchema, hedgeSchema, retriesSchema } from './retries.ts'
+import { breakerSchema, retriesSchema } from './retries.ts'
 import { stickySchema } from './sticky.ts'
 import { upstreamTlsSchema } from './upstream-tls.ts'
 import type { ProtocolName } from '../../registry.ts'
@@ -157,9 +157,6 @@ export const upstreamSpecSchema = z
       ),
     timeouts: timeoutsSchema.optional().describe('How long the gateway waits for targets.'),
     retries: retriesSchema.optional().describe('When a failed request is retried.'),
-    hedge: hedgeSchema
-      .optional()
-      .describe('Send slow requests to a second target. Omitted: never.'),
     breaker: breakerSchema
       .optional()
       .describe('Refuses requests for a while when too many fail. Omitted: never.'),

@@ -1,4 +1,4 @@
-import type { BreakerSpec, HedgeSpec, RetriesSpec } from '../../definitions/upstreams/retries.ts'
+import type { BreakerSpec, RetriesSpec } from '../../definitions/upstreams/retries.ts'
 import type { BreakerOptions, CompiledRetry } from '../types.ts'
 
 const RETRIES_PER_SECOND_DEFAULT = 10
@@ -16,15 +16,11 @@ const PLAIN: CompiledRetry = {
   backoffMs: 0,
   backoffMsMax: 0,
   budget: null,
-  hedgeMs: 0,
 }
 
 /** Returns retry options with their defaults. */
-export function compileRetry(
-  retries: RetriesSpec | undefined,
-  hedge: HedgeSpec | undefined,
-): CompiledRetry {
-  if (retries === undefined && hedge === undefined) return PLAIN
+export function compileRetry(retries: RetriesSpec | undefined): CompiledRetry {
+  if (retries === undefined) return PLAIN
   const { budget, backoff } = retries ?? {}
   return {
     statuses: retries?.statuses ?? PLAIN.statuses,
@@ -35,7 +31,6 @@ export function compileRetry(
       budget === undefined
         ? null
         : { percent: budget.percent, perSecond: budget.perSecond ?? RETRIES_PER_SECOND_DEFAULT },
-    hedgeMs: hedge?.afterMs ?? 0,
   }
 }
 

@@ -74,7 +74,6 @@ export function compileUpstream(key: string, spec: UpstreamSpec): CompiledUpstre
     sendsVia: spec.via ?? true,
     retry: compileRetry(
       defaults === undefined ? spec.retries : { ...defaults.retries, ...spec.retries },
-      spec.hedge,
     ),
     breaker: compileBreaker(spec.breaker),
     tls: spec.tls ?? null,

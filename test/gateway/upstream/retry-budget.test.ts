@@ -27,10 +27,7 @@ test("some retries per second are always allowed, and a quiet time saves up one 
 })
 
 test('delays grow up to their limit, and are spread over the whole range', () => {
-  const { ...retry } = compileRetry(
-    { attempts: 5, backoff: { baseMs: 100, maxMs: 300 } },
-    undefined,
-  )
+  const { ...retry } = compileRetry({ attempts: 5, backoff: { baseMs: 100, maxMs: 300 } })
   const random = new Random(1)
   for (const [retryNumber, bound] of [
     [1, 100],
@@ -43,7 +40,7 @@ test('delays grow up to their limit, and are spread over the whole range', () =>
     expect(Math.max(...waits)).toBeGreaterThan(bound * 0.95)
     expect(Math.min(...waits)).toBeLessThan(bound * 0.05)
   }
-  expect(retryDelayMs(compileRetry({ attempts: 1 }, undefined), 1, random)).toBe(0)
+  expect(retryDelayMs(compileRetry({ attempts: 1 }), 1, random)).toBe(0)
 })
 
 test.for([
@@ -53,7 +50,7 @@ test.for([
   ['a body that began to flow', { isBodyStarted: true }, 503, false],
   ['no attempts left', { attemptsLeft: 0 }, 503, false],
 ] as const)('%s', ([, more, status, expected]) => {
-  const retry = compileRetry({ attempts: 1, statuses: [502, 503] }, undefined)
+  const retry = compileRetry({ attempts: 1, statuses: [502, 503] })
   const attempt = { isRepeatable: true, isBodyStarted: false, attemptsLeft: 1 }
   expect(mayRetryStatus(retry, status, { ...attempt, ...more })).toBe(expected)
 })

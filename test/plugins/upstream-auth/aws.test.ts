@@ -172,17 +172,6 @@ test('each attempt is signed for its own target, after rewrites, scripts and Sec
   await expectSigned(failing, 'lambda', Math.max(1, failing.seen.length))
 })
 
-test('a hedge is signed for its own target', async () => {
-  const [silent, good] = [await startServer(() => {}), await startServer()]
-  const upstream = { ...targets(silent.url, good.url), hedge: { afterMs: 1 } }
-  const { send } = await startGateway(
-    ...SECRETS,
-    api('aws', '/', upstream, { plugins: { 'upstream-auth': awsFor('lambda') } }),
-  )
-  expect([(await send()).status, (await send()).status]).toEqual([200, 200])
-  await expectSigned(good, 'lambda', 2)
-})
-
 test('nothing is signed for a host that the Secret or --aws-hosts does not list', async () => {
   const target = await startServer()
   const own = { 'upstream-auth': { aws: { service: 'sts', region: 'us-east-1' } } }

@@ -262,7 +262,6 @@ test.for([
   ],
   [{ retries: { statuses: [503] } }, 'spec.retries.attempts: is required'],
   [{ retries: { attempts: 1, statuses: [399] } }, 'spec.retries.statuses.0: must be at least 400'],
-  [{ hedge: { afterMs: 0 } }, 'spec.hedge.afterMs: must be at least 1'],
   [{ breaker: { probe: 1 } }, 'spec.breaker.probe: unknown field, did you mean "probes"?'],
   [{ targets: undefined }, 'spec.targets: is required, unless there is `discover`'],
   [{ hashOn: { header: 'x' } }, 'spec.hashOn: applies only to `balance: hash`'],

@@ -5,7 +5,7 @@ import { readFileSync } from 'node:fs'
 import { dirname, join, normalize } from 'node:path'
 import { describe, expect, test } from 'vitest'
 import { registered } from '#shared/registry.ts'
-import type { Exchange } from '#gateway/http/exchange.ts'
+import type { HttpExchange } from '#gateway/http/exchange.ts'
 import { RequestContext } from '#gateway/request/context.ts'
 
 const ROOT = join(import.meta.dirname, '..')
@@ -480,7 +480,7 @@ test('no plugin reads or builds header lines', () => {
 })
 
 test('the request context has at most 20 members', () => {
-  const context = new RequestContext({} as Exchange, 0)
+  const context = new RequestContext({} as HttpExchange, 0)
   const methods = Object.getOwnPropertyNames(RequestContext.prototype).filter(
     (name) => name !== 'constructor',
   )

@@ -1,6 +1,8 @@
 import type { HostCache } from './host-cache.ts'
-import type { TrustedProxies } from './trusted-proxies.ts'
-import type { TlsFacts } from '../http/exchange.ts'
+import { clientOf, isSecure, proxiedPort, type TrustedProxies } from './trusted-proxies.ts'
+import type { Fields } from '#shared/http1/fields.ts'
+import type { ExchangeClient, TlsFacts } from '../http/exchange.ts'
+import { hasBorrowedAddress } from '../http/relayed.ts'
 
 /** Facts about the client of a connection. */
 export type ClientFacts = {
@@ -23,4 +25,40 @@ export type ConnectionFacts = {
   /** Null: the peer is not trusted to report client addresses. */
   readonly trusted: TrustedProxies | null
   readonly hostCache: HostCache
+}
+
+/** Reused, so that a request allocates no object for it. */
+const client: { -readonly [Name in keyof ExchangeClient]: ExchangeClient[Name] } = {
+  clientAddress: '',
+  peerAddress: '',
+  localAddress: '',
+  localPort: 0,
+  isTls: false,
+  isFromProxy: false,
+  hasBorrowedAddress: false,
+  forwardedLines: '',
+  tls: null,
+}
+
+/** Describes the client of a request with these header fields. The next call overwrites the result. */
+export function describeClient(connection: ConnectionFacts, fields: Fields): ExchangeClient {
+  const address = clientOf(connection, fields)
+  const isTls = isSecure(connection, fields)
+  client.clientAddress = address
+  client.peerAddress = connection.clientAddress
+  client.localAddress = connection.localAddress
+  client.localPort = connection.localPort
+  client.isTls = isTls
+  client.isFromProxy = connection.trusted !== null
+  client.hasBorrowedAddress = hasBorrowedAddress(
+    fields,
+    connection.isAddressReported ? address : null,
+  )
+  client.forwardedLines = connection.hostCache.forwardedLines(
+    address,
+    isTls,
+    proxiedPort(connection, fields),
+  )
+  client.tls = connection.tls
+  return client
 }

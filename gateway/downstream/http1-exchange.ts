@@ -1,15 +1,16 @@
 import { assert } from '#shared/assert.ts'
-import type { ByteStream, Exchange, ExchangeHandler, TlsFacts } from '../http/exchange.ts'
-import type { Fields } from '#shared/http1/fields.ts'
+import {
+  HttpExchange,
+  type ByteStream,
+  type ExchangeHandler,
+  type RequestTarget,
+} from '../http/exchange.ts'
 import { CHUNKED_LINE, lastChunk, lengthLine, statusLine } from '#shared/http1/serialise.ts'
 import { OPTION } from '#shared/http1/connection-options.ts'
 import { removeNamedByConnection } from '../http/hop-by-hop.ts'
-import type { ConnectionFacts } from './client-facts.ts'
-import type { RequestTarget } from './request-target.ts'
+import { describeClient, type ConnectionFacts } from './client-facts.ts'
 import type { RequestHead } from '#shared/http1/request-head.ts'
 import type { WriteBatcher } from '../http/write-batcher.ts'
-import { clientOf, isSecure, proxiedPort } from './trusted-proxies.ts'
-import { hasBorrowedAddress } from '../http/relayed.ts'
 
 /** The parts of a connection that an exchange uses. */
 type ExchangeConnection = ConnectionFacts & {
@@ -28,28 +29,8 @@ type ExchangeConnection = ConnectionFacts & {
 }
 
 /** One HTTP/1 request and its response. */
-export class Http1Exchange implements Exchange {
-  readonly method: string
-  readonly host: string
-  readonly authority: string
-  readonly path: string
-  readonly query: string
-  readonly hasQuery: boolean
-  readonly clientAddress: string
-  readonly peerAddress: string
-  readonly localAddress: string
-  readonly localPort: number
-  readonly isTls: boolean
-  readonly isFromProxy: boolean
-  readonly hasBorrowedAddress: boolean
-  readonly forwardedLines: string
-  readonly tls: TlsFacts | null
-  readonly protocol: 'HTTP/1.0' | 'HTTP/1.1'
-  readonly fields: Fields
-  readonly bodyLength: number | null
-  readonly expectsContinue: boolean
+export class Http1Exchange extends HttpExchange {
   isBodyUncertain: boolean
-  readonly wantsUpgrade: boolean
   readonly #connection: ExchangeConnection
   #handler: ExchangeHandler | null = null
   /** The exchange has ended: no further events, and all calls are ignored. */
@@ -63,35 +44,15 @@ export class Http1Exchange implements Exchange {
 
   constructor(connection: ExchangeConnection, target: RequestTarget) {
     const { head } = connection
-    this.#connection = connection
-    this.method = head.method
-    this.host = target.host
-    this.authority = target.authority
-    this.path = target.path
-    this.query = target.query
-    this.hasQuery = target.hasQuery
-    this.peerAddress = connection.clientAddress
-    // Most connections come from clients, not from trusted proxies.
-    const isFromProxy = connection.trusted !== null
-    this.clientAddress = isFromProxy ? clientOf(connection, head.fields) : this.peerAddress
-    this.localAddress = connection.localAddress
-    this.localPort = connection.localPort
-    this.isTls = isFromProxy ? isSecure(connection, head.fields) : connection.tls !== null
-    this.isFromProxy = isFromProxy
-    this.hasBorrowedAddress = hasBorrowedAddress(
-      head.fields,
-      connection.isAddressReported ? this.clientAddress : null,
+    super(
+      head,
+      target,
+      describeClient(connection, head.fields),
+      head.minor === 0 ? 'HTTP/1.0' : 'HTTP/1.1',
     )
-    const port = isFromProxy ? proxiedPort(connection, head.fields) : null
-    this.forwardedLines = connection.hostCache.forwardedLines(this.clientAddress, this.isTls, port)
-    this.tls = connection.tls
-    this.protocol = head.minor === 0 ? 'HTTP/1.0' : 'HTTP/1.1'
-    this.fields = head.fields
+    this.#connection = connection
     if ((head.options & OPTION.OTHER) !== 0) removeNamedByConnection(head.fields)
-    this.bodyLength = head.bodyLength
-    this.expectsContinue = head.expectsContinue && this.bodyLength !== 0
     this.isBodyUncertain = this.expectsContinue
-    this.wantsUpgrade = head.wantsUpgrade
   }
 
   /** Null once the exchange has ended. */
@@ -114,15 +75,11 @@ export class Http1Exchange implements Exchange {
     return this.#endsWithConnection
   }
 
-  header(name: string): string | undefined {
-    return this.fields.get(name)
-  }
-
   attach(handler: ExchangeHandler): void {
     this.#handler = handler
   }
 
-  closeAfterResponse(): void {
+  override closeAfterResponse(): void {
     this.#isLast = true
   }
 

@@ -1,18 +1,15 @@
 import { assert } from '#shared/assert.ts'
-import type { Fields } from '#shared/http1/fields.ts'
 import { ERROR, PAYLOAD_BYTES_MAX, type RawFields } from '../http/http2/frames.ts'
 import type { CloseCause, Http2Stream, StreamHandler } from '../http/http2/stream.ts'
 import { CLIENT_DROPPED_BYTES_MAX, CLIENT_LINGER_MS } from '../base/limits.ts'
 import { duplexOf } from '../http/http2/stream-duplex.ts'
 import type { Deadline, Deadlines } from '../base/deadlines.ts'
-import type { ByteStream, Exchange, ExchangeHandler, TlsFacts } from '../http/exchange.ts'
+import { HttpExchange, type ByteStream, type ExchangeHandler } from '../http/exchange.ts'
 import { isGrpc } from '../http/grpc.ts'
-import type { ConnectionFacts } from './client-facts.ts'
+import { describeClient, type ConnectionFacts } from './client-facts.ts'
 import { refusalOfFields, type Http2Refusal, type Http2Request } from './http2-request.ts'
 import { addLines } from '../http/http2/outgoing-fields.ts'
 import { isRefused, readTrailers } from '../http/http2/raw-fields.ts'
-import { clientOf, isSecure, proxiedPort } from './trusted-proxies.ts'
-import { hasBorrowedAddress } from '../http/relayed.ts'
 
 /** The field of a 101 response that has no meaning on HTTP/2 (RFC 8441 5). */
 const NO_ACCEPT = 'sec-websocket-accept'
@@ -29,28 +26,8 @@ type StreamConnection = {
 }
 
 /** One request of an HTTP/2 connection, and its stream. */
-export class Http2Exchange implements Exchange, StreamHandler {
-  readonly method: string
-  readonly host: string
-  readonly authority: string
-  readonly path: string
-  readonly query: string
-  readonly hasQuery: boolean
-  readonly clientAddress: string
-  readonly peerAddress: string
-  readonly localAddress: string
-  readonly localPort: number
-  readonly isTls: boolean
-  readonly isFromProxy: boolean
-  readonly hasBorrowedAddress: boolean
-  readonly forwardedLines: string
-  readonly tls: TlsFacts | null
-  readonly protocol = 'HTTP/2'
-  readonly fields: Fields
-  readonly secretNames: readonly string[] | null
-  readonly bodyLength: number | null
-  readonly expectsContinue: boolean
-  readonly wantsUpgrade: boolean
+export class Http2Exchange extends HttpExchange implements StreamHandler {
+  override readonly secretNames: readonly string[] | null
   readonly #connection: StreamConnection
   readonly #stream: Http2Stream
   #handler: ExchangeHandler | null = null
@@ -74,37 +51,13 @@ export class Http2Exchange implements Exchange, StreamHandler {
   #sentBytes = 0
 
   constructor(connection: StreamConnection, stream: Http2Stream, request: Http2Request) {
-    const { target } = request
+    super(request, request.target, describeClient(connection.client, request.fields), 'HTTP/2')
     this.#connection = connection
     this.#stream = stream
-    this.method = request.method
-    this.host = target.host
-    this.authority = target.authority
-    this.path = target.path
-    this.query = target.query
-    this.hasQuery = target.hasQuery
-    const { client } = connection
-    this.peerAddress = client.clientAddress
-    this.clientAddress = clientOf(client, request.fields)
-    this.localAddress = client.localAddress
-    this.localPort = client.localPort
-    this.tls = client.tls
-    this.isTls = isSecure(client, request.fields)
-    this.isFromProxy = client.trusted !== null
-    this.hasBorrowedAddress = hasBorrowedAddress(
-      request.fields,
-      client.isAddressReported ? this.clientAddress : null,
-    )
-    const port = proxiedPort(client, request.fields)
-    this.forwardedLines = client.hostCache.forwardedLines(this.clientAddress, this.isTls, port)
-    this.fields = request.fields
     this.secretNames = stream.secrets
-    this.bodyLength = request.bodyLength
-    this.expectsContinue = request.expectsContinue
-    this.wantsUpgrade = request.isWebSocket
-    this.#isBodyWhole = request.bodyLength === 0 && !request.isWebSocket
+    this.#isBodyWhole = request.bodyLength === 0 && !request.wantsUpgrade
     stream.handler = this
-    if (stream.isRead || request.isWebSocket) return
+    if (stream.isRead || request.wantsUpgrade) return
     if (request.bodyLength !== null) stream.expectLength(request.bodyLength)
     // Content-Length is 0, and only the end of the stream is still to come.
     if (this.#isBodyWhole) stream.resume()
@@ -119,7 +72,7 @@ export class Http2Exchange implements Exchange, StreamHandler {
     return this.expectsContinue && !this.#hasSentContinue
   }
 
-  header(name: string): string | undefined {
+  override header(name: string): string | undefined {
     if (this.wantsUpgrade && name === 'upgrade') return 'websocket'
     if (name === 'host') return this.authority
     return this.fields.get(name)

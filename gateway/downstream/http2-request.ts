@@ -9,7 +9,8 @@ import type { RawFields } from '../http/http2/frames.ts'
 import { contentLength } from '../http/http2/content-length.ts'
 import { isRefused, readFields } from '../http/http2/raw-fields.ts'
 import type { HostCache } from './host-cache.ts'
-import { isRefusal, readTargetFor, type RequestTarget } from './request-target.ts'
+import type { RequestTarget } from '../http/exchange.ts'
+import { isRefusal, readTargetFor } from './request-target.ts'
 
 /** The validated head of an HTTP/2 request. */
 export type Http2Request = {
@@ -20,7 +21,7 @@ export type Http2Request = {
   readonly bodyLength: number | null
   readonly expectsContinue: boolean
   /** An extended CONNECT for a WebSocket stream (RFC 8441). */
-  readonly isWebSocket: boolean
+  readonly wantsUpgrade: boolean
 }
 
 /** Why a request is refused. `isMalformed`: it breaks a rule of HTTP/2 itself (RFC 9113 8.1.1). */
@@ -70,7 +71,7 @@ export function readHttp2Request(
     fields,
     bodyLength,
     expectsContinue: expectation !== undefined && bodyLength !== 0,
-    isWebSocket,
+    wantsUpgrade: isWebSocket,
   }
 }
 

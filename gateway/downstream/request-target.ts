@@ -1,22 +1,12 @@
 import { errorMessage } from '#shared/traffic-messages.ts'
 import type { Refusal } from '#shared/http1/head-bounds.ts'
+import type { RequestTarget } from '../http/exchange.ts'
 
 /** The cached host of a connection: a `HostCache`. */
 type KnownHost = {
   readonly authority: string
   readonly host: string | null
   read(authority: string): void
-}
-
-/** The parsed target of a request. */
-export type RequestTarget = {
-  /** As in `X-Forwarded-Host`. */
-  readonly authority: string
-  /** Lower case, without port and brackets. */
-  readonly host: string
-  readonly path: string
-  readonly query: string
-  readonly hasQuery: boolean
 }
 
 const SLASH = 47

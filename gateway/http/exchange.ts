@@ -30,10 +30,7 @@ export type ClientCertificateFacts = {
   readonly validToMs: number
 }
 
-/**
- * One request and its response, independent of the protocol. Listeners implement it, and the pipeline uses it. The listener has
- * checked the head. It is also the `RequestView` that routes are matched with.
- */
+/** A request as the client sent it, independent of the protocol. The listener has checked the head. Routes are matched with it. */
 export type Exchange = {
   readonly method: string
   /** Lower case, without a port. Empty: the client sent none. */
@@ -59,66 +56,150 @@ export type Exchange = {
   readonly isFromProxy: boolean
   /** A gateway has sent the request, and `clientAddress` is not known to be that of its client. */
   readonly hasBorrowedAddress: boolean
-  /** `peerAddress` as the last value of X-Forwarded-For, then X-Real-IP, X-Forwarded-Proto, -Host and -Port, each with its CRLF. */
-  readonly forwardedLines: string
   /** The handshake with the gateway. Null: none. */
   readonly tls: TlsFacts | null
   readonly protocol: 'HTTP/1.0' | 'HTTP/1.1' | 'HTTP/2'
-  /** The header fields, as received and in order. The connection reuses them: do not read them after `end` or `abort`. */
-  readonly fields: Fields
-  /** HTTP/2: the fields that the client marked as never indexed. A proxy must keep the mark (RFC 7541 7.1.3). */
-  readonly secretNames?: readonly string[] | null
   /** Bytes of the request body. 0: no body. Null: unknown until its end. */
   readonly bodyLength: number | null
-  /** The client waits for `100 Continue` before it sends its body. */
-  readonly expectsContinue: boolean
-  /** No `100 Continue` was sent yet. After a final response, the client may or may not send its body (RFC 9110 10.1.1). */
-  readonly isBodyUncertain: boolean
   /** The client requests another protocol in its Upgrade field. */
   readonly wantsUpgrade: boolean
-  /** Returns a header by its lower-case name. Repeated headers are joined by `, `. Same lifetime as `fields`. */
+  /** Returns a header by its lower-case name. Repeated headers are joined by `, `. Do not call it after the request has ended. */
   header(name: string): string | undefined
+  /** Breaks off the response, so that the client cannot mistake a partial one for a complete one. */
+  abort(): void
+}
+
+/** The parts of an exchange that its request target determines. */
+export type RequestTarget = Pick<Exchange, 'host' | 'authority' | 'path' | 'query' | 'hasQuery'>
+
+/** The parts of an exchange that its head determines. */
+type ExchangeHead = Pick<
+  HttpExchange,
+  'method' | 'fields' | 'bodyLength' | 'expectsContinue' | 'wantsUpgrade'
+>
+
+/** The parts of an exchange that describe its client. An inner request copies them from the request that caused it. */
+export type ExchangeClient = Pick<
+  HttpExchange,
+  | 'clientAddress'
+  | 'peerAddress'
+  | 'localAddress'
+  | 'localPort'
+  | 'isTls'
+  | 'isFromProxy'
+  | 'hasBorrowedAddress'
+  | 'forwardedLines'
+  | 'tls'
+>
+
+/**
+ * One request and its response, as the pipeline uses it. Listeners and inner requests extend it. Plugins see only `Exchange`.
+ *
+ * This is the one base class of the gateway. Composition would cost every request another object, and every read another step.
+ */
+export abstract class HttpExchange implements Exchange {
+  readonly method: string
+  readonly host: string
+  readonly authority: string
+  readonly path: string
+  readonly query: string
+  readonly hasQuery: boolean
+  readonly clientAddress: string
+  readonly peerAddress: string
+  readonly localAddress: string
+  readonly localPort: number
+  readonly isTls: boolean
+  readonly isFromProxy: boolean
+  readonly hasBorrowedAddress: boolean
+  readonly tls: TlsFacts | null
+  readonly protocol: Exchange['protocol']
+  readonly bodyLength: number | null
+  readonly wantsUpgrade: boolean
+  /** `peerAddress` as the last value of X-Forwarded-For, then X-Real-IP, X-Forwarded-Proto, -Host and -Port, each with its CRLF. */
+  readonly forwardedLines: string
+  /** The header fields, as received and in order. The connection reuses them: do not read them after `end` or `abort`. */
+  readonly fields: Fields
+  /** The client waits for `100 Continue` before it sends its body. */
+  readonly expectsContinue: boolean
+  /** HTTP/2: the fields that the client marked as never indexed. A proxy must keep the mark (RFC 7541 7.1.3). */
+  declare readonly secretNames?: readonly string[] | null
+  /** No `100 Continue` was sent yet. After a final response, the client may or may not send its body (RFC 9110 10.1.1). */
+  abstract readonly isBodyUncertain: boolean
+  /** The attached handler. Null: there is none, or the exchange has ended. */
+  abstract readonly handler: ExchangeHandler | null
+
+  /** Copies the members of its arguments, which the caller may then reuse. */
+  constructor(
+    head: ExchangeHead,
+    target: RequestTarget,
+    client: ExchangeClient,
+    protocol: Exchange['protocol'],
+  ) {
+    this.method = head.method
+    this.host = target.host
+    this.authority = target.authority
+    this.path = target.path
+    this.query = target.query
+    this.hasQuery = target.hasQuery
+    this.clientAddress = client.clientAddress
+    this.peerAddress = client.peerAddress
+    this.localAddress = client.localAddress
+    this.localPort = client.localPort
+    this.isTls = client.isTls
+    this.isFromProxy = client.isFromProxy
+    this.hasBorrowedAddress = client.hasBorrowedAddress
+    this.tls = client.tls
+    this.protocol = protocol
+    this.bodyLength = head.bodyLength
+    this.wantsUpgrade = head.wantsUpgrade
+    this.forwardedLines = client.forwardedLines
+    this.fields = head.fields
+    this.expectsContinue = head.expectsContinue && head.bodyLength !== 0
+  }
+
+  header(name: string): string | undefined {
+    return this.fields.get(name)
+  }
+
   /**
    * Sets the handler of events. Call it in the tick in which the listener emits the exchange. Another handler may replace it
    * until `startBody`.
    */
-  attach(handler: ExchangeHandler): void
-  /** The attached handler. Null: there is none, or the exchange has ended. */
-  readonly handler: ExchangeHandler | null
+  abstract attach(handler: ExchangeHandler): void
   /** HTTP/1: makes the response the last one on its connection, as for any malformed request. Call it before `start`. */
   closeAfterResponse?(): void
   /** Starts to send the request body to the handler. Call it at most once. */
-  startBody(): void
+  abstract startBody(): void
   /** Continues the request body after `onBodyData` returned false. */
-  resumeBody(): void
+  abstract resumeBody(): void
   /** Sends an interim response (1xx), unless the client uses HTTP/1.0. `lines` as for `start`. Call it before `start`. */
-  inform(status: number, lines: string): void
+  abstract inform(status: number, lines: string): void
   /**
    * Starts the response. `lines` are header lines, each with its CRLF, one character per byte, without hop-by-hop fields and
    * Content-Length. `length` is that of the body; for HEAD and 304, of the body that is omitted. Null: unknown until its end. The head
    * may be buffered until `flush` or `end`. Call it once.
    */
-  start(status: number, lines: string, length: number | null): void
+  abstract start(status: number, lines: string, length: number | null): void
   /** Sends a piece of the response body. If it returns false, wait for `onDrain`. The caller may reuse the bytes afterwards. */
-  write(bytes: Buffer, from: number, to: number): boolean
+  abstract write(bytes: Buffer, from: number, to: number): boolean
   /** Sends everything that was buffered. */
-  flush(): void
+  abstract flush(): void
   /** Ends the response like `end`, but the handler still gets the rest of the request body. Call `end` or `abort` after it. */
-  endResponse(trailers: string): void
+  abstract endResponse(trailers: string): void
   /** Ends the response. `trailers` have the format of `lines`. Drops the rest of the request body. */
-  end(trailers?: string): void
+  abstract end(trailers?: string): void
   /**
    * Sends 101 with these header lines, or its equivalent in HTTP/2. Returns the stream for the new protocol. It begins with the
    * bytes that the client sent after its head. Ends the exchange.
    */
-  switchProtocols(lines: string): ByteStream
+  abstract switchProtocols(lines: string): ByteStream
   /** Closes the connection, so that the client cannot mistake a partial response for a complete one. After `endResponse`, like `end`. */
-  abort(): void
+  abstract abort(): void
 }
 
 /** Receives a response with header lines: the exchange, or a filter in front of it. */
 export type LineWriter = Pick<
-  Exchange,
+  HttpExchange,
   'start' | 'write' | 'flush' | 'endResponse' | 'end' | 'abort'
 > & {
   /** Drops a response whose body a plugin is still buffering, so that a reply can replace it. Returns false if there is none. */
@@ -161,4 +242,4 @@ export type RefusedRequest = {
 }
 
 /** Serves an exchange. Listeners call it for each request that they accept. */
-export type ServeExchange = (exchange: Exchange) => void
+export type ServeExchange = (exchange: HttpExchange) => void

@@ -5,7 +5,7 @@ import {
   type MessageName,
   type MessageValues,
 } from '#shared/traffic-messages.ts'
-import type { Exchange, ExchangeHandler, RefusedRequest } from './exchange.ts'
+import type { HttpExchange, ExchangeHandler, RefusedRequest } from './exchange.ts'
 import { isGrpc } from './grpc.ts'
 import { httpDate } from './http-date.ts'
 import { rpcReply } from './rpc-clients.ts'
@@ -120,7 +120,7 @@ export function bodyTooLarge(bytesMax: number): Reply {
 }
 
 /** Sends a reply, with `requestId` in a header, so that clients can report it. */
-export function sendReply(exchange: Exchange, given: Reply, requestId: string): void {
+export function sendReply(exchange: HttpExchange, given: Reply, requestId: string): void {
   const reply = rpcReply(exchange, given)
   const { status, body, code } = reply
   const isHead = exchange.method === 'HEAD'
@@ -135,7 +135,7 @@ export function sendReply(exchange: Exchange, given: Reply, requestId: string): 
 
 /** Describes a request that a listener refused, for metrics and access records. */
 export function refusedRequest(
-  peer: Pick<Exchange, 'clientAddress' | 'tls'>,
+  peer: Pick<HttpExchange, 'clientAddress' | 'tls'>,
   { code, status, body, message }: Reply,
   read: Pick<RefusedRequest, 'requestId' | 'protocol' | 'method' | 'target'>,
 ): RefusedRequest {

@@ -42,7 +42,7 @@ export function refuseAmbiguousPath(
  * pass, because protocols such as tus depend on them.
  */
 export function refuseMethodOverride(
-  { exchange, route }: RequestContext,
+  { internal: { exchange }, route }: RequestContext,
   { current: { table }, metrics }: Pick<SharedServices, 'current' | 'metrics'>,
 ): Reply | undefined {
   const { fields, host, localPort, path, query } = exchange

@@ -7,7 +7,7 @@ import type { RequestSecrets } from '../callers/secrets/request-secrets.ts'
 import type { FieldValue, FieldValues } from '#shared/records/access-record.ts'
 import type { Identity } from '../callers/consumers/identity.ts'
 import type { Fields } from '#shared/http1/fields.ts'
-import type { Exchange, ExchangeHandler } from '../http/exchange.ts'
+import type { Exchange, ExchangeHandler, HttpExchange } from '../http/exchange.ts'
 import type { BodyFilter } from './phases/body-filter.ts'
 import type { TunnelFilter, TunnelWriter } from './phases/tunnel-filter.ts'
 import { PLUGIN_SCOPE, type PluginScope } from './phases/plugin-scope.ts'
@@ -72,49 +72,51 @@ export class RequestContext {
   /** Why the gateway responded itself, or aborted a response. Null otherwise. */
   code: ErrorCode | null = null
   /** Not part of the plugin API. */
-  readonly internal: Internal = {
-    isOver: false,
-    revision: 0,
-    reason: null,
-    codeStatus: 502,
-    grpcStatus: null,
-    responseError: null,
-    forwarding: null,
-    plugins: null,
-    states: null,
-    fields: null,
-    charges: null,
-    watchers: null,
-    upstreamKey: null,
-    upstreamPlugin: null,
-    failovers: 0,
-    mirrors: null,
-    discovered: null,
-    bodyFilters: null,
-    pendingChecks: null,
-    filteredResponse: null,
-    trace: null,
-    fetch: null,
-    copyOf: null,
-    pipeline: null,
-    cookies: undefined,
-    request: null,
-    requestLines: null,
-    addedLines: '',
-    requestDropped: null,
-    isRequestFinal: false,
-    received: null,
-    responseLines: '',
-    responseDropped: null,
-    cookieLines: '',
-    sentLines: null,
-    trailersDropped: null,
-  }
+  readonly internal: Internal
 
-  constructor(exchange: Exchange, startedAtMs: number) {
+  constructor(exchange: HttpExchange, startedAtMs: number) {
     this.exchange = exchange
     this.startedAtMs = startedAtMs
     this.isGrpc = exchange.protocol === 'HTTP/2' && isGrpc(exchange)
+    this.internal = {
+      exchange,
+      isOver: false,
+      revision: 0,
+      reason: null,
+      codeStatus: 502,
+      grpcStatus: null,
+      responseError: null,
+      forwarding: null,
+      plugins: null,
+      states: null,
+      fields: null,
+      charges: null,
+      watchers: null,
+      upstreamKey: null,
+      upstreamPlugin: null,
+      failovers: 0,
+      mirrors: null,
+      discovered: null,
+      bodyFilters: null,
+      pendingChecks: null,
+      filteredResponse: null,
+      trace: null,
+      fetch: null,
+      copyOf: null,
+      pipeline: null,
+      cookies: undefined,
+      request: null,
+      requestLines: null,
+      addedLines: '',
+      requestDropped: null,
+      isRequestFinal: false,
+      received: null,
+      responseLines: '',
+      responseDropped: null,
+      cookieLines: '',
+      sentLines: null,
+      trailersDropped: null,
+    }
     this.response = new PluginResponse(this.internal)
     this.outgoing = {
       method: exchange.method,
@@ -279,6 +281,8 @@ type RequestWatcher = { requestOver(): void }
 type HeaderState = RequestHeaderState & ResponseHeaderState
 
 type Internal = HeaderState & {
+  /** `context.exchange`, with its header lines and its response. */
+  readonly exchange: HttpExchange
   isOver: boolean
   /** The revision of the config that serves the request. */
   revision: number
@@ -468,6 +472,8 @@ export type Forwarder = {
   /** Sends the events of the exchange to the handler. Until `release`, it is cut off if its route or its credential is removed. */
   hold(context: RequestContext, handler: ExchangeHandler): void
   release(handler: ExchangeHandler): void
+  /** Whether an earlier stage has waited and still gets the events of the exchange. `hold` replaces its handler. */
+  hasHandler(context: RequestContext): boolean
   /** Starts the response, through the response phases of all plugins. Returns the writer for its body. */
   start(context: RequestContext, owner: ResponseHandler, head: ServedHead): ResponseWriter
   /** Ends a request with a reply of the gateway. */

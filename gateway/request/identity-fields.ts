@@ -87,7 +87,7 @@ function hasScheme({ exchange }: RequestContext, scheme: string): boolean {
 export function removeForged(context: RequestContext, names: readonly string[]): void {
   // This also covers trailers.
   dropFields(context, names)
-  const { fields } = context.exchange
+  const { fields } = context.internal.exchange
   for (let at = 0; at < fields.count; at++) {
     if (fields.isNamed(at, names)) return fields.keep((each) => !fields.isNamed(each, names))
   }

@@ -98,9 +98,9 @@ export function matchStage(context: RequestContext, services: RequestServices): 
   return undefined
 }
 
-function refuseDots({ exchange }: RequestContext, { metrics }: RequestServices): StageResult {
+function refuseDots({ internal }: RequestContext, { metrics }: RequestServices): StageResult {
   metrics.count('refused')
-  exchange.closeAfterResponse?.()
+  internal.exchange.closeAfterResponse?.()
   return DOT_SEGMENT
 }
 

@@ -1,4 +1,4 @@
-import type { CutOff, Exchange, ExchangeHandler } from '../http/exchange.ts'
+import type { CutOff, HttpExchange, ExchangeHandler } from '../http/exchange.ts'
 import {
   errorReply,
   MISDIRECTED,
@@ -56,7 +56,7 @@ export class Pipeline {
   readonly #forEnvelopes: InnerPipeline
 
   /** Serves one exchange. Never throws: errors become responses. */
-  readonly serve = (exchange: Exchange): void => {
+  readonly serve = (exchange: HttpExchange): void => {
     const { metrics, now, hold } = this.#services
     metrics.requestBegan()
     const cookies = removePrivateCookies(exchange.fields)
@@ -148,7 +148,7 @@ export class Pipeline {
       onAbort: () => record(context, this.#services),
       onCutOff: (code) => this.#reply(context, replyFor({ code })),
     })
-    context.exchange.attach(waiting)
+    context.internal.exchange.attach(waiting)
     return waiting
   }
 

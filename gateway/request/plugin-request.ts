@@ -10,7 +10,7 @@ import {
   type ReadonlyHeaders,
 } from '../http/headers.ts'
 import { without } from '../http/hop-by-hop.ts'
-import type { Exchange } from '../http/exchange.ts'
+import type { Exchange, HttpExchange } from '../http/exchange.ts'
 import { ADDED, rewriteRequest } from './forward/rewrite-request.ts'
 import { assignRequestId } from './request-id.ts'
 
@@ -29,7 +29,10 @@ export type RequestHeaderState = {
 /** The part of the request context that the headers depend on. */
 type Owner = {
   readonly exchange: Exchange
-  readonly internal: RequestHeaderState & { readonly isOver: boolean }
+  readonly internal: RequestHeaderState & {
+    readonly isOver: boolean
+    readonly exchange: HttpExchange
+  }
   readonly outgoing: { readonly bodyLength: number | null }
   readonly isOver: boolean
   requestId: string | null
@@ -125,7 +128,7 @@ class OutgoingStore implements HeaderStore {
     const { requestLines, requestDropped, addedLines, isOver } = context.internal
     if (requestLines !== null || isOver) return requestLines ?? addedLines
     const ids = { next: () => assignRequestId(context) }
-    return rewriteRequest(context.exchange, ids, requestDropped).lines + addedLines
+    return rewriteRequest(context.internal.exchange, ids, requestDropped).lines + addedLines
   }
 
   get(name: string): string | undefined {
@@ -168,8 +171,9 @@ class ReceivedStore implements HeaderStore {
   }
 
   lines(): string {
-    const { exchange, isOver } = this.#context
-    return isOver ? '' : exchange.fields.lines(0, exchange.fields.count)
+    const { internal, isOver } = this.#context
+    const { fields } = internal.exchange
+    return isOver ? '' : fields.lines(0, fields.count)
   }
 
   get(name: string): string | undefined {
@@ -183,7 +187,8 @@ function isForwardedAsReceived(name: string): boolean {
 }
 
 /** Adds the spellings in which the client has sent these headers. */
-function withSpellings({ exchange: { fields } }: Owner, names: readonly string[]) {
+function withSpellings({ internal }: Owner, names: readonly string[]) {
+  const { fields } = internal.exchange
   const all = [...names]
   for (let at = 0; at < fields.count; at++)
     if (fields.isNamed(at, names)) all.push(fields.nameAt(at).toLowerCase())

@@ -27,7 +27,11 @@ export function rewriteStage(
   }
   const { requestDropped: dropped, addedLines: added } = context.internal
   const ids = plugins === null ? requestIds : idsOf(context, requestIds)
-  const { lines: given, requestId, isLoop } = rewriteRequest(exchange, ids, dropped)
+  const {
+    lines: given,
+    requestId,
+    isLoop,
+  } = rewriteRequest(context.internal.exchange, ids, dropped)
   if (isLoop) return LOOP
   const lines = given + added
   context.internal.requestLines = tracer === null ? lines : tracer.propagate(context, lines)

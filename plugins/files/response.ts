@@ -61,7 +61,7 @@ export class FileResponse implements ResponseHandler {
     const { status, headers, from, to } = partFor(context, variant)
     const hasBody = to > from && context.exchange.method !== 'HEAD'
     // A small file ends in this tick, and needs no events. But it must replace the handler of a stage that has waited.
-    if (file !== null || context.exchange.handler !== null) this.#forwarder.hold(context, this)
+    if (file !== null || this.#forwarder.hasHandler(context)) this.#forwarder.hold(context, this)
     const writer = this.#forwarder.start(context, this, {
       status,
       headers: headers.concat({ Date: httpDate() }),

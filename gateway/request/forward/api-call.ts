@@ -11,7 +11,7 @@ import type {
 } from '../../upstream/connections/upstream-connection.ts'
 import { streamPair } from '../../upstream/connections/stream-pair.ts'
 import { RequestContext } from '../context.ts'
-import type { ByteStream, Exchange, ExchangeHandler, TlsFacts } from '../../http/exchange.ts'
+import { HttpExchange, type ByteStream, type ExchangeHandler } from '../../http/exchange.ts'
 import { VIA, without } from '../../http/hop-by-hop.ts'
 
 /** Serves a request that one API sends to another. `caller` is the request that it continues. */
@@ -75,32 +75,12 @@ const ADDED = [
  * A request from one API to an internal one. For the calling API it is a target, and for the called one a client. Facts about the
  * connection are those of the real client.
  */
-class CalledExchange implements Exchange {
+class CalledExchange extends HttpExchange {
   /** Name of the called API. */
   readonly api: string
   /** The number of nested API calls, including this one. */
   readonly depth: number
-  readonly method: string
-  readonly host: string
-  readonly authority: string
-  readonly path: string
-  readonly query: string
-  readonly hasQuery: boolean
-  readonly clientAddress: string
-  readonly peerAddress: string
-  readonly localAddress: string
-  readonly localPort: number
-  readonly isTls: boolean
-  readonly isFromProxy: boolean
-  readonly hasBorrowedAddress: boolean
-  readonly forwardedLines: string
-  readonly tls: TlsFacts | null
-  readonly protocol: Exchange['protocol']
-  readonly fields: Fields
-  readonly bodyLength: number | null
-  readonly expectsContinue: boolean
-  readonly wantsUpgrade: boolean
-  readonly #client: Exchange
+  readonly #client: HttpExchange
   /** Credentials that the calling API does not pass on. The called one may require them too. */
   readonly #credentials: ReadonlyMap<string, string>
   readonly #caller: UpstreamHandler
@@ -118,31 +98,22 @@ class CalledExchange implements Exchange {
     { request, context }: { readonly request: UpstreamRequest; readonly context: RequestContext },
     caller: UpstreamHandler,
   ) {
-    const client = request.context?.exchange ?? context.exchange
-    const question = request.path.indexOf('?')
+    const client = (request.context ?? context).internal.exchange
+    const { method, path, bodyLength, expectsContinue, upgrade } = request
+    const fields = readLines(headOf(request, client))
+    const question = path.indexOf('?')
+    const target = {
+      host: internalHost(api),
+      authority: request.host,
+      path: question < 0 ? path : path.slice(0, question),
+      query: question < 0 ? '' : path.slice(question + 1),
+      hasQuery: question >= 0,
+    }
+    const head = { method, fields, bodyLength, expectsContinue, wantsUpgrade: upgrade !== null }
+    // A plugin may have translated the request to gRPC.
+    super(head, target, client, request.needsHttp2 ? 'HTTP/2' : client.protocol)
     this.api = api
     this.depth = context.exchange instanceof CalledExchange ? context.exchange.depth + 1 : 1
-    this.method = request.method
-    this.host = internalHost(api)
-    this.authority = request.host
-    this.path = question < 0 ? request.path : request.path.slice(0, question)
-    this.query = question < 0 ? '' : request.path.slice(question + 1)
-    this.hasQuery = question >= 0
-    this.clientAddress = client.clientAddress
-    this.peerAddress = client.peerAddress
-    this.localAddress = client.localAddress
-    this.localPort = client.localPort
-    this.isTls = client.isTls
-    this.isFromProxy = client.isFromProxy
-    this.hasBorrowedAddress = client.hasBorrowedAddress
-    this.forwardedLines = client.forwardedLines
-    this.tls = client.tls
-    // A plugin may have translated the request to gRPC.
-    this.protocol = request.needsHttp2 ? 'HTTP/2' : client.protocol
-    this.fields = readLines(headOf(request, client))
-    this.bodyLength = request.bodyLength
-    this.expectsContinue = request.expectsContinue
-    this.wantsUpgrade = request.upgrade !== null
     this.#client = client
     this.#credentials = credentialsOf(context.access.fields, client)
     this.#caller = caller
@@ -153,7 +124,7 @@ class CalledExchange implements Exchange {
     return this.#client.isBodyUncertain
   }
 
-  header(name: string): string | undefined {
+  override header(name: string): string | undefined {
     return this.fields.get(name) ?? this.#credentials.get(name)
   }
 
@@ -255,7 +226,10 @@ class CalledExchange implements Exchange {
 }
 
 /** The head for the called API: as a target would receive it, but with the client's own headers about earlier proxies. */
-function headOf({ bodyLength, host, lines, upgrade }: UpstreamRequest, client: Exchange): string {
+function headOf(
+  { bodyLength, host, lines, upgrade }: UpstreamRequest,
+  client: HttpExchange,
+): string {
   const earlier = ['X-Forwarded-For', 'Via'].map((name) => {
     const value = client.header(name.toLowerCase())
     return value === undefined ? '' : `${name}: ${value}\r\n`
@@ -266,7 +240,7 @@ function headOf({ bodyLength, host, lines, upgrade }: UpstreamRequest, client: E
   return `Host: ${host}\r\nTE: trailers\r\n${without(lines, ADDED)}${earlier.join('')}${length}${protocol}`
 }
 
-function credentialsOf(names: readonly string[], client: Exchange): Map<string, string> {
+function credentialsOf(names: readonly string[], client: HttpExchange): Map<string, string> {
   const credentials = new Map<string, string>()
   for (const name of names) {
     const value = client.header(name)

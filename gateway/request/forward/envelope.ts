@@ -63,7 +63,7 @@ export class Envelope {
     this.#context = context
     this.#services = pipeline.services
     this.#run = pipeline.run
-    this.#fields = context.exchange.fields.copy()
+    this.#fields = context.internal.exchange.fields.copy()
   }
 
   /** Returns the names of the credentials on a route. Default: the route of the envelope. */
@@ -96,7 +96,7 @@ export class Envelope {
     const message = this.#withCredentials(request, route, ofClient)
     // A header or parameter that is omitted as a credential of the route must not have selected that route.
     if (match(message) !== matched) return NO_ROUTE
-    const exchange = new InnerExchange(outer.exchange, message, after)
+    const exchange = new InnerExchange(outer.internal.exchange, message, after)
     const inner = new RequestContext(exchange, now())
     inner.access.sentBy = outer
     inner.route = route === matched ? route : withoutRewrites(route)

@@ -2,7 +2,7 @@ import { assert } from '#shared/assert.ts'
 import type { Fields } from '#shared/http1/fields.ts'
 import type { CompiledUpstream } from '#shared/routing/types.ts'
 import { RequestContext } from '../context.ts'
-import type { ByteStream, Exchange, ExchangeHandler, TlsFacts } from '../../http/exchange.ts'
+import { HttpExchange, type ByteStream, type ExchangeHandler } from '../../http/exchange.ts'
 import type { FetchHandler } from '../fetch-handler.ts'
 import type { Reply } from '../../http/reply.ts'
 import type { RequestServices } from '../services.ts'
@@ -16,54 +16,22 @@ import { fromFields } from '../plugin-response.ts'
  * A request that the gateway originates, copied from a client's request. It continues if the client disconnects. `Forwarding` treats
  * it like a client's exchange. The client's request must have no body.
  */
-export class Fetch implements Exchange {
-  readonly method: string
-  readonly host: string
-  readonly authority: string
-  readonly path: string
-  readonly query: string
-  readonly hasQuery: boolean
-  readonly clientAddress: string
-  readonly peerAddress: string
-  readonly localAddress: string
-  readonly localPort: number
-  readonly isTls: boolean
-  readonly isFromProxy: boolean
-  readonly hasBorrowedAddress: boolean
-  readonly forwardedLines: string
-  readonly tls: TlsFacts | null
-  /** With HTTP/2, trailers and all interim responses are forwarded. */
-  readonly protocol = 'HTTP/2'
-  readonly fields: Fields
-  readonly bodyLength = 0
-  readonly expectsContinue = false
+export class Fetch extends HttpExchange {
   readonly isBodyUncertain = false
-  readonly wantsUpgrade = false
   /** The request as it is forwarded. */
   readonly context: RequestContext
   readonly #receiver: FetchHandler
-  readonly #clientProtocol: Exchange['protocol']
+  readonly #clientProtocol: HttpExchange['protocol']
   #handler: ExchangeHandler | null = null
   #received: { readonly fields: Fields; readonly stickyLine: string } | null = null
   #isOver = false
 
-  private constructor({ exchange }: RequestContext, receiver: FetchHandler, nowMs: number) {
-    this.method = exchange.method
-    this.host = exchange.host
-    this.authority = exchange.authority
-    this.path = exchange.path
-    this.query = exchange.query
-    this.hasQuery = exchange.hasQuery
-    this.clientAddress = exchange.clientAddress
-    this.peerAddress = exchange.peerAddress
-    this.localAddress = exchange.localAddress
-    this.localPort = exchange.localPort
-    this.isTls = exchange.isTls
-    this.isFromProxy = exchange.isFromProxy
-    this.hasBorrowedAddress = exchange.hasBorrowedAddress
-    this.forwardedLines = exchange.forwardedLines
-    this.tls = exchange.tls
-    this.fields = exchange.fields.copy()
+  private constructor(exchange: HttpExchange, receiver: FetchHandler, nowMs: number) {
+    const { method } = exchange
+    const fields = exchange.fields.copy()
+    const head = { method, fields, bodyLength: 0, expectsContinue: false, wantsUpgrade: false }
+    // With HTTP/2, trailers and all interim responses are forwarded.
+    super(head, exchange, exchange, 'HTTP/2')
     this.#receiver = receiver
     this.#clientProtocol = exchange.protocol
     this.context = new RequestContext(this, nowMs)
@@ -76,7 +44,7 @@ export class Fetch implements Exchange {
     { lines, receiver }: { readonly lines: string; readonly receiver: FetchHandler },
     services: RequestServices,
   ): Fetch {
-    const fetch = new Fetch(client, receiver, services.now())
+    const fetch = new Fetch(client.internal.exchange, receiver, services.now())
     const { context } = fetch
     context.internal.fetch = fetch
     context.internal.copyOf = client
@@ -120,10 +88,6 @@ export class Fetch implements Exchange {
   takeReply(reply: Reply): void {
     this.#isOver = true
     this.#receiver.onReply(reply)
-  }
-
-  header(name: string): string | undefined {
-    return this.fields.get(name)
   }
 
   get handler(): ExchangeHandler | null {

@@ -45,7 +45,7 @@ export function whenDecided(response: FirstWriter | null, record: () => void): v
 
 /** Starts a response with the exchange, or with the result of `responseWriter`. Either way, the client gets the cookies of its session. */
 export function startResponse(
-  { exchange, internal }: RequestContext,
+  { internal }: RequestContext,
   writer: LineWriter,
   {
     status,
@@ -53,7 +53,7 @@ export function startResponse(
     length,
   }: { readonly status: number; readonly lines: string; readonly length: number | null },
 ): void {
-  writer.start(status, writer === exchange ? lines + internal.cookieLines : lines, length)
+  writer.start(status, writer === internal.exchange ? lines + internal.cookieLines : lines, length)
 }
 
 /** Returns the exchange, or what plugins put in front of it: body filters after `first`, followed by a writer. */
@@ -73,7 +73,7 @@ export function responseWriter(
         ? new StreamedResponse(streamed, dependencies)
         : new WholeResponse(filters, dependencies)
   }
-  if (out === last) return context.exchange
+  if (out === last) return context.internal.exchange
   out[LAST] = last
   context.internal.filteredResponse = last
   return out
@@ -129,32 +129,32 @@ class LastWriter implements LineWriter, ResponseHandler {
 
   start(status: number, lines: string, length: number | null): void {
     this.#isStarted = true
-    const { exchange, internal } = this.#context
+    const { internal } = this.#context
     // Added last, because a plugin may have replaced the whole response.
-    if (!this.#isOver) exchange.start(status, lines + internal.cookieLines, length)
+    if (!this.#isOver) internal.exchange.start(status, lines + internal.cookieLines, length)
   }
 
   write(bytes: Buffer, from: number, to: number): boolean {
-    return this.#isOver || this.#context.exchange.write(bytes, from, to)
+    return this.#isOver || this.#context.internal.exchange.write(bytes, from, to)
   }
 
   flush(): void {
-    if (!this.#isOver) this.#context.exchange.flush()
+    if (!this.#isOver) this.#context.internal.exchange.flush()
   }
 
   endResponse(trailers: string): void {
-    if (!this.#isOver) this.#context.exchange.endResponse(trailers)
+    if (!this.#isOver) this.#context.internal.exchange.endResponse(trailers)
   }
 
   end(trailers?: string): void {
-    if (this.#finish()) this.#context.exchange.end(trailers)
+    if (this.#finish()) this.#context.internal.exchange.end(trailers)
   }
 
   abort(): void {
     // Status 0 means that the client has disconnected.
     if (!this.#isOver && this.#context.response.status !== 0)
       this.#context.code ??= 'UPSTREAM_BAD_RESPONSE'
-    if (this.#finish()) this.#context.exchange.abort()
+    if (this.#finish()) this.#context.internal.exchange.abort()
   }
 
   onRefused(reply: Reply, isStarted: boolean): void {

@@ -94,13 +94,13 @@ export class Forwarding implements ExchangeHandler, UpstreamHandler, BodyOwner, 
     this.#context = context
     this.#services = services
     this.#compiled = compiled
-    this.#response = context.exchange
+    this.#response = context.internal.exchange
     this.#attempts = new Attempts(context, compiled, services)
   }
 
   start(): void {
-    const { exchange, isGrpc, route } = this.#context
-    const { mirrors } = this.#context.internal
+    const { isGrpc, route } = this.#context
+    const { exchange, mirrors } = this.#context.internal
     const { upgrade } = this.#context.outgoing
     exchange.attach(this)
     const { refusal } = this.#attempts
@@ -121,7 +121,7 @@ export class Forwarding implements ExchangeHandler, UpstreamHandler, BodyOwner, 
 
   onReady(): void {
     this.#isSent = true
-    const { exchange } = this.#context
+    const { exchange } = this.#context.internal
     const { bodyLength, body: gathered } = this.#context.outgoing
     const call = this.#call
     if (bodyLength === 0 || this.#body !== null || call === null) return
@@ -290,7 +290,7 @@ export class Forwarding implements ExchangeHandler, UpstreamHandler, BodyOwner, 
 
   /** The target can accept more of the request body. */
   onWritable(): void {
-    if (this.#phase !== 'over') this.#context.exchange.resumeBody()
+    if (this.#phase !== 'over') this.#context.internal.exchange.resumeBody()
   }
 
   onAbort(): void {
@@ -361,7 +361,7 @@ export class Forwarding implements ExchangeHandler, UpstreamHandler, BodyOwner, 
   /** The target's response is complete. */
   #complete(trailers?: string): void {
     this.#close()
-    if (this.#response === this.#context.exchange) this.#recordComplete()
+    if (this.#response === this.#context.internal.exchange) this.#recordComplete()
     else whenDecided(this.#response, () => this.#recordComplete())
     this.#response.end(trailers)
   }
@@ -590,7 +590,7 @@ export class Forwarding implements ExchangeHandler, UpstreamHandler, BodyOwner, 
   }
 
   #fail(given: Reply): void {
-    const { exchange, requestId } = this.#context
+    const { internal, requestId } = this.#context
     const isUpstreams = this.#phase === 'waiting' && given.code?.startsWith('UPSTREAM_') === true
     const next = isUpstreams ? this.#nextUpstream(given) : null
     if (next !== null) {
@@ -599,7 +599,7 @@ export class Forwarding implements ExchangeHandler, UpstreamHandler, BodyOwner, 
     }
     const reply = finalReply(this.#context, given, this.#services)
     this.#finish()
-    sendReply(exchange, reply, requestId ?? '')
+    sendReply(internal.exchange, reply, requestId ?? '')
   }
 
   #finish(): void {
@@ -628,7 +628,7 @@ function warrantsFailover(status: number): boolean {
  * others for the final response.
  */
 function passInterim(
-  { exchange }: RequestContext,
+  { internal: { exchange } }: RequestContext,
   { earlyHints }: CompiledUpstream,
   { status, fields }: { readonly status: number; readonly fields: Fields },
 ): void {

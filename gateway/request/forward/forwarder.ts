@@ -27,22 +27,24 @@ export function forwarderOf(services: RequestServices): Forwarder {
       services.routeDrain.hold(handler, context)
     },
     release: (handler) => services.routeDrain.release(handler),
+    hasHandler: ({ internal }) => internal.exchange.handler !== null,
     start(context, owner, head) {
       context.response.status = head.status
       const lines = servedHead(context, head)
       const isFiltered = context.internal.plugins?.changesResponse === true
-      const writer = isFiltered ? responseWriter(context, owner) : context.exchange
+      const writer = isFiltered ? responseWriter(context, owner) : context.internal.exchange
       startResponse(context, writer, { status: head.status, lines, length: head.length })
       return new WriterForPlugins(writer)
     },
-    inform: ({ exchange }, { status, headers }) => exchange.inform(status, toLines(headers)),
+    inform: ({ internal }, { status, headers }) =>
+      internal.exchange.inform(status, toLines(headers)),
     fetch: (context, headers, receiver) =>
       Fetch.start(context, upstreamOf(context), { lines: toLines(headers), receiver }, services),
     reply(context, given) {
       const reply = finalReply(context, given, services)
       // Count first: a client that has the response must find it in the metrics.
       record(context, services)
-      sendReply(context.exchange, reply, context.requestId ?? '')
+      sendReply(context.internal.exchange, reply, context.requestId ?? '')
     },
     ended: (context, writer) =>
       whenDecided(writer instanceof WriterForPlugins ? writer.out : null, () =>

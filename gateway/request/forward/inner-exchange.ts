@@ -1,7 +1,6 @@
 import { assert } from '#shared/assert.ts'
-import type { Fields } from '#shared/http1/fields.ts'
 import { readLines } from '#shared/http1/read-lines.ts'
-import type { ByteStream, Exchange, ExchangeHandler } from '../../http/exchange.ts'
+import { HttpExchange, type ByteStream, type ExchangeHandler } from '../../http/exchange.ts'
 import type { InnerMessage, InnerResponse } from './inner-message.ts'
 import type { SharedServices } from '../phases/plugin.ts'
 import { fromReceivedLines } from '../../http/headers.ts'
@@ -15,28 +14,8 @@ const REASONS = {
 type Outcome = 'complete' | keyof typeof REASONS
 
 /** A request from memory, whose response is collected. Facts about the connection are those of the real client. */
-export class InnerExchange implements Exchange {
-  readonly method: string
-  readonly host: string
-  readonly authority: string
-  readonly path: string
-  readonly query: string
-  readonly hasQuery: boolean
-  readonly clientAddress: string
-  readonly peerAddress: string
-  readonly localAddress: string
-  readonly localPort: number
-  readonly isTls: boolean
-  readonly isFromProxy: boolean
-  readonly hasBorrowedAddress: boolean
-  readonly forwardedLines: string
-  readonly tls: Exchange['tls']
-  readonly protocol: Exchange['protocol']
-  readonly fields: Fields
-  readonly bodyLength: number
-  readonly expectsContinue = false
+export class InnerExchange extends HttpExchange {
   readonly isBodyUncertain = false
-  readonly wantsUpgrade = false
   readonly #message: InnerMessage
   readonly #result = Promise.withResolvers<InnerResponse>()
   readonly #stopTimer: () => void
@@ -47,25 +26,15 @@ export class InnerExchange implements Exchange {
   #isBodyPaused = false
   #isOver = false
 
-  constructor(client: Exchange, message: InnerMessage, after: SharedServices['after']) {
-    this.method = message.method
-    this.host = client.host
-    this.authority = client.authority
-    this.path = message.path
-    this.query = message.query
-    this.hasQuery = message.query !== ''
-    this.clientAddress = client.clientAddress
-    this.peerAddress = client.peerAddress
-    this.localAddress = client.localAddress
-    this.localPort = client.localPort
-    this.isTls = client.isTls
-    this.isFromProxy = client.isFromProxy
-    this.hasBorrowedAddress = client.hasBorrowedAddress
-    this.forwardedLines = client.forwardedLines
-    this.tls = client.tls
-    this.protocol = client.protocol
-    this.fields = readLines(message.headers.serialize())
-    this.bodyLength = message.body.length
+  constructor(client: HttpExchange, message: InnerMessage, after: SharedServices['after']) {
+    const { method, path, query, headers, body } = message
+    const fields = readLines(headers.serialize())
+    super(
+      { method, fields, bodyLength: body.length, expectsContinue: false, wantsUpgrade: false },
+      { host: client.host, authority: client.authority, path, query, hasQuery: query !== '' },
+      client,
+      client.protocol,
+    )
     this.#message = message
     this.#room = message.responseBytesMax
     this.#stopTimer = after(message.timeoutMs, () => this.cancel('timeout'))
@@ -85,10 +54,6 @@ export class InnerExchange implements Exchange {
     const { handler } = this
     this.#finish(outcome)
     handler?.onAbort()
-  }
-
-  header(name: string): string | undefined {
-    return this.fields.get(name)
   }
 
   attach(handler: ExchangeHandler): void {

@@ -46,7 +46,7 @@ export class RequestBody {
    */
   get mustContinue(): boolean {
     const {
-      exchange,
+      internal: { exchange },
       isGrpc,
       response: { status },
     } = this.#context

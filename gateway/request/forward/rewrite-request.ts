@@ -1,4 +1,4 @@
-import type { Exchange } from '../../http/exchange.ts'
+import type { HttpExchange } from '../../http/exchange.ts'
 import { FIELD } from '#shared/http1/field-names.ts'
 import { isRequestId, type RequestIds } from '../request-id.ts'
 import { VIA, without } from '../../http/hop-by-hop.ts'
@@ -35,7 +35,7 @@ export const ADDED: ReadonlySet<string> = new Set([
  * Omits the lower-case names in `dropped`. Host, Content-Length and Transfer-Encoding are added with the connection.
  */
 export function rewriteRequest(
-  exchange: Exchange,
+  exchange: HttpExchange,
   ids: Pick<RequestIds, 'next'>,
   dropped: readonly string[] | null,
 ): RewrittenHead {

@@ -137,13 +137,12 @@ export function openTunnel(
   { fields, target }: { readonly fields: Fields; readonly target: ByteStream },
   onEnd: () => void,
 ): void {
-  const { exchange } = context
   const { upgrade } = context.outgoing
   context.response.status = 101
   const lines = translateAddresses(rewriteUpgrade(fields, upgrade ?? '', httpDate), context)
   const { internal } = context
   internal.sentLines = withResponseEdits(internal, lines)
-  const client = exchange.switchProtocols(internal.sentLines + internal.cookieLines)
+  const client = internal.exchange.switchProtocols(internal.sentLines + internal.cookieLines)
   // The filter of the last plugin is next to the target.
   const filtered = (context.internal.plugins?.tunnel ?? []).reduceRight(
     (inner, filterOf) => filteredTunnel(inner, (writer) => filterOf(context, writer)),

@@ -33,7 +33,8 @@ export function callTarget(
   handler: UpstreamHandler,
 ): UpstreamCall | SecretRefusal {
   const { target, state } = live
-  const { exchange, route } = context
+  const { route } = context
+  const { exchange } = context.internal
   const { bodyLength, method, upgrade } = context.outgoing
   const timeouts = route === null ? null : route.traits.timeouts
   const { firstByteMs, idleMs } = callTimeouts(

@@ -33,7 +33,7 @@ export class Gathering {
 
   /** Call it when the exchange's handler passes the body here. Calls `onResult` at most once. */
   start(onResult: (result: StageResult) => void): void {
-    const { exchange } = this.#context
+    const { exchange } = this.#context.internal
     this.#onResult = onResult
     if (exchange.expectsContinue) exchange.inform(100, '')
     exchange.startBody()

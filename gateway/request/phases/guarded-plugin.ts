@@ -132,7 +132,7 @@ function thrownIn(plugin: string, phase: string): string {
 export function attachGuarded(context: RequestContext, handler: ExchangeHandler): void {
   const report = PLUGIN_SCOPE.getStore()?.report ?? rethrow
   const scope = new Scope(context, { report, shared: null, reason: null, timing: null })
-  context.exchange.attach({
+  context.internal.exchange.attach({
     onBodyData: (bytes, from, to) =>
       scope.runOrFail(() => handler.onBodyData(bytes, from, to), false),
     onBodyEnd: (trailers) => scope.runOrFail(() => handler.onBodyEnd(trailers), undefined),
@@ -140,7 +140,8 @@ export function attachGuarded(context: RequestContext, handler: ExchangeHandler)
     onDrain: () => scope.runOrFail(() => handler.onDrain(), undefined),
     onAbort: () => scope.run(() => handler.onAbort(), undefined),
     onCutOff(code) {
-      if (scope.run(() => handler.onCutOff(code), THROWN) === THROWN) context.exchange.abort()
+      if (scope.run(() => handler.onCutOff(code), THROWN) === THROWN)
+        context.internal.exchange.abort()
     },
   })
 }
@@ -233,7 +234,7 @@ class Scope implements PluginScope {
     context.internal.reason ??= this.#phase.reason
     queueMicrotask(() => {
       if (!context.isOver) context.internal.filteredResponse?.refuse(FAILED)
-      if (!context.isOver) context.exchange.handler?.onCutOff('INTERNAL')
+      if (!context.isOver) context.internal.exchange.handler?.onCutOff('INTERNAL')
     })
   }
 
@@ -456,7 +457,7 @@ function guardedServe(
     queueMicrotask(() => {
       if (!context.isOver && context.response.status === 0) return forwarder.reply(context, FAILED)
       if (!context.isOver) forwarder.ended(context)
-      context.exchange.abort()
+      context.internal.exchange.abort()
     })
     return true
   }

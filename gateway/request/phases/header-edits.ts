@@ -14,7 +14,7 @@ export function replaceReceivedHeaders(
   names: readonly string[],
   headers: ReadonlyHeaders,
 ): void {
-  const { fields } = context.exchange
+  const { fields } = context.internal.exchange
   context.request.headers.deleteAll(names)
   context.request.headers.appendAll(headers)
   fields.keep((at) => !names.includes(normalHeaderName(fields.nameAt(at))))
@@ -25,7 +25,8 @@ export function replaceReceivedHeaders(
  * Removes the client's headers that a server may take for the one with this lower-case name, such as `X_Key` for `x-key`. Later plugins
  * do not see them either. Call it in the phase `request`.
  */
-export function removeOtherSpellings({ exchange: { fields } }: RequestContext, name: string): void {
+export function removeOtherSpellings({ internal }: RequestContext, name: string): void {
+  const { fields } = internal.exchange
   const names = [normalHeaderName(name)]
   const isOther = (at: number): boolean =>
     fields.isNamed(at, names) && fields.nameAt(at).toLowerCase() !== name

@@ -59,7 +59,7 @@ function observedBody(
   const filter = hasRefusal(context) ? null : filterOf(context)
   if (filter === null) return null
   if (!isWhole(filter)) return observedStream(context, filter)
-  const { bodyLength, expectsContinue } = context.exchange
+  const { bodyLength, expectsContinue } = context.internal.exchange
   if ((bodyLength ?? 0) > filter.bytesMax) {
     note(context, filter.tooLarge ?? BODY_TOO_LARGE)
     return null

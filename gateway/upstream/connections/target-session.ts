@@ -132,7 +132,11 @@ export class TargetSession implements EngineEvents {
   ): Http2Stream {
     const engine = this.#engine
     const stream = engine.openStream(handler)
-    stream.sendHeaders(head, bodyLength === 0 && upgrade === null, context?.exchange.secretNames)
+    stream.sendHeaders(
+      head,
+      bodyLength === 0 && upgrade === null,
+      context?.internal.exchange.secretNames,
+    )
     if (!this.#isAsked) this.#deadline.clear()
     // RFC 9113 5.1.1: the stream ids are used up.
     if (!engine.mayOpen) this.release()

@@ -1,4 +1,4 @@
-import type { ByteStream, Exchange } from '../../http/exchange.ts'
+import type { ByteStream, Exchange, HttpExchange } from '../../http/exchange.ts'
 import type { ErrorCode } from '#shared/errors.ts'
 import type { CompiledTarget, CompiledUpstream } from '#shared/routing/types.ts'
 import type { Fields } from '#shared/http1/fields.ts'
@@ -30,7 +30,10 @@ export type UpstreamRequest = {
   /** Timeout between two pieces of a body: of the response, or of a request that continues after the response. */
   readonly idleMs: number
   /** The client's request that is forwarded. Null: there is none. */
-  readonly context: { readonly exchange: Exchange } | null
+  readonly context: {
+    readonly exchange: Exchange
+    readonly internal: { readonly exchange: HttpExchange }
+  } | null
 }
 
 /** Why a call failed. */

@@ -1,12 +1,7 @@
 import { expect, test } from 'vitest'
 import { HostCache } from '#gateway/downstream/host-cache.ts'
-import {
-  isRefusal,
-  readHost,
-  readTarget,
-  type RequestTarget,
-  type Scheme,
-} from '#gateway/downstream/request-target.ts'
+import { isRefusal, readHost, readTarget, type Scheme } from '#gateway/downstream/request-target.ts'
+import type { RequestTarget } from '#gateway/http/exchange.ts'
 import { hasDotSegment } from '#gateway/request/dot-segments.ts'
 import type { Refusal } from '#shared/http1/head-bounds.ts'
 

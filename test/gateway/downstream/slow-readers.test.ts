@@ -5,7 +5,7 @@ import { afterEach, expect, test } from 'vitest'
 import type { ClientBounds } from '#gateway/downstream/client-bounds.ts'
 import { USUAL_CLIENTS } from '../support/settings.ts'
 import { Deadlines } from '#gateway/base/deadlines.ts'
-import type { Exchange } from '#gateway/http/exchange.ts'
+import type { HttpExchange } from '#gateway/http/exchange.ts'
 import { Http1Listener } from '#gateway/downstream/http1.ts'
 import { http2DependenciesOf } from '#gateway/downstream/http2-dependencies.ts'
 import { ClientCount } from '#gateway/base/metrics/client-count.ts'
@@ -57,7 +57,7 @@ async function serve(bounds: Partial<ClientBounds>, pieceBytes = 60_000): Promis
 }
 
 /** Responds with more than the client's system buffers, and reports the size. */
-function fill(exchange: Exchange, pieceBytes: number): number {
+function fill(exchange: HttpExchange, pieceBytes: number): number {
   exchange.attach({
     onBodyData: () => true,
     onBodyEnd: () => {},

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import type { Exchange } from '#gateway/http/exchange.ts'
+import type { HttpExchange } from '#gateway/http/exchange.ts'
 import type { Fields } from '#shared/http1/fields.ts'
 import { HeadReader } from '#shared/http1/head-reader.ts'
 import { ResponseHead, type ResponseFault } from '#gateway/http/response-head.ts'
@@ -30,11 +30,11 @@ function listOf(lines: string): string[] {
     .flatMap((line) => [line.slice(0, line.indexOf(':')), line.slice(line.indexOf(':') + 1).trim()])
 }
 
-function exchangeOf(headers: readonly string[]): Exchange {
+function exchangeOf(headers: readonly string[]): HttpExchange {
   const cache = new HostCache('192.0.2.7')
   cache.read('api.example.com:8080')
   const forwardedLines = cache.forwardedLines('192.0.2.7', false, 8080)
-  return { fields: fieldsOf(headers), forwardedLines } as unknown as Exchange
+  return { fields: fieldsOf(headers), forwardedLines } as unknown as HttpExchange
 }
 
 function rewritten(headers: readonly string[]): Record<string, string[]> {

@@ -3,7 +3,7 @@ import { RECORD_BYTES_WAITING_MAX, type Recorder } from '#gateway/request/record
 import { RequestContext } from '#gateway/request/context.ts'
 import { RECORD_BATCH_BYTES } from '#gateway/request/records/record-lines.ts'
 import { recorderWith } from './support.ts'
-import type { Exchange } from '#gateway/http/exchange.ts'
+import type { HttpExchange } from '#gateway/http/exchange.ts'
 
 /** A batch whose clock and output the test controls. */
 function batchOf(sample: number): {
@@ -28,7 +28,7 @@ function batchOf(sample: number): {
 }
 
 const exchange = { method: 'GET', path: '/x', query: '', header: () => undefined }
-const ended = new RequestContext(exchange as unknown as Exchange, 0)
+const ended = new RequestContext(exchange as unknown as HttpExchange, 0)
 
 test('records are sent together after some time, each once', () => {
   const { batch, sent, timers } = batchOf(1)

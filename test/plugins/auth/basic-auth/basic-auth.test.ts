@@ -22,7 +22,7 @@ import type { Lockout } from '#gateway/request/phases/plugin.ts'
 import { errorReply } from '#gateway/http/reply.ts'
 import { RequestContext } from '#gateway/request/context.ts'
 import { OneConsumerStore } from '#test/gateway/support/one-consumer-store.ts'
-import type { Exchange } from '#gateway/http/exchange.ts'
+import type { HttpExchange } from '#gateway/http/exchange.ts'
 
 function hashed(password: string, { memory = 64, passes = 1 } = {}): string {
   const nonce = Buffer.from('0123456789abcdef')
@@ -129,7 +129,7 @@ describe('a comparison', () => {
     const { authenticate } = basicAuth({}, { consumers, secrets: new Secrets([]) })
     return (password: string, lockout: Lockout = () => null) => {
       const exchange = { header: () => basic('ada', password).slice('Authorization: '.length) }
-      return authenticate(new RequestContext(exchange as unknown as Exchange, 0), lockout)
+      return authenticate(new RequestContext(exchange as unknown as HttpExchange, 0), lockout)
     }
   }
 

@@ -36,7 +36,7 @@ import {
   token,
   type Signer,
 } from '#test/gateway/support/tokens.ts'
-import type { Exchange } from '#gateway/http/exchange.ts'
+import type { HttpExchange } from '#gateway/http/exchange.ts'
 import { until } from '#test/kit/until.ts'
 
 afterEach(stopAll)
@@ -629,7 +629,7 @@ describe('keys at a URL', () => {
     const { authenticate } = jwt({ keys: [{ jwks: issuer.url }] }, parts, { leavesOpaque: false })
     const field = `Bearer ${token(rsa, CLAIMS)}`
     const context: RequestContext = new RequestContext(
-      { query: '', header: () => field } as unknown as Exchange,
+      { query: '', header: () => field } as unknown as HttpExchange,
       0,
     )
     const waited: boolean[] = []

@@ -48,6 +48,7 @@ export { envelope, ENVELOPE_HEAD_BYTES } from '#shared/net/grpc-envelope.ts'
 
 // Calling other servers
 export { describeConnectionFailure } from '#shared/net/connection-failure.ts'
-export { closePool, headerPairs, httpRequest } from '#shared/net/http-client.ts'
+export { headerPairs, httpRequest } from '#shared/net/http-client.ts'
 export { clientAuthentication, oauthClient, type OAuthTransport } from '#shared/net/oauth-client.ts'
-export { TargetGuard } from '#shared/net/target-guard.ts'
+export { oauthTransport, TransportError } from '#gateway/request/forward/oauth-transport.ts'
+export type { SendToUrl } from '#gateway/request/forward/url-request.ts'

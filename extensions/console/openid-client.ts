@@ -1,5 +1,6 @@
 import type { AuthorizationServer, IDToken } from 'oauth4webapi'
 import { z } from 'zod'
+import { headerPairs, httpRequest } from '#shared/net/http-client.ts'
 import { clientAuthentication, oauthClient, type OAuthClient } from '#shared/net/oauth-client.ts'
 import { describeError, RaftwayError } from '#shared/errors.ts'
 import { HOST_CHARS_MAX, SKEW_SECONDS_DEFAULT } from '#shared/limits.ts'
@@ -103,12 +104,15 @@ export class OpenIdClient {
 
   async #discover(): Promise<OAuthClient & { readonly server: AuthorizationServer }> {
     const { issuer } = this.#options
-    const transport = {
+    const bounds = {
       guard: null,
       timeoutMs: PROVIDER_MS_MAX,
       responseBytesMax: PROVIDER_BYTES_MAX,
     }
-    const { oauth, options } = await oauthClient(transport)
+    const { oauth, options } = await oauthClient(async (request) => {
+      const response = await httpRequest({ ...bounds, ...request })
+      return { ...response, headers: headerPairs(response) }
+    })
     // A provider that cannot respond is an outage, not a failed login.
     const send = options[oauth.customFetch]
     options[oauth.customFetch] = async (url, request) => {

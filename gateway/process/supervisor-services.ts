@@ -2,6 +2,8 @@ import { randomInt } from 'node:crypto'
 import { describeError, RaftwayError } from '#shared/errors.ts'
 import { makeCounterMemory, type CounterMemory } from '../callers/limits/counter-memory.ts'
 import { releaseWorker } from '../callers/limits/counters.ts'
+import type { TargetGuard } from '#shared/net/target-guard.ts'
+import { urlSender } from '../request/forward/url-request.ts'
 import type { PluginService } from '../request/phases/plugin.ts'
 import {
   type SupervisorHost,
@@ -13,7 +15,7 @@ import {
 /** Returns the host for the service of a plugin. It may replace the functions that `SupervisorServices` provides. */
 type HostOf = (
   plugin: string,
-  provided: Pick<SupervisorHost, 'counters' | 'whenApplied'>,
+  provided: Pick<SupervisorHost, 'counters' | 'send' | 'whenApplied'>,
 ) => SupervisorHost
 
 /** The parts of plugins' services that run in the supervisor. */
@@ -22,6 +24,7 @@ export class SupervisorServices {
   readonly #parts = new Map<string, { part: SupervisorPart; warn: SupervisorHost['warn'] }>()
   readonly #counters: CounterMemory[] = []
   readonly #waiting = new Set<() => void>()
+  readonly #closed = new AbortController()
   #revision = 0
 
   constructor(workers: number) {
@@ -34,9 +37,15 @@ export class SupervisorServices {
   }
 
   /** Starts the services in order. Throws PLUGIN_UNUSABLE if one of them throws. */
-  async start(definitions: ReadonlyMap<string, PluginService>, hostOf: HostOf): Promise<void> {
+  async start(
+    definitions: ReadonlyMap<string, PluginService>,
+    guard: TargetGuard,
+    hostOf: HostOf,
+  ): Promise<void> {
+    const send = urlSender(guard, this.#closed.signal)
     for (const [plugin, definition] of definitions) {
       const host = hostOf(plugin, {
+        send,
         counters: (size) => this.#allocate(size),
         whenApplied: (revision, timeoutMs) => this.#whenApplied(revision, timeoutMs),
       })
@@ -77,8 +86,9 @@ export class SupervisorServices {
   }
 
   /** Never rejects. */
-  close(): Promise<void> {
-    return this.#notify((part) => closed(part.close?.()))
+  async close(): Promise<void> {
+    await this.#notify((part) => closed(part.close?.()))
+    this.#closed.abort()
   }
 
   async #notify(event: (part: SupervisorPart) => Promise<void> | void): Promise<void> {

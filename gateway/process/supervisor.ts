@@ -205,14 +205,13 @@ function startExtensions(parts: Parts): Promise<void> {
 
 async function startServices(parts: Parts): Promise<void> {
   const { settings, logger, warn, guard, uplink, pool } = parts
-  await parts.services.start(await loadPluginServices(), (plugin, provided) => ({
+  await parts.services.start(await loadPluginServices(), guard, (plugin, provided) => ({
     ...provided,
     workers: settings.workers,
     dataDir: settings.dataDir,
     options: settings.pluginOptions,
     logger,
     warn,
-    guard,
     node: settings.definitionsDir === null ? uplink.createCalls(SERVICE_SOCKETS_MAX) : null,
     now: () => performance.now(),
     exchangeCounts: (source) => uplink.counts.addSource(source),

@@ -166,7 +166,7 @@ function createParts(loaded: Awaited<ReturnType<typeof loadModules>>, given: Rep
   })
   const { counters, events, limitStore, sharedCounts, usage } = counts
   const callers = { affinityKey, consumers, counters, limitStore, sharedCounts, usage }
-  const system = { ...clocks, guard, log, sealKeys: settings.sealKeys }
+  const system = { ...clocks, log, sealKeys: settings.sealKeys }
   const services = new WorkerServices(
     loaded.pluginServices,
     {

@@ -6,12 +6,11 @@ import { GatewayTokens, WorkerTokens, type HeldToken } from './tokens.ts'
 /** Fetches tokens once for all workers. */
 export const service = defineService({
   inSupervisor(host) {
-    const sources = new TokenSources(host.guard)
+    const sources = new TokenSources(host.send)
     const tokens = new GatewayTokens((source) => sources.fetch(source), host)
     return {
       shared: { awsHosts: awsHostsOf(host.options['aws-hosts']) },
       calls: { token: async (source: TokenSource, held: HeldToken) => tokens.get(source, held) },
-      close: () => sources.close(),
     }
   },
   inWorker: ({ steadyMs }, { call, shared }) => ({

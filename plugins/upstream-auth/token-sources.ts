@@ -1,17 +1,16 @@
 import { tryParseJson } from 'raftway/content'
 import {
   clientAuthentication,
-  closePool,
   describeConnectionFailure,
   oauthClient,
-  type TargetGuard,
+  oauthTransport,
+  type SendToUrl,
 } from 'raftway/http'
-import { BoundedMap, describeError } from 'raftway/util'
+import { describeError } from 'raftway/util'
 
 /** Length of a token that `upstream-auth` sends or exchanges. @limit Other plugins */
 const UPSTREAM_TOKEN_CHARS_MAX = 16 * 1_024
 const RESPONSE_BYTES_MAX = 128 * 1_024
-const POOLS_MAX = 1_000
 /** For a response without `expires_in`, and for AWS credentials, which the SDK renews itself. */
 const LIFETIME_MS_DEFAULT = 300_000
 const LIFETIME_MS_MAX = 86_400_000
@@ -61,12 +60,13 @@ export type Issued =
 
 /** Calls token endpoints, and the credential chain of the AWS SDK. */
 export class TokenSources {
-  readonly #guard: TargetGuard
-  readonly #pools = new BoundedMap<string, object>(POOLS_MAX)
+  readonly #send: SendToUrl
+  /** Exchanges, which any client can cause, must not delay the gateway's own tokens. */
+  readonly #pools = { own: {}, exchanges: {} }
   #awsChain: (() => Promise<{ readonly expiration?: Date }>) | null = null
 
-  constructor(guard: TargetGuard) {
-    this.#guard = guard
+  constructor(send: SendToUrl) {
+    this.#send = send
   }
 
   /** Never rejects. */
@@ -74,26 +74,18 @@ export class TokenSources {
     return source.type === 'aws' ? this.#aws() : this.#oauth(source)
   }
 
-  /** Calls in flight fail. */
-  async close(): Promise<void> {
-    await Promise.all([...this.#pools.keys()].map((key) => closePool(this.#pools.get(key) ?? {})))
-  }
-
   async #oauth({ client, secret, subject }: OauthSource): Promise<Issued> {
     const { tokenUrl, clientId, ca, timeoutMs } = client
     const { origin, pathname } = new URL(tokenUrl)
     const endpoint = `the token endpoint ${origin}${pathname}`
-    // Exchanges, which any client can cause, must not delay the gateway's own tokens.
-    const poolKey = `${subject === ''} ${ca}`
-    const pool = this.#pools.get(poolKey) ?? this.#pools.set(poolKey, {})
+    const transport = oauthTransport(this.#send, {
+      pool: subject === '' ? this.#pools.own : this.#pools.exchanges,
+      ca: ca ?? undefined,
+      timeoutMs,
+      responseBytesMax: RESPONSE_BYTES_MAX,
+    })
     try {
-      const { oauth, options } = await oauthClient({
-        guard: this.#guard,
-        pool,
-        timeoutMs,
-        responseBytesMax: RESPONSE_BYTES_MAX,
-        ...(ca !== null && { tls: () => ({ ca }) }),
-      })
+      const { oauth, options } = await oauthClient(transport)
       const { grant_type: grant = '', ...form } = client.form
       const response = await oauth.genericTokenEndpointRequest(
         { issuer: origin, token_endpoint: tokenUrl },

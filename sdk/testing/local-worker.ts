@@ -161,7 +161,8 @@ class LocalSupervisor implements Supervisor {
     const settings = this.#settings
     const { epochMs = Date.now, now, pluginServices = await loadPluginServices() } = given
     const denied = { ...settings.denied, ownPorts: [] }
-    await this.#services.start(pluginServices, (plugin, provided) => ({
+    const guard = given.guard ?? new TargetGuard(denied, () => {})
+    await this.#services.start(pluginServices, guard, (plugin, provided) => ({
       ...provided,
       counters: (size) => provided.counters(Math.min(size, settings.limitCounters)),
       workers: 1,
@@ -169,7 +170,6 @@ class LocalSupervisor implements Supervisor {
       options: settings.pluginOptions,
       logger: SILENT,
       warn: this.warn,
-      guard: given.guard ?? new TargetGuard(denied, () => {}),
       node: null,
       now: epochMs,
       exchangeCounts: () => () => {},

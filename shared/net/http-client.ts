@@ -65,8 +65,10 @@ const POOLS = new WeakMap<object, Undici.Agent>()
  * Sends a request and reads the response, whatever its status. Rejects if the connection is denied or fails, or if the response
  * is late or too large. A call that is already aborted, or whose precondition fails, opens no connection. The first call loads undici, which an idle gateway does not need.
  *
+ * For commands and nodes. In a gateway, a plugin calls `host.send`.
+ *
  * @example
- * const { status, text } = await httpRequest({ url, guard: host.guard, timeoutMs: 3_000, responseBytesMax: 65_536 })
+ * const { status, text } = await httpRequest({ url, guard: null, timeoutMs: 3_000, responseBytesMax: 65_536 })
  */
 export async function httpRequest(call: HttpCall): Promise<HttpResponse> {
   const undici = await import('undici')

@@ -1,15 +1,20 @@
 import type * as OAuth from 'oauth4webapi'
-import { headerPairs, httpRequest, type HttpCall } from './http-client.ts'
 
 type RequestOptions = OAuth.HttpRequestOptions<'GET' | 'POST', URLSearchParams | undefined>
 
-/** How to reach an authorization server. */
-export type OAuthTransport = Pick<
-  HttpCall,
-  'guard' | 'tls' | 'pool' | 'isIdempotent' | 'timeoutMs' | 'responseBytesMax'
->
+/** Sends a request to an authorization server. Rejects if there is no complete response. */
+export type OAuthTransport = (request: {
+  readonly url: string
+  readonly method: string
+  readonly headers: Readonly<Record<string, string>>
+  readonly body?: string
+}) => Promise<{
+  readonly status: number
+  readonly headers: [string, string][]
+  readonly text: string
+}>
 
-/** oauth4webapi, and the options that make it send its requests through `httpRequest`. */
+/** oauth4webapi, and the options that make it send its requests through a transport. */
 export type OAuthClient = {
   readonly oauth: typeof OAuth
   readonly options: RequestOptions & Required<Pick<RequestOptions, typeof OAuth.customFetch>>
@@ -22,10 +27,13 @@ export async function oauthClient(transport: OAuthTransport): Promise<OAuthClien
     headers: { 'user-agent': 'raftway' },
     [oauth.allowInsecureRequests]: true,
     [oauth.customFetch]: async (url, { method, headers, body }) => {
-      const call = { ...transport, url, method, headers, body: body?.toString() ?? null }
-      const response = await httpRequest(call)
-      const { status, text } = response
-      return new Response(text === '' ? null : text, { status, headers: headerPairs(response) })
+      const response = await transport({
+        url,
+        method,
+        headers,
+        ...(body && { body: body.toString() }),
+      })
+      return new Response(response.text === '' ? null : response.text, response)
     },
   }
   return { oauth, options }

@@ -9,6 +9,7 @@ import { verifyToken } from '#plugins/auth/tokens/verify-token.ts'
 import { claimAt, type Claims } from '#shared/callers/claims.ts'
 import { getOrCreate } from '#shared/get-or-create.ts'
 import { SKEW_SECONDS_DEFAULT } from '#shared/limits.ts'
+import { urlSender } from '#gateway/request/forward/url-request.ts'
 import type { TargetGuard } from '#shared/net/target-guard.ts'
 import { WindowCounts } from '../window-counts.ts'
 import { readMailbox, type Mailbox } from './mailbox.ts'
@@ -44,7 +45,7 @@ export class IdTokens {
   constructor(api: ApiContext, guard: TargetGuard) {
     this.#api = api
     this.#dependencies = {
-      guard,
+      send: urlSender(guard),
       secrets: { getFor: () => null },
       epochMs: () => api.clock.now(),
       warn: (fields, message) => api.logger.warn(fields, message),

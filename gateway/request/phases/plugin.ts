@@ -1,6 +1,5 @@
 import type { PluginFacts } from '#shared/plugins/definition.ts'
 import type { MetricHandles } from '../../base/metrics/plugin-metrics.ts'
-import type { TargetGuard } from '#shared/net/target-guard.ts'
 import type { z } from 'zod'
 import type { PluginSet } from '#shared/plugins/schema.ts'
 import type { SealKeys } from '#shared/definitions/secrets/seal.ts'
@@ -69,8 +68,6 @@ export type PluginServices = Omit<SharedServices, 'metrics'> & {
   readonly sealKeys: SealKeys
   /** A key that all gateways of a cluster share. It signs which target a client's session belongs to. */
   readonly affinityKey: AffinityMemory
-  /** Decides which URLs the gateway may call. */
-  readonly guard: TargetGuard
   /**
    * Sends a request to a `url`, to an `upstream`, or through an `envelope` to the plugin's own API, and reads the whole response. It
    * rejects only for an invalid header: check `failure` of the result.

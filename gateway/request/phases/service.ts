@@ -1,9 +1,9 @@
 import type { Logger } from '#shared/logger.ts'
-import type { TargetGuard } from '#shared/net/target-guard.ts'
 import type { CountSource } from '#shared/protocols/count-sum.ts'
 import type { Config } from '../../base/config-watchers.ts'
 import type { CounterMemory } from '../../callers/limits/counter-memory.ts'
 import type { NodeCalls } from '../../control/node-calls.ts'
+import type { SendToUrl } from '../forward/url-request.ts'
 import { describeError } from '#shared/errors.ts'
 
 /** The services that the supervisor provides to a plugin's service. */
@@ -17,8 +17,8 @@ export type SupervisorHost = {
   readonly logger: Logger
   /** Logs a warning, at most once per hour for the same fields. */
   readonly warn: (fields: object, message: string) => void
-  /** Decides which URLs the gateway may call. */
-  readonly guard: TargetGuard
+  /** Like `send` in a worker, for a `url`. Requests in flight fail when the gateway stops. */
+  readonly send: SendToUrl
   /** Null if the gateway has no control plane. */
   readonly node: Pick<NodeCalls, 'post'> | null
   /** A monotonic clock, in milliseconds. */

@@ -1,4 +1,3 @@
-import { httpRequest } from 'raftway/http'
 import { defineService, type SupervisorHost } from 'raftway/plugin'
 import { BoundedMap, describeError } from 'raftway/util'
 import type { Adoption } from './adoption-protocol.ts'
@@ -6,6 +5,8 @@ import type { Adoption } from './adoption-protocol.ts'
 /** Keys of an old gateway that a gateway adopts at the same time, and how long each step of that may take. */
 const ADOPTIONS_UNDER_WAY_MAX = 200
 const ADOPTION_MS_MAX = 5_000
+/** Connections to the old gateway. Any client can cause a request to it. */
+const ADOPTION_CONNECTIONS_MAX = 16
 /** Number and lifetime of the old gateway's cached verdicts on keys. */
 const ADOPTION_VERDICTS_MAX = 100_000
 const ADOPTION_VERDICT_MS = 60_000
@@ -94,9 +95,15 @@ class KeyAdopter {
 
   /** Asks the old gateway. Only 401 and 403 are refusals. Throws if the response says nothing about the key. */
   async #ask({ target, headers }: AdoptionRequest): Promise<boolean> {
-    const { guard } = this.#host
-    const call = { url: target, guard, pool: guard, headers, timeoutMs: ADOPTION_MS_MAX }
-    const { status } = await httpRequest(call)
+    const { status, failure } = await this.#host.send({
+      url: target,
+      headers,
+      timeoutMs: ADOPTION_MS_MAX,
+      discardsBody: true,
+      pool: this,
+      connectionsMax: ADOPTION_CONNECTIONS_MAX,
+    })
+    if (failure !== null) throw new Error(failure.reason)
     if (status >= 200 && status < 300) return true
     if (status === 401 || status === 403) return false
     throw new Error(`the old gateway responded with ${status}`)

@@ -3,7 +3,7 @@ import {
   clientAuthentication,
   describeConnectionFailure,
   oauthClient,
-  type TargetGuard,
+  type SendToUrl,
 } from 'raftway/http'
 import { SKEW_SECONDS_DEFAULT } from 'raftway/limits'
 import { withReason, type Reply, type RequestContext, type Setup } from 'raftway/plugin'
@@ -169,7 +169,7 @@ class Introspection {
     if (before !== undefined) return before
     if (this.#underWay.size >= INTROSPECTIONS_UNDER_WAY_MAX)
       return Promise.resolve('too many introspections are in flight')
-    const response = ask(this.#options, lookup, this.#dependencies.guard).finally(() =>
+    const response = ask(this.#options, lookup, this.#dependencies.send).finally(() =>
       this.#underWay.delete(hashed),
     )
     this.#underWay.set(hashed, response)
@@ -215,13 +215,12 @@ class Introspection {
 async function ask(
   { url, clientId, clientAuth, timeoutMs = 3_000 }: Oauth2IntrospectionOptions,
   { token, secret }: { readonly token: string; readonly secret: string },
-  guard: TargetGuard,
+  send: SendToUrl,
 ): Promise<TokenClaims> {
   try {
-    const { oauth, options } = await oauthClient({
-      ...transportOf(guard, timeoutMs),
-      isIdempotent: true,
-    })
+    const { oauth, options } = await oauthClient(
+      transportOf(send, { timeoutMs, isIdempotent: true }),
+    )
     const response = await oauth.introspectionRequest(
       { issuer: url, introspection_endpoint: url },
       { client_id: clientId },

@@ -4,6 +4,7 @@ import {
   clientAuthentication,
   describeConnectionFailure,
   oauthClient,
+  TransportError,
   type OAuthTransport,
 } from 'raftway/http'
 import { SKEW_SECONDS_DEFAULT } from 'raftway/limits'
@@ -72,7 +73,7 @@ export class ProviderClient {
     this.#options = options
     this.#dependencies = dependencies
     this.timeoutMs = options.timeoutMs ?? 5_000
-    this.#transport = transportOf(dependencies.guard, this.timeoutMs, options.ca)
+    this.#transport = transportOf(dependencies.send, { timeoutMs: this.timeoutMs, ca: options.ca })
     this.#document = new RemoteDocument({
       options: {
         url: metadataUrl(options.issuer),
@@ -186,8 +187,9 @@ export class ProviderClient {
       return withJson(response.status, await response.text())
     } catch (error) {
       this.#warn(url, describeConnectionFailure(error))
-      const { syscall } = Object(error) as { readonly syscall?: string }
-      return syscall === 'connect' || syscall === 'getaddrinfo' ? 'unavailable' : 'lost'
+      return error instanceof TransportError && error.type === 'unreachable'
+        ? 'unavailable'
+        : 'lost'
     }
   }
 

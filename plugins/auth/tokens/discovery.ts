@@ -1,6 +1,6 @@
 import type { Claims } from 'raftway/callers'
 import { tryParseJson } from 'raftway/content'
-import { httpRequest, type OAuthTransport, type TargetGuard } from 'raftway/http'
+import { oauthTransport, type OAuthTransport, type SendToUrl } from 'raftway/http'
 
 const REMOTE_RESPONSE_BYTES_MAX = 512 * 1024
 
@@ -12,9 +12,15 @@ export type RemoteResponse = {
 }
 
 /** How a plugin reaches its authorization server. `ca` replaces the authorities of the system, as PEM. */
-export function transportOf(guard: TargetGuard, timeoutMs: number, ca?: string): OAuthTransport {
-  const connections = ca === undefined ? { pool: guard } : { tls: () => ({ ca }) }
-  return { guard, timeoutMs, responseBytesMax: REMOTE_RESPONSE_BYTES_MAX, ...connections }
+export function transportOf(
+  send: SendToUrl,
+  options: {
+    readonly timeoutMs: number
+    readonly ca?: string | undefined
+    readonly isIdempotent?: boolean
+  },
+): OAuthTransport {
+  return oauthTransport(send, { ...options, responseBytesMax: REMOTE_RESPONSE_BYTES_MAX })
 }
 
 /** Fetches a JSON document, whatever the status of the response. */
@@ -24,7 +30,7 @@ export async function getJson(
   more: Readonly<Record<string, string>> = {},
 ): Promise<RemoteResponse> {
   const headers = { accept: 'application/json', 'user-agent': 'raftway', ...more }
-  const { status, text } = await httpRequest({ ...transport, url, headers })
+  const { status, text } = await transport({ url, method: 'GET', headers })
   return withJson(status, text)
 }
 

@@ -26,7 +26,7 @@ type KeySetOptions = DocumentOptions & {
 }
 
 /** What loading a key set needs. */
-export type KeyDependencies = Pick<TokenDependencies, 'guard' | 'epochMs' | 'warn'> & {
+export type KeyDependencies = Pick<TokenDependencies, 'send' | 'epochMs' | 'warn'> & {
   readonly secrets: Pick<TokenDependencies['secrets'], 'getFor'>
 }
 
@@ -82,9 +82,9 @@ async function get(
     secret,
     timeoutMs,
   }: KeySetOptions & { readonly accept?: string },
-  { guard, secrets }: KeyDependencies,
+  { send, secrets }: KeyDependencies,
 ): Promise<RemoteResponse> {
-  const transport = transportOf(guard, timeoutMs, ca)
+  const transport = transportOf(send, { timeoutMs, ca })
   if (secret === undefined) return getJson(url, transport, { accept })
   const token = secrets.getFor(secret, url)
   if (token !== null)

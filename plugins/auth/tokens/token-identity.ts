@@ -8,6 +8,7 @@ import {
   type Consumers,
   type Validity,
 } from 'raftway/callers'
+import type { SendToUrl } from 'raftway/http'
 import { withReason, type PluginServices, type Reply } from 'raftway/plugin'
 import type { ClaimUseOptions } from './options.ts'
 import { insufficientScope, TOKEN_REPLIES } from './bearer.ts'
@@ -16,9 +17,8 @@ import { fitsClaim, verifiedClaimAt, wordsOf } from './claim-values.ts'
 /** The dependencies of plugins that authenticate by token. */
 export type TokenDependencies = Pick<
   PluginServices,
-  'consumers' | 'secrets' | 'guard' | 'epochMs' | 'warn'
-> &
-  Partial<Pick<PluginServices, 'tls'>>
+  'consumers' | 'secrets' | 'epochMs' | 'warn'
+> & { readonly send: SendToUrl } & Partial<Pick<PluginServices, 'tls'>>
 
 /** Returns the client of a valid token by its claims, or the response that refuses it. */
 export type Identify = (claims: Claims) => Identity | Reply

@@ -25,6 +25,7 @@ import { RequestContext } from '#gateway/request/context.ts'
 import type { DefinitionInput } from '#shared/definitions/kinds.ts'
 import { schema, type JwtOptions } from '#plugins/auth/jwt/options.ts'
 import { startOpenIdProvider } from '#test/gateway/support/openid-provider.ts'
+import { urlSender } from '#gateway/request/forward/url-request.ts'
 import { OPEN_GUARD } from '#test/gateway/support/open-guard.ts'
 import { startTarget, type TestTarget } from '#test/gateway/support/target.ts'
 import { OneConsumerStore } from '#test/gateway/support/one-consumer-store.ts'
@@ -622,7 +623,7 @@ describe('keys at a URL', () => {
     const parts = {
       consumers: new OneConsumerStore().consumers,
       secrets: new Secrets([]),
-      guard: OPEN_GUARD,
+      send: urlSender(OPEN_GUARD),
       epochMs: () => START_MS,
       warn: () => {},
     }

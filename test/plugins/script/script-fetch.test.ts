@@ -3,6 +3,10 @@ import { text } from 'node:stream/consumers'
 import { afterEach, expect, test } from 'vitest'
 import { testPlugin } from 'raftway/testing'
 import script from '#plugins/script/plugin.ts'
+import { SCRIPT_FETCHES_MAX } from '#plugins/script/sandbox/bounds.ts'
+import { CALLS_WAITING_PER_TARGET_MAX } from '#gateway/base/limits.ts'
+import { reportUpstreams } from '#gateway/upstream/report.ts'
+import { workerOf } from '#sdk/testing/gateway.ts'
 import type { DefinitionInput } from '#shared/definitions/kinds.ts'
 import { startTarget } from '../../gateway/support/target.ts'
 import { shareEngine } from './shared-engine.ts'
@@ -66,6 +70,30 @@ test('a script calls an Upstream by name, with a Secret that it never sees', asy
   expect(JSON.stringify(gateway.logs)).toContain(
     'the secret is {{secret.client}} {{secret.client}}',
   )
+})
+
+test('a request that a full queue refuses does not count against the health of the target', async () => {
+  const { promise: released, resolve: release } = Promise.withResolvers<void>()
+  const slow = await startTarget((_request, response) => void released.then(() => response.end()))
+  closing.push(() => slow.close())
+  const spec = { targets: [{ url: slow.url }], keepAlive: { connectionsMax: 1 } }
+  const source = `
+    async function request() {
+      const calls = Array.from({ length: ${SCRIPT_FETCHES_MAX} }, () => fetch('http://slow/'))
+      return Promise.all(calls).then(() => ({ status: 204 }), (error) => ({ status: 503, body: error.message }))
+    }`
+  const definitions = [{ kind: 'Upstream', name: 'slow', spec }] as const
+  await using gateway = await testPlugin(script, { source }, { definitions })
+  // One call gets the connection, the queue fills, and the last few calls are refused.
+  const length = Math.ceil((CALLS_WAITING_PER_TARGET_MAX + 2) / SCRIPT_FETCHES_MAX)
+  const bodies = Array.from({ length }, async () => (await gateway.fetch('/')).text())
+  expect(await Promise.race(bodies)).toBe('fetch: UPSTREAM_BUSY')
+  const targets = reportUpstreams(workerOf(gateway).upstreams.all(), 0).flatMap(
+    (each) => each.targets,
+  )
+  expect(targets.find(({ url }) => url === slow.url)).toMatchObject({ failures: 0 })
+  release()
+  await Promise.all(bodies)
 })
 
 test('several requests, concurrently and sequentially', async () => {
